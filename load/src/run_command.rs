@@ -12,7 +12,7 @@ use crate::run::results::{Results, RunOutcome};
 use crate::run::servers::{self, Server};
 use crate::run::{self, Plan};
 use crate::{Failure, Missed, Usage};
-use client::{Client, Far};
+use client::{Client, WanSite};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -153,7 +153,7 @@ impl TargetCluster {
             token = known.token.to_hex();
             clients.push(match regions.next() {
                 Some(region) => {
-                    let far = Far::new(&file.with_file_name("wan.toml"), region.as_str());
+                    let far = WanSite::new(&file.with_file_name("wan.toml"), region.as_str());
                     Client::connect_from(far.map_err(|error| Usage(error.to_string()))?, known, options).await?
                 }
                 None => Client::connect(known, options).await?,

@@ -21,7 +21,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 use wire::Receipt;
 use world::grid::CHUNK;
-use world::{CharacterId, FieldId, PlayerName, Rejection, TerrainMap};
+use world::{CharacterId, Command, FieldId, PlayerName, Rejection, TerrainMap};
 
 /// The size of a workload.
 #[derive(Clone, Copy, Debug)]
@@ -352,10 +352,15 @@ async fn claim(
             let answered = Instant::now();
             Ok(Claim { field, player: me, verdict, receipt, asked, answered, unknown })
         };
-        match player.claim(field, character).await {
-            Ok(done) if done.field.owner == Some(me) => return definite(Verdict::Won, done.receipt),
-            Ok(done) => return Err(format!("{me} was given {field}, whose owner is then {:?}", done.field.owner)),
-            Err(Error::Rejected(Rejection::AlreadyOwned { owner, .. }, receipt)) => {
+        match player.submit(Command::Claim { field, character }).await {
+            Ok(done) if done.field().is_ok_and(|view| view.owner == Some(me)) => {
+                return definite(Verdict::Won, done.receipt);
+            }
+            Ok(done) => {
+                return Err(format!("{me} was given {field}, with the outcome {:?}", done.outcome));
+            }
+            Err(Error::Rejected(Rejection::AlreadyOwned { owner, .. }, receipts)) => {
+                let receipt = receipts[0];
                 // The client already owns the field. That is correct only if an earlier attempt may have been applied; otherwise one claim
                 // was applied twice.
                 return match owner == me {
@@ -365,7 +370,7 @@ async fn claim(
                     false => Err(format!("{field} went to {owner}, but only {me} claimed it")),
                 };
             }
-            Err(Error::Unavailable { applied, reason, missing, retry_after_ms }) => {
+            Err(Error::Unavailable { applied, reason, missing, retry_after_ms, .. }) => {
                 unknown |= applied == Applied::Unknown;
                 last = format!("{reason:?}, missing {missing:?}");
                 // This polls: the node says when another attempt may succeed.

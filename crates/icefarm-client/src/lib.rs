@@ -1,52 +1,57 @@
-//! The only crate that programs of game teams and operators need: the SDK, together with the types of the game.
+//! The only crate that programs of game teams and operators need. **Use [`api`].** Everything else is the interface of releases 0.2 and
+//! 0.3, which keeps working and gains nothing.
 #![doc = include_str!("../README.md")]
 
-pub use ::world::event::{EventKind, EventOrigin, NotAnEventKind, WorldEvent};
-pub use client::*;
-pub use paxos::{NodeId, Slot};
-pub use placement::ShardId;
+pub mod api;
+mod released;
+
 pub use tokio;
-pub use wire::accounts::Issued;
-pub use wire::history::{
+
+pub use crate::released::client::Client;
+pub use crate::released::commands::{Bargain, Command, Deed, Denial, Purchase, Rejection};
+pub use crate::released::errors::{ActionError, Error, HistoryError, PurchaseError, ReadError};
+pub use crate::released::player::{Answered, Done, Player, Registered, Traded};
+pub use crate::released::reads::{
+    CensusRead, Completion, Completions, Detailed, EstateRead, Event, FieldRead, Job, PlayerRead, Read, Submitter,
+    Success, ViewRead, Watch,
+};
+pub use crate::released::reports::{NodeState, NodeStatus, ShardStatus, Shards};
+pub use crate::released::rules::{RuleBook, Ruleset};
+pub use crate::released::services::{History, Service, Subscription};
+pub use crate::released::world;
+pub use ::client::{
+    AccountInfo, Applied, AuditEntry, AuditQuery, ConnectError, Consistency, Export, Given, Keyed, NodeEntry, Options,
+    PackedFields, Profile, ProfileError, ProgressReport, ReadOptions, Reason, RequestOptions, SlaCounts, SlaResult,
+    Tried, Unanswered, WanSite, WhyNot,
+};
+pub use ::client::{PackedFields as Shown, WanSite as Far};
+pub use ::client_proto::Failure;
+pub use ::paxos::{NodeId, Slot};
+pub use ::placement::ShardId;
+pub use ::wire::accounts::Issued;
+pub use ::wire::history::{
     Board, Cursor, EventFilter, EventId, EventPage, FeedEvent, HistoryFailure, NotABoard, NotACursor, PageStart,
     Period, Ranking, RankingEntry,
 };
-pub use wire::{
+pub use ::wire::{
     Change, CheerCounts, Cheered, ClientId, Durability, Holdings, Level, NotAnSla, Rank, Receipt, RequestNo, Session,
     Sla,
 };
-pub use world::action::ActionRejection;
-pub use world::journal::EntryId;
-pub use world::{
-    AccountStatus, Acorns, Bargain, BuildingId, CharacterId, Command, CropId, DailyOrder, Deed, Denial, FieldId,
-    FieldView, Goods, Millis, PlayerName, PlayerView, Purchase, Rect, Rejection, RuleBook, Ruleset, Terrain, TokenId,
-    Trade, TradeId, TradeState,
+pub use ::world::action::ActionRejection;
+pub use ::world::event::{EventOrigin, NotAnEventKind};
+pub use ::world::journal::EntryId;
+pub use ::world::{
+    AccountStatus, Acorns, BuildingId, CharacterId, CropId, DailyOrder, EventKind, FieldId, FieldView, Goods, Millis,
+    PlayerName, PlayerView, Rect, Terrain, TokenId, Trade, TradeId, TradeState, WorldEvent,
 };
 
-/// The arguments and results of the methods that administer a cluster.
+/// The arguments and results of the released methods that administer a cluster.
 pub mod admin {
-    pub use placement::directory::{Duty, JobId, Task};
-    pub use wire::audit::AuditReport;
-    pub use wire::{
-        Checksum, DirectoryAnswer, DirectoryAsk, JobReport, JobState, NodeReport, PlacementReport, PolicyReport,
-        RegionReport, ReplicaChecksums, ReplicaReport, UpgradeOrder, UpgradeReport,
+    pub use crate::released::reports::{
+        AuditReport, DirectoryAnswer, DirectoryAsk, JobReport, NodeReport, PlacementReport, PolicyReport, RegionReport,
+        ReplicaChecksums, ReplicaReport, UpgradeReport,
     };
-}
-
-/// The game: land, players, commands and the rule book.
-pub mod world {
-    pub use ::world::{
-        AccountStatus, Acorns, Banner, Bargain, Block, Bucket, BuildingId, Census, CharacterId, ChunkId, Command,
-        CropId, CropView, DailyOrder, Deed, Denial, FeatureLevel, FieldId, FieldView, Goods, Landscape, Millis, Offer,
-        Outcome, PlayerName, PlayerView, Purchase, Rect, Rejection, RuleBook, Ruleset, Shift, Terrain, TerrainMap,
-        TokenId, Trade, TradeId, TradeState, Verb, World, WorldSeed, WorldSpec, Zoom, action, banner, bucket, command,
-        denial, feature, grid, journal, name, progress, purchase, quantity, rejection, rules, terrain, text, trade,
-        zoom,
-    };
-    // The server's state machine. Releases exported it, so its paths stay, but its types may grow.
-    #[doc(hidden)]
-    pub use ::world::{
-        Asker, Concluded, Errand, ErrandId, Land, Mark, PageError, PageKey, Payment, Readiness, Report, Run, Totals,
-        errand, land,
-    };
+    pub use ::placement::JobId;
+    pub use ::placement::directory::{Duty, Task};
+    pub use ::wire::{Checksum, JobState, UpgradeOrder};
 }

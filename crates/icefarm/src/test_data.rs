@@ -11,7 +11,7 @@ use world::rules::World;
 use world::{PlayerName, RuleBook};
 
 pub fn rules() -> RuleBook {
-    World::ice_age().rules
+    World::ice_age().without_mechanics().rules
 }
 
 pub fn name(text: &str) -> PlayerName {

@@ -14,7 +14,7 @@ use harness::procfs;
 use placement::ShardId;
 use std::path::Path;
 use std::time::{Duration, Instant};
-use wire::{ClientId, Envelope, Request, RequestBody, RequestNo};
+use wire::{ClientId, Envelope, Request, RequestBody, RequestNo, Ticket};
 use world::{CharacterId, Command, Deed, FieldId, Millis, Outcome, PlayerName};
 
 /// As many players as the game expects claim land, unless the command line says otherwise.
@@ -137,18 +137,20 @@ pub async fn claim_fresh_land(
 
 /// The size of one such claim in a request frame.
 pub fn wire_bytes() -> usize {
-    let envelope = Envelope {
-        client: ClientId(u128::MAX),
-        number: RequestNo(1 << 20),
-        floor: RequestNo(1 << 20),
-        deadline: Millis(1 << 40),
-        player: Claimants::new(1).nth(0),
-        command: Command::Claim {
+    let envelope = Envelope::Command(
+        Ticket {
+            client: ClientId(u128::MAX),
+            number: RequestNo(1 << 20),
+            floor: RequestNo(1 << 20),
+            deadline: Millis(1 << 40),
+            player: Claimants::new(1).nth(0),
+        },
+        Command::Claim {
             field: FieldId::new(999_999, 999_999).expect("the grid's last field"),
             character: CharacterId(0),
         },
-    };
-    let request = Request { id: 1 << 20, body: RequestBody::Command { shard: ShardId(64), envelope } };
+    );
+    let request = Request { id: 1 << 20, body: RequestBody::Write { shard: ShardId(64), envelope } };
     let encoded: Bytes = wire::codec::encode(&request);
     encoded.len()
 }

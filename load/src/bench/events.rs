@@ -109,7 +109,7 @@ async fn time_queries(client: &Client, players: &Claimants, (resident, file): (u
     })
 }
 
-async fn median_ms<T>(query: impl AsyncFn(usize) -> Result<T, client::HistoryError>) -> Result<f64, Failure> {
+async fn median_ms<T>(query: impl AsyncFn(usize) -> Result<T, client::Error>) -> Result<f64, Failure> {
     let mut times = Distribution::of_times();
     for nth in 0..QUERIES {
         let begun = Instant::now();

@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use tokio::task::{JoinSet, LocalSet};
 use tokio::time::{sleep, timeout};
 use wire::{DirectoryAnswer, DirectoryAsk, JobState, Level};
-use world::{CharacterId, FieldId, Rect};
+use world::{CharacterId, Command, FieldId, Rect};
 
 /// The nodes at the beginning. As many join, and then these leave.
 const FOUNDERS: u32 = 3;
@@ -85,11 +85,11 @@ impl Watcher {
         // The field is nobody's at the end, so that it does not count among those that were claimed.
         while owned || !stopping.get() {
             let done = if owned {
-                self.player.abandon(self.field).await?
+                self.player.submit(Command::Abandon { field: self.field }).await?
             } else {
-                self.player.claim(self.field, CharacterId(0)).await?
+                self.player.submit(Command::Claim { field: self.field, character: CharacterId(0) }).await?
             };
-            let (made, version) = (Instant::now(), done.field.version);
+            let (made, version) = (Instant::now(), done.field()?.version);
             owned = !owned;
             let seen = timeout(WATCH_TIMEOUT, async {
                 loop {

@@ -58,7 +58,7 @@ struct Joining {
 
 /// Compares the partitioners and prints the result.
 pub fn run(args: &PartitionsArgs) -> Result<(), Failure> {
-    let world = world::World::ice_age();
+    let world = world::World::ice_age().without_mechanics();
     let day = Profile::parse("day", include_str!("../../profiles/day.toml"))?;
     let changes = Changes { players: Some(args.players), ..Changes::default() };
     let profile = day.changed(&changes).map_err(Usage)?;

@@ -43,7 +43,7 @@ pub async fn run(args: &SoakArgs) -> Result<(), Failure> {
     let (cluster, client, mut land) =
         Cluster::launch(args.common.data.clone(), Shape { world_edit, ..Shape::default() }).await?;
     let player: PlayerName = PLAYER.parse()?;
-    client.player(PLAYER)?.register().await?;
+    client.player(PLAYER)?.submit(Command::Register).await?;
     let fields = land.take(usize::try_from(args.fields)?);
     let mut samples: Vec<Sample> = Vec::new();
     let deeds: [(&str, Deed, ToField); 4] = [

@@ -17,7 +17,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
-use world::{Acorns, CharacterId, FieldId, Goods, TradeState};
+use world::{Acorns, Bargain, CharacterId, Command, FieldId, Goods, TradeState};
 
 /// The warm-up of each run, which is not counted.
 pub const WARM_UP: Duration = Duration::from_millis(500);
@@ -81,8 +81,8 @@ impl Pair {
         let fields = [fresh(&land), fresh(&land)];
         let players = [client.player(&format!("trader-{nth}-a"))?, client.player(&format!("trader-{nth}-b"))?];
         for (player, field) in players.iter().zip(fields) {
-            player.register().await?;
-            player.claim(field, CharacterId(0)).await?;
+            player.submit(Command::Register).await?;
+            player.submit(Command::Claim { field, character: CharacterId(0) }).await?;
         }
         Ok(Self { players, fields })
     }
@@ -100,27 +100,27 @@ impl Pair {
             let asked = match kind {
                 Kind::Claim => {
                     let (field, asked) = (fresh(&land), Instant::now());
-                    gets.claim(field, CharacterId(0)).await?;
+                    gets.submit(Command::Claim { field, character: CharacterId(0) }).await?;
                     asked
                 }
                 Kind::Together => {
                     let (fields, asked) = (apart(&land), Instant::now());
-                    let claim = |field| gets.claim(field, CharacterId(0));
+                    let claim = |field| gets.submit(Command::Claim { field, character: CharacterId(0) });
                     tokio::try_join!(claim(fields[0]), claim(fields[1]), claim(fields[2]))?;
                     asked
                 }
                 Kind::Purchase => {
-                    gives.offer(self.fields[0], Some(PRICE)).await?;
+                    gives.submit(Command::Offer { field: self.fields[0], price: Some(PRICE) }).await?;
                     let asked = Instant::now();
-                    gets.buy(self.fields[0], PRICE).await?;
+                    gets.submit(Command::Buy { field: self.fields[0], at_most: PRICE, version: None }).await?;
                     asked
                 }
                 Kind::Trade => {
                     let goods = |field| Goods { fields: vec![field], acorns: Acorns::ZERO };
                     let (give, want) = (goods(self.fields[seller]), goods(self.fields[buyer]));
-                    let offered = gives.offer_trade(gets.name(), give, want, OFFER_LIFETIME).await?;
+                    let offered = gives.submit(Bargain::offer(gets.name(), give, want, OFFER_LIFETIME)).await?;
                     let asked = Instant::now();
-                    gets.accept_trade(offered.trade.offer.id).await?;
+                    gets.submit(Bargain::Accept(offered.trade()?.offer.id)).await?;
                     self.fields.swap(0, 1);
                     asked
                 }
@@ -131,8 +131,8 @@ impl Pair {
         }
         // The first player owns the first field again.
         if kind == Kind::Purchase && nth % 2 == 1 {
-            self.players[1].offer(self.fields[0], Some(PRICE)).await?;
-            self.players[0].buy(self.fields[0], PRICE).await?;
+            self.players[1].submit(Command::Offer { field: self.fields[0], price: Some(PRICE) }).await?;
+            self.players[0].submit(Command::Buy { field: self.fields[0], at_most: PRICE, version: None }).await?;
         }
         Ok((self, took))
     }
@@ -202,13 +202,13 @@ async fn bid(client: Client, me: u32, crowd: u32, until: Instant) -> Result<u64,
         let open = |state, by| state == TradeState::Open && by != player.name();
         let offer = offers.iter().find(|trade| open(trade.state, trade.offer.id.by));
         match (offer, owned) {
-            (Some(trade), _) => match player.accept_trade(trade.offer.id).await {
+            (Some(trade), _) => match player.submit(Bargain::Accept(trade.offer.id)).await {
                 Ok(traded) => {
                     trades += 1;
-                    owned = traded.trade.offer.gives.fields.first().copied();
+                    owned = traded.trade()?.offer.gives.fields.first().copied();
                 }
                 // Somebody else was faster.
-                Err(Error::Rejected(..)) => drop(player.decline_trade(trade.offer.id).await),
+                Err(Error::Rejected(..)) => drop(player.submit(Bargain::Decline(trade.offer.id)).await),
                 Err(error) => return Err(error),
             },
             (None, Some(field)) => {
@@ -219,7 +219,7 @@ async fn bid(client: Client, me: u32, crowd: u32, until: Instant) -> Result<u64,
                 for _ in 0..BIDDERS {
                     let other = client.player(&bidder(rng.below(crowd)))?.name();
                     let gives = Goods { fields: vec![field], acorns: Acorns::ZERO };
-                    let offered = player.offer_trade(other, gives, Goods::default(), OFFER_LIFETIME).await;
+                    let offered = player.submit(Bargain::offer(other, gives, Goods::default(), OFFER_LIFETIME)).await;
                     if let Err(error @ (Error::Unavailable { .. } | Error::Closed)) = offered {
                         return Err(error);
                     }
@@ -239,17 +239,17 @@ fn bidder(nth: u32) -> String {
 async fn crowd(client: &Client, players: u32, land: &Land, time: Duration) -> Result<Contention, Failure> {
     let mut bidders = JoinSet::new();
     for nth in 0..players {
-        client.player(&bidder(nth))?.register().await?;
+        client.player(&bidder(nth))?.submit(Command::Register).await?;
     }
     // Each field is offered to somebody first; from then on they go from hand to hand.
     let owner = client.player("auctioneer")?;
-    owner.register().await?;
+    owner.submit(Command::Register).await?;
     for nth in 0..CONTESTED_FIELDS {
         let field = fresh(land);
-        owner.claim(field, CharacterId(0)).await?;
+        owner.submit(Command::Claim { field, character: CharacterId(0) }).await?;
         let first = client.player(&bidder(u32::try_from(nth)? % players))?.name();
         let gives = Goods { fields: vec![field], acorns: Acorns::ZERO };
-        owner.offer_trade(first, gives, Goods::default(), OFFER_LIFETIME).await?;
+        owner.submit(Bargain::offer(first, gives, Goods::default(), OFFER_LIFETIME)).await?;
     }
     let until = Instant::now() + time;
     for nth in 0..players {

@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 use tokio::task::{JoinSet, LocalSet};
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_tungstenite::tungstenite::{Error as Refused, Message};
-use world::{Acorns, ChunkId, FieldId, PlayerName};
+use world::{Acorns, ChunkId, Command, FieldId, PlayerName};
 
 /// The number of chunks along each side of the land.
 const CHUNKS: u32 = 8;
@@ -155,7 +155,7 @@ async fn measure(args: &ViewersArgs, view: (u32, u32)) -> Result<Row, Failure> {
 /// Has one player claim fields all over the land.
 async fn claim_land(client: &Client) -> Result<(PlayerName, Vec<FieldId>), Failure> {
     let player: PlayerName = "painter".parse()?;
-    client.player(player.as_str())?.register().await?;
+    client.player(player.as_str())?.submit(Command::Register).await?;
     let mut fields = Vec::new();
     for (cx, cy) in (0..CHUNKS * CHUNKS).map(|nth| (FROM.0 + nth % CHUNKS, FROM.1 + nth / CHUNKS)) {
         let chunk = ChunkId::new(cx, cy)?;
@@ -299,7 +299,7 @@ async fn change(
         under_way.spawn_local(async move {
             // From when the change was due: this process may be late.
             let price = u64::try_from((asked - begun).as_micros() / 100).unwrap_or(0) % TIMESTAMP_PERIOD;
-            client.player(player.as_str())?.offer(field, Some(Acorns(price))).await
+            client.player(player.as_str())?.submit(Command::Offer { field, price: Some(Acorns(price)) }).await
         });
         while let Some(answer) = under_way.try_join_next() {
             answer??;

@@ -6,7 +6,7 @@ use super::http::{self, HttpRequest, Response};
 use super::json_answers::JsonAnswer;
 use super::socket::{self, Message, Reply};
 use crate::profile::Through;
-use client::{Applied, Failure, Job, Read, ReadOptions, Reason, Success};
+use client::{Applied, Error, Job, Read, ReadOptions, Reason, Success};
 use hyper::Method;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -40,7 +40,7 @@ pub enum Reconnect {
 }
 
 /// What an attempt brings: an answer, unless another attempt is needed.
-type Attempt = Result<Result<Success, Failure>, Retry>;
+type Attempt = Result<Result<Success, Error>, Retry>;
 
 /// A player's state and connections.
 #[derive(Debug)]
@@ -73,11 +73,11 @@ impl Agent {
         name: PlayerName,
         job: Job,
         end: Instant,
-    ) -> Result<Success, Failure> {
+    ) -> Result<Success, Error> {
         self.number += 1;
         let mut backoff = FIRST_BACKOFF;
         loop {
-            let wait = match timeout_at(end, self.attempt(through, gateways, name, job)).await {
+            let wait = match timeout_at(end, self.attempt(through, gateways, name, job.clone())).await {
                 Ok(Ok(answer)) => return answer,
                 Ok(Err(Retry::After(wait))) => wait,
                 Ok(Err(Retry::Broken)) => self.fail_over(&mut backoff),
@@ -92,7 +92,13 @@ impl Agent {
             }
         }
         let applied = if matches!(job, Job::Do(..)) { Applied::Unknown } else { Applied::No };
-        Err(Failure::Unavailable { applied, reason: Reason::Timeout, missing: Vec::new(), retry_after_ms: 0 })
+        Err(Error::Unavailable {
+            applied,
+            reason: Reason::Timeout,
+            missing: Vec::new(),
+            retry_after_ms: 0,
+            unmet: None,
+        })
     }
 
     /// Connects again, if the player had been there before, and tries until `end`.
@@ -164,12 +170,12 @@ impl Agent {
 
     async fn request(&mut self, gateways: &Gateways, name: PlayerName, token: &str, job: Job) -> Attempt {
         let of_field = |field: FieldId| format!("/v1/fields/{}/{}", field.x(), field.y());
-        let (method, path, body) = match job {
+        let (method, path, body) = match job.clone() {
             Job::Do(_, command) => {
                 let (Some(verb), Some(field)) = (command.verb(), command.field()) else {
                     return Ok(Err(unsupported()));
                 };
-                (Method::POST, format!("{}/{verb}", of_field(field)), Some(arguments(command, &gateways.rules)))
+                (Method::POST, format!("{}/{verb}", of_field(field)), Some(arguments(&command, &gateways.rules)))
             }
             Job::Ask(Read::Field(field), options) => {
                 (Method::GET, format!("{}?{}", of_field(field), read(options)), None)
@@ -179,14 +185,14 @@ impl Agent {
                 let (x, y, w, h) = (corner.x(), corner.y(), rect.w(), rect.h());
                 (Method::GET, format!("/v1/view?x={x}&y={y}&w={w}&h={h}&{read}"), None)
             }
-            Job::Ask(..) => return Ok(Err(unsupported())),
+            _ => return Ok(Err(unsupported())),
         };
         let key = body.as_ref().map(|_| format!("{}-{}", self.client, self.number));
         let response = self.http(gateways).await?.send(HttpRequest { method, path, token, key, body }).await?;
         Ok(parse_response(&response).and_then(|answer| match job {
             Job::Do(_, command) => answer.to_command(gateways, name, command),
             Job::Ask(Read::Field(_), _) => answer.to_look(gateways),
-            Job::Ask(..) => answer.to_view(gateways),
+            _ => answer.to_view(gateways),
         }))
     }
 
@@ -194,12 +200,12 @@ impl Agent {
         let number = self.number;
         let socket = self.socket(gateways, token).await?;
         let level = |options: ReadOptions| options.level.unwrap_or(Level::Eventual).to_string();
-        let reply = match job {
+        let reply = match job.clone() {
             Job::Do(_, command) => {
                 let (Some(verb), Some(field)) = (command.verb(), command.field()) else {
                     return Ok(Err(unsupported()));
                 };
-                let (x, y, arguments) = (field.x(), field.y(), arguments(command, &gateways.rules));
+                let (x, y, arguments) = (field.x(), field.y(), arguments(&command, &gateways.rules));
                 let command = |id| Message::Command { id, number, floor: number, r#do: verb.word(), x, y, arguments };
                 socket.send(command, None).await?
             }
@@ -212,7 +218,7 @@ impl Agent {
                 let look = |id| Message::Look { id, level: 0, x: corner.x(), y: corner.y(), w, h, read };
                 socket.send(look, Some(rect)).await?
             }
-            Job::Ask(..) => return Ok(Err(unsupported())),
+            _ => return Ok(Err(unsupported())),
         };
         match reply {
             Reply::Answer(answer) if answer.outcome == "unavailable" => {
@@ -220,13 +226,13 @@ impl Agent {
             }
             Reply::Answer(answer) => Ok(match job {
                 Job::Do(_, command) => answer.to_command(gateways, name, command),
-                Job::Ask(..) => answer.to_look(gateways),
+                _ => answer.to_look(gateways),
             }),
             Reply::Land(fields, receipts) => {
                 let field = |field: Row| field.view(&gateways.terrain);
                 Ok(Ok(Success::View { fields: fields.into_iter().map(field).collect(), receipts }))
             }
-            Reply::Problem(reason) => Ok(Err(Failure::Invalid { reason })),
+            Reply::Problem(reason) => Ok(Err(Error::Invalid { reason })),
         }
     }
 
@@ -260,29 +266,29 @@ impl Agent {
 }
 
 /// Parses the JSON answer, or returns what was wrong with the request.
-fn parse_response(response: &Response) -> Result<JsonAnswer, Failure> {
+fn parse_response(response: &Response) -> Result<JsonAnswer, Error> {
     let text = || String::from_utf8_lossy(&response.body).into_owned();
     match response.status {
-        200 | 201 | 409 => serde_json::from_slice(&response.body).map_err(|_| Failure::Invalid { reason: text() }),
-        401 | 403 => Err(Failure::NotAllowed { reason: text() }),
-        _ => Err(Failure::Invalid { reason: text() }),
+        200 | 201 | 409 => serde_json::from_slice(&response.body).map_err(|_| Error::Invalid { reason: text() }),
+        401 | 403 => Err(Error::NotAllowed { reason: text() }),
+        _ => Err(Error::Invalid { reason: text() }),
     }
 }
 
 /// The JSON arguments of a command, with names from the rule book.
-fn arguments(command: Command, rules: &RuleBook) -> Value {
-    match command {
+fn arguments(command: &Command, rules: &RuleBook) -> Value {
+    match *command {
         Command::Claim { character, .. } => {
             let character = rules.characters.get(usize::from(character.0)).map(|character| &character.name);
             json!({ "character": character })
         }
         Command::Plant { crop, .. } => json!({ "crop": rules.crops.get(usize::from(crop.0)).map(|crop| &crop.name) }),
-        Command::Build { building, .. } | Command::BuildFor { building, .. } => {
+        Command::Build { building, .. } => {
             json!({ "building": rules.buildings.get(usize::from(building.0)).map(|building| &building.name) })
         }
         Command::Offer { price, .. } => json!({ "price": price.map(|price| price.0) }),
         Command::Buy { at_most, .. } => json!({ "at_most": at_most.0 }),
-        Command::Register | Command::Tend { .. } | Command::Harvest { .. } | Command::Abandon { .. } => json!({}),
+        _ => json!({}),
     }
 }
 
@@ -291,8 +297,8 @@ fn read(options: ReadOptions) -> String {
 }
 
 /// Profile validation rules these requests out.
-fn unsupported() -> Failure {
-    Failure::Invalid { reason: "a gateway has no such request".to_owned() }
+fn unsupported() -> Error {
+    Error::Invalid { reason: "a gateway has no such request".to_owned() }
 }
 
 #[cfg(test)]
@@ -308,7 +314,7 @@ mod tests {
     #[tokio::test]
     async fn a_player_times_out_on_a_stalled_gateway_and_fails_over() {
         let still = TcpListener::bind("127.0.0.1:0").unwrap();
-        let (node, world) = (still.local_addr().unwrap().to_string(), World::ice_age());
+        let (node, world) = (still.local_addr().unwrap().to_string(), World::ice_age().without_mechanics());
         let (terrain, rules) = (TerrainMap::new(world.seed), Arc::new(world.rules));
         let nodes = vec![node, "elsewhere".to_owned()];
         let gateways = Gateways { nodes, operator: String::new(), rules, terrain, timeout: Duration::ZERO };
@@ -322,7 +328,7 @@ mod tests {
         let mut agent = Agent::new(0, disconnects.subscribe());
         let register = Job::Do("scrat".parse().unwrap(), Command::Register);
         let reply = agent.act(through, &gateways, "scrat".parse().unwrap(), register, Instant::now()).await;
-        assert!(matches!(reply, Err(Failure::Unavailable { applied: Applied::Unknown, .. })), "{reply:?}");
+        assert!(matches!(reply, Err(Error::Unavailable { applied: Applied::Unknown, .. })), "{reply:?}");
         assert_eq!(agent.gateway(&gateways), "elsewhere");
     }
 }

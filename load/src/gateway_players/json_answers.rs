@@ -1,7 +1,7 @@
 //! Converts a gateway's JSON answers to the SDK's types, so that all answers are checked alike.
 
 use super::Gateways;
-use client::{Failure, Success};
+use client::{Error, Success};
 use serde::Deserialize;
 use serde_json::Value;
 use wire::Receipt;
@@ -64,7 +64,7 @@ struct RawReceipt {
 
 impl JsonAnswer {
     /// The answer to a command of `player`.
-    pub fn to_command(&self, gateways: &Gateways, player: PlayerName, command: Command) -> Result<Success, Failure> {
+    pub fn to_command(&self, gateways: &Gateways, player: PlayerName, command: Command) -> Result<Success, Error> {
         let outcome = match command.field() {
             None => self.entered().map(|player| Outcome::Registered { player, new: self.new }),
             Some(field) if self.outcome == "rejected" => self.rejection(player, field, command).map(Outcome::Rejected),
@@ -81,14 +81,14 @@ impl JsonAnswer {
     }
 
     /// The answer to a query for one field.
-    pub fn to_look(&self, gateways: &Gateways) -> Result<Success, Failure> {
+    pub fn to_look(&self, gateways: &Gateways) -> Result<Success, Error> {
         let field = self.field.as_ref().and_then(|field| field.view(gateways));
         let receipt = self.receipt.as_ref().and_then(RawReceipt::receipt);
         field.zip(receipt).map(|(field, receipt)| Success::Field { field, receipt }).ok_or_else(|| self.unexpected())
     }
 
     /// The answer to a query for a rectangle.
-    pub fn to_view(&self, gateways: &Gateways) -> Result<Success, Failure> {
+    pub fn to_view(&self, gateways: &Gateways) -> Result<Success, Error> {
         let fields: Option<Vec<FieldView>> = self.fields.iter().map(|field| field.view(gateways)).collect();
         let receipts: Option<Vec<Receipt>> = self.receipts.iter().map(RawReceipt::receipt).collect();
         let view = fields.zip(receipts).filter(|_| self.outcome == "ok");
@@ -103,9 +103,9 @@ impl JsonAnswer {
     }
 
     /// The error for an answer that does not fit its request.
-    fn unexpected(&self) -> Failure {
+    fn unexpected(&self) -> Error {
         let reason = if self.message.is_empty() { format!("{self:?}") } else { self.message.clone() };
-        Failure::Invalid { reason }
+        Error::Invalid { reason }
     }
 
     fn deed(&self) -> Option<Deed> {
@@ -118,6 +118,7 @@ impl JsonAnswer {
             Verb::Offer => Deed::Offered,
             Verb::Abandon => Deed::Abandoned,
             Verb::Buy => Deed::Bought(Acorns(self.price)),
+            _ => return None,
         })
     }
 
@@ -133,9 +134,7 @@ impl JsonAnswer {
             ("already_tended", _) => Rejection::AlreadyTended { field },
             ("not_ripe", _) => Rejection::NotRipe { field, at: Millis(0) },
             ("ripe", _) => Rejection::Ripe { field },
-            ("already_built", Command::Build { building, .. } | Command::BuildFor { building, .. }) => {
-                Rejection::AlreadyBuilt { field, building }
-            }
+            ("already_built", Command::Build { building, .. }) => Rejection::AlreadyBuilt { field, building },
             ("too_many_errands", _) => Rejection::TooManyErrands { player, limit: 0 },
             ("not_for_sale", _) => Rejection::NotForSale { field, owner: owner() },
             ("costs_more", _) => Rejection::CostsMore { field, price: Acorns(self.price) },

@@ -161,7 +161,8 @@ impl Population {
             return self.contest(player, rng);
         }
         let place = self.wanted(rng);
-        let request = Request::Command(Command::Buy { field: self.contested[usize::from(place)], at_most: PRICE });
+        let request =
+            Request::Command(Command::Buy { field: self.contested[usize::from(place)], at_most: PRICE, version: None });
         Action { kind: ActionKind::Buy, request, target: Target::Contested { place } }
     }
 

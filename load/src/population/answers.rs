@@ -40,9 +40,9 @@ impl Population {
         success: &Success,
         now_ms: u32,
     ) -> Result<Verdict, Violation> {
-        match (action.request, success) {
+        match (action.request.clone(), success) {
             (Request::Command(command), Success::Command { outcome, .. }) => {
-                self.on_command_outcome(player, action, command, outcome, now_ms)
+                self.on_command_outcome(player, action, &command, outcome, now_ms)
             }
             (Request::Read(_, level), Success::Field { field, .. }) => self.check_field(player, action, level, field),
             (
@@ -70,7 +70,7 @@ impl Population {
         &mut self,
         player: u32,
         action: &Action,
-        command: Command,
+        command: &Command,
         outcome: &Outcome,
         now_ms: u32,
     ) -> Result<Verdict, Violation> {
@@ -100,7 +100,7 @@ impl Population {
                 self.rejected(player, action, &name, *rejection)?;
                 Ok(Verdict::Rejected)
             }
-            Outcome::UnderWay(_) | Outcome::Trade(_) | Outcome::Agreed => {
+            _ => {
                 wrong!("{name} asked for {command:?} and got {outcome:?}")
             }
         }
@@ -206,22 +206,7 @@ impl Population {
             Rejection::AlreadyTended { .. } => me.tended & mask != 0,
             Rejection::Ripe { .. } => action.kind == ActionKind::Tend && sown,
             Rejection::AlreadyBuilt { .. } | Rejection::TooFewAcorns { .. } => action.kind == ActionKind::Build,
-            Rejection::NotOwner { .. }
-            | Rejection::NotClaimable { .. }
-            | Rejection::WrongTerrain { .. }
-            | Rejection::Unknown { .. }
-            | Rejection::PriceTooHigh { .. }
-            | Rejection::NotForSale { .. }
-            | Rejection::CostsMore { .. }
-            | Rejection::TooManyErrands { .. }
-            | Rejection::NoSuchPlayer { .. }
-            | Rejection::NoSuchTrade { .. }
-            | Rejection::TradeEnded { .. }
-            | Rejection::Unanswered { .. }
-            | Rejection::TooLate { .. }
-            | Rejection::BeingTraded { .. }
-            | Rejection::TooManyTrades { .. }
-            | Rejection::OddTrade(_) => false,
+            _ => false,
         };
         if !possible {
             wrong!("{name} did {action:?} and got: {why}");

@@ -56,7 +56,7 @@ struct Player {
 const _: () = assert!(size_of::<Player>() <= 56, "millions of them must fit");
 
 /// A player's next action.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Action {
     /// The name that reports use for it.
     pub kind: ActionKind,
@@ -67,7 +67,7 @@ pub struct Action {
 }
 
 /// A request to the cluster.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum Request {
     /// A command.
     Command(Command),

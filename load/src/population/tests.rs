@@ -29,7 +29,7 @@ visit = 'strong'
 ";
 
 fn population(profile: &str) -> Population {
-    let world = World::ice_age();
+    let world = World::ice_age().without_mechanics();
     let profile = Profile::parse("test", profile).unwrap();
     Population::new(&profile, 7, Part { nth: 0, of: 1 }, &TerrainMap::new(world.seed), &world.rules).unwrap()
 }
@@ -69,7 +69,7 @@ impl FakeWorld {
                     Command::Plant { .. } => Deed::Planted,
                     Command::Tend { .. } => Deed::Tended,
                     Command::Harvest { .. } => Deed::Harvested(world::Acorns(1)),
-                    Command::Build { .. } | Command::BuildFor { .. } => Deed::Built,
+                    Command::Build { .. } => Deed::Built,
                     Command::Abandon { .. } => Deed::Abandoned,
                     other => panic!("nobody does {other:?}"),
                 };
@@ -97,7 +97,7 @@ fn play(population: &mut Population, fake: &mut FakeWorld, rounds: u32) -> BTree
             let now = round * 1_000;
             let action = population.act(player, now);
             *counts.entry(action.kind).or_default() += 1;
-            let answer = fake.answer(population, player, action.request);
+            let answer = fake.answer(population, player, action.request.clone());
             assert_eq!(population.on_answer(player, &action, &answer, now), Ok(Verdict::Done), "{action:?}");
         }
     }
@@ -128,7 +128,7 @@ fn answered(
         let before = population.players[3];
         let action = population.act(3, now * 1_000);
         if action.kind == kind {
-            let true_answer = fake.answer(population, 3, action.request);
+            let true_answer = fake.answer(population, 3, action.request.clone());
             return population.on_answer(3, &action, &answer(true_answer), now * 1_000);
         }
         let steps = population.players[3].steps;
@@ -256,14 +256,14 @@ fn a_field_is_left_alone_after_an_unanswered_command_unless_it_was_certainly_not
     for _ in 0..200 {
         let action = population.act(3, 0);
         assert!(action.target != target, "{action:?}");
-        let answer = fake.answer(&population, 3, action.request);
+        let answer = fake.answer(&population, 3, action.request.clone());
         population.on_answer(3, &action, &answer, 0).unwrap();
     }
 }
 
 #[test]
 fn generators_that_share_a_run_share_neither_players_nor_land() {
-    let world = World::ice_age();
+    let world = World::ice_age().without_mechanics();
     let text = VILLAGE.replace("visit = 3", "visit = 3\ncontest = 1") + "[contest]\nfields = 10\n";
     let profile = Profile::parse("test", &text).unwrap();
     let part =
@@ -351,7 +351,7 @@ fn players_on_the_market_sell_what_they_hold_and_buy_what_others_sell() {
     for round in 0..60 {
         for player in 0..population.count() {
             let action = population.act(player, round);
-            let success = match (action.target, action.request) {
+            let success = match (action.target, action.request.clone()) {
                 (Target::Contested { .. }, Request::Command(command)) => {
                     let outcome = trade(&mut fields, population.name(player), command);
                     Success::Command { outcome, receipt: receipt() }

@@ -9,13 +9,13 @@ use crate::population::{Action, Population, Request, Target, Verdict, Violation}
 use crate::profile::ActionKind;
 use crate::verify::{Histories, Invocation, Receipts};
 use checker::FieldOp;
-use client::{Applied, Completion, Failure as Unanswered, Job, Read, ReadOptions, Submitter, Success};
+use client::{Applied, Completion, Error, Job, Read, ReadOptions, Submitter, Success};
 use std::time::Duration;
 use wire::{Level, Receipt, Sla};
 use world::{FieldId, FieldView};
 
 /// An action in flight.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct Pending {
     turn: Turn,
     action: Action,
@@ -179,7 +179,7 @@ impl InFlight {
                 self.attribute_delay(turn, now);
             }
             self.begin(
-                Pending { turn, action, connection, sent: now, invocation, waits: false },
+                Pending { turn, action: action.clone(), connection, sent: now, invocation, waits: false },
                 job(self, turn, &action),
             );
         }
@@ -253,7 +253,7 @@ impl InFlight {
 
     /// Records an operation on a contested field whose history is kept.
     fn note(&mut self, player: u32, action: &Action, now: Duration) -> Option<Invocation> {
-        let (Target::Contested { place }, Request::Command(command)) = (action.target, action.request) else {
+        let (Target::Contested { place }, Request::Command(command)) = (action.target, action.request.clone()) else {
             return None;
         };
         let (_, op) = FieldOp::of(self.population.name(player), &command)?;
@@ -344,13 +344,7 @@ impl InFlight {
             | Success::Player { receipts, .. }
             | Success::Estate { receipts, .. }
             | Success::Census { receipts, .. } => receipts,
-            Success::Changed
-            | Success::Directory(_)
-            | Success::Node(_)
-            | Success::Shards(_)
-            | Success::Upgrade(_)
-            | Success::Checksums(_)
-            | Success::Holdings(_) => &[],
+            _ => &[],
         };
         let Request::Read(read, asked) = pending.action.request else { return Ok(()) };
         for receipt in one {
@@ -365,14 +359,14 @@ impl InFlight {
         Ok(())
     }
 
-    fn unanswered(&mut self, pending: &Pending, failure: &Unanswered, now: Duration) {
+    fn unanswered(&mut self, pending: &Pending, failure: &Error, now: Duration) {
         let (reason, maybe_applied) = match failure {
-            Unanswered::Unavailable { reason, applied, .. } => (reason.word(), *applied == Applied::Unknown),
-            Unanswered::NotAllowed { .. } => ("not_allowed", false),
-            Unanswered::Invalid { .. } => ("invalid", false),
+            Error::Unavailable { reason, applied, .. } => (reason.word(), *applied == Applied::Unknown),
+            Error::NotAllowed { .. } => ("not_allowed", false),
+            _ => ("invalid", false),
         };
         let Pending { turn, action, invocation, waits, .. } = pending;
-        if let (Unanswered::Invalid { reason }, Some(_)) =
+        if let (Error::Invalid { reason }, Some(_)) =
             (failure, &self.gateway_groups[self.population.group(turn.player)])
         {
             // The generator asks for nothing that a gateway does not know.
@@ -461,7 +455,7 @@ impl InFlight {
 }
 
 fn job(actions: &InFlight, turn: Turn, action: &Action) -> Job {
-    match action.request {
+    match action.request.clone() {
         Request::Command(command) => Job::Do(actions.population.name(turn.player), command),
         Request::Read(read, level) => Job::Ask(read, ReadOptions::at(level)),
     }
@@ -469,7 +463,7 @@ fn job(actions: &InFlight, turn: Turn, action: &Action) -> Job {
 
 /// The read with which a watch continues after its first view.
 fn rest_of_watch(action: &Action, success: &Success) -> Option<(Read, Level)> {
-    let (ActionKind::Watch, Request::Read(Read::Watch(rect), level)) = (action.kind, action.request) else {
+    let (ActionKind::Watch, Request::Read(Read::Watch(rect), level)) = (action.kind, action.request.clone()) else {
         return None;
     };
     let Success::View { receipts, .. } = success else { return None };

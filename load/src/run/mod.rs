@@ -464,7 +464,7 @@ groups = [{ name = 'pages', players = 10, through = 'websocket', storms = ['3s']
         let rising = "rate = 1000, ramps = [{ at = '0s', to = 3000, over = '2s' }]";
         for (arrival, due) in [("rate = 1000", 2_000_u64), (rising, 4_000)] {
             let profile = Profile::parse("test", &PAGES.replace("rate = 1000", arrival)).unwrap();
-            let mut actions = actions(&profile, &World::ice_age(), 2 * SECOND);
+            let mut actions = actions(&profile, &World::ice_age().without_mechanics(), 2 * SECOND);
             actions.write_off(5 * SECOND);
             let (_, results) = actions.finish().await;
             let missing = results.errors["not_begun"];
@@ -479,7 +479,7 @@ groups = [{ name = 'pages', players = 10, through = 'websocket', storms = ['3s']
     async fn a_run_that_is_interrupted_begins_nothing_more() {
         // A stalled gateway, in case a player connects.
         let still = TcpListener::bind("127.0.0.1:0").unwrap();
-        let (world, profile) = (World::ice_age(), Profile::parse("test", PAGES).unwrap());
+        let (world, profile) = (World::ice_age().without_mechanics(), Profile::parse("test", PAGES).unwrap());
         let (terrain, group, end) = (TerrainMap::new(world.seed), &profile.groups[0], 2 * SECOND);
         let actions = actions(&profile, &world, end);
         let (nodes, rules) = (vec![still.local_addr().unwrap().to_string()], Arc::new(world.rules));

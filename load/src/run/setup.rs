@@ -10,8 +10,8 @@ impl Population {
     /// Refuses a seed whose players are already in this world: they own land that the players of this run would not know about.
     pub async fn enter(&self, clients: &[Client], plan: &Plan) -> Result<(), Failure> {
         let marker = self.marker();
-        let registered = clients[0].player(marker.as_str())?.register().await?;
-        if registered.new {
+        let registered = clients[0].player(marker.as_str())?.submit(Command::Register).await?;
+        if let Outcome::Registered { new: true, .. } = registered.outcome {
             return Ok(());
         }
         let seed = plan.seed;

@@ -96,7 +96,7 @@ fn every_verb_of_a_player_has_its_status_and_its_object() {
 #[test]
 fn receipts_state_the_read_level_and_piped_output_has_no_colours() {
     let mut cluster = Cluster::prepare("reads", SMALL);
-    let (seed, nodes) = (World::ice_age().seed, cluster.nodes().collect::<Vec<NodeId>>());
+    let (seed, nodes) = (World::ice_age().without_mechanics().seed, cluster.nodes().collect::<Vec<NodeId>>());
     let map = ShardMap::initial(SMALL.shards, &nodes, 3).expect("as `up` makes it");
     let shard = |chunk: ChunkId| map.shard_of(Bucket::of_chunk(seed, chunk)).shard;
     let looked_at = Rect::new("30960,8180".parse().expect("a field"), 64, 32).expect("a view");

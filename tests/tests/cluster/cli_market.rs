@@ -130,8 +130,9 @@ fn a_running_world_goes_on_with_other_rules_in_every_shard() {
     let _ = cli.words(&init).expect(2).mentions(&["at most 4000000000"]);
     // The cluster refuses it too, for programs that do not check.
     let operator = cluster.operator();
-    let rules = RuleBook { version: u32::MAX, ..RuleBook::clone(&operator.client().rules()) };
-    let refused = operator.run(operator.client().directory(DirectoryAsk::Adopt(Box::new(rules))));
+    let mut rules = RuleBook::clone(&operator.client().rules());
+    rules.version = u32::MAX;
+    let refused = operator.run(operator.client().directory(DirectoryAsk::AdoptKeepingMechanics(Box::new(rules))));
     assert!(refused.is_err_and(|error| error.to_string().contains("at most 4000000000")));
     drop(operator);
     cluster.down();

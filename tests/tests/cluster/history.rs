@@ -2,7 +2,7 @@
 
 use cluster_tests::viewer::Viewer;
 use cluster_tests::{Api, Cli, Cluster, LONG, N1, N2, N3, Program, SMALL, Signal, THREE, until, until_contains};
-use icefarm_client::{Board, EventFilter, EventKind, PageStart, Period};
+use icefarm_client::api::{Board, EventFilter, EventKind, PageStart, Period};
 use serde_json::{Value, json};
 
 /// What `icefarm events` prints with these options.

@@ -11,6 +11,7 @@ use transport::{ClusterCa, NodeIdentity, draw_cluster_id};
 use wire::codec::{MAX_CLIENT_FRAME, encode, encode_named};
 use wire::{
     Answer, AnswerBody, ClientId, Envelope, Greeting, Level, Query, Refusal, Reply, Request, RequestBody, RequestNo,
+    Ticket,
 };
 use world::{CharacterId, Command, FieldId, Millis, Outcome};
 
@@ -147,16 +148,18 @@ fn a_replayed_claim_is_applied_once_and_hears_its_first_answer_again() {
         let deadline = Millis(fixture.operator.client().time().0 + 60_000);
         let claim = |id: u64, number: u64, client: u128, player: &str, at: u32| Request {
             id,
-            body: RequestBody::Command {
+            body: RequestBody::Write {
                 shard: shard_of(&fixture.operator, at),
-                envelope: Envelope {
-                    client: ClientId(client),
-                    number: RequestNo(number),
-                    floor: RequestNo(1),
-                    deadline,
-                    player: player.parse().expect("a name"),
-                    command: Command::Claim { field: field(at), character: CharacterId(0) },
-                },
+                envelope: Envelope::Command(
+                    Ticket {
+                        client: ClientId(client),
+                        number: RequestNo(number),
+                        floor: RequestNo(1),
+                        deadline,
+                        player: player.parse().expect("a name"),
+                    },
+                    Command::Claim { field: field(at), character: CharacterId(0) },
+                ),
             },
         };
         let first = outcome(raw.ask(&[claim(1, 1, 99, "sid", 0)]).await);

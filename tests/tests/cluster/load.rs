@@ -180,7 +180,7 @@ async fn claim_steadily(profile: client::Profile, every: Duration, count: u32) -
         let due = ticks.tick().await;
         claims.spawn(async move {
             // Only the first can have the field. The others' refusals are decided in the same way.
-            let answer = player.claim(field, CharacterId(0)).await;
+            let answer = player.submit(world::Command::Claim { field, character: CharacterId(0) }).await;
             assert!(matches!(answer, Ok(_) | Err(client::Error::Rejected(..))), "{answer:?}");
             due.elapsed().as_secs_f64() * 1e3
         });

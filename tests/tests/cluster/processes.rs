@@ -1,5 +1,6 @@
 //! `icefarm up` and its nodes as processes: which process stops which, what each reports, and what is still there afterwards.
 
+use client::Submission;
 use cluster_tests::{Cli, Cluster, N1, N2, Program, SMALL, Signal, Size, http, must, until, until_contains};
 use paxos::NodeId;
 use serde_json::{Value, json};
@@ -196,8 +197,10 @@ async fn play(profile: client::Profile) {
     let client = client::Client::connect(profile, options).await.expect("the cluster is up");
     for (x, name) in (30_980..30_985).map(|x| (x, "scrat")).chain([(30_980, "sid")]) {
         let (player, field) = (client.player(name).expect("a name"), FieldId::new(x, 8_190).expect("on the grid"));
-        player.register().await.expect("all nodes are up");
-        let claimed = player.command(Command::Claim { field, character: CharacterId(0) }).await;
+        player.submit(Command::Register).await.expect("all nodes are up");
+        let claimed = player
+            .submit(Submission::from(Command::Claim { field, character: CharacterId(0) }).without_registration())
+            .await;
         assert_eq!(claimed.is_ok(), name == "scrat", "{claimed:?}");
     }
 }

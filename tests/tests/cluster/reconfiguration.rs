@@ -9,7 +9,7 @@ use placement::ShardId;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use wire::Change;
-use world::{CharacterId, FieldId, Rejection};
+use world::{CharacterId, Command, FieldId, Rejection};
 
 const SHARDS: u32 = 8;
 
@@ -37,9 +37,9 @@ fn spare(operator: &Operator, history: &History) -> Vec<FieldId> {
 fn claim(operator: &Operator, fields: &[FieldId]) -> Result<(), Error> {
     operator.run(async {
         let farmer = operator.client().player("latecomer")?;
-        farmer.register().await?;
+        farmer.submit(Command::Register).await?;
         for field in fields {
-            farmer.claim(*field, CharacterId(0)).await?;
+            farmer.submit(Command::Claim { field: *field, character: CharacterId(0) }).await?;
         }
         Ok(())
     })

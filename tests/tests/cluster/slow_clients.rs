@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use wire::client::MAX_FIELDS;
 use wire::codec::encode;
 use wire::{Answer, AnswerBody, Level, Query, Reply, Request};
-use world::{CharacterId, FieldId};
+use world::{CharacterId, Command, FieldId};
 
 /// The connections that always exist: the operator's, and two of the node's own gateway, for players and for viewers.
 const OWN_CONNECTIONS: u64 = 3;
@@ -109,8 +109,8 @@ fn dead_clients_lose_their_places_and_their_watches_and_the_others_are_served_me
         // The watched land has to change, so that there is something to send. (A program for each claim would take a connection of its own, and
         // keep it for ten seconds if this machine is too busy to send its close frame.)
         let changed = operator.run(async {
-            scrat.claim(field(), CharacterId(0)).await?;
-            scrat.abandon(field()).await
+            scrat.submit(Command::Claim { field: field(), character: CharacterId(0) }).await?;
+            scrat.submit(Command::Abandon { field: field() }).await
         });
         claims += 1;
         assert!(changed.is_ok(), "{changed:?}");

@@ -1,9 +1,9 @@
 //! A purchase or trade fails if its field has changed since it was offered, in the command line and in the SDK.
 
-use client::PurchaseError;
+use client::Error;
 use cluster_tests::{Cluster, SMALL};
 use serde_json::json;
-use world::{Acorns, FieldId};
+use world::{Acorns, FieldId, Rejection};
 
 #[test]
 fn an_offer_lapses_when_its_field_is_abandoned_and_claimed_again_but_not_when_it_is_planted() {
@@ -41,8 +41,10 @@ fn the_command_line_and_the_sdk_buy_only_the_version_that_they_name() {
 
     cli.json("offer 30980,8190 30 --as sid", 0);
     let ellie = operator.client().player("ellie").expect("a name");
-    let refused = operator.run(ellie.buy_seen(field, Acorns(30), 5));
-    assert!(matches!(refused, Err(PurchaseError::FieldChanged(..))), "{refused:?}");
-    operator.run(ellie.buy_seen(field, Acorns(30), 7)).expect("it is as she saw it");
+    let refused = operator.run(ellie.submit(world::Command::Buy { field, at_most: Acorns(30), version: Some(5) }));
+    assert!(matches!(refused, Err(Error::Rejected(Rejection::FieldChanged { .. }, _))), "{refused:?}");
+    operator
+        .run(ellie.submit(world::Command::Buy { field, at_most: Acorns(30), version: Some(7) }))
+        .expect("it is as she saw it");
     cluster.end();
 }

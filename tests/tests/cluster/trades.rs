@@ -10,7 +10,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
-use world::{Acorns, CharacterId, FieldId, Goods, PlayerName, Rejection, Trade, TradeId, TradeState};
+use world::{Acorns, Bargain, CharacterId, Command, FieldId, Goods, PlayerName, Rejection, Trade, TradeId, TradeState};
 
 /// Pairs of players who trade with each other all the time.
 const PAIRS: u32 = 12;
@@ -38,8 +38,8 @@ impl Pair {
             row.into_iter().find(|field| client.terrain().at(*field).claimable()).expect("a row has land")
         });
         for (player, field) in players.iter().zip(fields) {
-            player.register().await?;
-            player.claim(field, CharacterId(0)).await?;
+            player.submit(Command::Register).await?;
+            player.submit(Command::Claim { field, character: CharacterId(0) }).await?;
         }
         Ok(Self { players, fields })
     }
@@ -49,7 +49,7 @@ impl Pair {
         let id = self.offer().await?;
         let taker = &self.players[1];
         loop {
-            match taker.accept_trade(id).await {
+            match taker.submit(Bargain::Accept(id)).await {
                 // An earlier attempt without an answer has done it.
                 Ok(_) | Err(Error::Rejected(Rejection::TradeEnded { state: TradeState::Done, .. }, _)) => break,
                 Err(Error::Rejected(Rejection::TradeEnded { state: TradeState::UnderWay, .. }, _)) => {
@@ -74,8 +74,8 @@ impl Pair {
         let goods = |field, acorns| Goods { fields: vec![field], acorns: Acorns(acorns) };
         let (gives, wants) = (goods(self.fields[0], 3), goods(self.fields[1], 0));
         loop {
-            match giver.offer_trade(taker.name(), gives.clone(), wants.clone(), OFFER_LIFETIME).await {
-                Ok(offered) => return Ok(offered.trade.offer.id),
+            match giver.submit(Bargain::offer(taker.name(), gives.clone(), wants.clone(), OFFER_LIFETIME)).await {
+                Ok(offered) => return Ok(offered.trade().expect("a trade").offer.id),
                 // Perhaps it was made all the same; if not, it is made again.
                 Err(Error::Unavailable { .. }) => {}
                 Err(error) => return Err(error),

@@ -4,20 +4,25 @@ use crate::packed_fields::PackedFields;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::fmt;
+use wire::accounts::{RecordQuery, RecordReply};
 use wire::{
-    ClientId, DirectoryAnswer, Holdings, LedHoldings, Level, NodeReport, Receipt, ReplicaChecksums, ReplicaReport,
-    RequestNo, UpgradeReport,
+    Cheered, ClientId, DirectoryAnswer, Holdings, LedHoldings, Level, NodeReport, Receipt, ReplicaChecksums,
+    ReplicaReport, RequestNo, UpgradeReport,
 };
+use world::action::Acted;
 use world::{Block, Census, ChunkId, FieldId, FieldView, Outcome, PlayerName, PlayerView, Rect, Trade};
 
 impl Read {
     /// The level used if neither the caller nor the map names one: strong for single things, quick for views of land.
     pub fn usual_level(&self) -> Level {
         match self {
-            Self::Field(_) | Self::Wallet(_) | Self::Player(_) | Self::Trades(_) => Level::Strong,
-            Self::View(_) | Self::Watch(_) | Self::Changes { .. } | Self::Estate(_) | Self::Census(_) => {
-                Level::Eventual
-            }
+            Self::Field(_) | Self::Wallet(_) | Self::Player(_) | Self::Trades(_) | Self::Record(_) => Level::Strong,
+            Self::View(_)
+            | Self::Cheers(_)
+            | Self::Watch(_)
+            | Self::Changes { .. }
+            | Self::Estate(_)
+            | Self::Census(_) => Level::Eventual,
         }
     }
 }
@@ -55,6 +60,7 @@ pub struct Given {
 
 /// A read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Read {
     /// One field.
     Field(FieldId),
@@ -85,10 +91,17 @@ pub enum Read {
     Census(Block),
     /// The trades that a player is party to, from the player's own shard.
     Trades(PlayerName),
+    /// The cheers in a rectangle. The answer is a view without fields.
+    #[doc(hidden)]
+    Cheers(Rect),
+    /// A record of an action, from the shard of its bucket.
+    #[doc(hidden)]
+    Record(RecordQuery),
 }
 
 /// The answer to an operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Success {
     /// The command was executed, or rejected by the rules.
     Command {
@@ -155,7 +168,13 @@ pub enum Success {
         /// One receipt per shard, ordered by shard.
         receipts: Vec<Receipt>,
     },
-    /// The shard's members are now as requested, or the result is in the [`Details`](crate::Details).
+    /// The result of an action.
+    Acted(Box<Acted>, Receipt),
+    /// Where a cheer is stored.
+    Cheered(Cheered),
+    /// The record that was asked for.
+    Record(Box<RecordReply>, Receipt),
+    /// The shard's members are now as requested.
     Changed,
     /// The directory's answer.
     Directory(Box<DirectoryAnswer>),
@@ -178,6 +197,8 @@ impl Success {
             Self::Command { receipt, .. }
             | Self::Trades { receipt, .. }
             | Self::Field { receipt, .. }
+            | Self::Acted(_, receipt)
+            | Self::Record(_, receipt)
             | Self::Wallet { receipt, .. } => std::slice::from_ref(receipt),
             Self::Settled { receipts, .. }
             | Self::View { receipts, .. }
@@ -185,6 +206,7 @@ impl Success {
             | Self::Estate { receipts, .. }
             | Self::Census { receipts, .. } => receipts,
             Self::Changed
+            | Self::Cheered(_)
             | Self::Directory(_)
             | Self::Node(_)
             | Self::Shards(_)

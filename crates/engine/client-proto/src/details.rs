@@ -1,9 +1,7 @@
-//! What an outcome has besides its [`Success`](crate::Success) or [`Failure`](crate::Failure), whose shapes are released.
+//! What any outcome may carry besides its result: cheers, and how a read has met its consistency.
 
 use std::time::Duration;
-use wire::accounts::RecordReply;
-use wire::{CheerCounts, Cheered, Receipt, Sla};
-use world::action::Acted;
+use wire::{CheerCounts, Sla};
 
 /// The details of one operation's outcome.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -15,12 +13,6 @@ pub struct Details {
     pub sla: Option<Box<SlaResult>>,
     /// For a bounded read that replicas have refused: the lowest staleness bound that one of them could prove.
     pub refused_bound_ms: Option<u64>,
-    /// For a cheer: where it is stored.
-    pub cheered: Option<Box<Cheered>>,
-    /// For an action: its result.
-    pub acted: Option<Box<(Acted, Receipt)>>,
-    /// For a query of a record: the reply.
-    pub record: Option<Box<RecordReply>>,
 }
 
 /// How a read under an SLA has ended.

@@ -2,16 +2,15 @@
 //!
 //! Invariant: a part is in exactly one [`Progress`] state. Timers and labels of earlier states are ignored.
 
-use crate::api::{Applied, Given, wants_leader};
+use crate::api::{Applied, wants_leader};
 use crate::options::Options;
 use crate::retry_history::RetryHistory;
 use crate::slab::{Key, Slab};
 use crate::timers::{Now, TimerHeap, TimerQueue};
 use paxos::NodeId;
 use std::collections::VecDeque;
-use wire::accounts::ActionCall;
-use wire::{Change, DirectoryAsk, Level, Query, RequestNo, UpgradeOrder};
-use world::{Bargain, Bucket, Cheer, Command, FeatureLevel, Millis, PlayerName, Purchase};
+use wire::{Change, DirectoryAsk, Envelope, Level, Query, RequestNo, Ticket, UpgradeOrder};
+use world::{Bucket, FeatureLevel, Millis, PlayerName};
 
 /// The year 3000. A shard refuses a command with this deadline, and reveals its log time. A command gets this deadline only while none of
 /// its earlier attempts can take effect.
@@ -45,20 +44,15 @@ pub(crate) enum Target {
 
 #[derive(Debug)]
 pub(crate) enum Body {
-    /// `given` is the numbering of another client, if the command is not numbered by this one.
-    Command {
-        number: RequestNo,
-        given: Option<Given>,
-        deadline: Millis,
-        player: PlayerName,
-        mutation: Mutation,
+    /// `is_given` says that another client has numbered the command.
+    Write {
+        envelope: Envelope,
+        is_given: bool,
     },
     Read {
         query: Query,
         level: Level,
     },
-    Cheer(Cheer),
-    Action(Box<ActionCall>),
     Change(Change),
     Directory(DirectoryAsk),
     Node,
@@ -66,14 +60,6 @@ pub(crate) enum Body {
     Upgrade(UpgradeOrder),
     Checksums,
     Holdings(PlayerName),
-}
-
-/// A player's write.
-#[derive(Clone, Debug)]
-pub(crate) enum Mutation {
-    Do(Command),
-    Bargain(Box<Bargain>),
-    Purchase(Purchase),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,13 +81,22 @@ impl Part {
         self.progress
     }
 
+    pub fn envelope(&self) -> Option<&Envelope> {
+        if let Body::Write { envelope, .. } = &self.body { Some(envelope) } else { None }
+    }
+
     pub fn is_command(&self) -> bool {
-        matches!(self.body, Body::Command { .. })
+        self.envelope().and_then(Envelope::ticket).is_some()
+    }
+
+    /// Whether this is a write that any node accepts.
+    pub fn is_leaderless(&self) -> bool {
+        self.envelope().is_some_and(|envelope| !envelope.needs_leader())
     }
 
     /// Whether the command was numbered by another client.
     pub fn is_given(&self) -> bool {
-        matches!(self.body, Body::Command { given: Some(_), .. })
+        matches!(self.body, Body::Write { is_given: true, .. })
     }
 
     /// Whether this is a report, which is asked for once and from one node.
@@ -112,11 +107,10 @@ impl Part {
     /// Whether only the leader can answer this part.
     pub fn asks_leader(&self) -> bool {
         match self.body {
-            Body::Command { .. } | Body::Action(_) | Body::Change(_) | Body::Directory(_) => true,
+            Body::Write { ref envelope, .. } => envelope.needs_leader(),
+            Body::Change(_) | Body::Directory(_) => true,
             Body::Read { level, .. } => wants_leader(level),
-            Body::Cheer(_) | Body::Node | Body::Shards | Body::Upgrade(_) | Body::Checksums | Body::Holdings(_) => {
-                false
-            }
+            Body::Node | Body::Shards | Body::Upgrade(_) | Body::Checksums | Body::Holdings(_) => false,
         }
     }
 
@@ -128,16 +122,16 @@ impl Part {
     /// Whether the part may have taken effect, as far as is known.
     pub fn applied(&self) -> Applied {
         let flying = matches!(self.progress, Progress::InFlight { .. });
-        let is_write = matches!(self.body, Body::Command { .. } | Body::Action(_));
+        let is_write = self.envelope().is_some_and(Envelope::needs_leader);
         let maybe = is_write && (self.retries.lost || flying || !self.retries.open.is_empty());
-        // A node forwards a cheer before it knows whether it can store it, so even a refused one may be decided.
-        let maybe = maybe || matches!(self.body, Body::Cheer(_)) && (flying || self.retries.last_failure.is_some());
+        // A node forwards a leaderless write before it knows whether it can store it, so even a refused one may be decided.
+        let maybe = maybe || self.is_leaderless() && (flying || self.retries.last_failure.is_some());
         if maybe { Applied::Unknown } else { Applied::No }
     }
 
     /// Whether this is a command with the deadline [`FAR_FUTURE`].
     pub fn probes_log_time(&self) -> bool {
-        matches!(self.body, Body::Command { deadline: FAR_FUTURE, .. })
+        self.envelope().and_then(Envelope::ticket).is_some_and(|ticket| ticket.deadline == FAR_FUTURE)
     }
 
     /// Whether any replica can answer this at once and no attempt has been given up yet.
@@ -151,31 +145,30 @@ impl Body {
     /// The feature level with which this kind of request was introduced.
     pub fn since(&self) -> FeatureLevel {
         match self {
-            Self::Command { mutation: Mutation::Do(command), .. } => command.since(),
-            Self::Command { mutation: Mutation::Purchase(purchase), .. } => purchase.since(),
-            Self::Command { mutation: Mutation::Bargain(_), .. }
-            | Self::Upgrade(_)
-            | Self::Checksums
-            | Self::Holdings(_) => FeatureLevel::LEVELLED,
+            Self::Write { envelope, .. } => envelope.since(),
+            Self::Upgrade(_) | Self::Checksums | Self::Holdings(_) => FeatureLevel::LEVELLED,
             Self::Directory(ask) => ask.since(),
             Self::Read { query, .. } => query.clone().for_level(FeatureLevel::FIRST).since(),
-            Self::Cheer(_) | Self::Action(_) => FeatureLevel::THIRD,
             Self::Change(change) => change.since(),
             Self::Node | Self::Shards => FeatureLevel::FIRST,
         }
     }
 
+    fn ticket_mut(&mut self) -> Option<&mut Ticket> {
+        if let Self::Write { envelope, .. } = self { envelope.ticket_mut() } else { None }
+    }
+
     /// Gives a command another number.
     pub fn renumber(&mut self, to: RequestNo) {
-        if let Self::Command { number, .. } = self {
-            *number = to;
+        if let Some(ticket) = self.ticket_mut() {
+            ticket.number = to;
         }
     }
 
     /// Gives a command another deadline.
     pub fn set_deadline(&mut self, to: Millis) {
-        if let Self::Command { deadline, .. } = self {
-            *deadline = to;
+        if let Some(ticket) = self.ticket_mut() {
+            ticket.deadline = to;
         }
     }
 }

@@ -24,8 +24,6 @@ pub(crate) struct Gather {
     from: Option<NodeId>,
     /// Whether trades must appear atomic, although each shard answers at a different moment.
     atomic: bool,
-    /// Whether only the cheers of the view are wanted.
-    cheers_only: bool,
     /// The previous round's result and the number of rounds, if this is a reread.
     before: Option<(PackedFields, u32)>,
     parts: Vec<Key>,
@@ -75,10 +73,12 @@ pub(crate) fn split(seed: WorldSeed, routes: &Routes, read: Read, level: Option<
         Read::Field(field) => alone(Bucket::of_chunk(seed, field.chunk()), Query::Field(field)),
         Read::Wallet(player) => alone(Bucket::of_player(seed, &player), Query::Player(player)),
         Read::Trades(player) => alone(Bucket::of_player(seed, &player), Query::Trades(player)),
-        Read::View(rect) | Read::Watch(rect) => {
+        Read::Record(query) => alone(query.bucket(seed), Query::Record(Box::new(query))),
+        Read::View(rect) | Read::Cheers(rect) | Read::Watch(rect) => {
             let rows = holders_of(seed, routes, rect);
             let query = match read {
                 Read::View(_) => Query::View(rect),
+                Read::Cheers(_) => Query::Cheers(rect),
                 _ => Query::Changes { rect, seen: None, wait_ms: 0 },
             };
             Split::Many(rows.into_iter().map(|row| part(routes.rows()[row].first, query.clone())).collect())
@@ -144,8 +144,8 @@ fn holders(seed: WorldSeed, routes: &Routes, block: Block) -> Vec<usize> {
 /// The most parts that `read` can have.
 pub(crate) fn parts(routes: &Routes, read: Read) -> usize {
     match read {
-        Read::Field(_) | Read::Wallet(_) | Read::Trades(_) => 1,
-        Read::View(rect) | Read::Watch(rect) | Read::Changes { rect, .. } => {
+        Read::Field(_) | Read::Wallet(_) | Read::Trades(_) | Read::Record(_) => 1,
+        Read::View(rect) | Read::Cheers(rect) | Read::Watch(rect) | Read::Changes { rect, .. } => {
             rect.chunks().count().min(routes.rows().len())
         }
         Read::Player(_) | Read::Estate(_) | Read::Census(_) => routes.rows().len() + 1,
@@ -208,18 +208,13 @@ pub(crate) fn single(unpacked: ShardReply, receipt: Receipt) -> Option<Success> 
 }
 
 impl Gather {
-    pub fn new(
-        (read, level, from): (Read, Option<Level>, Option<NodeId>),
-        (atomic, cheers_only): (bool, bool),
-        parts: Vec<Key>,
-    ) -> Self {
+    pub fn new((read, level, from): (Read, Option<Level>, Option<NodeId>), atomic: bool, parts: Vec<Key>) -> Self {
         let left = parts.len();
         Self {
             read,
             level,
             from,
             atomic,
-            cheers_only,
             before: None,
             parts,
             left,
@@ -239,10 +234,6 @@ impl Gather {
         (self.read, self.level, self.from)
     }
 
-    pub fn is_cheers_only(&self) -> bool {
-        self.cheers_only
-    }
-
     /// Sets the previous round's result.
     #[must_use]
     pub fn after(self, before: Option<(PackedFields, u32)>) -> Self {
@@ -260,7 +251,7 @@ impl Gather {
         let Success::View { fields, .. } = success else { return None };
         let again = match &self.before {
             None => fields.len() > 1,
-            // Stop counting claims and abandons after a few rounds, or busy land would be reread forever.
+            // Stop counting fields that become owned or free after a few rounds, or busy land would be reread forever.
             Some((before, rounds)) => fields.has_changed_hands(before, *rounds < REREADS_BEFORE_BACKOFF),
         };
         (self.atomic && again).then(|| self.before.as_ref().map_or(1, |(_, rounds)| rounds + 1))
@@ -342,7 +333,13 @@ impl Gather {
             Read::Census(_) => {
                 Success::Census { cells: std::mem::take(&mut self.cells).into_iter().collect(), receipts }
             }
-            Read::View(_) | Read::Watch(_) | Read::Changes { .. } | Read::Field(_) | Read::Trades(_) => {
+            Read::View(_)
+            | Read::Watch(_)
+            | Read::Changes { .. }
+            | Read::Field(_)
+            | Read::Trades(_)
+            | Read::Record(_)
+            | Read::Cheers(_) => {
                 let fields = PackedFields::of(std::mem::take(&mut self.fields));
                 Success::View { fields, receipts }
             }

@@ -7,7 +7,7 @@ use paxos::{Incarnation, NodeId, Recovered, Slot};
 use placement::{BootHistory, Founding, KeyId, PeerBoots, PolicyBook, ShardId, ShardInfo, ShardMap, WorldId};
 use primitives::{Cheer, FeatureLevel};
 use shard::StoredCheckpoint;
-use shard::game::Ruleset;
+use shard::game::RuleBook;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use wire::{Hold, NodeReport, Roster};
@@ -54,7 +54,7 @@ pub struct HostConfig {
     /// The shard map as this node last knew it.
     pub map: ShardMap,
     /// The rule book that a shard with an empty log starts with.
-    pub rules: Ruleset,
+    pub rules: RuleBook,
     /// The interval between two probes of a peer.
     pub probe_interval: Micros,
     /// A peer that has not answered for this long is suspected.

@@ -14,7 +14,7 @@ use shard::{ConnId, Replica};
 pub(crate) use shard::{MS, SECOND};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use wire::peer::Frame;
-use wire::{Answer, AnswerBody, ClientId, Envelope, Level, NodeFigures, NodeReport, Query, Request, Roster};
+use wire::{Answer, AnswerBody, ClientId, Envelope, Level, NodeFigures, NodeReport, Query, Request, Roster, Ticket};
 use wire::{Hold, RequestBody, RequestNo};
 use world::rules::World;
 use world::{CharacterId, Command, FeatureLevel, FieldId, Millis, PlayerName, TerrainMap, WorldSeed};
@@ -52,7 +52,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
         is_founding_final: false,
         first_map: map.clone(),
         map: map.clone(),
-        rules: World::ice_age().rules.into(),
+        rules: World::ice_age().without_mechanics().rules,
         probe_interval: 250 * MS,
         election_timeout: SECOND,
         lease_grant: SECOND,
@@ -345,8 +345,8 @@ impl Nodes {
 
     fn submit(&mut self, node: NodeId, shard: ShardId, player: PlayerName, command: Command) -> u64 {
         let (client, number, deadline) = (ClientId(9), RequestNo(self.requests + 1), self.now().wall.plus(10_000));
-        let envelope = Envelope { client, number, floor: number, deadline, player, command };
-        self.ask(node, RequestBody::Command { shard, envelope })
+        let envelope = Envelope::Command(Ticket { client, number, floor: number, deadline, player }, command);
+        self.ask(node, RequestBody::Write { shard, envelope })
     }
 
     /// Sends a player's command to the only shard, and runs until the cluster is idle.

@@ -1,7 +1,7 @@
 //! What the host knows when it steps a replica: the time, the lease, proofs of freshness, and cluster-wide settings.
 
 use crate::clock::Mono;
-use crate::game::{OutboxCheers, Ruleset};
+use crate::game::{OutboxCheers, RuleBook};
 use paxos::Slot;
 use primitives::FeatureLevel;
 
@@ -16,7 +16,7 @@ pub struct StepContext<'a> {
     /// The cluster's feature level: every program that may start on its data reads this level.
     pub cluster: FeatureLevel,
     /// The latest rules that an operator has applied, if this node knows of any.
-    pub rules: Option<&'a Ruleset>,
+    pub rules: Option<&'a RuleBook>,
     /// The cheers in the node's outbox, unless it is empty.
     pub cheers: Option<OutboxCheers<'a>>,
 }

@@ -21,11 +21,13 @@ const VERSIONED: [&str; 1] = ["Head"];
 
 /// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
 /// defaults, so that the first release can still read such values.
-const EXTENDED: [(&str, usize); 19] = [
+const EXTENDED: [(&str, usize); 21] = [
     ("Answer", 2),
     ("Answers", 3),
     ("Building", 4),
     ("Channel", 3),
+    ("Command::Build", 2),
+    ("Command::Buy", 2),
     ("ErrandHistory", 3),
     ("LandHead", 4),
     ("Payment", 4),
@@ -95,7 +97,7 @@ fn lines() -> BTreeSet<String> {
     }
     // The tracer finds all variants of a nested enum only if that enum is also traced on its own.
     trace! {
-        wire::Level, world::Terrain, world::Deed, world::command::EntryKind, world::trade::Odd, world::TradeState,
+        wire::Level, world::Terrain, world::Deed, world::EntryKind, world::trade::Odd, world::TradeState,
         world::Bargain, world::Rejection, world::Outcome, world::Command, world::errand::Site, world::errand::Chore,
         paxos::quorum::QuorumSpec, paxos::Value, paxos::Message, wire::peer::PeerMessage, wire::Change,
         wire::peer::ShardChange, wire::Query, wire::Reply, wire::Refusal, wire::UpgradeOrder,
@@ -112,10 +114,12 @@ fn lines() -> BTreeSet<String> {
         wire::vitals::Service, wire::vitals::VitalsAsk,
         wire::BackupAsk, wire::BackupAnswer, wire::RecoveryAsk, wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
         wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>, primitives::AccessKey, world::PageKey,
-        world::land::PhaseFormat, world::land::IntentFormat, world::land::PageFormats
+        world::land::PhaseFormat, world::land::IntentFormat, world::land::PageFormats,
+        world::released::CommandVariants, world::released::ChoreVariants, wire::released::RequestBodyVariants, wire::released::ItemVariants
     }
     let registry = tracer.registry().expect("every nested enum is traced");
-    registry.iter().flat_map(|(name, format)| container(name, format)).collect()
+    // `splice!` adds the variants of `NameVariants` to the encoding of `Name`.
+    registry.iter().flat_map(|(name, format)| container(name.trim_end_matches("Variants"), format)).collect()
 }
 
 fn container(name: &str, format: &ContainerFormat) -> Vec<String> {

@@ -6,7 +6,7 @@ use crate::{Genesis, Mono, Replica, ShardMessage, StepContext};
 use paxos::{Message, NodeId, QuorumSystem, Recovered, Slot};
 use placement::{ShardId, ShardInfo};
 use std::collections::VecDeque;
-use wire::{AnswerBody, ClientId, Envelope, RequestNo};
+use wire::{AnswerBody, ClientId, Envelope, RequestNo, Ticket};
 use world::rules::{Crop, World};
 use world::{
     Acorns, Bucket, CharacterId, Command, CropId, FeatureLevel, FieldId, Millis, PlayerName, RuleBook, Terrain,
@@ -22,7 +22,9 @@ pub(crate) fn rules() -> RuleBook {
     let grows_on = Terrain::ALL.into_iter().collect();
     let crop = Crop { name, glyph: 'm', about, ripens_after_ms: 0, yields: Acorns(3), tending: 0, grows_on };
     // Wallets begin empty, so that they hold only what a harvest pays.
-    RuleBook { starting_acorns: Acorns(0), crops: vec![crop], ..World::ice_age().rules }
+    let mut rules = World::ice_age().without_mechanics().rules;
+    (rules.starting_acorns, rules.crops) = (Acorns(0), vec![crop]);
+    rules
 }
 
 pub(crate) const ALL: (Bucket, Bucket) = (Bucket(0), Bucket(u16::MAX));
@@ -31,7 +33,7 @@ fn replica(me: NodeId, voters: &[NodeId], buckets: (Bucket, Bucket), recovered: 
     let voters = voters.to_vec();
     let quorum = QuorumSystem::majority(voters.clone()).unwrap();
     let info = ShardInfo { shard: ShardId(1), first: buckets.0, last: buckets.1, voters, configuration: 0, read: None };
-    let genesis = Genesis { seed: SEED, rules: rules().into(), buckets };
+    let genesis = Genesis { seed: SEED, rules: rules(), buckets };
     Replica::new(&info, me, genesis, quorum, recovered, None).unwrap()
 }
 
@@ -50,7 +52,7 @@ pub(crate) fn origin(id: u64) -> Origin {
 
 pub(crate) fn envelope(number: u64, player: PlayerName, command: Command) -> Envelope {
     let (client, number, deadline) = (ClientId(1), RequestNo(number), Millis(100_000));
-    Envelope { client, number, floor: number, deadline, player, command }
+    Envelope::Command(Ticket { client, number, floor: number, deadline, player }, command)
 }
 
 /// The answers with their request ids, in order.
@@ -125,7 +127,7 @@ impl Solo {
 
     pub(crate) fn command(&mut self, player: PlayerName, command: Command) {
         self.requests += 1;
-        self.replica.handle_command(origin(self.requests), envelope(self.requests, player, command));
+        self.replica.handle_write(origin(self.requests), envelope(self.requests, player, command));
         self.run();
     }
 
@@ -259,5 +261,5 @@ pub(crate) fn named(name: &str) -> PlayerName {
 
 /// Sends a registration of `name` as request number `id`, without stepping the replica.
 pub(crate) fn register(replica: &mut Replica, id: u64, name: &str) {
-    replica.handle_command(origin(id), envelope(id, named(name), Command::Register));
+    replica.handle_write(origin(id), envelope(id, named(name), Command::Register));
 }

@@ -3,15 +3,17 @@
 //! A client opens one stream, sends [`Hello`] and receives a [`Greeting`]. From then on, each frame it sends is a list
 //! of [`Request`]s and each frame it receives is a list of [`Answer`]s: one answer for each request, in any order.
 
+mod envelope;
 mod handshake;
 mod query;
 mod report;
 
+pub use envelope::{ClientId, Envelope, RequestNo, Ticket};
 pub use handshake::{Greeting, Hello, Welcome};
 pub use query::{MAX_FIELDS, Query, Reply};
 pub use report::{NodeFigures, NodeReport, ReplicaReport};
 
-use crate::accounts::{ActionCall, KeyReport, TokenAnswer, TokenAsk};
+use crate::accounts::{KeyReport, TokenAnswer, TokenAsk};
 use crate::audit::AuditReport;
 use crate::checksums::ReplicaChecksums;
 use crate::cheers::{CheerCounts, Cheered};
@@ -25,9 +27,8 @@ use crate::{
 use paxos::{NodeId, Slot};
 use placement::{Level, ReadLevels, ShardId};
 use serde::{Deserialize, Serialize};
-use std::fmt;
 use world::action::Acted;
-use world::{Bargain, Bucket, Cheer, Command, FeatureLevel, Millis, Outcome, PlayerName, Purchase};
+use world::{Bucket, Millis, Outcome, PlayerName};
 
 /// The version of this protocol, which is also part of the ALPN name.
 pub const VERSION: u32 = 1;
@@ -35,63 +36,6 @@ pub const VERSION: u32 = 1;
 /// Requests with an id from here on serve no player: they are the auditor's or a tool's. A node neither samples them nor counts them as
 /// demand.
 pub const FIRST_INTERNAL_ID: u64 = u64::MAX - u32::MAX as u64;
-
-/// Identifies one SDK instance, not a player: 128 random bits.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct ClientId(pub u128);
-
-impl fmt::Debug for ClientId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "client {:08x}", self.0 >> 96)
-    }
-}
-
-/// The number of a command. Each client counts its own, from 1.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct RequestNo(pub u64);
-
-/// A command with its idempotency key, so that it takes effect exactly once however often it is sent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Envelope {
-    /// The client that sends it.
-    pub client: ClientId,
-    /// The command's number; a retry keeps it.
-    pub number: RequestNo,
-    /// The client's lowest number that still has no answer. Answers below it may be forgotten, and commands below it
-    /// are refused.
-    pub floor: RequestNo,
-    /// A time on the log's clock: from then on the command is `Expired` and never applied.
-    pub deadline: Millis,
-    /// The player who acts.
-    pub player: PlayerName,
-    /// The command itself.
-    pub command: Command,
-}
-
-impl Envelope {
-    /// Everything but the command.
-    pub fn ticket(&self) -> Ticket {
-        let Self { client, number, floor, deadline, player, .. } = *self;
-        Ticket { client, number, floor, deadline, player }
-    }
-}
-
-/// A request's idempotency key, deadline and player; see [`Envelope`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Ticket {
-    /// The client that sends it.
-    pub client: ClientId,
-    /// The request's number; a retry keeps it.
-    pub number: RequestNo,
-    /// The client's lowest number that still has no answer.
-    pub floor: RequestNo,
-    /// From then on, on the log's clock, it is never applied.
-    pub deadline: Millis,
-    /// The player who acts.
-    pub player: PlayerName,
-}
 
 /// One query or command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -112,22 +56,15 @@ impl Request {
 
 /// What a request asks for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub enum RequestBody {
-    /// Executes a command.
-    Command {
-        /// The shard that the command belongs to, as far as the client knows.
+    /// Writes to a shard. [`released`](crate::released) has the encoding.
+    #[serde(skip)]
+    Write {
+        /// The write's shard, as far as the client knows. It counts only if the write [needs the leader](Envelope::needs_leader).
         shard: ShardId,
-        /// The command, and for whom.
+        /// The write.
         envelope: Envelope,
-    },
-    /// Buys a field at the version that the player saw; asked of the player's own shard.
-    Purchase {
-        /// The shard.
-        shard: ShardId,
-        /// The idempotency key.
-        ticket: Ticket,
-        /// The purchase.
-        purchase: Purchase,
     },
     /// Reads from a shard.
     Read {
@@ -182,30 +119,12 @@ pub enum RequestBody {
     Directory(DirectoryAsk),
     /// Asks where the shard with this bucket is.
     Locate(Bucket),
-    /// Offers a trade, accepts one or declines it; asked of the player's own shard.
-    Bargain {
-        /// The shard.
-        shard: ShardId,
-        /// The idempotency key.
-        ticket: Ticket,
-        /// What the player wants.
-        bargain: Box<Bargain>,
-    },
     /// Reads the node's data for a backup or a recovery.
     Backup(Box<BackupAsk>),
     /// Takes a step of a recovery without a majority.
     Recovery(Box<RecoveryAsk>),
-    /// Cheers a field. Any node accepts it.
-    Cheer(Cheer),
     /// Asks what the node's auditor has found.
     Audit,
-    /// Executes an action.
-    Action {
-        /// The shard that the action belongs to, as far as the client knows.
-        shard: ShardId,
-        /// The action.
-        call: Box<ActionCall>,
-    },
     /// Asks for a player's token.
     Token(Box<TokenAsk>),
     /// Asks which keys the node trusts and uses.
@@ -243,9 +162,7 @@ impl RequestBody {
             Self::Read { shard, query, level, .. } | Self::Gather { shard, query, level, .. } => {
                 Some((*shard, query, *level))
             }
-            Self::Command { .. }
-            | Self::Purchase { .. }
-            | Self::Bargain { .. }
+            Self::Write { .. }
             | Self::Change { .. }
             | Self::Node
             | Self::Shards
@@ -255,9 +172,7 @@ impl RequestBody {
             | Self::Directory(_)
             | Self::Backup(_)
             | Self::Recovery(_)
-            | Self::Cheer(_)
             | Self::Audit
-            | Self::Action { .. }
             | Self::Token(_)
             | Self::Keys
             | Self::Vitals(_)
@@ -338,11 +253,11 @@ pub enum AnswerBody {
     ReadLevels(u64, Box<ReadLevels>),
     /// Answers [`RequestBody::Backup`].
     Backup(Box<BackupAnswer>),
-    /// Answers [`RequestBody::Cheer`].
+    /// Answers [`Envelope::Cheer`].
     Cheered(Cheered),
     /// Answers [`RequestBody::Audit`].
     Audit(Box<AuditReport>),
-    /// Answers [`RequestBody::Action`]: the action is durable on a majority and applied.
+    /// Answers [`Envelope::Action`]: the action is durable on a majority and applied.
     Acted(Box<Acted>, Receipt),
     /// Answers [`RequestBody::Token`].
     Token(Box<TokenAnswer>),
@@ -434,19 +349,4 @@ pub enum Refusal {
     LeaseExpired,
     /// The data has an intent of a trade whose outcome is not known yet.
     BeingTraded,
-}
-
-impl Refusal {
-    /// The closest refusal of the first feature level, for clients that read no other.
-    #[must_use]
-    pub fn plain(&self) -> Self {
-        match self {
-            Self::LeaseExpired => Self::NotLeader { leader: None },
-            Self::BeingTraded => Self::Overloaded { retry_after_ms: 50 },
-            first => {
-                debug_assert_eq!(first.since(), FeatureLevel::FIRST, "a later refusal needs a fallback");
-                first.clone()
-            }
-        }
-    }
 }

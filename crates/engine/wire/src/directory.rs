@@ -7,20 +7,21 @@ use placement::homes::Home;
 use placement::planner::{Plan, ShardView};
 use placement::{ClusterPolicy, FaultTolerance, JobId, RotationStep, ShardId};
 use serde::{Deserialize, Serialize};
+use world::RuleBook;
 use world::rules::NotASuccessor;
-use world::{RuleBook, Ruleset};
 
 /// The cluster directory, with the game's rule book.
-pub type Directory = placement::Directory<Ruleset>;
+pub type Directory = placement::Directory<RuleBook>;
 /// A change to the [`Directory`].
-pub type Order = placement::Order<Ruleset>;
+pub type Order = placement::Order<RuleBook>;
 /// Why an [`Order`] was refused.
 pub type OrderError = placement::OrderError<NotASuccessor>;
 /// The part of the [`Directory`] that every node caches.
-pub type Roster = placement::Roster<Ruleset>;
+pub type Roster = placement::Roster<RuleBook>;
 
 /// A request to the directory. Repeating one has no further effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum DirectoryAsk {
     /// Lists the jobs.
     Jobs,
@@ -45,7 +46,8 @@ pub enum DirectoryAsk {
     /// Lists the regions.
     Regions,
     /// Puts this rule book into force in every shard. The mechanics stay as they are.
-    Adopt(#[serde(with = "world::rules::as_ruleset")] Box<RuleBook>),
+    #[serde(rename = "Adopt")]
+    AdoptKeepingMechanics(Box<RuleBook>),
     /// Asks which rules are in force.
     Rules,
     /// Asks which policy is in force, and whether it is met.
@@ -59,12 +61,14 @@ pub enum DirectoryAsk {
     },
     /// Takes a step of a key rotation.
     Rotate(Box<RotationStep>),
-    /// Puts this rule book and these mechanics into force in every shard.
-    AdoptRuleset(Box<Ruleset>),
+    /// Puts this rule book into force in every shard.
+    #[serde(rename = "AdoptRuleset")]
+    Adopt(Box<RuleBook>),
 }
 
 /// The directory's answer to a [`DirectoryAsk`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum DirectoryAnswer {
     /// The jobs, by number.
     Jobs(Vec<JobReport>),

@@ -6,9 +6,10 @@
 use crate::backup::{BackupAnswer, BackupAsk};
 use crate::client::{AnswerBody, Change, Query, Refusal, Reply, RequestBody};
 use crate::directory::{DirectoryAnswer, DirectoryAsk};
+use crate::history::{HistoryAnswer, HistoryAsk, HistoryCall, HistoryQuery, HistoryReply};
 use crate::peer::PeerMessage;
 use paxos::{Message, Value};
-use world::FeatureLevel;
+use world::{EventKind, FeatureLevel};
 
 impl PeerMessage {
     /// The feature level with which this message was introduced.
@@ -83,27 +84,18 @@ impl RequestBody {
     /// The feature level with which this request was introduced.
     pub fn since(&self) -> FeatureLevel {
         match self {
-            Self::Command { envelope, .. } => envelope.command.since(),
-            Self::Purchase { purchase, .. } => purchase.since(),
+            Self::Write { envelope, .. } => envelope.since(),
+            Self::History(ask) => ask.since(),
             Self::Read { query, .. } => query.since(),
             Self::Change { change, .. } => change.since(),
             Self::Directory(ask) => ask.since(),
             Self::Backup(ask) => ask.since(),
             Self::Vitals(_) => FeatureLevel::FOURTH,
-            Self::Recovery(_)
-            | Self::Cheer(_)
-            | Self::Audit
-            | Self::Action { .. }
-            | Self::Token(_)
-            | Self::History(_)
-            | Self::Keys => FeatureLevel::THIRD,
+            Self::Recovery(_) | Self::Audit | Self::Token(_) | Self::Keys => FeatureLevel::THIRD,
             Self::Node | Self::Shards => FeatureLevel::FIRST,
-            Self::Upgrade(_)
-            | Self::Checksums
-            | Self::Holdings(_)
-            | Self::Locate(_)
-            | Self::Gather { .. }
-            | Self::Bargain { .. } => FeatureLevel::LEVELLED,
+            Self::Upgrade(_) | Self::Checksums | Self::Holdings(_) | Self::Locate(_) | Self::Gather { .. } => {
+                FeatureLevel::LEVELLED
+            }
         }
     }
 }
@@ -142,6 +134,7 @@ impl AnswerBody {
     pub fn since(&self) -> FeatureLevel {
         match self {
             Self::Applied { outcome, .. } => outcome.since(),
+            Self::Settled { outcome, .. } => outcome.since().max(FeatureLevel::LEVELLED),
             Self::Read { reply, .. } => match reply {
                 Reply::Field(_)
                 | Reply::Fields(_)
@@ -157,20 +150,59 @@ impl AnswerBody {
             Self::Refused(refusal) => refusal.since(),
             Self::Directory(answer) => answer.since(),
             Self::Backup(answer) => answer.since(),
+            Self::History(answer) => answer.since(),
             Self::Vitals(_) | Self::Time(_) => FeatureLevel::FOURTH,
             Self::ReadLevels(..)
             | Self::Cheered(_)
             | Self::Audit(_)
             | Self::Acted(..)
             | Self::Token(_)
-            | Self::History(_)
             | Self::Keys(_) => FeatureLevel::THIRD,
             Self::Changed | Self::Node(_) | Self::Shards(_) => FeatureLevel::FIRST,
-            Self::Upgrade(_) | Self::Checksums(_) | Self::Holdings(_) | Self::Located(_) | Self::Settled { .. } => {
-                FeatureLevel::LEVELLED
-            }
+            Self::Upgrade(_) | Self::Checksums(_) | Self::Holdings(_) | Self::Located(_) => FeatureLevel::LEVELLED,
         }
     }
+}
+
+impl HistoryAsk {
+    fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Call(call) => call.since(),
+            Self::Poll(_) => FeatureLevel::THIRD,
+            Self::Reply(_, reply) => reply.since(),
+        }
+    }
+}
+
+impl HistoryAnswer {
+    fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Reply(reply) => reply.since(),
+            Self::Calls(calls) => calls.iter().map(|(_, call)| call.since()).fold(FeatureLevel::THIRD, Ord::max),
+        }
+    }
+}
+
+impl HistoryCall {
+    fn since(&self) -> FeatureLevel {
+        match &self.query {
+            HistoryQuery::Events(query) => of_events(query.filter.kinds.iter().copied()),
+            HistoryQuery::Ranking(_) => FeatureLevel::THIRD,
+        }
+    }
+}
+
+impl HistoryReply {
+    fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Events(page) => of_events(page.events.iter().map(|it| it.event.kind)),
+            Self::Ranking(_) | Self::Failed(_) => FeatureLevel::THIRD,
+        }
+    }
+}
+
+fn of_events(kinds: impl Iterator<Item = EventKind>) -> FeatureLevel {
+    kinds.map(EventKind::since).fold(FeatureLevel::THIRD, Ord::max)
 }
 
 impl BackupAsk {
@@ -214,9 +246,9 @@ impl DirectoryAsk {
             | Self::Move(..)
             | Self::Home(..)
             | Self::Regions
-            | Self::Adopt(_)
+            | Self::AdoptKeepingMechanics(_)
             | Self::Rules => FeatureLevel::LEVELLED,
-            Self::Policy | Self::ApplyPolicy { .. } | Self::Rotate(_) | Self::AdoptRuleset(_) => FeatureLevel::THIRD,
+            Self::Policy | Self::ApplyPolicy { .. } | Self::Rotate(_) | Self::Adopt(_) => FeatureLevel::THIRD,
         }
     }
 }

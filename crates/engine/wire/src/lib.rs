@@ -13,6 +13,7 @@
 //! | [`peer`], [`peer_handshake`], [`causes`] | the protocol between nodes |
 //! | [`news`] | change events from a node to its own gateway |
 //! | [`codec`], `field_rows` | encodings |
+//! | [`released`] | the released encodings of writes, and answers for older clients |
 //! | `feature_gates` | the feature level of each message |
 //!
 //! One frame is one length-prefixed MessagePack value. Between nodes, structs are arrays and payloads are raw bytes,
@@ -37,6 +38,7 @@ pub mod peer;
 pub mod peer_handshake;
 pub mod policy;
 pub mod receipt;
+pub mod released;
 pub mod session;
 pub mod shard_location;
 pub mod upgrade;

@@ -3,7 +3,7 @@
 use crate::codec;
 use placement::{PeerBoots, PolicyBook, WorldId};
 use serde::{Deserialize, Serialize};
-use world::Ruleset;
+use world::RuleBook;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// What a node says about itself before anything else. Until the receiver accepts it, neither sends the other more.
@@ -39,7 +39,7 @@ pub struct FileDigests {
 
 impl FileDigests {
     /// The fingerprints of these settings. Comments and layout in the files make no difference.
-    pub fn of(rules: &Ruleset, policies: &PolicyBook, replace_after_s: u64) -> Self {
+    pub fn of(rules: &RuleBook, policies: &PolicyBook, replace_after_s: u64) -> Self {
         let (rules, policies) = (xxh3_64(&codec::encode(rules)), xxh3_64(&codec::encode(policies)));
         Self { rules, policies, replace_after_s }
     }

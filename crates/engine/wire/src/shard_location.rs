@@ -3,7 +3,7 @@
 use paxos::NodeId;
 use placement::{ShardId, ShardInfo};
 use serde::{Deserialize, Serialize};
-use world::Ruleset;
+use world::RuleBook;
 
 /// A shard's location and node addresses. A node also pushes this, with request id 0, when the cluster's membership changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,7 +18,7 @@ pub struct ShardLocation {
     /// The shard's standbys: they can answer reads that need not be strong.
     pub standbys: Vec<NodeId>,
     /// The world's rules, if an operator has changed them and no shard was asked for.
-    pub rules: Option<Box<Ruleset>>,
+    pub rules: Option<Box<RuleBook>>,
     /// The merged shards that began within the row, or all if no shard was asked for.
     pub ended: Vec<ShardId>,
 }

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::timeout;
 use wire::{DirectoryAnswer, DirectoryAsk, PolicyReport, PolicySource};
-use world::WorldSpec;
+use world::World;
 use world::rules::Difference;
 
 /// How long other verbs wait for the report. The directory may have no leader.
@@ -104,11 +104,11 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
 fn parse(session: &Session<'_>, name: &str, text: &str, shards: u32) -> Result<ClusterPolicy, Failure> {
     let is_world = text.parse::<toml::Table>().is_ok_and(|table| table.contains_key("seed"));
     let policy = if is_world {
-        let world = WorldSpec::parse(name, text).map_err(Failure::usage)?;
+        let world = World::parse(name, text).map_err(Failure::usage)?;
         if world.seed != session.client.seed() {
             return Err(Failure::usage(format!("{name}: this is another world, since its seed or landscape differs")));
         }
-        if !session.client.ruleset().differences(&world.rules).is_empty() {
+        if !session.client.rules().differences(&world.rules).is_empty() {
             stdout::note(format_args!(
                 "{name}: its rules are not those in force: `icefarm admin rules apply` changes them"
             ));

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use wire::{DirectoryAnswer, DirectoryAsk};
-use world::{Ruleset, WorldSpec};
+use world::{RuleBook, World};
 
 /// Long enough for a shard to elect a new leader.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -36,7 +36,7 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
     let unread = |error: String| Failure::usage(format!("{}: {error}", file.display()));
     let bytes = std::fs::read(file).map_err(|error| unread(error.to_string()))?;
     let text = world::text::decode(bytes).map_err(|error| unread(error.to_string()))?;
-    let next = WorldSpec::parse(&file.display().to_string(), &text).map_err(Failure::usage)?;
+    let next = World::parse(&file.display().to_string(), &text).map_err(Failure::usage)?;
     if next.seed != session.client.seed() {
         return Err(Failure::usage(format!(
             "{}: this is another world, since its seed or landscape differs",
@@ -63,9 +63,9 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
         if !changes.is_empty() || version != now.version {
             // A cluster below feature level 3 knows only the first form.
             let ask = if now.mechanics.is_empty() && next.rules.mechanics.is_empty() {
-                DirectoryAsk::Adopt(Box::new(next.rules.book))
+                DirectoryAsk::AdoptKeepingMechanics(Box::new(next.rules))
             } else {
-                DirectoryAsk::AdoptRuleset(Box::new(next.rules))
+                DirectoryAsk::Adopt(Box::new(next.rules))
             };
             query_directory(session, &action, ask).await?;
         }
@@ -113,7 +113,7 @@ async fn wait(session: &Session<'_>, action: &str, wanted: u32) -> Result<(), Fa
 }
 
 /// Refuses to make an existing building the camp. Fields may have it already, and no player's shard has counted those.
-fn check_camp(now: &Ruleset, next: &Ruleset) -> Result<(), String> {
+fn check_camp(now: &RuleBook, next: &RuleBook) -> Result<(), String> {
     let id = next.mechanics.camps.as_ref().map(|camps| camps.building).filter(|id| now.mechanics.camp(*id).is_none());
     match id.and_then(|id| now.building(id)) {
         Some(building) => Err(format!(
@@ -126,8 +126,9 @@ fn check_camp(now: &Ruleset, next: &Ruleset) -> Result<(), String> {
 
 #[test]
 fn only_a_new_building_can_become_the_camp() {
-    let commons = WorldSpec::parse("commons", include_str!("../../../../maps/worlds/commons.toml")).unwrap().rules;
-    let (default, without_camps) = (WorldSpec::ice_age().rules, Ruleset::from(commons.book.clone()));
+    let commons = World::parse("commons", include_str!("../../../../maps/worlds/commons.toml")).unwrap().rules;
+    let (default, mut without_camps) = (World::ice_age().rules, commons.clone());
+    without_camps.mechanics = world::rules::Mechanics::default();
     assert_eq!([&default, &commons].map(|now| check_camp(now, &commons)), [Ok(()), Ok(())]);
     assert_eq!(check_camp(&commons, &without_camps), Ok(()));
     assert!(check_camp(&without_camps, &commons).unwrap_err().contains("add a new building"));

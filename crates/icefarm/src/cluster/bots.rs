@@ -4,19 +4,19 @@
 //! Sometimes it builds, helps a neighbour, delivers an order, or sells, buys or trades a field. It pauses in between as a person would.
 //! Bots use the SDK like any other program.
 
-use client::{Client, Error, Player, ReadOptions, Traded};
+use client::{Client, Error, Player, ReadOptions, Reply, Submission};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
-use world::command::EntryKind;
 use world::grid::CHUNK;
 use world::{
-    Acorns, Bargain, BuildingId, CharacterId, Command, CropId, Denial, FieldId, FieldView, Goods, Millis, Rect,
-    Rejection, Ruleset, TradeState,
+    Acorns, Bargain, BuildingId, CharacterId, Command, CropId, FieldId, FieldView, Goods, Millis, Rect, Rejection,
+    RuleBook, TradeState,
 };
+use world::{EntryKind, Outcome};
 
 /// The north-west corner of the bots' area, which the tour shows.
 const VILLAGE: (u32, u32) = (30_960, 8_180);
@@ -44,7 +44,7 @@ pub async fn run(client: Client, count: usize) {
         let name = format!("bot-{}", number + 1);
         match client.player(&name) {
             Ok(player) => {
-                let rules = client.ruleset();
+                let rules = client.rules();
                 bots.spawn(Bot::new(client.clone(), player, rules, number as u64).play());
             }
             Err(error) => tracing::warn!(name, %error, "this bot cannot play"),
@@ -56,7 +56,7 @@ pub async fn run(client: Client, count: usize) {
 struct Bot {
     client: Client,
     player: Player,
-    rules: Arc<Ruleset>,
+    rules: Arc<RuleBook>,
     home: (u64, u64),
     /// Whether its camp is at `home`, so that it cannot move.
     has_camp: bool,
@@ -66,7 +66,7 @@ struct Bot {
 }
 
 impl Bot {
-    fn new(client: Client, player: Player, rules: Arc<Ruleset>, number: u64) -> Self {
+    fn new(client: Client, player: Player, rules: Arc<RuleBook>, number: u64) -> Self {
         // Each start gives a different walk; the client's clock is random enough for that.
         let mut bot = Self {
             rng: client.time().0 ^ (number << 32) | 1,
@@ -117,7 +117,7 @@ impl Bot {
     }
 
     async fn play(mut self) {
-        while let Err(error) = self.player.register().await {
+        while let Err(error) = self.player.submit(Command::Register).await {
             tracing::debug!(player = %self.player.name(), %error, "not registered yet");
             sleep(RETRY_INTERVAL).await;
         }
@@ -125,13 +125,13 @@ impl Bot {
         loop {
             let pause = THINK_MS.0 + self.random_below(THINK_MS.1);
             sleep(Duration::from_millis(pause)).await;
-            self.rules = self.client.ruleset();
+            self.rules = self.client.rules();
             let Some(command) = self.take_turn().await else { continue };
-            match self.player.command(command).await {
-                Ok(done) => self.see(&done.field),
+            match self.player.submit(Submission::from(command).without_registration()).await {
+                Ok(done) => done.field().into_iter().for_each(|view| self.see(view)),
                 Err(Error::Rejected(rejection, _)) => self.learn(rejection),
                 Err(Error::Closed) => return,
-                Err(Error::Unavailable { .. } | Error::NotAllowed { .. } | Error::Invalid { .. }) => {
+                _ => {
                     sleep(RETRY_INTERVAL).await;
                 }
             }
@@ -235,7 +235,7 @@ impl Bot {
     async fn shop(&mut self) -> Option<Command> {
         let offers =
             self.neighbouring_fields().await?.into_iter().filter_map(|field| Some((field.price?, field.field)));
-        offers.min().map(|(at_most, field)| Command::Buy { field, at_most })
+        offers.min().map(|(at_most, field)| Command::Buy { field, at_most, version: None })
     }
 
     async fn neighbouring_fields(&self) -> Option<Vec<FieldView>> {
@@ -263,13 +263,13 @@ impl Bot {
             },
         };
         let accepted = if let Bargain::Accept(id) = wanted { Some(id) } else { None };
-        match (self.player.bargain(wanted, None).await, accepted) {
-            (Ok(Traded { trade, .. }), Some(_)) => {
+        match (self.player.submit(wanted).await, accepted) {
+            (Ok(Reply { outcome: Outcome::Trade(trade), .. }), Some(_)) => {
                 trade.offer.wants.fields.iter().for_each(|field| _ = self.land.remove(field));
                 self.land.extend(trade.offer.gives.fields.iter().map(|field| (*field, None)));
             }
             // One of the two no longer has what the trade needs. As long as the offer stands, the bot would look at no other.
-            (Err(Error::Rejected(..)), Some(id)) => drop(self.player.decline_trade(id).await),
+            (Err(Error::Rejected(..)), Some(id)) => drop(self.player.submit(Bargain::Decline(id)).await),
             _ => {}
         }
     }
@@ -288,7 +288,7 @@ impl Bot {
     fn learn(&mut self, rejection: Rejection) {
         match rejection {
             // Its camp has lapsed, or an operator has taken it.
-            _ if matches!(rejection.denial(), Some(Denial::NoCamp(field, _)) if self.is_in_home_chunk(field)) => {
+            Rejection::NoCamp { field, .. } if self.is_in_home_chunk(field) => {
                 self.has_camp = false;
             }
             // An earlier attempt, whose outcome was unknown, has founded the camp.

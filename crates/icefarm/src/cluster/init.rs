@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 use transport::{Address, ClusterCa, ClusterId, NodeIdentity, draw_cluster_id};
 use world::Millis;
-use world::rules::WorldSpec;
+use world::rules::World;
 
 /// The world that is used unless another one is named.
 const DEFAULT_WORLD: &str = include_str!("../../../../maps/worlds/ice-age.toml");
@@ -59,7 +59,7 @@ pub struct WorldText {
     /// What its file is called, for errors.
     pub file: String,
     pub text: String,
-    pub world: WorldSpec,
+    pub world: World,
 }
 
 /// Reads and checks a world file; `None`: the default world.
@@ -72,7 +72,7 @@ pub fn read_world(file: Option<&Path>) -> Result<WorldText, Failure> {
         }
         None => ("the default world".to_owned(), DEFAULT_WORLD.to_owned()),
     };
-    let world = WorldSpec::parse(&file, &text)
+    let world = World::parse(&file, &text)
         .map_err(|error| Failure::usage(error).hint("correct the file, or leave --world out for the default world"))?;
     Ok(WorldText { file, text, world })
 }

@@ -2,9 +2,9 @@
 
 use super::income::{Cycle, Style, offered, sowings};
 use api_json::{character_name, crop_name};
-use world::command::EntryKind;
+use world::EntryKind;
 use world::rules::TotalEffects;
-use world::{BuildingId, CharacterId, CropId, Ruleset, Terrain};
+use world::{BuildingId, CharacterId, CropId, RuleBook, Terrain};
 
 /// A building must earn its price within this time, on the fields where it earns most.
 const PAYBACK_DAYS: u128 = 30;
@@ -20,8 +20,8 @@ pub struct Finding {
 /// What is sown where, and the interval at which the player comes.
 type Situation = ((CropId, Terrain), u64);
 
-pub fn findings(rules: &Ruleset) -> Vec<Finding> {
-    let of = |kind, check: fn(&Ruleset, u8) -> Option<String>| {
+pub fn findings(rules: &RuleBook) -> Vec<Finding> {
+    let of = |kind, check: fn(&RuleBook, u8) -> Option<String>| {
         offered(rules, kind).filter_map(move |id| {
             Some(Finding { kind, name: rules.entry_name(kind, id).to_owned(), why: check(rules, id)? })
         })
@@ -32,12 +32,12 @@ pub fn findings(rules: &Ruleset) -> Vec<Finding> {
         .collect()
 }
 
-fn situations(rules: &Ruleset) -> impl Iterator<Item = Situation> {
+fn situations(rules: &RuleBook) -> impl Iterator<Item = Situation> {
     sowings(rules).flat_map(|sowing| Style::ALL.map(|style| (sowing, style.interval_ms())))
 }
 
 fn rate(
-    rules: &Ruleset,
+    rules: &RuleBook,
     (sowing, interval): Situation,
     (character, own): (CharacterId, &[BuildingId]),
     in_reach: &[BuildingId],
@@ -46,7 +46,7 @@ fn rate(
 }
 
 /// A character must earn more than every other in some situation.
-fn character(rules: &Ruleset, id: u8) -> Option<String> {
+fn character(rules: &RuleBook, id: u8) -> Option<String> {
     let mut rivals = Vec::new();
     for situation in situations(rules) {
         let earns = |id: &u8| rate(rules, situation, (CharacterId(*id), &[]), &[]);
@@ -57,7 +57,7 @@ fn character(rules: &Ruleset, id: u8) -> Option<String> {
 }
 
 /// A crop must earn more than every other on some terrain, for a player who comes just when it is ripe, or in some other style.
-fn crop(rules: &Ruleset, id: u8) -> Option<String> {
+fn crop(rules: &RuleBook, id: u8) -> Option<String> {
     let (entry, none) = (&rules.crops[usize::from(id)], TotalEffects::default());
     let own_pace = [entry.ripens_after_ms, none.left_when_tended(entry, entry.ripens_after_ms)].map(u64::from);
     let mut rivals = Vec::new();
@@ -73,7 +73,7 @@ fn crop(rules: &Ruleset, id: u8) -> Option<String> {
 }
 
 /// Buildings add up, so a building competes only with keeping its price.
-fn building(rules: &Ruleset, id: u8) -> Option<String> {
+fn building(rules: &RuleBook, id: u8) -> Option<String> {
     let (id, mechanics) = (BuildingId(id), &rules.mechanics);
     if mechanics.camp(id).is_some() {
         return None;
@@ -106,22 +106,22 @@ fn either(mut names: Vec<String>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use world::{Acorns, WorldSpec};
+    use world::{Acorns, World};
 
-    fn named(rules: &Ruleset) -> Vec<String> {
+    fn named(rules: &RuleBook) -> Vec<String> {
         findings(rules).into_iter().map(|finding| finding.name).collect()
     }
 
     #[test]
     fn both_shipped_worlds_have_no_choice_that_is_never_the_best() {
-        let commons = WorldSpec::parse("commons", include_str!("../../../../maps/worlds/commons.toml")).unwrap();
+        let commons = World::parse("commons", include_str!("../../../../maps/worlds/commons.toml")).unwrap();
         assert_eq!(findings(&commons.rules), []);
-        assert_eq!(findings(&WorldSpec::ice_age().rules), []);
+        assert_eq!(findings(&World::ice_age().rules), []);
     }
 
     #[test]
     fn without_its_mechanics_the_default_world_has_useless_characters_and_buildings() {
-        let found = named(&WorldSpec::ice_age().rules.book.into());
+        let found = named(&World::ice_age().without_mechanics().rules);
         for name in ["dire-wolf", "snow-owl", "totem"] {
             assert!(found.contains(&name.to_owned()), "{found:?}");
         }
@@ -130,9 +130,9 @@ mod tests {
 
     #[test]
     fn a_slower_crop_with_no_higher_yield_and_an_overpriced_building_are_found_unless_retired() {
-        let mut rules = WorldSpec::ice_age().rules;
-        rules.book.crops[1].yields = Acorns(2);
-        rules.book.buildings[2].costs = Acorns(1_000_000);
+        let mut rules = World::ice_age().rules;
+        rules.crops[1].yields = Acorns(2);
+        rules.buildings[2].costs = Acorns(1_000_000);
         assert_eq!(named(&rules), ["snow-moss", "fence"]);
         rules.mechanics.retired.push((EntryKind::Crop, 1));
         assert_eq!(named(&rules), ["fence"]);

@@ -1,8 +1,8 @@
 //! What a player earns, by the game's own arithmetic.
 
-use world::command::EntryKind;
+use world::EntryKind;
 use world::rules::TotalEffects;
-use world::{BuildingId, CharacterId, CropId, Ruleset, Terrain};
+use world::{BuildingId, CharacterId, CropId, RuleBook, Terrain};
 
 pub const HOUR_MS: u64 = 3_600_000;
 
@@ -51,7 +51,7 @@ pub struct Cycle {
 
 impl Cycle {
     /// The cycle of `crop` for a player who comes at this interval.
-    pub fn new(rules: &Ruleset, crop: CropId, effects: TotalEffects, interval_ms: u64) -> Self {
+    pub fn new(rules: &RuleBook, crop: CropId, effects: TotalEffects, interval_ms: u64) -> Self {
         let entry = &rules.crops[usize::from(crop.0)];
         let ripe = effects.left_when_tended(entry, effects.ripens_after(entry));
         Self { acorns: effects.harvest(entry).0, ms: u64::from(ripe).next_multiple_of(interval_ms) }
@@ -68,7 +68,7 @@ impl Cycle {
 }
 
 /// The ids of a table's entries that are not retired.
-pub fn offered(rules: &Ruleset, kind: EntryKind) -> impl Iterator<Item = u8> + Clone {
+pub fn offered(rules: &RuleBook, kind: EntryKind) -> impl Iterator<Item = u8> + Clone {
     let count = match kind {
         EntryKind::Character => rules.characters.len(),
         EntryKind::Crop => rules.crops.len(),
@@ -78,7 +78,7 @@ pub fn offered(rules: &Ruleset, kind: EntryKind) -> impl Iterator<Item = u8> + C
 }
 
 /// Each crop that can be sown, with each terrain that it grows on.
-pub fn sowings(rules: &Ruleset) -> impl Iterator<Item = (CropId, Terrain)> + Clone {
+pub fn sowings(rules: &RuleBook) -> impl Iterator<Item = (CropId, Terrain)> + Clone {
     let on =
         |id: u8| rules.crops[usize::from(id)].grows_on.iter().map(|terrain| (CropId(id), terrain)).collect::<Vec<_>>();
     offered(rules, EntryKind::Crop).flat_map(on)
@@ -102,7 +102,7 @@ pub struct Income {
 
 impl Income {
     /// `None` if nothing can be sown.
-    pub fn of(rules: &Ruleset, style: Style) -> Option<Self> {
+    pub fn of(rules: &RuleBook, style: Style) -> Option<Self> {
         let best = |buildings: &[BuildingId]| {
             let characters = offered(rules, EntryKind::Character).map(CharacterId);
             let choices =

@@ -16,7 +16,7 @@ use dominance::Finding;
 use income::{HOUR_MS, Income, Style};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
-use world::Ruleset;
+use world::RuleBook;
 
 #[derive(Clone, Debug, PartialEq, Subcommand)]
 pub enum RulesVerb {
@@ -46,16 +46,16 @@ pub fn run(file: &Path, as_json: bool) -> Result<(), Failure> {
 }
 
 /// The points for level 2 and the levels above.
-fn levels(rules: &Ruleset) -> impl Iterator<Item = (u32, u64)> {
+fn levels(rules: &RuleBook) -> impl Iterator<Item = (u32, u64)> {
     (2..).zip(rules.mechanics.levels.iter().flat_map(|levels| levels.points.iter().copied()))
 }
 
-fn unlocks(rules: &Ruleset, level: u32) -> Vec<String> {
+fn unlocks(rules: &RuleBook, level: u32) -> Vec<String> {
     let unlocked = rules.mechanics.required_levels.iter().filter(|(_, needed)| u32::from(**needed) == level);
     unlocked.map(|(building, _)| api_json::building_name(rules, *building)).collect()
 }
 
-fn to_json(rules: &Ruleset, incomes: &[Income], findings: &[Finding]) -> Value {
+fn to_json(rules: &RuleBook, incomes: &[Income], findings: &[Finding]) -> Value {
     let income = |it: &Income| {
         json!({
             "player": it.style.word(), "terrain": it.terrain.word(), "crop": crop_name(rules, it.crop),
@@ -78,7 +78,7 @@ fn to_json(rules: &Ruleset, incomes: &[Income], findings: &[Finding]) -> Value {
     })
 }
 
-fn describe(rules: &Ruleset, incomes: &[Income], findings: &[Finding]) -> String {
+fn describe(rules: &RuleBook, incomes: &[Income], findings: &[Finding]) -> String {
     let head = |titles: &[&str]| titles.iter().map(|title| (*title).to_owned()).collect::<Vec<_>>();
     let mut rows = vec![head(&["player", "comes", "best choice", "per hour", "with all buildings"])];
     rows.extend(incomes.iter().map(|it| {

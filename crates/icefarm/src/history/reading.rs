@@ -5,7 +5,7 @@ use crate::output::{Exit, Failure, stdout, text};
 use crate::runtime::StopSignals;
 use crate::session::Session;
 use api_json::Refusal;
-use client::{History, HistoryError};
+use client::{Error, History};
 use std::time::Duration;
 use wire::history::{
     Board, Cursor, EventFilter, EventQuery, HistoryFailure, MAX_ENTRIES, MAX_EVENTS, MAX_WAIT_MS, NotACursor,
@@ -147,10 +147,7 @@ async fn resolve(session: &Session<'_>, typed: Option<PlayerName>) -> Option<Pla
 }
 
 /// Retries until `--timeout`, so that a restart of the service or of a node goes unnoticed.
-async fn patiently<T>(
-    session: &Session<'_>,
-    query: impl AsyncFn() -> Result<T, HistoryError>,
-) -> Result<T, HistoryError> {
+async fn patiently<T>(session: &Session<'_>, query: impl AsyncFn() -> Result<T, Error>) -> Result<T, Error> {
     let began = std::time::Instant::now();
     loop {
         match query().await {
@@ -162,14 +159,14 @@ async fn patiently<T>(
     }
 }
 
-fn failure(verb: &str, error: &HistoryError) -> Failure {
+fn failure(verb: &str, error: &Error) -> Failure {
     let message = format!("{verb}: {error}");
     match error {
-        HistoryError::NotAllowed(_) => Failure::new(Exit::NotAllowed, message),
-        HistoryError::Failed(HistoryFailure::Expired(_) | HistoryFailure::OtherFeed(_)) => {
+        Error::NotAllowed { .. } => Failure::new(Exit::NotAllowed, message),
+        Error::History(HistoryFailure::Expired(_) | HistoryFailure::OtherFeed(_)) => {
             Failure::usage(message).hint("leave --after out to begin with the oldest event")
         }
-        HistoryError::Failed(HistoryFailure::NoService) => Failure::new(Exit::Unavailable, message)
+        Error::History(HistoryFailure::NoService) => Failure::new(Exit::Unavailable, message)
             .hint("start one with `icefarm history --data DIR`, or the cluster with `icefarm up --history`")
             .with_refusal(Refusal::not_applied("no_history")),
         _ => Failure::new(Exit::Unavailable, message),

@@ -234,7 +234,7 @@ mod tests {
     }
 
     fn drawing(player: &str, colour: bool) -> String {
-        let world = World::ice_age();
+        let world = World::ice_age().without_mechanics();
         let corner = FieldId::new(30_960, 8_180).unwrap();
         let fields = [
             view(FieldId::new(30_961, 8_180).unwrap(), "scrat"),
@@ -270,7 +270,7 @@ mod tests {
 
     #[test]
     fn wide_signs_do_not_shift_the_others() {
-        let mut rules = World::ice_age().rules;
+        let mut rules = World::ice_age().without_mechanics().rules;
         rules.characters[0].glyph = '🦣';
         let field = |x| FieldId::new(x, 0).unwrap();
         let (terrain, fields) = (TerrainMap::new(WorldSeed(7)), [view(field(1), "scrat"), view(field(3), "sid")]);
@@ -286,7 +286,7 @@ mod tests {
 
     #[test]
     fn no_neighbours_sign_means_something_else_too() {
-        let world = World::ice_age();
+        let world = World::ice_age().without_mechanics();
         let rect = Rect::new(FieldId::new(0, 0).unwrap(), 40, 1).unwrap();
         let fields: Vec<FieldView> =
             (0..40).map(|x| view(FieldId::new(x, 0).unwrap(), &format!("player-{x:02}"))).collect();

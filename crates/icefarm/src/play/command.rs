@@ -7,12 +7,12 @@ use api_json::{Argument, Arguments, building_name, character_name, crop_name};
 use clap::builder::ValueParser;
 use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, FromArgMatches, Subcommand, value_parser};
-use client::{Answered, Detailed, Done, Error, Player, ReadOptions};
+use client::{Error, Player, ReadOptions, Reply, Submission};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::timeout;
-use world::command::EntryKind;
-use world::{CharacterId, Deed, FieldId, PlayerName, Rect, Verb};
+use world::{CharacterId, Deed, FieldId, Outcome, PlayerName, Rect, Verb};
+use world::{Command, EntryKind, Rejection};
 
 /// The character that lives on a field unless the player names another. If the rule book does not know it, its first
 /// character is used.
@@ -177,42 +177,37 @@ pub async fn run(session: &Session<'_>, typed: &FieldCommand) -> Result<(), Fail
     let player = session.client.player(name.as_str()).map_err(|error| explain(&error))?;
     // The first command registers a new player. Both requests run concurrently, unless the command needs the wallet.
     let commands = fields.iter().map(|field| command(*field)).collect::<Result<Vec<_>, _>>()?;
-    let purchase = commands.first().and_then(|command| arguments.purchase(*command));
-    let needs_wallet = commands.iter().any(|command| command.funds().is_some());
-    let commands = commands.into_iter().map(|command| (command, None));
+    let needs_wallet = commands.iter().any(Command::needs_wallet);
+    let commands = commands.into_iter().map(|command| Submission::from(command).without_registration().with_cheers());
     let mut answers = if needs_wallet {
         // If the wallet's shard is unavailable, the payment would fail too.
         register(&player).await.map_err(|error| explain(&error))?;
-        match purchase {
-            Some(purchase) => vec![player.answer_purchase_detailed(purchase, None).await],
-            None => player.answer_each_detailed(commands).await,
-        }
+        player.submit_all(commands).await
     } else {
-        register_during(&player, player.answer_each_detailed(commands)).await
+        register_during(&player, player.submit_all(commands)).await
     };
     if size.is_some() {
         return report_each(session, &fields, &answers);
     }
-    let Detailed { value: Answered { result, .. }, cheers, .. } = answers.swap_remove(0);
-    let done = result.map_err(|error| match (&error, purchase) {
-        (Error::Rejected(why, receipt), Some(purchase)) if purchase.is_outdated(why) => {
-            Failure::new(Exit::Rejected, format!("{action}: the field is not at version {}", purchase.version))
+
+    let reply = answers.swap_remove(0).map_err(|error| match (&error, arguments.version) {
+        (Error::Rejected(Rejection::FieldChanged { .. }, _), Some(version)) => {
+            Failure::new(Exit::Rejected, format!("{action}: the field is not at version {version}"))
                 .hint(format!("nothing was paid; see what is on it now: icefarm field {field}"))
-                .with_refusal(api_json::Refusal::field_changed(receipt))
+                .with_refusal(api_json::Refusal::of(&error, &rules))
         }
         _ => explain(&error),
     })?;
     if session.globals.json {
-        return stdout::json(&api_json::Done::new(&done, &cheers, &session.rules()));
+        return stdout::json(&api_json::Done::new(&reply, &session.rules()).map_err(|error| explain(&error))?);
     }
-    stdout::text(&format!("{}\n", describe_outcome(session, name, &done)))
+    stdout::text(&format!("{}\n", describe_outcome(session, name, &reply).map_err(|error| explain(&error))?))
 }
 
 /// Registers the player, and welcomes a new one.
 async fn register(player: &Player) -> Result<(), Error> {
-    let registered = player.register().await?;
-    if registered.new {
-        eprintln!("welcome, {}: your wallet holds {} acorns", player.name(), registered.player.acorns);
+    if let Outcome::Registered { player: wallet, new: true } = player.submit(Command::Register).await?.outcome {
+        eprintln!("welcome, {}: your wallet holds {} acorns", player.name(), wallet.acorns);
     }
     Ok(())
 }
@@ -247,12 +242,12 @@ fn fields_of(corner: FieldId, size: Option<(u32, u32)>) -> Result<Vec<FieldId>, 
 }
 
 /// Prints the results for many fields. Fails if the command succeeded on none.
-fn report_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Detailed<Answered>]) -> Result<(), Failure> {
-    let explain = |(field, outcome): (&FieldId, &Detailed<Answered>)| {
-        outcome.result.as_ref().err().map(|error| session.explain(&field.to_string(), error))
+fn report_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Result<Reply, Error>]) -> Result<(), Failure> {
+    let explain = |(field, outcome): (&FieldId, &Result<Reply, Error>)| {
+        outcome.as_ref().err().map(|error| session.explain(&field.to_string(), error))
     };
     let mut failures = fields.iter().zip(outcomes).filter_map(explain);
-    let done = outcomes.iter().filter(|outcome| outcome.result.is_ok()).count();
+    let done = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
     if session.globals.json {
         stdout::json(&api_json::Each::new(outcomes, &session.rules()))?;
         return if done == 0 { failures.next().map_or(Ok(()), |failure| Err(failure.json_printed())) } else { Ok(()) };
@@ -270,12 +265,12 @@ fn report_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Detailed<A
     stdout::text(&format!("done on {done} of {}\n", text::count(outcomes.len() as u64, "field")))
 }
 
-fn describe_outcome(session: &Session<'_>, name: PlayerName, done: &Done) -> String {
-    let field = &done.field;
+fn describe_outcome(session: &Session<'_>, name: PlayerName, reply: &Reply) -> Result<String, Error> {
+    let field = reply.field()?;
     let crop = field.crop.map(|crop| crop_name(&session.rules(), crop.crop));
     let ripe = field.crop.map(|crop| text::until(crop.ripe, session.client.time()));
     let (crop, ripe) = (crop.unwrap_or_default(), ripe.unwrap_or_default());
-    match done.deed {
+    Ok(match reply.deed()? {
         Deed::Claimed => {
             let character = field.character.map(|id| character_name(&session.rules(), id)).unwrap_or_default();
             format!("{} is yours, {name}: {} with a {character} on it", field.field, field.terrain)
@@ -301,7 +296,8 @@ fn describe_outcome(session: &Session<'_>, name: PlayerName, done: &Done) -> Str
         },
         Deed::Abandoned => format!("{} is free again", field.field),
         Deed::Bought(price) => format!("{} is yours, {name}, for {}", field.field, text::count(price.0, "acorn")),
-    }
+        deed => format!("{} {}", deed.word(), field.field),
+    })
 }
 
 /// The current prices. A purchase without `--at-most` uses them as its limits.

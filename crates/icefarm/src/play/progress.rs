@@ -1,9 +1,9 @@
 //! `icefarm orders` and `deliver`, and `trade block` and `unblock`.
 
-use crate::output::{Exit, Failure, stdout, text};
+use crate::output::{Failure, stdout, text};
 use crate::session::Session;
-use api_json::{Refusal, crop_name};
-use client::{ActionError, Error, Player, ProgressReport, ReadOptions};
+use api_json::crop_name;
+use client::{Error, Player, ProgressReport, ReadOptions};
 use std::time::Duration;
 use world::{Acorns, DailyOrder, PlayerName};
 
@@ -21,7 +21,7 @@ pub async fn deliver(session: &Session<'_>) -> Result<(), Failure> {
     let mut report = settled(session, &player).await.map_err(|error| session.explain("deliver", &error))?;
     let finished: Vec<DailyOrder> = report.orders.iter().copied().filter(is_due).collect();
     for order in &finished {
-        report = player.deliver(order.id).await.map_err(|error| explain(session, "deliver", error))?;
+        report = player.deliver(order.id).await.map_err(|error| session.explain("deliver", &error))?;
     }
     let delivered = text::count(finished.len() as u64, "order");
     print(session, &report, &format!("delivered {delivered}\n{}", describe(session, &report)))
@@ -34,7 +34,7 @@ pub async fn block(session: &Session<'_>, name: PlayerName, is_blocked: bool) ->
     } else {
         ("trade unblock", player.unblock(name).await, format!("{name} can make you offers\n"))
     };
-    print(session, &result.map_err(|error| explain(session, action, error))?, &line)
+    print(session, &result.map_err(|error| session.explain(action, &error))?, &line)
 }
 
 /// Reads the progress once no payment is in flight, so that it counts the previous command's harvests. Stops waiting after the last check.
@@ -56,14 +56,6 @@ fn is_due(order: &DailyOrder) -> bool {
 
 fn player(session: &Session<'_>) -> Result<Player, Failure> {
     session.client.player(session.require_player()?.as_str()).map_err(Failure::usage)
-}
-
-fn explain(session: &Session<'_>, action: &str, error: ActionError) -> Failure {
-    match error {
-        ActionError::Rejected(rejection, receipt) => Failure::new(Exit::Rejected, format!("{action}: {rejection}"))
-            .with_refusal(Refusal::of_action(rejection, receipt.as_ref())),
-        other => session.explain(action, &other.into()),
-    }
 }
 
 fn print(session: &Session<'_>, report: &ProgressReport, words: &str) -> Result<(), Failure> {

@@ -3,9 +3,9 @@
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use api_json::{building_name, crop_name};
-use world::command::EntryKind;
+use world::EntryKind;
 use world::rules::Effects;
-use world::{BuildingId, CharacterId, Ruleset};
+use world::{BuildingId, CharacterId, RuleBook};
 
 pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
     let rules = &session.latest_rules().await;
@@ -29,7 +29,7 @@ pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
 }
 
 /// The entries that are not retired.
-fn table(rules: &Ruleset, kind: EntryKind, head: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
+fn table(rules: &RuleBook, kind: EntryKind, head: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
     let rows = (0..=u8::MAX).zip(rows).filter(|(id, _)| !rules.mechanics.is_retired(kind, *id)).map(|(_, row)| row);
     let head = head.iter().map(|title| (*title).to_owned()).collect();
     text::table(&std::iter::once(head).chain(rows).collect::<Vec<_>>())
@@ -44,7 +44,7 @@ fn brings(own: Effects, conditional: Option<String>) -> String {
     }
 }
 
-fn characters(rules: &Ruleset) -> impl Iterator<Item = Vec<String>> {
+fn characters(rules: &RuleBook) -> impl Iterator<Item = Vec<String>> {
     (0..=u8::MAX).zip(&rules.characters).map(|(id, character)| {
         let thrives = rules.mechanics.affinities.get(&CharacterId(id)).map(|it| {
             let on = it.on.iter().map(|terrain| format!("on {terrain}"));
@@ -61,14 +61,14 @@ fn characters(rules: &Ruleset) -> impl Iterator<Item = Vec<String>> {
     })
 }
 
-fn crops(rules: &Ruleset) -> impl Iterator<Item = Vec<String>> {
+fn crops(rules: &RuleBook) -> impl Iterator<Item = Vec<String>> {
     rules.crops.iter().map(|crop| {
         let (time, terrains) = (text::duration(crop.ripens_after_ms.into()), text::list(crop.grows_on.iter()));
         vec![crop.name.clone(), crop.glyph.to_string(), time, crop.yields.to_string(), terrains, crop.about.clone()]
     })
 }
 
-fn buildings(rules: &Ruleset) -> impl Iterator<Item = Vec<String>> {
+fn buildings(rules: &RuleBook) -> impl Iterator<Item = Vec<String>> {
     (0..=u8::MAX).map(BuildingId).zip(&rules.buildings).map(|(id, building)| {
         let mechanics = &rules.mechanics;
         let costs = match mechanics.required_levels.get(&id) {
@@ -88,7 +88,7 @@ fn buildings(rules: &Ruleset) -> impl Iterator<Item = Vec<String>> {
 }
 
 /// A line for each mechanic that is on, and that the tables do not show.
-fn mechanics(rules: &Ruleset) -> String {
+fn mechanics(rules: &RuleBook) -> String {
     let all = &rules.mechanics;
     let camps = all.camps.as_ref().map(|it| {
         let (name, costs) = (building_name(rules, it.building), text::list(it.costs.iter()));

@@ -3,12 +3,12 @@
 use crate::output::{Failure, map, stdout, text};
 use crate::session::{Session, errors};
 use api_json::{building_name, character_name, crop_name};
-use client::{Detailed, SlaResult};
+use client::SlaResult;
 use std::io::IsTerminal;
 use world::{Acorns, FieldId, FieldView, Millis, PlayerName, Rect, RuleBook};
 
 pub async fn field(session: &Session<'_>, field: FieldId) -> Result<(), Failure> {
-    let read = session.client.field_with(field, session.consistency().await).await;
+    let read = session.client.field(field, session.consistency().await).await;
     let read = read.map_err(|error| session.explain_sla_read(&format!("field {field}"), error))?;
     if session.globals.json {
         return stdout::json(&api_json::FieldAnswer::new(&read, &session.rules()));
@@ -18,7 +18,11 @@ pub async fn field(session: &Session<'_>, field: FieldId) -> Result<(), Failure>
         0 => String::new(),
         cheers => format!("  cheered by:   {}\n", text::count(cheers.into(), "player")),
     };
-    stdout::text(&format!("{description}{cheers}{}\n{}", describe_receipt(&read.receipt), describe_rank(&read)))
+    stdout::text(&format!(
+        "{description}{cheers}{}\n{}",
+        describe_receipt(&read.receipt),
+        describe_rank(read.sla.as_ref())
+    ))
 }
 
 fn describe(view: &FieldView, rules: &RuleBook, now: Millis) -> String {
@@ -57,22 +61,22 @@ fn describe_receipt(receipt: &wire::Receipt) -> String {
 }
 
 /// A line on the rank that a read under an SLA met; empty for other reads.
-fn describe_rank<T>(read: &Detailed<T>) -> String {
+fn describe_rank(sla: Option<&SlaResult>) -> String {
     let line = |result: &SlaResult| {
         let (nth, ms) = (result.rank?, result.elapsed.as_millis());
         Some(format!("  (rank {nth} of the SLA was met in {ms} ms: {})\n", result.sla.ranks().get(nth - 1)?))
     };
-    read.sla.as_ref().and_then(line).unwrap_or_default()
+    sla.and_then(line).unwrap_or_default()
 }
 
 pub async fn view(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> Result<(), Failure> {
     let rect = Rect::new(corner, w, h).map_err(Failure::usage)?;
-    let read = session.client.view_with(rect, session.consistency().await).await;
+    let read = session.client.view(rect, session.consistency().await).await;
     let read = read.map_err(|error| session.explain_sla_read(&format!("view {corner}"), error))?;
     if session.globals.json {
         return stdout::json(&api_json::ViewAnswer::new(rect, &read, &session.rules()));
     }
-    stdout::text(&(draw_map(session, rect, &read.fields) + &describe_rank(&read)))
+    stdout::text(&(draw_map(session, rect, &read.fields) + &describe_rank(read.sla.as_ref())))
 }
 
 pub fn draw_map(session: &Session<'_>, rect: Rect, fields: &[FieldView]) -> String {
@@ -90,7 +94,7 @@ pub fn draw_map(session: &Session<'_>, rect: Rect, fields: &[FieldView]) -> Stri
 
 pub async fn player(session: &Session<'_>, name: Option<PlayerName>) -> Result<(), Failure> {
     let name = name.map_or_else(|| session.require_player(), Ok)?;
-    let read = session.client.player_summary_with(name.as_str(), session.consistency().await).await;
+    let read = session.client.player_summary(name.as_str(), session.consistency().await).await;
     let read = read.map_err(|error| session.explain_sla_read(&format!("player {name}"), error))?;
     let Some(answer) = api_json::PlayerAnswer::new(&read) else {
         return Err(errors::no_such_player(name.as_str(), read.receipts.first()));
@@ -104,5 +108,5 @@ pub async fn player(session: &Session<'_>, name: Option<PlayerName>) -> Result<(
         pending => format!("  {} more on the way\n", text::count(pending.0, "acorn")),
     };
     let (acorns, fields) = (text::count(acorns.0, "acorn"), text::count(read.holdings.fields, "field"));
-    stdout::text(&format!("{name}: {acorns}, {fields}\n{pending}{}", describe_rank(&read)))
+    stdout::text(&format!("{name}: {acorns}, {fields}\n{pending}{}", describe_rank(read.sla.as_ref())))
 }

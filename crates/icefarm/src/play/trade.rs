@@ -106,9 +106,8 @@ pub async fn run(session: &Session<'_>, verb: &TradeVerb) -> Result<(), Failure>
         TradeVerb::Block { name } => return super::progress::block(session, *name, true).await,
         TradeVerb::Unblock { name } => return super::progress::block(session, *name, false).await,
         TradeVerb::Offer { give, want, with, stands } => {
-            let for_ms = u64::try_from(stands.as_millis()).unwrap_or(u64::MAX);
             let with = session.resolve(*with).await;
-            let offer = Bargain::Offer { with, gives: goods(give), wants: goods(want), for_ms };
+            let offer = Bargain::offer(with, goods(give), goods(want), *stands);
             (format!("trade with {with}"), offer)
         }
         TradeVerb::Accept { trade } => (format!("accept {trade}"), Bargain::Accept(*trade)),
@@ -128,18 +127,18 @@ pub async fn run(session: &Session<'_>, verb: &TradeVerb) -> Result<(), Failure>
         }
     };
     let player = session.client.player(name.as_str()).map_err(|error| explain(&error))?;
-    let traded = player.bargain(wanted.clone(), None).await.map_err(|error| explain(&error))?;
+    let traded = player.submit(wanted.clone()).await.map_err(|error| explain(&error))?;
     if session.globals.json {
-        return stdout::json(&api_json::TradeAnswer::new(&wanted, &traded));
+        return stdout::json(&api_json::TradeAnswer::new(&wanted, &traded).map_err(|error| explain(&error))?);
     }
-    let Trade { offer, state } = &traded.trade;
+    let Trade { offer, state } = traded.trade().map_err(|error| explain(&error))?;
     stdout::text(&match (&wanted, state) {
         (Bargain::Offer { .. }, _) => {
             let stands = text::until(offer.until, session.client.time());
             format!("offered to {} as {}: {}; it ends {stands}\n", offer.with, offer.id, terms(offer, name))
         }
         (Bargain::Accept(_), _) => format!("traded with {}: {}\n", offer.id.by, terms(offer, name)),
-        (Bargain::Decline(_), state) => format!("{}: {}\n", offer.id, state.word()),
+        (_, state) => format!("{}: {}\n", offer.id, state.word()),
     })
 }
 
@@ -155,7 +154,7 @@ async fn check_owned(session: &Session<'_>, name: PlayerName, action: &str, give
         let read = read.map_err(|error| refused(session, action, &error))?;
         let (field, owner) = (read.field.field, read.field.owner);
         if owner != Some(name) {
-            let rejected = Error::Rejected(Rejection::NotOwner { field, owner }, read.receipt);
+            let rejected = Error::Rejected(Rejection::NotOwner { field, owner }, vec![read.receipt]);
             return Err(refused(session, action, &rejected));
         }
     }

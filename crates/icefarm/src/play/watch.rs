@@ -34,7 +34,7 @@ pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> 
         };
         let heard_from = match &event {
             Event::Changed { receipt, .. } | Event::Still { receipt } => Some(receipt.shard),
-            Event::Silent { .. } => None,
+            _ => None,
         };
         if let Some(shard) = heard_from.filter(|shard| silent.remove(shard)) {
             stdout::note(format!("shard {shard} answers again; nothing was missed"));
@@ -48,13 +48,14 @@ pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> 
                 shown.insert(field.field, field);
                 stdout::try_text(&format!("{line}\n"))?
             }
-            Event::Still { .. } => true,
+
             Event::Silent { shard, error } => {
                 if silent.insert(shard) {
                     stdout::note(format!("shard {shard} does not answer; asking again: {error}"));
                 }
                 true
             }
+            _ => true,
         };
         if !is_open {
             return Ok(());

@@ -6,13 +6,13 @@ use crate::cluster::renewal::follow_profile;
 use crate::cluster::wan;
 use crate::output::{Exit, Failure, text};
 use crate::runtime;
-use client::{ActionError, Applied, Client, Consistency, Error, Far, Profile, ReadError, ReadOptions, Service};
+use client::{Applied, Client, Consistency, Error, Profile, ReadOptions, Service, Unmet, WanSite};
 use placement::ClusterId;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use wire::Level;
-use world::{PlayerName, Ruleset};
+use world::{PlayerName, RuleBook};
 
 /// How long to wait for the close message to leave.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(50);
@@ -101,12 +101,12 @@ async fn player_as(client: &Client, typed: PlayerName) -> Result<PlayerName, Fai
 }
 
 /// A position in `region` of the cluster's emulated network.
-fn emulated_region(globals: &Globals, region: &str) -> Result<Far, Failure> {
+fn emulated_region(globals: &Globals, region: &str) -> Result<WanSite, Failure> {
     let usage = |error: String| {
         Failure::usage(format!("--region {region}: {error}"))
             .hint("only a cluster of `icefarm up --regions FILE` has distances that are emulated")
     };
-    Far::new(&wan::file_of(&globals.cluster), region).map_err(|error| usage(error.to_string()))
+    WanSite::new(&wan::file_of(&globals.cluster), region).map_err(|error| usage(error.to_string()))
 }
 
 /// Resumes the session in `path`, if the file exists. Its first line is the session token, and its second the cluster's id. With another
@@ -157,15 +157,15 @@ fn load_profile(path: &Path) -> Result<Profile, Failure> {
 
 impl Session<'_> {
     /// The latest rule book that a node has sent. After an answer, it is at least as new as that answer.
-    pub fn rules(&self) -> Arc<Ruleset> {
-        self.client.ruleset()
+    pub fn rules(&self) -> Arc<RuleBook> {
+        self.client.rules()
     }
 
     /// The rule book in force. A node without replicas announces the initial one, so this contacts all nodes first.
-    pub async fn latest_rules(&self) -> Arc<Ruleset> {
+    pub async fn latest_rules(&self) -> Arc<RuleBook> {
         // Only the handshakes matter, not the answers.
         let _ = self.client.nodes().await;
-        self.client.ruleset()
+        self.client.rules()
     }
 
     pub fn read_options(&self) -> ReadOptions {
@@ -182,17 +182,19 @@ impl Session<'_> {
     }
 
     /// Like [`Session::explain`], for a read with [`Session::consistency`].
-    pub fn explain_sla_read(&self, action: &str, error: ReadError) -> Failure {
-        match &error {
-            ReadError::SlaUnmet { cause, .. } => Failure::new(Exit::Unavailable, format!("{action}: {error}"))
+    pub fn explain_sla_read(&self, action: &str, mut error: Error) -> Failure {
+        let message = format!("{action}: {error}");
+        let unmet = if let Error::Unavailable { unmet, .. } = &mut error { unmet.take() } else { None };
+        let mut failure = self.explain_read(action, &error);
+        match unmet.as_deref() {
+            Some(Unmet::Sla { .. }) => Failure::new(Exit::Unavailable, message)
                 .hint("end the SLA with a weaker or slower rank, like eventual@2s=0; `icefarm admin consistency` shows what each level costs")
-                .with_refusal(api_json::Refusal::sla_unmet(cause)),
-            ReadError::TooStale { bound_ms, cause } => {
-                let mut failure = self.explain_read(action, cause);
+                .with_refusal(api_json::Refusal::sla_unmet(&error)),
+            Some(Unmet::Bound(bound_ms)) => {
                 failure.message = format!("{} (the best bound was {bound_ms} ms)", failure.message);
                 failure
             }
-            _ => self.explain_read(action, &error.into()),
+            _ => failure,
         }
     }
 
@@ -226,14 +228,12 @@ impl Session<'_> {
     }
 
     /// Like [`Session::explain`], for an action.
-    pub fn explain_action(&self, action: &str, error: ActionError) -> Failure {
+    pub fn explain_action(&self, action: &str, error: Error) -> Failure {
         match error {
-            ActionError::Rejected(rejection, receipt) => Failure::new(Exit::Rejected, format!("{action}: {rejection}"))
-                .with_refusal(api_json::Refusal::of_action(rejection, receipt.as_ref())),
-            ActionError::Other(error @ Error::Unavailable { applied: Applied::Unknown, .. }) => {
+            error @ Error::Unavailable { applied: Applied::Unknown, .. } => {
                 self.explain(action, &error).hint("run the same command again: it takes effect once")
             }
-            other => self.explain(action, &other.into()),
+            other => self.explain(action, &other),
         }
     }
 

@@ -7,7 +7,7 @@ use client::{Applied, ConnectError, Error, Reason};
 use paxos::NodeId;
 use std::path::Path;
 use wire::Level;
-use world::{Denial, Millis, PlayerName, Rejection, Ruleset, TradeState};
+use world::{Millis, PlayerName, Rejection, RuleBook, TradeState};
 
 /// What an error message needs to know of the invocation.
 #[derive(Clone, Copy, Debug)]
@@ -15,7 +15,7 @@ pub struct Context<'a> {
     /// What was tried, for example `claim 31000,8200`.
     pub action: &'a str,
     /// For the names of crops and buildings.
-    pub rules: &'a Ruleset,
+    pub rules: &'a RuleBook,
     pub now: Millis,
     /// The level that was asked for, if it was a read.
     pub level: Option<Level>,
@@ -38,10 +38,13 @@ pub fn failure(error: &Error, context: Context<'_>) -> Failure {
                 .hint(unavailable_hint(*applied, *reason, missing, context))
                 .with_refusal(Refusal::of(error, context.rules))
         }
+        Error::ActionRejected(..) => {
+            Failure::new(Exit::Rejected, format!("{action}: {error}")).with_refusal(Refusal::of(error, context.rules))
+        }
         Error::NotAllowed { .. } => Failure::new(Exit::NotAllowed, format!("{action}: {error}"))
             .hint("ask the cluster's operator for a profile whose token allows it"),
-        Error::Invalid { .. } => Failure::usage(format!("{action}: {error}")),
         Error::Closed => Failure::new(Exit::Bug, format!("{action}: {error}")),
+        _ => Failure::usage(format!("{action}: {error}")),
     }
 }
 
@@ -76,9 +79,6 @@ fn unavailable_hint(applied: Applied, reason: Reason, missing: &[NodeId], contex
 fn explain(rejection: &Rejection, context: Context<'_>) -> (String, Option<String>) {
     let rules = context.rules;
     let own = rejection.to_string();
-    if let Some(denial) = rejection.denial() {
-        return (own, denial_hint(denial, rules));
-    }
     match *rejection {
         Rejection::AlreadyOwned { field, owner } if Some(owner) == context.player => {
             (format!("{field} is yours already"), Some(format!("see what is on it: icefarm field {field}")))
@@ -125,21 +125,21 @@ fn explain(rejection: &Rejection, context: Context<'_>) -> (String, Option<Strin
             (own, Some("an offer expires when its time is up, or a field in it is harvested or changes hands".into()))
         }
         Rejection::Unknown { .. } => (own, Some("the rules have changed in the meantime: try again".into())),
-        _ => (own, None),
+        _ => (own, mechanics_hint(*rejection, rules)),
     }
 }
 
-fn denial_hint(denial: Denial, rules: &Ruleset) -> Option<String> {
-    Some(match denial {
-        Denial::NoCamp(field, _) => {
+fn mechanics_hint(rejection: Rejection, rules: &RuleBook) -> Option<String> {
+    Some(match rejection {
+        Rejection::NoCamp { field, .. } => {
             let camp = building_name(rules, rules.mechanics.camps.as_ref()?.building);
             format!("build one on a free field: icefarm build {field} {camp}")
         }
-        Denial::Reserved(field, _) => {
+        Rejection::Reserved { field, .. } => {
             format!("look for land further from the camps: icefarm view {}", text::around(field))
         }
-        Denial::Locked(..) => "harvests and orders raise the level: icefarm orders".to_owned(),
-        Denial::Retired(..) => "`icefarm rules` lists what can be chosen".to_owned(),
+        Rejection::Locked { .. } => "harvests and orders raise the level: icefarm orders".to_owned(),
+        Rejection::Retired { .. } => "`icefarm rules` lists what can be chosen".to_owned(),
         _ => return None,
     })
 }
@@ -200,7 +200,7 @@ mod tests {
     use world::{Acorns, BuildingId, CropId, FieldId, Terrain};
 
     fn of(error: &Error) -> Failure {
-        let rules = test_data::rules().into();
+        let rules = test_data::rules();
         failure(
             error,
             Context {
@@ -246,7 +246,7 @@ mod tests {
             ),
         ];
         for (rejection, middle) in cases {
-            let failure = of(&Error::Rejected(rejection, test_data::receipt()));
+            let failure = of(&Error::Rejected(rejection, vec![test_data::receipt()]));
             assert_eq!(failure.status, Exit::Rejected);
             assert_eq!(object(&failure), format!(r#"{{"outcome":"rejected",{middle},{receipt}"#));
         }
@@ -255,7 +255,7 @@ mod tests {
     #[test]
     fn an_unripe_crop_is_reported_with_the_time_left() {
         let rejection = Rejection::NotRipe { field: "5,6".parse().unwrap(), at: Millis(62_000) };
-        let failure = of(&Error::Rejected(rejection, test_data::receipt()));
+        let failure = of(&Error::Rejected(rejection, vec![test_data::receipt()]));
         assert_eq!(failure.message, "plant 5,6: the crop on 5,6 is not ripe yet: 1 min 1 s to go");
     }
 
@@ -266,6 +266,7 @@ mod tests {
             reason: Reason::NoQuorum,
             missing: vec![NodeId(2), NodeId(3)],
             retry_after_ms: 500,
+            unmet: None,
         };
         let failure = of(&error);
         assert_eq!(failure.status, Exit::Unavailable);
@@ -283,6 +284,7 @@ mod tests {
             reason: Reason::TooStale,
             missing: Vec::new(),
             retry_after_ms: 500,
+            unmet: None,
         };
         let failure = of(&error);
         assert_eq!((failure.status, failure.refusal()), (Exit::Unavailable, Refusal::not_applied("too_stale")));

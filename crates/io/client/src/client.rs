@@ -2,11 +2,9 @@
 
 mod admin;
 mod credentials;
-mod detailed;
 mod reads;
 
-pub use detailed::{Consistency, Detailed};
-pub use reads::{CensusRead, EstateRead, FieldRead, PlayerRead, ReadOptions, ViewRead};
+pub use reads::{CensusRead, Consistency, EstateRead, FieldRead, PlayerRead, ReadOptions, ViewRead};
 
 use crate::connection::Dialer;
 use crate::driver::{Call, Driver, Operation, Outcome, Shared, Waiter};
@@ -19,6 +17,7 @@ use client_proto::{ClientProto, Details, Success};
 use paxos::NodeId;
 use placement::ShardId;
 use std::collections::{BTreeMap, HashMap};
+use std::path::Path;
 use std::pin::Pin;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
@@ -111,7 +110,13 @@ const MAX_REGISTERED: usize = 65_536;
 
 /// How long a report waits for nodes that this client has not tried to reach yet.
 const CONNECT_WINDOW: Duration = Duration::from_millis(1_500);
+
 impl Client {
+    /// Connects to the cluster of a profile, such as `icefarm-data/client.toml`, with the default options.
+    pub async fn open(profile: impl AsRef<Path>) -> Result<Self, Error> {
+        Ok(Self::connect(Profile::load(profile.as_ref())?, Options::default()).await?)
+    }
+
     /// Connects to all nodes of `profile`, and returns as soon as one of them has welcomed this client. The other
     /// connections, and all reconnections, are made in the background. Call it inside a tokio runtime, whose tasks then
     /// do the work.
@@ -190,7 +195,7 @@ impl Client {
     }
 
     /// Acts as the player `name`. This sends nothing: a player who is not in the world yet enters it with the first
-    /// claim or other command about a field.
+    /// command.
     pub fn player(&self, name: &str) -> Result<Player, Error> {
         Ok(Player::new(self.clone(), PlayerName::new(name)?))
     }
@@ -227,12 +232,7 @@ impl Client {
 
     /// The latest rule book that the nodes have sent.
     pub fn rules(&self) -> Arc<RuleBook> {
-        self.inner.shared.rules.read().unwrap_or_else(PoisonError::into_inner).book.clone()
-    }
-
-    /// Like [`Client::rules`], with the world's optional mechanics.
-    pub fn ruleset(&self) -> Arc<world::Ruleset> {
-        self.inner.shared.rules.read().unwrap_or_else(PoisonError::into_inner).all.clone()
+        self.inner.shared.rules.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// The terrain of the world.

@@ -24,10 +24,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
 use transport::{ClientSendError, ClientSender};
-use wire::accounts::{ActionCall, RecordQuery};
 use wire::codec::{MAX_REQUEST_FRAME, encode_into};
-use wire::{Change, DirectoryAsk, Level, Request, RequestBody, RequestNo, Session, Sla, UpgradeOrder};
-use world::{Bargain, Bucket, Cheer, Command, Millis, PlayerName, Purchase, Rect, RuleBook, Ruleset};
+use wire::{Change, DirectoryAsk, Envelope, Level, Request, RequestBody, RequestNo, Session, Sla, UpgradeOrder};
+use world::{Bucket, Millis, PlayerName, RuleBook};
 
 /// The most entries taken from a queue in one round.
 const MAX_PER_ROUND: usize = 1_024;
@@ -59,29 +58,8 @@ pub(crate) enum Call {
 
 #[derive(Clone, Debug)]
 pub(crate) enum Operation {
-    Command {
-        player: PlayerName,
-        command: Command,
-    },
-    /// A command for another client, under that client's number.
-    Given {
-        player: PlayerName,
-        command: Command,
-        number: RequestNo,
-        given: Given,
-    },
-    /// What a player wants concerning trades, perhaps for another client.
-    Bargain {
-        player: PlayerName,
-        bargain: Box<Bargain>,
-        given: Option<(RequestNo, Given)>,
-    },
-    /// A purchase at one version of the field, perhaps for another client.
-    Purchase {
-        player: PlayerName,
-        purchase: Purchase,
-        given: Option<(RequestNo, Given)>,
-    },
+    /// A write, perhaps under the number that another client has given it.
+    Write(Envelope, Option<(RequestNo, Given)>),
     Read {
         read: Read,
         level: Option<Level>,
@@ -92,14 +70,6 @@ pub(crate) enum Operation {
         read: Read,
         sla: Sla,
         since: Instant,
-    },
-    Cheer(Cheer),
-    Action(Box<ActionCall>),
-    Record(Box<RecordQuery>),
-    Cheers {
-        rect: Rect,
-        level: Level,
-        from: Option<NodeId>,
     },
     Change {
         shard: ShardId,
@@ -123,25 +93,12 @@ pub(crate) enum Waiter {
     PipelineQueue { queue: Arc<PipelineQueue>, tag: u64 },
 }
 
-/// The latest rules, in the two forms that callers ask for.
-#[derive(Debug)]
-pub(crate) struct KnownRules {
-    pub book: Arc<RuleBook>,
-    pub all: Arc<Ruleset>,
-}
-
-impl From<Ruleset> for KnownRules {
-    fn from(rules: Ruleset) -> Self {
-        Self { book: Arc::new(rules.book.clone()), all: Arc::new(rules) }
-    }
-}
-
 /// What callers can read without asking the driver.
 #[derive(Debug)]
 pub(crate) struct Shared {
     /// See [`ClientProto::founders`].
     pub founders: BTreeMap<ShardId, Bucket>,
-    pub rules: RwLock<KnownRules>,
+    pub rules: RwLock<Arc<RuleBook>>,
     /// The cluster's time at a certain moment.
     pub time: Mutex<(Millis, Instant)>,
     /// The cluster's nodes: those of the profile, and those that the nodes have told of.
@@ -245,7 +202,7 @@ impl Driver {
                             let shared = Arc::new(Shared {
                                 founders: self.proto.founders(),
                                 nodes: RwLock::new(self.nodes.clone()),
-                                rules: RwLock::new(welcome.rules.into()),
+                                rules: RwLock::new(Arc::new(welcome.rules)),
                                 time: Mutex::new((welcome.time, Instant::now())),
                                 connection_errors: Mutex::new(connection_errors.collect()),
                                 tried: watch::Sender::new(known),
@@ -435,10 +392,10 @@ impl Driver {
         }
     }
 
-    fn update_rules(&self, rules: Ruleset) {
+    fn update_rules(&self, rules: RuleBook) {
         let Some(shared) = &self.shared else { return };
         let mut known = shared.rules.write().unwrap_or_else(PoisonError::into_inner);
-        if rules.version > known.book.version {
+        if rules.version > known.version {
             *known = rules.into();
         }
     }
@@ -490,23 +447,12 @@ impl Driver {
             return None;
         }
         let started = match operation {
-            Operation::Command { player, command } => self.proto.start_command(now, player, command),
-            Operation::Given { player, command, number, given } => {
-                self.proto.start_given(now, player, command, number, given)
-            }
-            Operation::Bargain { player, ref bargain, given } => {
-                self.proto.start_bargain(now, player, bargain.clone(), given)
-            }
-            Operation::Purchase { player, purchase, given } => self.proto.start_purchase(now, player, purchase, given),
+            Operation::Write(ref envelope, given) => self.proto.start_write(now, envelope.clone(), given),
             Operation::Read { read, level, from } => self.proto.start_read(now, read, level, from),
             Operation::SlaRead { read, ref sla, since } => {
                 let since = Now(0).plus(since.saturating_duration_since(self.begin));
                 self.proto.start_sla_read(now, read, sla.clone(), since)
             }
-            Operation::Cheer(cheer) => self.proto.start_cheer(now, cheer),
-            Operation::Action(ref call) => self.proto.start_action(now, call.clone()),
-            Operation::Record(ref query) => self.proto.start_record(now, **query),
-            Operation::Cheers { rect, level, from } => self.proto.start_cheers(now, rect, level, from),
             Operation::Change { shard, change } => self.proto.start_change(now, shard, change),
             Operation::Directory(ref ask) => self.proto.start_directory(now, ask.clone()),
             Operation::Node(node) => self.proto.start_node_report(now, node),
@@ -532,7 +478,7 @@ impl Driver {
         match waiter {
             Waiter::One(caller) => _ = caller.send((Err(failure.into()), Details::default())),
             Waiter::PipelineQueue { queue, tag } => {
-                self.batch.push(queue, Completion { tag, result: Err(failure) });
+                self.batch.push(queue, Completion { tag, result: Err(failure.into()) });
                 self.batch.hand_over();
             }
         }
@@ -551,7 +497,7 @@ impl Driver {
         let Self { proto, waiter, batch, .. } = self;
         proto.drain_outcomes(|op, result, details| match waiter[op.slot()].take() {
             Some(Waiter::PipelineQueue { queue, tag }) => {
-                batch.push(queue, Completion { tag, result: result.map(Success::in_brief) });
+                batch.push(queue, Completion { tag, result: result.map(Success::in_brief).map_err(Error::from) });
             }
             // If the caller has gone, it no longer needs the outcome.
             Some(Waiter::One(caller)) => _ = caller.send((result.map_err(Error::from), details)),

@@ -1,21 +1,45 @@
 //! The SDK's errors.
 
+use crate::profile::ProfileError;
 use client_proto::{Applied, Failure, Reason, WelcomeError};
 use paxos::NodeId;
 use std::time::Duration;
 use std::{fmt, io};
-use wire::{Receipt, Sla};
+use wire::history::HistoryFailure;
+use wire::{NotAnSla, Receipt, Sla};
 use world::action::ActionRejection;
-use world::{FieldId, Rejection, name::NameError};
+use world::grid::GridError;
+use world::rules::NoSuchEntry;
+use world::{Rejection, name::NameError};
 
 /// Why an operation failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum Error {
-    /// The world's rules rejected the command, and nothing changed.
+    /// The world's rules rejected the command, and nothing changed. The last receipt is that of the shard that decided.
     #[error("{0}")]
-    Rejected(Rejection, Receipt),
+    Rejected(Rejection, Vec<Receipt>),
+    /// The world rejected an action, such as a grant, a ban or a delivery, and nothing changed. The receipt is that of the shard that
+    /// decided, if one did.
+    #[error("{0}")]
+    ActionRejected(ActionRejection, Option<Receipt>),
+    /// No player has this external id yet.
+    #[error("this identity belongs to no player yet: give a name for a new player, or a farm to link")]
+    NotLinked,
+    /// The external id belongs to another player than the one to link.
+    #[error("this identity belongs to another player")]
+    LinkedElsewhere,
+    /// The history service is missing, or cannot answer this query.
+    #[error(transparent)]
+    History(#[from] HistoryFailure),
+    /// No node could be asked. Not applied.
+    #[error("no node answers: {reason}")]
+    Unreachable {
+        /// What was tried.
+        reason: String,
+    },
     /// No node could answer in time.
-    #[error("{}", unavailable(*applied, *reason, missing, *retry_after_ms))]
+    #[error("{}", unavailable(*applied, *reason, missing, unmet.as_deref()))]
     Unavailable {
         /// Whether the operation may have taken effect.
         applied: Applied,
@@ -25,6 +49,8 @@ pub enum Error {
         missing: Vec<NodeId>,
         /// How soon trying again may help, in milliseconds.
         retry_after_ms: u64,
+        /// The consistency that a read could not get.
+        unmet: Option<Box<Unmet>>,
     },
     /// The profile's token does not allow this. Not applied.
     #[error("not allowed: {reason}")]
@@ -43,15 +69,61 @@ pub enum Error {
     Closed,
 }
 
-fn unavailable(applied: Applied, reason: Reason, missing: &[NodeId], retry_after_ms: u64) -> Failure {
-    Failure::Unavailable { applied, reason, missing: missing.to_vec(), retry_after_ms }
+/// The consistency that a read could not get.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Unmet {
+    /// No answer met any rank.
+    Sla {
+        /// The SLA, which may be the shard's default.
+        sla: Sla,
+        /// When the read was given up.
+        elapsed: Duration,
+    },
+    /// A replica could prove only this staleness bound, in milliseconds. The bound grows while the replica hears from no leader.
+    Bound(u64),
+}
+
+fn unavailable(applied: Applied, reason: Reason, missing: &[NodeId], unmet: Option<&Unmet>) -> String {
+    let cause = Failure::Unavailable { applied, reason, missing: missing.to_vec(), retry_after_ms: 0 };
+    match unmet {
+        None => cause.to_string(),
+        Some(Unmet::Sla { sla, elapsed }) => {
+            format!("no rank of the SLA {sla} was met within {} ms: {reason}", elapsed.as_millis())
+        }
+        Some(Unmet::Bound(bound_ms)) => format!("{cause}; a replica could prove a bound of {bound_ms} ms"),
+    }
+}
+
+impl Error {
+    /// Whether the same call may succeed later. Before repeating a command, check whether it may have been [`Applied`].
+    pub fn is_transient(&self) -> bool {
+        match self {
+            Self::History(failure) => !matches!(failure, HistoryFailure::Expired(_) | HistoryFailure::OtherFeed(_)),
+            _ => matches!(self, Self::Unavailable { .. } | Self::Unreachable { .. }),
+        }
+    }
+
+    /// The consistency that a read could not get.
+    pub fn unmet(&self) -> Option<&Unmet> {
+        if let Self::Unavailable { unmet, .. } = self { unmet.as_deref() } else { None }
+    }
+
+    /// The receipts of the shards that rejected the call.
+    pub fn receipts(&self) -> &[Receipt] {
+        match self {
+            Self::Rejected(_, receipts) => receipts,
+            Self::ActionRejected(_, receipt) => receipt.as_slice(),
+            _ => &[],
+        }
+    }
 }
 
 impl From<Failure> for Error {
     fn from(failure: Failure) -> Self {
         match failure {
             Failure::Unavailable { applied, reason, missing, retry_after_ms } => {
-                Self::Unavailable { applied, reason, missing, retry_after_ms }
+                Self::Unavailable { applied, reason, missing, retry_after_ms, unmet: None }
             }
             Failure::NotAllowed { reason } => Self::NotAllowed { reason },
             Failure::Invalid { reason } => Self::Invalid { reason },
@@ -59,89 +131,24 @@ impl From<Failure> for Error {
     }
 }
 
-impl From<NameError> for Error {
-    fn from(error: NameError) -> Self {
-        Self::Invalid { reason: error.to_string() }
-    }
-}
-
-/// Why [`Player::buy_seen`](crate::Player::buy_seen) failed.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum PurchaseError {
-    /// The field is no longer at the version that the buyer saw. Nothing was paid.
-    #[error("{0} has changed since the buyer saw it")]
-    FieldChanged(FieldId, Receipt),
-    /// Any other failure, as of [`Player::buy`](crate::Player::buy).
-    #[error(transparent)]
-    Other(#[from] Error),
-}
-
-/// Why a call of a [`Service`](crate::Service), or a request for a token, failed.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum ActionError {
-    /// The world rejected it, and nothing changed. The receipt is that of the shard that decided, if one did.
-    #[error("{0}")]
-    Rejected(ActionRejection, Option<Receipt>),
-    /// No player has this external id yet.
-    #[error("this identity belongs to no player yet: give a name for a new player, or a farm to link")]
-    NotLinked,
-    /// The external id belongs to another player than the one to link.
-    #[error("this identity belongs to another player")]
-    LinkedElsewhere,
-    /// Any other failure. After [`Error::Unavailable`], repeat a keyed command with the same key.
-    #[error(transparent)]
-    Other(#[from] Error),
-}
-
-/// The nearest error for callers that expect no rejection.
-impl From<ActionError> for Error {
-    fn from(error: ActionError) -> Self {
-        match error {
-            ActionError::Other(error) => error,
-            rejected => Self::Invalid { reason: rejected.to_string() },
+/// Lets `?` pass on the errors of parsers and lookups.
+macro_rules! invalid_from {
+    ($($error:ty),*) => {$(
+        impl From<$error> for Error {
+            fn from(error: $error) -> Self {
+                Self::Invalid { reason: error.to_string() }
+            }
         }
-    }
+    )*};
 }
+invalid_from!(NameError, GridError, NoSuchEntry, NotAnSla, ProfileError);
 
-/// Why a read that may be under an SLA failed.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum ReadError {
-    /// No answer met any rank.
-    #[error("no rank of the SLA {sla} was met within {} ms{}", elapsed.as_millis(), because(cause))]
-    SlaUnmet {
-        /// The SLA, which may be the shard's default.
-        sla: Sla,
-        /// When the read was given up.
-        elapsed: Duration,
-        /// Why the last attempt had no answer.
-        cause: Box<Error>,
-    },
-    /// A bounded read has failed, and a replica could prove only a higher bound.
-    #[error("{cause}; a replica could prove a bound of {bound_ms} ms")]
-    TooStale {
-        /// The lowest bound that a replica could prove. It grows while the replica hears from no leader.
-        bound_ms: u64,
-        /// The error of the methods that return no details.
-        cause: Box<Error>,
-    },
-    /// Any other failure.
-    #[error(transparent)]
-    Other(#[from] Error),
-}
-
-fn because(cause: &Error) -> String {
-    if let Error::Unavailable { reason, .. } = cause { format!(": {reason}") } else { String::new() }
-}
-
-/// The nearest error for callers that know no SLAs.
-impl From<ReadError> for Error {
-    fn from(error: ReadError) -> Self {
-        match error {
-            ReadError::SlaUnmet { cause, .. } | ReadError::TooStale { cause, .. } => *cause,
-            ReadError::Other(error) => error,
+impl From<ConnectError> for Error {
+    fn from(error: ConnectError) -> Self {
+        match (&error, error.refusal()) {
+            (_, Some(reason)) => Self::NotAllowed { reason: reason.to_owned() },
+            (ConnectError::Nobody(tried), None) => Self::Unreachable { reason: List(tried).to_string() },
+            (_, None) => Self::Invalid { reason: error.to_string() },
         }
     }
 }

@@ -1,6 +1,7 @@
 //! [`History`]: the event feed and its tables, which the cluster's history service keeps.
 
 use crate::client::Client;
+use crate::error::Error;
 use paxos::NodeId;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,28 +17,6 @@ use world::{PlayerName, Rect};
 const RELAY_MARGIN: Duration = Duration::from_secs(2);
 /// The pause before a [`Subscription`] retries.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
-
-/// Why a query of the history has no result.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum HistoryError {
-    /// The service is missing, or cannot answer this query.
-    #[error(transparent)]
-    Failed(#[from] HistoryFailure),
-    /// The token does not allow the query.
-    #[error("{0}")]
-    NotAllowed(String),
-    /// No node has answered.
-    #[error("no node answers: {0}")]
-    Unreachable(String),
-}
-
-impl HistoryError {
-    /// Whether the same query may succeed later.
-    pub fn is_transient(&self) -> bool {
-        !matches!(self, Self::NotAllowed(_) | Self::Failed(HistoryFailure::Expired(_) | HistoryFailure::OtherFeed(_)))
-    }
-}
 
 /// Events, rankings, inboxes and the history of an area. Cheap to clone. A player's token reads the public events and the player's own; a
 /// service's token needs the verb `events`, and reads all.
@@ -82,7 +61,7 @@ impl History {
     }
 
     /// One page of at most `limit` events, which is at most 1,000.
-    pub async fn events(&self, filter: EventFilter, start: PageStart, limit: u32) -> Result<EventPage, HistoryError> {
+    pub async fn events(&self, filter: EventFilter, start: PageStart, limit: u32) -> Result<EventPage, Error> {
         self.page(EventQuery { filter, start, limit, wait_ms: 0 }).await
     }
 
@@ -92,45 +71,34 @@ impl History {
     }
 
     /// The position after the latest event.
-    pub async fn end(&self) -> Result<Cursor, HistoryError> {
+    pub async fn end(&self) -> Result<Cursor, Error> {
         Ok(self.events(EventFilter::default(), PageStart::Now, 1).await?.next)
     }
 
     /// What others have done to `player`, the latest first. `before` is `next` of the previous page.
-    pub async fn inbox(
-        &self,
-        player: PlayerName,
-        before: Option<Cursor>,
-        limit: u32,
-    ) -> Result<EventPage, HistoryError> {
+    pub async fn inbox(&self, player: PlayerName, before: Option<Cursor>, limit: u32) -> Result<EventPage, Error> {
         self.events(EventFilter::default().inbox(player), before.map_or(PageStart::Latest, PageStart::Before), limit)
             .await
     }
 
     /// What has happened in `area`, the latest first. `before` is `next` of the previous page.
-    pub async fn area(&self, area: Rect, before: Option<Cursor>, limit: u32) -> Result<EventPage, HistoryError> {
+    pub async fn area(&self, area: Rect, before: Option<Cursor>, limit: u32) -> Result<EventPage, Error> {
         self.events(EventFilter::default().area(area), before.map_or(PageStart::Latest, PageStart::Before), limit).await
     }
 
     /// The best `limit` players, which are at most 100.
-    pub async fn top(&self, board: Board, period: Period, limit: u32) -> Result<Ranking, HistoryError> {
+    pub async fn top(&self, board: Board, period: Period, limit: u32) -> Result<Ranking, Error> {
         self.ranking(RankingQuery { board, period, around: None, limit }).await
     }
 
     /// `limit` players, with `player` in their middle.
-    pub async fn around(
-        &self,
-        player: PlayerName,
-        board: Board,
-        period: Period,
-        limit: u32,
-    ) -> Result<Ranking, HistoryError> {
+    pub async fn around(&self, player: PlayerName, board: Board, period: Period, limit: u32) -> Result<Ranking, Error> {
         self.ranking(RankingQuery { board, period, around: Some(player), limit }).await
     }
 
     /// Any part of a ranking.
     #[doc(hidden)]
-    pub async fn ranking(&self, query: RankingQuery) -> Result<Ranking, HistoryError> {
+    pub async fn ranking(&self, query: RankingQuery) -> Result<Ranking, Error> {
         let HistoryReply::Ranking(ranking) = self.call(HistoryQuery::Ranking(query)).await? else {
             return Err(mismatched());
         };
@@ -139,7 +107,7 @@ impl History {
 
     /// Any page of events.
     #[doc(hidden)]
-    pub async fn page(&self, query: EventQuery) -> Result<EventPage, HistoryError> {
+    pub async fn page(&self, query: EventQuery) -> Result<EventPage, Error> {
         let HistoryReply::Events(page) = self.call(HistoryQuery::Events(query)).await? else {
             return Err(mismatched());
         };
@@ -147,16 +115,16 @@ impl History {
     }
 
     /// Asks one node after the other, until one has the service.
-    async fn call(&self, query: HistoryQuery) -> Result<HistoryReply, HistoryError> {
+    async fn call(&self, query: HistoryQuery) -> Result<HistoryReply, Error> {
         let call = HistoryCall { query, audience: self.audience, sync: self.sync };
         let preferred = *self.preferred.lock().unwrap_or_else(PoisonError::into_inner);
         let mut nodes: Vec<NodeId> = self.client.known_nodes().iter().map(|node| node.id).collect();
         nodes.sort_by_key(|node| Some(*node) != preferred);
-        let mut error = HistoryError::Unreachable("the profile names none".to_owned());
+        let mut error = Error::Unreachable { reason: "the profile names none".to_owned() };
         for node in nodes {
             match self.ask(node, call.clone()).await {
-                Err(HistoryError::Unreachable(_)) if matches!(error, HistoryError::Failed(_)) => {}
-                Err(failed @ (HistoryError::Unreachable(_) | HistoryError::Failed(HistoryFailure::NoService))) => {
+                Err(Error::Unreachable { .. }) if matches!(error, Error::History(_)) => {}
+                Err(failed @ (Error::Unreachable { .. } | Error::History(HistoryFailure::NoService))) => {
                     error = failed;
                 }
                 result => {
@@ -168,7 +136,7 @@ impl History {
         Err(error)
     }
 
-    async fn ask(&self, node: NodeId, call: HistoryCall) -> Result<HistoryReply, HistoryError> {
+    async fn ask(&self, node: NodeId, call: HistoryCall) -> Result<HistoryReply, Error> {
         let timeout = call.timeout() + RELAY_MARGIN;
         match self.client.ask_node(node, RequestBody::History(Box::new(HistoryAsk::Call(call))), timeout).await {
             Ok(AnswerBody::History(answer)) => match *answer {
@@ -176,15 +144,15 @@ impl History {
                 HistoryAnswer::Reply(reply) => Ok(reply),
                 HistoryAnswer::Calls(_) => Err(mismatched()),
             },
-            Ok(AnswerBody::Refused(Refusal::NotAllowed { reason })) => Err(HistoryError::NotAllowed(reason)),
+            Ok(AnswerBody::Refused(Refusal::NotAllowed { reason })) => Err(Error::NotAllowed { reason }),
             Ok(_) => Err(mismatched()),
-            Err(why) => Err(HistoryError::Unreachable(format!("{node}: {why}"))),
+            Err(why) => Err(Error::Unreachable { reason: format!("{node}: {why}") }),
         }
     }
 }
 
-fn mismatched() -> HistoryError {
-    HistoryError::Unreachable("the answer does not match the query".to_owned())
+fn mismatched() -> Error {
+    Error::Unreachable { reason: "the answer does not match the query".to_owned() }
 }
 
 /// The events of a feed, in order. It retries while the service or the nodes are down.
@@ -198,7 +166,7 @@ pub struct Subscription {
 
 impl Subscription {
     /// Waits for the next event. To resume after a restart, save its `cursor` once it is handled. Cancelling loses no event.
-    pub async fn next(&mut self) -> Result<FeedEvent, HistoryError> {
+    pub async fn next(&mut self) -> Result<FeedEvent, Error> {
         loop {
             if let Some(event) = self.fetched.pop_front() {
                 return Ok(event);

@@ -2,12 +2,12 @@
 
 use crate::driver::{Call, Operation, Waiter};
 use crate::error::Error;
-use client_proto::{Failure, Read, Success};
+use client_proto::{Read, Success};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Notify, Semaphore, mpsc};
 use tokio::time::Instant;
-use wire::Sla;
+use wire::{Envelope, Sla};
 use world::{Command, PlayerName};
 
 use crate::client::ReadOptions;
@@ -18,11 +18,12 @@ pub struct Completion {
     /// The tag that the submitter chose.
     pub tag: u64,
     /// The outcome. If the rules rejected a command, this is a [`Success::Command`] whose outcome says so.
-    pub result: Result<Success, Failure>,
+    pub result: Result<Success, Error>,
 }
 
 /// Something to submit: a command or a read.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
+#[non_exhaustive]
 pub enum Job {
     /// A command of this player.
     Do(PlayerName, Command),
@@ -33,7 +34,7 @@ pub enum Job {
 impl Job {
     fn into_operation(self) -> Operation {
         match self {
-            Self::Do(player, command) => Operation::Command { player, command },
+            Self::Do(player, command) => Operation::Write(Envelope::unnumbered(player, command), None),
             Self::Ask(read, ReadOptions { level, from }) => Operation::Read { read, level, from },
         }
     }

@@ -23,7 +23,7 @@ impl Client {
                 buckets.sort_unstable();
                 Some(buckets)
             }
-            Read::Player(_) | Read::Estate(_) | Read::Census(_) => None,
+            _ => None,
         };
         shows_all(session, self.founders(), asked.as_deref(), receipts)
     }

@@ -64,16 +64,8 @@ pub struct Shards {
 impl Shards {
     /// How many of the world's buckets are in none of the shards, because no node that has them answers.
     pub fn unseen(&self) -> u32 {
-        let mut ranges: Vec<(u16, u16)> = self.shards.iter().map(|shard| shard.buckets).collect();
-        ranges.sort_unstable();
-        // (While a shard splits, some replicas already report parent and child.)
-        let (mut seen, mut next) = (0, 0_u32);
-        for (first, last) in ranges {
-            let end = u32::from(last) + 1;
-            seen += end.saturating_sub(next.max(first.into()));
-            next = next.max(end);
-        }
-        Bucket::COUNT - seen
+        // While a shard splits, some replicas already report parent and child.
+        Bucket::outside(self.shards.iter().map(|shard| shard.buckets))
     }
 }
 

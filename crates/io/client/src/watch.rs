@@ -32,6 +32,7 @@ struct Polled {
 
 /// An event reported by a watch.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Event {
     /// A field has changed.
     Changed {
@@ -71,15 +72,15 @@ pub struct Watch {
 impl Watch {
     /// Begins a watch. Returns the current state, and the watch that reports the changes after it.
     pub(crate) async fn begin(client: Client, rect: Rect, options: ReadOptions) -> Result<(ViewRead, Self), Error> {
-        let ViewRead { mut fields, receipts } = client.view_of(Read::Watch(rect), options).await?;
-        let versions = fields.iter().map(|view| (view.field, view.version)).collect();
+        let mut view = client.view_of(Read::Watch(rect), options.into()).await?;
+        let versions = view.fields.iter().map(|view| (view.field, view.version)).collect();
         let (events, queries, polled) = (VecDeque::new(), JoinSet::new(), BTreeSet::new());
         let mut watch = Self { client, rect, options, versions, events, queries, polled };
-        for receipt in &receipts {
+        for receipt in &view.receipts {
             watch.ask(receipt.shard, receipt.slot, Duration::ZERO);
         }
-        fields.retain(|view| view.owner.is_some());
-        Ok((ViewRead { fields, receipts }, watch))
+        view.fields.retain(|view| view.owner.is_some());
+        Ok((view, watch))
     }
 
     /// The watched rectangle.
@@ -98,7 +99,7 @@ impl Watch {
             let (shard, seen, answer) = joined.map_err(|_| Error::Closed)?;
             self.polled.remove(&shard);
             match answer {
-                Ok(Polled { changes: ViewRead { fields, receipts }, everything }) => {
+                Ok(Polled { changes: ViewRead { fields, receipts, .. }, everything }) => {
                     let Some(&receipt) = receipts.first() else { return Err(Error::Closed) };
                     if let Some(everything) = everything {
                         self.start_over(everything, receipt);
@@ -109,9 +110,9 @@ impl Watch {
                         self.ask(receipt.shard, receipt.slot, Duration::ZERO);
                     }
                 }
-                Err(Error::Unavailable { applied, reason, missing, retry_after_ms }) => {
+                Err(Error::Unavailable { applied, reason, missing, retry_after_ms, .. }) => {
                     self.ask(shard, seen, Duration::from_millis(retry_after_ms));
-                    let error = Error::Unavailable { applied, reason, missing, retry_after_ms };
+                    let error = Error::Unavailable { applied, reason, missing, retry_after_ms, unmet: None };
                     self.events.push_back(Event::Silent { shard, error });
                 }
                 Err(error) => return Err(error),
@@ -155,7 +156,7 @@ impl Watch {
         self.queries.spawn(async move {
             tokio::time::sleep(after).await;
             let poll = async {
-                let changes = client.view_of(Read::Changes { shard, rect, seen, wait: true }, options).await?;
+                let changes = client.view_of(Read::Changes { shard, rect, seen, wait: true }, options.into()).await?;
                 let has_jumped =
                     changes.receipts.iter().any(|receipt| receipt.slot.0.saturating_sub(seen.0) >= RECOVERY_JUMP);
                 let everything =

@@ -29,6 +29,20 @@ impl Bucket {
     fn of_bytes(seed: WorldSeed, bytes: &[u8]) -> Self {
         Self(u16::try_from(xxh3_64_with_seed(bytes, seed.0) >> 48).expect("16 bits remain"))
     }
+
+    /// How many buckets are in none of these inclusive ranges, which may overlap.
+    pub fn outside(ranges: impl Iterator<Item = (u16, u16)>) -> u32 {
+        let mut ranges: Vec<(u16, u16)> = ranges.collect();
+        ranges.sort_unstable();
+
+        let (mut seen, mut next) = (0, 0_u32);
+        for (first, last) in ranges {
+            let end = u32::from(last) + 1;
+            seen += end.saturating_sub(next.max(first.into()));
+            next = next.max(end);
+        }
+        Self::COUNT - seen
+    }
 }
 
 #[cfg(test)]

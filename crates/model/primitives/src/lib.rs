@@ -13,8 +13,10 @@
 //! | [`grid`] | coordinates: fields, chunks and rectangles |
 //! | [`leb128`] | numbers of variable length |
 //! | [`name`] | player names |
+//! | [`permission`] | what the token of a service may allow |
 //! | [`seed`] | the world's seed |
 //! | [`seeded_map`] | a hash map whose order is never visible |
+//! | [`splice`](mod@splice) | variants that only the encoding of an enum has |
 //! | [`text`] | decoding of hand-edited text files |
 //! | [`time`] | log time |
 
@@ -29,8 +31,10 @@ pub mod feature;
 pub mod grid;
 pub mod leb128;
 pub mod name;
+pub mod permission;
 pub mod seed;
 pub mod seeded_map;
+pub mod splice;
 pub mod text;
 pub mod time;
 
@@ -43,6 +47,7 @@ pub use edition::{Difference, Edition};
 pub use feature::FeatureLevel;
 pub use grid::{ChunkId, FieldId, Rect};
 pub use name::PlayerName;
+pub use permission::Permission;
 pub use seed::{Landscape, WorldSeed};
 pub use seeded_map::SeededMap;
 pub use time::Millis;

@@ -11,7 +11,7 @@ use std::time::Instant;
 use world::{ChunkId, Command, FieldId, Land, Millis, Outcome, PlayerName, Terrain, TerrainMap, rules::World};
 
 fn main() {
-    let World { seed, rules, .. } = World::ice_age();
+    let World { seed, rules, .. } = World::ice_age().without_mechanics();
     let (character, crop) = (rules.character_named("mammoth"), rules.crop_named("lichen"));
     let (character, crop) = (character.expect("it is in the default world"), crop.expect("it is in the default world"));
     let map = TerrainMap::new(seed);

@@ -4,7 +4,7 @@
 //! under its key in the [journal](crate::journal), and any other has no further effect when it is repeated.
 
 use crate::{Acorns, Bucket, ChunkId, FieldId, FieldView, PlayerName, PlayerView, Progress, WorldSeed};
-use primitives::{Account, Standing, TokenId};
+use primitives::{Account, Permission, Standing, TokenId};
 pub use primitives::{Actor, Role};
 use serde::{Deserialize, Serialize};
 
@@ -271,6 +271,22 @@ impl Action {
             | Self::Own(..)
             | Self::Close(_) => None,
         }
+    }
+
+    /// The permission with which a service may ask for the action; `None` if no service may.
+    pub fn permission(&self) -> Option<Permission> {
+        Some(match self {
+            Self::Keyed(KeyedCommand::Grant(..)) => Permission::Grant,
+            Self::Keyed(KeyedCommand::Charge(..)) => Permission::Charge,
+            Self::Keyed(KeyedCommand::Take(..)) => Permission::Take,
+            Self::Keyed(KeyedCommand::Spoil(..)) => Permission::Spoil,
+            Self::Access(AccessChange::Ban(_)) => Permission::Ban,
+            Self::Access(AccessChange::Unban(_)) => Permission::Unban,
+            Self::Access(AccessChange::Revoke(_)) => Permission::Revoke,
+            Self::Access(AccessChange::Delete(_)) => Permission::Delete,
+            Self::Note(note) if note.verb == "export" => Permission::Export,
+            _ => return None,
+        })
     }
 
     /// Whether the journal records the action.

@@ -78,8 +78,8 @@ pub struct Shift {
 
 impl Shift {
     /// How a deed of `player` changes the census, if `owner` owns the field afterwards.
-    pub fn of(deed: Deed, player: &PlayerName, owner: Option<&PlayerName>) -> Option<Self> {
-        match deed {
+    pub fn of(deed: impl Into<Deed>, player: &PlayerName, owner: Option<&PlayerName>) -> Option<Self> {
+        match deed.into() {
             Deed::Claimed => Self::between(None, owner),
             // A neighbour may have done it.
             Deed::Tended => None,

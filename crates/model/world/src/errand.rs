@@ -9,10 +9,8 @@
 //! * Accepting an offer starts an atomic commit: one round of errands prepares the goods, and a second one commits or aborts.
 
 use crate::trade::{Offer, TradeState};
-use crate::{
-    Acorns, Bucket, ChunkId, Command, FieldId, Millis, Outcome, PlayerName, Purchase, Shift, TradeId, WorldSeed,
-};
-use Chore::{Appraise, Buy, Camp, Do, End, HoldAcorns, HoldAppraised, HoldFields, Settle, Tell, TellAppraised};
+use crate::{Acorns, Bucket, ChunkId, Command, FieldId, Millis, Outcome, PlayerName, Shift, TradeId, WorldSeed};
+use Chore::{Appraise, Camp, Do, End, HoldAcorns, HoldAppraised, HoldFields, Settle, Tell, TellAppraised};
 use serde::{Deserialize, Serialize};
 
 /// Identifies an errand.
@@ -43,9 +41,7 @@ impl Errand {
     #[must_use]
     pub fn leaving(mut self, now: Millis) -> Self {
         match &mut self.chore {
-            Do(_, until) | Camp(_, until) | Buy(_, until) => {
-                *until = if now > *until { Millis(0) } else { Millis(u64::MAX) }
-            }
+            Do(_, until) | Camp(_, until) => *until = if now > *until { Millis(0) } else { Millis(u64::MAX) },
             Tell(_) | TellAppraised(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..)
             | HoldAppraised(..) | Settle(..) => {}
         }
@@ -74,6 +70,7 @@ impl Site {
 
 /// The operation that an errand performs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub enum Chore {
     /// Applies a command that costs acorns, unless this deadline has passed.
     Do(Command, Millis),
@@ -87,8 +84,6 @@ pub enum Chore {
     HoldFields(ChunkId, Vec<Transfer>),
     /// Commits (`true`) or aborts the intent that the errand with this number has prepared.
     Settle(Site, u64, bool),
-    /// Applies a purchase, unless this deadline has passed.
-    Buy(Purchase, Millis),
     /// Reports the versions at which fields of one chunk are offered, and has them track their losses from now on.
     Appraise(ChunkId, Vec<Transfer>),
     /// Like [`Chore::Tell`], with the versions at which the fields are offered.
@@ -120,7 +115,6 @@ impl Chore {
             Do(command, _) | Camp(command, _) => {
                 Site::Chunk(command.field().expect("what costs acorns is about a field").chunk())
             }
-            Buy(purchase, _) => Site::Chunk(purchase.field.chunk()),
             Tell(offer) | TellAppraised(offer, _) => Site::Home(offer.with),
             End(_, player, _) => Site::Home(*player),
             HoldAcorns(trade) => Site::Home(trade.by),
@@ -134,15 +128,14 @@ impl Chore {
         match self {
             Tell(offer) | TellAppraised(offer, _) => offer.gives.fields.len() + offer.wants.fields.len(),
             HoldFields(_, fields) | Appraise(_, fields) | HoldAppraised(_, fields, ..) => fields.len(),
-            Do(..) | Camp(..) | Buy(..) | End(..) | HoldAcorns(_) | Settle(..) => 0,
+            Do(..) | Camp(..) | End(..) | HoldAcorns(_) | Settle(..) => 0,
         }
     }
 
-    /// The command that the chore applies, without the condition of a purchase.
-    pub fn command(&self) -> Option<Command> {
+    /// The command that the chore applies.
+    pub fn command(&self) -> Option<&Command> {
         match self {
-            Do(command, _) | Camp(command, _) => Some(*command),
-            Buy(purchase, _) => Some(purchase.command()),
+            Do(command, _) | Camp(command, _) => Some(command),
             Tell(_) | TellAppraised(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..)
             | HoldAppraised(..) | Settle(..) => None,
         }
@@ -152,8 +145,8 @@ impl Chore {
     pub fn offer(&self) -> Option<&Offer> {
         match self {
             Tell(offer) | TellAppraised(offer, _) => Some(offer),
-            Do(..) | Camp(..) | Buy(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..)
-            | HoldAppraised(..) | Settle(..) => None,
+            Do(..) | Camp(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..) | HoldAppraised(..)
+            | Settle(..) => None,
         }
     }
 
@@ -161,7 +154,7 @@ impl Chore {
     pub fn transfers(&self) -> &[Transfer] {
         match self {
             HoldFields(_, fields) | Appraise(_, fields) | HoldAppraised(_, fields, ..) => fields,
-            Do(..) | Camp(..) | Buy(..) | Tell(_) | TellAppraised(..) | End(..) | HoldAcorns(_) | Settle(..) => &[],
+            Do(..) | Camp(..) | Tell(_) | TellAppraised(..) | End(..) | HoldAcorns(_) | Settle(..) => &[],
         }
     }
 

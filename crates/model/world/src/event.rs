@@ -1,14 +1,14 @@
 //! Events: the changes of the world, as the history service publishes them. A [`Land`](crate::Land) records them only on request.
 
 use crate::action::{ActionRequest, Role};
-use crate::{Acorns, CropId, Deed, FieldId, FieldView, PlayerName, Trade};
+use crate::{Acorns, CropId, FeatureLevel, FieldId, FieldView, PlayerName, Trade};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 
-/// Defines each kind of event: its description, its word, and whether everybody may read it.
+/// Defines each kind of event: its description, its word, whether everybody may read it, and its feature level.
 macro_rules! kinds {
-    ($(#[doc = $about:literal] $kind:ident: $word:literal, $public:literal;)*) => {
+    ($(#[doc = $about:literal] $kind:ident: $word:literal, $public:literal, $since:ident;)*) => {
         /// What has happened.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         #[non_exhaustive]
@@ -25,6 +25,11 @@ macro_rules! kinds {
                 match self { $(Self::$kind => $word),* }
             }
 
+            /// The feature level that introduced it. Clients of earlier levels do not get such events.
+            pub fn since(self) -> FeatureLevel {
+                match self { $(Self::$kind => FeatureLevel::$since),* }
+            }
+
             /// Whether everybody may read such an event, and not only the players that it names.
             pub fn is_public(self) -> bool {
                 match self { $(Self::$kind => $public),* }
@@ -35,71 +40,71 @@ macro_rules! kinds {
 
 kinds! {
     /// `player` has entered the world, with `acorns`.
-    Registered: "registered", true;
+    Registered: "registered", true, THIRD;
     /// `player` has claimed the field.
-    Claimed: "claimed", true;
+    Claimed: "claimed", true, THIRD;
     /// `player` has planted `crop`.
-    Planted: "planted", true;
+    Planted: "planted", true, THIRD;
     /// `player` has tended `crop`.
-    Tended: "tended", true;
+    Tended: "tended", true, THIRD;
     /// `player` has tended the `crop` of `other`.
-    Helped: "helped", true;
+    Helped: "helped", true, THIRD;
     /// `other` has harvested the `crop` that `player` had tended, and `player` gets `acorns`.
-    Rewarded: "rewarded", true;
+    Rewarded: "rewarded", true, THIRD;
     /// `player` has harvested `crop`, for `acorns`.
-    Harvested: "harvested", true;
+    Harvested: "harvested", true, THIRD;
     /// `player` has put up the field's last building, for `acorns`.
-    Built: "built", true;
+    Built: "built", true, THIRD;
     /// `player` has set or removed the field's price.
-    Offered: "offered", true;
+    Offered: "offered", true, THIRD;
     /// `player` has given up the field.
-    Abandoned: "abandoned", true;
+    Abandoned: "abandoned", true, THIRD;
     /// `player` has bought the field from `other`, for `acorns`.
-    Bought: "bought", true;
+    Bought: "bought", true, THIRD;
     /// A trade has moved the field from `other` to `player`.
-    Transferred: "transferred", true;
+    Transferred: "transferred", true, THIRD;
     /// A service or an operator has taken the field from `player`.
-    Taken: "taken", true;
+    Taken: "taken", true, THIRD;
     /// A service or an operator has destroyed the crop of `player`.
-    Spoiled: "spoiled", true;
+    Spoiled: "spoiled", true, THIRD;
     /// The deletion of `player` has freed the field.
-    Released: "released", true;
+    Released: "released", true, THIRD;
     /// `player` has left the field alone for too long, and it is free.
-    Lapsed: "lapsed", true;
+    Lapsed: "lapsed", true, THIRD;
     /// `player` has delivered a daily order of `crop`, for `acorns`.
-    OrderDelivered: "order_delivered", false;
+    OrderDelivered: "order_delivered", false, THIRD;
     /// `player` has cheered the field, which `other` owns.
-    Cheered: "cheered", false;
+    Cheered: "cheered", false, THIRD;
     /// `player` has offered `trade` to `other`.
-    TradeOffered: "trade_offered", false;
+    TradeOffered: "trade_offered", false, THIRD;
     /// `player` has declined the `trade` of `other`.
-    TradeDeclined: "trade_declined", false;
+    TradeDeclined: "trade_declined", false, THIRD;
     /// `player` has withdrawn the `trade` that was offered to `other`.
-    TradeWithdrawn: "trade_withdrawn", false;
+    TradeWithdrawn: "trade_withdrawn", false, THIRD;
     /// `player` has tried to accept the `trade` of `other`, which has lapsed because a field in it has changed.
-    TradeLapsed: "trade_lapsed", false;
+    TradeLapsed: "trade_lapsed", false, THIRD;
     /// The `trade` that `other` had offered has expired, to make room for another offer to `player`.
-    TradeDisplaced: "trade_displaced", false;
+    TradeDisplaced: "trade_displaced", false, THIRD;
     /// `player` has accepted the `trade` of `other`, and it has committed.
-    Traded: "traded", false;
+    Traded: "traded", false, THIRD;
     /// `player` was granted `acorns`.
-    Granted: "granted", false;
+    Granted: "granted", false, THIRD;
     /// `player` was charged `acorns`.
-    Charged: "charged", false;
+    Charged: "charged", false, THIRD;
     /// The deleted account of `player` has lost `acorns`.
-    Burnt: "burnt", false;
+    Burnt: "burnt", false, THIRD;
     /// `player` was banned.
-    Banned: "banned", false;
+    Banned: "banned", false, THIRD;
     /// The ban of `player` was lifted.
-    Unbanned: "unbanned", false;
+    Unbanned: "unbanned", false, THIRD;
     /// All tokens of `player` were revoked.
-    Revoked: "revoked", false;
+    Revoked: "revoked", false, THIRD;
     /// The deletion of `player` has begun.
-    Deleted: "deleted", false;
+    Deleted: "deleted", false, THIRD;
     /// An operator has changed the rules.
-    RulesChanged: "rules_changed", true;
+    RulesChanged: "rules_changed", true, THIRD;
     /// Events are missing here, or earlier ones were undone by a recovery. Every filter lets it pass.
-    Gap: "gap", true;
+    Gap: "gap", true, THIRD;
 }
 
 impl fmt::Display for EventKind {
@@ -119,21 +124,6 @@ impl FromStr for EventKind {
     fn from_str(text: &str) -> Result<Self, NotAnEventKind> {
         let found = Self::ALL.iter().find(|kind| kind.word().eq_ignore_ascii_case(text.trim()));
         found.copied().ok_or_else(|| NotAnEventKind(text.chars().take(40).collect()))
-    }
-}
-
-impl From<Deed> for EventKind {
-    fn from(deed: Deed) -> Self {
-        match deed {
-            Deed::Claimed => Self::Claimed,
-            Deed::Planted => Self::Planted,
-            Deed::Tended => Self::Tended,
-            Deed::Harvested(_) => Self::Harvested,
-            Deed::Built => Self::Built,
-            Deed::Offered => Self::Offered,
-            Deed::Abandoned => Self::Abandoned,
-            Deed::Bought(_) => Self::Bought,
-        }
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Every format that is stored or sent has a *gate*, a function `since` that names the level it came with. Each gate
 //! names every variant, so a new variant does not compile until it has a level. The players' commands have their levels
-//! in the list of verbs (`command.rs`). The shard's tests (`shard/src/formats.rs`) compare the formats with those that
+//! in the table of verbs (`command/verbs.rs`). The shard's tests (`shard/src/formats.rs`) compare the formats with those that
 //! earlier levels wrote.
 
 use crate::errand::{Chore, Report};
@@ -13,19 +13,10 @@ pub use primitives::FeatureLevel;
 impl Command {
     /// The feature level that the command came with.
     pub fn since(&self) -> FeatureLevel {
-        let verb = self.verb().map_or(FeatureLevel::FIRST, Verb::since);
         match self {
-            // A later form of an earlier verb.
-            Self::BuildFor { .. } => verb.max(FeatureLevel::LEVELLED),
-            Self::Register
-            | Self::Claim { .. }
-            | Self::Plant { .. }
-            | Self::Tend { .. }
-            | Self::Harvest { .. }
-            | Self::Build { .. }
-            | Self::Offer { .. }
-            | Self::Abandon { .. }
-            | Self::Buy { .. } => verb,
+            Self::Build { at_most: Some(_), .. } | Self::Trade(_) => FeatureLevel::LEVELLED,
+            Self::Buy { version: Some(_), .. } => FeatureLevel::THIRD,
+            _ => self.verb().map_or(FeatureLevel::FIRST, Verb::since),
         }
     }
 }
@@ -35,7 +26,6 @@ impl Chore {
     pub fn since(&self) -> FeatureLevel {
         match self {
             Self::Do(command, _) => command.since().max(FeatureLevel::LEVELLED),
-            Self::Buy(purchase, _) => purchase.since(),
             Self::Tell(_) | Self::End(..) | Self::HoldAcorns(_) | Self::HoldFields(..) | Self::Settle(..) => {
                 FeatureLevel::LEVELLED
             }
@@ -94,6 +84,15 @@ impl Rejection {
             | Self::Unanswered { .. }
             | Self::TooManyTrades { .. }
             | Self::OddTrade(_) => FeatureLevel::LEVELLED,
+            Self::NoCamp { .. }
+            | Self::Reserved { .. }
+            | Self::CampStays { .. }
+            | Self::TooManyCamps { .. }
+            | Self::Locked { .. }
+            | Self::Retired { .. }
+            | Self::StartingAcorns { .. }
+            | Self::Blocked { .. }
+            | Self::FieldChanged { .. } => FeatureLevel::FOURTH,
         }
     }
 }
@@ -101,16 +100,16 @@ impl Rejection {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Acorns, BuildingId, FieldId, Millis, Purchase};
+    use crate::{Acorns, BuildingId, FieldId, Millis};
 
     #[test]
     fn a_paid_request_and_its_errand_have_the_level_of_the_request() {
         let (field, at_most) = (FieldId::new(1, 2).unwrap(), Acorns(5));
         let build = |costs| Command::build(field, BuildingId(0), Acorns(costs));
         assert_eq!([build(0).since(), build(5).since()], [Verb::Build.since(), FeatureLevel::LEVELLED]);
-        let buy = Command::Buy { field, at_most };
+        let buy = Command::Buy { field, at_most, version: None };
         assert_eq!([buy.since(), Chore::Do(buy, Millis(0)).since()], [Verb::Buy.since(); 2]);
-        let purchase = Purchase::new(field, at_most, 1);
-        assert_eq!([purchase.since(), Chore::Buy(purchase, Millis(0)).since()], [FeatureLevel::THIRD; 2]);
+        let purchase = Command::Buy { field, at_most, version: Some(1) };
+        assert_eq!([purchase.since(), Chore::Do(purchase, Millis(0)).since()], [FeatureLevel::THIRD; 2]);
     }
 }

@@ -12,29 +12,29 @@
 //! | [`feature`] | feature levels: which release introduced each command, errand and outcome |
 //! | [`terrain`] | the land's shape, from the world's seed alone |
 //! | [`rules`] | the rule book: characters, crops, buildings, limits; the optional mechanics |
-//! | [`command`] | players' commands, their routing and their outcomes |
-//! | [`purchase`] | buying a field only at the version that the buyer saw |
+//! | [`command`], [`outcome`] | players' commands, with the table of verbs; their outcomes |
 //! | [`errand`] | exactly-once calls from a wallet's shard to other shards |
 //! | [`trade`] | offers to trade fields and acorns |
 //! | [`progress`] | a player's level, daily orders and camps |
-//! | [`rejection`], [`denial`] | why the rules reject a command |
+//! | [`rejection`] | why the rules reject a command |
 //! | [`action`], [`journal`] | the writes of operators and services, and their record |
 //! | [`event`] | the changes of the world, for the history service |
+//! | [`released`] | how feature levels 1 to 3 encode commands and rejections |
 //! | [`land`] | one shard's part of the world, and `apply` |
 
 pub mod action;
 pub mod banner;
 pub mod command;
-pub mod denial;
 pub mod errand;
 pub mod event;
 pub mod feature;
 pub mod journal;
 pub mod land;
+pub mod outcome;
 pub mod progress;
-pub mod purchase;
 pub mod quantity;
 pub mod rejection;
+pub mod released;
 pub mod rules;
 pub mod terrain;
 pub mod trade;
@@ -42,20 +42,19 @@ pub mod zoom;
 
 pub use banner::{Banner, Census, Shift};
 pub use bucket::Bucket;
-pub use command::{Command, CropView, Deed, FieldView, Outcome, PlayerView, Verb};
-pub use denial::Denial;
+pub use command::{Command, Deed, Verb};
 pub use errand::{Asker, Concluded, Errand, ErrandId, Mark, Report, Run};
 pub use event::{EventKind, WorldEvent};
 pub use feature::FeatureLevel;
 pub use grid::{ChunkId, FieldId, Rect};
 pub use land::{Land, PageError, PageKey, Payment, Readiness, Totals};
 pub use name::PlayerName;
+pub use outcome::{CropView, FieldView, Outcome, PlayerView};
 pub use primitives::{Account, AccountStatus, Birth, Cheer, Standing, TokenId, access, bucket, grid, name, text};
 pub use progress::{DailyOrder, Progress};
-pub use purchase::Purchase;
 pub use quantity::{Acorns, Millis};
-pub use rejection::Rejection;
-pub use rules::{BuildingId, CharacterId, CropId, RuleBook, Ruleset, World, WorldSpec};
+pub use rejection::{EntryKind, Rejection};
+pub use rules::{BuildingId, CharacterId, CropId, RuleBook, World};
 pub use terrain::{Landscape, Terrain, TerrainMap, WorldSeed};
 pub use trade::{Bargain, Goods, Offer, Trade, TradeId, TradeState};
 pub use zoom::{Block, Zoom};

@@ -4,8 +4,9 @@ use crate::trade::Odd;
 use crate::{Acorns, BuildingId, CropId, FieldId, Millis, PlayerName, Terrain, TradeId, TradeState};
 use serde::{Deserialize, Serialize};
 
-/// Why the rules rejected a command. [`Rejection::denial`] tells the refusals of optional mechanics apart.
+/// Why the rules rejected a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[non_exhaustive]
 pub enum Rejection {
     /// The field has an owner already, perhaps the player who asked for it.
     #[error("{field} belongs to {owner}")]
@@ -16,7 +17,7 @@ pub enum Rejection {
         owner: PlayerName,
     },
     /// Nobody can own a lake or a rock.
-    #[error("{}", self.denial_or(format_args!("{field} is {terrain}, which nobody can claim: try ice, snow, tundra or pine")))]
+    #[error("{field} is {terrain}, which nobody can claim: try ice, snow, tundra or pine")]
     NotClaimable {
         /// Which field.
         field: FieldId,
@@ -24,9 +25,7 @@ pub enum Rejection {
         terrain: Terrain,
     },
     /// The player has as many fields in this chunk as one player may.
-    #[error("{}", self.denial_or(format_args!(
-        "{player} has {limit} fields around {field} already: a player may hold at most {limit} in one chunk"
-    )))]
+    #[error("{player} has {limit} fields around {field} already: a player may hold at most {limit} in one chunk")]
     TooManyInChunk {
         /// Which field.
         field: FieldId,
@@ -86,7 +85,7 @@ pub enum Rejection {
         terrain: Terrain,
     },
     /// The field has this building already, and may have only one of each kind.
-    #[error("{}", self.denial_or(format_args!("{field} has that building already")))]
+    #[error("{field} has that building already")]
     AlreadyBuilt {
         /// Which field.
         field: FieldId,
@@ -94,7 +93,7 @@ pub enum Rejection {
         building: BuildingId,
     },
     /// The rule book has no such entry. (Clients look names up before they send a command, so this client is stale or wrong.)
-    #[error("{}", self.denial_or(format_args!("the rule book (version {rules}) has no {kind} number {id}")))]
+    #[error("the rule book (version {rules}) has no {kind} number {id}")]
     Unknown {
         /// `character`, `crop` or `building`.
         kind: EntryKind,
@@ -120,7 +119,7 @@ pub enum Rejection {
         owner: Option<PlayerName>,
     },
     /// It costs more than the player has agreed to pay.
-    #[error("{}", self.denial_or(format_args!("that costs {price} acorns on {field}, more than was agreed")))]
+    #[error("that costs {price} acorns on {field}, more than was agreed")]
     CostsMore {
         /// Which field.
         field: FieldId,
@@ -128,7 +127,7 @@ pub enum Rejection {
         price: Acorns,
     },
     /// The player's wallet does not hold that much.
-    #[error("{}", self.denial_or(format_args!("{player} has {has} acorns, and this takes {needs}")))]
+    #[error("{player} has {has} acorns, and this takes {needs}")]
     TooFewAcorns {
         /// The player.
         player: PlayerName,
@@ -186,9 +185,9 @@ pub enum Rejection {
         trade: TradeId,
     },
     /// The limit on open offers is reached.
-    #[error("{}", self.denial_or(format_args!(
+    #[error(
         "{limit} offers of {player} or to {player} stand already: some must be accepted, declined or withdrawn first"
-    )))]
+    )]
     TooManyTrades {
         /// The player who has them.
         player: PlayerName,
@@ -198,14 +197,79 @@ pub enum Rejection {
     /// The offer's terms are invalid.
     #[error("that is no trade: {0}")]
     OddTrade(Odd),
+    /// The player who would get the field has no camp in its chunk.
+    #[error("{player} has no camp in the chunk of {field}, and land needs one")]
+    NoCamp {
+        /// Which field.
+        field: FieldId,
+        /// The player.
+        player: PlayerName,
+    },
+    /// The field is too near another player's camp, or its chunk has room for no more camps.
+    #[error("{field} is reserved for the camps that are there already")]
+    Reserved {
+        /// Which field.
+        field: FieldId,
+        /// The terrain of the field.
+        terrain: Terrain,
+    },
+    /// A camp cannot change hands, and is abandoned last.
+    #[error(
+        "{field} has a camp: it cannot be sold or traded, and can be abandoned only as the last field in its chunk"
+    )]
+    CampStays {
+        /// Which field.
+        field: FieldId,
+    },
+    /// The player has as many camps as the rules allow.
+    #[error("no further camp is allowed: abandon one first")]
+    TooManyCamps {
+        /// Which field.
+        field: FieldId,
+    },
+    /// The building needs a level that the player lacks.
+    #[error("that building needs level {level}")]
+    Locked {
+        /// The player.
+        player: PlayerName,
+        /// The level that the building needs.
+        level: u8,
+    },
+    /// The entry of the rule book can no longer be chosen.
+    #[error("that {kind} is retired")]
+    Retired {
+        /// Its table.
+        kind: EntryKind,
+        /// Its number.
+        id: u8,
+    },
+    /// The player could pay only with the starting acorns.
+    #[error("{player} has not earned the {needs} acorns for this: starting acorns pay only for buildings")]
+    StartingAcorns {
+        /// The player.
+        player: PlayerName,
+        /// The amount.
+        needs: Acorns,
+    },
+    /// The recipient of an offer has blocked its sender.
+    #[error("{player} takes no offers from this player")]
+    Blocked {
+        /// The recipient.
+        player: PlayerName,
+    },
+    /// The field is no longer at the version that the buyer saw.
+    #[error("{field} has changed since the buyer saw it")]
+    FieldChanged {
+        /// Which field.
+        field: FieldId,
+        /// What it costs now.
+        price: Acorns,
+    },
 }
 
 impl Rejection {
     /// The stable word that scripts see as `reason`.
     pub fn reason(&self) -> &'static str {
-        if let Some(denial) = self.denial() {
-            return denial.reason();
-        }
         match self {
             Self::AlreadyOwned { .. } => "already_owned",
             Self::NotClaimable { .. } => "not_claimable",
@@ -232,6 +296,55 @@ impl Rejection {
             Self::Unanswered { .. } => "unanswered",
             Self::TooManyTrades { .. } => "too_many_trades",
             Self::OddTrade(_) => "odd_trade",
+            Self::NoCamp { .. } => "no_camp",
+            Self::Reserved { .. } => "reserved",
+            Self::CampStays { .. } => "camp_stays",
+            Self::TooManyCamps { .. } => "too_many_camps",
+            Self::Locked { .. } => "locked",
+            Self::Retired { .. } => "retired",
+            Self::StartingAcorns { .. } => "starting_acorns",
+            Self::Blocked { .. } => "blocked",
+            Self::FieldChanged { .. } => "field_changed",
+        }
+    }
+
+    /// The field that the rejection is about, if it is about one.
+    pub fn field(&self) -> Option<FieldId> {
+        match *self {
+            Self::AlreadyOwned { field, .. }
+            | Self::NotClaimable { field, .. }
+            | Self::TooManyInChunk { field, .. }
+            | Self::NotOwner { field, .. }
+            | Self::AlreadyPlanted { field, .. }
+            | Self::NothingPlanted { field }
+            | Self::AlreadyTended { field }
+            | Self::NotRipe { field, .. }
+            | Self::Ripe { field }
+            | Self::WrongTerrain { field, .. }
+            | Self::AlreadyBuilt { field, .. }
+            | Self::NotForSale { field, .. }
+            | Self::CostsMore { field, .. }
+            | Self::NoCamp { field, .. }
+            | Self::Reserved { field, .. }
+            | Self::CampStays { field }
+            | Self::TooManyCamps { field }
+            | Self::FieldChanged { field, .. }
+            | Self::TooLate { field }
+            | Self::BeingTraded { field } => Some(field),
+            Self::Unknown { .. }
+            | Self::PriceTooHigh { .. }
+            | Self::TooFewAcorns { .. }
+            | Self::TooManyErrands { .. }
+            | Self::NoSuchPlayer { .. }
+            | Self::NoSuchTrade { .. }
+            | Self::TradeEnded { .. }
+            | Self::Unanswered { .. }
+            | Self::TooManyTrades { .. }
+            | Self::Locked { .. }
+            | Self::Retired { .. }
+            | Self::StartingAcorns { .. }
+            | Self::Blocked { .. }
+            | Self::OddTrade(_) => None,
         }
     }
 }

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
+use std::time::Duration;
 
 /// The most things that one side of a trade may give.
 pub const MAX_ITEMS: usize = 32;
@@ -121,6 +122,7 @@ impl Trade {
 
 /// A player's request about a trade.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum Bargain {
     /// Offers a trade to another player.
     Offer {
@@ -140,6 +142,11 @@ pub enum Bargain {
 }
 
 impl Bargain {
+    /// An offer that stands for this long.
+    pub fn offer(with: PlayerName, gives: Goods, wants: Goods, stands: Duration) -> Self {
+        Self::Offer { with, gives, wants, for_ms: u64::try_from(stands.as_millis()).unwrap_or(u64::MAX) }
+    }
+
     /// Whether either side gives more than [`MAX_ITEMS`] items.
     pub fn is_too_much(&self) -> bool {
         matches!(self, Self::Offer { gives, wants, .. } if gives.items().max(wants.items()) > MAX_ITEMS)

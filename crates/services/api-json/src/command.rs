@@ -4,16 +4,15 @@
 //! its description, the WebSocket, TypeScript and the command line alike.
 
 use crate::{Field, Receipt, Refusal, schemas};
-use client::{Answered, Detailed};
+use client::{Error, Reply};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
 use utoipa::openapi::schema::{
     AdditionalProperties, KnownFormat, Object, ObjectBuilder, Schema, SchemaFormat, SchemaType, Type,
 };
-use wire::CheerCounts;
 use world::rules::NoSuchEntry;
-use world::{Acorns, Command, Deed, FieldId, Purchase, RuleBook, Ruleset, Verb};
+use world::{Acorns, Command, Deed, FieldId, RuleBook, Verb, command};
 
 /// The arguments of all verbs. [`Argument::of`] says which one a verb takes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, TS)]
@@ -75,65 +74,53 @@ impl Arguments {
     /// The name of [`Arguments::version`], which goes with `buy` of a single field.
     pub const VERSION: &str = "version";
 
-    /// The conditional purchase, if `command` buys a field and a version is given.
-    pub fn purchase(&self, command: Command) -> Option<Purchase> {
-        let Command::Buy { field, at_most } = command else { return None };
-        Some(Purchase::new(field, at_most, self.version?))
-    }
-
     /// Builds the command, with names looked up in `rules`.
-    pub fn command(&self, verb: Verb, field: FieldId, rules: &Ruleset) -> Result<Command, ArgumentError> {
-        let needed = |argument, word: &Option<String>| word.clone().ok_or(ArgumentError::Missing(argument));
-        Ok(match verb {
-            Verb::Claim => {
+    pub fn command(&self, verb: Verb, field: FieldId, rules: &RuleBook) -> Result<Command, ArgumentError> {
+        let main = Argument::of(verb);
+        let mut resolved = command::Arguments {
+            price: self.price.map(Acorns),
+            at_most: self.at_most.map(Acorns),
+            version: self.version,
+            ..Default::default()
+        };
+
+        // The arguments of other verbs are ignored, even if the rule book does not know them.
+        match main {
+            Some(Argument::Character) => {
                 let named = self.character.as_deref().map(|name| rules.character_named(name)).transpose()?;
-                Command::Claim { field, character: named.unwrap_or_else(|| rules.first_character()) }
+                resolved.character = Some(named.unwrap_or_else(|| rules.first_character()));
             }
-            Verb::Plant => Command::Plant { field, crop: rules.crop_named(&needed(Argument::Crop, &self.crop)?)? },
-            Verb::Tend => Command::Tend { field },
-            Verb::Harvest => Command::Harvest { field },
-            Verb::Build => {
-                let building = rules.building_named(&needed(Argument::Building, &self.building)?)?;
-                let costs = rules.building(building).map_or(Acorns::ZERO, |building| building.costs);
-                Command::build(field, building, costs)
+            Some(Argument::Crop) => {
+                resolved.crop = self.crop.as_deref().map(|name| rules.crop_named(name)).transpose()?;
             }
-            Verb::Offer => Command::Offer { field, price: self.price.map(Acorns) },
-            Verb::Abandon => Command::Abandon { field },
-            Verb::Buy => {
-                let at_most = self.at_most.ok_or(ArgumentError::Missing(Argument::AtMost))?;
-                Command::Buy { field, at_most: Acorns(at_most) }
+            Some(Argument::Building) => {
+                resolved.building = self.building.as_deref().map(|name| rules.building_named(name)).transpose()?;
+                let costs = resolved.building.and_then(|id| rules.building(id)).map(|building| building.costs);
+                resolved.at_most = costs.filter(|costs| *costs > Acorns::ZERO);
             }
-        })
+            Some(Argument::Price | Argument::AtMost) | None => {}
+        }
+
+        verb.command(field, &resolved)
+            .ok_or_else(|| ArgumentError::Missing(main.expect("a verb without arguments lacks none")))
     }
 }
 
 /// The command without what [`Arguments::command`] has added from the rule book, so that a retry still matches after the rules have changed.
-pub fn as_requested(command: Command) -> Command {
-    match command {
-        Command::BuildFor { field, building, at_most: _ } => Command::Build { field, building },
-        Command::Register
-        | Command::Claim { .. }
-        | Command::Plant { .. }
-        | Command::Tend { .. }
-        | Command::Harvest { .. }
-        | Command::Build { .. }
-        | Command::Offer { .. }
-        | Command::Abandon { .. }
-        | Command::Buy { .. } => command,
+pub fn as_requested(command: &Command) -> Command {
+    match *command {
+        Command::Build { field, building, .. } => Command::Build { field, building, at_most: None },
+        _ => command.clone(),
     }
 }
 
 impl Argument {
     /// The argument that goes with `verb`, if there is one.
     pub fn of(verb: Verb) -> Option<Self> {
-        match verb {
-            Verb::Claim => Some(Self::Character),
-            Verb::Plant => Some(Self::Crop),
-            Verb::Build => Some(Self::Building),
-            Verb::Offer => Some(Self::Price),
-            Verb::Buy => Some(Self::AtMost),
-            Verb::Tend | Verb::Harvest | Verb::Abandon => None,
-        }
+        let name = verb.arguments().first()?;
+        [Self::Character, Self::Crop, Self::Building, Self::Price, Self::AtMost]
+            .into_iter()
+            .find(|argument| argument.name() == *name)
     }
 
     /// The argument's name among [`Arguments`].
@@ -230,16 +217,15 @@ pub struct Done {
 
 impl Done {
     /// Converts the SDK's result, with names from `rules`.
-    pub fn new(done: &client::Done, cheers: &CheerCounts, rules: &RuleBook) -> Self {
-        let (acorns, price) = match done.deed {
+    pub fn new(reply: &Reply, rules: &RuleBook) -> Result<Self, Error> {
+        let deed = reply.deed()?;
+        let (acorns, price) = match deed {
             Deed::Harvested(acorns) => (Some(acorns.0), None),
             Deed::Bought(price) => (None, Some(price.0)),
-            Deed::Claimed | Deed::Planted | Deed::Tended | Deed::Built | Deed::Offered | Deed::Abandoned => {
-                (None, None)
-            }
+            _ => (None, None),
         };
-        let (field, receipt) = (Field::with_cheers(&done.field, cheers, rules), (&done.receipt).into());
-        Self { outcome: done.deed.word(), field, acorns, price, receipt }
+        let (field, receipt) = (Field::with_cheers(reply.field()?, &reply.cheers, rules), (&reply.receipt).into());
+        Ok(Self { outcome: deed.word(), field, acorns, price, receipt })
     }
 }
 
@@ -263,10 +249,14 @@ enum EachOutcome {
 
 impl Each {
     /// Converts the SDK's results, in order.
-    pub fn new(answers: &[Detailed<Answered>], rules: &RuleBook) -> Self {
-        let outcome_of = |answer: &Detailed<Answered>| match &answer.result {
-            Ok(done) => EachOutcome::Done(Box::new(Done::new(done, &answer.cheers, rules))),
-            Err(error) => EachOutcome::Refused(Refusal::of(error, rules)),
+    pub fn new(answers: &[Result<Reply, Error>], rules: &RuleBook) -> Self {
+        let outcome_of = |answer: &Result<Reply, Error>| match answer
+            .as_ref()
+            .map_err(Error::clone)
+            .and_then(|reply| Done::new(reply, rules))
+        {
+            Ok(done) => EachOutcome::Done(Box::new(done)),
+            Err(error) => EachOutcome::Refused(Refusal::of(&error, rules)),
         };
         Self { outcome: "ok", outcomes: answers.iter().map(outcome_of).collect() }
     }
@@ -276,7 +266,7 @@ impl Each {
 mod tests {
     use super::*;
     use world::CharacterId;
-    use world::rules::WorldSpec;
+    use world::rules::World;
 
     fn field() -> FieldId {
         "5,6".parse().unwrap()
@@ -284,7 +274,7 @@ mod tests {
 
     #[test]
     fn arguments_become_commands() {
-        let rules = WorldSpec::ice_age().rules;
+        let rules = World::ice_age().rules;
         let of = |verb, arguments: Arguments| arguments.command(verb, field(), &rules);
         let claim = |character| Ok(Command::Claim { field: field(), character: CharacterId(character) });
         assert_eq!(of(Verb::Claim, Arguments::default()), claim(0));
@@ -297,7 +287,7 @@ mod tests {
 
     #[test]
     fn a_verb_gets_its_own_command_once_it_has_what_it_needs() {
-        let rules = WorldSpec::ice_age().rules;
+        let rules = World::ice_age().rules;
         for &verb in Verb::ALL {
             let bare = Arguments::default().command(verb, field(), &rules);
             match Argument::of(verb).filter(|argument| argument.is_required()) {
@@ -318,7 +308,7 @@ mod tests {
 
     #[test]
     fn an_unknown_name_is_refused_with_the_names_that_the_rule_book_has() {
-        let rules = WorldSpec::ice_age().rules;
+        let rules = World::ice_age().rules;
         let arguments = Arguments { crop: Some("cocoa".into()), ..Arguments::default() };
         let error = arguments.command(Verb::Plant, field(), &rules).unwrap_err().to_string();
         assert!(error.contains("cocoa") && error.contains(&rules.crops[0].name), "{error}");

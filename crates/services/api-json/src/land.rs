@@ -1,7 +1,7 @@
 //! Fields, views and change events.
 
 use crate::{Receipt, building_name, character_name, crop_name, schemas};
-use client::{Detailed, FieldRead, ViewRead};
+use client::{FieldRead, ViewRead};
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
@@ -77,8 +77,8 @@ pub struct FieldAnswer {
 
 impl FieldAnswer {
     /// Converts the SDK's result, with names from `rules`.
-    pub fn new(read: &Detailed<FieldRead>, rules: &RuleBook) -> Self {
-        let receipt = Receipt::ranked(&read.receipt, read.sla_rank());
+    pub fn new(read: &FieldRead, rules: &RuleBook) -> Self {
+        let receipt = Receipt::ranked(&read.receipt, read.sla.as_ref().and_then(|sla| sla.rank));
         Self { outcome: "ok", field: Field::with_cheers(&read.field, &read.cheers, rules), receipt }
     }
 }
@@ -105,8 +105,10 @@ struct View {
 
 impl ViewAnswer {
     /// Converts the SDK's result for `rect`.
-    pub fn new(rect: Rect, read: &Detailed<ViewRead>, rules: &RuleBook) -> Self {
-        Self::of(rect, read, read.sla_rank(), |field| Field::with_cheers(field, &read.cheers, rules))
+    pub fn new(rect: Rect, read: &ViewRead, rules: &RuleBook) -> Self {
+        Self::of(rect, read, read.sla.as_ref().and_then(|sla| sla.rank), |field| {
+            Field::with_cheers(field, &read.cheers, rules)
+        })
     }
 
     /// The first view of a watch, which has no cheers.

@@ -37,7 +37,7 @@ pub use land::{Changed, Crop, Field, FieldAnswer, ViewAnswer};
 pub use player::{EstateAnswer, PlayerAnswer, Registered};
 pub use progress::ProgressAnswer;
 pub use receipt::Receipt;
-pub use refusal::{Refusal, Rejected, rejected_field};
+pub use refusal::{Refusal, Rejected};
 pub use regions::Regions;
 pub use rules::{Rules, RulesAnswer, building_name, character_name, crop_name};
 pub use trade::{Coordinates, Goods, TradeAnswer, TradesAnswer};

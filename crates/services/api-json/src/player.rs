@@ -1,7 +1,7 @@
 //! Players: registration, wallets and land holdings.
 
 use crate::{Receipt, schemas};
-use client::{Detailed, EstateRead, PlayerRead};
+use client::{EstateRead, PlayerRead};
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
@@ -30,11 +30,15 @@ struct Player {
 
 impl PlayerAnswer {
     /// Converts the SDK's result; `None` if there is no such player.
-    pub fn new(read: &Detailed<PlayerRead>) -> Option<Self> {
+    pub fn new(read: &PlayerRead) -> Option<Self> {
         let player = read.player?;
         let (name, acorns) = (player.name.to_string(), player.acorns.0);
         let (pending, fields) = (read.holdings.pending.0, read.holdings.fields);
-        let receipts = read.receipts.iter().map(|receipt| Receipt::ranked(receipt, read.sla_rank())).collect();
+        let receipts = read
+            .receipts
+            .iter()
+            .map(|receipt| Receipt::ranked(receipt, read.sla.as_ref().and_then(|sla| sla.rank)))
+            .collect();
         Some(Self { outcome: "ok", player: Player { name, acorns, pending, fields }, receipts })
     }
 }

@@ -9,7 +9,7 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 use world::action::ActionRejection;
 use world::trade::Odd;
-use world::{Denial, FieldId, Purchase, Rejection, RuleBook};
+use world::{FieldId, Rejection, RuleBook};
 
 /// A rejection by the rules: the reason, and the values that it concerns. All others are left out.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, ToSchema, TS)]
@@ -138,11 +138,7 @@ pub enum Refusal {
 impl Refusal {
     /// A rejection by the game's rules.
     pub fn rejected(rejection: &Rejection, receipt: Option<&wire::Receipt>, rules: &RuleBook) -> Self {
-        let rejected = Rejected::new(rejection.reason(), receipt);
-        Self::Rejected(Box::new(match rejection.denial() {
-            Some(denial) => rejected.with_denial(denial),
-            None => rejected.with_values(rejection, rules),
-        }))
+        Self::Rejected(Box::new(Rejected::new(rejection.reason(), receipt).with_values(rejection, rules)))
     }
 
     /// The rejection of an action.
@@ -170,13 +166,14 @@ impl Refusal {
     /// Converts an error of the SDK.
     pub fn of(error: &Error, rules: &RuleBook) -> Self {
         match error {
-            Error::Rejected(rejection, receipt) => Self::rejected(rejection, Some(receipt), rules),
-            Error::Unavailable { applied, reason, missing, retry_after_ms } => {
+            Error::Rejected(rejection, receipts) => Self::rejected(rejection, receipts.last(), rules),
+            Error::ActionRejected(rejection, receipt) => Self::of_action(*rejection, receipt.as_ref()),
+            Error::Unavailable { applied, reason, missing, retry_after_ms, .. } => {
                 Self::unavailable(applied.word(), reason.word(), missing, *retry_after_ms)
             }
             Error::NotAllowed { .. } => Self::NotAllowed { message: error.to_string() },
-            Error::Invalid { .. } => Self::Invalid { message: error.to_string() },
             Error::Closed => Self::unavailable("unknown", "closed", &[], 500),
+            _ => Self::Invalid { message: error.to_string() },
         }
     }
 
@@ -184,26 +181,11 @@ impl Refusal {
     pub fn of_trade(error: &Error, rules: &RuleBook) -> Self {
         match (Self::of(error, rules), error) {
             (Self::Rejected(rejected), Error::Rejected(rejection, _)) => {
-                let field = rejected_field(rejection);
+                let field = rejection.field();
                 Self::Rejected(Box::new(Rejected { x: field.map(FieldId::x), y: field.map(FieldId::y), ..*rejected }))
             }
             (other, _) => other,
         }
-    }
-
-    /// Like [`Refusal::of`], for a command that may have been a conditional `purchase`.
-    pub fn of_command(error: &Error, purchase: Option<Purchase>, rules: &RuleBook) -> Self {
-        match (error, purchase) {
-            (Error::Rejected(rejection, receipt), Some(purchase)) if purchase.is_outdated(rejection) => {
-                Self::field_changed(receipt)
-            }
-            _ => Self::of(error, rules),
-        }
-    }
-
-    /// The field is no longer at the version that the buyer named.
-    pub fn field_changed(receipt: &wire::Receipt) -> Self {
-        Self::Rejected(Box::new(Rejected::new("field_changed", Some(receipt))))
     }
 
     /// A read met no rank of its SLA, because of `cause`.
@@ -221,37 +203,6 @@ impl Refusal {
     pub fn unavailable(applied: &'static str, reason: &'static str, missing: &[NodeId], retry_after_ms: u64) -> Self {
         let missing = missing.iter().map(NodeId::to_string).collect();
         Self::Unavailable { applied, reason, missing, retry_after_ms }
-    }
-}
-
-/// The field that a rejection is about, if it is about one.
-pub fn rejected_field(rejection: &Rejection) -> Option<FieldId> {
-    match *rejection {
-        Rejection::AlreadyOwned { field, .. }
-        | Rejection::NotClaimable { field, .. }
-        | Rejection::TooManyInChunk { field, .. }
-        | Rejection::NotOwner { field, .. }
-        | Rejection::AlreadyPlanted { field, .. }
-        | Rejection::NothingPlanted { field }
-        | Rejection::AlreadyTended { field }
-        | Rejection::NotRipe { field, .. }
-        | Rejection::Ripe { field }
-        | Rejection::WrongTerrain { field, .. }
-        | Rejection::AlreadyBuilt { field, .. }
-        | Rejection::NotForSale { field, .. }
-        | Rejection::CostsMore { field, .. }
-        | Rejection::TooLate { field }
-        | Rejection::BeingTraded { field } => Some(field),
-        Rejection::Unknown { .. }
-        | Rejection::PriceTooHigh { .. }
-        | Rejection::TooFewAcorns { .. }
-        | Rejection::TooManyErrands { .. }
-        | Rejection::NoSuchPlayer { .. }
-        | Rejection::NoSuchTrade { .. }
-        | Rejection::TradeEnded { .. }
-        | Rejection::Unanswered { .. }
-        | Rejection::TooManyTrades { .. }
-        | Rejection::OddTrade(_) => None,
     }
 }
 
@@ -276,17 +227,6 @@ impl Rejected {
 
     fn of_player(self, name: &str) -> Self {
         Self { player: Some(name.to_owned()), ..self }
-    }
-
-    /// Adds the values that `denial` carries.
-    fn with_denial(self, denial: Denial) -> Self {
-        match denial {
-            Denial::NoCamp(_, player) | Denial::Blocked(player) => self.of_player(player.as_str()),
-            Denial::Locked(_, level) => Self { level: Some(level), ..self },
-            Denial::Retired(kind, id) => Self { kind: Some(kind.to_string()), id: Some(id), ..self },
-            Denial::StartingAcorns(player, price) => Self { price: Some(price.0), ..self.of_player(player.as_str()) },
-            _ => self,
-        }
     }
 
     /// Adds the values that `rejection` carries.
@@ -314,7 +254,6 @@ impl Rejected {
             Rejection::TooFewAcorns { player, has, needs } => {
                 Self { acorns: Some(has.0), price: Some(needs.0), ..self.of_player(player.as_str()) }
             }
-            Rejection::NoSuchPlayer { player } => self.of_player(player.as_str()),
             Rejection::NoSuchTrade { trade } | Rejection::Unanswered { trade } => {
                 Self { trade: Some(trade.to_string()), ..self }
             }
@@ -324,12 +263,17 @@ impl Rejected {
             Rejection::TooManyTrades { player, limit } => {
                 Self { limit: Some(limit), ..self.of_player(player.as_str()) }
             }
-            Rejection::NothingPlanted { .. }
-            | Rejection::AlreadyTended { .. }
-            | Rejection::Ripe { .. }
-            | Rejection::TooLate { .. }
-            | Rejection::BeingTraded { .. } => self,
+
+            Rejection::NoSuchPlayer { player } | Rejection::NoCamp { player, .. } | Rejection::Blocked { player } => {
+                self.of_player(player.as_str())
+            }
+            Rejection::Locked { level, .. } => Self { level: Some(level), ..self },
+            Rejection::Retired { kind, id } => Self { kind: Some(kind.to_string()), id: Some(id), ..self },
+            Rejection::StartingAcorns { player, needs: price } => {
+                Self { price: Some(price.0), ..self.of_player(player.as_str()) }
+            }
             Rejection::OddTrade(odd) => Self { why: Some(odd_trade_reason(odd)), ..self },
+            _ => self,
         }
     }
 }

@@ -4,8 +4,8 @@ use crate::mechanics::{Affinity, Aura, Camps, Helping, Levels, OrderTemplate, Th
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use world::command::EntryKind;
-use world::{BuildingId, CharacterId, CropId, RuleBook, Ruleset};
+use world::EntryKind;
+use world::{BuildingId, CharacterId, CropId, RuleBook};
 
 /// The answer to a request for the rule book.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
@@ -121,7 +121,7 @@ impl From<world::rules::Effects> for Effects {
 
 impl Rules {
     /// Converts the whole rule book.
-    pub fn new(rules: &Ruleset) -> Self {
+    pub fn new(rules: &RuleBook) -> Self {
         let mechanics = &rules.mechanics;
         let retired = |kind, id| mechanics.is_retired(kind, id).then_some(true);
         let characters = (0..=u8::MAX).zip(&rules.characters).map(|(id, entry)| Entry {
@@ -179,7 +179,7 @@ impl Rules {
 
 impl RulesAnswer {
     /// Converts the whole rule book.
-    pub fn new(rules: &Ruleset) -> Self {
+    pub fn new(rules: &RuleBook) -> Self {
         Self { outcome: "ok", rules: Rules::new(rules) }
     }
 }

@@ -1,15 +1,15 @@
 //! Checks the exact JSON text of answers and refusals.
 
 use crate::{Done, Field, Goods, PlayerAnswer, Receipt, Refusal, ViewAnswer};
-use client::{PlayerRead, ViewRead};
+use client::{PlayerRead, Reply, ViewRead};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use serde::Serialize;
 use wire::{CheerCounts, Level};
 use world::trade::Odd;
 use world::{
-    Acorns, BuildingId, CharacterId, CropId, CropView, Deed, FieldView, Millis, PlayerView, Rect, Rejection, Terrain,
-    World,
+    Acorns, BuildingId, CharacterId, CropId, CropView, Deed, FieldView, Millis, Outcome, PlayerView, Rect, Rejection,
+    Terrain, World,
 };
 
 fn field() -> FieldView {
@@ -35,7 +35,7 @@ const RECEIPT: &str = r#"{"shard":12,"node":"n2","slot":811,"level":"strong","bo
 
 #[test]
 fn a_field_has_every_key_whether_or_not_there_is_anything_on_it() {
-    let rules = World::ice_age().rules;
+    let rules = World::ice_age().without_mechanics().rules;
     let crop = &rules.crops[0].name;
     let building = &rules.buildings[0].name;
     assert_eq!(
@@ -62,20 +62,23 @@ fn a_field_has_every_key_whether_or_not_there_is_anything_on_it() {
 
 #[test]
 fn a_deed_is_its_past_tense_with_field_and_receipt() {
-    let rules = World::ice_age().rules;
-    let done = client::Done { deed: Deed::Claimed, field: field(), receipt: STRONG };
-    let object = text(&Done::new(&done, &CheerCounts::from_iter([(done.field.field, 3)]), &rules));
+    let rules = World::ice_age().without_mechanics().rules;
+    let done = |deed| {
+        let cheers = CheerCounts::from_iter([(field().field, 3)]);
+        let reply = Reply::new(Outcome::Done { deed, field: field() }, vec![STRONG], cheers).unwrap();
+        text(&Done::new(&reply, &rules).unwrap())
+    };
+    let object = done(Deed::Claimed);
     assert!(object.contains(r#""version":4,"cheers":3}"#), "{object}");
     assert!(object.starts_with(r#"{"outcome":"claimed","field":{"x":5,"#), "{object}");
     assert!(object.ends_with(&format!(r#""receipt":{RECEIPT}}}"#)), "{object}");
-    let harvested = client::Done { deed: Deed::Harvested(Acorns(7)), ..done };
-    assert!(text(&Done::new(&harvested, &CheerCounts::NONE, &rules)).contains(r#""acorns":7,"#));
+    assert!(done(Deed::Harvested(Acorns(7))).contains(r#""acorns":7,"#));
 }
 
 #[test]
 fn a_rejection_carries_what_it_is_about_and_nothing_else() {
     let owned = world::Rejection::AlreadyOwned { field: "5,6".parse().unwrap(), owner: "sid".parse().unwrap() };
-    let rejected = Refusal::rejected(&owned, Some(&STRONG), &World::ice_age().rules);
+    let rejected = Refusal::rejected(&owned, Some(&STRONG), &World::ice_age().without_mechanics().rules);
     let expected = format!(r#"{{"outcome":"rejected","reason":"already_owned","owner":"sid","receipt":{RECEIPT}}}"#);
     assert_eq!(text(&rejected), expected);
     assert_eq!(text(&Refusal::not_applied("timeout")).find("unavailable"), Some(r#"{"outcome":""#.len()));
@@ -84,7 +87,10 @@ fn a_rejection_carries_what_it_is_about_and_nothing_else() {
 #[test]
 fn a_refused_trade_says_whose_wallet_which_field_and_what_is_odd() {
     let of = |rejection| {
-        let refused = Refusal::of_trade(&client::Error::Rejected(rejection, STRONG), &World::ice_age().rules);
+        let refused = Refusal::of_trade(
+            &client::Error::Rejected(rejection, vec![STRONG]),
+            &World::ice_age().without_mechanics().rules,
+        );
         text(&refused).replace(&format!(r#","receipt":{RECEIPT}"#), "")
     };
     let poor = Rejection::TooFewAcorns { player: "sid".parse().unwrap(), has: Acorns(3), needs: Acorns(5) };
@@ -124,20 +130,22 @@ fn a_bound_that_is_not_known_is_left_out() {
 fn a_player_has_wallet_and_what_is_on_its_way_and_an_unknown_one_is_none() {
     let player = Some(PlayerView { name: "scrat".parse().unwrap(), acorns: Acorns(120) });
     let holdings = wire::Holdings { fields: 3, pending: Acorns(5) };
-    let read = PlayerRead { player, holdings, receipts: vec![] };
+    let mut read = PlayerRead::default();
+    (read.player, read.holdings) = (player, holdings);
     assert_eq!(
-        text(&PlayerAnswer::new(&read.clone().into()).unwrap()),
+        text(&PlayerAnswer::new(&read).unwrap()),
         r#"{"outcome":"ok","player":{"name":"scrat","acorns":120,"pending":5,"fields":3},"receipts":[]}"#
     );
-    assert_eq!(PlayerAnswer::new(&PlayerRead { player: None, ..read }.into()), None);
+    assert_eq!(PlayerAnswer::new(&PlayerRead::default()), None);
 }
 
 #[test]
 fn a_view_repeats_its_rectangle() {
     let rect = Rect::new("1,2".parse().unwrap(), 4, 3).unwrap();
-    let read = ViewRead { fields: vec![], receipts: vec![STRONG] };
+    let mut read = ViewRead::default();
+    read.receipts = vec![STRONG];
     assert_eq!(
-        text(&ViewAnswer::new(rect, &read.into(), &World::ice_age().rules)),
+        text(&ViewAnswer::new(rect, &read, &World::ice_age().without_mechanics().rules)),
         format!(r#"{{"outcome":"ok","view":{{"x":1,"y":2,"w":4,"h":3}},"fields":[],"receipts":[{RECEIPT}]}}"#)
     );
 }

@@ -1,7 +1,7 @@
 //! Trades between players.
 
 use crate::{Receipt, schemas};
-use client::Traded;
+use client::{Error, Reply};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use ts_rs::TS;
@@ -115,13 +115,14 @@ pub struct TradeAnswer {
 
 impl TradeAnswer {
     /// Converts the SDK's result for the request `wanted`.
-    pub fn new(wanted: &Bargain, traded: &Traded) -> Self {
+    pub fn new(wanted: &Bargain, reply: &Reply) -> Result<Self, Error> {
+        let trade = reply.trade()?;
         let outcome = match wanted {
             Bargain::Offer { .. } => "offered",
             Bargain::Accept(_) => "traded",
-            Bargain::Decline(_) => traded.trade.state.word(),
+            _ => trade.state.word(),
         };
-        Self { outcome, trade: (&traded.trade).into(), receipts: traded.receipts.iter().map(Receipt::from).collect() }
+        Ok(Self { outcome, trade: trade.into(), receipts: reply.receipts.iter().map(Receipt::from).collect() })
     }
 }
 

@@ -9,7 +9,7 @@ use placement::directory::HOME;
 use placement::{Founding, Keyring, Membership, PolicyBook, SKIPPED_SLOTS, ShardMap};
 use std::collections::{BTreeMap, BTreeSet};
 use storage::Pages;
-use world::{FeatureLevel, Millis, Ruleset};
+use world::{FeatureLevel, Millis, RuleBook};
 
 /// No shard chooses this many slots per millisecond. So the first slot also exceeds those of an earlier restore from the same archive.
 const SLOTS_PER_MS: u64 = 100;
@@ -89,8 +89,8 @@ impl NewCluster {
 
 impl Replay {
     /// The latest rules that any shard has.
-    pub fn rules(&self) -> Option<&Ruleset> {
-        self.lands().into_iter().map(world::Land::ruleset).max_by_key(|rules| rules.version)
+    pub fn rules(&self) -> Option<&RuleBook> {
+        self.lands().into_iter().map(world::Land::rules).max_by_key(|rules| rules.version)
     }
 
     /// The policy in force.

@@ -18,7 +18,7 @@ use shard::{Batch, Item};
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::pin::pin;
-use wire::{Directory, codec};
+use wire::{Directory, Envelope, codec};
 use world::access::{AccessEntry, AccessRecord};
 use world::action::{AccessChange, Action};
 use world::{AccountStatus, Land, Millis, PageKey, PlayerName, Standing};
@@ -159,7 +159,9 @@ impl Tail<'_> {
             for item in batch.items {
                 match item {
                     Item::Order(order) => _ = self.directory.apply(self.now, *order),
-                    Item::Action(request) if self.admit(&request.action) => _ = self.land.act(self.now, &request),
+                    Item::Write(Envelope::Action(call)) if self.admit(&call.request.action) => {
+                        _ = self.land.act(self.now, &call.request);
+                    }
                     _ => {}
                 }
             }

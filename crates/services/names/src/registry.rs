@@ -4,11 +4,11 @@
 
 use crate::lookalikes::{binding_ids, capitalizations, equal_ignoring_case, placeholder, unbound_lookalikes};
 use crate::syntax::validate;
-use client::{Client, Error, Given, ReadOptions};
+use client::{Client, Error, Given, ReadOptions, Submission};
 use futures_util::future::try_join_all;
 use wire::{ClientId, RequestNo};
-use world::PlayerName;
 use world::action::{Action, Binding};
+use world::{Command, Outcome, PlayerName};
 use xxhash_rust::xxh3::xxh3_128;
 
 /// The player whose name is `text`, apart from letter case, width and surrounding spaces.
@@ -103,7 +103,11 @@ pub async fn reserve(client: &Client, name: PlayerName) -> Result<bool, Error> {
 /// retried.
 async fn register_placeholder(client: &Client, name: PlayerName) -> Result<bool, Error> {
     let given = Given { client: ClientId(xxh3_128(&[b"placeholder ", name.as_bytes()].concat())), floor: RequestNo(1) };
-    Ok(client.player(placeholder(name).as_str())?.register_given(RequestNo(1), given).await?.new)
+    let reply = client
+        .player(placeholder(name).as_str())?
+        .submit(Submission::from(Command::Register).numbered((RequestNo(1), given)))
+        .await?;
+    Ok(matches!(reply.outcome, Outcome::Registered { new: true, .. }))
 }
 
 async fn first_player(client: &Client, names: &[PlayerName]) -> Result<Option<PlayerName>, Error> {

@@ -6,7 +6,7 @@ use wire::client::FIRST_INTERNAL_ID;
 use wire::history::{Audience, HistoryAsk, HistoryCall, HistoryQuery};
 use wire::vitals::VitalsAsk;
 use wire::{DirectoryAsk, Envelope, Query, Request, RequestBody, Ticket, UpgradeOrder};
-use world::action::{AccessChange, Action, BindingId, KeyedCommand};
+use world::action::{AccessChange, Action, BindingId};
 use world::{Cheer, EventKind, Millis, PlayerName};
 
 /// Checks that the holder of `token` may make this request, and names the actor of an action. The error is for people.
@@ -20,15 +20,15 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
         return Err(format!("request ids from {FIRST_INTERNAL_ID} on are reserved for the cluster's tools"));
     }
     match &mut request.body {
-        RequestBody::Command { envelope: Envelope { player, .. }, .. }
-        | RequestBody::Bargain { ticket: Ticket { player, .. }, .. }
-        | RequestBody::Purchase { ticket: Ticket { player, .. }, .. }
-        | RequestBody::Cheer(Cheer { player, .. }) => {
+        RequestBody::Write {
+            envelope: Envelope::Command(Ticket { player, .. }, _) | Envelope::Cheer(Cheer { player, .. }),
+            ..
+        } => {
             play(subject, *player)?;
             // This also stops a banned player behind a gateway that has yet to learn of the ban.
             gate.check_player(*player).map_err(|error| error.to_string())
         }
-        RequestBody::Action { call, .. } => act(gate, token, call, now),
+        RequestBody::Write { envelope: Envelope::Action(call), .. } => act(gate, token, call, now),
         RequestBody::Read { query: Query::Record(query), .. }
         | RequestBody::Gather { query: Query::Record(query), .. } => read_record(token, query),
         // The gateway authorizes a request for a token.
@@ -134,39 +134,19 @@ fn act(gate: &Gate, connection: &Verified, call: &mut ActionCall, now: Millis) -
             play(subject, *player)?;
             gate.check_player(*player).map_err(|error| error.to_string())?;
         }
-        (_, Action::Keyed(command)) => keyed(token, *command)?,
-        (_, Action::Access(AccessChange::Ban(_))) => token.require(Permission::Ban)?,
-        (_, Action::Access(AccessChange::Unban(_))) => token.require(Permission::Unban)?,
-        (_, Action::Access(AccessChange::Revoke(_))) => token.require(Permission::Revoke)?,
-        (_, Action::Access(AccessChange::Delete(_))) => token.require(Permission::Delete)?,
-        (_, Action::Note(note)) if note.verb == "export" => token.require(Permission::Export)?,
         (subject, Action::Access(AccessChange::RevokeToken(_))) => operator_only(subject, "revoke a single token")?,
-        (
-            subject,
-            Action::Access(AccessChange::SignOut { .. } | AccessChange::Deleted(_))
-            | Action::Note(_)
-            | Action::Enrol(..)
-            | Action::Link(..)
-            | Action::Unlink(..)
-            | Action::Bind(..)
-            | Action::Unbind(..)
-            | Action::Close(_)
-            | Action::Lapse(..)
-            | Action::Release(..),
-        ) => operator_only(subject, "change the records of accounts")?,
+        (subject, action) => match action.permission() {
+            Some(permission) => token.require(permission).and_then(|()| check_amount(subject, action))?,
+            None => operator_only(subject, "change the records of accounts")?,
+        },
     }
     request.actor = token.actor();
     Ok(())
 }
 
-fn keyed(token: &Verified, command: KeyedCommand) -> Result<(), String> {
-    token.require(match command {
-        KeyedCommand::Grant(..) => Permission::Grant,
-        KeyedCommand::Charge(..) => Permission::Charge,
-        KeyedCommand::Take(..) => Permission::Take,
-        KeyedCommand::Spoil(..) => Permission::Spoil,
-    })?;
-    match (&token.subject, command.wallet()) {
+fn check_amount(subject: &Subject, action: &Action) -> Result<(), String> {
+    let Action::Keyed(command) = action else { return Ok(()) };
+    match (subject, command.wallet()) {
         (Subject::Service(service), Some((_, acorns))) if acorns.0 > service.max_acorns => Err(format!(
             "this token may {} at most {} acorns at a time, not {acorns}",
             command.verb(),

@@ -68,7 +68,7 @@ impl FieldOp {
             Verb::Claim => Self::Claim(player),
             Verb::Abandon => Self::Abandon(player),
             Verb::Buy => Self::Buy(player),
-            Verb::Plant | Verb::Tend | Verb::Harvest | Verb::Build | Verb::Offer => Self::Work(player),
+            _ => Self::Work(player),
         };
         command.field().map(|field| (field, op))
     }
@@ -83,17 +83,13 @@ impl From<&Outcome> for FieldRet {
                 Verb::Claim => Self::Claimed(field.version),
                 Verb::Abandon => Self::Abandoned(field.version),
                 Verb::Buy => Self::Bought(field.version),
-                Verb::Plant | Verb::Tend | Verb::Harvest | Verb::Build | Verb::Offer => Self::Worked(field.version),
+                _ => Self::Worked(field.version),
             },
             Outcome::Rejected(Rejection::AlreadyOwned { owner, .. }) => Self::AlreadyOwned(*owner),
             Outcome::Rejected(Rejection::NotOwner { owner, .. }) => Self::NotOwner(*owner),
             Outcome::Rejected(Rejection::NotForSale { owner, .. }) => Self::NotForSale(*owner),
             Outcome::Trade(trade) if trade.state == TradeState::Done => Self::Traded,
-            Outcome::Rejected(_)
-            | Outcome::Registered { .. }
-            | Outcome::Trade(_)
-            | Outcome::UnderWay(_)
-            | Outcome::Agreed => Self::Rejected,
+            _ => Self::Rejected,
         }
     }
 }

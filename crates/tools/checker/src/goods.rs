@@ -3,7 +3,7 @@
 //! The checker compares the successive versions of each field. It knows nothing of how shards track losses.
 
 use std::collections::BTreeMap;
-use world::{FieldId, FieldView, Offer, PlayerName, Purchase, TradeId};
+use world::{FieldId, FieldView, Offer, PlayerName, TradeId};
 
 /// Somebody has paid for a field that had changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -32,9 +32,9 @@ pub enum ChangedGoods {
     },
 }
 
-/// Checks a purchase that left the field as `after`.
-pub fn check_purchase(purchase: &Purchase, after: &FieldView) -> Result<(), ChangedGoods> {
-    let (field, named, version) = (purchase.field, purchase.version, after.version.saturating_sub(1));
+/// Checks a purchase at the version `named`, which left the field as `after`.
+pub fn check_purchase(named: u32, after: &FieldView) -> Result<(), ChangedGoods> {
+    let (field, version) = (after.field, after.version.saturating_sub(1));
     if version == named { Ok(()) } else { Err(ChangedGoods::Bought { field, named, version }) }
 }
 
@@ -128,7 +128,7 @@ mod tests {
     #[test]
     fn a_purchase_is_the_change_that_follows_the_named_version() {
         let bought = view(8, "sid", None, 0);
-        let check = |named| check_purchase(&Purchase::new(bought.field, Acorns(1), named), &bought);
+        let check = |named| check_purchase(named, &bought);
         assert!(check(7).is_ok() && check(6).is_err());
     }
 }

@@ -9,7 +9,9 @@ use paxos::{NodeId, Value};
 use placement::ShardId;
 use std::error::Error;
 use std::hint::black_box;
-use wire::{Answer, AnswerBody, ClientId, Envelope, Level, Receipt, Reply, Request, RequestBody, RequestNo, Rows};
+use wire::{
+    Answer, AnswerBody, ClientId, Envelope, Level, Receipt, Reply, Request, RequestBody, RequestNo, Rows, Ticket,
+};
 use world::grid::CHUNK;
 use world::{
     Bucket, CharacterId, ChunkId, Command, CropId, FieldId, FieldView, Land, Millis, Outcome, PlayerName, TerrainMap,
@@ -100,7 +102,7 @@ impl Scene {
     /// Prepares a path.
     pub fn new(path: Path) -> Result<Self, Malformed> {
         let player: PlayerName = "a-player-whose-name-has-32-bytes".parse()?;
-        let world = World::ice_age();
+        let world = World::ice_age().without_mechanics();
         let (terrain, field) = (TerrainMap::new(world.seed), FieldId::new(640, 640)?);
         let claim = |field| Command::Claim { field, character: CharacterId(0) };
         Ok(Self(match path {
@@ -120,15 +122,17 @@ impl Scene {
                 Prepared::Land { land, player, fields: fields.into_iter(), plant: path == Path::Plant }
             }
             Path::Request => {
-                let envelope = Envelope {
-                    client: ClientId(u128::MAX),
-                    number: RequestNo(1 << 20),
-                    floor: RequestNo(1 << 20),
-                    deadline: Millis(1 << 40),
-                    player,
-                    command: claim(field),
-                };
-                let body = RequestBody::Command { shard: ShardId(64), envelope };
+                let envelope = Envelope::Command(
+                    Ticket {
+                        client: ClientId(u128::MAX),
+                        number: RequestNo(1 << 20),
+                        floor: RequestNo(1 << 20),
+                        deadline: Millis(1 << 40),
+                        player,
+                    },
+                    claim(field),
+                );
+                let body = RequestBody::Write { shard: ShardId(64), envelope };
                 Prepared::Request(Box::new(Request { id: 1 << 20, body }))
             }
             Path::Answer => {

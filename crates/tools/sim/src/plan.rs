@@ -17,7 +17,7 @@ use placement::policy::PolicyEntry;
 use placement::{Founding, PolicyBook, QuorumPolicy};
 use std::sync::Arc;
 use std::time::Duration;
-use world::Ruleset;
+use world::RuleBook;
 
 /// One run's parameters.
 #[derive(Clone, Debug)]
@@ -330,11 +330,11 @@ impl Plan {
     }
 
     /// The rules with which the world is founded.
-    pub fn rules(&self) -> Ruleset {
+    pub fn rules(&self) -> RuleBook {
         match self.commons {
             Some(commons) => test_world::commons(commons.lapses_after_h),
             // Earlier releases cannot read levels.
-            None => test_world::ruleset(self.actions && self.releases == Releases::Newest),
+            None => test_world::usual_rules(self.actions && self.releases == Releases::Newest),
         }
     }
 

@@ -10,18 +10,15 @@ use client_proto::{ClientProto, Details, Failure, Now, OpId, Options, Read, Succ
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::accounts::ActionCall;
-use wire::{Answer, ClientId, Level, Request, RequestBody, RequestNo, Welcome};
+use wire::{Answer, ClientId, Envelope, Level, Request, RequestBody, RequestNo, Welcome};
 use world::action::{AccessChange, Action, ActionRequest, Actor, KeyedCommand, OwnAction};
-use world::{Acorns, Bargain, Cheer, Command, FieldId, Goods, PlayerName, Purchase, Rect, Trade, TradeId};
+use world::{Acorns, Bargain, Cheer, Command, FieldId, Goods, PlayerName, Rect, Trade, TradeId};
 
 /// An operation that a client can issue.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Operation {
     /// A command.
     Command(Command),
-    /// A purchase of a field at the version that the player saw.
-    Purchase(Purchase),
     /// A read, optionally from a given node.
     Read(Read, Level, Option<NodeId>),
     /// A step of a trade.
@@ -128,7 +125,7 @@ pub struct Player {
     /// The open offers that the player will accept or decline.
     offers: Vec<Trade>,
     /// The last field that the player saw for sale.
-    for_sale: Option<Purchase>,
+    for_sale: Option<Command>,
     /// The commands that will change the field that the player offered last, in reverse order.
     tampering: Vec<Command>,
 }
@@ -215,21 +212,24 @@ impl Player {
     pub fn begin(&mut self, time: Time, operation: Operation) -> Option<OpId> {
         let now = self.now(time);
         let started = match operation {
-            Operation::Command(command) => self.proto.start_command(now, self.name, command),
-            Operation::Purchase(purchase) => self.proto.start_purchase(now, self.name, purchase, None),
+            Operation::Command(command) => self.proto.start_write(now, Envelope::unnumbered(self.name, command), None),
             Operation::Read(read, level, from) => self.proto.start_read(now, read, Some(level), from),
-            Operation::Trade(action) => self.proto.start_bargain(now, self.name, Box::new(action.bargain()), None),
-            Operation::SlaRead(read, sla) => self.proto.start_sla_read(now, read, sla.parse().expect("an SLA"), now),
-            Operation::Cheer(field) => self.proto.start_cheer(now, Cheer { field, player: self.name }),
-            Operation::ReadCheers(rect, level, from) => self.proto.start_cheers(now, rect, level, from),
-            Operation::Action(action) => {
-                self.proto.start_action(now, Box::new(ActionCall { request: action.request(), token: Vec::new() }))
+            Operation::Trade(action) => {
+                self.proto.start_write(now, Envelope::unnumbered(self.name, action.bargain().into()), None)
             }
+            Operation::SlaRead(read, sla) => self.proto.start_sla_read(now, read, sla.parse().expect("an SLA"), now),
+            Operation::Cheer(field) => {
+                self.proto.start_write(now, Envelope::Cheer(Cheer { field, player: self.name }), None)
+            }
+            Operation::ReadCheers(rect, level, from) => {
+                self.proto.start_read(now, Read::Cheers(rect), Some(level), from)
+            }
+            Operation::Action(action) => self.proto.start_write(now, action.request().into(), None),
             Operation::Deliver(order) => {
                 let action = Action::Own(self.name, OwnAction::Deliver(order));
                 let request =
                     ActionRequest { action, key: "deliver".to_owned(), actor: Actor::default(), reason: String::new() };
-                self.proto.start_action(now, Box::new(ActionCall { request, token: Vec::new() }))
+                self.proto.start_write(now, request.into(), None)
             }
         };
         started.ok()
@@ -245,9 +245,8 @@ impl Player {
     pub fn take_requests(&mut self, outgoing: &mut BTreeMap<NodeId, Vec<Request>>) {
         while let Some((node, request)) = self.proto.poll_transmit() {
             match &request.body {
-                RequestBody::Command { envelope, .. } => _ = self.attempts.insert(request.id, envelope.number),
-                RequestBody::Bargain { ticket, .. } | RequestBody::Purchase { ticket, .. } => {
-                    _ = self.attempts.insert(request.id, ticket.number);
+                RequestBody::Write { envelope, .. } => {
+                    self.attempts.extend(envelope.ticket().map(|ticket| (request.id, ticket.number)));
                 }
                 RequestBody::Read { .. }
                 | RequestBody::Gather { .. }
@@ -260,9 +259,7 @@ impl Player {
                 | RequestBody::Directory(_)
                 | RequestBody::Backup(_)
                 | RequestBody::Recovery(_)
-                | RequestBody::Cheer(_)
                 | RequestBody::Audit
-                | RequestBody::Action { .. }
                 | RequestBody::Token(_)
                 | RequestBody::History(_)
                 | RequestBody::Vitals(_)

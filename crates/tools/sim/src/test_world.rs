@@ -3,9 +3,7 @@
 use placement::{ShardId, ShardMap};
 use std::sync::OnceLock;
 use world::rules::{Building, Character, Crop, Effects};
-use world::{
-    Acorns, Bucket, BuildingId, ChunkId, CropId, FieldId, RuleBook, Ruleset, Terrain, TerrainMap, WorldSeed, WorldSpec,
-};
+use world::{Acorns, Bucket, BuildingId, ChunkId, CropId, FieldId, RuleBook, Terrain, TerrainMap, World, WorldSeed};
 
 /// The world of every run.
 pub const SEED: WorldSeed = WorldSeed(20_020_315);
@@ -77,42 +75,39 @@ fn rules() -> RuleBook {
         tending: 25,
         grows_on: Terrain::ALL.into_iter().collect(),
     };
-    RuleBook {
-        version: 1,
-        name: "sim".to_owned(),
-        starting_acorns: Acorns(100),
-        fields_per_chunk: 64,
-        max_price: Acorns(1_000),
-        characters: vec![Character {
-            name: "mammoth".to_owned(),
-            glyph: 'M',
-            about: String::new(),
-            effects: effects(20, 0, 0),
-        }],
-        crops: vec![crop("moss", 400, 3), crop("lichen", 3_000, 11)],
-        buildings: vec![Building {
-            name: "igloo".to_owned(),
-            glyph: 'o',
-            about: String::new(),
-            effects: effects(0, 5, 5),
-            costs: Acorns(20),
-        }],
-    }
+
+    let mut rules = RuleBook::default();
+    rules.version = 1;
+    rules.name = "sim".into();
+    rules.starting_acorns = Acorns(100);
+    rules.fields_per_chunk = 64;
+    rules.max_price = Acorns(1_000);
+    rules.characters =
+        vec![Character { name: "mammoth".to_owned(), glyph: 'M', about: String::new(), effects: effects(20, 0, 0) }];
+    rules.crops = vec![crop("moss", 400, 3), crop("lichen", 3_000, 11)];
+    rules.buildings = vec![Building {
+        name: "igloo".to_owned(),
+        glyph: 'o',
+        about: String::new(),
+        effects: effects(0, 5, 5),
+        costs: Acorns(20),
+    }];
+    rules
 }
 
 /// The rules of most runs. With `levels`, every harvest also sends points to the player's shard.
-pub fn ruleset(levels: bool) -> Ruleset {
-    let mut ruleset = Ruleset::from(rules());
-    ruleset.mechanics.levels = levels.then(|| WorldSpec::ice_age().rules.mechanics.levels).flatten();
-    ruleset
+pub fn usual_rules(levels: bool) -> RuleBook {
+    let mut book = rules();
+    book.mechanics.levels = levels.then(|| World::ice_age().rules.mechanics.levels).flatten();
+    book
 }
 
 /// The mechanics of the shipped commons, at prices and counts that players reach within a run.
-pub fn commons(lapses_after_h: u32) -> Ruleset {
-    let shipped = WorldSpec::parse("commons.toml", include_str!("../../../../maps/worlds/commons.toml"));
+pub fn commons(lapses_after_h: u32) -> RuleBook {
+    let shipped = World::parse("commons.toml", include_str!("../../../../maps/worlds/commons.toml"));
     let shipped = shipped.expect("the shipped world is valid").rules.mechanics;
-    let mut ruleset = Ruleset::from(rules());
-    let Ruleset { book, mechanics, .. } = &mut ruleset;
+    let mut book = rules();
+    let mechanics = &mut book.mechanics;
 
     // A day's three orders differ in their crops.
     book.crops.push(Crop { name: "sedge".to_owned(), ripens_after_ms: 1_500, ..book.crops[0].clone() });
@@ -133,7 +128,7 @@ pub fn commons(lapses_after_h: u32) -> Ruleset {
     mechanics.levels = shipped.levels;
     mechanics.binds_starting_acorns = shipped.binds_starting_acorns;
     mechanics.lapses_after_h = Some(lapses_after_h);
-    ruleset
+    book
 }
 
 fn all() -> &'static [(Bucket, Vec<FieldId>)] {

@@ -3,7 +3,7 @@
 use crate::clock::Time;
 use paxos::{Message, NodeId};
 use wire::peer::{Frame, PeerMessage, ProbeReply};
-use wire::{Answer, AnswerBody, Request, RequestBody};
+use wire::{Answer, AnswerBody, Envelope, Request, RequestBody};
 
 /// The maximum length of a trace. The oldest lines are dropped first.
 const MAX_LINES: usize = 2_000_000;
@@ -145,23 +145,20 @@ fn paxos(message: &Message) -> String {
 pub fn request(request: &Request) -> String {
     match &request.body {
         RequestBody::Directory(ask) => format!("directory: {ask:?}"),
-        RequestBody::Command { shard, envelope } => {
-            let number = envelope.number.0;
-            format!("s{shard} request {number} (floor {}): {:?}", envelope.floor.0, envelope.command)
-        }
-        RequestBody::Bargain { shard, ticket, bargain } => {
-            format!("s{shard} request {} (floor {}): {bargain:?}", ticket.number.0, ticket.floor.0)
-        }
-        RequestBody::Purchase { shard, ticket, purchase } => {
-            format!("s{shard} request {} (floor {}): {purchase:?}", ticket.number.0, ticket.floor.0)
+        RequestBody::Write { shard, envelope: Envelope::Command(ticket, command) } => {
+            format!("s{shard} request {} (floor {}): {command:?}", ticket.number.0, ticket.floor.0)
         }
         RequestBody::Read { shard, query, level, .. } => format!("s{shard} {level} {query:?}"),
         RequestBody::Gather { shard, last, query, level, .. } => format!("s{shard} up to {last:?} {level} {query:?}"),
         RequestBody::Change { shard, change } => format!("s{shard} change {change:?}"),
         RequestBody::Backup(ask) => format!("backup: {ask:?}"),
         RequestBody::Recovery(_) => "a step of a recovery".to_owned(),
-        RequestBody::Cheer(cheer) => format!("{} cheers {}", cheer.player, cheer.field),
-        RequestBody::Action { shard, call } => format!("s{shard} key {}: {:?}", call.request.key, call.request.action),
+        RequestBody::Write { envelope: Envelope::Cheer(cheer), .. } => {
+            format!("{} cheers {}", cheer.player, cheer.field)
+        }
+        RequestBody::Write { shard, envelope: Envelope::Action(call) } => {
+            format!("s{shard} key {}: {:?}", call.request.key, call.request.action)
+        }
         RequestBody::Token(_) => "token?".to_owned(),
         RequestBody::History(ask) => format!("history: {ask:?}"),
         RequestBody::Vitals(_) => "vitals?".to_owned(),

@@ -9,14 +9,14 @@ use crate::bench::stats::Summary;
 use crate::common::fresh_land::FreshLand;
 use crate::run::distribution::Distribution;
 use crate::{Failure, Missed, NoAnswer};
-use client::{Client, ReadOptions};
+use client::{Client, ReadOptions, Submission};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use world::{FieldId, PlayerName};
+use world::{Command, FieldId, PlayerName};
 
 /// The players who connect at a time: fewer than a listener's backlog.
 const CONNECT_BATCH: usize = 128;
@@ -185,7 +185,7 @@ impl Connection {
         Ok(match path {
             Path::Sdk => {
                 let player = client.player(name.as_str())?;
-                player.register().await?;
+                player.submit(Command::Register).await?;
                 Self::Sdk(Box::new((client.clone(), player)))
             }
             Path::Socket => {
@@ -202,7 +202,7 @@ impl Connection {
             Self::Sdk(sdk) => {
                 let (client, player) = &**sdk;
                 let done = match action.command(field) {
-                    Some(command) => player.command(command).await.map(drop),
+                    Some(command) => player.submit(Submission::from(command).without_registration()).await.map(drop),
                     None => client.field(field, ReadOptions::strong()).await.map(drop),
                 };
                 Ok(done.map_err(|error| error.to_string()))

@@ -14,7 +14,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
-use world::CharacterId;
+use world::{CharacterId, Command};
 
 /// How many players of a region are awake.
 const AWAKE: u32 = 32;
@@ -103,7 +103,7 @@ async fn play(player: Player, mut land: FreshLand, until: Instant) -> Result<Vec
     let mut times = Vec::new();
     while Instant::now() < until {
         let begun = Instant::now();
-        player.claim(land.next(1), CharacterId(0)).await?;
+        player.submit(Command::Claim { field: land.next(1), character: CharacterId(0) }).await?;
         times.push(begun.elapsed().as_secs_f64() * 1e3);
     }
     Ok(times)

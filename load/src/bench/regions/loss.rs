@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
 use wire::Level;
-use world::{CharacterId, FieldId};
+use world::{CharacterId, Command, FieldId};
 
 /// How long the region stays alone.
 const PARTITION_TIME: Duration = Duration::from_secs(5);
@@ -36,18 +36,18 @@ pub async fn bench(args: &RegionsArgs, regions: &Regions, cluster: Cluster, lost
     let near = until_near(&inside, &outside, &fields, regions, lost).await?;
     // So that nobody has to enter the world while the region is alone.
     let (here, there) = (fail_fast.player("left-alone")?, outside.player("goes-on")?);
-    here.register().await?;
-    there.register().await?;
+    here.submit(Command::Register).await?;
+    there.submit(Command::Register).await?;
     cluster.run(&["wan", "cut", lost.as_str()])?;
     let cut = Instant::now();
     let claims = fields.iter().map(async |field| {
-        there.claim(*field, CharacterId(0)).await?;
+        there.submit(Command::Claim { field: *field, character: CharacterId(0) }).await?;
         Ok::<_, Failure>(cut.elapsed())
     });
     let served = try_join_all(claims).await?.into_iter().max().unwrap_or_default();
     sleep(PARTITION_TIME.saturating_sub(cut.elapsed())).await;
     let begun = Instant::now();
-    let refused = match here.claim(fields[0], CharacterId(0)).await {
+    let refused = match here.submit(Command::Claim { field: fields[0], character: CharacterId(0) }).await {
         Err(Error::Unavailable { .. }) => begun.elapsed(),
         other => {
             return Err(WrongAnswer(format!("the region is alone, and a claim there was answered: {other:?}")).into());

@@ -18,7 +18,7 @@ use crate::cli::RegionsArgs;
 use crate::cluster::{Cluster, Shape};
 use crate::common::fresh_land::FreshLand;
 use crate::{Failure, WrongAnswer};
-use client::{Client, Far, FieldRead, Options, Player, Profile, ReadOptions};
+use client::{Client, FieldRead, Options, Player, Profile, ReadOptions, WanSite};
 use futures_util::future::try_join_all;
 use placement::{RegionName, Regions};
 use serde::Serialize;
@@ -27,7 +27,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use topology::Topology;
 use wire::Level;
-use world::CharacterId;
+use world::{CharacterId, Command};
 
 /// What players do in turn, with the level of each read.
 const READS: [(&str, Level); 4] = [
@@ -87,11 +87,11 @@ impl Visitor {
     async fn round(&mut self, map: &Topology) -> Result<Vec<(&'static str, Took)>, Failure> {
         let field = self.land.next(1);
         let begun = Instant::now();
-        let done = self.player.claim(field, CharacterId(0)).await?;
+        let done = self.player.submit(Command::Claim { field, character: CharacterId(0) }).await?;
         let mut times = vec![("claim", (begun.elapsed(), map.claim(&self.region, &done.receipt)?))];
         for (what, level) in READS {
             let begun = Instant::now();
-            let FieldRead { field: view, receipt } = self.client.field(field, ReadOptions::at(level)).await?;
+            let FieldRead { field: view, receipt, .. } = self.client.field(field, ReadOptions::at(level)).await?;
             let took = begun.elapsed();
             // An eventual read may come from a replica that has not heard of the claim yet.
             if level != Level::Eventual && !matches!(level, Level::Bounded(_)) && view.owner != Some(self.player.name())
@@ -110,7 +110,7 @@ async fn connect_from(cluster: &Cluster, region: &RegionName) -> Result<Client, 
 }
 
 async fn connect_with(cluster: &Cluster, region: &RegionName, options: Options) -> Result<Client, Failure> {
-    let far = Far::new(&cluster.profile_file().with_file_name("wan.toml"), region.as_str())?;
+    let far = WanSite::new(&cluster.profile_file().with_file_name("wan.toml"), region.as_str())?;
     let client = Client::connect_from(far, Profile::load(&cluster.profile_file())?, options).await?;
     client.nodes().await?;
     Ok(client)

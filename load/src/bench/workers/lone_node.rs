@@ -110,7 +110,7 @@ fn config(world: World, shards: u32, workers: Option<Arc<dyn Workers>>) -> Resul
         is_founding_final: true,
         first_map: map.clone(),
         map,
-        rules: world.rules.into(),
+        rules: world.rules,
         probe_interval: Micros::from_ms(250),
         election_timeout: second,
         lease_grant: second,

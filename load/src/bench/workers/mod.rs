@@ -12,7 +12,7 @@ use lone_node::LoneNode;
 use serde::Serialize;
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
-use wire::{Answer, AnswerBody, ClientId, Envelope, Request, RequestBody, RequestNo};
+use wire::{Answer, AnswerBody, ClientId, Envelope, Request, RequestBody, RequestNo, Ticket};
 use world::name::MAX_NAME;
 use world::{Bucket, CharacterId, Command, Outcome, TerrainMap, World};
 
@@ -42,7 +42,7 @@ struct Row {
 
 /// Makes `claims` claims on a new node, `per_turn` at a time.
 fn measure(workers: NonZeroUsize, claims: u64, per_turn: u64) -> Result<Rates, Failure> {
-    let world = World::ice_age();
+    let world = World::ice_age().without_mechanics();
     let (seed, names) = (world.seed, Names::new(0, MAX_NAME));
     let mut land = FreshLand::new(&TerrainMap::new(seed), 0);
     let mut node = LoneNode::start(world, SHARDS, pool::start(workers, pool::MIN_BYTES)?)?;
@@ -52,9 +52,10 @@ fn measure(workers: NonZeroUsize, claims: u64, per_turn: u64) -> Result<Rates, F
         let request = |id: u64| {
             let (field, player) = (land.next(PER_CHUNK), names.of(u32::try_from(id % PLAYERS)?));
             let command = Command::Claim { field, character: CharacterId(0) };
-            let envelope = Envelope { client, number: RequestNo(id), floor, deadline, player, command };
+            let envelope =
+                Envelope::Command(Ticket { client, number: RequestNo(id), floor, deadline, player }, command);
             let shard = node.map().shard_of(Bucket::of_chunk(seed, field.chunk())).shard;
-            Ok(Request { id, body: RequestBody::Command { shard, envelope } })
+            Ok(Request { id, body: RequestBody::Write { shard, envelope } })
         };
         let requests = (done + 1..=done + per_turn).map(request).collect::<Result<Vec<_>, Failure>>()?;
 

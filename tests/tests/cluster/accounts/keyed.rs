@@ -1,7 +1,7 @@
 //! Keyed commands, service tokens and the audit log.
 
 use super::*;
-use client::{ActionError, Error};
+use client::Error;
 use cluster_tests::Operator;
 use world::Acorns;
 
@@ -33,7 +33,7 @@ fn a_key_takes_effect_once_through_every_interface_and_the_audit_log_says_who_an
     // A service has only its verbs and amounts, and a player has none.
     assert_eq!(grant(501).problem(403), "not-allowed");
     let refused = [sdk.run(service.grant(player, Acorns(501), "k")), sdk.run(service.charge(player, Acorns(1), "k"))];
-    assert!(refused.iter().all(|it| matches!(it, Err(ActionError::Other(Error::NotAllowed { .. })))), "{refused:?}");
+    assert!(refused.iter().all(|it| matches!(it, Err(Error::NotAllowed { .. }))), "{refused:?}");
     assert_eq!(scrat.post("/v1/players/Scrat/grant", &json!({"acorns": 1, "key": "k"})).problem(403), "not-allowed");
     let others = [
         shop.post("/v1/players/Scrat/ban", &json!({})),

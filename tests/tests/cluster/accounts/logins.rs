@@ -1,7 +1,7 @@
 //! External ids, closed and limited registration, and what a token may yield. The browser tests cover `OpenID` Connect.
 
 use super::*;
-use client::ActionError;
+use client::Error;
 use cluster_tests::{Operator, Signal};
 use std::fs;
 
@@ -32,8 +32,8 @@ fn a_studio_enters_its_players_by_their_ids_and_a_stranger_cannot_get_there_firs
     // The Rust SDK links an existing farm.
     let sdk = Operator::connect(profile_of(&cluster, &service));
     let (calls, token) = (sdk.client().service(), stranger["token"].as_str().unwrap());
-    assert_eq!(sdk.run(calls.login("acct-3")), Err(ActionError::NotLinked));
-    assert_eq!(sdk.run(calls.link("acct-2", token, None)), Err(ActionError::LinkedElsewhere));
+    assert_eq!(sdk.run(calls.login("acct-3")), Err(Error::NotLinked));
+    assert_eq!(sdk.run(calls.link("acct-2", token, None)), Err(Error::LinkedElsewhere));
     must(sdk.run(calls.link("acct-3", token, None)));
     assert_eq!(must(sdk.run(calls.login("acct-3"))).player.name.as_str(), "acct-2");
 

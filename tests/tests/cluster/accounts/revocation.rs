@@ -18,7 +18,12 @@ fn a_ban_closes_open_connections_reaches_a_node_that_was_down_and_survives_resta
     let (mut bystander, _) = Viewer::welcomed(&cluster.http(N2), "the-page-of-another-player", sid["token"].as_str());
     let (sdk, profile) = (Operator::connect(profile_of(&cluster, &scrat)), profile_of(&cluster, &scrat));
     let quic = sdk.run(RawClient::welcomed(&profile, &profile.nodes[1]));
-    let claim = |x| sdk.run(must(sdk.client().player("scrat")).claim(must(FieldId::new(x, 8_190)), CharacterId(0)));
+    let claim = |x| {
+        sdk.run(
+            must(sdk.client().player("scrat"))
+                .submit(world::Command::Claim { field: must(FieldId::new(x, 8_190)), character: CharacterId(0) }),
+        )
+    };
     must(claim(30_930));
     cluster.kill(N3);
 
@@ -86,7 +91,12 @@ fn any_token_can_be_revoked_and_a_player_can_sign_out_everywhere() {
     let sdk = Operator::connect(profile_of(&cluster, &fresh));
     let issued = must(sdk.run(sdk.client().sign_out_everywhere("another", None)));
     await_status(&cluster, &fresh, 401);
-    must(sdk.run(must(sdk.client().player("scrat")).claim(must(FieldId::new(30_930, 8_190)), CharacterId(0))));
+    must(
+        sdk.run(
+            must(sdk.client().player("scrat"))
+                .submit(world::Command::Claim { field: must(FieldId::new(30_930, 8_190)), character: CharacterId(0) }),
+        ),
+    );
     cli.json("admin player revoke scrat", 0);
     await_status(&cluster, &json!({ "token": issued.token }), 401);
     await_status(&cluster, &cli.json("cluster token scrat", 0), 200);

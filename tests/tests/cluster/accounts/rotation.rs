@@ -43,7 +43,11 @@ fn while_playing(request: impl Fn(bool) -> Result<(), String> + Sync, steps: imp
 /// Claims a field or abandons it, over QUIC and over HTTP.
 fn play(sdk: &Operator, http: &Api, claims: bool) -> Result<(), String> {
     let (player, own) = (must(sdk.client().player("scrat")), must(FieldId::new(30_930, 8_190)));
-    let done = if claims { sdk.run(player.claim(own, CharacterId(0))) } else { sdk.run(player.abandon(own)) };
+    let done = if claims {
+        sdk.run(player.submit(world::Command::Claim { field: own, character: CharacterId(0) }))
+    } else {
+        sdk.run(player.submit(world::Command::Abandon { field: own }))
+    };
     done.map_err(|error| format!("QUIC: {error}"))?;
     let reply = http.command(field(50), if claims { "claim" } else { "abandon" }, &json!({}));
     if reply.status == 200 { Ok(()) } else { Err(format!("HTTP: {reply:?}")) }

@@ -8,7 +8,7 @@ use cluster_tests::workload::land;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use world::{CharacterId, FieldId};
+use world::{CharacterId, Command, FieldId};
 
 /// How often a gateway has held an update back from a slow viewer.
 const HELD_BACK: &str = "icefarm_gateway_held_back_total";
@@ -70,14 +70,22 @@ async fn churn(client: &Client, fields: &[FieldId], is_behind: Arc<AtomicBool>) 
                 all += 1;
                 late += usize::from(is_behind.load(Relaxed));
                 for field in &fields {
-                    player.claim(*field, CharacterId(0)).await.unwrap_or_else(|error| panic!("{field}: {error}"));
+                    player
+                        .submit(Command::Claim { field: *field, character: CharacterId(0) })
+                        .await
+                        .unwrap_or_else(|error| panic!("{field}: {error}"));
                 }
                 for field in &fields {
-                    player.abandon(*field).await.unwrap_or_else(|error| panic!("{field}: {error}"));
+                    player
+                        .submit(Command::Abandon { field: *field })
+                        .await
+                        .unwrap_or_else(|error| panic!("{field}: {error}"));
                 }
             }
             for field in fields {
-                last.claim(field, CharacterId(0)).await.unwrap_or_else(|error| panic!("{field}: {error}"));
+                last.submit(Command::Claim { field, character: CharacterId(0) })
+                    .await
+                    .unwrap_or_else(|error| panic!("{field}: {error}"));
             }
         });
     }

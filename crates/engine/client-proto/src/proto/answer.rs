@@ -11,7 +11,7 @@ use crate::scatter_gather::{self, ShardReply};
 use crate::slab::Key;
 use crate::timers::Now;
 use paxos::NodeId;
-use wire::{Answer, AnswerBody, Query, Receipt, Refusal, Reply};
+use wire::{Answer, AnswerBody, Envelope, Query, Receipt, Refusal, Reply};
 use world::{Bucket, FieldId, Millis};
 
 impl ClientProto {
@@ -41,30 +41,30 @@ impl ClientProto {
         let learns = is_current && part.asks_leader();
         let (op, cheers) = (part.op, answer.cheers);
         match answer.body {
-            AnswerBody::Applied { outcome, receipt } if part.is_command() => {
+            AnswerBody::Applied { mut outcome, receipt } if part.is_command() => {
+                part.envelope().inspect(|envelope| envelope.upgrade(&mut outcome));
                 let target = part.target;
                 self.decided(node, target, learns, &[receipt]);
                 self.add_cheers(op, cheers.iter());
                 self.finish(op, Ok(Success::Command { outcome, receipt }));
             }
-            AnswerBody::Settled { outcome, receipts } if part.is_command() => {
+            AnswerBody::Settled { mut outcome, receipts } if part.is_command() => {
+                part.envelope().inspect(|envelope| envelope.upgrade(&mut outcome));
                 let target = part.target;
                 self.decided(node, target, learns, &receipts);
                 self.finish(op, Ok(Success::Settled { outcome, receipts }));
             }
-            AnswerBody::Acted(acted, receipt) if matches!(part.body, Body::Action(_)) => {
+            AnswerBody::Acted(acted, receipt) if matches!(part.envelope(), Some(Envelope::Action(_))) => {
                 let target = part.target;
                 self.decided(node, target, learns, &[receipt]);
-                self.operations.details(op).acted = Some(Box::new((*acted, receipt)));
-                self.finish(op, Ok(Success::Changed));
+                self.finish(op, Ok(Success::Acted(acted, receipt)));
             }
             AnswerBody::Read { reply: Reply::Record(record), receipt }
                 if matches!(part.body, Body::Read { query: Query::Record(_), .. }) =>
             {
                 let target = part.target;
                 self.decided(node, target, learns, &[receipt]);
-                self.operations.details(op).record = Some(record);
-                self.finish(op, Ok(Success::Changed));
+                self.finish(op, Ok(Success::Record(record, receipt)));
             }
             AnswerBody::Read { reply, receipt } => {
                 let unpacked = if let Body::Read { query, .. } = &part.body {
@@ -91,12 +91,11 @@ impl ClientProto {
                 self.add_cheers(op, cheers.iter());
                 self.gather(key, unpacked, receipt);
             }
-            AnswerBody::Cheered(cheered) if matches!(part.body, Body::Cheer(_)) => {
+            AnswerBody::Cheered(cheered) if part.is_leaderless() => {
                 if let Some((shard, slot)) = cheered.durability.decided_at() {
                     self.session.saw(shard, slot);
                 }
-                self.operations.details(op).cheered = Some(Box::new(cheered));
-                self.finish(op, Ok(Success::Changed));
+                self.finish(op, Ok(Success::Cheered(cheered)));
             }
             AnswerBody::Changed if matches!(part.body, Body::Change(_)) => {
                 self.finish(op, Ok(Success::Changed));
@@ -221,7 +220,7 @@ impl ClientProto {
             Refusal::Overloaded { retry_after_ms } => {
                 let at_least = retry_after_ms.min(self.options.request_timeout_ms());
                 part.retries.asked_to_wait(at_least);
-                if matches!(part.body, Body::Cheer(_)) {
+                if part.is_leaderless() {
                     part.retries.avoid(node);
                 }
                 self.overloads += 1;

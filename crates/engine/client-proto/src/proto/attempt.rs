@@ -2,20 +2,20 @@
 
 use super::ClientProto;
 use crate::api::{Applied, Failure, Reason, wants_leader};
-use crate::parts::{Attempt, Body, Mutation, Part, Progress, Target};
+use crate::parts::{Attempt, Body, Part, Progress, Target};
 use crate::slab::Key;
 use crate::timers::Now;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use rand_core::Rng;
 use std::time::Duration;
-use wire::{Envelope, Level, Request, RequestBody, Ticket};
+use wire::{Level, Request, RequestBody};
 use world::{Bucket, FeatureLevel};
 
 /// One read in this many goes to a replica chosen at random, unless that replica was asked recently: measured latencies
 /// must not get out of date.
 const EXPLORE_ONE_IN: u64 = 64;
-/// How soon a failure suggests trying again, at most, if no node asked for a pause.
+/// Cap on the default `retry_after`.
 const RETRY_AFTER: Duration = Duration::from_millis(300);
 
 impl ClientProto {
@@ -229,7 +229,7 @@ impl ClientProto {
         if let Some(only) = part.only {
             return Some(only).filter(|node| self.nodes.is_connected(*node));
         }
-        if matches!(part.body, Body::Cheer(_)) {
+        if part.is_leaderless() {
             return self.nodes.closest(self.options.home, part.retries.avoid);
         }
         let Target::Bucket(bucket) = part.target else { return None };
@@ -301,22 +301,12 @@ impl ClientProto {
             Target::Node(_) => None,
         };
         let body = match (&part.body, shard) {
-            (&Body::Command { number, given, deadline, player, ref mutation }, Some(shard)) => {
-                let (client, floor) = given.map_or((self.client, self.floor()), |given| (given.client, given.floor));
-                match mutation.clone() {
-                    Mutation::Do(command) => {
-                        let envelope = Envelope { client, number, floor, deadline, player, command };
-                        RequestBody::Command { shard, envelope }
-                    }
-                    Mutation::Bargain(bargain) => {
-                        let ticket = Ticket { client, number, floor, deadline, player };
-                        RequestBody::Bargain { shard, ticket, bargain }
-                    }
-                    Mutation::Purchase(purchase) => {
-                        let ticket = Ticket { client, number, floor, deadline, player };
-                        RequestBody::Purchase { shard, ticket, purchase }
-                    }
+            (Body::Write { envelope, is_given }, Some(shard)) => {
+                let mut envelope = envelope.clone();
+                if let Some(ticket) = envelope.ticket_mut().filter(|_| !is_given) {
+                    ticket.floor = self.floor();
                 }
+                RequestBody::Write { shard, envelope }
             }
             (&Body::Read { ref query, level }, Some(shard))
                 if query.is_gathered() && self.nodes.reads(node) >= FeatureLevel::LEVELLED =>
@@ -337,15 +327,13 @@ impl ClientProto {
                 RequestBody::Read { shard, query, level, after: self.seen(shard, level), past }
             }
             (&Body::Change(change), Some(shard)) => RequestBody::Change { shard, change },
-            (Body::Action(call), Some(shard)) => RequestBody::Action { shard, call: call.clone() },
-            (&Body::Cheer(cheer), _) => RequestBody::Cheer(cheer),
             (Body::Directory(ask), _) => RequestBody::Directory(ask.clone()),
             (Body::Node, _) => RequestBody::Node,
             (Body::Shards, _) => RequestBody::Shards,
             (&Body::Upgrade(order), _) => RequestBody::Upgrade(order),
             (Body::Checksums, _) => RequestBody::Checksums,
             (&Body::Holdings(player), _) => RequestBody::Holdings(player),
-            (Body::Command { .. } | Body::Read { .. } | Body::Action(_) | Body::Change(_), None) => {
+            (Body::Write { .. } | Body::Read { .. } | Body::Change(_), None) => {
                 unreachable!("these have a bucket")
             }
         };

@@ -25,7 +25,7 @@ use crate::nodes::{Nodes, WelcomeError};
 use crate::operations::{OpParts, Operations};
 use crate::options::Options;
 use crate::packed_fields::PackedFields;
-use crate::parts::{Body, FAR_FUTURE, Mutation, Part, Parts, Target};
+use crate::parts::{Body, FAR_FUTURE, Part, Parts, Target};
 use crate::read_batches::ReadBatches;
 use crate::retry_budget::RetryBudget;
 use crate::routes::Routes;
@@ -42,9 +42,8 @@ use shard_lookup::Lookups;
 use sla::SlaReads;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use wire::accounts::{ActionCall, RecordQuery};
-use wire::{Change, ClientId, DirectoryAsk, Level, Query, RequestNo, Session, UpgradeOrder, Welcome};
-use world::{Bargain, Bucket, Cheer, Command, Millis, PlayerName, Purchase, Rect, WorldSeed};
+use wire::{Change, ClientId, DirectoryAsk, Envelope, Level, RequestNo, Session, UpgradeOrder, Welcome};
+use world::{Bucket, Millis, PlayerName, WorldSeed};
 
 /// The most parts of all operations together, as a multiple of the operations allowed.
 const PARTS_PER_OP: usize = 4;
@@ -142,68 +141,41 @@ impl ClientProto {
         self.fail_over(node);
     }
 
-    /// Starts a command of `player`.
-    pub fn start_command(&mut self, now: Now, player: PlayerName, command: Command) -> Result<OpId, StartError> {
-        self.start_mutation(now, player, Mutation::Do(command), None)
-    }
-
-    /// Starts a command of `player` on behalf of another client, which has numbered it itself. If that client repeats
-    /// it, here or elsewhere, it gets the first answer again. The command always keeps its number: if its deadline
-    /// passes before its turn comes, it fails.
-    pub fn start_given(
+    /// Starts a write, and fills in its ticket if it has one.
+    ///
+    /// `given` is the numbering of another client, on whose behalf a command is sent. If that client repeats the command, here or elsewhere,
+    /// it gets the first answer again. Such a command always keeps its number: if its deadline passes before its turn comes, it fails.
+    pub fn start_write(
         &mut self,
         now: Now,
-        player: PlayerName,
-        command: Command,
-        number: RequestNo,
-        given: Given,
-    ) -> Result<OpId, StartError> {
-        self.start_mutation(now, player, Mutation::Do(command), Some((number, given)))
-    }
-
-    /// Starts a trade command of `player`, perhaps on behalf of another client, as [`Self::start_given`] does.
-    pub fn start_bargain(
-        &mut self,
-        now: Now,
-        player: PlayerName,
-        bargain: Box<Bargain>,
-        given: Option<(RequestNo, Given)>,
-    ) -> Result<OpId, StartError> {
-        self.start_mutation(now, player, Mutation::Bargain(bargain), given)
-    }
-
-    /// Starts a purchase of `player`, perhaps on behalf of another client, as [`Self::start_given`] does.
-    pub fn start_purchase(
-        &mut self,
-        now: Now,
-        player: PlayerName,
-        purchase: Purchase,
-        given: Option<(RequestNo, Given)>,
-    ) -> Result<OpId, StartError> {
-        self.start_mutation(now, player, Mutation::Purchase(purchase), given)
-    }
-
-    fn start_mutation(
-        &mut self,
-        now: Now,
-        player: PlayerName,
-        mutation: Mutation,
+        mut envelope: Envelope,
         given: Option<(RequestNo, Given)>,
     ) -> Result<OpId, StartError> {
         self.advance_clock(now);
-        let seed = self.admit(1)?;
-        let bucket = bucket_of(seed, &player, &mutation);
-        let deadline = self.deadline(bucket);
-        let body = |number, given| Body::Command { number, given, deadline, player, mutation };
-        if let Some((number, given)) = given {
-            return Ok(self.begin_one(None, Target::Bucket(bucket), None, body(number, Some(given))));
+        let bucket = envelope.bucket(self.admit(1)?);
+
+        let mut own_number = None;
+        if let Some(ticket) = envelope.ticket_mut() {
+            ticket.deadline = self.deadline(bucket);
+            if let Some((number, Given { client, floor })) = given {
+                (ticket.client, ticket.number, ticket.floor) = (client, number, floor);
+            } else {
+                (ticket.client, ticket.number) = (self.client, self.next_number()?);
+                own_number = Some(ticket.number);
+            }
         }
-        let numbers = self.operations.window().len();
-        if numbers >= self.options.max_window {
-            return Err(StartError::WindowFull { numbers, max: self.options.max_window });
-        }
-        let number = self.operations.next_number();
-        Ok(self.begin_one(Some(number), Target::Bucket(bucket), None, body(number, None)))
+
+        Ok(self.begin_one(
+            own_number,
+            Target::Bucket(bucket),
+            None,
+            Body::Write { envelope, is_given: given.is_some() },
+        ))
+    }
+
+    fn next_number(&mut self) -> Result<RequestNo, StartError> {
+        let (numbers, max) = (self.operations.window().len(), self.options.max_window);
+        if numbers < max { Ok(self.operations.next_number()) } else { Err(StartError::WindowFull { numbers, max }) }
     }
 
     /// Starts a read. If `level` is `None`, the read has its shards' default SLA, or else each part has its shard's default level. If
@@ -227,49 +199,10 @@ impl ClientProto {
         let seed = self.seed.ok_or(StartError::NotWelcomed)?;
         match scatter_gather::split(seed, &self.routes, read, level, self.options.watch_wait()) {
             Split::One(target, body) => Ok(self.begin_one(None, target, from, body)),
-            Split::Many(pieces) => Ok(self.begin_many((read, level, from), pieces, false)),
+            Split::Many(pieces) => Ok(self.begin_many((read, level, from), pieces)),
             Split::NoSuchShard(shard) => Err(StartError::NoSuchShard(shard)),
             Split::NotThere(shard) => Err(StartError::NotThere(shard)),
         }
-    }
-
-    /// Starts a read of the cheers in `rect`. Its result is a view without fields, and its [`Details`] have the counts.
-    pub fn start_cheers(
-        &mut self,
-        now: Now,
-        rect: Rect,
-        level: Level,
-        from: Option<NodeId>,
-    ) -> Result<OpId, StartError> {
-        self.advance_clock(now);
-        let (read, level) = (Read::View(rect), Some(level));
-        let seed = self.admit(scatter_gather::parts(&self.routes, read))?;
-        let Split::Many(pieces) = scatter_gather::split(seed, &self.routes, read, level, Duration::ZERO) else {
-            unreachable!("a view has a part for each shard");
-        };
-        Ok(self.begin_many((read, level, from), pieces, true))
-    }
-
-    /// Starts a cheer, at the nearest node that answers. Repeating it has no further effect. Its [`Details`] have the receipt.
-    pub fn start_cheer(&mut self, now: Now, cheer: Cheer) -> Result<OpId, StartError> {
-        self.advance_clock(now);
-        let bucket = Bucket::of_chunk(self.admit(1)?, cheer.field.chunk());
-        Ok(self.begin_one(None, Target::Bucket(bucket), None, Body::Cheer(cheer)))
-    }
-
-    /// Starts an action. Repeating it has no further effect. Its [`Details`] have the result.
-    pub fn start_action(&mut self, now: Now, call: Box<ActionCall>) -> Result<OpId, StartError> {
-        self.advance_clock(now);
-        let bucket = call.request.action.bucket(self.admit(1)?);
-        Ok(self.begin_one(None, Target::Bucket(bucket), None, Body::Action(call)))
-    }
-
-    /// Starts a strong read of a record. Its [`Details`] have the reply.
-    pub fn start_record(&mut self, now: Now, query: RecordQuery) -> Result<OpId, StartError> {
-        self.advance_clock(now);
-        let bucket = query.bucket(self.admit(1)?);
-        let body = Body::Read { query: Query::Record(Box::new(query)), level: Level::Strong };
-        Ok(self.begin_one(None, Target::Bucket(bucket), None, body))
     }
 
     /// Starts a change of the members of `shard`. Repeating it has no further effect.
@@ -420,13 +353,8 @@ impl ClientProto {
         self.begin(number, OpParts::One(part))
     }
 
-    fn begin_many(
-        &mut self,
-        asked: (Read, Option<Level>, Option<NodeId>),
-        pieces: Vec<(Target, Body)>,
-        cheers_only: bool,
-    ) -> OpId {
-        let gathering = self.gather_from(self.operations.next_key(), asked, pieces, cheers_only);
+    fn begin_many(&mut self, asked: (Read, Option<Level>, Option<NodeId>), pieces: Vec<(Target, Body)>) -> OpId {
+        let gathering = self.gather_from(self.operations.next_key(), asked, pieces);
         self.begin(None, OpParts::Many(Box::new(gathering)))
     }
 
@@ -446,13 +374,13 @@ impl ClientProto {
     fn reread(&mut self, key: Key, before: Option<(PackedFields, u32)>) {
         let seed = self.seed.expect("operations start only after a welcome");
         let Some(gathering) = self.operations.gathering(key) else { return };
-        let (asked, cheers_only) = (gathering.asked(), gathering.is_cheers_only());
+        let asked = gathering.asked();
         let (read, level, _) = asked;
         let split = scatter_gather::split(seed, &self.routes, read, level, self.options.watch_wait());
         let Split::Many(pieces) = split else { return };
         self.drop_parts(key);
         let rounds = before.as_ref().map_or(0, |(_, rounds)| *rounds);
-        let gathering = self.gather_from(key, asked, pieces, cheers_only).after(before);
+        let gathering = self.gather_from(key, asked, pieces).after(before);
         if rounds >= scatter_gather::REREADS_BEFORE_BACKOFF {
             for part in gathering.parts() {
                 self.parts.get_mut(*part).expect("added just now").retries.note(Reason::BeingTraded);
@@ -466,17 +394,11 @@ impl ClientProto {
         &mut self,
         op: Key,
         asked: (Read, Option<Level>, Option<NodeId>),
-        mut pieces: Vec<(Target, Body)>,
-        cheers_only: bool,
+        pieces: Vec<(Target, Body)>,
     ) -> Gather {
-        for (_, body) in pieces.iter_mut().filter(|_| cheers_only) {
-            if let (Body::Read { query, .. }, Read::View(rect)) = (body, asked.0) {
-                *query = Query::Cheers(rect);
-            }
-        }
         let whole = scatter_gather::needs_atomic_view(asked.0, &pieces);
         let parts = pieces.into_iter().map(|(target, body)| self.parts.add(Part::new(op, target, asked.2, body)));
-        Gather::new(asked, (whole, cheers_only), parts.collect())
+        Gather::new(asked, whole, parts.collect())
     }
 
     /// Ends an operation, and forgets what is left of its parts.
@@ -491,15 +413,5 @@ impl ClientProto {
         for &part in self.operations.parts(key) {
             self.parts.remove(part);
         }
-    }
-}
-
-/// The bucket of the shard that a command is for.
-fn bucket_of(seed: WorldSeed, player: &PlayerName, mutation: &Mutation) -> Bucket {
-    match mutation {
-        Mutation::Do(command) => {
-            command.chunk().map_or_else(|| Bucket::of_player(seed, player), |chunk| Bucket::of_chunk(seed, chunk))
-        }
-        Mutation::Bargain(_) | Mutation::Purchase(_) => Bucket::of_player(seed, player),
     }
 }

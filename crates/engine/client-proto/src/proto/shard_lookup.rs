@@ -11,7 +11,7 @@ use paxos::NodeId;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::{Request, RequestBody, ShardLocation};
-use world::{Bucket, FeatureLevel, Ruleset};
+use world::{Bucket, FeatureLevel, RuleBook};
 
 /// A shard is looked up at most this often, however many requests wait for it.
 const LOOKUP_INTERVAL: Duration = Duration::from_millis(100);
@@ -27,7 +27,7 @@ pub struct ClusterUpdates {
     /// The nodes that were removed from the cluster.
     pub removed: Vec<NodeId>,
     /// The world's rules, if they have changed.
-    pub rules: Option<Box<Ruleset>>,
+    pub rules: Option<Box<RuleBook>>,
     /// Whether a node has corrected the cluster's time.
     pub has_new_time: bool,
 }

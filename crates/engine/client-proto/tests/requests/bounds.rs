@@ -9,7 +9,7 @@ use world::{CharacterId, Command};
 fn nothing_starts_before_the_first_welcome() {
     let mut play = Play::unconnected(1, Options::default());
     let command = Command::Register;
-    assert_eq!(play.command(command), Err(StartError::NotWelcomed));
+    assert_eq!(play.command(command.clone()), Err(StartError::NotWelcomed));
     play.welcome(N2);
     play.command(command).unwrap();
     assert_eq!(play.one_sent().0, N2, "the only one connected");
@@ -23,10 +23,10 @@ fn one_too_many_is_refused_until_an_outcome_is_polled() {
     play.claim(field);
     let third = Command::Claim { field, character: CharacterId(0) };
     let refused = StartError::TooMany { in_flight: 2, max: 2 };
-    assert_eq!(play.command(third), Err(refused));
+    assert_eq!(play.command(third.clone()), Err(refused));
     let sent = play.sent();
     play.apply(&sent[0]);
-    assert_eq!(play.command(third), Err(refused));
+    assert_eq!(play.command(third.clone()), Err(refused));
     let (ended, _) = play.outcome().unwrap();
     let new = play.command(third).unwrap();
     assert_eq!(new.slot(), ended.slot(), "slots are used again");

@@ -2,7 +2,7 @@
 
 use crate::harness::*;
 use client_proto::{Applied, Failure, Success};
-use wire::{AnswerBody, Cheered, Durability, Refusal, RequestBody};
+use wire::{AnswerBody, Cheered, Durability, Envelope, Refusal};
 use world::Cheer;
 
 /// A client whose cheer has been sent.
@@ -11,7 +11,7 @@ fn cheering() -> (Play, Sent) {
     let cheer = Cheer { field: play.field_in(0), player: scrat() };
     play.cheer(cheer);
     let sent = play.one_sent();
-    assert_eq!(sent.1.body, RequestBody::Cheer(cheer));
+    assert_eq!(crate::harness::envelope(&sent.1), Envelope::Cheer(cheer));
     (play, sent)
 }
 
@@ -30,8 +30,8 @@ fn a_cheer_that_is_lost_or_refused_is_repeated_at_another_node() {
         assert_eq!(second.1.body, first.1.body);
         let cheered = Cheered::new(second.0, Durability::OneDisk(second.0), 1);
         play.answer(&second, AnswerBody::Cheered(cheered));
-        let (_, result, details) = play.detailed_outcome().unwrap();
-        assert_eq!((result, details.cheered), (Ok(Success::Changed), Some(Box::new(cheered))));
+        let (_, result, _) = play.detailed_outcome().unwrap();
+        assert_eq!(result, Ok(Success::Cheered(cheered)));
     }
 }
 

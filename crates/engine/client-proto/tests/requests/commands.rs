@@ -15,7 +15,7 @@ fn a_claim_goes_to_the_first_voter_and_its_answer_comes_out_once() {
     assert_eq!(play.proto().request_no(op), Some(RequestNo(1)));
     let sent = play.one_sent();
     assert_eq!(sent.0, play.map().shards()[1].voters[0]);
-    assert_eq!((envelope(&sent.1).number, envelope(&sent.1).floor), (RequestNo(1), RequestNo(1)));
+    assert_eq!((ticket(&sent.1).number, ticket(&sent.1).floor), (RequestNo(1), RequestNo(1)));
     play.apply(&sent);
     let (ended, result) = play.outcome().unwrap();
     assert_eq!(ended, op);
@@ -31,9 +31,9 @@ fn the_deadline_is_on_the_nodes_clock_and_stays_with_the_command() {
     play.pass(2_500);
     play.claim_in(0);
     let first = play.one_sent();
-    assert_eq!(envelope(&first.1).deadline, Millis(EPOCH.0 + 2_500 + 10_000));
+    assert_eq!(ticket(&first.1).deadline, Millis(EPOCH.0 + 2_500 + 10_000));
     let again = play.next_sent();
-    assert_eq!(envelope(&again.1).deadline, envelope(&first.1).deadline);
+    assert_eq!(ticket(&again.1).deadline, ticket(&first.1).deadline);
 }
 
 #[test]
@@ -133,16 +133,16 @@ fn a_command_dated_by_a_wrong_clock_goes_on_under_a_new_number_and_the_next_is_d
         let begin = play.now();
         let again = play.next_sent();
         assert_eq!((number(&again.1), play.proto().request_no(op)), (2, Some(RequestNo(2))));
-        assert_eq!(envelope(&again.1).floor, RequestNo(2), "the first number will never be asked for again");
+        assert_eq!(ticket(&again.1).floor, RequestNo(2), "the first number will never be asked for again");
         let timeout_ms = 10_000;
-        assert_eq!(envelope(&again.1).deadline, log_time.plus(timeout_ms));
+        assert_eq!(ticket(&again.1).deadline, log_time.plus(timeout_ms));
         play.apply(&first);
         assert_eq!(play.outcome(), None, "nothing comes of the first number");
         play.apply(&again);
         assert!(play.outcome().expect("it was answered").1.is_ok());
         play.claim_in(0);
         let since = u64::try_from(play.now().since(begin).as_millis()).expect("short");
-        let deadline = envelope(&play.one_sent().1).deadline;
+        let deadline = ticket(&play.one_sent().1).deadline;
         assert_eq!(deadline, log_time.plus(since + timeout_ms));
     }
 }
@@ -195,8 +195,8 @@ fn the_floor_waits_for_the_oldest_command_and_no_command_is_below_its_own() {
     let floor_of = |play: &mut Play| {
         play.claim_in(0);
         let sent = play.one_sent();
-        assert!(envelope(&sent.1).floor <= envelope(&sent.1).number);
-        (sent.clone(), envelope(&sent.1).floor.0)
+        assert!(ticket(&sent.1).floor <= ticket(&sent.1).number);
+        (sent.clone(), ticket(&sent.1).floor.0)
     };
     let (first, _) = floor_of(&mut play);
     let (second, floor) = floor_of(&mut play);
@@ -211,7 +211,7 @@ fn the_floor_waits_for_the_oldest_command_and_no_command_is_below_its_own() {
 fn a_purchase_is_answered_with_the_receipts_of_both_shards_and_in_brief_with_that_of_the_land() {
     let mut play = Play::new(4);
     let field = play.field_in(2);
-    let op = play.command(Command::Buy { field, at_most: Acorns(30) }).unwrap();
+    let op = play.command(Command::Buy { field, at_most: Acorns(30), version: None }).unwrap();
     let sent = play.one_sent();
     let receipts = [1, 3].map(|shard| Receipt { shard: ShardId(shard), ..receipt(&sent.1, sent.0) }).to_vec();
     let outcome = Outcome::Done { deed: Deed::Bought(Acorns(30)), field: field_view(field, 2) };

@@ -6,9 +6,10 @@ use placement::{ShardId, ShardMap};
 use std::sync::LazyLock;
 use std::time::Duration;
 use wire::{
-    Answer, AnswerBody, ClientId, Envelope, Level, Query, Receipt, Refusal, Request, RequestBody, RequestNo, Welcome,
+    Answer, AnswerBody, ClientId, Envelope, Level, Query, Receipt, Refusal, Request, RequestBody, RequestNo, Ticket,
+    Welcome,
 };
-use world::command::Deed;
+use world::Deed;
 use world::rules::World;
 use world::{
     Bucket, CharacterId, Command, FeatureLevel, FieldId, FieldView, Millis, Outcome, PlayerName, RuleBook, Terrain,
@@ -98,14 +99,14 @@ impl Play {
     }
 
     pub fn welcome_of(&self, node: NodeId) -> Welcome {
-        static RULES: LazyLock<RuleBook> = LazyLock::new(|| World::ice_age().rules);
+        static RULES: LazyLock<RuleBook> = LazyLock::new(|| World::ice_age().without_mechanics().rules);
         let rules = RULES.clone();
         let (time, reads) = (EPOCH.plus(self.now.0 / 1_000), FeatureLevel::NEWEST);
         Welcome {
             node,
             seed: SEED,
             map: self.map.clone(),
-            rules: rules.into(),
+            rules,
             time,
             reads,
             nodes: Vec::new(),
@@ -141,11 +142,11 @@ impl Play {
     }
 
     pub fn command(&mut self, command: Command) -> Result<OpId, StartError> {
-        self.proto.start_command(self.now, scrat(), command)
+        self.proto.start_write(self.now, Envelope::unnumbered(scrat(), command), None)
     }
 
     pub fn given(&mut self, command: Command, number: RequestNo, given: Given) -> Result<OpId, StartError> {
-        self.proto.start_given(self.now, scrat(), command, number, given)
+        self.proto.start_write(self.now, Envelope::unnumbered(scrat(), command), Some((number, given)))
     }
 
     pub fn read(&mut self, read: Read, level: Option<Level>, from: Option<NodeId>) -> Result<OpId, StartError> {
@@ -157,7 +158,7 @@ impl Play {
     }
 
     pub fn cheer(&mut self, cheer: world::Cheer) -> OpId {
-        self.proto.start_cheer(self.now, cheer).unwrap()
+        self.proto.start_write(self.now, Envelope::Cheer(cheer), None).unwrap()
     }
 
     /// Asks a node for a report about itself.
@@ -315,22 +316,26 @@ pub fn is_probe(request: &Request) -> bool {
 
 pub fn envelope(request: &Request) -> Envelope {
     match request.body {
-        RequestBody::Command { envelope, .. } => envelope,
+        RequestBody::Write { ref envelope, .. } => envelope.clone(),
         ref other => panic!("not a command: {other:?}"),
     }
 }
 
+pub fn ticket(request: &Request) -> Ticket {
+    *envelope(request).ticket().expect("a command")
+}
+
 pub fn number(request: &Request) -> u64 {
-    envelope(request).number.0
+    ticket(request).number.0
 }
 
 fn command_field(request: &Request) -> FieldId {
-    envelope(request).command.field().expect("about a field")
+    envelope(request).command().and_then(Command::field).expect("about a field")
 }
 
 pub fn receipt(request: &Request, node: NodeId) -> Receipt {
     let (shard, level) = match request.body {
-        RequestBody::Command { shard, .. } => (shard, Level::Strong),
+        RequestBody::Write { shard, .. } => (shard, Level::Strong),
         RequestBody::Read { shard, level, .. } | RequestBody::Gather { shard, level, .. } => (shard, level),
         ref other => panic!("no shard: {other:?}"),
     };

@@ -64,7 +64,7 @@ fn a_client_can_begin_with_a_map_in_short() {
     let shard = play.shard_of(field);
     play.claim(field);
     let (node, request) = play.one_sent();
-    assert!(matches!(request.body, RequestBody::Command { shard: asked, .. } if asked == shard));
+    assert!(matches!(request.body, RequestBody::Write { shard: asked, .. } if asked == shard));
     assert_eq!(node, N1, "the others are not connected");
 }
 

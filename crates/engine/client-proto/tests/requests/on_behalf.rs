@@ -86,10 +86,10 @@ fn a_given_number_travels_as_it_was_given_beside_ones_own() {
     let mut play = Play::new(1);
     let field = play.field_in(0);
     given(&mut play, field, 5);
-    let theirs = envelope(&play.one_sent().1);
+    let theirs = ticket(&play.one_sent().1);
     assert_eq!((theirs.client, theirs.number, theirs.floor), (BROWSER.client, RequestNo(5), BROWSER.floor));
     play.claim(field);
-    let ours = envelope(&play.one_sent().1);
+    let ours = ticket(&play.one_sent().1);
     assert_eq!((ours.client, ours.number, ours.floor), (ClientId(9), RequestNo(1), RequestNo(1)));
 }
 
@@ -132,7 +132,7 @@ fn given_commands_are_no_part_of_ones_own_window() {
     }
     assert_eq!(play.sent().len(), 8);
     play.claim(field);
-    assert_eq!(envelope(&play.one_sent().1).floor, RequestNo(1));
+    assert_eq!(ticket(&play.one_sent().1).floor, RequestNo(1));
 }
 
 fn asked(sent: &[Sent]) -> Vec<(placement::ShardId, Query)> {

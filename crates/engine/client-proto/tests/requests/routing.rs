@@ -13,13 +13,13 @@ fn commands_and_strong_reads_go_to_the_shard_of_their_chunk_or_player() {
         let field = play.field_in(row);
         play.claim(field);
         let (node, request) = play.one_sent();
-        assert!(matches!(request.body, RequestBody::Command { shard, .. } if shard == play.map().shards()[row].shard));
+        assert!(matches!(request.body, RequestBody::Write { shard, .. } if shard == play.map().shards()[row].shard));
         assert_eq!(node, play.map().shards()[row].voters[0]);
     }
     play.command(Command::Register).unwrap();
     let home = play.map().shard_of(Bucket::of_player(SEED, &scrat())).clone();
     let (node, request) = play.one_sent();
-    assert!(matches!(request.body, RequestBody::Command { shard, .. } if shard == home.shard));
+    assert!(matches!(request.body, RequestBody::Write { shard, .. } if shard == home.shard));
     assert_eq!(node, home.voters[0]);
 }
 

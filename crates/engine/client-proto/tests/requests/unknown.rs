@@ -174,11 +174,11 @@ fn a_command_that_was_sent_but_once_and_is_forgotten_asks_what_time_it_is_there_
     play.refuse_sent(Refusal::Forgotten);
     let asks = play.next_sent();
     let (day, far) = (86_400_000, 3_153_600_000_000);
-    assert!(envelope(&asks.1).deadline > EPOCH.plus(far / 4), "nobody applies that");
+    assert!(ticket(&asks.1).deadline > EPOCH.plus(far / 4), "nobody applies that");
     let log_time = EPOCH.plus(day);
     play.refuse(&asks, Refusal::TooFarAhead { log_time });
     let again = play.next_sent();
-    assert_eq!((number(&again.1), envelope(&again.1).deadline), (2, log_time.plus(10_000)));
+    assert_eq!((number(&again.1), ticket(&again.1).deadline), (2, log_time.plus(10_000)));
     play.apply(&again);
     assert!(play.outcome().expect("it was answered").1.is_ok());
 }
@@ -224,7 +224,7 @@ fn an_unknown_outcome_lets_the_floor_go_on() {
     play.run_out();
     assert_eq!(play.proto().floor().0, 2);
     play.claim_in(0);
-    assert_eq!(envelope(&play.one_sent().1).floor.0, 2, "a late copy of number 1 will be refused");
+    assert_eq!(ticket(&play.one_sent().1).floor.0, 2, "a late copy of number 1 will be refused");
 }
 
 #[test]

@@ -38,16 +38,10 @@ impl Limit {
                 let may_wait = matches!(query, Query::Changes { seen: Some(_), wait_ms: 1.., .. });
                 if may_wait { Self::Watching } else { Self::Waiting }
             }
-            // A ban must get through to a node that the banned player overloads.
-            RequestBody::Action { call, .. } if call.is_moderation() => Self::Operator,
-            RequestBody::Action { .. }
-            | RequestBody::Command { .. }
-            | RequestBody::Bargain { .. }
-            | RequestBody::Purchase { .. }
-            | RequestBody::Cheer(_)
-            | RequestBody::Token(_)
-            | RequestBody::Holdings(_)
-            | RequestBody::Locate(_) => Self::Waiting,
+            RequestBody::Write { envelope, .. } if envelope.is_urgent() => Self::Operator,
+            RequestBody::Write { .. } | RequestBody::Token(_) | RequestBody::Holdings(_) | RequestBody::Locate(_) => {
+                Self::Waiting
+            }
             RequestBody::Change { .. }
             | RequestBody::Directory(_)
             | RequestBody::Node
@@ -99,8 +93,8 @@ mod tests {
     use super::*;
     use crate::tests::{CONN, N1, Nodes, SECOND, at};
     use paxos::Slot;
-    use wire::{AnswerBody, ClientId, DirectoryAsk, Level, Request, RequestNo, Ticket};
-    use world::{Acorns, Bargain, Bucket, FieldId, Millis, Purchase, Rect};
+    use wire::{AnswerBody, ClientId, DirectoryAsk, Envelope, Level, Request, RequestNo, Ticket};
+    use world::{Acorns, Bucket, Command, FieldId, Millis, Rect};
 
     const SHARD: ShardId = ShardId(1);
 
@@ -124,10 +118,9 @@ mod tests {
     fn every_request_of_a_player_counts_against_the_bound_of_the_node() {
         let (shard, player, number) = (SHARD, "sid".parse().unwrap(), RequestNo(1));
         let ticket = Ticket { client: ClientId(1), number, floor: number, deadline: Millis(0), player };
-        let purchase = Purchase::new(FieldId::new(0, 0).unwrap(), Acorns(1), 1);
+        let purchase = Command::Buy { field: FieldId::new(0, 0).unwrap(), at_most: Acorns(1), version: Some(1) };
         for body in [
-            RequestBody::Bargain { shard, ticket, bargain: Box::new(Bargain::Accept("scrat-1".parse().unwrap())) },
-            RequestBody::Purchase { shard, ticket, purchase },
+            RequestBody::Write { shard, envelope: Envelope::Command(ticket, purchase) },
             RequestBody::Holdings(player),
             RequestBody::Locate(Bucket(0)),
         ] {

@@ -8,7 +8,7 @@ use placement::ShardId;
 use std::collections::BTreeMap;
 use wire::client::FIRST_INTERNAL_ID;
 use wire::peer::ShardLoad;
-use wire::{Level, Request, RequestBody, Roster};
+use wire::{Envelope, Level, Request, RequestBody, Roster};
 
 #[derive(Debug, Default)]
 pub(crate) struct Demand {
@@ -30,9 +30,7 @@ impl Demand {
         }
         for request in requests.iter().filter(|request| request.id < FIRST_INTERNAL_ID) {
             let (shard, needs_leader) = match request.body {
-                RequestBody::Command { shard, .. }
-                | RequestBody::Purchase { shard, .. }
-                | RequestBody::Bargain { shard, .. } => (shard, true),
+                RequestBody::Write { shard, envelope: Envelope::Command(..) } => (shard, true),
                 RequestBody::Read { shard, level, .. } | RequestBody::Gather { shard, level, .. } => {
                     (shard, level == Level::Strong)
                 }
@@ -41,13 +39,12 @@ impl Demand {
                 | RequestBody::Shards
                 | RequestBody::Upgrade(_)
                 | RequestBody::Checksums
-                | RequestBody::Cheer(_)
+                | RequestBody::Write { .. }
                 | RequestBody::Audit
                 | RequestBody::Holdings(_)
                 | RequestBody::Directory(_)
                 | RequestBody::Backup(_)
                 | RequestBody::Recovery(_)
-                | RequestBody::Action { .. }
                 | RequestBody::Token(_)
                 | RequestBody::History(_)
                 | RequestBody::Vitals(_)

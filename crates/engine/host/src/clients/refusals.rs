@@ -18,10 +18,7 @@ impl Router<'_> {
     /// Why this node cannot serve the request; `None` if it can.
     pub fn refusal(&self, body: &RequestBody) -> Option<Refusal> {
         match body {
-            RequestBody::Command { shard, .. }
-            | RequestBody::Bargain { shard, .. }
-            | RequestBody::Action { shard, .. }
-            | RequestBody::Purchase { shard, .. } => {
+            RequestBody::Write { shard, envelope } if envelope.needs_leader() => {
                 self.not_leading(*shard).or_else(|| self.level_pending(*shard, body.since()))
             }
             RequestBody::Change { shard, .. }
@@ -32,7 +29,7 @@ impl Router<'_> {
             RequestBody::Node
             | RequestBody::Shards
             | RequestBody::Checksums
-            | RequestBody::Cheer(_)
+            | RequestBody::Write { .. }
             | RequestBody::Audit
             | RequestBody::Token(_)
             | RequestBody::History(_)

@@ -2,7 +2,7 @@
 
 use paxos::NodeId;
 use placement::{ClusterPolicy, PolicyBook};
-use shard::game::Ruleset;
+use shard::game::RuleBook;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use wire::FileDigests;
@@ -17,7 +17,7 @@ pub(crate) struct PolicyFiles {
 }
 
 impl PolicyFiles {
-    pub fn new(me: NodeId, rules: &Ruleset, book: PolicyBook, replace_after_s: u64) -> Self {
+    pub fn new(me: NodeId, rules: &RuleBook, book: PolicyBook, replace_after_s: u64) -> Self {
         let own = FileDigests::of(rules, &book, replace_after_s);
         Self { book, own, nodes: [(me, own)].into() }
     }

@@ -8,7 +8,7 @@ use placement::directory::{Job, JobOutcome, Task};
 use placement::planner::{Limits, Plan};
 use placement::{ShardId, ShardMap};
 use primitives::FeatureLevel;
-use shard::game::{Ruleset, check_rules_version};
+use shard::game::{RuleBook, check_rules_version};
 use shard::state::State;
 use wire::{Directory, DirectoryAnswer, DirectoryAsk, Order, PlacementReport, PolicyReport, Refusal, Unmet};
 
@@ -45,7 +45,7 @@ impl Controller {
             return Err(too_early(FeatureLevel::LEVELLED, reason));
         };
         self.set_policy(record::policy_in_force(now, cluster, state));
-        if matches!(ask, DirectoryAsk::ApplyPolicy { .. } | DirectoryAsk::Rotate(_) | DirectoryAsk::AdoptRuleset(_))
+        if matches!(ask, DirectoryAsk::ApplyPolicy { .. } | DirectoryAsk::Rotate(_) | DirectoryAsk::Adopt(_))
             && state.level() < ask.since()
         {
             let reason = "the cluster stores its policy, its keys and optional mechanics from feature level 3 on: run `icefarm admin upgrade finalize` first";
@@ -109,8 +109,8 @@ impl Controller {
             DirectoryAsk::Home(shard, node) => {
                 return Ok(Reply::Propose(Order::Homes(vec![cluster.manual_home(shard, node)?])));
             }
-            DirectoryAsk::Adopt(book) => return adopt(&cluster, Box::new(Ruleset::from(*book))),
-            DirectoryAsk::AdoptRuleset(rules) => return adopt(&cluster, rules),
+            DirectoryAsk::AdoptKeepingMechanics(book) => return adopt(&cluster, book),
+            DirectoryAsk::Adopt(rules) => return adopt(&cluster, rules),
             DirectoryAsk::Split(shard) | DirectoryAsk::Merge(shard, _) => {
                 return Err(format!("there is no shard {shard}"));
             }
@@ -142,6 +142,7 @@ impl Controller {
                 let on_hold = directory.is_balancing_suspended();
                 DirectoryAnswer::Plan(Plan { on_hold, ..cluster.plan(Limits::NONE) })
             }
+            _ => return Err("the controller does not know this request".to_owned()),
         };
         Ok(Reply::Answer(answer))
     }
@@ -176,14 +177,15 @@ fn resolve_range_task(map: &ShardMap, ask: DirectoryAsk) -> Result<DirectoryAsk,
 fn with_mechanics_in_force(state: &State, ask: DirectoryAsk) -> DirectoryAsk {
     let in_force = state.directory().rules().or_else(|| Some(state.game()?.rules()));
     match (ask, in_force) {
-        (DirectoryAsk::Adopt(book), Some(rules)) => {
-            DirectoryAsk::AdoptRuleset(Box::new(Ruleset::new(*book, rules.mechanics.clone())))
+        (DirectoryAsk::AdoptKeepingMechanics(mut book), Some(rules)) => {
+            book.mechanics = rules.mechanics.clone();
+            DirectoryAsk::Adopt(book)
         }
         (ask, _) => ask,
     }
 }
 
-fn adopt(cluster: &ClusterView<'_>, rules: Box<Ruleset>) -> Result<Reply, String> {
+fn adopt(cluster: &ClusterView<'_>, rules: Box<RuleBook>) -> Result<Reply, String> {
     check_rules_version(Some(cluster.rules_version()), rules.version).map_err(|error| error.to_string())?;
     Ok(Reply::Propose(Order::Rules(rules)))
 }

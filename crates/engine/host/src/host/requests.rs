@@ -8,12 +8,12 @@ use paxos::NodeId;
 use placement::{Layout, ShardId};
 use primitives::{Bucket, FeatureLevel, PlayerName};
 use shard::game::{Block, Game};
-use shard::{ConnId, Item, Origin, Replica};
+use shard::{ConnId, Origin, Replica};
 use wire::audit::Sampled;
 use wire::client::FIRST_INTERNAL_ID;
 use wire::history::{HistoryAnswer, HistoryFailure, HistoryReply};
 use wire::{
-    Answer, AnswerBody, LedHoldings, NodeFigures, NodeReport, Refusal, ReplicaReport, Request, RequestBody,
+    Answer, AnswerBody, Envelope, LedHoldings, NodeFigures, NodeReport, Refusal, ReplicaReport, Request, RequestBody,
     ShardLocation, Welcome,
 };
 
@@ -72,14 +72,10 @@ impl Host {
     /// Returns the answer, unless a replica or the outbox will give it.
     fn dispatch(&mut self, now: Now, origin: Origin, body: RequestBody) -> Option<AnswerBody> {
         match body {
-            RequestBody::Command { shard, envelope } => self.replicas.touch(shard)?.handle_command(origin, envelope),
-            RequestBody::Bargain { shard, ticket, bargain } => {
-                self.replicas.touch(shard)?.handle_command(origin, Item::Bargain(ticket, bargain));
+            RequestBody::Write { envelope: Envelope::Cheer(cheer), .. } => {
+                return self.handle_cheer(now.mono, origin, cheer).err().map(AnswerBody::Refused);
             }
-            RequestBody::Purchase { shard, ticket, purchase } => {
-                self.replicas.touch(shard)?.handle_command(origin, Item::Purchase(ticket, purchase));
-            }
-            RequestBody::Action { shard, call } => self.replicas.touch(shard)?.handle_action(origin, call.request),
+            RequestBody::Write { shard, envelope } => self.replicas.touch(shard)?.handle_write(origin, envelope),
             RequestBody::Read { shard, query, level, after, past } => {
                 let replica = self.replicas.touch(shard)?;
                 replica.handle_read(now.mono, origin, query, level, replica.session_floor(after, &past));
@@ -106,9 +102,6 @@ impl Host {
             }
             RequestBody::Backup(ask) => return self.handle_backup(now.mono, origin, *ask),
             RequestBody::Recovery(ask) => return self.handle_recovery(now.mono, origin, *ask),
-            RequestBody::Cheer(cheer) => {
-                return self.handle_cheer(now.mono, origin, cheer).err().map(AnswerBody::Refused);
-            }
             // The auditor, the keys and the history are outside the host. A driver that has them answers for them.
             RequestBody::Audit => return Some(AnswerBody::Audit(Box::default())),
             RequestBody::Token(_) | RequestBody::Keys => {

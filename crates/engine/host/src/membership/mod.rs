@@ -27,7 +27,7 @@ use crate::snapshots::Snapshots;
 use paxos::{NodeId, QuorumSystem, Recovered};
 use placement::{ShardId, ShardInfo, ShardMap};
 use primitives::{Millis, WorldSeed};
-use shard::game::Ruleset;
+use shard::game::RuleBook;
 use shard::{ChildShard, Genesis, Replica, StoredCheckpoint};
 use std::collections::{BTreeMap, BTreeSet};
 use transitions::Transitions;
@@ -36,7 +36,7 @@ use transitions::Transitions;
 pub(crate) struct Membership {
     /// The shard map at founding, and the rules of a shard with an empty log.
     first_map: ShardMap,
-    first_rules: Ruleset,
+    first_rules: RuleBook,
     hash_seed: u64,
     transitions: Transitions,
     /// Shards that were split off here and are not durable yet, each with its parent.
@@ -81,7 +81,7 @@ impl Membership {
         }
     }
 
-    pub fn first_rules(&self) -> &Ruleset {
+    pub fn first_rules(&self) -> &RuleBook {
         &self.first_rules
     }
 

@@ -146,12 +146,7 @@ impl CrossShard {
                 Input::PaymentAck(bucket, player, seq) => self.payments.note_ack_chosen((bucket, *player), seq),
                 Input::Errand(errand) => self.errands.note_chosen(errand.id),
                 Input::Report(report, _) => self.errands.note_report_chosen(report.id),
-                Input::Command(_)
-                | Input::Bargain(..)
-                | Input::Purchase(..)
-                | Input::Abort(_)
-                | Input::Cheer(_)
-                | Input::Action(_) => {}
+                Input::Write(_) | Input::Abort(_) => {}
             }
         }
     }

@@ -4,7 +4,7 @@ use super::{Channel, Game, Input, ShardSlot};
 use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, Cheer, FieldId, Millis, PlayerName};
-use wire::{ClientId, RequestNo, Ticket};
+use wire::{ClientId, Envelope, RequestNo, Ticket};
 use world::action::Acted;
 use world::land::Payment;
 use world::{Asker, Concluded, Deed, ErrandId, Mark, Outcome, Run, Shift};
@@ -86,68 +86,50 @@ impl Game {
     #[inline]
     fn dispatch(&mut self, now: Millis, input: Input<'_>, events: &mut Vec<Event>) -> Output {
         let land = &mut self.0;
-        let asker = |ticket: &Ticket| Asker(ticket.client.0, ticket.number.0);
-        let (player, outcome) = match input {
-            Input::Command(envelope) => {
-                let asker = Asker(envelope.client.0, envelope.number.0);
-                (&envelope.player, land.apply_for(asker, now, &envelope.player, &envelope.command))
-            }
-            Input::Bargain(ticket, bargain) => {
-                (&ticket.player, land.bargain(asker(ticket), now, ticket.player, bargain))
-            }
-            Input::Purchase(ticket, purchase) => {
-                (&ticket.player, land.purchase(asker(ticket), now, ticket.player, *purchase))
+        match input {
+            Input::Write(Envelope::Command(Ticket { client, number, player, .. }, command)) => {
+                let outcome = land.apply_for(Asker(client.0, number.0), now, player, command);
+                self.push_events(player, &outcome, events);
+                Output::Outcome(outcome)
             }
             Input::Payment(payment) => {
                 land.receive_at(now, payment);
-                return Output::Received(*payment);
+                Output::Received(*payment)
             }
             Input::PaymentAck(bucket, player, seq) => {
                 land.settle(bucket, player, seq);
                 events.push(Event::PaymentDue((bucket, *player)));
-                return Output::Nothing;
+                Output::Nothing
             }
-            Input::Errand(errand) => return land.run(now, errand).map_or(Output::Nothing, |run| ran(run, events)),
-            Input::Report(report, at) => return concluded(land.conclude(report, mark(at)), events),
-            Input::Abort(id) => return concluded(land.give_up(*id), events),
-            Input::Action(request) => {
-                let (acted, effects) = land.act(now, request);
+            Input::Errand(errand) => land.run(now, errand).map_or(Output::Nothing, |run| ran(run, events)),
+            Input::Report(report, at) => concluded(land.conclude(report, mark(at)), events),
+            Input::Abort(id) => concluded(land.give_up(*id), events),
+            Input::Write(Envelope::Action(call)) => {
+                let (acted, effects) = land.act(now, &call.request);
                 events.extend(
                     effects.fields.into_iter().map(|(field, shift)| Event::FieldChanged(FieldChange { field, shift })),
                 );
                 events.extend(effects.begun.map(Event::ErrandsBegun));
-                return Output::Acted(Box::new(acted));
+                Output::Acted(Box::new(acted))
             }
-            Input::Cheer(cheer) => {
+            Input::Write(Envelope::Cheer(cheer)) => {
                 events.push(Event::Cheered(cheer.field));
-                return Output::Cheered(*cheer, land.cheer(cheer));
+                Output::Cheered(*cheer, land.cheer(cheer))
             }
-        };
-        self.push_events(player, &outcome, events);
-        Output::Outcome(outcome)
+        }
     }
 
     fn push_events(&self, player: &PlayerName, outcome: &Outcome, events: &mut Vec<Event>) {
-        match outcome {
-            Outcome::Done { deed, field: view } => {
-                let (field, shift) = (view.field, Shift::of(*deed, player, view.owner.as_ref()));
-                events.push(Event::FieldChanged(FieldChange { field, shift }));
-                match deed {
-                    Deed::Harvested(_) => {
-                        events.push(Event::PaymentDue((Bucket::of_chunk(self.0.seed(), field.chunk()), *player)));
-                    }
-                    // A purchase pays the seller in its errand.
-                    Deed::Bought(_)
-                    | Deed::Claimed
-                    | Deed::Planted
-                    | Deed::Tended
-                    | Deed::Built
-                    | Deed::Offered
-                    | Deed::Abandoned => {}
-                }
-            }
-            Outcome::UnderWay(errand) => events.push(Event::ErrandsBegun(*errand)),
-            Outcome::Registered { .. } | Outcome::Rejected(_) | Outcome::Trade(_) | Outcome::Agreed => {}
+        if let Outcome::UnderWay(errand) = outcome {
+            events.push(Event::ErrandsBegun(*errand));
+        }
+        let Outcome::Done { deed, field: view } = outcome else { return };
+
+        let (field, shift) = (view.field, Shift::of(*deed, player, view.owner.as_ref()));
+        events.push(Event::FieldChanged(FieldChange { field, shift }));
+        // A purchase pays the seller in its errand, and any other payment is a side payment.
+        if let Deed::Harvested(_) = deed {
+            events.push(Event::PaymentDue((Bucket::of_chunk(self.0.seed(), field.chunk()), *player)));
         }
     }
 }

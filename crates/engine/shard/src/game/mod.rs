@@ -29,21 +29,20 @@ pub(crate) use pages::PageHome;
 pub(crate) use pending::Channel;
 pub(crate) use queries::{is_local, scanned_chunks};
 // The values that the engine stores or carries without interpreting them.
-pub use world::action::ActionRequest;
 pub use world::land::{PageError, Payment};
 pub use world::rules::version::check as check_rules_version;
-pub use world::{Bargain, Block, Errand, ErrandId, Outcome, Purchase, Report, Ruleset, Zoom};
+pub use world::{Block, Errand, ErrandId, Outcome, Report, RuleBook, Zoom};
 
 use primitives::{AccessList, FeatureLevel, WorldSeed};
 use world::Land;
-use world::action::{Action, Actor};
+use world::action::{Action, ActionRequest, Actor};
 
 /// The game state of one shard.
 #[derive(Debug)]
 pub struct Game(Land);
 
 impl Game {
-    pub(crate) fn new(seed: WorldSeed, rules: Ruleset, level: FeatureLevel) -> Self {
+    pub(crate) fn new(seed: WorldSeed, rules: RuleBook, level: FeatureLevel) -> Self {
         let mut game = Self(Land::new(seed, rules));
         game.raise(level);
         game
@@ -60,7 +59,7 @@ impl Game {
     }
 
     /// Puts these rules into force.
-    pub(crate) fn adopt(&mut self, rules: Ruleset) {
+    pub(crate) fn adopt(&mut self, rules: RuleBook) {
         self.0.adopt(rules);
     }
 
@@ -90,8 +89,8 @@ impl Game {
     }
 
     /// The rules in force.
-    pub fn rules(&self) -> &Ruleset {
-        self.0.ruleset()
+    pub fn rules(&self) -> &RuleBook {
+        self.0.rules()
     }
 
     /// The number of owned fields, which is the shard's size for placement.

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use primitives::{Bucket, ChunkId, FeatureLevel, WorldSeed};
 use std::collections::BTreeSet;
 use world::land::{PageError, PageKey, Readiness};
-use world::{Land, Ruleset};
+use world::{Land, RuleBook};
 
 /// The shard to which a page of the game belongs after a split.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +36,7 @@ impl PageHome {
 impl Game {
     /// Restores the game from its `pages` and the prefixes of its `chunks`, whose bodies stay on disk.
     pub(crate) fn restore(
-        (seed, rules, level): (WorldSeed, Ruleset, FeatureLevel),
+        (seed, rules, level): (WorldSeed, RuleBook, FeatureLevel),
         pages: &[&(Bytes, Bytes)],
         chunks: &[(Bytes, Bytes)],
     ) -> Result<Self, PageError> {

@@ -1,13 +1,13 @@
 //! The format of a slot in a shard's log: the items of one turn, and the leader's timestamp.
 
-use crate::game::{ActionRequest, Bargain, Errand, ErrandId, Input, Payment, Purchase, Report, Ruleset};
+use crate::game::{Errand, ErrandId, Input, Payment, Report, RuleBook};
 use bytes::Bytes;
 use paxos::{Configuration, Slot};
 use placement::ShardId;
-use primitives::{Bucket, Cheer, FeatureLevel, Millis, PlayerName, WorldSeed};
+use primitives::{Bucket, FeatureLevel, Millis, PlayerName, WorldSeed};
 use serde::{Deserialize, Serialize};
 use wire::codec::{self, CodecError, packed};
-use wire::{Causes, Envelope, Order, Ticket};
+use wire::{Causes, Envelope, Order};
 
 /// The items that a leader proposed together in one slot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,9 +20,11 @@ pub struct Batch {
 
 /// An entry of a batch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub enum Item {
-    /// A player's command.
-    Client(Envelope),
+    /// A command, an action or a cheer. `released.rs` has the encoding.
+    #[serde(skip)]
+    Write(Envelope),
     /// The first item of every shard's log.
     Genesis(Box<Genesis>),
     /// Credits a payment from another shard to a wallet here.
@@ -45,10 +47,8 @@ pub enum Item {
     Errand(Box<Errand>),
     /// The report of an errand of this shard, with the shard and slot that decided it.
     Report(Box<Report>, ShardId, Slot),
-    /// A player offers, accepts or declines a trade.
-    Bargain(Ticket, Box<Bargain>),
     /// Puts these rules into force, unless a later version already is.
-    Rules(Box<Ruleset>),
+    Rules(Box<RuleBook>),
     /// Splits off the buckets from this one on, as a child shard with this configuration. Void if the parent's configuration has
     /// changed since the proposal.
     Split(Bucket, Box<Configuration>),
@@ -59,14 +59,8 @@ pub enum Item {
     /// Aborts a transaction that this shard coordinates, because a participant does not answer.
     #[serde(rename = "GiveUp")]
     Abort(ErrandId),
-    /// A player buys a field at the version that the player saw.
-    Purchase(Ticket, Purchase),
     /// The slots of other shards that this batch depends on, beyond those that earlier batches have recorded.
     Causes(Causes),
-    /// A cheer from a node's outbox.
-    Cheer(Cheer),
-    /// An operator's, a service's or a gateway's action.
-    Action(Box<ActionRequest>),
     /// The leader's monotonic clock has advanced by this many hours.
     Tick(u64),
 }
@@ -96,16 +90,12 @@ impl Item {
 
     fn kind(&self) -> Kind<'_> {
         match self {
-            Self::Client(envelope) => Kind::Game(Input::Command(envelope)),
-            Self::Bargain(ticket, bargain) => Kind::Game(Input::Bargain(ticket, bargain)),
-            Self::Purchase(ticket, purchase) => Kind::Game(Input::Purchase(ticket, purchase)),
+            Self::Write(envelope) => Kind::Game(Input::Write(envelope)),
             Self::Receive(payment) => Kind::Game(Input::Payment(payment)),
             Self::PaymentAck { bucket, player, seq } => Kind::Game(Input::PaymentAck(*bucket, player, *seq)),
             Self::Errand(errand) => Kind::Game(Input::Errand(errand)),
             Self::Report(report, shard, slot) => Kind::Game(Input::Report(report, (*shard, *slot))),
             Self::Abort(transaction) => Kind::Game(Input::Abort(transaction)),
-            Self::Cheer(cheer) => Kind::Game(Input::Cheer(cheer)),
-            Self::Action(request) => Kind::Game(Input::Action(request)),
             Self::Genesis(_) => Kind::Engine { since: FeatureLevel::FIRST },
             Self::Causes(_) | Self::Tick(_) => Kind::Engine { since: FeatureLevel::THIRD },
             Self::Raise(level) => Kind::Engine { since: *level },
@@ -118,7 +108,7 @@ impl Item {
 
 impl From<Envelope> for Item {
     fn from(envelope: Envelope) -> Self {
-        Self::Client(envelope)
+        Self::Write(envelope)
     }
 }
 
@@ -128,14 +118,14 @@ pub struct Genesis {
     /// The world's seed.
     pub seed: WorldSeed,
     /// The rule book in force.
-    pub rules: Ruleset,
+    pub rules: RuleBook,
     /// The shard's first and last bucket.
     pub buckets: (Bucket, Bucket),
 }
 
 impl packed::Entry for Item {
     fn envelope(&self) -> Option<&Envelope> {
-        if let Self::Client(envelope) = self { Some(envelope) } else { None }
+        if let Self::Write(envelope) = self { Some(envelope) } else { None }
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, CodecError> {

@@ -3,7 +3,7 @@
 use super::Replica;
 use crate::clock::{Micros, Mono};
 use crate::effect::Effect;
-use crate::game::{Game, Ruleset};
+use crate::game::{Game, RuleBook};
 use crate::log::proposals::Waiter;
 use crate::log::{Batch, Item};
 use crate::refusals::not_leader;
@@ -184,7 +184,7 @@ impl Replica {
     }
 
     /// Proposes the operator's rules, if they are newer than the shard's.
-    pub(super) fn adopt(&mut self, rules: Option<&Ruleset>) {
+    pub(super) fn adopt(&mut self, rules: Option<&RuleBook>) {
         let Some(game) = self.machine.game().filter(|_| self.is_serving()) else { return };
         let known = game.rules().version.max(self.leadership.proposed_rules);
         if let Some(rules) = rules
@@ -213,7 +213,7 @@ impl Replica {
         let room = if now < self.leadership.next_round { 0 } else { self.proposals.room().min(DUE_ACTIONS_PER_ROUND) };
         let due: Vec<_> = game.due_actions().take(room).collect();
         for request in due {
-            self.proposals.queue(Item::Action(Box::new(request)), Waiter::Nobody);
+            self.proposals.queue(Item::Write(request.into()), Waiter::Nobody);
             self.leadership.next_round = now.plus(DUE_ACTIONS_INTERVAL);
         }
         if hours > 0 {

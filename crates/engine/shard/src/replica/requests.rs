@@ -4,7 +4,7 @@ use super::Replica;
 use crate::clock::Mono;
 use crate::effect::{Effect, Origin};
 use crate::exactly_once::Verdict;
-use crate::game::{ActionRequest, Input, Outcome, ShardSlot};
+use crate::game::{Input, Outcome, ShardSlot};
 use crate::log::Item;
 use crate::log::proposals::{MAX_QUEUED, Waiter};
 use crate::reads::{Read, UNKNOWN_FLOOR, may_have_lost_splits};
@@ -13,40 +13,31 @@ use paxos::{NodeId, Slot};
 use placement::ShardId;
 use primitives::{Bucket, Cheer};
 use wire::cheers::CheerDecision;
-use wire::{Level, Order, Query, Refusal};
+use wire::{Envelope, Level, Order, Query, Refusal};
 
 /// Cheers get only half of the queue, so that outboxes that drain after a partition do not crowd out commands.
 const MAX_QUEUED_BEFORE_CHEER: usize = MAX_QUEUED / 2;
 
 impl Replica {
-    /// Takes a client's command, which must be an item with a [ticket](crate::game::Input::ticket).
-    pub fn handle_command(&mut self, origin: Origin, command: impl Into<Item>) {
-        if let Err(refusal) = self.admit(origin, command.into()) {
+    /// Takes a client's write that [needs the leader](Envelope::needs_leader).
+    pub fn handle_write(&mut self, origin: Origin, envelope: Envelope) {
+        if let Err(refusal) = self.check_write(&envelope).and_then(|()| self.admit(origin, envelope)) {
             self.effects.refuse(origin, refusal);
         }
     }
 
-    /// Takes an action. The game deduplicates it.
-    pub fn handle_action(&mut self, origin: Origin, request: ActionRequest) {
-        match self.check_input(Input::Action(&request)) {
-            Err(refusal) => self.effects.refuse(origin, refusal),
-            Ok(()) if !self.proposals.has_room() => self.effects.refuse(origin, OVERLOADED),
-            Ok(()) => self.proposals.queue(Item::Action(Box::new(request)), Waiter::Client(origin)),
-        }
-    }
-
-    /// Refuses a client's input that is invalid, or that this replica cannot propose.
-    fn check_input(&self, input: Input<'_>) -> Result<(), Refusal> {
-        if let Some(reason) = input.defect() {
+    /// Refuses a client's write that is invalid, or that this replica cannot propose.
+    fn check_write(&self, envelope: &Envelope) -> Result<(), Refusal> {
+        if let Some(reason) = envelope.defect() {
             return Err(Refusal::Invalid { reason });
         }
         if !self.paxos.is_leader() {
             return Err(not_leader(&self.paxos));
         }
-        if !self.machine.owns(input) {
+        if !self.machine.owns(Input::Write(envelope)) {
             return Err(MOVED);
         }
-        let (needs, level) = (input.since(), self.state().level());
+        let (needs, level) = (envelope.since(), self.state().level());
         if needs > level {
             let reason = format!("this takes feature level {needs}, the shard is at {level}: finish the upgrade first");
             return Err(Refusal::Invalid { reason });
@@ -54,21 +45,27 @@ impl Replica {
         Ok(())
     }
 
-    fn admit(&mut self, origin: Origin, item: Item) -> Result<(), Refusal> {
-        let input = item.input().expect("a client's command is for the game");
-        let ticket = input.ticket().expect("a client's command has a ticket");
-        self.check_input(input)?;
+    fn admit(&mut self, origin: Origin, envelope: Envelope) -> Result<(), Refusal> {
+        let Some(ticket) = envelope.ticket() else {
+            // The game deduplicates such a write itself.
+            return if self.try_queue(Item::Write(envelope), Waiter::Client(origin)) {
+                Ok(())
+            } else {
+                Err(OVERLOADED)
+            };
+        };
+
         let state = self.machine.state();
         let requests = state.requests();
-        if let Verdict::Repeat(outcome) = requests.verdict(&ticket, state.log_time()) {
-            self.answer(origin, outcome, &requests.decided_at(&ticket));
+        if let Verdict::Repeat(outcome) = requests.verdict(ticket, state.log_time()) {
+            self.answer(origin, outcome, &requests.decided_at(ticket));
             return Ok(());
         }
-        if !self.proposals.has_room() || !self.quotas.admit(state.log_time(), requests, &ticket) {
+        if !self.proposals.has_room() || !self.quotas.admit(state.log_time(), requests, ticket) {
             return Err(OVERLOADED);
         }
         let (cross_shard, mut cx) = self.cross_shard();
-        cross_shard.submit(item, Waiter::Client(origin), &mut cx);
+        cross_shard.submit(Item::Write(envelope), Waiter::Client(origin), &mut cx);
         Ok(())
     }
 
@@ -84,13 +81,13 @@ impl Replica {
 
     /// Takes a cheer from the outbox of node `from`. A cheer that cannot be queued is dropped, and the outbox retries.
     pub fn handle_cheer(&mut self, from: NodeId, cheer: Cheer) {
-        if !self.machine.owns(Input::Cheer(&cheer)) {
+        if !self.machine.owns(Input::Write(&Envelope::Cheer(cheer))) {
             return;
         }
         if let count @ Some(_) = self.machine.game().and_then(|game| game.applied_cheer(&cheer)) {
             self.confirm_cheer(from, cheer, count);
         } else if self.proposals.queued() < MAX_QUEUED_BEFORE_CHEER {
-            self.try_queue(Item::Cheer(cheer), Waiter::Outbox(from));
+            self.try_queue(Item::Write(Envelope::Cheer(cheer)), Waiter::Outbox(from));
         }
     }
 

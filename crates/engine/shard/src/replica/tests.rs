@@ -128,8 +128,9 @@ fn full_queues_refuse_the_excess_and_answer_the_rest() {
     let (player, command) = (named("scrat"), Command::Register);
     for number in 1..=MAX_QUEUED as u64 + 1 {
         let (client, floor, deadline) = (ClientId(u128::from(number)), RequestNo(1), Millis(100_000));
-        let envelope = Envelope { client, number: RequestNo(1), floor, deadline, player, command };
-        solo.replica.handle_command(origin(number), envelope);
+        let envelope =
+            Envelope::Command(Ticket { client, number: RequestNo(1), floor, deadline, player }, command.clone());
+        solo.replica.handle_write(origin(number), envelope);
     }
     assert_eq!((solo.replica.queued(), solo.replica.waiting()), (MAX_QUEUED, MAX_QUEUED));
     solo.run();
@@ -205,7 +206,7 @@ fn unchosen_bytes_fit_into_one_message() {
     for id in 1..=16 * 1_024 {
         let (client, number, deadline) = (ClientId(5), RequestNo(id), Millis(9_000));
         let ticket = Ticket { client, number, floor: number, deadline, player };
-        pair.replicas[0].handle_command(origin(id), Item::Bargain(ticket, Box::new(offer.clone())));
+        pair.replicas[0].handle_write(origin(id), Envelope::Command(ticket, offer.clone().into()));
     }
     for _ in 0..16 {
         pair.step(0, Mono(0));
@@ -261,7 +262,9 @@ fn a_client_never_gets_the_outcome_of_another_leaders_batch() {
     pair.step(0, Mono(0));
     pair.drop_messages();
     let slot = pair.replicas[0].paxos().chosen().next();
-    let item = Item::Client(Envelope { client: ClientId(2), ..envelope(1, named("scrat"), Command::Register) });
+    let mut write = envelope(1, named("scrat"), Command::Register);
+    write.ticket_mut().unwrap().client = ClientId(2);
+    let item = Item::Write(write);
     let others = Batch { time: Millis(1_000), items: vec![item] };
     // Before its next turn n1 is outbid, and learns what the next leader has decided.
     let ballot = Ballot { round: pair.replicas[0].paxos().promised().round + 1, node: N2 };
@@ -381,7 +384,7 @@ fn an_oversized_offer_is_refused_before_the_log() {
     let (number, deadline, player) = (RequestNo(1), Millis(9_000), "scrat".parse().unwrap());
     let ticket = Ticket { client: ClientId(5), number, floor: number, deadline, player };
     solo.effects.clear();
-    solo.replica.handle_command(origin(1), Item::Bargain(ticket, Box::new(offer)));
+    solo.replica.handle_write(origin(1), Envelope::Command(ticket, offer.into()));
     assert!(!solo.replica.has_queued());
     solo.run();
     assert!(matches!(solo.answers()[..], [(1, AnswerBody::Refused(Refusal::Invalid { .. }))]));
@@ -423,7 +426,7 @@ impl Trade {
     fn bargain(&mut self, number: u64, player: PlayerName, bargain: Bargain) {
         let (client, number, deadline) = (ClientId(5), RequestNo(number), Millis(9_000));
         let ticket = Ticket { client, number, floor: number, deadline, player };
-        self.solo.replica.handle_command(origin(90 + number.0), Item::Bargain(ticket, Box::new(bargain)));
+        self.solo.replica.handle_write(origin(90 + number.0), Envelope::Command(ticket, bargain.into()));
         self.solo.run();
         self.collect();
     }
@@ -508,7 +511,8 @@ fn land_lapses_in_a_shard_that_gets_no_requests() {
     let mut solo = Solo::leading();
     solo.cluster = FeatureLevel::THIRD;
     solo.run();
-    let mut rules = world::Ruleset::from(world::RuleBook { version: 9, ..crate::tests::rules() });
+    let mut rules = crate::tests::rules();
+    rules.version = 9;
     rules.mechanics.lapses_after_h = Some(2);
     solo.replica.adopt(Some(&rules));
     solo.claim(named("sid"), claimable().next().unwrap());

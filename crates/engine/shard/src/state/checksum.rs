@@ -67,16 +67,13 @@ mod tests {
     fn replicas_that_come_to_different_results_with_the_same_log_have_different_checksums() {
         let field = claimable().next().unwrap();
         let claim = |player: &str, number| {
-            Item::Client(envelope(number, player.parse().unwrap(), Command::Claim { field, character: CharacterId(0) }))
+            Item::Write(envelope(number, player.parse().unwrap(), Command::Claim { field, character: CharacterId(0) }))
         };
-        let genesis = Item::Genesis(Box::new(Genesis {
-            seed: SEED,
-            rules: rules().into(),
-            buckets: (Bucket(0), Bucket(u16::MAX)),
-        }));
+        let genesis =
+            Item::Genesis(Box::new(Genesis { seed: SEED, rules: rules(), buckets: (Bucket(0), Bucket(u16::MAX)) }));
         let sum = |player: &str, register: bool| {
             let mut state = State::default();
-            let register = register.then(|| Item::Client(envelope(1, "sid".parse().unwrap(), Command::Register)));
+            let register = register.then(|| Item::Write(envelope(1, "sid".parse().unwrap(), Command::Register)));
             let items = [genesis.clone(), Item::Raise(FeatureLevel::LEVELLED)].into_iter().chain(register);
             state.apply(Slot(1), &Batch { time: Millis(1), items: items.collect() });
             state.roll_checksum(Slot(1), b"", &[]);

@@ -177,15 +177,15 @@ impl State {
             }
             return ItemResult::Output(output);
         };
-        ItemResult::Refused(match self.requests.verdict(&ticket, now) {
+        ItemResult::Refused(match self.requests.verdict(ticket, now) {
             Verdict::Fresh => {
                 let output = game.apply(now, input, events);
                 if let Output::Outcome(outcome) = &output {
-                    self.requests.record(&ticket, now, outcome.clone());
+                    self.requests.record(ticket, now, outcome.clone());
                 }
                 return ItemResult::Output(output);
             }
-            Verdict::Repeat(outcome) => return ItemResult::Repeated(outcome, self.requests.decided_at(&ticket)),
+            Verdict::Repeat(outcome) => return ItemResult::Repeated(outcome, self.requests.decided_at(ticket)),
             Verdict::Forgotten => Refusal::Forgotten,
             Verdict::Expired => Refusal::Expired { log_time: now },
             Verdict::TooFarAhead => Refusal::TooFarAhead { log_time: now },
@@ -234,15 +234,11 @@ impl State {
             (Item::Freeze, ..) => self.schedule_freeze(),
             (Item::Absorb(shard, _), ..) => self.schedule_merge(*shard),
             (
-                Item::Client(_)
-                | Item::Bargain(..)
-                | Item::Purchase(..)
+                Item::Write(_)
                 | Item::Receive(_)
                 | Item::PaymentAck { .. }
                 | Item::Errand(_)
                 | Item::Report(..)
-                | Item::Cheer(_)
-                | Item::Action(_)
                 | Item::Abort(_),
                 ..,
             ) => unreachable!("`Item::input` passes it to the game"),

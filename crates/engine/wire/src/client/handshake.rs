@@ -4,7 +4,7 @@ use crate::codec::{self, CodecError};
 use paxos::NodeId;
 use placement::{Layout, ReadLevels, ShardId, ShardMap};
 use serde::{Deserialize, Serialize};
-use world::{FeatureLevel, Millis, Ruleset, WorldSeed};
+use world::{FeatureLevel, Millis, RuleBook, WorldSeed};
 
 /// The first message of a client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,7 +63,7 @@ pub struct Welcome {
     /// The shard map as this node knows it. It has no rows if there is a `layout`.
     pub map: ShardMap,
     /// The rule book, which has the names of things.
-    pub rules: Ruleset,
+    pub rules: RuleBook,
     /// The node's log time, for deadlines and countdowns: the client's own clock may be wrong.
     pub time: Millis,
     /// The highest feature level that the node's program reads: no request may use anything that was added later.

@@ -12,7 +12,7 @@
 //! reserves the byte 0xC1, so the first byte distinguishes the two encodings.
 
 use super::CodecError;
-use crate::{ClientId, Envelope, RequestNo};
+use crate::{ClientId, Envelope, RequestNo, Ticket};
 use bytes::{BufMut, Bytes};
 use primitives::compact::DecodeError as Error;
 use primitives::leb128;
@@ -37,7 +37,7 @@ pub fn is_packed(bytes: &[u8]) -> bool {
 
 /// An entry of a packed batch.
 pub trait Entry: Serialize + From<Envelope> {
-    /// The player's command that the entry consists of, if any.
+    /// The write that the entry consists of, if any.
     fn envelope(&self) -> Option<&Envelope>;
 
     /// Decodes an entry from MessagePack.
@@ -51,8 +51,8 @@ pub fn encode<E: Entry>(time: Millis, entries: &[E]) -> Bytes {
     writer.number(time.0);
     writer.number(entries.len() as u64);
     for entry in entries {
-        match entry.envelope().and_then(|envelope| Some((envelope, layout(&envelope.command)?))) {
-            Some((envelope, layout)) => writer.command(envelope, layout),
+        match entry.envelope().and_then(|envelope| Some((envelope.ticket()?, layout(envelope.command()?)?))) {
+            Some((ticket, layout)) => writer.command(ticket, layout),
             None => writer.other(entry),
         }
     }
@@ -92,8 +92,8 @@ struct Writer {
 }
 
 impl Writer {
-    fn command(&mut self, envelope: &Envelope, (verb, field, argument): Layout) {
-        let Envelope { client, number, floor, deadline, player, command: _ } = envelope;
+    fn command(&mut self, ticket: &Ticket, (verb, field, argument): Layout) {
+        let Ticket { client, number, floor, deadline, player } = ticket;
         if self.client.replace(*client) == Some(*client) {
             self.bytes.push(verb);
         } else {
@@ -176,7 +176,10 @@ impl<'a> Reader<'a> {
             HARVEST => Command::Harvest { field },
             unknown => return Err(invalid(format_args!("unknown verb {unknown}"))),
         };
-        Ok(Envelope { client, number: RequestNo(number), floor: RequestNo(floor), deadline, player, command })
+        Ok(Envelope::Command(
+            Ticket { client, number: RequestNo(number), floor: RequestNo(floor), deadline, player },
+            command,
+        ))
     }
 
     #[inline]

@@ -23,7 +23,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use storage::{DataDir, DataError, StoreOptions};
-use world::{Millis, Ruleset, WorldSpec};
+use world::{Millis, RuleBook, World};
 
 /// `icefarm admin restore`.
 #[derive(Clone, Debug, clap::Args)]
@@ -185,7 +185,7 @@ async fn replay(globals: &Globals, store: &dyn Store, point: &Point, world: &mut
 fn world_file(world: &Replay, source: Source) -> Result<WorldText, Error> {
     let rules = world.rules().cloned().ok_or_else(|| Error::Inconsistent("it has no rules".to_owned()))?;
     let policies = world.policies().map(ToString::to_string).unwrap_or_default();
-    let world = WorldSpec::new(rules.name.clone(), source.seed, rules);
+    let world = World::new(rules.name.clone(), source.seed, rules);
     Ok(WorldText { file: "the archived world".to_owned(), text: format!("{world}\n{policies}"), world })
 }
 
@@ -203,7 +203,7 @@ fn write_data(
         data.store_founding(founding)?;
         if !keyring.0.is_empty() {
             // Otherwise the node would refuse the old key's tokens until the directory has a leader.
-            let mut roster = data.roster::<Ruleset>();
+            let mut roster = data.roster::<RuleBook>();
             roster.record.keyring.clone_from(keyring);
             data.store_roster(&roster)?;
         }

@@ -2,7 +2,7 @@
 
 use super::Client;
 use crate::direct::Unanswered;
-use crate::error::{ActionError, ConnectError, Error};
+use crate::error::{ConnectError, Error};
 use crate::player::mismatched_answer;
 use crate::profile::Profile;
 use auth::SignedToken;
@@ -45,7 +45,7 @@ impl Client {
 
     /// For a player's client: exchanges its token for one that the cluster's current key has signed, and goes on with that. Store the
     /// new token.
-    pub async fn renew_token(&self) -> Result<Issued, ActionError> {
+    pub async fn renew_token(&self) -> Result<Issued, Error> {
         self.adopt_token(TokenAsk::Renew).await
     }
 
@@ -53,12 +53,12 @@ impl Client {
     /// code. A token that expires needs the current `recovery_code` as well.
     ///
     /// Draw `key` at random. If the answer is lost, `POST /v1/players/{name}/sign-out` with the same key and the old token repeats it.
-    pub async fn sign_out_everywhere(&self, key: &str, recovery_code: Option<&str>) -> Result<Issued, ActionError> {
+    pub async fn sign_out_everywhere(&self, key: &str, recovery_code: Option<&str>) -> Result<Issued, Error> {
         self.adopt_token(TokenAsk::SignOut { key: key.to_owned(), recovery_code: recovery_code.map(str::to_owned) })
             .await
     }
 
-    async fn adopt_token(&self, ask: TokenAsk) -> Result<Issued, ActionError> {
+    async fn adopt_token(&self, ask: TokenAsk) -> Result<Issued, Error> {
         let issued = self.ask_token(ask).await?;
         let welcomes = self.inner.dialer.upgrade().map(|dialer| dialer.welcomes.subscribe());
         self.set_token(&issued.token.parse().map_err(|_| mismatched_answer())?);
@@ -71,30 +71,36 @@ impl Client {
     }
 
     /// Asks one node after the other. Every such request is idempotent.
-    pub(crate) async fn ask_token(&self, ask: TokenAsk) -> Result<Issued, ActionError> {
+    pub(crate) async fn ask_token(&self, ask: TokenAsk) -> Result<Issued, Error> {
         let (began, mut reason) = (Instant::now(), Reason::NotConnected);
         for node in self.known_nodes().into_iter().cycle().take_while(|_| began.elapsed() < RETRY_PERIOD) {
             match self.ask_node(node.id, RequestBody::Token(Box::new(ask.clone())), ATTEMPT_TIMEOUT).await {
                 Ok(AnswerBody::Token(answer)) => {
                     return match *answer {
                         TokenAnswer::Issued(issued) => Ok(issued),
-                        TokenAnswer::NotLinked => Err(ActionError::NotLinked),
-                        TokenAnswer::LinkedElsewhere => Err(ActionError::LinkedElsewhere),
-                        TokenAnswer::Rejected(rejection) => Err(ActionError::Rejected(rejection, None)),
+                        TokenAnswer::NotLinked => Err(Error::NotLinked),
+                        TokenAnswer::LinkedElsewhere => Err(Error::LinkedElsewhere),
+                        TokenAnswer::Rejected(rejection) => Err(Error::ActionRejected(rejection, None)),
                     };
                 }
                 Ok(AnswerBody::Refused(Refusal::NotAllowed { reason })) => {
-                    return Err(Error::NotAllowed { reason }.into());
+                    return Err(Error::NotAllowed { reason });
                 }
-                Ok(AnswerBody::Refused(Refusal::Invalid { reason })) => return Err(Error::Invalid { reason }.into()),
+                Ok(AnswerBody::Refused(Refusal::Invalid { reason })) => return Err(Error::Invalid { reason }),
                 Err(too_old @ Unanswered::TooOld) => {
-                    return Err(Error::Invalid { reason: format!("{}: {too_old}", node.id) }.into());
+                    return Err(Error::Invalid { reason: format!("{}: {too_old}", node.id) });
                 }
                 Ok(_) => reason = Reason::Timeout,
                 Err(Unanswered::Unreachable(_)) => {}
             }
             sleep(RETRY_PAUSE).await;
         }
-        Err(Error::Unavailable { applied: Applied::Unknown, reason, missing: Vec::new(), retry_after_ms: 1_000 }.into())
+        Err(Error::Unavailable {
+            applied: Applied::Unknown,
+            reason,
+            missing: Vec::new(),
+            retry_after_ms: 1_000,
+            unmet: None,
+        })
     }
 }

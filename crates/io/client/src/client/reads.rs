@@ -2,16 +2,17 @@
 
 use super::Client;
 use crate::direct::Unanswered;
-use crate::driver::Operation;
-use crate::error::Error;
+use crate::driver::{Call, Operation};
+use crate::error::{Error, Unmet};
 use crate::player::mismatched_answer;
 use crate::watch::Watch;
-use client_proto::{Applied, Read, Reason, Success};
+use client_proto::{Applied, Details, Read, Reason, SlaCounts, SlaResult, Success};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::time::Duration;
-use tokio::time::timeout;
-use wire::{AnswerBody, Holdings, Level, Query, Receipt, Reply, RequestBody, ShardSetDigest};
+use tokio::sync::oneshot;
+use tokio::time::{Instant, timeout};
+use wire::{AnswerBody, CheerCounts, Holdings, Level, Query, Receipt, Reply, RequestBody, ShardSetDigest, Sla};
 use world::{Account, Acorns, Block, Census, ChunkId, FieldId, FieldView, PlayerName, PlayerView, Rect};
 
 /// Which consistency a read needs, and which node answers it.
@@ -52,26 +53,59 @@ impl ReadOptions {
     }
 }
 
+/// The consistency that a read asks for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Consistency {
+    /// A fixed level, or the shard's default level or SLA.
+    Options(ReadOptions),
+    /// The best rank of this SLA that can be met.
+    Sla(Sla),
+}
+
+impl From<ReadOptions> for Consistency {
+    fn from(options: ReadOptions) -> Self {
+        Self::Options(options)
+    }
+}
+
+impl From<Sla> for Consistency {
+    fn from(sla: Sla) -> Self {
+        Self::Sla(sla)
+    }
+}
+
 /// The result of reading a field.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct FieldRead {
     /// The field.
     pub field: FieldView,
     /// How fresh the answer is, and where it comes from.
     pub receipt: Receipt,
+    /// The cheers of the fields that were read.
+    pub cheers: CheerCounts,
+    /// For a read under an SLA: which rank it met.
+    pub sla: Option<SlaResult>,
 }
 
 /// The result of reading a rectangle.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct ViewRead {
     /// The rectangle's fields that have an owner, by packed id. All others are untouched land.
     pub fields: Vec<FieldView>,
     /// One receipt per shard. There is no snapshot across shards.
     pub receipts: Vec<Receipt>,
+    /// The cheers of the fields that were read.
+    pub cheers: CheerCounts,
+    /// For a read under an SLA: which rank it met.
+    pub sla: Option<SlaResult>,
 }
 
 /// The result of reading where a player has land.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct EstateRead {
     /// The chunks in which the player has fields and the number of fields in each, ordered by chunk.
     pub chunks: Vec<(ChunkId, u16)>,
@@ -80,7 +114,8 @@ pub struct EstateRead {
 }
 
 /// The result of reading an overview of land.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct CensusRead {
     /// The cells of the block that contain owned fields, by their place in the block.
     pub cells: Vec<(u16, Census)>,
@@ -89,7 +124,8 @@ pub struct CensusRead {
 }
 
 /// The result of reading a player.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct PlayerRead {
     /// The player, or `None` if that player never registered.
     pub player: Option<PlayerView>,
@@ -97,6 +133,8 @@ pub struct PlayerRead {
     pub holdings: Holdings,
     /// One receipt per shard and query. There is no snapshot across shards.
     pub receipts: Vec<Receipt>,
+    /// For a read under an SLA: which rank it met.
+    pub sla: Option<SlaResult>,
 }
 
 /// How long to wait for the leaders to say what a player has. After that, each shard is asked separately.
@@ -106,23 +144,35 @@ const ACCOUNT_ATTEMPTS: usize = 4;
 
 impl Client {
     /// Reads one field.
-    pub async fn field(&self, field: FieldId, options: ReadOptions) -> Result<FieldRead, Error> {
-        match self.read(Read::Field(field), options).await? {
-            Success::Field { field, receipt } => Ok(FieldRead { field, receipt }),
-            _ => Err(mismatched_answer()),
-        }
+    pub async fn field(&self, field: FieldId, consistency: impl Into<Consistency>) -> Result<FieldRead, Error> {
+        let (success, Details { cheers, sla, .. }) = self.read_with(Read::Field(field), consistency.into()).await?;
+        let Success::Field { field, receipt } = success else { return Err(mismatched_answer()) };
+        Ok(FieldRead { field, receipt, cheers, sla: sla.map(|sla| *sla) })
+    }
+
+    /// Reads the cheers in a rectangle without its fields, with one receipt per shard. The default level is eventual.
+    pub async fn cheers(&self, rect: Rect, options: ReadOptions) -> Result<(CheerCounts, Vec<Receipt>), Error> {
+        let options = ReadOptions { level: options.level.or(Some(Level::Eventual)), ..options };
+        self.view_of(Read::Cheers(rect), options.into()).await.map(|view| (view.cheers, view.receipts))
+    }
+
+    /// How many of this client's reads under SLAs have met each rank.
+    pub async fn sla_counts(&self) -> Result<SlaCounts, Error> {
+        let (caller, counts) = oneshot::channel();
+        self.inner.calls.send(Call::SlaCounts(caller)).await.map_err(|_| Error::Closed)?;
+        counts.await.map_err(|_| Error::Closed)
     }
 
     /// Reads the fields in a rectangle that have an owner. At the level *strong*, trades appear atomic, even across several
-    /// shards.
-    pub async fn view(&self, rect: Rect, options: ReadOptions) -> Result<ViewRead, Error> {
-        self.view_of(Read::View(rect), options).await
+    /// shards. Under an SLA, every shard must meet the rank.
+    pub async fn view(&self, rect: Rect, consistency: impl Into<Consistency>) -> Result<ViewRead, Error> {
+        self.view_of(Read::View(rect), consistency.into()).await
     }
 
     /// Reads all fields in a rectangle that ever had an owner. This is the start for programs that go on with
     /// [`Client::changes`].
     pub async fn touched(&self, rect: Rect, options: ReadOptions) -> Result<ViewRead, Error> {
-        self.view_of(Read::Watch(rect), options).await
+        self.view_of(Read::Watch(rect), options.into()).await
     }
 
     /// Reads what has changed in a shard's part of a rectangle since a slot, which comes from an earlier receipt. If
@@ -135,7 +185,7 @@ impl Client {
         wait: bool,
         options: ReadOptions,
     ) -> Result<ViewRead, Error> {
-        self.view_of(Read::Changes { shard, rect, seen, wait }, options).await
+        self.view_of(Read::Changes { shard, rect, seen, wait }, options.into()).await
     }
 
     /// Reads how many fields each owner has in each cell of a block.
@@ -173,29 +223,30 @@ impl Client {
         Watch::begin(self.clone(), rect, options).await
     }
 
-    pub(crate) async fn view_of(&self, read: Read, options: ReadOptions) -> Result<ViewRead, Error> {
-        match self.read(read, options).await? {
-            Success::View { fields, receipts } => Ok(ViewRead { fields: fields.unpack(), receipts }),
-            _ => Err(mismatched_answer()),
-        }
+    pub(crate) async fn view_of(&self, read: Read, consistency: Consistency) -> Result<ViewRead, Error> {
+        let (success, Details { cheers, sla, .. }) = self.read_with(read, consistency).await?;
+        let Success::View { fields, receipts } = success else { return Err(mismatched_answer()) };
+        Ok(ViewRead { fields: fields.unpack(), receipts, cheers, sla: sla.map(|sla| *sla) })
     }
 
     /// Reads a player's wallet, and sums up what the player has on every shard's land.
-    pub async fn player_summary(&self, name: &str, options: ReadOptions) -> Result<PlayerRead, Error> {
-        let player = PlayerName::new(name)?;
-        if matches!(options.level, None | Some(Level::Strong)) && options.from.is_none() {
+    pub async fn player_summary(&self, name: &str, consistency: impl Into<Consistency>) -> Result<PlayerRead, Error> {
+        let (player, consistency) = (PlayerName::new(name)?, consistency.into());
+        if let Consistency::Options(options @ ReadOptions { level: None | Some(Level::Strong), from: None }) =
+            consistency
+        {
             // Pending acorns could be credited between the two reads and count twice. Then the slow path lists each payment.
             let led = timeout(HOLDINGS_TIMEOUT, self.led_holdings(player)).await.ok().flatten();
             if let Some(holdings) = led.filter(|holdings| holdings.pending == Acorns::ZERO)
                 && let Success::Wallet { player, receipt } = self.read(Read::Wallet(player), options).await?
             {
-                return Ok(PlayerRead { player, holdings, receipts: vec![receipt] });
+                return Ok(PlayerRead { player, holdings, receipts: vec![receipt], sla: None });
             }
         }
-        match self.read(Read::Player(player), options).await? {
-            Success::Player { player, holdings, receipts } => Ok(PlayerRead { player, holdings, receipts }),
-            _ => Err(mismatched_answer()),
-        }
+
+        let (success, details) = self.read_with(Read::Player(player), consistency).await?;
+        let Success::Player { player, holdings, receipts } = success else { return Err(mismatched_answer()) };
+        Ok(PlayerRead { player, holdings, receipts, sla: details.sla.map(|sla| *sla) })
     }
 
     /// The account of `player`, by a strong read.
@@ -231,6 +282,7 @@ impl Client {
             reason: Reason::Timeout,
             missing: Vec::new(),
             retry_after_ms: 1_000,
+            unmet: None,
         })
     }
 
@@ -253,6 +305,20 @@ impl Client {
             all = Some(led.all);
         }
         (all == Some(counted)).then_some(total)
+    }
+
+    async fn read_with(&self, read: Read, consistency: Consistency) -> Result<(Success, Details), Error> {
+        let operation = match consistency {
+            Consistency::Options(ReadOptions { level, from }) => Operation::Read { read, level, from },
+            Consistency::Sla(sla) => Operation::SlaRead { read, sla, since: Instant::now() },
+        };
+        let (mut result, mut details) = self.ask_detailed(operation).await;
+
+        if let Err(Error::Unavailable { unmet, .. }) = &mut result {
+            let sla = details.sla.take().map(|ended| Unmet::Sla { sla: ended.sla, elapsed: ended.elapsed });
+            *unmet = sla.or(details.refused_bound_ms.map(Unmet::Bound)).map(Box::new);
+        }
+        Ok((result?, details))
     }
 
     pub(crate) async fn read(&self, read: Read, options: ReadOptions) -> Result<Success, Error> {

@@ -1,7 +1,7 @@
 //! A player's level, daily orders and blocked names.
 
 use super::{Player, mismatched_answer};
-use crate::error::{ActionError, Error};
+use crate::error::Error;
 use wire::accounts::{RecordQuery, RecordReply};
 use world::action::{Action, ActionOutcome, OwnAction};
 use world::{Acorns, DailyOrder, PlayerName, Progress};
@@ -39,29 +39,29 @@ impl Player {
     }
 
     /// Collects the pay for the finished order with this [`id`](DailyOrder::id).
-    pub async fn deliver(&self, order: u64) -> Result<ProgressReport, ActionError> {
+    pub async fn deliver(&self, order: u64) -> Result<ProgressReport, Error> {
         self.act(OwnAction::Deliver(order)).await
     }
 
     /// Declines the open offers of `other`, and refuses further ones.
-    pub async fn block(&self, other: PlayerName) -> Result<ProgressReport, ActionError> {
+    pub async fn block(&self, other: PlayerName) -> Result<ProgressReport, Error> {
         self.act(OwnAction::Block(other)).await
     }
 
     /// Takes offers from `other` again.
-    pub async fn unblock(&self, other: PlayerName) -> Result<ProgressReport, ActionError> {
+    pub async fn unblock(&self, other: PlayerName) -> Result<ProgressReport, Error> {
         self.act(OwnAction::Unblock(other)).await
     }
 
-    async fn act(&self, action: OwnAction) -> Result<ProgressReport, ActionError> {
+    async fn act(&self, action: OwnAction) -> Result<ProgressReport, Error> {
         match self.client.service().act(Action::Own(self.name, action)).await? {
             ActionOutcome::Progress(progress) => Ok(self.report(&progress)),
-            _ => Err(mismatched_answer().into()),
+            _ => Err(mismatched_answer()),
         }
     }
 
     fn report(&self, progress: &Progress) -> ProgressReport {
-        let mechanics = &self.client.ruleset().mechanics;
+        let mechanics = &self.client.rules().mechanics;
         let level = mechanics.level(progress.points());
         ProgressReport {
             level,

@@ -70,7 +70,7 @@ impl Service {
         let export = self.export_unaudited(name).await?;
         if export.is_some() {
             let note = Note { verb: "export".to_owned(), detail: String::new(), player: Some(name) };
-            self.act(Action::Note(note)).await.map_err(Error::from)?;
+            self.act(Action::Note(note)).await?;
         }
         Ok(export)
     }

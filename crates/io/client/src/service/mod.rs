@@ -6,13 +6,14 @@ mod export;
 pub use audit_log::{AuditEntry, AuditQuery};
 pub use export::{AccountInfo, Export};
 
-use crate::client::Client;
+use crate::client::{Client, ReadOptions};
 use crate::driver::Operation;
-use crate::error::{ActionError, Error};
+use crate::error::Error;
 use crate::player::mismatched_answer;
 use auth::SignedToken;
-use wire::Receipt;
+use client_proto::{Read, Success};
 use wire::accounts::{ActionCall, FirstLogin, Issued, RecordQuery, RecordReply, TokenAsk};
+use wire::{Envelope, Receipt};
 use world::action::{AccessChange, Action, ActionOutcome, ActionRequest, Actor, Binding, BindingId, KeyedCommand};
 use world::{AccountStatus, Acorns, FieldId, FieldView, PlayerName, PlayerView, Standing, TokenId};
 
@@ -79,28 +80,28 @@ impl Service {
     }
 
     /// Adds acorns to a wallet.
-    pub async fn grant(&self, player: PlayerName, acorns: Acorns, key: &str) -> Result<Keyed, ActionError> {
+    pub async fn grant(&self, player: PlayerName, acorns: Acorns, key: &str) -> Result<Keyed, Error> {
         self.keyed(KeyedCommand::Grant(player, acorns), key).await
     }
 
     /// Removes acorns from a wallet that has them.
-    pub async fn charge(&self, player: PlayerName, acorns: Acorns, key: &str) -> Result<Keyed, ActionError> {
+    pub async fn charge(&self, player: PlayerName, acorns: Acorns, key: &str) -> Result<Keyed, Error> {
         self.keyed(KeyedCommand::Charge(player, acorns), key).await
     }
 
     /// Frees a field with all that is on it; if `version` is given, only at that version.
-    pub async fn take(&self, field: FieldId, version: Option<u32>, key: &str) -> Result<Keyed, ActionError> {
+    pub async fn take(&self, field: FieldId, version: Option<u32>, key: &str) -> Result<Keyed, Error> {
         self.keyed(KeyedCommand::Take(field, version), key).await
     }
 
     /// Destroys a field's crop; if `version` is given, only at that version.
-    pub async fn spoil(&self, field: FieldId, version: Option<u32>, key: &str) -> Result<Keyed, ActionError> {
+    pub async fn spoil(&self, field: FieldId, version: Option<u32>, key: &str) -> Result<Keyed, Error> {
         self.keyed(KeyedCommand::Spoil(field, version), key).await
     }
 
     /// Sends any keyed command.
     #[doc(hidden)]
-    pub async fn keyed(&self, command: KeyedCommand, key: &str) -> Result<Keyed, ActionError> {
+    pub async fn keyed(&self, command: KeyedCommand, key: &str) -> Result<Keyed, Error> {
         let (outcome, repeated, receipt) = self.act_with_key(Action::Keyed(command), key.to_owned()).await?;
         match outcome {
             ActionOutcome::Wallet(wallet) => {
@@ -109,72 +110,67 @@ impl Service {
             ActionOutcome::Field(field, player) => {
                 Ok(Keyed { repeated, wallet: None, field: Some(*field), player, receipt })
             }
-            _ => Err(mismatched_answer().into()),
+            _ => Err(mismatched_answer()),
         }
     }
 
     /// Bans a player. Within five seconds, every reachable node refuses the player.
-    pub async fn ban(&self, player: PlayerName) -> Result<AccountStatus, ActionError> {
+    pub async fn ban(&self, player: PlayerName) -> Result<AccountStatus, Error> {
         Ok(self.change_access(AccessChange::Ban(player)).await?.status)
     }
 
     /// Lifts a ban.
-    pub async fn unban(&self, player: PlayerName) -> Result<AccountStatus, ActionError> {
+    pub async fn unban(&self, player: PlayerName) -> Result<AccountStatus, Error> {
         Ok(self.change_access(AccessChange::Unban(player)).await?.status)
     }
 
     /// Revokes all of a player's tokens, and the recovery code.
-    pub async fn revoke(&self, player: PlayerName) -> Result<AccountStatus, ActionError> {
+    pub async fn revoke(&self, player: PlayerName) -> Result<AccountStatus, Error> {
         Ok(self.change_access(AccessChange::Revoke(player)).await?.status)
     }
 
     /// Begins to delete an account, which cannot be undone. The cluster carries it out; [`Service::account`] shows when it has ended.
-    pub async fn delete(&self, player: PlayerName) -> Result<AccountStatus, ActionError> {
+    pub async fn delete(&self, player: PlayerName) -> Result<AccountStatus, Error> {
         Ok(self.change_access(AccessChange::Delete(player)).await?.status)
     }
 
     /// Revokes one token. Only an operator may.
-    pub async fn revoke_token(&self, token: TokenId) -> Result<(), ActionError> {
+    pub async fn revoke_token(&self, token: TokenId) -> Result<(), Error> {
         self.act(Action::Access(AccessChange::RevokeToken(token))).await.map(drop)
     }
 
     /// Changes a player's entry in the access list.
     #[doc(hidden)]
-    pub async fn change_access(&self, change: AccessChange) -> Result<Standing, ActionError> {
+    pub async fn change_access(&self, change: AccessChange) -> Result<Standing, Error> {
         match self.act(Action::Access(change)).await? {
             ActionOutcome::Standing(standing) => Ok(standing),
-            _ => Err(mismatched_answer().into()),
+            _ => Err(mismatched_answer()),
         }
     }
 
-    /// The token of the player who has this id at the studio; [`ActionError::NotLinked`] if there is none.
-    pub async fn login(&self, external_id: &str) -> Result<Issued, ActionError> {
+    /// The token of the player who has this id at the studio; [`Error::NotLinked`] if there is none.
+    pub async fn login(&self, external_id: &str) -> Result<Issued, Error> {
         self.login_with(external_id, None).await
     }
 
     /// Like [`Service::login`], and registers a player called `name` if the id is new.
-    pub async fn login_or_register(&self, external_id: &str, name: &str) -> Result<Issued, ActionError> {
+    pub async fn login_or_register(&self, external_id: &str, name: &str) -> Result<Issued, Error> {
         self.login_with(external_id, Some(FirstLogin::Register(name.to_owned()))).await
     }
 
     /// Gives the id to the existing player whose `token` this is. A token that expires needs the player's `recovery_code` as well.
-    pub async fn link(
-        &self,
-        external_id: &str,
-        token: &str,
-        recovery_code: Option<&str>,
-    ) -> Result<Issued, ActionError> {
+    pub async fn link(&self, external_id: &str, token: &str, recovery_code: Option<&str>) -> Result<Issued, Error> {
         let first = FirstLogin::Link { token: token.to_owned(), recovery_code: recovery_code.map(str::to_owned) };
         self.login_with(external_id, Some(first)).await
     }
 
-    async fn login_with(&self, external_id: &str, first: Option<FirstLogin>) -> Result<Issued, ActionError> {
+    async fn login_with(&self, external_id: &str, first: Option<FirstLogin>) -> Result<Issued, Error> {
         self.client.ask_token(TokenAsk::Login { external_id: external_id.to_owned(), first }).await
     }
 
     /// Sends any action, under a random key.
     #[doc(hidden)]
-    pub async fn act(&self, action: Action) -> Result<ActionOutcome, ActionError> {
+    pub async fn act(&self, action: Action) -> Result<ActionOutcome, Error> {
         let mut key = [0; 16];
         getrandom::fill(&mut key).map_err(|error| Error::Invalid { reason: format!("no random key: {error}") })?;
         Ok(self.act_with_key(action, format!("{:032x}", u128::from_le_bytes(key))).await?.0)
@@ -182,20 +178,14 @@ impl Service {
 
     /// Returns the outcome, whether it is a repeat, and the receipt.
     #[doc(hidden)]
-    pub async fn act_with_key(
-        &self,
-        action: Action,
-        key: String,
-    ) -> Result<(ActionOutcome, bool, Receipt), ActionError> {
+    pub async fn act_with_key(&self, action: Action, key: String) -> Result<(ActionOutcome, bool, Receipt), Error> {
         let request = ActionRequest { action, key, actor: self.actor.clone(), reason: self.reason.clone() };
         // A request that is too long would not fit into a frame.
         request.check().map_err(|invalid| Error::Invalid { reason: invalid.to_string() })?;
         let token = self.token.as_ref().map(|token| token.as_bytes().to_vec()).unwrap_or_default();
-        let (result, details) =
-            self.client.ask_detailed(Operation::Action(Box::new(ActionCall { request, token }))).await;
-        result?;
-        let (acted, receipt) = *details.acted.ok_or_else(mismatched_answer)?;
-        let outcome = acted.outcome.map_err(|rejection| ActionError::Rejected(rejection, Some(receipt)))?;
+        let write = Operation::Write(Envelope::Action(Box::new(ActionCall { request, token })), None);
+        let Success::Acted(acted, receipt) = self.client.ask(write).await? else { return Err(mismatched_answer()) };
+        let outcome = acted.outcome.map_err(|rejection| Error::ActionRejected(rejection, Some(receipt)))?;
         Ok((outcome, acted.repeated, receipt))
     }
 
@@ -218,8 +208,9 @@ impl Service {
     }
 
     pub(crate) async fn record(&self, query: RecordQuery) -> Result<RecordReply, Error> {
-        let (result, details) = self.client.ask_detailed(Operation::Record(Box::new(query))).await;
-        result?;
-        details.record.map(|record| *record).ok_or_else(mismatched_answer)
+        match self.client.read(Read::Record(query), ReadOptions::strong()).await? {
+            Success::Record(record, _) => Ok(*record),
+            _ => Err(mismatched_answer()),
+        }
     }
 }

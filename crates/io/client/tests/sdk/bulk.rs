@@ -21,7 +21,9 @@ async fn thousands_at_once() -> usize {
     let mut tasks = JoinSet::new();
     for field in fields(CLAIMS) {
         let scrat = client.player("scrat").unwrap();
-        tasks.spawn(async move { scrat.claim(field, CharacterId(0)).await.unwrap().field.field });
+        tasks.spawn(async move {
+            scrat.submit(Command::Claim { field, character: CharacterId(0) }).await.unwrap().field().unwrap().field
+        });
     }
     let claimed: BTreeSet<FieldId> = tasks.join_all().await.into_iter().collect();
     assert_eq!(claimed.len(), CLAIMS);
@@ -79,7 +81,7 @@ async fn a_pipeline_that_is_not_emptied_takes_no_more_than_its_depth() {
     register(1).await.unwrap();
     register(2).await.unwrap();
     // Both have been answered by the time that a later call returns.
-    client.player("sid").unwrap().register().await.unwrap();
+    client.player("sid").unwrap().submit(Command::Register).await.unwrap();
     let third = register(3);
     tokio::pin!(third);
     let waits = std::future::poll_fn(|context| std::task::Poll::Ready(third.as_mut().poll(context).is_pending())).await;

@@ -4,21 +4,22 @@ use crate::nodes::*;
 use client::{Applied, Client, Error, NodeState, Options, ReadOptions, Reason};
 use paxos::NodeId;
 use std::sync::atomic::Ordering;
-use world::{CharacterId, Rect, Rejection};
+use world::{CharacterId, Command, Outcome, Rect, Rejection};
 
 #[tokio::test]
 async fn a_claim_is_done_and_the_loser_hears_who_was_first() {
     let (_cluster, client) = connected().await;
     let (scrat, sid) = (client.player("scrat").unwrap(), client.player("sid").unwrap());
-    let entered = scrat.register().await.unwrap();
-    assert_eq!((entered.player.name, entered.new), (scrat.name(), true));
+    let entered = scrat.submit(Command::Register).await.unwrap();
+    let Outcome::Registered { player, new } = entered.outcome else { panic!("{entered:?}") };
+    assert_eq!((player.name, new), (scrat.name(), true));
     let (wallet, _) = scrat.wallet(ReadOptions::strong()).await.unwrap();
-    assert_eq!(wallet, Some(entered.player));
-    let done = scrat.claim(land(0), CharacterId(0)).await.unwrap();
-    assert_eq!(done.field.owner, Some(scrat.name()));
-    match sid.claim(land(0), CharacterId(0)).await {
+    assert_eq!(wallet, Some(player));
+    let done = scrat.submit(Command::Claim { field: land(0), character: CharacterId(0) }).await.unwrap();
+    assert_eq!(done.field().unwrap().owner, Some(scrat.name()));
+    match sid.submit(Command::Claim { field: land(0), character: CharacterId(0) }).await {
         Err(Error::Rejected(Rejection::AlreadyOwned { owner, field }, receipt)) => {
-            assert_eq!((owner, field, receipt.shard), (scrat.name(), land(0), done.receipt.shard));
+            assert_eq!((owner, field, receipt[0].shard), (scrat.name(), land(0), done.receipt.shard));
         }
         other => panic!("{other:?}"),
     }
@@ -35,7 +36,7 @@ async fn views_players_and_shards_are_put_together_from_all_of_them() {
     let rect = Rect::new(corner, 400, 1).unwrap();
     let mut mine = Vec::new();
     for field in (0..10).map(|n| land(n * 20)).filter(|field| rect.contains(*field)) {
-        scrat.claim(field, CharacterId(0)).await.unwrap();
+        scrat.submit(Command::Claim { field, character: CharacterId(0) }).await.unwrap();
         mine.push(field);
     }
     assert!(mine.len() > 3);
@@ -65,7 +66,12 @@ async fn a_hint_leads_to_the_leader() {
         cluster.tell(NodeId(node), Mood::PointsAt(NodeId(3)));
     }
     let client = Client::connect(cluster.profile(), Options::default()).await.unwrap();
-    let done = client.player("scrat").unwrap().claim(land(0), CharacterId(0)).await.unwrap();
+    let done = client
+        .player("scrat")
+        .unwrap()
+        .submit(Command::Claim { field: land(0), character: CharacterId(0) })
+        .await
+        .unwrap();
     assert_eq!(done.receipt.node, NodeId(3));
 }
 
@@ -76,7 +82,7 @@ async fn nodes_that_take_a_command_and_say_nothing_leave_it_unknown() {
         cluster.tell(NodeId(node), Mood::Silent);
     }
     let client = Client::connect(cluster.profile(), impatient()).await.unwrap();
-    match client.player("scrat").unwrap().claim(land(0), CharacterId(0)).await {
+    match client.player("scrat").unwrap().submit(Command::Claim { field: land(0), character: CharacterId(0) }).await {
         Err(Error::Unavailable { applied: Applied::Unknown, reason: Reason::Timeout, missing, .. }) => {
             assert!(!missing.is_empty());
         }

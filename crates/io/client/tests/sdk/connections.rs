@@ -5,7 +5,7 @@ use auth::TokenKey;
 use client::{Client, ConnectError, Error, Options, Profile, RequestOptions};
 use paxos::NodeId;
 use std::time::Duration;
-use world::CharacterId;
+use world::{CharacterId, Command};
 
 #[tokio::test]
 async fn an_unreachable_cluster_is_an_error_that_names_every_address_and_why() {
@@ -53,13 +53,16 @@ async fn one_node_of_three_is_enough_and_the_others_are_joined_when_they_come() 
     cluster.start_node(NodeId(3));
     let client = Client::connect(cluster.profile(), impatient()).await.unwrap();
     let scrat = client.player("scrat").unwrap();
-    assert_eq!(scrat.claim(land(0), CharacterId(0)).await.unwrap().receipt.node, NodeId(3));
+    assert_eq!(
+        scrat.submit(Command::Claim { field: land(0), character: CharacterId(0) }).await.unwrap().receipt.node,
+        NodeId(3)
+    );
     cluster.start_node(NodeId(1));
     cluster.tell(NodeId(3), Mood::PointsAt(NodeId(1)));
     let mut n = 1;
     loop {
         // Until the new connection is up, commands find no leader.
-        match scrat.claim(land(n), CharacterId(0)).await {
+        match scrat.submit(Command::Claim { field: land(n), character: CharacterId(0) }).await {
             Ok(done) => {
                 assert_eq!(done.receipt.node, NodeId(1));
                 break;
@@ -76,16 +79,17 @@ async fn a_cluster_that_is_restarted_under_a_command_still_answers_it() {
     let options = Options { requests: RequestOptions::default(), ..impatient() };
     let client = Client::connect(cluster.profile(), options).await.unwrap();
     let scrat = client.player("scrat").unwrap();
-    scrat.claim(land(0), CharacterId(0)).await.unwrap();
+    scrat.submit(Command::Claim { field: land(0), character: CharacterId(0) }).await.unwrap();
     for node in [1, 2, 3] {
         cluster.stop_node(NodeId(node)).await;
     }
-    let during = tokio::spawn(async move { scrat.claim(land(1), CharacterId(0)).await });
+    let during =
+        tokio::spawn(async move { scrat.submit(Command::Claim { field: land(1), character: CharacterId(0) }).await });
     tokio::task::yield_now().await;
     for node in [1, 2, 3] {
         cluster.start_node(NodeId(node));
     }
-    assert_eq!(during.await.unwrap().unwrap().field.field, land(1));
+    assert_eq!(during.await.unwrap().unwrap().field().unwrap().field, land(1));
 }
 
 #[tokio::test]
@@ -103,7 +107,7 @@ async fn closing_finishes_what_is_under_way_and_takes_no_more() {
         completions.recv_many(&mut done).await;
     }
     assert!(done.iter().all(|completion| completion.result.is_ok()));
-    assert_eq!(scrat.claim(land(0), CharacterId(0)).await, Err(Error::Closed));
+    assert_eq!(scrat.submit(Command::Claim { field: land(0), character: CharacterId(0) }).await, Err(Error::Closed));
 }
 
 #[tokio::test]

@@ -15,9 +15,9 @@ use transport::{ClusterCa, ClusterId, Event, EventReceiver, Transport, Transport
 use wire::codec::{encode, encode_named};
 use wire::{
     Answer, AnswerBody, Envelope, Greeting, Hello, Holdings, Level, NodeReport, Query, Receipt, Refusal, ReplicaReport,
-    Reply, Request, RequestBody, Welcome,
+    Reply, Request, RequestBody, Ticket, Welcome,
 };
-use world::command::Deed;
+use world::Deed;
 use world::{
     Acorns, Command, FieldId, FieldView, Millis, Outcome, PlayerName, PlayerView, Rejection, TerrainMap, WorldSeed,
 };
@@ -229,7 +229,7 @@ impl World {
         if let Err(error) = self.tokens.verify(&hello.token, now(), self.cluster) {
             return Greeting::Goodbye { version: wire::client::VERSION, reason: error.to_string() };
         }
-        let rules = world::rules::World::ice_age().rules;
+        let rules = world::rules::World::ice_age().without_mechanics().rules;
         // These nodes behave like those of the first release.
         let reads = world::FeatureLevel::FIRST;
         Greeting::Welcome(Box::new(Welcome {
@@ -237,7 +237,7 @@ impl World {
             node,
             seed: SEED,
             map: self.map.clone(),
-            rules: rules.into(),
+            rules,
             time: now(),
             reads,
             nodes: Vec::new(),
@@ -262,7 +262,7 @@ impl World {
         }
         let body = match &request.body {
             RequestBody::Change { .. } => AnswerBody::Changed,
-            RequestBody::Command { shard, envelope } => {
+            RequestBody::Write { shard, envelope } => {
                 AnswerBody::Applied { outcome: self.apply(envelope), receipt: receipt(*shard, Level::Strong) }
             }
             RequestBody::Read { shard, query, level, .. } | RequestBody::Gather { shard, query, level, .. } => {
@@ -273,18 +273,14 @@ impl World {
             | RequestBody::Checksums
             | RequestBody::Holdings(_)
             | RequestBody::Directory(_)
-            | RequestBody::Cheer(_)
             | RequestBody::Audit
             | RequestBody::Backup(_)
             | RequestBody::Recovery(_)
             | RequestBody::Locate(_)
-            | RequestBody::Action { .. }
             | RequestBody::Token(_)
             | RequestBody::History(_)
             | RequestBody::Vitals(_)
-            | RequestBody::Keys
-            | RequestBody::Purchase { .. }
-            | RequestBody::Bargain { .. } => {
+            | RequestBody::Keys => {
                 unreachable!("nodes that do not know it are not asked")
             }
             RequestBody::Shards => AnswerBody::Shards(self.map.shards().iter().map(replica).collect()),
@@ -293,25 +289,26 @@ impl World {
     }
 
     fn apply(&self, envelope: &Envelope) -> Outcome {
+        let Envelope::Command(ticket, command) = envelope else { panic!("{envelope:?}") };
         let mut answered = self.answered.lock().unwrap();
-        let first = answered.entry((envelope.client.0, envelope.number.0)).or_insert_with(|| {
+        let first = answered.entry((ticket.client.0, ticket.number.0)).or_insert_with(|| {
             self.commands.fetch_add(1, Ordering::Relaxed);
-            self.apply_once(envelope)
+            self.apply_once(ticket, command)
         });
         first.clone()
     }
 
-    fn apply_once(&self, envelope: &Envelope) -> Outcome {
-        let Some(field) = envelope.command.field() else {
-            let player = PlayerView { name: envelope.player, acorns: Acorns(100) };
+    fn apply_once(&self, ticket: &Ticket, command: &Command) -> Outcome {
+        let Some(field) = command.field() else {
+            let player = PlayerView { name: ticket.player, acorns: Acorns(100) };
             return Outcome::Registered { player, new: true };
         };
         let mut fields = self.fields.lock().unwrap();
-        if let (Command::Claim { .. }, Some(owner)) = (envelope.command, fields.get(&field)) {
+        if let (Command::Claim { .. }, Some(owner)) = (command, fields.get(&field)) {
             return Outcome::Rejected(Rejection::AlreadyOwned { field, owner: *owner });
         }
-        fields.insert(field, envelope.player);
-        Outcome::Done { deed: Deed::Claimed, field: view(field, Some(envelope.player)) }
+        fields.insert(field, ticket.player);
+        Outcome::Done { deed: Deed::Claimed, field: view(field, Some(ticket.player)) }
     }
 
     fn read(&self, shard: placement::ShardId, query: &Query) -> Reply {

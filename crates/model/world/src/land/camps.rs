@@ -7,13 +7,12 @@ use super::chunk::distance;
 use super::errand_sender::TIME_TO_LIVE;
 use super::farm::Context;
 use super::{Land, ledger::plus};
-use crate::command::EntryKind;
+use crate::EntryKind;
 use crate::errand::Chore;
 use crate::rules::Mechanics;
 use crate::rules::mechanics::Camps;
 use crate::{
-    Acorns, Asker, BuildingId, ChunkId, Command, Deed, Denial, EventKind, FieldId, Outcome, PlayerName, Rejection,
-    WorldEvent,
+    Acorns, Asker, BuildingId, ChunkId, Command, Deed, EventKind, FieldId, Outcome, PlayerName, Rejection, WorldEvent,
 };
 
 /// On the player's shard.
@@ -30,12 +29,12 @@ impl Land {
             return Outcome::Rejected(Rejection::NoSuchPlayer { player });
         }
         let Some(price) = self.progress(&player).next_camp_costs(&self.rules.mechanics) else {
-            return Outcome::Rejected(Denial::TooManyCamps(field).into());
+            return Outcome::Rejected(Rejection::TooManyCamps { field });
         };
         if command.funds() < Some(price) {
             return Outcome::Rejected(Rejection::CostsMore { field, price });
         }
-        let outcome = self.send_funded(player, Chore::Camp(*command, now.plus(TIME_TO_LIVE.0)), price, asker);
+        let outcome = self.send_funded(player, Chore::Camp(command.clone(), now.plus(TIME_TO_LIVE.0)), price, asker);
         if let Outcome::UnderWay(_) = outcome {
             self.progress_mut(player).count_camp();
         }
@@ -86,7 +85,7 @@ impl Land {
         }
         let overlaps = |(site, _): &(u16, PlayerName)| distance(*site, field.offset()) <= 2 * u32::from(camps.reserves);
         if sites.len() >= camps.per_chunk.into() || sites.iter().any(overlaps) {
-            return Err(Denial::Reserved(field, view.terrain).into());
+            return Err(Rejection::Reserved { field, terrain: view.terrain });
         }
         if view.owner.is_none() {
             self.occupy(context, self.rules.first_character())?;
@@ -111,18 +110,28 @@ impl Land {
             // The ordinary rules give the better reason.
             Ok(())
         } else if sites.iter().any(reserves) {
-            Err(Denial::Reserved(field, view.terrain).into())
+            Err(Rejection::Reserved { field, terrain: view.terrain })
         } else if sites.iter().all(|(_, owner)| *owner != player) {
-            Err(Denial::NoCamp(field, player).into())
+            Err(Rejection::NoCamp { field, player })
         } else {
             Ok(())
         }
     }
 
-    /// The most fields that a player may get in a chunk. A refusal with the limit 0 is [`Denial::NoCamp`].
-    pub(super) fn field_limit(&self, chunk: ChunkId, player: &PlayerName) -> u32 {
-        let lacks_camp = |camps| self.camps_in(chunk, camps).iter().all(|(_, owner)| owner != player);
-        if self.rules.mechanics.camps.as_ref().is_some_and(lacks_camp) { 0 } else { self.rules.fields_per_chunk }
+    /// Refuses a purchase or a trade of `field` after which the player would have more fields in its chunk than the rules allow.
+    pub(super) fn check_room_for_transfer(
+        &self,
+        field: FieldId,
+        player: PlayerName,
+        would_have: usize,
+    ) -> Result<(), Rejection> {
+        let lacks_camp = |camps| self.camps_in(field.chunk(), camps).iter().all(|(_, owner)| *owner != player);
+        if would_have > 0 && self.rules.mechanics.camps.as_ref().is_some_and(lacks_camp) {
+            return Err(Rejection::NoCamp { field, player });
+        }
+
+        let limit = self.rules.fields_per_chunk;
+        if would_have > limit as usize { Err(Rejection::TooManyInChunk { field, player, limit }) } else { Ok(()) }
     }
 
     pub(super) fn is_camp(&self, field: FieldId) -> bool {
@@ -139,7 +148,7 @@ impl Land {
 
     /// Refuses to let a camp change hands. Otherwise many names could each found a free camp, and give it to one player.
     pub(super) fn check_not_camp(&self, field: FieldId) -> Result<(), Rejection> {
-        if self.is_camp(field) { Err(Denial::CampStays(field).into()) } else { Ok(()) }
+        if self.is_camp(field) { Err(Rejection::CampStays { field }) } else { Ok(()) }
     }
 
     fn camps_in(&self, chunk: ChunkId, camps: &Camps) -> Vec<(u16, PlayerName)> {

@@ -116,7 +116,7 @@ mod tests {
     use crate::{FeatureLevel, PlayerName, World, WorldSeed};
 
     fn land() -> Land {
-        let mut land = Land::new(WorldSeed(1), World::ice_age().rules);
+        let mut land = Land::new(WorldSeed(1), World::ice_age().without_mechanics().rules);
         land.raise(FeatureLevel::THIRD);
         land
     }

@@ -10,10 +10,8 @@ use super::{
     residency::BTREE_OVERHEAD,
 };
 use crate::{
-    Banner, BuildingId, CharacterId, ChunkId, FieldId, PlayerName, Rect, RuleBook, Terrain, TerrainMap,
-    command::{CropView, FieldView},
-    grid::CHUNK,
-    rules::mechanics::Aura,
+    Banner, BuildingId, CharacterId, ChunkId, CropView, FieldId, FieldView, PlayerName, Rect, RuleBook, Terrain,
+    TerrainMap, grid::CHUNK, rules::mechanics::Aura,
 };
 use std::cell::Cell;
 use std::collections::BTreeMap;

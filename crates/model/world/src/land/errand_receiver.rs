@@ -106,13 +106,8 @@ impl Land {
         if self.histories.get(&(from, id.player)).is_some_and(|history| history.has_ended(id.number)) {
             return None;
         }
-        let run = match chore {
-            Chore::Do(command, until) | Chore::Camp(command, until) => {
-                self.run_paid(now, errand, command, *until, None)
-            }
-            Chore::Buy(purchase, until) => {
-                self.run_paid(now, errand, &purchase.command(), *until, Some(purchase.version))
-            }
+        let mut run = match chore {
+            Chore::Do(command, until) | Chore::Camp(command, until) => self.run_paid(now, errand, command, *until),
             Chore::Tell(offer) => delivered(id, self.receive_offer(now, offer, None)),
             Chore::TellAppraised(offer, versions) => delivered(id, self.receive_offer(now, offer, Some(versions))),
             Chore::End(trade, player, state) => {
@@ -140,6 +135,8 @@ impl Land {
                 Run { changes, owes, ..unchanged(id, Ok(())) }
             }
         };
+
+        run.report.outcome = run.report.outcome.for_level(self.level);
         self.histories.entry((from, id.player)).or_default().record(&run.report, floor);
         self.totals.brought = plus(self.totals.brought, run.report.spent);
         self.changes.head |= run.report.spent > Acorns::ZERO;
@@ -156,17 +153,17 @@ impl Land {
         unchanged(id, vote)
     }
 
-    fn run_paid(&mut self, now: Millis, errand: &Errand, command: &Command, until: Millis, seen: Option<u32>) -> Run {
+    fn run_paid(&mut self, now: Millis, errand: &Errand, command: &Command, until: Millis) -> Run {
         let Errand { id, funds, .. } = *errand;
         let field = command.field().expect("what costs acorns is about a field");
         let owner = self.field(field).owner;
         let context = Context { field, player: id.player, now };
-        let applied = match (&errand.chore, *command) {
+        let applied = match (&errand.chore, command) {
             _ if now > until => Err(Rejection::TooLate { field }),
-            (Chore::Camp(..), Command::BuildFor { building, .. }) => {
+            (Chore::Camp(..), &Command::Build { building, .. }) => {
                 self.change_field(context, |land| land.found_camp(context, building, funds))
             }
-            _ => self.apply_paid(context, command, funds, seen),
+            _ => self.farm(context, command, funds),
         };
         match applied {
             Ok((deed, spent)) => {

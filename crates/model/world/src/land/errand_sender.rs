@@ -197,7 +197,7 @@ impl Land {
 
     /// Begins the errand of a command that costs acorns.
     pub(super) fn send_command(&mut self, asker: Asker, now: Millis, player: PlayerName, command: &Command) -> Outcome {
-        if let Command::BuildFor { field, building, .. } = *command {
+        if let Command::Build { field, building, .. } = *command {
             if let Err(rejection) = self.check_level(&player, building) {
                 return Outcome::Rejected(rejection);
             }
@@ -205,15 +205,12 @@ impl Land {
                 return self.send_camp(asker, Context { field, player, now }, command);
             }
         }
-        let chore = Chore::Do(*command, now.plus(TIME_TO_LIVE.0));
-        self.send_paid(player, chore, command.funds().unwrap_or(Acorns::ZERO), asker)
-    }
 
-    /// Escrows up to `agreed` acorns and begins an errand. A smaller balance may suffice, since only the field's shard knows the price.
-    pub(super) fn send_paid(&mut self, player: PlayerName, chore: Chore, agreed: Acorns, asker: Asker) -> Outcome {
-        let kept = if let Some(Command::Buy { .. }) = chore.command() { self.bound_acorns() } else { Acorns::ZERO };
+        // A smaller balance than was agreed may suffice, since only the field's shard knows the price.
+        let agreed = command.funds().unwrap_or(Acorns::ZERO);
+        let kept = if let Command::Buy { .. } = command { self.bound_acorns() } else { Acorns::ZERO };
         let funds = self.player(&player).map_or(agreed, |player| agreed.min(minus(player.acorns, kept)));
-        self.send_funded(player, chore, funds, asker)
+        self.send_funded(player, Chore::Do(command.clone(), now.plus(TIME_TO_LIVE.0)), funds, asker)
     }
 
     /// Escrows `funds` and begins an errand.
@@ -231,7 +228,7 @@ impl Land {
             && command.funds().is_some_and(|most| price <= most)
         {
             return Outcome::Rejected(match command {
-                Command::Buy { .. } => self.purchase_shortfall(player, funds, price),
+                Command::Buy { .. } => self.purchase_shortfall(player, funds, price).for_level(self.level),
                 _ => Rejection::TooFewAcorns { player, has: funds, needs: price },
             });
         }
@@ -304,7 +301,7 @@ impl Land {
         let ErrandId { player, number } = report.id;
         let PendingErrand { chore, funds, .. } = self.activities.get(&player)?.pending(number)?;
         match chore.command() {
-            Some(command) => Some(self.explain_shortfall(player, &command, *funds, &report.outcome)),
+            Some(command) => Some(self.explain_shortfall(player, command, *funds, &report.outcome)),
             None if report.outcome == Outcome::Agreed => self.notification_outcome(&player, chore),
             None => None,
         }
@@ -317,7 +314,6 @@ impl Land {
         let remove = |land: &mut Self| land.update_activity(player, |activity| activity.pending.remove(&number));
         let outcome = match &chore {
             Chore::Do(command, _) => self.explain_shortfall(player, command, funds, &report.outcome),
-            Chore::Buy(purchase, _) => self.explain_shortfall(player, &purchase.command(), funds, &report.outcome),
             Chore::Camp(..) => {
                 self.conclude_camp(player, &report.outcome);
                 report.outcome.clone()

@@ -4,11 +4,10 @@
 
 use super::{Land, Readiness, chunk::Chunk, ledger::plus, page::Sown, plot::Plot};
 use crate::{
-    Acorns, Bucket, BuildingId, CharacterId, Command, CropId, Deed, Denial, EventKind, FieldId, Millis, PlayerName,
+    Acorns, Bucket, BuildingId, CharacterId, Command, CropId, Deed, EntryKind, EventKind, FieldId, Millis, PlayerName,
     Rejection, Terrain, WorldEvent,
-    command::EntryKind,
     progress::Tally,
-    rules::{TotalEffects, shorten},
+    rules::{Mechanics, TotalEffects, shorten},
 };
 use std::collections::btree_map::Entry;
 
@@ -21,32 +20,24 @@ pub(super) struct Context {
 }
 
 impl Land {
-    /// Applies a command about a field that costs nothing.
-    pub(super) fn farm(&mut self, context: Context, command: &Command) -> Result<Deed, Rejection> {
-        self.apply_paid(context, command, Acorns::ZERO, None).map(|(deed, _)| deed)
-    }
-
-    /// Applies any command except `Register`, and returns its cost, at most `funds`. `seen` is the version that a buyer has named.
-    pub(super) fn apply_paid(
+    /// Applies a command about a field, and returns its cost, which is at most `funds`.
+    pub(super) fn farm(
         &mut self,
         context: Context,
         command: &Command,
         funds: Acorns,
-        seen: Option<u32>,
     ) -> Result<(Deed, Acorns), Rejection> {
         let free = |deed| (deed, Acorns::ZERO);
         self.change_field(context, |land| match *command {
-            Command::Register => unreachable!("`Register` has no field"),
+            Command::Register | Command::Trade(_) => unreachable!("the command has no field"),
             Command::Claim { character, .. } => land.claim(context, character).map(free),
             Command::Plant { crop, .. } => land.plant(context, crop).map(free),
             Command::Tend { .. } => land.tend(context).or_else(|refusal| land.help(context, refusal)).map(free),
             Command::Harvest { .. } => land.harvest(context).map(free),
-            Command::Build { building, .. } | Command::BuildFor { building, .. } => {
-                land.build(context, building, funds)
-            }
+            Command::Build { building, .. } => land.build(context, building, funds),
             Command::Offer { price, .. } => land.offer(context, price).map(free),
             Command::Abandon { .. } => land.abandon(context).map(free),
-            Command::Buy { .. } => land.buy(context, funds, seen),
+            Command::Buy { version, .. } => land.buy(context, funds, version),
         })
     }
 
@@ -83,16 +74,15 @@ impl Land {
         }
         let plot = chunk.plot(field.offset());
         let price = plot.and_then(Plot::price).ok_or(not_for_sale(Some(owner)))?;
-        // `Purchase::is_outdated` tells the two causes apart by the price.
-        if price > funds || seen.is_some_and(|seen| plot.map(Plot::version) != Some(seen)) {
+        if price > funds {
             return Err(Rejection::CostsMore { field, price });
         }
+        if seen.is_some_and(|seen| plot.map(Plot::version) != Some(seen)) {
+            return Err(Rejection::FieldChanged { field, price });
+        }
         self.check_not_camp(field)?;
-        check_room(
-            context,
-            self.fields_with_incoming(field.chunk(), &player),
-            self.field_limit(field.chunk(), &player),
-        )?;
+        self.check_room_for_transfer(field, player, self.fields_with_incoming(field.chunk(), &player) + 1)?;
+
         self.give(field, owner, player);
         self.earn(Bucket::of_chunk(self.seed, field.chunk()), owner, price, Tally::NONE);
         Ok((Deed::Bought(price), price))
@@ -120,7 +110,11 @@ impl Land {
             return Err(Rejection::NotClaimable { field, terrain });
         }
         let has = known.map_or(0, |chunk| chunk.fields_of(&player)) as usize;
-        check_room(context, has + incoming, self.rules.fields_per_chunk)?;
+        let limit = self.rules.fields_per_chunk;
+        if has + incoming >= limit as usize {
+            return Err(Rejection::TooManyInChunk { field, player, limit });
+        }
+
         chunk.or_default().occupy(field.offset(), terrain, &player, character).touch(self.version_floor);
         self.estates.enter(&player, field.chunk());
         self.estate_changed(player);
@@ -257,7 +251,7 @@ impl Land {
         let Context { field, player, .. } = context;
         self.own_plot(context)?;
         if self.is_needed_camp(field, &player) {
-            return Err(Denial::CampStays(field).into());
+            return Err(Rejection::CampStays { field });
         }
         self.vacate(field, player);
         Ok(Deed::Abandoned)
@@ -294,12 +288,17 @@ impl Land {
     /// The terrain of a plot, and all effects on `crop` there.
     fn conditions(&self, (chunk, plot): (&Chunk, &Plot), field: FieldId, crop: CropId) -> (Terrain, TotalEffects) {
         let terrain = plot.terrain(|| self.terrain.at(field));
-        let in_reach = chunk.in_reach(field.offset(), &self.rules.mechanics.auras);
+        let Mechanics { affinities, auras, .. } = &self.rules.mechanics;
+        if affinities.is_empty() && auras.is_empty() {
+            return (terrain, self.rules.effects(plot.character(), plot.structures().iter().copied()));
+        }
+
+        let in_reach = chunk.in_reach(field.offset(), auras);
         (terrain, self.rules.effects_on((crop, terrain), (plot.character(), plot.structures()), &in_reach))
     }
 
     fn check_not_retired(&self, kind: EntryKind, id: u8) -> Result<(), Rejection> {
-        if self.rules.mechanics.is_retired(kind, id) { Err(Denial::Retired(kind, id).into()) } else { Ok(()) }
+        if self.rules.mechanics.is_retired(kind, id) { Err(Rejection::Retired { kind, id }) } else { Ok(()) }
     }
 
     fn estate_changed(&mut self, player: PlayerName) {
@@ -311,9 +310,4 @@ impl Land {
     fn unknown(&self, kind: EntryKind, id: u8) -> Rejection {
         Rejection::Unknown { kind, id, rules: self.rules.version }
     }
-}
-
-/// Refuses one more field if the player `has`, or is about to get, as many in its chunk as the rules allow.
-fn check_room(Context { field, player, .. }: Context, has: usize, limit: u32) -> Result<(), Rejection> {
-    if has >= limit as usize { Err(Rejection::TooManyInChunk { field, player, limit }) } else { Ok(()) }
 }

@@ -59,13 +59,12 @@ mod tenures;
 mod trades;
 
 use crate::action::BindingId;
-use crate::command::Route;
-use crate::errand::{Chore, Debt};
+use crate::errand::Debt;
 use crate::journal::EntryId;
 use crate::progress::Tally;
 use crate::{
     Acorns, Asker, Block, Bucket, Census, ChunkId, Command, EventKind, FeatureLevel, FieldId, FieldView, Millis,
-    Outcome, PlayerName, PlayerView, Purchase, Rect, RuleBook, Ruleset, TerrainMap, WorldEvent, WorldSeed, Zoom,
+    Outcome, PlayerName, PlayerView, Rect, RuleBook, TerrainMap, WorldEvent, WorldSeed, Zoom,
 };
 use accounts::Profile;
 pub use actions::ActionEffects;
@@ -73,7 +72,7 @@ pub use audit::{Imbalance, Totals, audit};
 use bindings::Bindings;
 use chunk::Chunk;
 use errand_receiver::ErrandHistory;
-use errand_sender::{Activities, TIME_TO_LIVE};
+use errand_sender::Activities;
 use estate::Estates;
 use journal::Journal;
 pub use ledger::{Due, Payment};
@@ -93,7 +92,7 @@ use trades::IntentIndex;
 #[derive(Clone, Debug)]
 pub struct Land {
     seed: WorldSeed,
-    rules: Ruleset,
+    rules: RuleBook,
     terrain: TerrainMap,
     /// The chunks in memory. A chunk that is neither here nor in `stored` was never touched.
     chunks: BTreeMap<ChunkId, Chunk>,
@@ -176,10 +175,10 @@ impl Changes {
 
 impl Land {
     /// Land that was never touched.
-    pub fn new(seed: WorldSeed, rules: impl Into<Ruleset>) -> Self {
+    pub fn new(seed: WorldSeed, rules: RuleBook) -> Self {
         Self {
             seed,
-            rules: rules.into(),
+            rules,
             terrain: TerrainMap::new(seed),
             chunks: BTreeMap::new(),
             stored: BTreeSet::new(),
@@ -218,11 +217,6 @@ impl Land {
         &self.rules
     }
 
-    /// The rules in force, with their mechanics.
-    pub fn ruleset(&self) -> &Ruleset {
-        &self.rules
-    }
-
     /// Sets the position of the log entry that is applied next. Positions are opaque, and must increase.
     pub fn begin(&mut self, entry: u64) {
         self.entry = entry;
@@ -234,8 +228,8 @@ impl Land {
     }
 
     /// Replaces the rules.
-    pub fn adopt(&mut self, rules: impl Into<Ruleset>) {
-        let former = std::mem::replace(&mut self.rules, rules.into());
+    pub fn adopt(&mut self, rules: RuleBook) {
+        let former = std::mem::replace(&mut self.rules, rules);
         self.uncount_former_camps(&former.mechanics);
         self.align_tenures();
         self.emit(|_| WorldEvent::new(EventKind::RulesChanged));
@@ -250,20 +244,20 @@ impl Land {
 
     /// Like [`Land::apply`]. If the command becomes an errand, [`Land::conclude`] later returns its outcome together with `asker`.
     pub fn apply_for(&mut self, asker: Asker, now: Millis, player: &PlayerName, command: &Command) -> Outcome {
-        let field = match command.route() {
-            Route::Field(field) => field,
-            Route::Register => return self.register(player, self.draw_birth(asker, now)),
-            Route::Errand => return self.send_command(asker, now, *player, command),
+        let outcome = match (command, command.field()) {
+            (_, Some(field)) if command.funds().is_none() => {
+                match self.farm(farm::Context { field, player: *player, now }, command, Acorns::ZERO) {
+                    Ok((deed, _)) => return Outcome::Done { deed, field: self.field(field) },
+                    Err(rejection) => Outcome::Rejected(rejection),
+                }
+            }
+            (_, Some(_)) => self.send_command(asker, now, *player, command),
+            (Command::Trade(bargain), None) => self.bargain(asker, now, *player, bargain),
+            (_, None) => self.register(player, self.draw_birth(asker, now)),
         };
-        match self.farm(farm::Context { field, player: *player, now }, command) {
-            Ok(deed) => Outcome::Done { deed, field: self.field(field) },
-            Err(rejection) => Outcome::Rejected(rejection),
-        }
-    }
 
-    /// Begins a purchase. [`Land::conclude`] later returns its outcome together with `asker`.
-    pub fn purchase(&mut self, asker: Asker, now: Millis, player: PlayerName, purchase: Purchase) -> Outcome {
-        self.send_paid(player, Chore::Buy(purchase, now.plus(TIME_TO_LIVE.0)), purchase.at_most, asker)
+        // The outcome is stored for retries.
+        outcome.for_level(self.level)
     }
 
     /// A field as it is now. Its chunk must be [`Readiness::Ready`].

@@ -5,7 +5,7 @@ use super::actions::{ActionEffects, Outcome};
 use super::ledger::{minus, plus};
 use crate::action::{ActionOutcome, ActionRejection, OwnAction};
 use crate::progress::Tally;
-use crate::{Acorns, BuildingId, Denial, EventKind, Millis, PlayerName, Progress, Rejection, WorldEvent};
+use crate::{Acorns, BuildingId, EventKind, Millis, PlayerName, Progress, Rejection, WorldEvent};
 
 impl Land {
     /// The progress of a player whose bucket belongs to this land.
@@ -64,7 +64,7 @@ impl Land {
         let mechanics = &self.rules.mechanics;
         match mechanics.required_levels.get(&building) {
             Some(&level) if mechanics.level(self.progress(player).points()) < level.into() => {
-                Err(Denial::Locked(*player, level).into())
+                Err(Rejection::Locked { player: *player, level })
             }
             Some(_) | None => Ok(()),
         }
@@ -79,7 +79,7 @@ impl Land {
     pub(super) fn check_gift(&self, player: PlayerName, amount: Acorns) -> Result<(), Rejection> {
         let has = self.player(&player).map_or(Acorns::ZERO, |player| player.acorns);
         if minus(has, self.bound_acorns()) < amount && amount <= has {
-            return Err(Denial::StartingAcorns(player, amount).into());
+            return Err(Rejection::StartingAcorns { player, needs: amount });
         }
         Ok(())
     }
@@ -89,7 +89,7 @@ impl Land {
         let has = plus(funds, self.bound_acorns());
         // Without funds, the wallet held the bound acorns or fewer.
         if price <= has || (funds == Acorns::ZERO && has != funds) {
-            return Denial::StartingAcorns(player, price).into();
+            return Rejection::StartingAcorns { player, needs: price };
         }
         Rejection::TooFewAcorns { player, has, needs: price }
     }

@@ -38,7 +38,7 @@ impl Land {
     ) {
         self.emit(|land| {
             let (event, crop_before) =
-                (WorldEvent::of_field(deed.into(), player, land.field(field)), before.crop.map(|it| it.crop));
+                (WorldEvent::of_field(deed.verb().event(), player, land.field(field)), before.crop.map(|it| it.crop));
             match deed {
                 Deed::Tended if before.owner != Some(player) => {
                     WorldEvent { kind: EventKind::Helped, other: before.owner, crop: crop_before, ..event }

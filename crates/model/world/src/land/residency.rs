@@ -8,7 +8,7 @@ use super::{
     ledger::{Channel, Wallet, plus},
     page::{Page, PageFault},
 };
-use crate::{Acorns, ChunkId, FeatureLevel, PlayerName, Ruleset, WorldSeed};
+use crate::{Acorns, ChunkId, FeatureLevel, PlayerName, RuleBook, WorldSeed};
 use primitives::AccessRecord;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -94,7 +94,7 @@ impl Land {
     /// `stored` the chunks that are only in the store, each with what is [needed](PageKey::needed) of its page.
     pub fn restore<B: AsRef<[u8]>, C: AsRef<[u8]>>(
         seed: WorldSeed,
-        rules: impl Into<Ruleset>,
+        rules: RuleBook,
         pages: impl IntoIterator<Item = (PageKey, B)>,
         stored: impl IntoIterator<Item = (ChunkId, C)>,
     ) -> Result<Self, PageError> {

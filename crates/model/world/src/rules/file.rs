@@ -6,11 +6,11 @@ mod mechanics;
 mod theme;
 
 use super::{
-    Building, Character, Crop, Effects, MAX_CUT, MAX_ENTRIES, MAX_FIELDS_PER_CHUNK, RuleBook, Ruleset, TerrainSet,
+    Building, Character, Crop, Effects, MAX_CUT, MAX_ENTRIES, MAX_FIELDS_PER_CHUNK, Mechanics, RuleBook, TerrainSet,
     duration,
 };
 use crate::{Acorns, Landscape, Terrain, WorldSeed};
-use serde::{Deserialize, Serialize, de::IgnoredAny};
+use serde::{Deserialize, de::IgnoredAny};
 use std::{collections::BTreeSet, fmt::Display, ops::Range};
 use toml::Spanned;
 
@@ -23,8 +23,9 @@ const MAX_SHOWN: usize = 60;
 /// The bound on acorns in a world file. It is far below 2^64, so that no sum overflows.
 const MAX_ACORNS: u64 = 1_000_000_000;
 
-/// A world to start: its name, its seed and its rules.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// All that a world file says about the game.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct World {
     /// The world's name.
     pub name: String,
@@ -32,18 +33,6 @@ pub struct World {
     pub seed: WorldSeed,
     /// Its rules.
     pub rules: RuleBook,
-}
-
-/// All that a world file says about the game: a [`World`], with its mechanics.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct WorldSpec {
-    /// The world's name.
-    pub name: String,
-    /// The seed that it grows from.
-    pub seed: WorldSeed,
-    /// Its rules.
-    pub rules: Ruleset,
 }
 
 /// What is wrong with a world file, and where.
@@ -59,26 +48,8 @@ pub struct WorldFileError {
 }
 
 impl World {
-    /// The default world, without its mechanics.
-    pub fn ice_age() -> Self {
-        WorldSpec::ice_age().into()
-    }
-
-    /// Reads a world file, and leaves out its mechanics: see [`WorldSpec::parse`].
-    pub fn parse(file_name: &str, text: &str) -> Result<Self, WorldFileError> {
-        WorldSpec::parse(file_name, text).map(Self::from)
-    }
-}
-
-impl From<WorldSpec> for World {
-    fn from(WorldSpec { name, seed, rules }: WorldSpec) -> Self {
-        Self { name, seed, rules: rules.book }
-    }
-}
-
-impl WorldSpec {
     /// A world with these parts.
-    pub fn new(name: String, seed: WorldSeed, rules: Ruleset) -> Self {
+    pub fn new(name: String, seed: WorldSeed, rules: RuleBook) -> Self {
         Self { name, seed, rules }
     }
 
@@ -86,6 +57,13 @@ impl WorldSpec {
     pub fn ice_age() -> Self {
         let text = include_str!("../../../../../maps/worlds/ice-age.toml");
         Self::parse("maps/worlds/ice-age.toml", text).expect("the tests read it")
+    }
+
+    /// The same world with every optional mechanic off.
+    #[must_use]
+    pub fn without_mechanics(mut self) -> Self {
+        self.rules.mechanics = Mechanics::default();
+        self
     }
 
     /// Reads a world file. `file_name` is for errors only.
@@ -208,7 +186,7 @@ struct CropRow {
 }
 
 impl WorldFile {
-    fn check(&self) -> Result<WorldSpec, Fault> {
+    fn check(&self) -> Result<World, Fault> {
         let Rules { version, name, starting_acorns, fields_per_chunk, max_price, .. } = &self.rules;
         // Releases founded worlds with any version, and those must open: see `version`.
         let version = number("version", version, 1, u32::MAX)?;
@@ -227,12 +205,13 @@ impl WorldFile {
             characters: self.characters.get_ref().iter().map(CharacterRow::character).collect::<Result<_, _>>()?,
             crops: self.crops.get_ref().iter().map(CropRow::crop).collect::<Result<_, _>>()?,
             buildings: self.buildings.get_ref().iter().map(BuildingRow::building).collect::<Result<_, _>>()?,
+            mechanics: Mechanics::default(),
         })?;
         let seed = WorldSeed::new(self.landscape, *self.seed.as_ref()).ok_or_else(|| {
             let most = u32::MAX;
             fault(&self.seed, format!("seed is {}, but with continents it is at most {most}", self.seed.as_ref()))
         })?;
-        Ok(WorldSpec { name: word("name", &self.name)?, seed, rules })
+        Ok(World { name: word("name", &self.name)?, seed, rules })
     }
 }
 

@@ -3,12 +3,12 @@
 //! An operator's program can send any values, so the code that applies them must not rely on the limits of a world file.
 
 use super::{BuildingId, CharacterId, CropId, Effects, TerrainSet};
-use crate::command::EntryKind;
+use crate::EntryKind;
 use crate::{Acorns, Terrain};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The mechanics that a [`Ruleset`](super::Ruleset) adds to its rule book.
+/// The optional part of a [`RuleBook`](super::RuleBook).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Mechanics {

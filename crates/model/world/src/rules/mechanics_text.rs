@@ -1,9 +1,9 @@
 //! The mechanics as the keys of a world file. Writing a file and comparing two rulesets both use this list.
 
 use super::render::{effects, quoted};
-use super::{CropId, Mechanics, Ruleset};
+use super::{CropId, Mechanics, RuleBook};
+use crate::EntryKind;
 use crate::Terrain;
-use crate::command::EntryKind;
 
 /// One key of a world file.
 pub(super) struct Setting {
@@ -18,7 +18,7 @@ fn list(values: impl Iterator<Item = String>) -> String {
     format!("[{}]", values.collect::<Vec<_>>().join(", "))
 }
 
-impl Ruleset {
+impl RuleBook {
     /// The keys that turn on this ruleset's mechanics. Those of one owner follow each other, unless the owner is an entry of the rule book.
     pub(super) fn settings(&self) -> Vec<Setting> {
         let Mechanics {

@@ -3,23 +3,19 @@
 //! Operators write it as a [`file`](mod@file). It travels as a value in the log and to clients; a replica never reads it from a file. Ids
 //! are positions in its tables, and fields store ids: a newer version may append entries and change numbers, but never reorder or remove
 //! entries. All arithmetic is on integer percentages, so every replica agrees.
-//!
-//! A [`Ruleset`] is a rule book together with its optional [`mechanics`].
 
 mod duration;
 pub mod file;
 pub mod mechanics;
 mod mechanics_text;
 mod render;
-mod ruleset;
 pub mod succession;
 mod terrains;
 pub mod version;
 
-use crate::{Acorns, command::EntryKind};
-pub use file::{World, WorldFileError, WorldSpec};
+use crate::{Acorns, EntryKind, FeatureLevel, Terrain};
+pub use file::{World, WorldFileError};
 pub use mechanics::Mechanics;
-pub use ruleset::{Ruleset, as_ruleset};
 use serde::{Deserialize, Serialize};
 pub use succession::{Difference, NotASuccessor};
 pub use terrains::TerrainSet;
@@ -115,7 +111,8 @@ fn is_free(costs: &Acorns) -> bool {
 }
 
 /// The rules of a world.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct RuleBook {
     /// Which edition of the rules this is; grows with every change.
     pub version: u32,
@@ -133,6 +130,9 @@ pub struct RuleBook {
     pub crops: Vec<Crop>,
     /// By [`BuildingId`].
     pub buildings: Vec<Building>,
+    /// Orders, levels, camps and the like. Omitted when all are off, so that every feature level reads such a book.
+    #[serde(default, skip_serializing_if = "Mechanics::is_empty")]
+    pub mechanics: Mechanics,
 }
 
 /// A name that is not in its table.
@@ -148,6 +148,34 @@ pub struct NoSuchEntry {
 }
 
 impl RuleBook {
+    /// The feature level that a program must read to decode these rules.
+    pub fn since(&self) -> FeatureLevel {
+        if self.mechanics.is_empty() { FeatureLevel::FIRST } else { FeatureLevel::THIRD }
+    }
+
+    /// The character that lives on a field unless the player names one: the first that is not retired.
+    pub fn first_character(&self) -> CharacterId {
+        let mut ids = (0..=u8::MAX).take(self.characters.len());
+        CharacterId(ids.find(|id| !self.mechanics.is_retired(EntryKind::Character, *id)).unwrap_or(0))
+    }
+
+    /// All effects on `crop` on a field with this terrain, character and buildings. `in_reach` are the buildings on other fields whose
+    /// auras cover the field, each kind once.
+    pub fn effects_on(
+        &self,
+        (crop, terrain): (CropId, Terrain),
+        (character, buildings): (CharacterId, &[BuildingId]),
+        in_reach: &[BuildingId],
+    ) -> TotalEffects {
+        let mut total = self.effects(character, buildings.iter().copied());
+        let affinity = self.mechanics.affinities.get(&character);
+        total.add(affinity.filter(|it| it.on.contains(terrain) || it.with.contains(&crop)).map(|it| it.effects));
+        for building in in_reach {
+            total.add(self.mechanics.auras.get(building).map(|aura| aura.effects));
+        }
+        total
+    }
+
     /// The character with that number, if there is one.
     pub fn character(&self, id: CharacterId) -> Option<&Character> {
         self.characters.get(usize::from(id.0))

@@ -1,20 +1,13 @@
 //! Writes a world as a world file. A restored cluster needs one, and an archive holds only the seed and the rule book.
 
 use super::mechanics_text::Setting;
-use super::{Effects, World, WorldSpec};
+use super::{Effects, World};
 use crate::Landscape;
 use std::fmt::{self, Display};
 use toml::Value;
 
 /// The world as a file that [`World::parse`] reads.
 impl Display for World {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        WorldSpec::new(self.name.clone(), self.seed, self.rules.clone().into()).fmt(f)
-    }
-}
-
-/// The world as a file that [`WorldSpec::parse`] reads.
-impl Display for WorldSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (rules, seed, mut settings) = (&self.rules, self.seed.0, self.rules.settings());
         writeln!(f, "name = {}", quoted(&self.name))?;
@@ -84,7 +77,7 @@ mod tests {
 
     #[test]
     fn a_rendered_world_parses_to_the_same_world() {
-        let mut world = World::ice_age();
+        let mut world = World::ice_age().without_mechanics();
         world.rules.crops[0].about = r#"A "hardy" crop, isn't it? \ [[crops]]"#.to_owned();
         for seed in [world.seed, WorldSeed(7)] {
             world.seed = seed;

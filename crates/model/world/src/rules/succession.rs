@@ -1,7 +1,7 @@
 //! Updating the rules of a running world: whether a new rule book is compatible, and how it differs.
 
-use super::{Effects, RuleBook, Ruleset};
-use crate::command::EntryKind;
+use super::{Effects, RuleBook};
+use crate::EntryKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use primitives::Difference;
@@ -31,27 +31,15 @@ pub enum NotASuccessor {
     },
 }
 
-impl primitives::Edition for Ruleset {
+impl primitives::Edition for RuleBook {
     type Error = NotASuccessor;
 
     fn check_successor(&self, next: &Self) -> Result<(), NotASuccessor> {
-        self.book.check_successor(next)
+        self.check_successor(next)
     }
 
     fn since(&self) -> crate::FeatureLevel {
         self.since()
-    }
-}
-
-impl Ruleset {
-    /// What `next` changes, by name.
-    pub fn differences(&self, next: &Self) -> Vec<Difference> {
-        let flatten = |rules: &Self| {
-            let mut values = rules.book.flatten();
-            values.extend(rules.settings().into_iter().map(|it| (format!("{}.{}", it.owner, it.key), it.value)));
-            values
-        };
-        differences(&flatten(self), &flatten(next))
     }
 }
 
@@ -95,7 +83,17 @@ impl RuleBook {
 
     /// Every value in the book, as a file states it.
     fn flatten(&self) -> BTreeMap<String, String> {
-        let Self { version, name, starting_acorns, fields_per_chunk, max_price, characters, crops, buildings } = self;
+        let Self {
+            version,
+            name,
+            starting_acorns,
+            fields_per_chunk,
+            max_price,
+            characters,
+            crops,
+            buildings,
+            mechanics: _,
+        } = self;
         let mut flatten = BTreeMap::new();
         let mut note = |what: String, value: String| _ = flatten.insert(what, value);
         note("rules.name".into(), name.clone());
@@ -130,6 +128,7 @@ impl RuleBook {
             let terrains: Vec<&str> = entry.grows_on.iter().map(crate::Terrain::word).collect();
             note(of("grows_on"), terrains.join(", "));
         }
+        flatten.extend(self.settings().into_iter().map(|it| (format!("{}.{}", it.owner, it.key), it.value)));
         flatten
     }
 }

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use wire::Receipt;
 use wire::accounts::Issued;
 use world::action::AccessChange;
-use world::{Account, Millis, PlayerName, PlayerView, Standing};
+use world::{Account, Command, Millis, Outcome, PlayerName, PlayerView, Standing};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// After this time, this node's copy of the access list serves. Logins thereby go on while the list's shard is unavailable.
@@ -66,9 +66,10 @@ pub async fn renew(app: &AppState, player: PlayerName, token: &Verified) -> Resu
     let (client, standing) = (app.client()?, standing(app, player).await?);
     // This node may have accepted the token only because its copy of the access list lags.
     TokenError::check_standing(player, token.generation, standing)?;
-    let registered = client.player(player.as_str())?.register().await?;
+    let registered = client.player(player.as_str())?.submit(Command::Register).await?;
     let holder = (player, account_after_write(app, player).await?, token.generation);
-    Ok(sign(app, holder, (registered.player, registered.receipt), registered.new, token.expires))
+    let Outcome::Registered { player, new } = registered.outcome else { return Err(Problem::unexpected_answer()) };
+    Ok(sign(app, holder, (player, registered.receipt), new, token.expires))
 }
 
 /// Checks that the holder of `token` owns the account for good, as one must to change its credentials or to delete it.

@@ -8,7 +8,7 @@ use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
 use crate::state::AppState;
 use auth::{Permission, Verified};
-use client::{ActionError, Service};
+use client::{Error, Service};
 use ring::digest::{SHA256, digest};
 use wire::accounts::{FirstLogin, TokenAnswer};
 use world::action::{Action, ActionOutcome, ActionRejection, Binding, BindingId, Link};
@@ -79,7 +79,7 @@ pub async fn enter(
         Ok(player) if to_link.is_some_and(|to_link| to_link != player) => {
             return Ok((TokenAnswer::LinkedElsewhere, false));
         }
-        Err(ActionError::Rejected(rejection, _)) => return Ok((TokenAnswer::Rejected(rejection), false)),
+        Err(Error::ActionRejected(rejection, _)) => return Ok((TokenAnswer::Rejected(rejection), false)),
         player => player?,
     };
     let holder = credentials::holder(app, player).await?.ok_or_else(Problem::unexpected_answer)?;
@@ -107,9 +107,9 @@ async fn bound_player(app: &AppState, service: &Service, id: BindingId) -> Resul
 }
 
 /// Lists the identity with the account of `player` by the action `list`, and binds it. Returns the player who has won the binding.
-async fn bind(service: &Service, player: PlayerName, identity: &Link, list: Action) -> Result<PlayerName, ActionError> {
+async fn bind(service: &Service, player: PlayerName, identity: &Link, list: Action) -> Result<PlayerName, Error> {
     let ActionOutcome::Enrolled(account) = service.act(list).await? else {
-        return Err(client::Error::Invalid { reason: "the shard answered something else".to_owned() }.into());
+        return Err(client::Error::Invalid { reason: "the shard answered something else".to_owned() });
     };
     let winner = service.bind(identity.id, Binding::to_account(player, account)).await?.player;
     if winner != player {

@@ -4,7 +4,7 @@ use crate::live::OperatorNote;
 use crate::protocol::problem::Problem;
 use crate::state::AppState;
 use auth::Verified;
-use client::{ActionError, Error};
+use client::Error;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -23,7 +23,7 @@ pub async fn record(
 ) -> Result<(), Problem> {
     let note = Note { verb: verb.to_owned(), detail: String::new(), player: Some(player) };
     match app.client()?.service().naming(caller.actor()).because(reason).act(Action::Note(note)).await {
-        Ok(_) | Err(ActionError::Other(Error::Invalid { .. })) => Ok(()),
+        Ok(_) | Err(Error::Invalid { .. }) => Ok(()),
         Err(error) => Err(error.into()),
     }
 }
@@ -36,9 +36,7 @@ pub async fn record_all(app: Arc<AppState>, mut notes: mpsc::Receiver<OperatorNo
         let Some(OperatorNote { actor, reason, note }) = notes.recv().await else { return };
         let (service, key) =
             (client.service().naming(actor).because(&reason), format!("{}/{run:x}/{number}", app.node));
-        while let Err(ActionError::Other(Error::Unavailable { .. })) =
-            service.act_with_key(Action::Note(note.clone()), key.clone()).await
-        {
+        while let Err(Error::Unavailable { .. }) = service.act_with_key(Action::Note(note.clone()), key.clone()).await {
             sleep(RETRY_PAUSE).await;
         }
     }

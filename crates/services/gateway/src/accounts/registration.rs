@@ -7,9 +7,10 @@ use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
 use crate::state::AppState;
 use auth::TokenError;
+use client::Submission;
 use wire::Receipt;
 use wire::accounts::Issued;
-use world::{Command, PlayerName};
+use world::{Command, Outcome, PlayerName};
 
 /// For this long, a registration is answered again when it is repeated with its key.
 const REPLAY_WINDOW_MS: u64 = 600_000;
@@ -44,16 +45,18 @@ pub async fn register(
         return Ok(Err(NameTaken(None)));
     }
     let player = app.client()?.player(name.as_str())?;
-    let registered = match key.map(|key| idempotency::for_key(name, key, &Command::Register)) {
-        Some((number, given)) => player.register_given(number, given).await?,
-        None => player.register().await?,
+    let numbered = key.map(|key| idempotency::for_key(name, key, &idempotency::fingerprint(&Command::Register)));
+    let registered = player.submit(Submission::from(Command::Register).numbered(numbered)).await?;
+    let Outcome::Registered { player: wallet, new } = registered.outcome else {
+        return Err(Problem::unexpected_answer());
     };
+
     // A name can have an older generation from before a restore. A recent one has revoked this very registration, which is being replayed.
     let standing = app.auth.gate.standing(name);
-    if !registered.new || standing.generation / 1_000 + REPLAY_WINDOW_MS > now().0 {
+    if !new || standing.generation / 1_000 + REPLAY_WINDOW_MS > now().0 {
         return Ok(Err(NameTaken(Some(registered.receipt))));
     }
     TokenError::check_standing(name, standing.generation, standing)?;
     let holder = (name, credentials::account_after_write(app, name).await?, standing.generation);
-    Ok(Ok(credentials::sign(app, holder, (registered.player, registered.receipt), true, limit)))
+    Ok(Ok(credentials::sign(app, holder, (wallet, registered.receipt), true, limit)))
 }

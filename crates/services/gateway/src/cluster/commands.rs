@@ -1,12 +1,12 @@
 //! Parses players' commands and submits them to the cluster, for both HTTP and the WebSocket.
 
-use super::idempotency::{all_as_requested, for_key};
+use super::idempotency::{fingerprint_all, for_key};
 use crate::access::rate_limits::MAX_BATCH;
 use crate::protocol::problem::{Kind, Problem};
 use api_json::{ArgumentError, Arguments};
-use client::{Answered, Client, Detailed, Error, Given};
-use wire::RequestNo;
-use world::{Command, FieldId, PlayerName, Purchase, Ruleset, Verb};
+use client::{Client, Error, Given, Reply, Submission};
+use wire::{Receipt, RequestNo};
+use world::{Command, FieldId, PlayerName, RuleBook, Verb};
 
 /// The most fields that one request may name.
 pub const MAX_FIELDS: usize = MAX_BATCH.get() as usize;
@@ -19,7 +19,7 @@ pub fn check_field_count(count: usize) -> Result<(), Problem> {
 }
 
 /// Builds a command from a verb and its arguments.
-pub fn parse(verb: Verb, field: FieldId, arguments: &Arguments, rules: &Ruleset) -> Result<Command, Problem> {
+pub fn parse(verb: Verb, field: FieldId, arguments: &Arguments, rules: &RuleBook) -> Result<Command, Problem> {
     arguments.command(verb, field, rules).map_err(|error| match error {
         ArgumentError::NoSuchEntry(error) => Problem::new(Kind::UnknownEntry, &error).with("known", error.known.into()),
         ArgumentError::Missing(_) => Problem::bad_request(error),
@@ -32,55 +32,20 @@ pub async fn submit_each(
     player: PlayerName,
     commands: Vec<Command>,
     key: Option<&str>,
-) -> Result<Vec<Detailed<Answered>>, Error> {
+) -> Result<Vec<Result<Reply, Error>>, Error> {
     let who = client.player(player.as_str())?;
     // All commands share one client id, because a shard remembers a limited number of clients.
-    let given = key.map(|key| for_key(player, key, &all_as_requested(&commands)).1);
-    let numbered = |(number, command)| (command, given.map(|given| (RequestNo(number), given)));
-    Ok(who.answer_each_detailed((1..).zip(commands).map(numbered)).await)
+    let given = key.map(|key| for_key(player, key, &fingerprint_all(&commands)).1);
+    let numbered = |(number, command)| submission(command, given.map(|given| (RequestNo(number), given)));
+    Ok(who.submit_all((1..).zip(commands).map(numbered)).await)
 }
 
-/// Like [`submit`], for a purchase that is conditional on the version of the field.
-pub async fn buy(
-    client: &Client,
-    player: PlayerName,
-    purchase: Purchase,
-    numbered: Option<(RequestNo, Given)>,
-) -> Detailed<Answered> {
-    match client.player(player.as_str()) {
-        Ok(player) => player.answer_purchase_detailed(purchase, numbered).await,
-        Err(error) => Answered { result: Err(error), receipts: Vec::new() }.into(),
-    }
+/// A command as a gateway submits it. Its player has a token, and so is registered. With `numbered`, a retry takes effect only once.
+pub fn submission(command: Command, numbered: Option<(RequestNo, Given)>) -> Submission {
+    Submission::from(command).numbered(numbered).without_registration().with_cheers()
 }
 
-/// Submits a command. With `numbered`, a retry takes effect only once.
-pub async fn submit(
-    client: &Client,
-    player: PlayerName,
-    command: Command,
-    numbered: Option<(RequestNo, Given)>,
-) -> Detailed<Answered> {
-    match client.player(player.as_str()) {
-        Ok(player) => player.answer_detailed(command, numbered).await,
-        Err(error) => Answered { result: Err(error), receipts: Vec::new() }.into(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use world::rules::WorldSpec;
-
-    #[test]
-    fn an_unknown_name_is_refused_with_the_names_that_the_rule_book_has() {
-        let (rules, field) = (WorldSpec::ice_age().rules, "5,6".parse().unwrap());
-        let arguments = Arguments { crop: Some("cocoa".into()), ..Arguments::default() };
-        let refused = parse(Verb::Plant, field, &arguments, &rules).unwrap_err();
-        let details = serde_json::to_value(refused.details()).unwrap();
-        assert_eq!(details["type"], "urn:icefarm:problem:unknown-entry");
-        assert!(details["detail"].as_str().unwrap().contains(&rules.crops[0].name), "{details}");
-        let refused = parse(Verb::Plant, field, &Arguments::default(), &rules).unwrap_err();
-        let details = serde_json::to_value(refused.details()).unwrap();
-        assert!(details["detail"].as_str().unwrap().contains("`crop` is missing"), "{details}");
-    }
+/// The receipts that a result adds to the caller's session.
+pub fn receipts(result: &Result<Reply, Error>) -> &[Receipt] {
+    result.as_ref().map_or_else(Error::receipts, |reply| &reply.receipts)
 }

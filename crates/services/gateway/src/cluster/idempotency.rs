@@ -3,21 +3,21 @@
 
 use crate::protocol::problem::{Kind, Problem};
 use api_json::as_requested;
-use client::{Client, Done, Error, Given};
-use serde::Serialize;
+use bytes::Bytes;
+use client::{Client, Error, Given, Reply};
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::timeout;
-use wire::{ClientId, RequestNo, codec};
+use wire::{ClientId, Envelope, RequestNo, codec};
 use world::action::{Binding, BindingId};
-use world::{Command, PlayerName};
+use world::{Command, Deed, PlayerName};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 /// The request number and client id for an `Idempotency-Key`. The id depends on the command, so a reused key never returns the answer to
 /// another command.
-pub fn for_key(player: PlayerName, key: &str, command: &impl Serialize) -> (RequestNo, Given) {
-    let client = hash_parts(&[b"key", player.as_str().as_bytes(), key.as_bytes(), &codec::encode(command)]);
+pub fn for_key(player: PlayerName, key: &str, command: &[u8]) -> (RequestNo, Given) {
+    let client = hash_parts(&[b"key", player.as_str().as_bytes(), key.as_bytes(), command]);
     (RequestNo(1), Given { client, floor: RequestNo(1) })
 }
 
@@ -38,13 +38,7 @@ impl ReuseDetector {
     /// bucket decides.
     ///
     /// The check only reports a client's mistake. So a command goes ahead without it if that shard does not answer in time.
-    pub async fn claim(
-        &self,
-        client: &Client,
-        player: PlayerName,
-        key: &str,
-        command: &impl Serialize,
-    ) -> Result<(), Problem> {
+    pub async fn claim(&self, client: &Client, player: PlayerName, key: &str, command: &[u8]) -> Result<(), Problem> {
         let (name, command_hash) = key_use(player, key, command);
         self.record_all(&[(name, command_hash)]).map_err(|_| key_reused())?;
         let binding = Binding { player, tag: xxh3_64(&command_hash.0.to_le_bytes()) };
@@ -60,7 +54,7 @@ impl ReuseDetector {
     /// Records the command for each number. Fails, and records nothing, if a number came with another command before.
     pub fn record_numbers(&self, client: ClientId, commands: &[(RequestNo, Command)]) -> Result<(), Problem> {
         let entry = |(number, command): &(RequestNo, Command)| {
-            (number_key(client, *number), hash_parts(&[b"command", &codec::encode(&as_requested(*command))]))
+            (number_key(client, *number), hash_parts(&[b"command", &fingerprint(&unconditional(command))]))
         };
         let entries: Vec<_> = commands.iter().map(entry).collect();
         self.record_all(&entries).map_err(|nth| number_reused(commands[nth].0))
@@ -99,7 +93,7 @@ impl ReuseDetector {
 }
 
 /// The hash of a player's key, and that of the key with its command.
-fn key_use(player: PlayerName, key: &str, command: &impl Serialize) -> (ClientId, ClientId) {
+fn key_use(player: PlayerName, key: &str, command: &[u8]) -> (ClientId, ClientId) {
     (hash_parts(&[b"name", player.as_str().as_bytes(), key.as_bytes()]), for_key(player, key, command).1.client)
 }
 
@@ -118,19 +112,33 @@ fn number_key(client: ClientId, number: RequestNo) -> ClientId {
     hash_parts(&[b"number", &client.0.to_le_bytes(), &number.0.to_le_bytes()])
 }
 
-/// [`as_requested`] for many commands.
-pub fn all_as_requested(commands: &[Command]) -> Vec<Command> {
-    commands.iter().copied().map(as_requested).collect()
+/// The bytes that identify a command among its retries.
+pub fn fingerprint(command: &Command) -> Bytes {
+    Envelope::fingerprint(&as_requested(command))
+}
+
+/// The same for the commands of one request.
+pub fn fingerprint_all(commands: &[Command]) -> Bytes {
+    codec::encode(&commands.iter().map(as_requested).collect::<Vec<_>>())
+}
+
+/// The command without the version that its field must have.
+pub fn unconditional(command: &Command) -> Command {
+    match *command {
+        Command::Buy { field, at_most, .. } => Command::Buy { field, at_most, version: None },
+        _ => command.clone(),
+    }
 }
 
 /// Whether `answer` belongs to a different command. The cluster answers a repeated number with the first result, and this gateway has no
 /// record of the first command if another gateway submitted it.
-pub fn answers_other_command(command: &Command, answer: &Result<Done, Error>) -> bool {
+pub fn answers_other_command(command: &Command, answer: &Result<Reply, Error>) -> bool {
     match answer {
-        Ok(done) => (command.field(), command.verb()) != (Some(done.field.field), Some(done.deed.verb())),
-        Err(Error::Rejected(rejection, _)) => {
-            api_json::rejected_field(rejection).is_some_and(|place| command.field() != Some(place))
+        Ok(reply) => {
+            command.field() != reply.field().ok().map(|view| view.field)
+                || command.verb() != reply.deed().ok().map(Deed::verb)
         }
+        Err(Error::Rejected(rejection, _)) => rejection.field().is_some_and(|place| command.field() != Some(place)),
         Err(_) => false,
     }
 }
@@ -162,8 +170,8 @@ mod tests {
     #[test]
     fn a_reused_key_is_refused_and_still_serves_its_first_command() {
         let (keys, scrat, sid) = (ReuseDetector::default(), "scrat".parse().unwrap(), "sid".parse().unwrap());
-        let (first, other) = (Command::Abandon { field: field() }, Command::Tend { field: field() });
-        let record = |player, key: &str, command: Command| keys.record_all(&[key_use(player, key, &command)]).is_ok();
+        let (first, other) = (b"abandon", b"tend");
+        let record = |player, key: &str, command: &[u8]| keys.record_all(&[key_use(player, key, command)]).is_ok();
         assert!(record(scrat, "a", first) && record(scrat, "a", first) && !record(scrat, "a", other));
         assert!(record(scrat, "a", first) && record(sid, "a", other));
         assert!((0..3 * GENERATION_SIZE).all(|nth| record(sid, &nth.to_string(), first)));
@@ -175,9 +183,10 @@ mod tests {
     fn a_number_that_comes_with_another_command_is_refused_and_a_repetition_is_not() {
         let (keys, page) = (ReuseDetector::default(), for_instance("scrat".parse().unwrap(), "one"));
         let (tend, abandon) = (Command::Tend { field: field() }, Command::Abandon { field: field() });
-        let both = [(RequestNo(1), tend), (RequestNo(2), tend)];
+        let both = [(RequestNo(1), tend.clone()), (RequestNo(2), tend.clone())];
         assert_eq!((keys.record_numbers(page, &both), keys.record_numbers(page, &both)), (Ok(()), Ok(())));
-        let refused = keys.record_numbers(page, &[(RequestNo(3), abandon), (RequestNo(2), abandon)]).unwrap_err();
+        let refused =
+            keys.record_numbers(page, &[(RequestNo(3), abandon.clone()), (RequestNo(2), abandon.clone())]).unwrap_err();
         assert!(refused.details().sentence().contains("number 2 "), "{refused:?}");
         assert!(keys.record_numbers(page, &[(RequestNo(3), tend)]).is_ok(), "a refusal records nothing");
         assert!(keys.record_numbers(for_instance("sid".parse().unwrap(), "one"), &[(RequestNo(1), abandon)]).is_ok());
@@ -189,11 +198,11 @@ mod tests {
     #[test]
     fn a_key_names_one_request_of_one_player_and_no_other() {
         let (scrat, sid): (PlayerName, PlayerName) = ("scrat".parse().unwrap(), "sid".parse().unwrap());
-        let (claim, tend) = (Command::Abandon { field: field() }, Command::Tend { field: field() });
-        let of = |player, key, command: &Command| for_key(player, key, command).1.client;
-        assert_eq!(of(scrat, "a", &claim), of(scrat, "a", &claim));
-        let peers = [of(scrat, "b", &claim), of(sid, "a", &claim), of(scrat, "a", &tend), for_instance(scrat, "a")];
-        assert!(peers.iter().all(|other| *other != of(scrat, "a", &claim)));
+        let (claim, tend) = (b"abandon", b"tend");
+        let of = |player, key, command: &[u8]| for_key(player, key, command).1.client;
+        assert_eq!(of(scrat, "a", claim), of(scrat, "a", claim));
+        let peers = [of(scrat, "b", claim), of(sid, "a", claim), of(scrat, "a", tend), for_instance(scrat, "a")];
+        assert!(peers.iter().all(|other| *other != of(scrat, "a", claim)));
         // The boundaries between parts affect the hash.
         assert_ne!(hash_parts(&[b"ab", b"c"]), hash_parts(&[b"a", b"bc"]));
     }

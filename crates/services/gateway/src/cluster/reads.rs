@@ -6,7 +6,7 @@
 use crate::meters::SlaMeters;
 use crate::protocol::problem::{Kind, Problem};
 use client::{
-    Applied, Client, Consistency, Detailed, Error, EstateRead, FieldRead, PlayerRead, ReadError, ReadOptions, Reason,
+    Applied, Client, Consistency, Error, EstateRead, FieldRead, PlayerRead, ReadOptions, Reason, SlaResult, Unmet,
     ViewRead,
 };
 use std::time::Instant;
@@ -17,11 +17,20 @@ use world::{FieldId, Rect};
 /// A read result with receipts.
 pub trait HasReceipts {
     fn receipts(&mut self) -> &mut [Receipt];
+
+    /// The rank that a read under an SLA has met.
+    fn sla(&mut self) -> Option<&mut SlaResult> {
+        None
+    }
 }
 
 impl HasReceipts for FieldRead {
     fn receipts(&mut self) -> &mut [Receipt] {
         std::slice::from_mut(&mut self.receipt)
+    }
+
+    fn sla(&mut self) -> Option<&mut SlaResult> {
+        self.sla.as_mut()
     }
 }
 
@@ -29,23 +38,25 @@ impl HasReceipts for ViewRead {
     fn receipts(&mut self) -> &mut [Receipt] {
         &mut self.receipts
     }
+
+    fn sla(&mut self) -> Option<&mut SlaResult> {
+        self.sla.as_mut()
+    }
 }
 
 impl HasReceipts for PlayerRead {
     fn receipts(&mut self) -> &mut [Receipt] {
         &mut self.receipts
     }
+
+    fn sla(&mut self) -> Option<&mut SlaResult> {
+        self.sla.as_mut()
+    }
 }
 
 impl HasReceipts for EstateRead {
     fn receipts(&mut self) -> &mut [Receipt] {
         &mut self.receipts
-    }
-}
-
-impl<T: HasReceipts> HasReceipts for Detailed<T> {
-    fn receipts(&mut self) -> &mut [Receipt] {
-        self.value.receipts()
     }
 }
 
@@ -77,25 +88,25 @@ pub struct CallerRead<'a> {
 
 impl CallerRead<'_> {
     /// Runs `read`, and repeats it strongly if its answer does not cover the caller's session.
-    pub async fn run<T: HasReceipts, F: Future<Output = Result<Detailed<T>, ReadError>>>(
+    pub async fn run<T: HasReceipts, F: Future<Output = Result<T, Error>>>(
         &self,
         consistency: Consistency,
         read: impl Fn(Consistency) -> F,
-    ) -> Result<Detailed<T>, ReadError> {
-        let result = self.covering_session(consistency, read).await;
-        match &result {
-            Ok(found) if found.sla.is_some() => self.meters.count(found.sla_rank()),
-            Err(ReadError::SlaUnmet { .. }) => self.meters.count(None),
+    ) -> Result<T, Error> {
+        let mut result = self.covering_session(consistency, read).await;
+        match result.as_mut().map(T::sla) {
+            Ok(Some(sla)) => self.meters.count(sla.rank),
+            Err(error) if matches!(error.unmet(), Some(Unmet::Sla { .. })) => self.meters.count(None),
             _ => {}
         }
         result
     }
 
-    async fn covering_session<T: HasReceipts, F: Future<Output = Result<Detailed<T>, ReadError>>>(
+    async fn covering_session<T: HasReceipts, F: Future<Output = Result<T, Error>>>(
         &self,
         consistency: Consistency,
         read: impl Fn(Consistency) -> F,
-    ) -> Result<Detailed<T>, ReadError> {
+    ) -> Result<T, Error> {
         let began = Instant::now();
         let mut found = match consistency {
             Consistency::Sla(sla) if self.session.is_none() => read(sla.without_session().into()).await?,
@@ -106,7 +117,7 @@ impl CallerRead<'_> {
             return Ok(found);
         }
         let is_covered = self.session.map(|session| self.client.shows_all(session, self.query, receipts));
-        match (is_covered, &found.sla) {
+        match (is_covered, found.sla()) {
             (Some(true), _) | (None, None) => Ok(found),
             (Some(false), None) => read(ReadOptions::strong().into()).await,
             (_, Some(first)) => rank_since(began, read(first.sla.without_session().into()).await?),
@@ -115,22 +126,18 @@ impl CallerRead<'_> {
 }
 
 /// Ranks a repeated read by the time since the first attempt `began`.
-fn rank_since<T: HasReceipts>(began: Instant, mut found: Detailed<T>) -> Result<Detailed<T>, ReadError> {
+fn rank_since<T: HasReceipts>(began: Instant, mut found: T) -> Result<T, Error> {
     let answers: Vec<_> = found.receipts().iter().map(|receipt| (receipt.level, receipt.bound_ms)).collect();
-    if let Some(result) = &mut found.sla {
+    if let Some(result) = found.sla() {
         result.elapsed = began.elapsed();
         result.rank = result.sla.rank_met(&answers, result.elapsed);
         if result.rank.is_none() {
-            let cause = Error::Unavailable {
+            return Err(Error::Unavailable {
                 applied: Applied::No,
                 reason: Reason::Timeout,
                 missing: Vec::new(),
                 retry_after_ms: 0,
-            };
-            return Err(ReadError::SlaUnmet {
-                sla: result.sla.clone(),
-                elapsed: result.elapsed,
-                cause: Box::new(cause),
+                unmet: Some(Box::new(Unmet::Sla { sla: result.sla.clone(), elapsed: result.elapsed })),
             });
         }
     }

@@ -168,7 +168,7 @@ fn rect(chunk: ChunkId) -> Rect {
 
 /// A chunk belongs to one shard, so there is one receipt.
 fn single_shard(read: ViewRead) -> Result<(Receipt, Vec<FieldView>), Error> {
-    let ViewRead { fields, receipts } = read;
+    let ViewRead { fields, receipts, .. } = read;
     let receipt = receipts.first().copied();
     receipt
         .map(|receipt| (receipt, fields))

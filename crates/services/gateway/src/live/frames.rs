@@ -3,7 +3,7 @@
 use crate::protocol::messages::{ALL_SHARDS, CropCell, Fresh, Land, NewRules, Receipt, Row, Tiles};
 use bytes::Bytes;
 use std::collections::BTreeMap;
-use world::{Block, Census, ChunkId, FieldView, Millis, PlayerName, Ruleset};
+use world::{Block, Census, ChunkId, FieldView, Millis, PlayerName, RuleBook};
 
 /// The frame for fields of one chunk: all that ever had an owner, or those that have changed.
 pub fn land<'a>(
@@ -56,7 +56,7 @@ pub fn fresh(time: Millis, receipts: impl IntoIterator<Item = Receipt>) -> Bytes
 }
 
 /// The frame that tells a viewer of changed rules.
-pub fn new_rules(rules: &Ruleset) -> Bytes {
+pub fn new_rules(rules: &RuleBook) -> Bytes {
     // The rules are encoded as a map, as in `welcome`.
     let frame = rmp_serde::to_vec_named(&NewRules(3, api_json::Rules::new(rules)));
     Bytes::from(frame.expect("encoding into memory cannot fail"))

@@ -2,7 +2,7 @@
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use client::{ActionError, Error, HistoryError, ReadError};
+use client::{Error, Unmet};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::fmt::Display;
@@ -230,60 +230,39 @@ impl From<Kind> for Problem {
 /// Routes that expect a rejection by the game's rules answer it with 409 before it gets here.
 impl From<Error> for Problem {
     fn from(error: Error) -> Self {
-        match &error {
-            Error::Unavailable { applied, reason, missing, retry_after_ms } => Self {
-                applied: Some(applied.word()),
-                reason: Some(reason.word()),
-                retry_after_ms: Some(*retry_after_ms),
-                ..Self::new(Kind::Unavailable, &error)
-                    .with("missing", missing.iter().map(ToString::to_string).collect())
-            },
-            Error::NotAllowed { reason } => Self::new(Kind::NotAllowed, reason),
-            Error::Invalid { reason } => Self::bad_request(reason),
-            Error::Rejected(rejection, _) => Self::bad_request(rejection),
-            Error::Closed => Self { applied: Some("unknown"), ..Self::stopping() },
-        }
-    }
-}
-
-/// Routes that expect a rejection answer it with 409 before it gets here.
-impl From<ActionError> for Problem {
-    fn from(error: ActionError) -> Self {
-        match error {
-            ActionError::Rejected(rejection @ ActionRejection::KeyReused, _) => Self::new(Kind::KeyReused, rejection),
-            ActionError::Rejected(rejection @ ActionRejection::Revoked, _) => Self::new(Kind::BadToken, rejection),
-            other => Error::from(other).into(),
-        }
-    }
-}
-
-impl From<ReadError> for Problem {
-    fn from(error: ReadError) -> Self {
-        match &error {
-            ReadError::SlaUnmet { cause, .. } => {
-                Self { kind: Kind::SlaUnmet, detail: Some(error.to_string()), ..Error::clone(cause).into() }
-            }
-            ReadError::TooStale { bound_ms, cause } => {
-                Self::from(Error::clone(cause)).with("bound_ms", (*bound_ms).into())
-            }
-            _ => Error::from(error).into(),
-        }
-    }
-}
-
-impl From<HistoryError> for Problem {
-    fn from(error: HistoryError) -> Self {
         let gone = |reason, oldest: String| {
             Self::new(Kind::CursorGone, &error).with_reason(Some(reason)).with("oldest", oldest.into())
         };
         match &error {
-            HistoryError::Failed(HistoryFailure::NoService) => {
+            Error::Unavailable { applied, reason, missing, retry_after_ms, .. } => {
+                let missing = missing.iter().map(ToString::to_string).collect();
+                let problem = match error.unmet() {
+                    Some(Unmet::Sla { .. }) => Self::new(Kind::SlaUnmet, &error).with("missing", missing),
+                    Some(&Unmet::Bound(bound_ms)) => {
+                        Self::new(Kind::Unavailable, &error).with("bound_ms", bound_ms.into())
+                    }
+                    _ => Self::new(Kind::Unavailable, &error).with("missing", missing),
+                };
+                Self {
+                    applied: Some(applied.word()),
+                    reason: Some(reason.word()),
+                    retry_after_ms: Some(*retry_after_ms),
+                    ..problem
+                }
+            }
+            Error::NotAllowed { reason } => Self::new(Kind::NotAllowed, reason),
+            Error::Invalid { reason } => Self::bad_request(reason),
+            Error::Closed => Self { applied: Some("unknown"), ..Self::stopping() },
+            Error::ActionRejected(ActionRejection::KeyReused, _) => Self::new(Kind::KeyReused, &error),
+            Error::ActionRejected(ActionRejection::Revoked, _) => Self::new(Kind::BadToken, &error),
+            Error::History(HistoryFailure::NoService) => {
                 let detail = "events and rankings need it: start `icefarm history`, or `icefarm up --history`";
                 Self { applied: Some("no"), retry_after_ms: Some(1_000), ..Self::new(Kind::NoHistory, detail) }
             }
-            HistoryError::Failed(HistoryFailure::Expired(oldest)) => gone("expired", oldest.to_string()),
-            HistoryError::Failed(HistoryFailure::OtherFeed(oldest)) => gone("other_feed", oldest.to_string()),
-            _ => Self::at_capacity(&error),
+            Error::History(HistoryFailure::Expired(oldest)) => gone("expired", oldest.to_string()),
+            Error::History(HistoryFailure::OtherFeed(oldest)) => gone("other_feed", oldest.to_string()),
+            Error::History(_) | Error::Unreachable { .. } => Self::at_capacity(&error),
+            _ => Self::bad_request(&error),
         }
     }
 }

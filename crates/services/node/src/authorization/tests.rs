@@ -3,6 +3,7 @@ use auth::{PublicKeys, Service, SignedToken, Token, TokenKey, TokenKeys};
 use paxos::NodeId;
 use placement::{ClusterId, ShardId};
 use world::access::{AccessEntry, AccessRecord};
+use world::action::KeyedCommand;
 use world::action::{ActionRequest, Actor, Role};
 use world::journal::JournalFilter;
 use world::{AccountStatus, Acorns, Bucket, Standing};
@@ -61,14 +62,16 @@ fn grant(acorns: u64) -> Action {
 fn call(action: Action, token: Vec<u8>) -> RequestBody {
     let actor = Actor { name: "somebody else".to_owned(), ..Actor::default() };
     let request = ActionRequest { action, key: "k".to_owned(), actor, reason: String::new() };
-    RequestBody::Action { shard: SHARD, call: Box::new(ActionCall { request, token }) }
+    RequestBody::Write { shard: SHARD, envelope: Envelope::Action(Box::new(ActionCall { request, token })) }
 }
 
 fn register() -> RequestBody {
     let (client, number) = (wire::ClientId(1), wire::RequestNo(1));
-    let envelope =
-        Envelope { client, number, floor: number, deadline: NOW, player: scrat(), command: world::Command::Register };
-    RequestBody::Command { shard: SHARD, envelope }
+    let envelope = Envelope::Command(
+        Ticket { client, number, floor: number, deadline: NOW, player: scrat() },
+        world::Command::Register,
+    );
+    RequestBody::Write { shard: SHARD, envelope }
 }
 
 #[test]
@@ -109,7 +112,7 @@ fn a_service_is_limited_to_its_verbs_and_amounts() {
 fn the_actor_comes_from_the_token_and_a_forwarded_token_stays_out_of_the_log() {
     let door = Door::new();
     let token = door.token(shop());
-    let Ok(RequestBody::Action { call: authorized, .. }) =
+    let Ok(RequestBody::Write { envelope: Envelope::Action(authorized), .. }) =
         door.ask(gateway(), call(grant(5), token.as_bytes().to_vec()))
     else {
         panic!("the shop may grant")

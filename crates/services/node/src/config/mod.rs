@@ -27,7 +27,7 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use transport::{Address, ClusterId};
-use world::rules::WorldSpec;
+use world::rules::World;
 
 /// The validated configuration of one node.
 #[derive(Clone, Debug)]
@@ -221,8 +221,8 @@ impl NodeConfig {
     }
 
     /// Reads the world that the cluster was founded with.
-    pub fn world(&self) -> Result<WorldSpec, ConfigError> {
-        Ok(WorldSpec::parse(&self.world_file.display().to_string(), &self.world_text()?)?)
+    pub fn world(&self) -> Result<World, ConfigError> {
+        Ok(World::parse(&self.world_file.display().to_string(), &self.world_text()?)?)
     }
 
     fn world_text(&self) -> Result<String, ConfigError> {

@@ -61,16 +61,12 @@ pub(super) fn requested(request: &RequestBody) {
         | RequestBody::Shards
         | RequestBody::Checksums
         | RequestBody::Audit
-        | RequestBody::Action { .. }
         | RequestBody::Token(_)
         | RequestBody::History(_)
         | RequestBody::Vitals(_)
         | RequestBody::Keys
-        | RequestBody::Cheer(_)
         | RequestBody::Upgrade(_)
         | RequestBody::Directory(_)
-        | RequestBody::Command { .. }
-        | RequestBody::Purchase { .. }
-        | RequestBody::Bargain { .. } => {}
+        | RequestBody::Write { .. } => {}
     }
 }

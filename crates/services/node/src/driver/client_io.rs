@@ -133,8 +133,8 @@ impl Node {
     /// Sends answers, as many per frame as fit. An answer that the client cannot decode is replaced by a refusal that it can.
     pub(super) fn answer_all(&mut self, conn: ConnId, answers: &[Answer]) {
         let reads = self.clients.level(conn);
-        if reads < FeatureLevel::NEWEST && !answers.iter().all(|answer| is_readable(answer, reads)) {
-            let answers: Vec<Answer> = answers.iter().map(|answer| readable(answer, reads)).collect();
+        if reads < FeatureLevel::NEWEST && !answers.iter().all(|answer| answer.is_readable_at(reads)) {
+            let answers: Vec<Answer> = answers.iter().map(|answer| answer.clone().for_level(reads)).collect();
             return self.answer_in_frames(conn, &answers);
         }
         self.answer_in_frames(conn, answers);
@@ -177,27 +177,4 @@ impl Node {
     pub(super) fn close_client(&self, conn: ConnId, reason: &str) {
         self.transport.close_client(transport::ConnId(conn.0), reason);
     }
-}
-
-fn is_readable(answer: &Answer, reads: FeatureLevel) -> bool {
-    answer.body.since() <= reads && (answer.cheers.is_empty() || reads >= FeatureLevel::THIRD)
-}
-
-/// The answer without any cheers that the client cannot decode, or a refusal if a client at level `reads` cannot decode the answer.
-fn readable(answer: &Answer, reads: FeatureLevel) -> Answer {
-    if is_readable(answer, reads) {
-        return answer.clone();
-    }
-    let since = answer.body.since();
-    if since <= reads {
-        return Answer::new(answer.id, answer.body.clone());
-    }
-    if let AnswerBody::Refused(refusal) = &answer.body {
-        let body = AnswerBody::Refused(refusal.plain());
-        if body.since() <= reads {
-            return Answer::new(answer.id, body);
-        }
-    }
-    let reason = format!("your program does not read the answer: use version {} or later", since.first_version());
-    Answer::new(answer.id, AnswerBody::Refused(Refusal::Invalid { reason }))
 }

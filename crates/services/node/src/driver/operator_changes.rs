@@ -61,11 +61,7 @@ fn describe(request: &RequestBody) -> Option<(&'static str, String)> {
             ))
         }
         RequestBody::Upgrade(UpgradeOrder::Status)
-        | RequestBody::Command { .. }
-        | RequestBody::Purchase { .. }
-        | RequestBody::Bargain { .. }
-        | RequestBody::Cheer(_)
-        | RequestBody::Action { .. }
+        | RequestBody::Write { .. }
         | RequestBody::Read { .. }
         | RequestBody::Gather { .. }
         | RequestBody::Holdings(_)
@@ -93,8 +89,10 @@ fn describe_order(ask: &DirectoryAsk) -> Option<(&'static str, String)> {
         DirectoryAsk::Pause(job, paused) => (if *paused { "pause" } else { "resume" }, format!("job {job}")),
         DirectoryAsk::Move(shard, from, to) => ("replica", format!("move shard {shard} from {from} to {to}")),
         DirectoryAsk::Home(shard, node) => ("move-home", format!("shard {shard} to the region of {node}")),
+        DirectoryAsk::AdoptKeepingMechanics(rules) => {
+            ("rules", format!("apply version {} of {}", rules.version, rules.name))
+        }
         DirectoryAsk::Adopt(rules) => ("rules", format!("apply version {} of {}", rules.version, rules.name)),
-        DirectoryAsk::AdoptRuleset(rules) => ("rules", format!("apply version {} of {}", rules.version, rules.name)),
         DirectoryAsk::ApplyPolicy { policy, dry_run: false } => ("policy", format!("apply {policy}")),
         DirectoryAsk::Rotate(step) => match &**step {
             RotationStep::Trust(kind, rotation) => ("rotate", format!("{kind}: begin rotation {}", rotation.number)),
@@ -107,5 +105,7 @@ fn describe_order(ask: &DirectoryAsk) -> Option<(&'static str, String)> {
         | DirectoryAsk::Regions
         | DirectoryAsk::Rules
         | DirectoryAsk::Policy => return None,
+        // A new request is audited unless it is listed as a read.
+        other => ("directory", format!("{other:?}")),
     })
 }

@@ -13,7 +13,7 @@ use std::sync::LazyLock;
 use wire::{ClientId, Envelope, Order, RequestNo, Ticket};
 use world::{
     Acorns, Bargain, Bucket, BuildingId, CharacterId, Cheer, Command, CropId, FeatureLevel, FieldId, Goods, Millis,
-    PageKey, PlayerName, Purchase, TerrainMap, World,
+    PageKey, PlayerName, TerrainMap, World,
 };
 
 pub const SLOT: Slot = Slot(1);
@@ -23,7 +23,7 @@ pub static SAMPLES: LazyLock<[Parts; 3]> =
     LazyLock::new(|| [FeatureLevel::FIRST, FeatureLevel::LEVELLED, FeatureLevel::NEWEST].map(sample));
 
 fn sample(level: FeatureLevel) -> Parts {
-    let World { seed, mut rules, .. } = World::ice_age();
+    let World { seed, mut rules, .. } = World::ice_age().without_mechanics();
     rules.starting_acorns = Acorns(100_000);
     let terrain = TerrainMap::new(seed);
     let diagonal = (0..).map(|step| FieldId::new(500_000 + 7 * step, 500_000 + 7 * step).expect("it is on the grid"));
@@ -35,29 +35,32 @@ fn sample(level: FeatureLevel) -> Parts {
         Ticket { client: ClientId(1), number: RequestNo(last), floor: RequestNo(0), deadline: Millis(2_000), player }
     };
 
-    let genesis = Genesis { seed, rules: rules.into(), buckets: (Bucket(0), Bucket(u16::MAX)) };
+    let genesis = Genesis { seed, rules, buckets: (Bucket(0), Bucket(u16::MAX)) };
     let mut items = vec![Item::Genesis(Box::new(genesis)), Item::Raise(level)];
     let owners = [sid, sid, sid, manny].into_iter().zip(&fields);
     let claims = owners.map(|(player, &field)| (player, Command::Claim { field, character: CharacterId(0) }));
     let uses = [
         (sid, Command::Plant { field: fields[0], crop: CropId(0) }),
-        (sid, Command::Build { field: fields[0], building: BuildingId(0) }),
+        (sid, Command::Build { field: fields[0], building: BuildingId(0), at_most: None }),
         (sid, Command::Offer { field: fields[1], price: Some(Acorns(5)) }),
     ];
     for (player, command) in
         [(sid, Command::Register), (manny, Command::Register)].into_iter().chain(claims).chain(uses)
     {
         let Ticket { client, number, floor, deadline, player } = ticket(player);
-        items.push(Item::Client(Envelope { client, number, floor, deadline, player, command }));
+        items.push(Item::Write(Envelope::Command(Ticket { client, number, floor, deadline, player }, command)));
     }
     let goods = |field| Goods { fields: vec![field], acorns: Acorns(1) };
     let offer = Bargain::Offer { with: manny, gives: goods(fields[2]), wants: goods(fields[3]), for_ms: 60_000 };
     items.extend([
-        Item::Bargain(ticket(sid), Box::new(offer)),
-        Item::Purchase(ticket(manny), Purchase::new(fields[1], Acorns(5), 2)),
+        Item::Write(Envelope::Command(ticket(sid), offer.into())),
+        Item::Write(Envelope::Command(
+            ticket(manny),
+            Command::Buy { field: fields[1], at_most: Acorns(5), version: Some(2) },
+        )),
         Item::Order(Box::new(Order::ByHand(Millis(9)))),
         Item::Causes(vec![(ShardId(2), Slot(3))]),
-        Item::Cheer(Cheer { field: fields[0], player: manny }),
+        Item::Write(Envelope::Cheer(Cheer { field: fields[0], player: manny })),
     ]);
     items.retain(|item| item.since() <= level);
 

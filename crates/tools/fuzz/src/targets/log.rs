@@ -12,7 +12,7 @@ use shard::{Batch, Item};
 use std::collections::BTreeMap;
 use std::fs;
 use storage::{Checkpointed, FileLog, Identity, Log, LogOptions};
-use wire::codec;
+use wire::{Envelope, codec};
 use world::{FeatureLevel, Millis};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
@@ -150,7 +150,9 @@ pub fn batch(random: &mut Random) -> Vec<u8> {
         if random.one_in(4) {
             Batch::decode(&grammar::value(random, "(u64, [Item; 1])")).ok()?.items.pop()
         } else {
-            codec::decode("command", &grammar::value(random, "Envelope")).ok().map(Item::Client)
+            let ticket = codec::decode("ticket", &grammar::value(random, "Ticket")).ok()?;
+            let command = codec::decode("command", &grammar::value(random, "Command")).ok()?;
+            Some(Item::Write(Envelope::Command(ticket, command)))
         }
     };
     let items = (0..random.below(6)).filter_map(|_| item(random)).collect();

@@ -3,7 +3,7 @@
 use super::Cluster;
 use crate::oracle::PlayerNo;
 use crate::player::{Operation, ServiceAction};
-use client_proto::Details;
+use client_proto::Success;
 use world::Acorns;
 use world::action::{AccessChange, ActionRejection, KeyedCommand};
 
@@ -34,9 +34,9 @@ impl Cluster {
     }
 
     /// Passes the result of an action to the oracle.
-    pub(super) fn check_action(&mut self, operation: Operation, details: &Details) {
-        let Operation::Action(action) = operation else { return };
-        let Some((acted, _)) = details.acted.as_deref() else {
+    pub(super) fn check_action(&mut self, operation: &Operation, success: &Success) {
+        let Operation::Action(action) = *operation else { return };
+        let Success::Acted(acted, _) = success else {
             return self.oracle.report(self.now, "clients", format!("{action:?} has ended without a result"));
         };
         match acted.outcome {
@@ -44,7 +44,7 @@ impl Cluster {
             Err(ActionRejection::KeyReused) => self.stats.reused_keys += 1,
             Ok(_) | Err(_) => self.stats.actions += 1,
         }
-        self.oracle.on_acted(self.now, action.request(), acted.clone());
+        self.oracle.on_acted(self.now, action.request(), (**acted).clone());
     }
 
     /// Describes a node whose copy of the access list is not the list. After a recovery, a copy may have records that the list has lost.

@@ -40,13 +40,13 @@ impl Cluster {
     pub(super) fn check_cheers(
         &mut self,
         number: PlayerNo,
-        operation: Operation,
+        operation: &Operation,
         success: &Success,
         details: &Details,
     ) {
-        let covered = match operation {
+        let covered = match *operation {
             Operation::Cheer(field) => {
-                return self.on_cheered(Cheer { field, player: self.players[number].name() }, details);
+                return self.on_cheered(Cheer { field, player: self.players[number].name() }, success);
             }
             Operation::Read(Read::Field(field), ..) => Rect::new(field, 1, 1).ok(),
             Operation::Read(Read::View(rect), ..) | Operation::ReadCheers(rect, ..) => Some(rect),
@@ -58,8 +58,8 @@ impl Cluster {
         }
     }
 
-    fn on_cheered(&mut self, cheer: Cheer, details: &Details) {
-        let Some(&cheered) = details.cheered.as_deref() else {
+    fn on_cheered(&mut self, cheer: Cheer, success: &Success) {
+        let Success::Cheered(cheered) = *success else {
             return self.oracle.report(self.now, "cheers", format!("{cheer:?} is accepted without a receipt"));
         };
         match cheered.durability {

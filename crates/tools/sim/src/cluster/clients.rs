@@ -14,7 +14,7 @@ use paxos::NodeId;
 use shard::ConnId;
 use std::collections::BTreeMap;
 use wire::{Answer, AnswerBody, Level, Query, Refusal, Request, RequestBody, Welcome};
-use world::{Cheer, Command, Deed, Denial, FieldId, Outcome, PlayerName, Rect, Rejection};
+use world::{Cheer, Command, Deed, FieldId, Outcome, PlayerName, Rect, Rejection};
 
 /// The probability that a player also reads several fields at once.
 const BATCH_READ_PPM: u32 = 60_000;
@@ -58,16 +58,19 @@ impl Cluster {
         probed_shard: Option<usize>,
     ) -> Option<OpId> {
         let player = &mut self.players[number];
-        let op = player.begin(self.now, operation)?;
-        let invocation =
-            self.oracle.begin(self.now, number, field_ops(player.name(), operation, self.plan.commons.is_some()));
-        player.wait_for(op, operation, invocation, probed_shard);
+        let op = player.begin(self.now, operation.clone())?;
+        let invocation = self.oracle.begin(
+            self.now,
+            number,
+            field_ops(player.name(), operation.clone(), self.plan.commons.is_some()),
+        );
         match operation {
-            Operation::Command(_) | Operation::Purchase(_) | Operation::Trade(_) => self.stats.commands += 1,
+            Operation::Command(_) | Operation::Trade(_) => self.stats.commands += 1,
             Operation::Cheer(field) => self.oracle.on_cheer_begun(Cheer { field, player: player.name() }),
             Operation::Action(action) => self.oracle.on_action_begun(self.now, &action.request()),
             Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) | Operation::Deliver(_) => {}
         }
+        player.wait_for(op, operation, invocation, probed_shard);
         self.digest.mix((number as u64) << 32 | op.slot() as u64);
         Some(op)
     }
@@ -170,11 +173,11 @@ impl Cluster {
         self.health_check.on_completed(number, op, pending.number, result.is_ok());
         if let Ok(success) = &result {
             self.check_sla_read(&mut pending, success, &details);
-            self.check_cheers(number, pending.operation, success, &details);
-            self.check_action(pending.operation, &details);
+            self.check_cheers(number, &pending.operation, success, &details);
+            self.check_action(&pending.operation, success);
         }
         match &result {
-            Ok(Success::Changed) => {}
+            Ok(Success::Changed | Success::Acted(..) | Success::Cheered(_)) => {}
             Ok(Success::Command { outcome, receipt }) => {
                 self.oracle.on_write(time, number, &pending.invocation, outcome, &[*receipt]);
                 if matches!(outcome, Outcome::Rejected(_)) {
@@ -182,7 +185,7 @@ impl Cluster {
                 } else {
                     self.stats.done += 1;
                 }
-                self.count_purchase(pending.operation, outcome);
+                self.count_purchase(&pending.operation, outcome);
                 self.learn(number, &pending, outcome);
             }
             Ok(Success::Settled { outcome, receipts }) => {
@@ -213,10 +216,12 @@ impl Cluster {
     }
 
     /// Counts the outcomes that depend on the version of a field, so that a campaign without them fails.
-    fn count_purchase(&mut self, operation: Operation, outcome: &Outcome) {
+    fn count_purchase(&mut self, operation: &Operation, outcome: &Outcome) {
         match (operation, outcome) {
-            (Operation::Purchase(_), Outcome::Done { .. }) => self.stats.purchases += 1,
-            (Operation::Purchase(purchase), Outcome::Rejected(why)) if purchase.is_outdated(why) => {
+            (Operation::Command(Command::Buy { version: Some(_), .. }), Outcome::Done { .. }) => {
+                self.stats.purchases += 1;
+            }
+            (_, Outcome::Rejected(Rejection::FieldChanged { .. })) => {
                 self.stats.outdated_purchases += 1;
             }
             _ => {}
@@ -225,7 +230,7 @@ impl Cluster {
 
     fn on_failure(&mut self, number: PlayerNo, pending: &Pending, failure: &Failure) {
         let unknown = matches!(failure, Failure::Unavailable { applied: Applied::Unknown, .. });
-        match pending.operation {
+        match pending.operation.clone() {
             // A cheer that has failed may still be counted, but need not be.
             Operation::Cheer(_) => self.stats.failed_cheers += 1,
             Operation::Action(_) | Operation::Deliver(_) => self.stats.failed_actions += 1,
@@ -236,9 +241,9 @@ impl Cluster {
             operation if unknown => {
                 self.stats.unknown += 1;
                 let client = self.players[number].client();
-                self.oracle.on_unknown_outcome(&pending.invocation, operation, client, pending.number);
+                self.oracle.on_unknown_outcome(&pending.invocation, &operation, client, pending.number);
             }
-            Operation::Command(_) | Operation::Purchase(_) | Operation::Trade(_) => {
+            Operation::Command(_) | Operation::Trade(_) => {
                 self.stats.refused += 1;
                 self.oracle.on_not_applied(&pending.invocation);
                 if pending.number.is_some_and(|request| self.oracle.is_answered(number, request)) {
@@ -273,7 +278,7 @@ impl Cluster {
             // An earlier attempt has succeeded after all.
             Outcome::Rejected(Rejection::AlreadyOwned { owner, .. }) if *owner == name => self.recovery.passed(shard),
             // The probe has no camp, but the shard has decided its claim.
-            Outcome::Rejected(why) if matches!(why.denial(), Some(Denial::NoCamp(..) | Denial::Reserved(..))) => {
+            Outcome::Rejected(Rejection::NoCamp { .. } | Rejection::Reserved { .. }) => {
                 self.recovery.passed(shard);
             }
             other => {
@@ -413,12 +418,11 @@ impl Cluster {
 /// The entries that an operation adds to the per-field histories.
 fn field_ops(player: PlayerName, operation: Operation, in_commons: bool) -> Vec<(FieldId, FieldOp)> {
     match operation {
-        Operation::Command(Command::BuildFor { field, building: test_world::CAMP, .. }) => {
+        Operation::Command(Command::Build { field, building: test_world::CAMP, .. }) => {
             vec![(field, FieldOp::FoundCamp(player))]
         }
         Operation::Command(Command::Tend { field }) if in_commons => vec![(field, FieldOp::Help(player))],
         Operation::Command(command) => FieldOp::of(player, &command).into_iter().collect(),
-        Operation::Purchase(purchase) => FieldOp::of(player, &purchase.command()).into_iter().collect(),
         Operation::Read(Read::Field(field), Level::Strong, _) => vec![(field, FieldOp::Read)],
         Operation::Trade(TradeAction::Accept(trade, gained, given)) => {
             let gained = gained.map(|field| (field, FieldOp::Trade { from: trade.by, to: player }));

@@ -26,7 +26,7 @@ impl Cluster {
 
         let player = self.players[number].name();
         let Some((home, now)) = self.oracle.land_at(Bucket::of_player(SEED, &player)) else { return };
-        let orders = home.progress(&player).orders(&home.ruleset().mechanics, &player, now);
+        let orders = home.progress(&player).orders(&home.rules().mechanics, &player, now);
         for order in &orders {
             if order.done == order.count && !order.is_delivered || self.random.chance(FUTILE_DELIVERY_PPM) {
                 self.enqueue_op(number, Operation::Deliver(order.id), None);
@@ -70,7 +70,7 @@ impl Farmer {
         let work: Vec<Command> = chunk.iter().filter_map(|view| self.work_on(view)).collect();
         match random.below(20) {
             0 => Command::Abandon { field: own.field },
-            1..17 if !work.is_empty() => *random.pick(&work),
+            1..17 if !work.is_empty() => random.pick(&work).clone(),
             _ => Command::Claim { field, character: CharacterId(0) },
         }
     }

@@ -8,7 +8,6 @@ use placement::directory::{JobId, Task};
 use placement::{ClusterPolicy, PolicyBook, ShardId};
 use shard::ConnId;
 use wire::{Change, DirectoryAsk, Request, RequestBody};
-use world::RuleBook;
 
 impl Cluster {
     pub(super) fn inject(&mut self, fault: &Fault) {
@@ -136,7 +135,9 @@ impl Cluster {
             }
             7 if (roll / 1_024).is_multiple_of(2) => {
                 let version = 2 + u32::try_from(roll / 2_048 % 8).unwrap_or(0);
-                DirectoryAsk::Adopt(Box::new(RuleBook { version, ..self.plan.rules().book }))
+                let mut rules = self.plan.rules();
+                (rules.version, rules.mechanics) = (version, world::rules::Mechanics::default());
+                DirectoryAsk::AdoptKeepingMechanics(Box::new(rules))
             }
             _ => DirectoryAsk::Pause(JobId(1 + roll / 64 % 4), (roll / 256).is_multiple_of(2)),
         };

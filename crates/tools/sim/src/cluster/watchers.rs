@@ -70,12 +70,7 @@ impl Cluster {
             }
             Read::Watch(rect) => (rect, None, None),
             Read::Changes { rect, shard, seen, .. } => (rect, Some(shard), Some(seen)),
-            Read::Field(_)
-            | Read::Wallet(_)
-            | Read::Player(_)
-            | Read::Estate(_)
-            | Read::Census(_)
-            | Read::Trades(_) => return,
+            _ => return,
         };
         let watch = self.watches[number].as_mut().filter(|watch| watch.rect == rect);
         let still = watch.map(|watch| watch.in_flight.remove(&shard)).is_some();

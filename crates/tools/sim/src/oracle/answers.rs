@@ -54,7 +54,7 @@ impl Oracle {
         let paid = |outcome: &Outcome| match outcome {
             Outcome::Done { deed, .. } => matches!(deed, Deed::Bought(_) | Deed::Built),
             Outcome::Rejected(_) => true,
-            Outcome::Registered { .. } | Outcome::Trade(_) | Outcome::UnderWay(_) | Outcome::Agreed => false,
+            _ => false,
         };
         let elsewhere = matches!(&answer.body, AnswerBody::Applied { outcome, .. } if paid(outcome))
             && receipt.slot <= self.applied(receipt.shard);
@@ -126,7 +126,7 @@ impl Oracle {
     pub fn on_unknown_outcome(
         &mut self,
         invocation: &Invocation,
-        operation: Operation,
+        operation: &Operation,
         client: ClientId,
         number: Option<RequestNo>,
     ) {

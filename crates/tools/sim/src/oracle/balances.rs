@@ -32,22 +32,9 @@ impl Balances {
     pub fn decided(&mut self, player: PlayerName, outcome: &Outcome, grant: Acorns) {
         match outcome {
             Outcome::Registered { new: true, .. } => self.add(player, grant),
-            Outcome::Done { deed, .. } => match deed {
-                Deed::Harvested(amount) => self.harvest(player, *amount),
-                // Paid deeds are accounted for when their errand runs; the others are free.
-                Deed::Built
-                | Deed::Bought(_)
-                | Deed::Claimed
-                | Deed::Planted
-                | Deed::Tended
-                | Deed::Offered
-                | Deed::Abandoned => {}
-            },
-            Outcome::Registered { .. }
-            | Outcome::Rejected(_)
-            | Outcome::Trade(_)
-            | Outcome::UnderWay(_)
-            | Outcome::Agreed => {}
+            Outcome::Done { deed: Deed::Harvested(amount), .. } => self.harvest(player, *amount),
+            // Paid deeds are accounted for when their errand runs; the others are free.
+            _ => {}
         }
     }
 
@@ -111,7 +98,7 @@ impl Balances {
                 (home.progress(player).points(), self.harvested.get(player).copied().unwrap_or(0));
             // A payment that is under way may carry points.
             let possible = harvested.saturating_sub(lacks.0)..=harvested;
-            if home.ruleset().mechanics.levels.is_some() && !possible.contains(&points) {
+            if home.rules().mechanics.levels.is_some() && !possible.contains(&points) {
                 return Some(format!("{player} has {points} points, and by the log has harvested {harvested} acorns"));
             }
             let found = i128::from(view.acorns.0) + i128::from(lacks.0);

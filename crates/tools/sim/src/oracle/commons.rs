@@ -14,7 +14,7 @@ use shard::state::State;
 use shard::{Batch, Item};
 use std::collections::{BTreeMap, BTreeSet};
 use world::{
-    Acorns, Bucket, ChunkId, CropId, EventKind, FieldId, FieldView, Land, Millis, PlayerName, Ruleset, Terrain,
+    Acorns, Bucket, ChunkId, CropId, EventKind, FieldId, FieldView, Land, Millis, PlayerName, RuleBook, Terrain,
     WorldEvent,
 };
 
@@ -50,13 +50,13 @@ struct Lapse {
     freed: FieldView,
 }
 
-fn is_commons(rules: &Ruleset) -> bool {
+fn is_commons(rules: &RuleBook) -> bool {
     rules.mechanics.camps.is_some()
 }
 
 /// Records the events of the next batch for [`Oracle::check_commons`].
 pub(super) fn record_events(shadow: &mut State) {
-    if let Some(game) = shadow.game_mut().filter(|game| is_commons(game.land().ruleset())) {
+    if let Some(game) = shadow.game_mut().filter(|game| is_commons(game.land().rules())) {
         game.land_mut().record_events();
     }
 }
@@ -77,7 +77,7 @@ impl CommonsModel {
     }
 
     /// Follows a change of a field. Returns the reward that it owes a helper.
-    fn follow(&mut self, event: &WorldEvent, day: u64, rules: &Ruleset) -> Option<(PlayerName, Acorns)> {
+    fn follow(&mut self, event: &WorldEvent, day: u64, rules: &RuleBook) -> Option<(PlayerName, Acorns)> {
         let (player, view) = (event.player?, event.state.as_ref()?);
         if event.origin.is_none() {
             self.idle_hours.insert((view.field.chunk(), player), 0);
@@ -98,7 +98,7 @@ impl CommonsModel {
     }
 
     /// Marks a finished order for `crop` as delivered. The shards may disagree on the day, so any day counts.
-    fn deliver(&mut self, player: PlayerName, crop: CropId, rules: &Ruleset) -> Result<(), String> {
+    fn deliver(&mut self, player: PlayerName, crop: CropId, rules: &RuleBook) -> Result<(), String> {
         let finished = self.days.iter().find_map(|&day| {
             let orders = world::Progress::default().orders(&rules.mechanics, &player, Millis(day * DAY_MS));
             let order = orders.iter().find(|order| order.crop == crop)?;
@@ -110,7 +110,7 @@ impl CommonsModel {
         Ok(())
     }
 
-    fn lapse(&mut self, lapse: Lapse, rules: &Ruleset) -> Result<(), String> {
+    fn lapse(&mut self, lapse: Lapse, rules: &RuleBook) -> Result<(), String> {
         let (owner, field) = (lapse.owner, lapse.freed.field);
         let idle = self.idle_hours.get(&(field.chunk(), owner)).copied().unwrap_or(0);
         if rules.mechanics.lapses_after_h.is_none_or(|allowed| idle <= allowed.into()) {
@@ -123,7 +123,7 @@ impl CommonsModel {
     /// Describes an order whose count differs from the harvests. Shards that disagree on the day drop harvests by design.
     fn miscounted_order(&self, player: PlayerName, home: &Land) -> Option<String> {
         let day = *self.days.first().filter(|_| self.days.len() == 1)?;
-        let orders = home.progress(&player).orders(&home.ruleset().mechanics, &player, Millis(day * DAY_MS));
+        let orders = home.progress(&player).orders(&home.rules().mechanics, &player, Millis(day * DAY_MS));
         orders.iter().find_map(|order| {
             let harvests = self.harvests(&OrderKey { player, day, crop: order.crop, terrain: order.terrain });
             (order.done != harvests.min(order.count))
@@ -150,7 +150,7 @@ impl Oracle {
         for event in land.take_events() {
             match event {
                 WorldEvent { kind: EventKind::Lapsed, player: Some(owner), state: Some(freed), .. } => {
-                    self.commons.lapse(Lapse { at: time, owner, freed }, land.ruleset())?;
+                    self.commons.lapse(Lapse { at: time, owner, freed }, land.rules())?;
                     self.stats.lapsed_fields += 1;
                 }
                 WorldEvent {
@@ -160,14 +160,14 @@ impl Oracle {
                     acorns: Some(pay),
                     ..
                 } => {
-                    self.commons.deliver(player, crop, land.ruleset())?;
+                    self.commons.deliver(player, crop, land.rules())?;
                     self.balances.harvest(player, pay);
                     self.stats.deliveries += 1;
                 }
                 _ => {
                     let built = event.state.as_ref().and_then(|view| view.structures.last());
                     self.stats.camps += u64::from(event.kind == EventKind::Built && built == Some(&CAMP));
-                    if let Some((helper, reward)) = self.commons.follow(&event, day, land.ruleset()) {
+                    if let Some((helper, reward)) = self.commons.follow(&event, day, land.rules()) {
                         self.balances.harvest(helper, reward);
                         self.harvests.rewards += u128::from(reward.0);
                         self.stats.rewards += 1;
@@ -180,7 +180,7 @@ impl Oracle {
 
     /// Checks camps and orders once all payments have arrived, and adds the lapses to the histories of their fields.
     pub(super) fn check_final_commons(&mut self, time: Time, lands: &[&Land]) {
-        if !lands.iter().all(|land| is_commons(land.ruleset())) {
+        if !lands.iter().all(|land| is_commons(land.rules())) {
             return;
         }
 

@@ -73,7 +73,7 @@ impl Oracle {
                     let is_after_base = base.fields.get(&field.field).is_none_or(|view| view.version < field.version);
                     let is_about = |event: &WorldEvent| event.state.as_ref() == Some(field);
                     let helped = if *deed == Deed::Tended { count(EventKind::Helped, &is_about) } else { 0 };
-                    (count((*deed).into(), &is_about) + helped, is_after_base)
+                    (count(deed.verb().event(), &is_about) + helped, is_after_base)
                 }
                 Outcome::Registered { player, new: true } => {
                     (count(EventKind::Registered, &|it| it.names(player.name)), base.is_empty)

@@ -4,9 +4,10 @@ use checker::{ChangedGoods, Offers, goods};
 use shard::game::{Game, Input, Output};
 use shard::state::{ItemResult, State};
 use std::collections::BTreeMap;
+use wire::Envelope;
 use world::action::ActionOutcome;
 use world::errand::Chore;
-use world::{Bargain, Errand, FeatureLevel, FieldId, Offer, Outcome, PlayerName, Purchase, TradeId};
+use world::{Bargain, Command, Errand, FeatureLevel, FieldId, Offer, Outcome, PlayerName, TradeId};
 
 /// A log item's role in an offer or purchase.
 pub(super) enum OfferEvent {
@@ -14,25 +15,23 @@ pub(super) enum OfferEvent {
     Made(PlayerName),
     /// An offer reaches the other player's shard.
     Delivered(Box<Offer>),
-    /// A purchase reaches its field.
-    Purchased(Purchase),
+    /// A purchase at this version reaches its field.
+    Purchased(u32),
 }
 
 impl OfferEvent {
     pub fn of(input: Input<'_>) -> Option<Self> {
         match input {
-            Input::Bargain(ticket, Bargain::Offer { .. }) => Some(Self::Made(ticket.player)),
-            Input::Errand(Errand { chore: Chore::Buy(purchase, _), .. }) => Some(Self::Purchased(*purchase)),
+            Input::Write(Envelope::Command(ticket, Command::Trade(bargain)))
+                if matches!(**bargain, Bargain::Offer { .. }) =>
+            {
+                Some(Self::Made(ticket.player))
+            }
+            Input::Errand(Errand { chore: Chore::Do(Command::Buy { version, .. }, _), .. }) => {
+                version.map(Self::Purchased)
+            }
             Input::Errand(errand) => errand.chore.offer().map(|offer| Self::Delivered(Box::new(offer.clone()))),
-            Input::Command(_)
-            | Input::Bargain(..)
-            | Input::Purchase(..)
-            | Input::Payment(_)
-            | Input::PaymentAck(..)
-            | Input::Report(..)
-            | Input::Abort(_)
-            | Input::Action(_)
-            | Input::Cheer(_) => None,
+            Input::Write(_) | Input::Payment(_) | Input::PaymentAck(..) | Input::Report(..) | Input::Abort(_) => None,
         }
     }
 }
@@ -87,7 +86,7 @@ impl OfferLog {
                 (Some(OfferEvent::Delivered(offer)), _) if self.levels.get(&offer.id) >= Some(&FeatureLevel::THIRD) => {
                     self.offers.offered(&offer);
                 }
-                (Some(OfferEvent::Purchased(purchase)), Some(after)) => goods::check_purchase(&purchase, after)?,
+                (Some(OfferEvent::Purchased(version)), Some(after)) => goods::check_purchase(version, after)?,
                 (Some(OfferEvent::Delivered(_) | OfferEvent::Purchased(_)) | None, _) => {}
             }
         }

@@ -12,7 +12,7 @@ use shard::game::{Event, Game, Input, Output};
 use shard::state::{Applied, ItemResult, RangeOperation, State};
 use shard::{Batch, ChildShard, FrozenShard, Item};
 use wire::codec::packed;
-use wire::{ClientId, RequestNo};
+use wire::{ClientId, Envelope, RequestNo};
 use world::{FieldId, Outcome, TradeState};
 
 impl Oracle {
@@ -120,7 +120,8 @@ impl Oracle {
                 }
                 (Output::Cheered(cheer, Some(_)), _) => self.cheers.on_decided(cheer, shard, slot),
                 (Output::Acted(acted), _) => {
-                    if let Item::Action(request) = item {
+                    if let Item::Write(Envelope::Action(call)) = item {
+                        let request = &call.request;
                         self.balances.acted(&request.action, &acted);
                         self.actions.on_decided(request, *acted);
                     }

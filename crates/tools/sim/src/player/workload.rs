@@ -5,9 +5,10 @@ use crate::random::Random;
 use crate::test_world::FieldPool;
 use client_proto::Read;
 use wire::Level;
+use world::command::Arguments;
 use world::{
-    Acorns, BuildingId, CharacterId, Command, CropId, Deed, FieldId, FieldView, Goods, Outcome, PlayerName, Purchase,
-    Trade, TradeState, Verb,
+    Acorns, BuildingId, CharacterId, Command, CropId, Deed, FieldId, FieldView, Goods, Outcome, PlayerName, Trade,
+    TradeState, Verb,
 };
 
 /// Fields from this index on are reserved for liveness and health probes.
@@ -42,7 +43,7 @@ impl Player {
             return Operation::Command(command);
         }
         if let Some(purchase) = self.for_sale.take_if(|_| random.chance(300_000)) {
-            return Operation::Purchase(purchase);
+            return Operation::Command(purchase);
         }
         if !self.offers.is_empty() && random.chance(500_000) {
             return self.trade(random, hot, (me, players));
@@ -122,7 +123,7 @@ impl Player {
     /// Remembers a field that is for sale.
     pub fn on_field_read(&mut self, view: &FieldView) {
         if let Some(price) = view.price.filter(|_| view.owner != Some(self.name)) {
-            self.for_sale = Some(Purchase::new(view.field, price, view.version));
+            self.for_sale = Some(Command::Buy { field: view.field, at_most: price, version: Some(view.version) });
         }
     }
 
@@ -155,12 +156,10 @@ fn command(verb: Verb, field: FieldId, random: &mut Random) -> Command {
     match verb {
         Verb::Claim => Command::Claim { field, character: CharacterId(0) },
         Verb::Plant => Command::Plant { field, crop: CropId(u8::try_from(random.below(2)).unwrap_or(0)) },
-        Verb::Tend => Command::Tend { field },
-        Verb::Harvest => Command::Harvest { field },
         Verb::Build => Command::build(field, BuildingId(0), Acorns(random.below(60))),
         Verb::Offer => Command::Offer { field, price: Some(Acorns(random.below(90))) },
-        Verb::Abandon => Command::Abandon { field },
-        Verb::Buy => Command::Buy { field, at_most: Acorns(random.below(150)) },
+        Verb::Buy => Command::Buy { field, at_most: Acorns(random.below(150)), version: None },
+        _ => verb.command(field, &Arguments::default()).expect("the other verbs take no argument"),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Keyed commands through failovers, splits and wrong clocks, and bans that nodes have missed.
 
 use crate::harness::*;
+use client_proto::Success;
 use sim::oracle::PlayerNo;
 use sim::player::{Operation, ServiceAction};
 use wire::AnswerBody;
@@ -10,8 +11,10 @@ use world::{AccountStatus, Acorns, Command};
 
 fn act(cluster: &mut Cluster, client: PlayerNo, action: ServiceAction) -> Acted {
     let op = begin(cluster, client, Operation::Action(action));
-    result(cluster, client, op, 20).expect("the action is answered");
-    cluster.players()[client].details(op).and_then(|details| details.acted.clone()).expect("it has a result").0
+    match result(cluster, client, op, 20) {
+        Ok(Success::Acted(acted, _)) => *acted,
+        other => panic!("{other:?}"),
+    }
 }
 
 /// A cluster in which player 0 has registered, and a grant for that player.
@@ -50,9 +53,7 @@ fn a_grant_whose_answer_is_lost_with_its_leader_pays_once() {
     assert!(cluster.run_until(SECOND, |cluster| cluster.oracle().applied(SHARD) > before));
     cluster.crash(first);
     result(&mut cluster, 1, op, 20).expect("the next leader answers");
-    assert!(
-        cluster.players()[1].details(op).and_then(|details| details.acted.as_deref()).is_some_and(|it| it.0.repeated)
-    );
+    assert!(matches!(cluster.players()[1].result(op), Some(Ok(Success::Acted(acted, _))) if acted.repeated));
     recover_and_check(&mut cluster);
 }
 

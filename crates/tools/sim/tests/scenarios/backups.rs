@@ -73,7 +73,7 @@ impl Followed {
     fn buy_during_round(&mut self, late: ShardId) {
         let field = self.fields[0];
         self.command(0, Command::Offer { field, price: Some(Acorns(7)) });
-        self.during_round(late, |it| it.command(1, Command::Buy { field, at_most: Acorns(7) }));
+        self.during_round(late, |it| it.command(1, Command::Buy { field, at_most: Acorns(7), version: None }));
     }
 
     fn trade_during_round(&mut self, late: ShardId) {

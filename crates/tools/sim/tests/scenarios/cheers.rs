@@ -1,7 +1,7 @@
 //! Cheers in regions that are cut off, through lost answers and dead nodes, and across splits and removals.
 
 use crate::harness::*;
-use client_proto::OpId;
+use client_proto::{OpId, Success};
 use placement::directory::Task;
 use sim::oracle::PlayerNo;
 use sim::player::Operation;
@@ -12,8 +12,10 @@ use wire::{AnswerBody, Cheered, DirectoryAsk, Durability};
 use world::{FieldId, Rect};
 
 fn receipt(cluster: &mut Cluster, player: PlayerNo, op: OpId) -> Cheered {
-    result(cluster, player, op, 20).expect("the cheer is accepted");
-    *cluster.players()[player].details(op).and_then(|details| details.cheered.clone()).expect("it has a receipt")
+    match result(cluster, player, op, 20) {
+        Ok(Success::Cheered(cheered)) => cheered,
+        other => panic!("{other:?}"),
+    }
 }
 
 fn cheer(cluster: &mut Cluster, player: PlayerNo, field: FieldId) -> Cheered {

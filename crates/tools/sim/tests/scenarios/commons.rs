@@ -15,7 +15,7 @@ fn a_camp_in_an_idle_shard_lapses_and_its_owner_gets_a_free_one_again() {
     // Only a first camp costs less than 5.
     let found_camp = Operation::Command(Command::build(field, CAMP, Acorns(1)));
     must_do(&mut cluster, 0, Operation::Command(Command::Register));
-    must_do(&mut cluster, 0, found_camp);
+    must_do(&mut cluster, 0, found_camp.clone());
     cluster.skip_hour();
 
     cluster.run_for(3_500 * SECOND);
@@ -33,8 +33,10 @@ fn a_new_rule_book_keeps_the_mechanics_with_which_the_world_was_founded() {
     let mut rules = plan.rules();
     let mut cluster = managed_cluster_of(plan);
 
-    rules.book.version += 1;
-    order(&mut cluster, DirectoryAsk::Adopt(Box::new(rules.book.clone())));
+    rules.version += 1;
+    let mut book = rules.clone();
+    book.mechanics = world::rules::Mechanics::default();
+    order(&mut cluster, DirectoryAsk::AdoptKeepingMechanics(Box::new(book)));
     cluster.run_for(3 * SECOND);
     assert_eq!(*replica(&cluster, N2).state().game().unwrap().rules(), rules);
 }

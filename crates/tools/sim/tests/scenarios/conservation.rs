@@ -77,7 +77,11 @@ fn acorns_are_conserved_right_after_a_purchase_or_trade() {
         let price = Acorns(1 + moment % 20);
         if moment % 4 < 2 {
             must_do(&mut farm.cluster, seller, Operation::Command(Command::Offer { field, price: Some(price) }));
-            must_do(&mut farm.cluster, buyer, Operation::Command(Command::Buy { field, at_most: Acorns(50) }));
+            must_do(
+                &mut farm.cluster,
+                buyer,
+                Operation::Command(Command::Buy { field, at_most: Acorns(50), version: None }),
+            );
         } else {
             // Both sides give acorns; the seller also gives the field.
             let with = name(&farm.cluster, buyer);

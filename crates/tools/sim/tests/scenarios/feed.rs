@@ -46,7 +46,7 @@ fn a_retried_claim_and_a_resent_errand_are_one_event_each() {
         reports += usize::from(is_errand);
         if is_errand && reports == 1 { Delivery::Delay(3 * SECOND) } else { Delivery::Normal }
     });
-    must_do(&mut cluster, 1, Operation::Command(Command::Buy { field, at_most: Acorns(5) }));
+    must_do(&mut cluster, 1, Operation::Command(Command::Buy { field, at_most: Acorns(5), version: None }));
     cluster.run_for(4 * SECOND);
     assert_eq!([EventKind::Claimed, EventKind::Bought].map(|kind| count(&mut cluster, kind)), [1, 1]);
     recover_and_check(&mut cluster);
@@ -81,7 +81,7 @@ fn a_cause_in_a_merged_shard_whose_log_is_gone_is_announced_as_a_gap() {
 
     // The purchase gives the parent a cause in the child. A node forgets the logs of merged shards when it restarts.
     cluster.interceptor().calls(|_, _| Delivery::Drop);
-    must_do(&mut cluster, 1, Operation::Command(Command::Buy { field, at_most: Acorns(5) }));
+    must_do(&mut cluster, 1, Operation::Command(Command::Buy { field, at_most: Acorns(5), version: None }));
     merge(&mut cluster, child);
     cluster.run_for(SECOND);
     crash_all(&mut cluster, [N1, N2, N3]);

@@ -183,10 +183,11 @@ pub fn claim_many(cluster: &mut Cluster, count: usize) {
 
 /// Runs an operation, and asserts that it succeeds within ten seconds and is not rejected.
 pub fn must_do(cluster: &mut Cluster, player: PlayerNo, operation: Operation) -> Success {
+    let what = format!("{operation:?}");
     let op = begin(cluster, player, operation);
-    let success = result(cluster, player, op, 10).unwrap_or_else(|failure| panic!("{operation:?}: {failure:?}"));
+    let success = result(cluster, player, op, 10).unwrap_or_else(|failure| panic!("{what}: {failure:?}"));
     if let Success::Command { outcome: Outcome::Rejected(why), .. } = &success {
-        panic!("{operation:?}: {why:?}");
+        panic!("{what}: {why:?}");
     }
     success
 }

@@ -16,10 +16,7 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for file in tree.files.iter().filter(|file| is_engine(&file.path)) {
         for line in file.lines().take_while(|line| line.code != "mod tests {") {
-            if line
-                .code
-                .split(|c: char| !c.is_alphanumeric() && c != '_' && c != ':')
-                .any(|path| path.starts_with("world::"))
+            if line.paths().any(|path| path.starts_with("world::"))
                 || line.code.contains(".land()")
                 || line.code.contains("Game::land")
             {
@@ -34,10 +31,38 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
+/// The crates that carry writes see only their envelope.
+pub fn verbs(tree: &Tree) -> Vec<Finding> {
+    const CARRIERS: [&str; 3] = ["/host/src/", "/node/src/", "/client-proto/src/"];
+    const VERBS: [&str; 7] =
+        ["Command::", "Verb::", "Deed::", "Bargain::", "KeyedCommand::", "OwnAction::", "Rejection::"];
+    let is_in = |path: &str, parts: [&str; 3]| parts.iter().any(|part| path.contains(part));
+
+    let mut findings = Vec::new();
+    for file in tree.files.iter().filter(|file| is_in(&file.path, CARRIERS) && !is_in(&file.path, TESTS)) {
+        for line in file.lines().take_while(|line| line.code != "mod tests {") {
+            if VERBS.iter().any(|verb| line.code.contains(verb)) {
+                findings.push(Finding::error(
+                    file.path.as_str(),
+                    line.number,
+                    "this crate names no verb: ask the `Envelope`",
+                ));
+            }
+        }
+    }
+    findings
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::tidy::tree::File;
+
+    #[test]
+    fn carriers_name_no_verb() {
+        let tree = File::alone("crates/services/node/src/a.rs", "Envelope::Command(..)\nCommand::Buy { .. }");
+        assert_eq!(verbs(&tree).iter().map(|finding| finding.line).collect::<Vec<_>>(), [2]);
+    }
 
     #[test]
     fn only_the_interface_and_tests_may_name_the_game() {

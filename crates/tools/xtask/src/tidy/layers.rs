@@ -47,7 +47,7 @@ pub const LAYERS: &[Layer] = &[
     layer("transport", Io, "primitives paxos placement"),
     layer("auth", Io, "primitives paxos placement transport"),
     layer("client", Io, "world paxos placement wire client-proto transport auth"),
-    layer("icefarm-client", Io, "world paxos placement wire client"),
+    layer("icefarm-client", Io, "world paxos placement wire client-proto transport auth client"),
     layer("names", Io, "world wire client"),
     layer("api-json", Io, "world paxos placement wire client"),
     layer("gateway", Io, "world paxos placement wire consistency-audit transport auth client names api-json"),

@@ -81,6 +81,13 @@ pub struct Line<'a> {
     pub comment: &'a str,
 }
 
+impl Line<'_> {
+    /// The names and paths in the code.
+    pub fn paths(&self) -> impl Iterator<Item = &str> {
+        self.code.split(|c: char| !c.is_alphanumeric() && c != '_' && c != ':')
+    }
+}
+
 /// The workspace.
 #[derive(Clone, Debug, Default)]
 pub struct Tree {

@@ -7,7 +7,7 @@ use paxos::{Configuration, Incarnation, Message, QuorumSystem};
 use placement::Membership;
 use wire::peer::ShardChange;
 use wire::{Change, Roster};
-use world::{Block, Bucket, FieldId, Millis, RuleBook, Zoom};
+use world::{Block, Bucket, FieldId, Millis, Zoom};
 
 const N4: NodeId = NodeId(4);
 
@@ -370,7 +370,8 @@ fn a_roster_of_the_same_version_restores_the_rules_after_a_restart() {
     let mut nodes = Nodes::tuned((1, 1, 1), |config| config.roster = roster(None));
     let now = nodes.now();
     let host = nodes.host(N1);
-    let rules = RuleBook { version: 9, ..host.membership.first_rules().book.clone() };
-    host.handle_roster(now.mono, roster(Some(Box::new(rules.into()))));
+    let mut rules = host.membership.first_rules().clone();
+    rules.version = 9;
+    host.handle_roster(now.mono, roster(Some(Box::new(rules))));
     assert_eq!(host.cluster.roster().rules.as_ref().map(|rules| rules.version), Some(9));
 }

@@ -104,7 +104,7 @@ fn a_standby_is_promoted_only_when_caught_up() {
     solo.replica.handle_peer(N2, 1, ack, &mut no_healthy_leader);
     let (player, command) = (named("scrat"), Command::Register);
     for _ in 0..MAX_LAG {
-        solo.command(player, command);
+        solo.command(player, command.clone());
     }
     solo.replica.forget_leader(N2);
     let refused = check_promotable(solo.replica.paxos(), N2, &|_| true);
@@ -114,7 +114,7 @@ fn a_standby_is_promoted_only_when_caught_up() {
     assert_eq!(check_promotable(solo.replica.paxos(), N2, &|_| true), Ok(()));
     assert!(check_promotable(solo.replica.paxos(), N2, &|_| false).is_err(), "n2 is unreachable");
     for slots in MAX_LAG + 1..MAX_LAG + 3 {
-        solo.command(player, command);
+        solo.command(player, command.clone());
         assert_eq!(refusal(&mut solo, Change::Promote(N2)), Refusal::CatchingUp { slots });
     }
 }

@@ -1,4 +1,11 @@
 use super::*;
+use crate::released::ItemVariants;
+
+impl Serialize for Envelope {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        ItemVariants::from(self).serialize(serializer)
+    }
+}
 
 impl Entry for Envelope {
     fn envelope(&self) -> Option<&Envelope> {
@@ -6,13 +13,16 @@ impl Entry for Envelope {
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
-        crate::codec::decode("envelope", bytes)
+        crate::codec::decode::<ItemVariants>("envelope", bytes).map(Self::from)
     }
 }
 
 fn envelope(client: u128, (number, floor, deadline): (u64, u64, u64), player: &str, command: Command) -> Envelope {
     let (number, floor, deadline) = (RequestNo(number), RequestNo(floor), Millis(deadline));
-    Envelope { client: ClientId(client), number, floor, deadline, player: player.parse().unwrap(), command }
+    Envelope::Command(
+        Ticket { client: ClientId(client), number, floor, deadline, player: player.parse().unwrap() },
+        command,
+    )
 }
 
 fn sample() -> Vec<Envelope> {

@@ -2,7 +2,7 @@
 
 use super::{Discrepancy, Reconciler};
 use crate::errand::{Chore, Mark, Site};
-use crate::{Acorns, Errand, Outcome, PlayerName, Rejection, Report, TradeId};
+use crate::{Acorns, Command, Errand, Outcome, PlayerName, Rejection, Report, TradeId};
 use std::collections::BTreeMap;
 
 /// Counters skip this many numbers, which the lost history may have used without another land knowing.
@@ -95,8 +95,8 @@ fn invented_report(errand: &Errand) -> Report {
     let mut report = Report::new(errand.id, Outcome::Agreed, Acorns::ZERO);
     let unanswered = |trade: TradeId| Outcome::Rejected(Rejection::Unanswered { trade });
     match &errand.chore {
-        Chore::Do(..) | Chore::Camp(..) | Chore::Buy(..) => {
-            let field = errand.chore.command().and_then(|command| command.field());
+        Chore::Do(..) | Chore::Camp(..) => {
+            let field = errand.chore.command().and_then(Command::field);
             report.outcome = field.map_or(Outcome::Agreed, |field| Outcome::Rejected(Rejection::TooLate { field }));
         }
         // No owned field is intact since version 0, so the offer expires when it is accepted.

@@ -16,8 +16,8 @@ fn market(price: Option<u64>) -> (Land, Land, FieldId) {
 }
 
 /// Has scrat pay for something, and returns the errand.
-fn pay(home: &mut Land, command: Command) -> Errand {
-    match home.apply_for(ASKER, Millis(1), &name("scrat"), &command) {
+fn pay(home: &mut Land, command: &Command) -> Errand {
+    match home.apply_for(ASKER, Millis(1), &name("scrat"), command) {
         Outcome::UnderWay(id) => home.errand(id).expect("it has just begun"),
         other => panic!("it should be under way: {other:?}"),
     }
@@ -35,7 +35,7 @@ fn wallet(land: &Land, player: &str) -> u64 {
 fn a_field_changes_hands_with_all_that_is_on_it_and_its_owner_gets_the_price() {
     let (mut land, mut home, field) = market(Some(30));
     done(land.apply(Millis(0), &name("sid"), &Command::Plant { field, crop: MOSS }));
-    let errand = pay(&mut home, Command::Buy { field, at_most: Acorns(40) });
+    let errand = pay(&mut home, &Command::Buy { field, at_most: Acorns(40), version: None });
     assert_eq!(wallet(&home, "scrat"), 60, "the agreed price is in escrow");
     audit(&[&land, &home]).unwrap();
     let report = run(&mut land, &errand);
@@ -59,7 +59,7 @@ fn a_purchase_that_is_sent_after_its_deadline_is_refused() {
     // The receiver's time does not matter.
     for (later, there, bought) in [(600_001, 0, true), (600_001, u64::MAX / 2, true), (600_002, 1, false)] {
         let (mut land, mut home, field) = market(Some(30));
-        let errand = pay(&mut home, Command::Buy { field, at_most: Acorns(40) }).leaving(Millis(later));
+        let errand = pay(&mut home, &Command::Buy { field, at_most: Acorns(40), version: None }).leaving(Millis(later));
         let report = land.run(Millis(there), &errand).expect("it has not ended").report;
         assert_eq!(report.outcome == Outcome::Rejected(Rejection::TooLate { field }), !bought, "{report:?}");
         home.conclude(&report, Mark::default());
@@ -71,7 +71,7 @@ fn a_purchase_that_is_sent_after_its_deadline_is_refused() {
 #[test]
 fn an_errand_is_run_once_and_ended_once_however_often_it_comes() {
     let (mut land, mut home, field) = market(Some(30));
-    let first = pay(&mut home, Command::Buy { field, at_most: Acorns(30) });
+    let first = pay(&mut home, &Command::Buy { field, at_most: Acorns(30), version: None });
     let report = run(&mut land, &first);
     // The next owner sells it again, and the first errand comes late.
     done(land.apply(Millis(3), &name("scrat"), &Command::Offer { field, price: Some(Acorns(1)) }));
@@ -82,7 +82,7 @@ fn an_errand_is_run_once_and_ended_once_however_often_it_comes() {
     }
     assert_eq!(home.conclude(&report, Mark::default()), None);
     // A later errand says that the first has ended: now even its report is forgotten, and it is still not run again.
-    let second = pay(&mut home, Command::Buy { field, at_most: Acorns(5) });
+    let second = pay(&mut home, &Command::Buy { field, at_most: Acorns(5), version: None });
     assert_eq!(second.floor, second.id.number);
     assert!(matches!(run(&mut land, &second).outcome, Outcome::Rejected(Rejection::AlreadyOwned { .. })));
     assert_eq!(land.run(Millis(4), &first), None);
@@ -92,8 +92,8 @@ fn an_errand_is_run_once_and_ended_once_however_often_it_comes() {
 fn nothing_is_bought_that_costs_more_than_was_agreed_or_is_not_for_sale() {
     for (price, at_most, reason) in [(Some(31), 30, "costs_more"), (None, 30, "not_for_sale")] {
         let (mut land, mut home, field) = market(price);
-        let command = Command::Buy { field, at_most: Acorns(at_most) };
-        let report = run(&mut land, &pay(&mut home, command));
+        let command = Command::Buy { field, at_most: Acorns(at_most), version: None };
+        let report = run(&mut land, &pay(&mut home, &command));
         home.conclude(&report, Mark::default());
         let Outcome::Rejected(why) = report.outcome else { panic!("{report:?}") };
         assert_eq!((why.reason(), wallet(&home, "scrat")), (reason, 100));
@@ -107,7 +107,7 @@ fn a_limit_above_the_balance_still_buys_what_the_balance_covers() {
     let scrat = name("scrat");
     for (price, left) in [(30, 70), (130, 100)] {
         let (mut land, mut home, field) = market(Some(price));
-        let errand = pay(&mut home, Command::Buy { field, at_most: Acorns(200) });
+        let errand = pay(&mut home, &Command::Buy { field, at_most: Acorns(200), version: None });
         let report = run(&mut land, &errand);
         let heard = home.heard(&report).expect("it is decided");
         let ended =
@@ -132,7 +132,7 @@ fn a_building_takes_its_price_out_of_the_world() {
     rules.buildings[0].costs = Acorns(25);
     land.adopt(rules);
     let building = BuildingId(0);
-    let free = refused(&mut land, 1, "sid", Command::Build { field, building });
+    let free = refused(&mut land, 1, "sid", &Command::Build { field, building, at_most: None });
     assert_eq!(free, Rejection::CostsMore { field, price: Acorns(25) });
     let command = Command::build(field, building, Acorns(25));
     let Outcome::UnderWay(id) = home.apply(Millis(1), &name("sid"), &command) else { panic!() };
@@ -147,25 +147,25 @@ fn a_building_takes_its_price_out_of_the_world() {
 fn pending_errands_are_limited_and_listed_in_order() {
     let (_, mut home, field) = market(None);
     let errands: Vec<ErrandId> =
-        (0..256).map(|_| pay(&mut home, Command::Buy { field, at_most: Acorns(0) }).id).collect();
+        (0..256).map(|_| pay(&mut home, &Command::Buy { field, at_most: Acorns(0), version: None }).id).collect();
     let listed = |home: &Land, after| home.errands_after(after).map(|errand| errand.id).collect::<Vec<_>>();
     assert_eq!(listed(&home, None), errands);
     assert_eq!(listed(&home, Some(errands[100])), errands[101..]);
-    let outcome = home.apply(Millis(1), &name("scrat"), &Command::Buy { field, at_most: Acorns(0) });
+    let outcome = home.apply(Millis(1), &name("scrat"), &Command::Buy { field, at_most: Acorns(0), version: None });
     assert!(matches!(outcome, Outcome::Rejected(Rejection::TooManyErrands { limit: 256, .. })));
 }
 
 #[test]
 fn an_unreported_errand_blocks_its_player_only_after_many_later_ones() {
     let (mut land, mut home, field) = market(None);
-    let first = pay(&mut home, Command::Buy { field, at_most: Acorns(0) });
+    let first = pay(&mut home, &Command::Buy { field, at_most: Acorns(0), version: None });
     for _ in 1..4_096 {
-        let report = run(&mut land, &pay(&mut home, Command::Buy { field, at_most: Acorns(0) }));
+        let report = run(&mut land, &pay(&mut home, &Command::Buy { field, at_most: Acorns(0), version: None }));
         home.conclude(&report, Mark::default()).expect("it was under way");
     }
-    let late = Command::Buy { field, at_most: Acorns(0) };
+    let late = Command::Buy { field, at_most: Acorns(0), version: None };
     let outcome = home.apply(Millis(1), &name("scrat"), &late);
     assert!(matches!(outcome, Outcome::Rejected(Rejection::TooManyErrands { .. })));
     home.conclude(&run(&mut land, &first), Mark::default()).expect("it was under way");
-    pay(&mut home, late);
+    pay(&mut home, &late);
 }

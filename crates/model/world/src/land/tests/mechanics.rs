@@ -12,18 +12,18 @@ use super::*;
 use crate::action::{Action, ActionRejection, OwnAction};
 use crate::errand::Mark;
 use crate::rules::tests::SMALL;
-use crate::{Bargain, BuildingId, Denial, Goods, Progress, TradeState, WorldSpec};
+use crate::{Bargain, BuildingId, Goods, Progress, TradeState, World};
 
 const BARN: BuildingId = BuildingId(0);
 const TOTEM: BuildingId = BuildingId(1);
 
 /// The small world's rules, with each `from` replaced by its `to`, and `tables` appended.
-fn ruleset(changes: &[(&str, &str)], tables: &str) -> Ruleset {
+fn ruleset(changes: &[(&str, &str)], tables: &str) -> RuleBook {
     let text = changes.iter().fold(SMALL.to_owned(), |text, (from, to)| {
         assert_eq!(text.matches(from).count(), 1, "{from}");
         text.replace(from, to)
     });
-    WorldSpec::parse("small.toml", &(text + tables)).unwrap().rules
+    World::parse("small.toml", &(text + tables)).unwrap().rules
 }
 
 struct Valley {
@@ -36,7 +36,7 @@ struct Valley {
 
 impl Valley {
     /// Sid, scrat and manny have 100 acorns each, and no land.
-    fn new(rules: &Ruleset) -> Self {
+    fn new(rules: &RuleBook) -> Self {
         let [land, home] = [0, 1].map(|_| {
             let mut land = Land::new(small().seed, rules.clone());
             land.raise(FeatureLevel::THIRD);
@@ -58,9 +58,9 @@ impl Valley {
     }
 
     /// Applies a command at its shard, and completes what follows from it.
-    fn play(&mut self, player: &str, command: Command) -> Result<Deed, Rejection> {
+    fn play(&mut self, player: &str, command: &Command) -> Result<Deed, Rejection> {
         let shard = if command.chunk().is_some() { &mut self.land } else { &mut self.home };
-        let outcome = shard.apply_for(ASKER, self.now, &name(player), &command);
+        let outcome = shard.apply_for(ASKER, self.now, &name(player), command);
         match self.complete(outcome) {
             Outcome::Done { deed, .. } => Ok(deed),
             Outcome::Rejected(rejection) => Err(rejection),
@@ -103,19 +103,19 @@ impl Valley {
     }
 
     fn claim(&mut self, player: &str, field: FieldId) -> Result<Deed, Rejection> {
-        self.play(player, Command::Claim { field, character: VOLE })
+        self.play(player, &Command::Claim { field, character: VOLE })
     }
 
     fn build(&mut self, player: &str, field: FieldId, building: BuildingId) -> Result<Deed, Rejection> {
         let costs = self.home.rules().building(building).unwrap().costs;
-        self.play(player, Command::build(field, building, costs))
+        self.play(player, &Command::build(field, building, costs))
     }
 
     /// Sows, waits two minutes, and returns the harvest.
     fn grow(&mut self, player: &str, field: FieldId, crop: CropId) -> u64 {
-        self.play(player, Command::Plant { field, crop }).unwrap();
+        self.play(player, &Command::Plant { field, crop }).unwrap();
         self.now = self.now.plus(120_000);
-        match self.play(player, Command::Harvest { field }) {
+        match self.play(player, &Command::Harvest { field }) {
             Ok(Deed::Harvested(acorns)) => acorns.0,
             other => panic!("{other:?}"),
         }
@@ -149,14 +149,15 @@ fn good_corners() -> impl Iterator<Item = FieldId> {
 fn restart(land: &mut Land) {
     let mut store = Pages::new();
     checkpoint(land, &mut store);
-    *land = reopen_with(&store, land.ruleset().clone()).unwrap();
+    *land = reopen_with(&store, land.rules().clone()).unwrap();
     land.raise(FeatureLevel::THIRD);
     load_all(land, &store);
 }
 
-fn denial<T: std::fmt::Debug>(result: Result<T, Rejection>) -> Denial {
+fn denial<T: std::fmt::Debug>(result: Result<T, Rejection>) -> Rejection {
     let rejection = result.unwrap_err();
-    rejection.denial().unwrap_or_else(|| panic!("{rejection:?}"))
+    assert_eq!(rejection.for_level(FeatureLevel::THIRD), rejection, "level 3 stores the released form");
+    rejection.upgraded(None)
 }
 
 #[test]
@@ -164,17 +165,17 @@ fn a_retired_entry_cannot_be_chosen_and_fields_keep_it() {
     let mut valley = Valley::new(&ruleset(&[], ""));
     let (field, free) = (valley.at(0, 0), valley.at(1, 0));
     valley.claim("sid", field).unwrap();
-    valley.play("sid", Command::Plant { field, crop: MOSS }).unwrap();
+    valley.play("sid", &Command::Plant { field, crop: MOSS }).unwrap();
     let retire =
         ["Plain.", "Anywhere.", "Roomy."].map(|about| (format!("{about}\""), format!("{about}\"\nretired = true")));
     let retired = ruleset(&retire.each_ref().map(|(from, to)| (from.as_str(), to.as_str())), "");
     assert_eq!(retired.first_character(), MAMMOTH);
     valley.land.adopt(retired);
     valley.now = valley.now.plus(10_000);
-    assert_eq!(valley.play("sid", Command::Harvest { field }), Ok(Deed::Harvested(Acorns(11))));
+    assert_eq!(valley.play("sid", &Command::Harvest { field }), Ok(Deed::Harvested(Acorns(11))));
     let refusals = [
         valley.claim("sid", free),
-        valley.play("sid", Command::Plant { field, crop: MOSS }),
+        valley.play("sid", &Command::Plant { field, crop: MOSS }),
         valley.build("sid", field, BARN),
     ];
     assert_eq!(refusals.map(|refusal| denial(refusal).reason()), ["retired"; 3]);

@@ -51,10 +51,10 @@ pub(super) fn done(outcome: Outcome) -> (Deed, FieldView) {
 
 /// Applies a command that the rules must refuse, and checks that nothing changed.
 #[track_caller]
-pub(super) fn refused(land: &mut Land, now: u64, player: &str, command: Command) -> Rejection {
+pub(super) fn refused(land: &mut Land, now: u64, player: &str, command: &Command) -> Rejection {
     let before = everything(land);
     land.take_changes();
-    let outcome = land.apply(Millis(now), &name(player), &command);
+    let outcome = land.apply(Millis(now), &name(player), command);
     assert_eq!(land.take_changes(), [], "a rejection has nothing to checkpoint");
     assert_eq!(everything(land), before, "a rejection changes nothing");
     match outcome {

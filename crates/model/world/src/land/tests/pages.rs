@@ -21,10 +21,10 @@ pub(super) fn checkpoint(land: &mut Land, store: &mut Pages) {
 
 /// The land that comes back from a store, with all its chunks in memory.
 pub(super) fn reopen(store: &Pages) -> Result<Land, PageError> {
-    reopen_with(store, small().rules.into())
+    reopen_with(store, small().rules)
 }
 
-pub(super) fn reopen_with(store: &Pages, rules: Ruleset) -> Result<Land, PageError> {
+pub(super) fn reopen_with(store: &Pages, rules: RuleBook) -> Result<Land, PageError> {
     let (mut stored, mut others) = (Vec::new(), Vec::new());
     for (key, page) in store {
         match (key, PageKey::needed(&key.to_bytes(), page)) {
@@ -55,7 +55,7 @@ fn lived_in() -> (Land, Pages, Vec<FieldId>) {
         (0, Command::Plant { field, crop: MOSS }),
         (10_000, Command::Harvest { field }),
         (20_000, Command::Plant { field, crop: MOSS }),
-        (20_000, Command::Build { field, building: crate::BuildingId(1) }),
+        (20_000, Command::Build { field, building: crate::BuildingId(1), at_most: None }),
         (20_000, Command::Offer { field: fields[1], price: Some(Acorns(7)) }),
         (20_000, Command::Abandon { field: fields[2] }),
     ] {

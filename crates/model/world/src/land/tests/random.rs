@@ -82,16 +82,16 @@ fn command(dice: &mut Dice, fields: &[FieldId], land: &Land) -> (PlayerName, Com
         4..8 => Command::Plant { field, crop: CropId(dice.id(3)) },
         8 => Command::Tend { field },
         9..13 => Command::Harvest { field },
-        13 => Command::Build { field, building: BuildingId(dice.id(3)) },
+        13 => Command::Build { field, building: BuildingId(dice.id(3)), at_most: None },
         14 => Command::Offer { field, price: (dice.below(3) > 0).then(|| Acorns(dice.below(6_000))) },
         15..17 => {
             // Somebody may look for an offer first.
             let offered = |field: &&FieldId| land.field(**field).price.is_some_and(|price| price < Acorns(60));
             let field = *fields.iter().find(offered).unwrap_or(&field);
-            return (anybody, Command::Buy { field, at_most: Acorns(dice.below(90)) });
+            return (anybody, Command::Buy { field, at_most: Acorns(dice.below(90)), version: None });
         }
         17 => Command::Offer { field, price: Some(Acorns(dice.below(60))) },
-        18 => Command::BuildFor { field, building: BuildingId(dice.id(3)), at_most: Acorns(dice.below(9)) },
+        18 => Command::Build { field, building: BuildingId(dice.id(3)), at_most: Some(Acorns(dice.below(9))) },
         _ => Command::Abandon { field },
     };
     let owner = land.field(field).owner.filter(|_| dice.below(4) > 0);

@@ -141,7 +141,7 @@ fn prepared_goods_are_locked() {
         receiver.run(Millis(11), &errand);
     }
     let field = fair.fields[0];
-    assert_eq!(refused(&mut fair.land, 11, "scrat", Command::Abandon { field }), Rejection::BeingTraded { field });
+    assert_eq!(refused(&mut fair.land, 11, "scrat", &Command::Abandon { field }), Rejection::BeingTraded { field });
     // The same goods are part of another offer, which the same player tries to accept as well.
     fair.begin("sid", &Bargain::Accept(other));
     assert!(matches!(fair.complete_all(), Some(Outcome::Trade(_) | Outcome::Rejected(_))));
@@ -161,7 +161,7 @@ fn what_a_player_is_about_to_get_counts_among_the_fields_of_a_chunk() {
     let field = claimable(5)[4];
     let claim = Command::Claim { field, character: VOLE };
     let full = Rejection::TooManyInChunk { field, player: name("sid"), limit: 4 };
-    assert_eq!(refused(&mut fair.land, 12, "sid", claim), full);
+    assert_eq!(refused(&mut fair.land, 12, "sid", &claim), full);
     assert!(matches!(fair.complete_all(), Some(Outcome::Trade(_))));
 }
 
@@ -261,7 +261,7 @@ fn an_offer_stays_open_if_it_is_accepted_again_while_the_first_attempt_aborts() 
 fn the_first_no_vote_answers_the_player() {
     let mut fair = Fair::new();
     let id = fair.offer(fair.goods(&[0, 1], 30), fair.goods(&[2], 5));
-    let buy = Command::Buy { field: fair.fields[3], at_most: Acorns(80) };
+    let buy = Command::Buy { field: fair.fields[3], at_most: Acorns(80), version: None };
     fair.home.apply_for(ASKER, Millis(10), &name("scrat"), &buy);
     let spends = fair.home.errands_after(None).next().expect("it has begun");
     fair.begin("sid", &Bargain::Accept(id));

@@ -2,13 +2,13 @@
 
 use super::MAX_OFFERS;
 use crate::errand::Chore::{
-    self, Appraise, Buy, Camp, Do, End, HoldAcorns, HoldAppraised, HoldFields, Settle, Tell, TellAppraised,
+    self, Appraise, Camp, Do, End, HoldAcorns, HoldAppraised, HoldFields, Settle, Tell, TellAppraised,
 };
 use crate::errand::Versions;
 use crate::land::{Land, errand_sender::PendingErrand};
 use crate::trade::{self, Bargain, LONGEST_MS, Offer, TradeState};
 use crate::{
-    Acorns, Asker, Denial, ErrandId, EventKind, FeatureLevel, Millis, Outcome, PlayerName, Rejection, Trade, TradeId,
+    Acorns, Asker, ErrandId, EventKind, FeatureLevel, Millis, Outcome, PlayerName, Rejection, Trade, TradeId,
     WorldEvent,
 };
 
@@ -53,7 +53,13 @@ impl Land {
     }
 
     /// Begins a player's request about a trade. [`Land::conclude`] later returns its outcome together with `asker`.
-    pub fn bargain(&mut self, asker: Asker, now: Millis, player: PlayerName, bargain: &Bargain) -> Outcome {
+    pub(in crate::land) fn bargain(
+        &mut self,
+        asker: Asker,
+        now: Millis,
+        player: PlayerName,
+        bargain: &Bargain,
+    ) -> Outcome {
         let begun = match bargain {
             Bargain::Offer { with, gives, wants, for_ms } => {
                 let until = now.plus((*for_ms).clamp(MIN_LIFETIME.0, LONGEST_MS));
@@ -175,8 +181,7 @@ impl Land {
                 };
                 (&trade.offer, *state)
             }
-            Do(..) | Camp(..) | Buy(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..) | HoldAppraised(..)
-            | Settle(..) => {
+            Do(..) | Camp(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..) | HoldAppraised(..) | Settle(..) => {
                 return None;
             }
         };
@@ -193,7 +198,7 @@ impl Land {
         let player = offer.with;
         self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?;
         if self.progress(&player).blocked().contains(&offer.id.by) {
-            return Err(Denial::Blocked(player).into());
+            return Err(Rejection::Blocked { player });
         }
         let displaced = self.make_room(now, offer);
         let has_room = self.update_activity(player, |activity| {

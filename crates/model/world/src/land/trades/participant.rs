@@ -35,12 +35,10 @@ impl Land {
                 return Err(Rejection::NotOwner { field, owner });
             }
             self.check_not_camp(field)?;
-            let limit = self.field_limit(field.chunk(), &to);
             let count = |which: fn(&Transfer) -> PlayerName| fields.iter().filter(|other| which(other) == to).count();
             let has = self.fields_with_incoming(field.chunk(), &to);
-            if has + count(|other| other.to) > limit as usize + count(|other| other.from) {
-                return Err(Rejection::TooManyInChunk { field, player: to, limit });
-            }
+            let would_have = (has + count(|other| other.to)).saturating_sub(count(|other| other.from));
+            self.check_room_for_transfer(field, to, would_have)?;
         }
         Ok(Intent::Fields(fields.to_vec()))
     }

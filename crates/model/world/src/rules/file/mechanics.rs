@@ -3,10 +3,10 @@
 use super::theme::ThemeTable;
 use super::{BuildingRow, Fault, MAX_ACORNS, Percentages, WorldFile, claimable, effects, fault, number};
 use crate::Acorns;
-use crate::command::EntryKind;
+use crate::EntryKind;
 use crate::progress::draw_orders;
 use crate::rules::mechanics::{Affinity, Aura, Camps, Helping, Levels, OrderTemplate};
-use crate::rules::{BuildingId, CharacterId, CropId, MAX_CUT, MAX_ENTRIES, Mechanics, RuleBook, Ruleset, duration};
+use crate::rules::{BuildingId, CharacterId, CropId, MAX_CUT, MAX_ENTRIES, Mechanics, RuleBook, duration};
 use serde::Deserialize;
 use toml::Spanned;
 
@@ -66,7 +66,7 @@ pub(super) struct CampsTable {
 
 impl WorldFile {
     /// Adds the file's mechanics to its rule book.
-    pub(super) fn with_mechanics(&self, mut book: RuleBook) -> Result<Ruleset, Fault> {
+    pub(super) fn with_mechanics(&self, mut book: RuleBook) -> Result<RuleBook, Fault> {
         let lapse = |text: &Spanned<String>| {
             duration::parse_hours(text.get_ref()).map_err(|problem| fault(text, format!("lapses_after: {problem}")))
         };
@@ -103,7 +103,7 @@ impl WorldFile {
             book.buildings[usize::from(camps.building.0)].costs = highest;
             mechanics.camps = Some(camps);
         }
-        Ok(Ruleset::new(book, mechanics))
+        Ok(RuleBook { mechanics, ..book })
     }
 
     fn retired(&self) -> Result<Vec<(EntryKind, u8)>, Fault> {

@@ -506,7 +506,8 @@ async fn an_incomplete_count_is_retried_a_bounded_number_of_times() {
     let Some(Scene { cache: Cache::Tiles(tiles), .. }) = hub.state.scenes.get_mut(&far) else { panic!() };
     tiles.trim_history();
     let count = |hub: &mut Harness, slot| {
-        let read = client::CensusRead { cells: Vec::new(), receipts: vec![receipt(slot)] };
+        let mut read = client::CensusRead::default();
+        read.receipts.push(receipt(slot));
         let query = hub.query_for(far);
         hub.state.scenes.get_mut(&far).unwrap().in_flight = 1;
         hub.state.on_fetched(Fetched::Counted(query, Ok(read)));

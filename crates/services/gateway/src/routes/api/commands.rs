@@ -12,16 +12,14 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use axum::routing::post;
-use client::{Answered, Detailed, Given};
-use serde::Serialize;
+use client::{Error, Reply};
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use utoipa::Modify;
 use utoipa::openapi::request_body::{RequestBody, RequestBodyBuilder};
 use utoipa::openapi::schema::{ArrayBuilder, Object, ObjectBuilder, SchemaType, Type};
 use utoipa::openapi::{Content, OpenApi, Ref, RefOr, Required};
-use wire::RequestNo;
-use world::{FieldId, PlayerName, Verb};
+use world::{Command, FieldId, PlayerName, Verb};
 
 /// Stands for the verb in the OpenAPI document until [`Verbs`] expands it.
 const VERB_PLACEHOLDER: &str = "{verb}";
@@ -69,34 +67,39 @@ async fn submit(
 ) -> Result<Response, Problem> {
     let client = app.client()?;
     let player = app.require_player(&headers).await?;
-    let rules = client.ruleset();
-    let arguments = arguments(verb, body, verb == Verb::Buy)?;
+    let rules = client.rules();
+    let arguments = arguments(verb, body, verb.arguments().contains(&Arguments::VERSION))?;
     let command = commands::parse(verb, field, &arguments, &rules)?;
-    let purchase = arguments.purchase(command);
     app.charge_commands(player, 1)?;
-    let Detailed { value: Answered { result, receipts }, cheers, .. } = if let Some(purchase) = purchase {
-        commands::buy(&client, player, purchase, numbered(&app, player, key, &purchase).await?).await
-    } else {
-        commands::submit(&client, player, command, numbered(&app, player, key, &api_json::as_requested(command)).await?)
-            .await
+
+    let result = submit_once(&app, player, key.as_deref(), command).await?;
+    let response = match &result {
+        Ok(reply) => no_store(StatusCode::OK, &api_json::Done::new(reply, &rules)?),
+        Err(error) => refused(error.clone(), |error| api_json::Refusal::of(error, &rules)),
     };
-    let response = match result {
-        Ok(done) => no_store(StatusCode::OK, &api_json::Done::new(&done, &cheers, &rules)),
-        Err(error) => refused(error, |error| api_json::Refusal::of_command(error, purchase, &rules)),
-    };
-    Ok(session.attach(response, &receipts))
+    Ok(session.attach(response, commands::receipts(&result)))
 }
 
-/// The number under which a request with an `Idempotency-Key` is sent. Fails if the key came with another request before.
-async fn numbered(
+/// Submits a command, which takes effect once for its `Idempotency-Key`. Fails if the key came with another command before.
+pub(super) async fn submit_once(
     app: &AppState,
     player: PlayerName,
-    key: Option<String>,
-    request: &(impl Serialize + Sync),
-) -> Result<Option<(RequestNo, Given)>, Problem> {
-    let Some(key) = key else { return Ok(None) };
-    app.idempotency_keys.claim(&app.client()?, player, &key, request).await?;
-    Ok(Some(idempotency::for_key(player, &key, request)))
+    key: Option<&str>,
+    command: Command,
+) -> Result<Result<Reply, Error>, Problem> {
+    let (client, mut numbered) = (app.client()?, None);
+    if let Some(key) = key {
+        let fingerprint = idempotency::fingerprint(&command);
+        app.idempotency_keys.claim(&client, player, key, &fingerprint).await?;
+        numbered = Some(idempotency::for_key(player, key, &fingerprint));
+    }
+
+    // An operator can issue a token for a name that is not registered, and a trade needs a wallet.
+    let submission = match command {
+        Command::Trade(_) if numbered.is_none() => command.into(),
+        _ => commands::submission(command, numbered),
+    };
+    Ok(client.player(player.as_str())?.submit(submission).await)
 }
 
 #[utoipa::path(
@@ -124,17 +127,17 @@ async fn submit_each(
 ) -> Result<Response, Problem> {
     let client = app.client()?;
     let player = app.require_player(&headers).await?;
-    let rules = client.ruleset();
+    let rules = client.rules();
     let fields = fields(body.remove(FIELDS))?;
     let arguments = arguments(verb, body, false)?;
     let commands = fields.into_iter().map(|field| commands::parse(verb, field, &arguments, &rules));
     let commands = commands.collect::<Result<Vec<_>, _>>()?;
     app.charge_commands(player, commands.len())?;
     if let Some(key) = &key {
-        app.idempotency_keys.claim(&client, player, key, &idempotency::all_as_requested(&commands)).await?;
+        app.idempotency_keys.claim(&client, player, key, &idempotency::fingerprint_all(&commands)).await?;
     }
     let answers = commands::submit_each(&client, player, commands, key.as_deref()).await?;
-    let receipts: Vec<_> = answers.iter().flat_map(|answer| answer.receipts.iter().copied()).collect();
+    let receipts: Vec<_> = answers.iter().flat_map(commands::receipts).copied().collect();
     Ok(session.attach(no_store(StatusCode::OK, &api_json::Each::new(&answers, &rules)), &receipts))
 }
 
@@ -191,7 +194,7 @@ impl Modify for Verbs {
 fn describe_body(verb: Verb, argument: Argument, document: &mut OpenApi) -> RequestBody {
     let required = if argument.is_required() { Required::True } else { Required::False };
     let mut body = argument.schema();
-    if verb == Verb::Buy {
+    if verb.arguments().contains(&Arguments::VERSION) {
         let about = "The version of the field that the buyer saw. At any other, nothing is bought: `field_changed`.";
         let version = ObjectBuilder::new().schema_type(SchemaType::Array(vec![Type::Integer, Type::Null]));
         let version = version.minimum(Some(0)).maximum(Some(u32::MAX)).description(Some(about));

@@ -32,8 +32,7 @@ pub async fn field(
 ) -> Result<Response, Problem> {
     let client = app.client()?;
     let query = client::Read::Field(field);
-    let read =
-        session.read_with(&app, &client, query, read.consistency()?, |asked| client.field_with(field, asked)).await?;
+    let read = session.read_with(&app, &client, query, read.consistency()?, |asked| client.field(field, asked)).await?;
     let answer = no_store(StatusCode::OK, &api_json::FieldAnswer::new(&read, &client.rules()));
     Ok(session.attach(answer, &[read.receipt]))
 }

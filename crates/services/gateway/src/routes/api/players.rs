@@ -162,7 +162,7 @@ pub async fn player(
     let client = app.fan_out_client(level)?;
     app.charge(peer, FAN_OUT_COST)?;
     let read_as = async |player: PlayerName| {
-        let summary = |asked| client.player_summary_with(player.as_str(), asked);
+        let summary = |asked| client.player_summary(player.as_str(), asked);
         session.read_with(&app, &client, client::Read::Player(player), consistency.clone(), summary).await
     };
     let typed = parse_name(&name)?;

@@ -9,7 +9,7 @@ use crate::state::AppState;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use client::{ActionError, Player, ProgressReport};
+use client::{Error, Player, ProgressReport};
 use std::sync::Arc;
 
 /// The caller's level, daily orders, camps and blocked names.
@@ -19,7 +19,7 @@ use std::sync::Arc;
 )]
 pub async fn progress(State(app): State<Arc<AppState>>, headers: HeaderMap) -> Result<Response, Problem> {
     let player = app.client()?.player(app.require_player(&headers).await?.as_str())?;
-    respond(&app, player.progress().await.map_err(ActionError::from))
+    respond(&app, player.progress().await)
 }
 
 /// Collect the pay for a finished order.
@@ -73,7 +73,7 @@ async fn charged_player(app: &AppState, headers: &HeaderMap) -> Result<Player, P
     Ok(app.client()?.player(name.as_str())?)
 }
 
-fn respond(app: &AppState, result: Result<ProgressReport, ActionError>) -> Result<Response, Problem> {
+fn respond(app: &AppState, result: Result<ProgressReport, Error>) -> Result<Response, Problem> {
     match result {
         Ok(report) => Ok(no_store(StatusCode::OK, &api_json::ProgressAnswer::new(&report, &app.client()?.rules()))),
         Err(error) => rejected(error),

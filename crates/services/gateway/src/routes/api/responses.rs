@@ -4,7 +4,7 @@ use crate::protocol::problem::{Details, Problem};
 use axum::Json;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use client::{ActionError, Error};
+use client::Error;
 use serde::Serialize;
 use utoipa::IntoResponses;
 use world::action::ActionRejection;
@@ -204,9 +204,9 @@ pub fn refused(error: Error, refusal: impl FnOnce(&Error) -> api_json::Refusal) 
 }
 
 /// The response to a failed action: 409 if the world rejected it, and otherwise a problem.
-pub fn rejected(error: ActionError) -> Result<Response, Problem> {
+pub fn rejected(error: Error) -> Result<Response, Problem> {
     match error {
-        ActionError::Rejected(rejection, receipt) if rejection != ActionRejection::KeyReused => {
+        Error::ActionRejected(rejection, receipt) if rejection != ActionRejection::KeyReused => {
             Ok(no_store(StatusCode::CONFLICT, &api_json::Refusal::of_action(rejection, receipt.as_ref())))
         }
         other => Err(other.into()),

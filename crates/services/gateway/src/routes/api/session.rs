@@ -8,7 +8,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue};
 use axum::response::Response;
-use client::{Client, Consistency, Detailed, ReadError, ReadOptions};
+use client::{Client, Consistency, Error, ReadOptions};
 use wire::{Level, Receipt, Session};
 
 /// The header's name, in requests and responses.
@@ -36,14 +36,14 @@ impl<S: Send + Sync> FromRequestParts<S> for ClientSession {
 
 impl ClientSession {
     /// Like [`ClientSession::read`], for a read that may be under its own SLA or its shard's.
-    pub async fn read_with<T: HasReceipts, F: Future<Output = Result<Detailed<T>, ReadError>>>(
+    pub async fn read_with<T: HasReceipts, F: Future<Output = Result<T, Error>>>(
         &self,
         app: &AppState,
         client: &Client,
         query: client::Read,
         consistency: Consistency,
         read: impl Fn(Consistency) -> F,
-    ) -> Result<Detailed<T>, ReadError> {
+    ) -> Result<T, Error> {
         match consistency {
             Consistency::Options(options) if options.level.is_some() => {
                 self.read(client, query, options, |options| read(options.into())).await

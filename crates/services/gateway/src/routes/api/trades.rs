@@ -1,15 +1,15 @@
 //! `/v1/trades`: offers, accepts, declines and lists trades between players.
 
+use super::commands::submit_once;
 use super::extract::{Body, IdempotencyKey, PathParam};
 use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
 use super::session::ClientSession;
-use crate::cluster::idempotency;
+use crate::cluster::commands::receipts;
 use crate::protocol::problem::{Details, Problem};
 use crate::state::AppState;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use client::Error;
 use serde::Deserialize;
 use std::sync::Arc;
 use utoipa::ToSchema;
@@ -157,20 +157,12 @@ async fn bargain(
         return Ok(no_store(StatusCode::CONFLICT, &refusal));
     }
     app.charge_commands(player, TRADE_COST)?;
-    if let Some(key) = key {
-        app.idempotency_keys.claim(&client, player, key, &wanted).await?;
-    }
-    let numbered = key.map(|key| idempotency::for_key(player, key, &wanted));
-    let who = client.player(player.as_str())?;
-    match who.bargain(wanted.clone(), numbered).await {
-        Ok(traded) => {
-            let status = if matches!(wanted, Bargain::Offer { .. }) { StatusCode::CREATED } else { StatusCode::OK };
-            Ok(session.attach(no_store(status, &api_json::TradeAnswer::new(&wanted, &traded)), &traded.receipts))
-        }
-        Err(error) => {
-            let receipt = if let Error::Rejected(_, receipt) = &error { Some(*receipt) } else { None };
-            let response = refused(error, |error| api_json::Refusal::of_trade(error, &client.rules()));
-            Ok(session.attach(response, receipt.as_slice()))
-        }
-    }
+
+    let result = submit_once(app, player, key, wanted.clone().into()).await?;
+    let status = if matches!(wanted, Bargain::Offer { .. }) { StatusCode::CREATED } else { StatusCode::OK };
+    let response = match &result {
+        Ok(reply) => no_store(status, &api_json::TradeAnswer::new(&wanted, reply)?),
+        Err(error) => refused(error.clone(), |error| api_json::Refusal::of_trade(error, &client.rules())),
+    };
+    Ok(session.attach(response, receipts(&result)))
 }

@@ -64,7 +64,7 @@ pub async fn view(
     let consistency = reads::consistency(level(read.as_deref())?, sla.as_deref())?;
     app.charge_area(peer, rect)?;
     let read = session
-        .read_with(&app, &client, client::Read::View(rect), consistency, |asked| client.view_with(rect, asked))
+        .read_with(&app, &client, client::Read::View(rect), consistency, |asked| client.view(rect, asked))
         .await?;
     let answer = no_store(StatusCode::OK, &api_json::ViewAnswer::new(rect, &read, &client.rules()));
     Ok(session.attach(answer, &read.receipts))

@@ -18,7 +18,7 @@ use std::sync::Arc;
 )]
 pub async fn rules(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
     let client = app.client()?;
-    Ok(no_store(StatusCode::OK, &api_json::RulesAnswer::new(&client.ruleset())))
+    Ok(no_store(StatusCode::OK, &api_json::RulesAnswer::new(&client.rules())))
 }
 
 /// Nodes and shards, as of half a second ago.

@@ -1,29 +1,27 @@
 //! Submits the commands of one WebSocket message, and passes their answers back to the session.
 
 use super::events::{Completion, Events};
-use crate::cluster::idempotency;
+use crate::cluster::{commands, idempotency};
 use crate::protocol::messages::{FromGateway, Outcome};
 use crate::state::AppState;
-use client::{Answered, Detailed, Error, Given, Player};
+use client::{Error, Given, Player, Reply, Submission};
 use futures_util::FutureExt;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use wire::{ClientId, RequestNo};
-use world::{Command, Purchase, Ruleset, Verb};
+use world::{Command, RuleBook, Verb};
 
 /// What all commands of a message have in common.
 #[derive(Clone)]
 pub struct CommandBatch {
     pub app: Arc<AppState>,
-    pub rules: Arc<Ruleset>,
+    pub rules: Arc<RuleBook>,
     pub player: Player,
     /// The client that has numbered the commands, and its lowest number without an answer.
     pub client: ClientId,
     pub floor: RequestNo,
     pub is_single: bool,
-    /// Set if that command buys a field at a given version.
-    pub purchase: Option<Purchase>,
 }
 
 impl CommandBatch {
@@ -37,7 +35,7 @@ impl CommandBatch {
         for (nth, (number, command)) in (0..).zip(all) {
             let (batch, id) = (self.clone(), id.wrapping_add(nth));
             // A task of its own would be a large part of what a simple command costs the gateway.
-            match self.player.try_start(command, Some(self.numbered(number))) {
+            match self.player.try_submit(&self.submission(number, command.clone())) {
                 Some(started) => {
                     events.add_request(started.map(move |answer| batch.complete(id, number, &command, answer)));
                 }
@@ -46,8 +44,8 @@ impl CommandBatch {
         }
     }
 
-    fn numbered(&self, number: RequestNo) -> (RequestNo, Given) {
-        (number, Given { client: self.client, floor: self.floor })
+    fn submission(&self, number: RequestNo, command: Command) -> Submission {
+        commands::submission(command, Some((number, Given { client: self.client, floor: self.floor })))
     }
 
     /// Purchases draw on one wallet, so they are submitted in the rounds that the SDK plans.
@@ -57,12 +55,17 @@ impl CommandBatch {
         all: Vec<(RequestNo, Command)>,
         mut answers: Vec<Option<oneshot::Sender<Completion>>>,
     ) {
-        let (numbers, mut commands): (Vec<_>, Vec<_>) = all.into_iter().unzip();
+        let (numbers, mut commands): (Vec<_>, Vec<_>) =
+            all.into_iter().map(|(number, command)| (number, command.into())).unzip();
         for round in self.player.share_out(&mut commands).await {
             let purchase = |nth: usize| {
                 let (id, answer) = (id.wrapping_add(u32::try_from(nth).unwrap_or(u32::MAX)), answers[nth].take()?);
                 // If the client has disconnected, it will retry.
-                Some(self.clone().run(id, numbers[nth], commands[nth]).map(|completion| _ = answer.send(completion)))
+                Some(
+                    self.clone()
+                        .run(id, numbers[nth], commands[nth].command().clone())
+                        .map(|completion| _ = answer.send(completion)),
+                )
             };
             round.into_iter().filter_map(purchase).collect::<JoinSet<()>>().join_all().await;
         }
@@ -72,25 +75,24 @@ impl CommandBatch {
     ///
     /// Below feature level 3 a purchase goes without its version. Gateways of earlier releases ignore that key too, so a page can always
     /// send it.
-    async fn send(&self, number: RequestNo, command: Command) -> Detailed<Answered> {
-        let numbered = Some(self.numbered(number));
-        if let Some(purchase) = self.purchase {
-            let bought = self.player.answer_purchase_detailed(purchase, numbered).await;
-            if !matches!(bought.result, Err(Error::Invalid { .. })) {
-                return bought;
+    async fn send(&self, number: RequestNo, command: &Command) -> Result<Reply, Error> {
+        let unconditional = idempotency::unconditional(command);
+        match self.player.submit(self.submission(number, command.clone())).await {
+            Err(Error::Invalid { .. }) if unconditional != *command => {
+                self.player.submit(self.submission(number, unconditional)).await
             }
+            result => result,
         }
-        self.player.answer_detailed(command, numbered).await
     }
 
     async fn run(self, id: u32, number: RequestNo, command: Command) -> Completion {
-        self.complete(id, number, &command, self.send(number, command).await)
+        self.complete(id, number, &command, self.send(number, &command).await)
     }
 
-    fn complete(&self, id: u32, number: RequestNo, command: &Command, answer: Detailed<Answered>) -> Completion {
-        let Detailed { value: given, cheers, .. } = answer;
+    fn complete(&self, id: u32, number: RequestNo, command: &Command, answer: Result<Reply, Error>) -> Completion {
+        let seen = commands::receipts(&answer).to_vec();
         let answered = |result| FromGateway::Answer { id, number: Some(number.0), result };
-        let answer = match given.result {
+        let answer = match answer {
             result if idempotency::answers_other_command(command, &result) => {
                 self.app.request_numbers.forget_number(self.client, number);
                 let problem = idempotency::number_reused(number).details();
@@ -101,9 +103,11 @@ impl CommandBatch {
                     answered(Outcome::Refused(api_json::Refusal::Invalid { message: problem.sentence() }))
                 }
             }
-            Ok(done) => answered(Outcome::Done(api_json::Done::new(&done, &cheers, &self.rules))),
-            Err(error) => answered(Outcome::Refused(api_json::Refusal::of_command(&error, self.purchase, &self.rules))),
+            result => answered(match result.and_then(|reply| api_json::Done::new(&reply, &self.rules)) {
+                Ok(done) => Outcome::Done(done),
+                Err(error) => Outcome::Refused(api_json::Refusal::of(&error, &self.rules)),
+            }),
         };
-        Completion { answer, seen: given.receipts }
+        Completion { answer, seen }
     }
 }

@@ -8,7 +8,7 @@ use crate::protocol::messages::{FromGateway, Outcome, ReadEvents, ReadField};
 use crate::protocol::problem::Problem;
 use crate::state::AppState;
 use auth::Verified;
-use client::{Client, Player, ReadError, ReadOptions};
+use client::{Client, Player, ReadOptions, Unmet};
 use std::sync::Arc;
 use tokio::sync::OwnedSemaphorePermit;
 use wire::Session;
@@ -35,12 +35,12 @@ pub fn field(
             session: Some(&seen),
             query: client::Read::Field(field),
         };
-        let read = caller.run(consistency, |asked| client.field_with(field, asked)).await;
+        let read = caller.run(consistency, |asked| client.field(field, asked)).await;
         let seen = read.iter().map(|read| read.receipt).collect();
         let result = match read {
             Ok(read) => Outcome::Field(api_json::FieldAnswer::new(&read, &client.rules())),
-            Err(unmet @ ReadError::SlaUnmet { .. }) => return completion(id, Err(unmet.into())),
-            Err(error) => Outcome::Refused(api_json::Refusal::of(&error.into(), &client.rules())),
+            Err(error) if matches!(error.unmet(), Some(Unmet::Sla { .. })) => return completion(id, Err(error.into())),
+            Err(error) => Outcome::Refused(api_json::Refusal::of(&error, &client.rules())),
         };
         Completion { answer: FromGateway::Answer { id, number: None, result }, seen }
     })

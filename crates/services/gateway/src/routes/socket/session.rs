@@ -170,7 +170,7 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
     };
     let player = credential.as_ref().map(Credential::player);
     let client = app.client().map_err(|problem| Close::with(close_code::AGAIN, problem))?;
-    let rules = client.ruleset();
+    let rules = client.rules();
     let welcome = Welcome {
         protocol: PROTOCOL,
         cluster,
@@ -307,7 +307,7 @@ impl Session {
     }
 
     async fn deliver(&mut self, socket: &mut WebSocket, delivery: Delivery) -> Result<(), Close> {
-        let (mut frames, rules) = (delivery.frames, self.client.ruleset());
+        let (mut frames, rules) = (delivery.frames, self.client.rules());
         if rules.version != self.rules {
             self.rules = rules.version;
             frames.push(new_rules(&rules));
@@ -402,15 +402,14 @@ impl Session {
             )));
         }
         let verb = each.r#do.parse().map_err(Problem::bad_request)?;
-        let rules = self.client.ruleset();
+        let rules = self.client.rules();
         let command = |&(x, y): &(u32, u32)| {
             let field = FieldId::new(x, y).map_err(Problem::bad_request)?;
             commands::parse(verb, field, &each.words, &rules)
         };
         let all = each.fields.iter().map(command).collect::<Result<Vec<_>, _>>()?;
         let all: Vec<_> = (0..).zip(all).map(|(nth, command)| (RequestNo(number + nth), command)).collect();
-        let purchase = all.first().and_then(|(_, command)| each.words.purchase(*command));
-        if purchase.is_some() && all.len() > 1 {
+        if each.words.version.is_some() && verb.arguments().contains(&api_json::Arguments::VERSION) && all.len() > 1 {
             return Err(Problem::bad_request("`version` belongs to one field: send a `command` for each"));
         }
         self.app.charge_commands(player.name(), all.len())?;
@@ -423,7 +422,6 @@ impl Session {
             client,
             floor: RequestNo(floor),
             is_single: all.len() == 1,
-            purchase,
         };
         batch.submit(id, all, &mut self.events);
         Ok(())

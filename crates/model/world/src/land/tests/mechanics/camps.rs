@@ -15,7 +15,7 @@ fn valley() -> Valley {
 fn land_needs_a_camp_and_nobody_can_take_the_room_around_it() {
     let mut valley = valley();
     let [camp, kept, open] = [10, 12, 13].map(|x| valley.at(x, 0));
-    assert_eq!(denial(valley.claim("sid", camp)), Denial::NoCamp(camp, name("sid")));
+    assert_eq!(denial(valley.claim("sid", camp)), Rejection::NoCamp { field: camp, player: name("sid") });
     assert_eq!(valley.build("sid", camp, CAMP), Ok(Deed::Built));
     assert_eq!(valley.land.field(camp).owner, Some(name("sid")));
     assert_eq!(
@@ -51,17 +51,17 @@ fn many_names_cannot_take_a_whole_chunk() {
 #[test]
 fn further_camps_cost_more_also_when_they_are_founded_at_once() {
     let (mut valley, sites): (_, Vec<_>) = (valley(), good_corners().take(4).collect());
-    let found = |field| Command::BuildFor { field, building: CAMP, at_most: Acorns(60) };
+    let found = |field| Command::Build { field, building: CAMP, at_most: Some(Acorns(60)) };
     for site in &sites[..3] {
         assert!(matches!(valley.home.apply(valley.now, &name("sid"), &found(*site)), Outcome::UnderWay(_)));
     }
     restart(&mut valley.home);
     valley.complete(Outcome::Agreed);
     assert_eq!((valley.acorns("sid"), valley.progress("sid").camps()), (10, 3));
-    assert_eq!(denial(valley.play("sid", found(sites[3]))), Denial::TooManyCamps(sites[3]));
-    valley.play("sid", Command::Abandon { field: sites[0] }).unwrap();
+    assert_eq!(denial(valley.play("sid", &found(sites[3]))), Rejection::TooManyCamps { field: sites[3] });
+    valley.play("sid", &Command::Abandon { field: sites[0] }).unwrap();
     assert_eq!(valley.progress("sid").camps(), 2);
-    assert_eq!(valley.play("sid", found(sites[3])).unwrap_err().reason(), "too_few_acorns");
+    assert_eq!(valley.play("sid", &found(sites[3])).unwrap_err().reason(), "too_few_acorns");
 }
 
 #[test]
@@ -70,7 +70,10 @@ fn a_camp_cannot_be_built_without_the_wallets_shard() {
     let (camp, field) = (valley.at(0, 0), valley.at(9, 0));
     valley.build("sid", camp, CAMP).unwrap();
     valley.claim("sid", field).unwrap();
-    assert_eq!(valley.play("sid", Command::Build { field, building: CAMP }).unwrap_err().reason(), "costs_more");
+    assert_eq!(
+        valley.play("sid", &Command::Build { field, building: CAMP, at_most: None }).unwrap_err().reason(),
+        "costs_more"
+    );
     assert_eq!(valley.build("sid", field, CAMP).unwrap_err().reason(), "already_built");
     assert_eq!((valley.acorns("sid"), valley.progress("sid").camps()), (100, 1));
 }
@@ -82,7 +85,7 @@ fn a_camp_stays_with_its_owner_and_land_goes_only_to_players_with_a_camp() {
     valley.build("sid", camp, CAMP).unwrap();
     valley.claim("sid", field).unwrap();
     for command in [Command::Offer { field: camp, price: Some(Acorns(1)) }, Command::Abandon { field: camp }] {
-        assert_eq!(denial(valley.play("sid", command)), Denial::CampStays(camp));
+        assert_eq!(denial(valley.play("sid", &command)), Rejection::CampStays { field: camp });
     }
     let taken = act(&mut valley.land, "ticket", Action::Keyed(KeyedCommand::Take(camp, None)));
     assert_eq!(taken.outcome, Err(ActionRejection::CampStays(camp)));
@@ -92,11 +95,14 @@ fn a_camp_stays_with_its_owner_and_land_goes_only_to_players_with_a_camp() {
             .bargain("sid", &Bargain::Offer { with: name("scrat"), gives, wants: Goods::default(), for_ms: 9_000 })?;
         valley.bargain("scrat", &Bargain::Accept(offer.offer.id)).map(|trade| trade.state)
     };
-    assert_eq!(denial(give(&mut valley, field)), Denial::NoCamp(field, name("scrat")));
-    valley.play("sid", Command::Offer { field, price: Some(Acorns::ZERO) }).unwrap();
-    assert_eq!(denial(valley.play("scrat", Command::Buy { field, at_most: Acorns::ZERO })).reason(), "no_camp");
+    assert_eq!(denial(give(&mut valley, field)), Rejection::NoCamp { field, player: name("scrat") });
+    valley.play("sid", &Command::Offer { field, price: Some(Acorns::ZERO) }).unwrap();
+    assert_eq!(
+        denial(valley.play("scrat", &Command::Buy { field, at_most: Acorns::ZERO, version: None })).reason(),
+        "no_camp"
+    );
     valley.build("scrat", valley.at(20, 0), CAMP).unwrap();
-    assert_eq!(denial(give(&mut valley, camp)), Denial::CampStays(camp));
+    assert_eq!(denial(give(&mut valley, camp)), Rejection::CampStays { field: camp });
     assert_eq!(give(&mut valley, field), Ok(TradeState::Done));
 }
 
@@ -108,19 +114,22 @@ fn starting_acorns_pay_for_buildings_but_cannot_be_given_away() {
     let (own, field) = (valley.at(0, 0), valley.at(1, 0));
     valley.claim("sid", own).unwrap();
     valley.claim("scrat", field).unwrap();
-    valley.play("scrat", Command::Offer { field, price: Some(Acorns(12)) }).unwrap();
+    valley.play("scrat", &Command::Offer { field, price: Some(Acorns(12)) }).unwrap();
     let give = |valley: &mut Valley, acorns| {
         let gives = Goods { fields: Vec::new(), acorns: Acorns(acorns) };
         let offer = valley
             .bargain("sid", &Bargain::Offer { with: name("scrat"), gives, wants: Goods::default(), for_ms: 9_000 })?;
         valley.bargain("scrat", &Bargain::Accept(offer.offer.id)).map(|trade| trade.state)
     };
-    valley.play("sid", Command::Offer { field: own, price: Some(Acorns(200)) }).unwrap();
-    let dear = valley.play("manny", Command::Buy { field: own, at_most: Acorns(200) });
-    assert_eq!(denial(dear), Denial::StartingAcorns(name("manny"), Acorns(200)));
+    valley.play("sid", &Command::Offer { field: own, price: Some(Acorns(200)) }).unwrap();
+    let dear = valley.play("manny", &Command::Buy { field: own, at_most: Acorns(200), version: None });
+    assert_eq!(denial(dear), Rejection::StartingAcorns { player: name("manny"), needs: Acorns(200) });
     valley.grow("sid", own, MOSS);
-    assert_eq!(denial(give(&mut valley, 12)), Denial::StartingAcorns(name("sid"), Acorns(12)));
-    assert_eq!(denial(valley.play("sid", Command::Buy { field, at_most: Acorns(100) })).reason(), "starting_acorns");
+    assert_eq!(denial(give(&mut valley, 12)), Rejection::StartingAcorns { player: name("sid"), needs: Acorns(12) });
+    assert_eq!(
+        denial(valley.play("sid", &Command::Buy { field, at_most: Acorns(100), version: None })).reason(),
+        "starting_acorns"
+    );
     assert_eq!(give(&mut valley, 11), Ok(TradeState::Done));
     assert_eq!(
         (valley.build("sid", own, BARN), valley.acorns("sid"), valley.acorns("scrat")),

@@ -18,7 +18,7 @@ fn an_aura_reaches_its_radius_within_the_chunk_and_each_kind_counts_once() {
     let harvests =
         [("manny", between), ("scrat", near), ("scrat", far)].map(|(player, field)| valley.grow(player, field, MOSS));
     assert_eq!(harvests, [22, 22, 11]);
-    valley.play("sid", Command::Abandon { field: second }).unwrap();
+    valley.play("sid", &Command::Abandon { field: second }).unwrap();
     assert_eq!(valley.grow("scrat", near, MOSS), 11);
 }
 
@@ -44,8 +44,8 @@ fn one_neighbour_tends_a_crop_and_is_paid_when_it_is_harvested() {
     let mut valley = Valley::new(&ruleset(&[], "[helping]\ntending = 20\npays = 10"));
     let field = valley.at(0, 0);
     valley.claim("sid", field).unwrap();
-    valley.play("sid", Command::Plant { field, crop: MOSS }).unwrap();
-    let tend = |valley: &mut Valley, player| valley.play(player, Command::Tend { field }).map_err(|why| why.reason());
+    valley.play("sid", &Command::Plant { field, crop: MOSS }).unwrap();
+    let tend = |valley: &mut Valley, player| valley.play(player, &Command::Tend { field }).map_err(|why| why.reason());
     assert_eq!(tend(&mut valley, "scrat"), Err("not_owner"), "scrat has no land in the chunk");
     for (x, player) in [(1, "scrat"), (2, "manny")] {
         valley.claim(player, valley.at(x, 0)).unwrap();
@@ -56,7 +56,7 @@ fn one_neighbour_tends_a_crop_and_is_paid_when_it_is_harvested() {
     assert_eq!([tend(&mut valley, "scrat"), tend(&mut valley, "manny")], [Err("already_tended"); 2]);
     assert_eq!((tend(&mut valley, "sid"), valley.acorns("scrat")), (Ok(Deed::Tended), 100));
     valley.now = valley.now.plus(4_000);
-    valley.play("sid", Command::Harvest { field }).unwrap();
+    valley.play("sid", &Command::Harvest { field }).unwrap();
     assert_eq!([valley.acorns("sid"), valley.acorns("scrat")], [111, 102]);
     valley.grow("sid", field, MOSS);
     assert_eq!(valley.acorns("scrat"), 102, "the next crop had no helper");
@@ -68,6 +68,6 @@ fn nobody_helps_in_a_world_without_helping() {
     let field = valley.at(0, 0);
     valley.claim("sid", field).unwrap();
     valley.claim("scrat", valley.at(1, 0)).unwrap();
-    valley.play("sid", Command::Plant { field, crop: MOSS }).unwrap();
-    assert_eq!(valley.play("scrat", Command::Tend { field }).unwrap_err().reason(), "not_owner");
+    valley.play("sid", &Command::Plant { field, crop: MOSS }).unwrap();
+    assert_eq!(valley.play("scrat", &Command::Tend { field }).unwrap_err().reason(), "not_owner");
 }

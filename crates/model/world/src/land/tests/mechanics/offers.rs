@@ -58,7 +58,7 @@ fn a_block_declines_open_offers_and_refuses_further_ones() {
     }
     valley.act("sid", OwnAction::Block(name("scrat"))).unwrap();
     restart(&mut valley.home);
-    assert_eq!(denial(offer(&mut valley, "scrat", "sid")), Denial::Blocked(name("sid")));
+    assert_eq!(denial(offer(&mut valley, "scrat", "sid")), Rejection::Blocked { player: name("sid") });
     assert_eq!(["sid", "scrat", "manny"].map(|player| open(&valley, player)), [1, 0, 1]);
     valley.act("sid", OwnAction::Unblock(name("scrat"))).unwrap();
     assert!(offer(&mut valley, "scrat", "sid").is_ok());

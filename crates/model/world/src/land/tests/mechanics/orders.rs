@@ -39,7 +39,7 @@ fn valley() -> (Valley, FieldId) {
 
 /// Sid's order for moss on snow.
 fn order(valley: &Valley) -> DailyOrder {
-    valley.progress("sid").orders(&valley.home.ruleset().mechanics, &name("sid"), valley.now)[0]
+    valley.progress("sid").orders(&valley.home.rules().mechanics, &name("sid"), valley.now)[0]
 }
 
 #[test]
@@ -89,8 +89,8 @@ fn harvests_that_wait_behind_a_payment_survive_a_restart() {
 #[test]
 fn a_building_waits_for_its_level() {
     let (mut valley, snow) = valley();
-    assert_eq!(denial(valley.build("sid", snow, SHRINE)), Denial::Locked(name("sid"), 2));
-    let unpaid = valley.play("sid", Command::Build { field: snow, building: SHRINE });
+    assert_eq!(denial(valley.build("sid", snow, SHRINE)), Rejection::Locked { player: name("sid"), level: 2 });
+    let unpaid = valley.play("sid", &Command::Build { field: snow, building: SHRINE, at_most: None });
     assert_eq!(unpaid.unwrap_err().reason(), "costs_more");
     for _ in 0..3 {
         valley.grow("sid", snow, MOSS);
@@ -100,7 +100,7 @@ fn a_building_waits_for_its_level() {
 
 #[test]
 fn the_orders_of_the_default_world_differ_in_crop_and_terrain_and_vary_by_day() {
-    let (mechanics, mut seen) = (WorldSpec::ice_age().rules.mechanics, BTreeSet::new());
+    let (mechanics, mut seen) = (World::ice_age().rules.mechanics, BTreeSet::new());
     for day in 0..100 {
         let orders = Progress::default().orders(&mechanics, &name("sid"), Millis(day * DAY_MS));
         let (crops, terrains): (BTreeSet<_>, BTreeSet<_>) = orders.iter().map(|it| (it.crop, it.terrain)).unzip();

@@ -3,7 +3,7 @@
 use super::camps::{CAMP, CAMPS};
 use super::*;
 
-fn lapsing(tables: &str) -> Ruleset {
+fn lapsing(tables: &str) -> RuleBook {
     ruleset(&[("max_price = 5000", "max_price = 5000\nlapses_after = '2d'")], tables)
 }
 

@@ -1,7 +1,7 @@
 //! Nobody pays for goods that are no longer what was offered.
 
 use super::*;
-use crate::{BuildingId, Purchase};
+use crate::BuildingId;
 
 const BARN: BuildingId = BuildingId(0);
 /// By then the moss that was sown at time 0 is ripe.
@@ -14,19 +14,24 @@ impl Fair {
         fair.land.raise(level);
         fair.home.raise(level);
         for (player, field) in [("scrat", fair.fields[0]), ("sid", fair.fields[2])] {
-            fair.farm(0, player, Command::Plant { field, crop: MOSS });
-            fair.farm(0, player, Command::Build { field, building: BARN });
+            fair.farm(0, player, &Command::Plant { field, crop: MOSS });
+            fair.farm(0, player, &Command::Build { field, building: BARN, at_most: None });
         }
         fair
     }
 
-    fn farm(&mut self, now: u64, player: &str, command: Command) {
-        done(self.land.apply(Millis(now), &name(player), &command));
+    fn farm(&mut self, now: u64, player: &str, command: &Command) {
+        done(self.land.apply(Millis(now), &name(player), command));
     }
 
     fn sell(&mut self, field: FieldId, seller: &str, buyer: &str) {
-        self.farm(0, seller, Command::Offer { field, price: Some(Acorns::ZERO) });
-        self.home.apply_for(ASKER, Millis(10), &name(buyer), &Command::Buy { field, at_most: Acorns::ZERO });
+        self.farm(0, seller, &Command::Offer { field, price: Some(Acorns::ZERO) });
+        self.home.apply_for(
+            ASKER,
+            Millis(10),
+            &name(buyer),
+            &Command::Buy { field, at_most: Acorns::ZERO, version: None },
+        );
         done(self.complete_all().expect("an outcome"));
     }
 
@@ -50,13 +55,13 @@ impl Fair {
 /// What the owner of a field can do to make it worth less, or to pass it through other hands.
 const LOSSES: [fn(&mut Fair, &str, FieldId); 4] = [
     |fair, owner, field| {
-        fair.farm(0, owner, Command::Abandon { field });
+        fair.farm(0, owner, &Command::Abandon { field });
         claim(&mut fair.land, owner, field);
     },
-    |fair, owner, field| fair.farm(RIPE, owner, Command::Harvest { field }),
+    |fair, owner, field| fair.farm(RIPE, owner, &Command::Harvest { field }),
     |fair, owner, field| {
-        fair.farm(RIPE, owner, Command::Harvest { field });
-        fair.farm(RIPE, owner, Command::Plant { field, crop: MOSS });
+        fair.farm(RIPE, owner, &Command::Harvest { field });
+        fair.farm(RIPE, owner, &Command::Plant { field, crop: MOSS });
     },
     |fair, owner, field| {
         let other = if owner == "sid" { "scrat" } else { "sid" };
@@ -109,11 +114,11 @@ fn an_offer_survives_whatever_only_adds_to_its_fields() {
     let mut fair = Fair::at(FeatureLevel::THIRD);
     let id = fair.offer(fair.goods(&[0, 1], 0), fair.goods(&[2], 5));
     let [grown, bare, wanted] = [0, 1, 2].map(|nth| fair.fields[nth]);
-    fair.farm(1, "scrat", Command::Tend { field: grown });
-    fair.farm(1, "scrat", Command::Offer { field: bare, price: Some(Acorns(9)) });
-    fair.farm(1, "scrat", Command::Offer { field: bare, price: None });
-    fair.farm(1, "scrat", Command::Plant { field: bare, crop: MOSS });
-    fair.farm(1, "sid", Command::Build { field: wanted, building: BuildingId(1) });
+    fair.farm(1, "scrat", &Command::Tend { field: grown });
+    fair.farm(1, "scrat", &Command::Offer { field: bare, price: Some(Acorns(9)) });
+    fair.farm(1, "scrat", &Command::Offer { field: bare, price: None });
+    fair.farm(1, "scrat", &Command::Plant { field: bare, crop: MOSS });
+    fair.farm(1, "sid", &Command::Build { field: wanted, building: BuildingId(1), at_most: None });
     fair.offer(fair.goods(&[0, 1], 0), fair.goods(&[], 9));
     fair.restart();
     assert!(is_done(&fair.accept(id)));
@@ -123,7 +128,7 @@ fn an_offer_survives_whatever_only_adds_to_its_fields() {
 fn an_offer_of_a_field_that_is_gone_ends_for_both_players() {
     let mut fair = Fair::at(FeatureLevel::THIRD);
     let (id, field) = (fair.offer(fair.goods(&[0], 0), fair.goods(&[], 5)), fair.fields[0]);
-    fair.farm(0, "scrat", Command::Abandon { field });
+    fair.farm(0, "scrat", &Command::Abandon { field });
     assert_eq!(fair.accept(id), Outcome::Rejected(Rejection::NotOwner { field, owner: None }));
     assert_eq!([fair.states("scrat", 12), fair.states("sid", 12)], [[TradeState::Expired]; 2]);
 }
@@ -133,12 +138,17 @@ fn a_field_that_is_offered_before_it_is_owned_must_arrive_as_it_was() {
     for is_stripped in [false, true] {
         let mut fair = Fair::at(FeatureLevel::THIRD);
         let field = fair.fields[2];
-        fair.farm(0, "sid", Command::Offer { field, price: Some(Acorns::ZERO) });
+        fair.farm(0, "sid", &Command::Offer { field, price: Some(Acorns::ZERO) });
         let id = fair.offer(fair.goods(&[2], 0), fair.goods(&[], 5));
         if is_stripped {
-            fair.farm(RIPE, "sid", Command::Harvest { field });
+            fair.farm(RIPE, "sid", &Command::Harvest { field });
         }
-        fair.home.apply_for(ASKER, Millis(10), &name("scrat"), &Command::Buy { field, at_most: Acorns::ZERO });
+        fair.home.apply_for(
+            ASKER,
+            Millis(10),
+            &name("scrat"),
+            &Command::Buy { field, at_most: Acorns::ZERO, version: None },
+        );
         fair.complete_all();
         assert_eq!(is_done(&fair.accept(id)), !is_stripped);
     }
@@ -155,7 +165,7 @@ fn an_appraisal_of_several_chunks_survives_restarts_and_repeated_errands() {
     fair.begin("scrat", &Bargain::Offer { with: name("sid"), gives, wants, for_ms: 60_000 });
     let first = fair.home.errands_after(None).find(|errand| errand.chore.chunk() == Some(near.chunk())).unwrap();
     let report = fair.run(&first);
-    fair.farm(RIPE, "scrat", Command::Harvest { field: near });
+    fair.farm(RIPE, "scrat", &Command::Harvest { field: near });
     fair.restart();
     assert_eq!(fair.run(&first), report, "the version is the one that was found first");
     fair.complete(&first);
@@ -183,21 +193,20 @@ fn a_purchase_takes_place_only_at_the_version_that_it_names() {
     let mut fair = Fair::at(FeatureLevel::THIRD);
     let field = fair.fields[0];
     let buy = |fair: &mut Fair, at_most, version| {
-        let purchase = Purchase::new(field, Acorns(at_most), version);
-        fair.home.purchase(ASKER, Millis(10), name("sid"), purchase);
+        let purchase = Command::Buy { field, at_most: Acorns(at_most), version: Some(version) };
+        fair.home.apply_for(ASKER, Millis(10), &name("sid"), &purchase);
         match fair.complete_all().expect("an outcome") {
-            Outcome::Rejected(why) if purchase.is_outdated(&why) => "outdated",
-            Outcome::Rejected(why) => why.reason(),
+            Outcome::Rejected(why) => why.upgraded(Some(&purchase)).reason(),
             outcome => done(outcome).0.word(),
         }
     };
-    fair.farm(0, "scrat", Command::Offer { field, price: Some(Acorns(130)) });
+    fair.farm(0, "scrat", &Command::Offer { field, price: Some(Acorns(130)) });
     let dear = fair.land.field(field).version;
     assert_eq!([buy(&mut fair, 129, dear), buy(&mut fair, 130, dear)], ["costs_more", "too_few_acorns"]);
-    fair.farm(0, "scrat", Command::Offer { field, price: Some(Acorns(30)) });
+    fair.farm(0, "scrat", &Command::Offer { field, price: Some(Acorns(30)) });
     let seen = fair.land.field(field).version;
-    fair.farm(RIPE, "scrat", Command::Harvest { field });
-    assert_eq!([buy(&mut fair, 30, seen), buy(&mut fair, 500, seen)], ["outdated"; 2]);
+    fair.farm(RIPE, "scrat", &Command::Harvest { field });
+    assert_eq!([buy(&mut fair, 30, seen), buy(&mut fair, 500, seen)], ["field_changed"; 2]);
     assert_eq!(fair.now(), ("SSss".to_owned(), [100, 100]));
     assert_eq!(buy(&mut fair, 30, seen + 1), "bought");
 }

@@ -1,0 +1,157 @@
+//! The envelope of every write. It says where the write goes and what it needs, so that the engine need not know what it is.
+
+use crate::accounts::ActionCall;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use world::action::ActionRequest;
+use world::{Bucket, Cheer, ChunkId, Command, FeatureLevel, Millis, Outcome, PlayerName, WorldSeed};
+
+/// Identifies one SDK instance, not a player: 128 random bits.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct ClientId(pub u128);
+
+impl fmt::Debug for ClientId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "client {:08x}", self.0 >> 96)
+    }
+}
+
+/// The number of a command. Each client counts its own, from 1.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct RequestNo(pub u64);
+
+/// A command's idempotency key, deadline and player.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Ticket {
+    /// The client that sends it.
+    pub client: ClientId,
+    /// The command's number; a retry keeps it.
+    pub number: RequestNo,
+    /// The client's lowest number that still has no answer. Answers below it may be forgotten, and commands below it
+    /// are refused.
+    pub floor: RequestNo,
+    /// A time on the log's clock: from then on the command is `Expired` and never applied.
+    pub deadline: Millis,
+    /// The player who acts.
+    pub player: PlayerName,
+}
+
+/// A write, from the client to the log. The variants differ in why a retry takes effect only once.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Envelope {
+    /// The shard's request table remembers the ticket.
+    Command(Ticket, Command),
+    /// The journal remembers the key, unless the action is idempotent by itself.
+    Action(Box<ActionCall>),
+    /// An element of a grow-only set. Any node accepts it into its outbox.
+    Cheer(Cheer),
+}
+
+impl Envelope {
+    /// A command whose ticket the client has yet to fill in.
+    pub fn unnumbered(player: PlayerName, command: Command) -> Self {
+        let (number, floor, deadline) = Default::default();
+        Self::Command(Ticket { client: ClientId(0), number, floor, deadline, player }, command)
+    }
+
+    /// The ticket of a numbered write.
+    #[inline]
+    pub fn ticket(&self) -> Option<&Ticket> {
+        if let Self::Command(ticket, _) = self { Some(ticket) } else { None }
+    }
+
+    /// The same, for the client that numbers and dates the write.
+    #[inline]
+    pub fn ticket_mut(&mut self) -> Option<&mut Ticket> {
+        if let Self::Command(ticket, _) = self { Some(ticket) } else { None }
+    }
+
+    /// The player's command, if this is one.
+    #[inline]
+    pub fn command(&self) -> Option<&Command> {
+        if let Self::Command(_, command) = self { Some(command) } else { None }
+    }
+
+    /// The bucket whose shard decides the write.
+    #[inline]
+    pub fn bucket(&self, seed: WorldSeed) -> Bucket {
+        match self {
+            Self::Command(ticket, command) => match command.chunk() {
+                Some(chunk) => Bucket::of_chunk(seed, chunk),
+                None => Bucket::of_player(seed, &ticket.player),
+            },
+            Self::Action(call) => call.request.action.bucket(seed),
+            Self::Cheer(cheer) => Bucket::of_chunk(seed, cheer.field.chunk()),
+        }
+    }
+
+    /// The chunk that must be in memory when the write is applied.
+    #[inline]
+    pub fn chunk(&self) -> Option<ChunkId> {
+        match self {
+            Self::Command(_, command) => command.chunk(),
+            Self::Action(call) => call.request.action.chunk(),
+            Self::Cheer(cheer) => Some(cheer.field.chunk()),
+        }
+    }
+
+    /// Whether only the shard's leader accepts the write.
+    #[inline]
+    pub fn needs_leader(&self) -> bool {
+        !matches!(self, Self::Cheer(_))
+    }
+
+    /// Whether even an overloaded node must admit the write. A ban must get through to a node that the banned player overloads.
+    #[inline]
+    pub fn is_urgent(&self) -> bool {
+        matches!(self, Self::Action(call) if call.is_moderation())
+    }
+
+    /// The lowest feature level that has the write.
+    #[inline]
+    pub fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Command(_, command) => command.since(),
+            Self::Action(_) | Self::Cheer(_) => FeatureLevel::THIRD,
+        }
+    }
+
+    /// Why the write must not enter a log, whatever the state is.
+    pub fn defect(&self) -> Option<String> {
+        match self {
+            Self::Command(_, command) => command.defect(),
+            Self::Action(call) => call.request.check().err().map(|invalid| invalid.to_string()),
+            Self::Cheer(_) => None,
+        }
+    }
+
+    /// Brings the write's outcome, which a shard of any feature level may have decided, into the current form.
+    #[inline]
+    pub fn upgrade(&self, outcome: &mut Outcome) {
+        if let Outcome::Rejected(rejection) = outcome {
+            *rejection = rejection.upgraded(self.command());
+        }
+    }
+
+    /// The labels of players' writes in metrics.
+    pub fn labels() -> impl Iterator<Item = &'static str> {
+        std::iter::once("cheer").chain(Command::labels())
+    }
+
+    /// The write's index in [`Envelope::labels`]; `None` for an action.
+    pub fn label(&self) -> Option<usize> {
+        match self {
+            Self::Command(_, command) => Some(1 + command.label()),
+            Self::Action(_) => None,
+            Self::Cheer(_) => Some(0),
+        }
+    }
+}
+
+impl From<ActionRequest> for Envelope {
+    fn from(request: ActionRequest) -> Self {
+        Self::Action(Box::new(ActionCall { request, token: Vec::new() }))
+    }
+}

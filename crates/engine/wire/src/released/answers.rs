@@ -1,0 +1,59 @@
+//! Answers for the clients of earlier feature levels.
+
+use crate::history::{HistoryAnswer, HistoryQuery, HistoryReply};
+use crate::{Answer, AnswerBody, CheerCounts, Refusal};
+use world::{EventKind, FeatureLevel};
+
+impl Answer {
+    /// Whether a client of this feature level can decode the answer.
+    pub fn is_readable_at(&self, level: FeatureLevel) -> bool {
+        self.body.since() <= level && (self.cheers.is_empty() || level >= FeatureLevel::THIRD)
+    }
+
+    /// The nearest answer that a client of this feature level can decode, or else a refusal that names the version that can.
+    #[must_use]
+    pub fn for_level(self, level: FeatureLevel) -> Self {
+        let body = match self.body {
+            body if body.since() <= level => body,
+            AnswerBody::Applied { outcome, receipt } => {
+                AnswerBody::Applied { outcome: outcome.for_level(level), receipt }
+            }
+            AnswerBody::Settled { outcome, receipts } => {
+                AnswerBody::Settled { outcome: outcome.for_level(level), receipts }
+            }
+            AnswerBody::Refused(Refusal::LeaseExpired) => AnswerBody::Refused(Refusal::NotLeader { leader: None }),
+            AnswerBody::Refused(Refusal::BeingTraded) => {
+                AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: 50 })
+            }
+            AnswerBody::History(mut answer) => {
+                remove_later_events(&mut answer, level);
+                AnswerBody::History(answer)
+            }
+            body => body,
+        };
+
+        if body.since() > level {
+            let reason =
+                format!("your program does not read the answer: use version {} or later", body.since().first_version());
+            return Self::new(self.id, AnswerBody::Refused(Refusal::Invalid { reason }));
+        }
+        Self { id: self.id, body, cheers: if level >= FeatureLevel::THIRD { self.cheers } else { CheerCounts::NONE } }
+    }
+}
+
+fn remove_later_events(answer: &mut HistoryAnswer, level: FeatureLevel) {
+    match answer {
+        // The page keeps its `next`, so the client's cursor advances past them.
+        HistoryAnswer::Reply(HistoryReply::Events(page)) => page.events.retain(|it| it.event.kind.since() <= level),
+        HistoryAnswer::Reply(HistoryReply::Ranking(_) | HistoryReply::Failed(_)) => {}
+        HistoryAnswer::Calls(calls) => {
+            for (_, call) in calls {
+                let HistoryQuery::Events(query) = &mut call.query else { continue };
+                // An older service has no such events. An empty list would select all kinds, whereas gaps pass every filter anyway.
+                for kind in query.filter.kinds.iter_mut().filter(|kind| kind.since() > level) {
+                    *kind = EventKind::Gap;
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! The five released encodings of an [`Envelope`]. They lose nothing, so every level uses them, and a new command needs no new one.
+#![expect(missing_docs, reason = "the model's types describe the fields")]
+
+use crate::accounts::ActionCall;
+use crate::{ClientId, Envelope, RequestBody, RequestNo, Ticket, codec};
+use bytes::Bytes;
+use placement::ShardId;
+use primitives::splice;
+use primitives::splice::Variants;
+use serde::{Deserialize, Serialize};
+use world::action::ActionRequest;
+use world::released::Purchase;
+use world::{Bargain, Cheer, Command, Millis, PlayerName};
+
+/// A ticket and a command in one array.
+#[derive(Serialize, Deserialize)]
+#[serde(rename = "Envelope")]
+pub struct FlatCommand {
+    client: ClientId,
+    number: RequestNo,
+    floor: RequestNo,
+    deadline: Millis,
+    player: PlayerName,
+    command: Command,
+}
+
+impl FlatCommand {
+    #[inline]
+    fn new(Ticket { client, number, floor, deadline, player }: Ticket, command: &Command) -> Self {
+        Self { client, number, floor, deadline, player, command: command.clone() }
+    }
+}
+
+impl From<FlatCommand> for Envelope {
+    #[inline]
+    fn from(FlatCommand { client, number, floor, deadline, player, command }: FlatCommand) -> Self {
+        Self::Command(Ticket { client, number, floor, deadline, player }, command)
+    }
+}
+
+/// A write in a request.
+#[derive(Serialize, Deserialize)]
+pub enum RequestBodyVariants {
+    Command { shard: ShardId, envelope: FlatCommand },
+    Bargain { shard: ShardId, ticket: Ticket, bargain: Box<Bargain> },
+    Purchase { shard: ShardId, ticket: Ticket, purchase: Purchase },
+    Action { shard: ShardId, call: Box<ActionCall> },
+    Cheer(Cheer),
+}
+splice!(RequestBody, RequestBodyVariants);
+
+impl Variants<RequestBody> for RequestBodyVariants {
+    #[inline]
+    fn of(body: &RequestBody) -> Option<Self> {
+        let RequestBody::Write { shard, ref envelope } = *body else { return None };
+        Some(match *envelope {
+            Envelope::Command(ticket, Command::Trade(ref bargain)) => {
+                Self::Bargain { shard, ticket, bargain: bargain.clone() }
+            }
+            Envelope::Command(ticket, ref command) => match Purchase::of(command) {
+                Some(purchase) => Self::Purchase { shard, ticket, purchase },
+                None => Self::Command { shard, envelope: FlatCommand::new(ticket, command) },
+            },
+            Envelope::Action(ref call) => Self::Action { shard, call: call.clone() },
+            Envelope::Cheer(cheer) => Self::Cheer(cheer),
+        })
+    }
+
+    #[inline]
+    fn into_model(self) -> RequestBody {
+        let write = |shard, envelope| RequestBody::Write { shard, envelope };
+        match self {
+            Self::Command { shard, envelope } => write(shard, envelope.into()),
+            Self::Bargain { shard, ticket, bargain } => {
+                write(shard, Envelope::Command(ticket, Command::Trade(bargain)))
+            }
+            Self::Purchase { shard, ticket, purchase } => write(shard, Envelope::Command(ticket, purchase.into())),
+            Self::Action { shard, call } => write(shard, Envelope::Action(call)),
+            Self::Cheer(cheer) => write(ShardId(0), Envelope::Cheer(cheer)),
+        }
+    }
+}
+
+/// A write in a log. A forwarded token is never stored.
+#[derive(Serialize, Deserialize)]
+pub enum ItemVariants {
+    Client(FlatCommand),
+    Bargain(Ticket, Box<Bargain>),
+    Purchase(Ticket, Purchase),
+    Action(Box<ActionRequest>),
+    Cheer(Cheer),
+}
+
+impl From<&Envelope> for ItemVariants {
+    fn from(envelope: &Envelope) -> Self {
+        match envelope {
+            Envelope::Command(ticket, Command::Trade(bargain)) => Self::Bargain(*ticket, bargain.clone()),
+            Envelope::Command(ticket, command) => match Purchase::of(command) {
+                Some(purchase) => Self::Purchase(*ticket, purchase),
+                None => Self::Client(FlatCommand::new(*ticket, command)),
+            },
+            Envelope::Action(call) => Self::Action(Box::new(call.request.clone())),
+            Envelope::Cheer(cheer) => Self::Cheer(*cheer),
+        }
+    }
+}
+
+impl From<ItemVariants> for Envelope {
+    fn from(item: ItemVariants) -> Self {
+        match item {
+            ItemVariants::Client(command) => command.into(),
+            ItemVariants::Bargain(ticket, bargain) => Self::Command(ticket, Command::Trade(bargain)),
+            ItemVariants::Purchase(ticket, purchase) => Self::Command(ticket, purchase.into()),
+            ItemVariants::Action(request) => Self::from(*request),
+            ItemVariants::Cheer(cheer) => Self::Cheer(cheer),
+        }
+    }
+}
+
+impl Envelope {
+    /// The bytes from which gateways derive the client id for an `Idempotency-Key`. A retry may reach a gateway of another release, so
+    /// they never change.
+    pub fn fingerprint(command: &Command) -> Bytes {
+        match (command, Purchase::of(command)) {
+            (Command::Trade(bargain), _) => codec::encode(bargain),
+            (_, Some(purchase)) => codec::encode(&purchase),
+            (_, None) => codec::encode(command),
+        }
+    }
+}

@@ -1,0 +1,30 @@
+//! The SDK. Start with [`Client::open`].
+//!
+//! Commands, replies, reads, rejections, errors and rules are `#[non_exhaustive]`, and grow with the game. So do the reports of nodes and
+//! shards, which have no name here: read their fields. Ids, units, options and views such as [`FieldView`] are plain values.
+
+pub use client::{
+    AccountInfo, Applied, AuditEntry, AuditQuery, CensusRead, Client, Completions, Consistency, Error, EstateRead,
+    Event, Export, FieldRead, Given, History, Job, Keyed, NodeEntry, NodeState, Options, PackedFields, Player,
+    PlayerRead, Profile, ProgressReport, Read, ReadOptions, Reason, Reply, RequestOptions, Service, SlaCounts,
+    SlaResult, Submission, Submitter, Subscription, Success, Unmet, ViewRead, Watch,
+};
+pub use paxos::{NodeId, Slot};
+pub use placement::directory::Task;
+pub use placement::{JobId, ShardId};
+pub use wire::accounts::Issued;
+pub use wire::history::{
+    Board, Cursor, EventFilter, EventId, EventPage, FeedEvent, HistoryFailure, PageStart, Period, Ranking, RankingEntry,
+};
+pub use wire::{
+    Change, CheerCounts, Cheered, ClientId, DirectoryAnswer, DirectoryAsk, Durability, JobState, Level, Receipt,
+    RequestNo, Session, Sla, UpgradeOrder,
+};
+pub use world::action::ActionRejection;
+pub use world::journal::EntryId;
+pub use world::rules::Mechanics;
+pub use world::{
+    AccountStatus, Acorns, Bargain, Block, BuildingId, CharacterId, ChunkId, Command, CropId, CropView, DailyOrder,
+    Deed, EntryKind, EventKind, FieldId, FieldView, Goods, Millis, Offer, Outcome, PlayerName, PlayerView, Rect,
+    Rejection, RuleBook, Terrain, TokenId, Trade, TradeId, TradeState, Verb, WorldEvent, Zoom,
+};

@@ -1,0 +1,239 @@
+//! The server's state machine, which releases exported. It supports the rules and the pages of feature levels 1 to 3.
+
+use super::actions::{Acted, ActionRequest, JournalEntry};
+use super::commands::{Bargain, Command, Outcome, Purchase};
+use super::convert::{Downgrade, forward, mirror};
+use super::errands::{Chore, Concluded, Decided, Errand, Report, Run};
+use super::rules::{RuleBook, Ruleset};
+use std::collections::{BTreeMap, BTreeSet};
+use world::access::{AccessList, AccessRecord};
+use world::action::{Binding, BindingId, Link};
+use world::errand::Debt;
+use world::journal::JournalFilter;
+use world::land::{ActionEffects, ChunkAudit, Discrepancy, Due, Imbalance};
+use world::{
+    Account, Acorns, Asker, Block, Bucket, Census, Cheer, ChunkId, ErrandId, FeatureLevel, FieldId, FieldView, Mark,
+    Millis, PageError, PageKey, Payment, PlayerName, PlayerView, Progress, Readiness, Rect, Totals, Trade, WorldEvent,
+    WorldSeed,
+};
+
+/// Wraps [`world::Land`], with its rules in the released form.
+#[derive(Clone, Debug)]
+pub struct Land(world::Land, Ruleset);
+
+impl From<world::Land> for Land {
+    fn from(land: world::Land) -> Self {
+        let rules = land.rules().clone().into();
+        Self(land, rules)
+    }
+}
+
+fn released<C, R: Downgrade<C>>(current: C) -> R {
+    R::downgrade(current).expect("released inputs have released results")
+}
+
+impl Land {
+    forward! {
+        fn account(&self, name: &PlayerName) -> Option<Account>;
+        fn accounts(&self) -> usize;
+        fn links(&self, name: &PlayerName) -> &[Link];
+        fn needs_ticks(&self) -> bool;
+        fn journal_len(&self) -> usize;
+        fn access(&self) -> &AccessList;
+        fn binding(&self, id: BindingId) -> Option<Binding>;
+        fn has_cheer(&self, cheer: &Cheer) -> bool;
+        fn cheers(&self, field: FieldId) -> u32;
+        fn cheers_in(&self, rect: Rect) -> impl Iterator<Item = (FieldId, u32)>;
+        fn is_settled(&self) -> bool;
+        fn progress(&self, player: &PlayerName) -> Progress;
+        fn owners(&self) -> impl Iterator<Item = (PlayerName, u64)>;
+        fn readiness(&self, chunk: ChunkId) -> Readiness;
+        fn keep(&self, chunk: ChunkId);
+        fn audit_chunk(&self, id: ChunkId, page: &[u8]) -> Result<ChunkAudit, PageError>;
+        fn chunk_bytes(&self) -> usize;
+        fn resident(&self) -> impl Iterator<Item = ChunkId>;
+        fn heap_bytes(&self) -> usize;
+        fn lapsed(&self) -> impl Iterator<Item = (PlayerName, ChunkId)>;
+        fn deal_of(&self, id: ErrandId) -> Option<ErrandId>;
+        fn transaction_of(&self, id: ErrandId) -> Option<ErrandId>;
+        fn lacks_votes(&self, id: ErrandId, known: impl Fn(ErrandId) -> bool) -> bool;
+        fn trades(&self, player: &PlayerName, now: Millis) -> Vec<Trade>;
+        fn is_trading(&self, player: &PlayerName) -> bool;
+        fn is_being_traded(&self, field: FieldId) -> bool;
+        fn is_undecided(&self, field: FieldId, by: u64) -> bool;
+        fn has_undecided(&self, rect: Rect, by: u64) -> bool;
+        fn is_undecided_for(&self, player: &PlayerName, by: u64) -> bool;
+        fn seed(&self) -> WorldSeed;
+        fn field(&self, field: FieldId) -> FieldView;
+        fn fields(&self, fields: &[FieldId]) -> impl Iterator<Item = FieldView>;
+        fn fields_in(&self, rect: Rect, keep: impl Fn(ChunkId) -> bool) -> Vec<FieldView>;
+        fn touched_in(&self, rect: Rect, keep: impl Fn(ChunkId) -> bool) -> Vec<FieldView>;
+        fn player(&self, name: &PlayerName) -> Option<PlayerView>;
+        fn holdings(&self, player: &PlayerName) -> (u64, Acorns);
+        fn dues(&self, player: &PlayerName) -> Vec<Due>;
+        fn lacks(&self, player: &PlayerName, dues: &[Due]) -> Acorns;
+        fn estate(&self, player: &PlayerName) -> &[(ChunkId, u16)];
+        fn census(&self, block: Block) -> Vec<(u16, Census)>;
+        fn owned_fields(&self) -> u64;
+        fn payments(&self) -> impl Iterator<Item = Payment>;
+        fn payments_after(&self, after: Option<(Bucket, PlayerName)>) -> impl Iterator<Item = Payment>;
+        fn payment(&self, from: Bucket, player: PlayerName) -> Option<Payment>;
+        fn has_received(&self, payment: &Payment) -> bool;
+        fn wallets_digest(&self) -> u64;
+        fn totals(&self) -> Totals;
+    }
+
+    forward! {
+        fn tick(&mut self, ticks: u64);
+        fn insert_access(&mut self, record: AccessRecord);
+        fn cheer(&mut self, cheer: &Cheer) -> Option<u32>;
+        fn record_events(&mut self);
+        fn take_events(&mut self) -> Vec<WorldEvent>;
+        fn raise(&mut self, level: FeatureLevel);
+        fn load_chunk(&mut self, chunk: ChunkId, page: &[u8]) -> Result<(), PageError>;
+        fn evict(&mut self, chunk: ChunkId) -> bool;
+        fn evict_cold(&mut self, bytes: usize) -> usize;
+        fn take_changes(&mut self) -> Vec<(PageKey, Option<Vec<u8>>)>;
+        fn drain_changes(&mut self, take: impl FnMut(PageKey, Option<&[u8]>));
+        fn begin(&mut self, entry: u64);
+        fn reseed(&mut self, secret: u64);
+        fn receive(&mut self, payment: &Payment);
+        fn receive_at(&mut self, now: Millis, payment: &Payment);
+        fn settle(&mut self, from: Bucket, player: &PlayerName, seq: u64);
+        fn skip_versions(&mut self, floor: u32);
+        fn take_side_payments(&mut self) -> impl Iterator<Item = Debt>;
+    }
+
+    pub fn act(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {
+        released(self.0.act(now, &request.clone().into()))
+    }
+
+    pub fn journal(&self, filter: JournalFilter) -> Vec<JournalEntry> {
+        self.0.journal(filter).into_iter().filter_map(JournalEntry::downgrade).collect()
+    }
+
+    pub fn run(&mut self, now: Millis, errand: &Errand) -> Option<Run> {
+        released(self.0.run(now, &errand.clone().into()))
+    }
+
+    pub fn report(&self, errand: &Errand) -> Option<Report> {
+        released(self.0.report(&errand.clone().into()))
+    }
+
+    pub fn errand(&self, id: ErrandId) -> Option<Errand> {
+        self.0.errand(id).and_then(Errand::downgrade)
+    }
+
+    pub fn errands_after(&self, after: Option<ErrandId>) -> impl Iterator<Item = Errand> {
+        self.0.errands_after(after).filter_map(Errand::downgrade)
+    }
+
+    pub fn heard(&self, report: &Report) -> Option<Outcome> {
+        released(self.0.heard(&report.clone().into()))
+    }
+
+    pub fn conclude(&mut self, report: &Report, mark: Mark) -> Option<Concluded> {
+        released(self.0.conclude(&report.clone().into(), mark))
+    }
+
+    pub fn restore<B: AsRef<[u8]>, C: AsRef<[u8]>>(
+        seed: WorldSeed,
+        rules: impl Into<Ruleset>,
+        pages: impl IntoIterator<Item = (PageKey, B)>,
+        stored: impl IntoIterator<Item = (ChunkId, C)>,
+    ) -> Result<Self, PageError> {
+        world::Land::restore(seed, rules.into().into(), pages, stored).map(Self::from)
+    }
+
+    pub fn access_record(key: PageKey, page: &[u8]) -> Result<AccessRecord, PageError> {
+        world::Land::access_record(key, page)
+    }
+
+    #[must_use]
+    pub fn split_off(&mut self, first: Bucket) -> Self {
+        self.0.split_off(first).into()
+    }
+
+    pub fn absorb(&mut self, other: Self) {
+        self.0.absorb(other.0);
+        self.1 = self.0.rules().clone().into();
+    }
+
+    pub fn give_up(&mut self, id: ErrandId) -> Option<Concluded> {
+        released(self.0.give_up(id))
+    }
+
+    pub fn decided(&self, id: ErrandId, agreed: impl Fn(ErrandId) -> Option<Mark>) -> Option<Decided> {
+        released(self.0.decided(id, agreed))
+    }
+
+    pub fn bargain(&mut self, asker: Asker, now: Millis, player: PlayerName, bargain: &Bargain) -> Outcome {
+        released(self.0.apply_for(asker, now, &player, &world::Bargain::from(bargain.clone()).into()))
+    }
+
+    pub fn is_ahead(&self, chore: &Chore) -> bool {
+        self.0.is_ahead(&chore.clone().into())
+    }
+
+    pub fn new(seed: WorldSeed, rules: impl Into<Ruleset>) -> Self {
+        world::Land::new(seed, rules.into().into()).into()
+    }
+
+    pub fn rules(&self) -> &RuleBook {
+        &self.1
+    }
+
+    pub fn ruleset(&self) -> &Ruleset {
+        &self.1
+    }
+
+    pub fn adopt(&mut self, rules: impl Into<Ruleset>) {
+        self.1 = rules.into();
+        self.0.adopt(self.1.clone().into());
+    }
+
+    pub fn apply(&mut self, now: Millis, player: &PlayerName, command: &Command) -> Outcome {
+        self.apply_for(Asker::default(), now, player, command)
+    }
+
+    pub fn apply_for(&mut self, asker: Asker, now: Millis, player: &PlayerName, command: &Command) -> Outcome {
+        released(self.0.apply_for(asker, now, player, &(*command).into()))
+    }
+
+    pub fn purchase(&mut self, asker: Asker, now: Millis, player: PlayerName, purchase: Purchase) -> Outcome {
+        released(self.0.apply_for(asker, now, &player, &purchase.into()))
+    }
+}
+
+/// One land of a world.
+#[derive(Debug)]
+pub struct WorldPart<'a> {
+    pub land: &'a mut Land,
+    pub first: Bucket,
+    pub is_recovered: bool,
+}
+
+mirror! {
+    #[derive(Clone, Debug, Default, PartialEq, Eq)]
+    pub struct Reconciliation <- world::land::Reconciliation {
+        discrepancies: BTreeMap<PlayerName, BTreeSet<Discrepancy>>, ended: Vec<(Asker, ErrandId, Outcome, Vec<Mark>)>,
+        difference: i128,
+    }
+}
+
+pub fn reconcile(parts: &mut [WorldPart<'_>]) -> Reconciliation {
+    let parts = parts.iter_mut().map(|part| world::land::WorldPart {
+        land: &mut part.land.0,
+        first: part.first,
+        is_recovered: part.is_recovered,
+    });
+    released(world::land::reconcile(&mut parts.collect::<Vec<_>>()))
+}
+
+pub fn audit(lands: &[&Land]) -> Result<Totals, Imbalance> {
+    world::land::audit(&lands.iter().map(|land| &land.0).collect::<Vec<_>>())
+}
+
+pub fn chunks_in_trades(lands: &[&Land]) -> BTreeSet<ChunkId> {
+    world::land::chunks_in_trades(&lands.iter().map(|land| &land.0).collect::<Vec<_>>())
+}
