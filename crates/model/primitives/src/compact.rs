@@ -196,8 +196,9 @@ impl<'de> de::Deserializer<'de> for &mut Reader<'de> {
     methods!(|reader, visitor| visitor.visit_i64(reader.signed()?);
         deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64);
     methods!(|reader, visitor| visitor.visit_borrowed_str(str::from_utf8(reader.text()?).map_err(|_| expected("UTF-8"))?);
-        deserialize_str deserialize_string deserialize_char);
-    methods!(|reader, visitor| visitor.visit_borrowed_bytes(reader.text()?); deserialize_identifier);
+        deserialize_string deserialize_char);
+    // These visitors validate the text themselves. For a player's name, that is cheaper than a check for UTF-8.
+    methods!(|reader, visitor| visitor.visit_borrowed_bytes(reader.text()?); deserialize_identifier deserialize_str);
     methods!(|reader, visitor| visitor.visit_borrowed_bytes(reader.binary()?); deserialize_bytes deserialize_byte_buf);
     methods!(|reader, visitor| if reader.skip(NIL) { visitor.visit_none() } else { visitor.visit_some(reader) };
         deserialize_option);

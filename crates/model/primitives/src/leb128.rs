@@ -24,6 +24,11 @@ pub fn write(mut number: u64, mut push: impl FnMut(u8)) {
 /// Reads the number at the start of `bytes`, and advances `bytes` past it.
 #[inline]
 pub fn read(bytes: &mut &[u8]) -> Result<u64, Error> {
+    if let [small @ ..0x80, rest @ ..] = *bytes {
+        *bytes = rest;
+        return Ok((*small).into());
+    }
+
     let mut number = 0;
     for shift in (0..u64::BITS).step_by(7) {
         let byte = *bytes.split_off_first().ok_or(Error::Truncated)?;

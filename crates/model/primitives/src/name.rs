@@ -65,14 +65,17 @@ impl PlayerName {
         if text.len() > MAX_NAME {
             return Err(NameError::TooLong { name: text.chars().take(MAX_NAME).collect(), bytes: text.len() });
         }
-        // (A loop without an early exit can look at many bytes at once.)
-        let plain = text.bytes().fold(true, |plain, byte| plain & (b' '..=b'~').contains(&byte));
-        if !plain && text.chars().any(char::is_control) {
+        if !is_printable_ascii(text.as_bytes()) && text.chars().any(char::is_control) {
             return Err(NameError::Control(text.to_owned()));
         }
+        Ok(Self::unchecked(text.as_bytes()))
+    }
+
+    #[inline]
+    fn unchecked(text: &[u8]) -> Self {
         let mut bytes = [0; MAX_NAME];
-        bytes[..text.len()].copy_from_slice(text.as_bytes());
-        Ok(Self { len: u8::try_from(text.len()).expect("at most 32"), bytes })
+        bytes[..text.len()].copy_from_slice(text);
+        Self { len: u8::try_from(text.len()).expect("at most 32"), bytes }
     }
 }
 
@@ -114,6 +117,12 @@ impl FromStr for PlayerName {
     }
 }
 
+#[inline]
+fn is_printable_ascii(text: &[u8]) -> bool {
+    // A loop without an early exit can look at many bytes at once.
+    text.iter().fold(true, |plain, byte| plain & (b' '..=b'~').contains(byte))
+}
+
 impl Serialize for PlayerName {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(self.as_str())
@@ -128,6 +137,14 @@ impl<'de> Deserialize<'de> for PlayerName {
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 write!(f, "a player's name of 1 to {MAX_NAME} bytes in normal form C")
+            }
+
+            #[inline]
+            fn visit_bytes<E: serde::de::Error>(self, text: &[u8]) -> Result<PlayerName, E> {
+                if (1..=MAX_NAME).contains(&text.len()) && is_printable_ascii(text) {
+                    return Ok(PlayerName::unchecked(text));
+                }
+                self.visit_str(str::from_utf8(text).map_err(E::custom)?)
             }
 
             fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<PlayerName, E> {

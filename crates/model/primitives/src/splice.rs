@@ -12,7 +12,7 @@ use std::marker::PhantomData;
 /// An enum of the variants that only the encoding of `T` has.
 pub trait Variants<T>: Serialize + DeserializeOwned {
     /// The variant that encodes `value`; `None` if a variant of `T` itself does.
-    fn of(value: &T) -> Option<Self>;
+    fn of(value: &T) -> Option<impl Serialize>;
 
     /// The value that this variant encodes.
     fn into_model(self) -> T;

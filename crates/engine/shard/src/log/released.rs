@@ -3,13 +3,14 @@
 use super::Item;
 use primitives::splice;
 use primitives::splice::Variants;
+use serde::Serialize;
 use wire::released::ItemVariants;
 
 splice!(Item, ItemVariants);
 
 impl Variants<Item> for ItemVariants {
-    fn of(item: &Item) -> Option<Self> {
-        if let Item::Write(envelope) = item { Some(envelope.into()) } else { None }
+    fn of(item: &Item) -> Option<impl Serialize> {
+        if let Item::Write(envelope) = item { Some(Self::from(envelope)) } else { None }
     }
 
     fn into_model(self) -> Item {

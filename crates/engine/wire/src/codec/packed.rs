@@ -16,7 +16,7 @@ use crate::{ClientId, Envelope, RequestNo, Ticket};
 use bytes::{BufMut, Bytes};
 use primitives::compact::DecodeError as Error;
 use primitives::leb128;
-use serde::de::value::StrDeserializer;
+use serde::de::value::BytesDeserializer;
 use serde::{Deserialize, Serialize};
 use world::{CharacterId, Command, CropId, FieldId, Millis, PlayerName};
 
@@ -166,8 +166,8 @@ impl<'a> Reader<'a> {
         let floor = number.wrapping_sub(self.number()?);
         let deadline = Millis(self.time.0.wrapping_add(self.number()?));
         let [length] = self.array()?;
-        let name = std::str::from_utf8(self.take(length.into())?).map_err(invalid)?;
-        let player = PlayerName::deserialize(StrDeserializer::<Error>::new(name))?;
+        let name = self.take(length.into())?;
+        let player = PlayerName::deserialize(BytesDeserializer::<Error>::new(name))?;
         let field = FieldId::try_from(self.number()?).map_err(invalid)?;
         let command = match verb & !NEW_CLIENT {
             CLAIM => Command::Claim { field, character: CharacterId(u8::from_le_bytes(self.array()?)) },

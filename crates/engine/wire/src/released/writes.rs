@@ -7,7 +7,7 @@ use bytes::Bytes;
 use placement::ShardId;
 use primitives::splice;
 use primitives::splice::Variants;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 use world::action::ActionRequest;
 use world::released::Purchase;
 use world::{Bargain, Cheer, Command, Millis, PlayerName};
@@ -38,10 +38,21 @@ impl From<FlatCommand> for Envelope {
     }
 }
 
+/// Encodes like a [`FlatCommand`], without copying.
+struct BorrowedCommand<'a>(&'a Ticket, &'a Command);
+
+impl Serialize for BorrowedCommand<'_> {
+    #[inline]
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self(Ticket { client, number, floor, deadline, player }, command) = self;
+        (client, number, floor, deadline, player, command).serialize(serializer)
+    }
+}
+
 /// A write in a request.
 #[derive(Serialize, Deserialize)]
-pub enum RequestBodyVariants {
-    Command { shard: ShardId, envelope: FlatCommand },
+pub enum RequestBodyVariants<C = FlatCommand> {
+    Command { shard: ShardId, envelope: C },
     Bargain { shard: ShardId, ticket: Ticket, bargain: Box<Bargain> },
     Purchase { shard: ShardId, ticket: Ticket, purchase: Purchase },
     Action { shard: ShardId, call: Box<ActionCall> },
@@ -51,18 +62,18 @@ splice!(RequestBody, RequestBodyVariants);
 
 impl Variants<RequestBody> for RequestBodyVariants {
     #[inline]
-    fn of(body: &RequestBody) -> Option<Self> {
+    fn of(body: &RequestBody) -> Option<impl Serialize> {
         let RequestBody::Write { shard, ref envelope } = *body else { return None };
         Some(match *envelope {
             Envelope::Command(ticket, Command::Trade(ref bargain)) => {
-                Self::Bargain { shard, ticket, bargain: bargain.clone() }
+                RequestBodyVariants::Bargain { shard, ticket, bargain: bargain.clone() }
             }
-            Envelope::Command(ticket, ref command) => match Purchase::of(command) {
-                Some(purchase) => Self::Purchase { shard, ticket, purchase },
-                None => Self::Command { shard, envelope: FlatCommand::new(ticket, command) },
+            Envelope::Command(ref ticket, ref command) => match Purchase::of(command) {
+                Some(purchase) => RequestBodyVariants::Purchase { shard, ticket: *ticket, purchase },
+                None => RequestBodyVariants::Command { shard, envelope: BorrowedCommand(ticket, command) },
             },
-            Envelope::Action(ref call) => Self::Action { shard, call: call.clone() },
-            Envelope::Cheer(cheer) => Self::Cheer(cheer),
+            Envelope::Action(ref call) => RequestBodyVariants::Action { shard, call: call.clone() },
+            Envelope::Cheer(cheer) => RequestBodyVariants::Cheer(cheer),
         })
     }
 

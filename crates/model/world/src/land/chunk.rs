@@ -51,9 +51,23 @@ impl Chunk {
 
     /// The plot at `offset` if `player` owns it; otherwise its owner.
     pub(super) fn plot_of(&self, offset: u16, player: &PlayerName) -> Result<&Plot, Option<PlayerName>> {
-        let plot = self.plot(offset).ok_or(None)?;
-        let owner = self.owner_of(plot);
-        if owner.as_ref() == Some(player) { Ok(plot) } else { Err(owner) }
+        self.index_of(offset, player).map(|index| &self.plots[index])
+    }
+
+    /// Like [`Chunk::plot_of`], but returns an index, with which the plot can be read and then changed without another search.
+    #[inline]
+    pub(super) fn index_of(&self, offset: u16, player: &PlayerName) -> Result<usize, Option<PlayerName>> {
+        let index = self.find(offset).map_err(|_| None)?;
+        let owner = self.owner_of(&self.plots[index]);
+        if owner.as_ref() == Some(player) { Ok(index) } else { Err(owner) }
+    }
+
+    pub(super) fn at(&self, index: usize) -> &Plot {
+        &self.plots[index]
+    }
+
+    pub(super) fn at_mut(&mut self, index: usize) -> &mut Plot {
+        &mut self.plots[index]
     }
 
     pub(super) fn owner(&self, offset: u16) -> Option<PlayerName> {

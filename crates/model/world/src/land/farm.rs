@@ -5,7 +5,7 @@
 use super::{Land, Readiness, chunk::Chunk, ledger::plus, page::Sown, plot::Plot};
 use crate::{
     Acorns, Bucket, BuildingId, CharacterId, Command, CropId, Deed, EntryKind, EventKind, FieldId, Millis, PlayerName,
-    Rejection, Terrain, WorldEvent,
+    Rejection, RuleBook, Terrain, TerrainMap, WorldEvent,
     progress::Tally,
     rules::{Mechanics, TotalEffects, shorten},
 };
@@ -140,16 +140,24 @@ impl Land {
         let field = context.field;
         let entry = self.rules.crop(crop).ok_or_else(|| self.unknown(EntryKind::Crop, crop.0))?;
         self.check_not_retired(EntryKind::Crop, crop.0)?;
-        let (chunk, plot) = self.own_plot(context)?;
+
+        // This is a hot path, so it looks the plot up only once.
+        let not_owner = |owner| Rejection::NotOwner { field, owner };
+        let chunk = self.chunks.get_mut(&field.chunk()).ok_or(not_owner(None))?;
+        let index = chunk.index_of(field.offset(), &context.player).map_err(not_owner)?;
+        let plot = chunk.at(index);
         if let Some(sown) = plot.sown() {
             return Err(Rejection::AlreadyPlanted { field, crop: sown.crop });
         }
-        let (terrain, effects) = self.conditions((chunk, plot), field, crop);
+        let (terrain, effects) = conditions(&self.rules, &self.terrain, (chunk, plot), field, crop);
         if !entry.grows_on.contains(terrain) {
             return Err(Rejection::WrongTerrain { field, terrain });
         }
+
         let sown = Sown { crop, planted: context.now, ripens_after_ms: effects.ripens_after(entry), tended: false };
-        self.change_plot(field, |plot| plot.sow(sown));
+        let plot = chunk.at_mut(index);
+        plot.sow(sown);
+        plot.touch(self.version_floor);
         Ok(Deed::Planted)
     }
 
@@ -164,7 +172,7 @@ impl Land {
             return Err(Rejection::AlreadyTended { field });
         }
         let entry = self.rules.crop(sown.crop).expect("a crop that was planted is in the rule book");
-        let (_, effects) = self.conditions((chunk, plot), field, sown.crop);
+        let (_, effects) = conditions(&self.rules, &self.terrain, (chunk, plot), field, sown.crop);
         let sown = Sown { tended: true, ..sown.hastened(now, |left| effects.left_when_tended(entry, left)) };
         self.change_plot(field, |plot| plot.sow(sown));
         Ok(Deed::Tended)
@@ -197,7 +205,8 @@ impl Land {
             return Err(Rejection::NotRipe { field, at: sown.ripe() });
         }
         let entry = self.rules.crop(sown.crop).expect("a crop that was planted is in the rule book");
-        let (mechanics, (terrain, effects)) = (&self.rules.mechanics, self.conditions((chunk, plot), field, sown.crop));
+        let (mechanics, (terrain, effects)) =
+            (&self.rules.mechanics, conditions(&self.rules, &self.terrain, (chunk, plot), field, sown.crop));
         let amount = effects.harvest(entry);
         let tally = Tally::of_earnings(mechanics, amount).with_harvest(mechanics, (&player, now), (sown.crop, terrain));
         let reward =
@@ -285,18 +294,6 @@ impl Land {
         plot.touch(self.version_floor);
     }
 
-    /// The terrain of a plot, and all effects on `crop` there.
-    fn conditions(&self, (chunk, plot): (&Chunk, &Plot), field: FieldId, crop: CropId) -> (Terrain, TotalEffects) {
-        let terrain = plot.terrain(|| self.terrain.at(field));
-        let Mechanics { affinities, auras, .. } = &self.rules.mechanics;
-        if affinities.is_empty() && auras.is_empty() {
-            return (terrain, self.rules.effects(plot.character(), plot.structures().iter().copied()));
-        }
-
-        let in_reach = chunk.in_reach(field.offset(), auras);
-        (terrain, self.rules.effects_on((crop, terrain), (plot.character(), plot.structures()), &in_reach))
-    }
-
     fn check_not_retired(&self, kind: EntryKind, id: u8) -> Result<(), Rejection> {
         if self.rules.mechanics.is_retired(kind, id) { Err(Rejection::Retired { kind, id }) } else { Ok(()) }
     }
@@ -310,4 +307,23 @@ impl Land {
     fn unknown(&self, kind: EntryKind, id: u8) -> Rejection {
         Rejection::Unknown { kind, id, rules: self.rules.version }
     }
+}
+
+/// The terrain of a plot, and all effects on `crop` there.
+#[inline]
+fn conditions(
+    rules: &RuleBook,
+    map: &TerrainMap,
+    (chunk, plot): (&Chunk, &Plot),
+    field: FieldId,
+    crop: CropId,
+) -> (Terrain, TotalEffects) {
+    let terrain = plot.terrain(|| map.at(field));
+    let Mechanics { affinities, auras, .. } = &rules.mechanics;
+    if affinities.is_empty() && auras.is_empty() {
+        return (terrain, rules.effects(plot.character(), plot.structures().iter().copied()));
+    }
+
+    let in_reach = chunk.in_reach(field.offset(), auras);
+    (terrain, rules.effects_on((crop, terrain), (plot.character(), plot.structures()), &in_reach))
 }

@@ -37,7 +37,7 @@ splice!(Command, CommandVariants);
 
 impl Variants<Command> for CommandVariants {
     #[inline]
-    fn of(command: &Command) -> Option<Self> {
+    fn of(command: &Command) -> Option<impl Serialize> {
         let Command::Build { field, building, at_most } = *command else { return None };
         Some(Self::BuildFor { field, building, at_most: at_most? })
     }
@@ -55,7 +55,7 @@ pub enum ChoreVariants {
 splice!(Chore, ChoreVariants);
 
 impl Variants<Chore> for ChoreVariants {
-    fn of(chore: &Chore) -> Option<Self> {
+    fn of(chore: &Chore) -> Option<impl Serialize> {
         let Chore::Do(command, until) = chore else { return None };
         Some(Self::Buy(Purchase::of(command)?, *until))
     }
