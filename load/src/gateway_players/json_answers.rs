@@ -138,7 +138,7 @@ impl JsonAnswer {
             ("too_many_errands", _) => Rejection::TooManyErrands { player, limit: 0 },
             ("not_for_sale", _) => Rejection::NotForSale { field, owner: owner() },
             ("costs_more", _) => Rejection::CostsMore { field, price: Acorns(self.price) },
-            // The SDK reports a building above the player's level in the same way.
+            // The model treats a building above the player's level like one that is too dear.
             ("too_few_acorns" | "locked", _) => {
                 Rejection::TooFewAcorns { player, has: Acorns(self.acorns), needs: Acorns(self.price) }
             }

@@ -173,11 +173,14 @@ impl Population {
             let possible = match (action.target, why) {
                 // The run's other players want the field too; the check of its history at the end shows whether they can have owned it.
                 (Target::Contested { .. }, Rejection::AlreadyOwned { owner, .. }) => owner != *name || me.unsure,
-                (Target::Contested { .. }, Rejection::TooManyInChunk { .. }) => true,
+                (Target::Contested { .. }, Rejection::TooManyInChunk { .. } | Rejection::NoCamp { .. }) => true,
                 (Target::Contested { .. }, Rejection::NotOwner { .. }) => me.unsure,
                 (
                     Target::Contested { .. },
-                    Rejection::NotForSale { .. } | Rejection::TooFewAcorns { .. } | Rejection::TooManyErrands { .. },
+                    Rejection::NotForSale { .. }
+                    | Rejection::TooFewAcorns { .. }
+                    | Rejection::TooManyErrands { .. }
+                    | Rejection::StartingAcorns { .. },
                 ) => action.kind == ActionKind::Buy,
                 (Target::Fresh { .. }, Rejection::AlreadyOwned { owner, .. }) => !known(&owner),
                 _ => false,
@@ -199,13 +202,15 @@ impl Population {
         let (owned, sown) = (me.owned & mask != 0, me.sown & mask != 0);
         let possible = match why {
             Rejection::AlreadyOwned { owner, .. } => !owned && !known(&owner),
-            Rejection::TooManyInChunk { .. } => action.kind == ActionKind::Claim,
+            Rejection::TooManyInChunk { .. } | Rejection::NoCamp { .. } => action.kind == ActionKind::Claim,
             Rejection::AlreadyPlanted { .. } => sown,
             Rejection::NothingPlanted { .. } => !sown,
             Rejection::NotRipe { .. } => action.kind == ActionKind::Harvest && sown,
             Rejection::AlreadyTended { .. } => me.tended & mask != 0,
             Rejection::Ripe { .. } => action.kind == ActionKind::Tend && sown,
-            Rejection::AlreadyBuilt { .. } | Rejection::TooFewAcorns { .. } => action.kind == ActionKind::Build,
+            Rejection::AlreadyBuilt { .. } | Rejection::Locked { .. } | Rejection::TooFewAcorns { .. } => {
+                action.kind == ActionKind::Build
+            }
             _ => false,
         };
         if !possible {
@@ -213,7 +218,9 @@ impl Population {
         }
         let me = &mut self.players[player as usize];
         match why {
-            Rejection::AlreadyOwned { .. } | Rejection::TooManyInChunk { .. } => me.give_up(bit),
+            Rejection::AlreadyOwned { .. } | Rejection::TooManyInChunk { .. } | Rejection::NoCamp { .. } => {
+                me.give_up(bit)
+            }
             // The crop is too ripe to be tended, so there is nothing left to tend.
             Rejection::Ripe { .. } => me.tended |= mask,
             _ => {}

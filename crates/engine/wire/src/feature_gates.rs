@@ -246,8 +246,8 @@ impl DirectoryAsk {
             | Self::Move(..)
             | Self::Home(..)
             | Self::Regions
-            | Self::AdoptKeepingMechanics(_)
             | Self::Rules => FeatureLevel::LEVELLED,
+            Self::AdoptKeepingMechanics(rules) => rules.since().max(FeatureLevel::LEVELLED),
             Self::Policy | Self::ApplyPolicy { .. } | Self::Rotate(_) | Self::Adopt(_) => FeatureLevel::THIRD,
         }
     }

@@ -162,7 +162,7 @@ async fn patiently<T>(session: &Session<'_>, query: impl AsyncFn() -> Result<T, 
 fn failure(verb: &str, error: &Error) -> Failure {
     let message = format!("{verb}: {error}");
     match error {
-        Error::NotAllowed { .. } => Failure::new(Exit::NotAllowed, message),
+        Error::NotAllowed { reason } => Failure::new(Exit::NotAllowed, format!("{verb}: {reason}")),
         Error::History(HistoryFailure::Expired(_) | HistoryFailure::OtherFeed(_)) => {
             Failure::usage(message).hint("leave --after out to begin with the oldest event")
         }

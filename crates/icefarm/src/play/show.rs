@@ -9,7 +9,7 @@ use world::{Acorns, FieldId, FieldView, Millis, PlayerName, Rect, RuleBook};
 
 pub async fn field(session: &Session<'_>, field: FieldId) -> Result<(), Failure> {
     let read = session.client.field(field, session.consistency().await).await;
-    let read = read.map_err(|error| session.explain_sla_read(&format!("field {field}"), error))?;
+    let read = read.map_err(|error| session.explain_sla_read(&format!("field {field}"), &error))?;
     if session.globals.json {
         return stdout::json(&api_json::FieldAnswer::new(&read, &session.rules()));
     }
@@ -72,7 +72,7 @@ fn describe_rank(sla: Option<&SlaResult>) -> String {
 pub async fn view(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> Result<(), Failure> {
     let rect = Rect::new(corner, w, h).map_err(Failure::usage)?;
     let read = session.client.view(rect, session.consistency().await).await;
-    let read = read.map_err(|error| session.explain_sla_read(&format!("view {corner}"), error))?;
+    let read = read.map_err(|error| session.explain_sla_read(&format!("view {corner}"), &error))?;
     if session.globals.json {
         return stdout::json(&api_json::ViewAnswer::new(rect, &read, &session.rules()));
     }
@@ -95,7 +95,7 @@ pub fn draw_map(session: &Session<'_>, rect: Rect, fields: &[FieldView]) -> Stri
 pub async fn player(session: &Session<'_>, name: Option<PlayerName>) -> Result<(), Failure> {
     let name = name.map_or_else(|| session.require_player(), Ok)?;
     let read = session.client.player_summary(name.as_str(), session.consistency().await).await;
-    let read = read.map_err(|error| session.explain_sla_read(&format!("player {name}"), error))?;
+    let read = read.map_err(|error| session.explain_sla_read(&format!("player {name}"), &error))?;
     let Some(answer) = api_json::PlayerAnswer::new(&read) else {
         return Err(errors::no_such_player(name.as_str(), read.receipts.first()));
     };

@@ -182,14 +182,12 @@ impl Session<'_> {
     }
 
     /// Like [`Session::explain`], for a read with [`Session::consistency`].
-    pub fn explain_sla_read(&self, action: &str, mut error: Error) -> Failure {
-        let message = format!("{action}: {error}");
-        let unmet = if let Error::Unavailable { unmet, .. } = &mut error { unmet.take() } else { None };
-        let mut failure = self.explain_read(action, &error);
-        match unmet.as_deref() {
-            Some(Unmet::Sla { .. }) => Failure::new(Exit::Unavailable, message)
+    pub fn explain_sla_read(&self, action: &str, error: &Error) -> Failure {
+        let mut failure = self.explain_read(action, &error.without_unmet());
+        match error.unmet() {
+            Some(Unmet::Sla { .. }) => Failure::new(Exit::Unavailable, format!("{action}: {error}"))
                 .hint("end the SLA with a weaker or slower rank, like eventual@2s=0; `icefarm admin consistency` shows what each level costs")
-                .with_refusal(api_json::Refusal::sla_unmet(&error)),
+                .with_refusal(api_json::Refusal::sla_unmet(error)),
             Some(Unmet::Bound(bound_ms)) => {
                 failure.message = format!("{} (the best bound was {bound_ms} ms)", failure.message);
                 failure

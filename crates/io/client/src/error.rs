@@ -109,6 +109,16 @@ impl Error {
         if let Self::Unavailable { unmet, .. } = self { unmet.as_deref() } else { None }
     }
 
+    /// Only the cause, for callers that report [`Error::unmet`] separately.
+    #[must_use]
+    pub fn without_unmet(&self) -> Self {
+        let mut cause = self.clone();
+        if let Self::Unavailable { unmet, .. } = &mut cause {
+            *unmet = None;
+        }
+        cause
+    }
+
     /// The receipts of the shards that rejected the call.
     pub fn receipts(&self) -> &[Receipt] {
         match self {

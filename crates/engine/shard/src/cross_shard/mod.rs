@@ -105,7 +105,7 @@ impl CrossShard {
     fn handle_report(&mut self, report: Box<Report>, receipt: Receipt, cx: &mut Context<'_>) {
         let (id, decided_at) = (report.id, (receipt.shard, receipt.slot));
         let Some(game) = cx.machine.game().filter(|_| cx.leads) else { return };
-        // A merge can bring in the errands of a shard at a higher feature level.
+        // The report may come from a shard at a higher feature level. It is sent again until this log has caught up.
         if !game.awaits_report(id) && !self.errands.was_sent_early(id) || cx.machine.state().level() < report.since() {
             return;
         }

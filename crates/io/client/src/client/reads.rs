@@ -244,7 +244,11 @@ impl Client {
             }
         }
 
-        let (success, details) = self.read_with(Read::Player(player), consistency).await?;
+        let (success, details) = match consistency {
+            // One shard's staleness bound says little about a read of all shards.
+            Consistency::Options(options) => (self.read(Read::Player(player), options).await?, Details::default()),
+            Consistency::Sla(_) => self.read_with(Read::Player(player), consistency).await?,
+        };
         let Success::Player { player, holdings, receipts } = success else { return Err(mismatched_answer()) };
         Ok(PlayerRead { player, holdings, receipts, sla: details.sla.map(|sla| *sla) })
     }

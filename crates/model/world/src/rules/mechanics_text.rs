@@ -1,4 +1,4 @@
-//! The mechanics as the keys of a world file. Writing a file and comparing two rulesets both use this list.
+//! The mechanics as the keys of a world file. Writing a file and comparing two rule books both use this list.
 
 use super::render::{effects, quoted};
 use super::{CropId, Mechanics, RuleBook};
@@ -19,7 +19,7 @@ fn list(values: impl Iterator<Item = String>) -> String {
 }
 
 impl RuleBook {
-    /// The keys that turn on this ruleset's mechanics. Those of one owner follow each other, unless the owner is an entry of the rule book.
+    /// The keys that turn on this rule book's mechanics. Those of one owner follow each other, unless the owner is an entry of the rule book.
     pub(super) fn settings(&self) -> Vec<Setting> {
         let Mechanics {
             theme,

@@ -237,7 +237,10 @@ fn mechanics_survive_rendering_and_encoding() {
 }
 
 #[test]
-fn rules_without_mechanics_are_encoded_as_their_rule_book() {
+fn rules_without_mechanics_are_encoded_as_in_the_first_release() {
     let book = small().rules;
-    assert_eq!(rmp_serde::to_vec(&book.clone()).unwrap(), rmp_serde::to_vec(&book).unwrap());
+    let RuleBook { version, name, starting_acorns, fields_per_chunk, max_price, characters, crops, buildings, .. } =
+        &book;
+    let released = (version, name, starting_acorns, fields_per_chunk, max_price, characters, crops, buildings);
+    assert_eq!(rmp_serde::to_vec(&released).unwrap(), rmp_serde::to_vec(&book).unwrap());
 }

@@ -40,7 +40,7 @@ pub async fn submit_each(
     Ok(who.submit_all((1..).zip(commands).map(numbered)).await)
 }
 
-/// A command as a gateway submits it. Its player has a token, and so is registered. With `numbered`, a retry takes effect only once.
+/// A command as a gateway submits it. Players register through a route of their own. With `numbered`, a retry takes effect only once.
 pub fn submission(command: Command, numbered: Option<(RequestNo, Given)>) -> Submission {
     Submission::from(command).numbered(numbered).without_registration().with_cheers()
 }
@@ -48,4 +48,23 @@ pub fn submission(command: Command, numbered: Option<(RequestNo, Given)>) -> Sub
 /// The receipts that a result adds to the caller's session.
 pub fn receipts(result: &Result<Reply, Error>) -> &[Receipt] {
     result.as_ref().map_or_else(Error::receipts, |reply| &reply.receipts)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use world::rules::World;
+
+    #[test]
+    fn an_unknown_name_is_refused_with_the_names_that_the_rule_book_has() {
+        let (rules, field) = (World::ice_age().rules, "5,6".parse().unwrap());
+        let arguments = Arguments { crop: Some("cocoa".into()), ..Arguments::default() };
+        let refused = parse(Verb::Plant, field, &arguments, &rules).unwrap_err();
+        let details = serde_json::to_value(refused.details()).unwrap();
+        assert_eq!(details["type"], "urn:icefarm:problem:unknown-entry");
+        assert!(details["detail"].as_str().unwrap().contains(&rules.crops[0].name), "{details}");
+        let refused = parse(Verb::Plant, field, &Arguments::default(), &rules).unwrap_err();
+        let details = serde_json::to_value(refused.details()).unwrap();
+        assert!(details["detail"].as_str().unwrap().contains("`crop` is missing"), "{details}");
+    }
 }

@@ -239,7 +239,7 @@ impl From<Error> for Problem {
                 let problem = match error.unmet() {
                     Some(Unmet::Sla { .. }) => Self::new(Kind::SlaUnmet, &error).with("missing", missing),
                     Some(&Unmet::Bound(bound_ms)) => {
-                        Self::new(Kind::Unavailable, &error).with("bound_ms", bound_ms.into())
+                        Self::new(Kind::Unavailable, error.without_unmet()).with("bound_ms", bound_ms.into())
                     }
                     _ => Self::new(Kind::Unavailable, &error).with("missing", missing),
                 };

@@ -61,7 +61,7 @@ fn further_camps_cost_more_also_when_they_are_founded_at_once() {
     assert_eq!(denial(valley.play("sid", &found(sites[3]))), Rejection::TooManyCamps { field: sites[3] });
     valley.play("sid", &Command::Abandon { field: sites[0] }).unwrap();
     assert_eq!(valley.progress("sid").camps(), 2);
-    assert_eq!(valley.play("sid", &found(sites[3])).unwrap_err().reason(), "too_few_acorns");
+    assert_eq!(valley.play("sid", &found(sites[3])).unwrap_err().upgraded(None).reason(), "too_few_acorns");
 }
 
 #[test]
@@ -71,10 +71,14 @@ fn a_camp_cannot_be_built_without_the_wallets_shard() {
     valley.build("sid", camp, CAMP).unwrap();
     valley.claim("sid", field).unwrap();
     assert_eq!(
-        valley.play("sid", &Command::Build { field, building: CAMP, at_most: None }).unwrap_err().reason(),
+        valley
+            .play("sid", &Command::Build { field, building: CAMP, at_most: None })
+            .unwrap_err()
+            .upgraded(None)
+            .reason(),
         "costs_more"
     );
-    assert_eq!(valley.build("sid", field, CAMP).unwrap_err().reason(), "already_built");
+    assert_eq!(valley.build("sid", field, CAMP).unwrap_err().upgraded(None).reason(), "already_built");
     assert_eq!((valley.acorns("sid"), valley.progress("sid").camps()), (100, 1));
 }
 
@@ -186,4 +190,14 @@ fn rules_without_the_camp_reset_the_counts() {
         valley.home.adopt(ruleset(&[], tables));
         assert_eq!(valley.progress("sid").camps(), camps);
     }
+}
+
+#[test]
+fn a_rejection_has_its_own_variant_from_level_4() {
+    let mut valley = valley();
+    let (field, player) = (valley.at(30, 30), name("manny"));
+    assert_eq!(valley.claim("manny", field), Err(Rejection::TooManyInChunk { field, player, limit: 0 }));
+
+    valley.land.raise(FeatureLevel::FOURTH);
+    assert_eq!(valley.claim("manny", field), Err(Rejection::NoCamp { field, player }));
 }

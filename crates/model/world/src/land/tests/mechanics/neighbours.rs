@@ -69,5 +69,5 @@ fn nobody_helps_in_a_world_without_helping() {
     valley.claim("sid", field).unwrap();
     valley.claim("scrat", valley.at(1, 0)).unwrap();
     valley.play("sid", &Command::Plant { field, crop: MOSS }).unwrap();
-    assert_eq!(valley.play("scrat", &Command::Tend { field }).unwrap_err().reason(), "not_owner");
+    assert_eq!(valley.play("scrat", &Command::Tend { field }).unwrap_err().upgraded(None).reason(), "not_owner");
 }

@@ -23,7 +23,7 @@ fn a_friends_offer_displaces_one_of_a_flood() {
             offer(&mut valley, stranger, "sid").unwrap();
         }
     }
-    assert_eq!(offer(&mut valley, "spam-a", "sid").unwrap_err().reason(), "too_many_trades");
+    assert_eq!(offer(&mut valley, "spam-a", "sid").unwrap_err().upgraded(None).reason(), "too_many_trades");
     let friendly = offer(&mut valley, "scrat", "sid").unwrap();
     assert_eq!(strangers.map(|stranger| open(&valley, stranger)).iter().sum::<usize>(), 31, "its sender was notified");
     for stranger in strangers.repeat(8) {

@@ -91,7 +91,7 @@ fn a_building_waits_for_its_level() {
     let (mut valley, snow) = valley();
     assert_eq!(denial(valley.build("sid", snow, SHRINE)), Rejection::Locked { player: name("sid"), level: 2 });
     let unpaid = valley.play("sid", &Command::Build { field: snow, building: SHRINE, at_most: None });
-    assert_eq!(unpaid.unwrap_err().reason(), "costs_more");
+    assert_eq!(unpaid.unwrap_err().upgraded(None).reason(), "costs_more");
     for _ in 0..3 {
         valley.grow("sid", snow, MOSS);
     }
