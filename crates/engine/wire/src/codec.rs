@@ -48,7 +48,10 @@ pub fn encode_into<T: Serialize + ?Sized>(value: &T, buffer: &mut Vec<u8>) {
 }
 
 fn append<T: Serialize + ?Sized>(value: &T, buffer: &mut Vec<u8>) {
-    rmp_serde::encode::write(buffer, value).expect("our types have a MessagePack form, and memory takes any write");
+    // An encoder that owns the buffer saves an indirection for each value.
+    let mut encoder = rmp_serde::Serializer::new(std::mem::take(buffer));
+    value.serialize(&mut encoder).expect("our types have a MessagePack form, and memory takes any write");
+    *buffer = encoder.into_inner();
 }
 
 /// Encodes a value. Structs become arrays.

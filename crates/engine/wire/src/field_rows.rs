@@ -356,6 +356,7 @@ impl<'a> Reader<'a> {
         Ok(byte)
     }
 
+    #[inline]
     fn number(&mut self) -> Result<u64, RowError> {
         leb128::read(&mut self.bytes).map_err(|error| match error {
             leb128::Error::Truncated => RowError::Short,

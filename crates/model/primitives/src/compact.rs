@@ -2,7 +2,8 @@
 //!
 //! `rmp-serde`'s own decoder accepts every MessagePack form of every value, and compiles all of those paths for each type. That is
 //! megabytes of machine code for our messages and pages. This decoder reads only the form that a type asks for, so it cannot decode
-//! self-describing types, such as untagged enums.
+//! self-describing types, such as untagged enums. With `rmp-serde`'s decoder, the paths `request` and `answer` of `icefarm-load paths`
+//! take 34 % and 42 % more instructions.
 //!
 //! Invariant: if this decoder returns a value, `rmp-serde` returns the same value for the same bytes.
 
@@ -94,6 +95,12 @@ impl<'de> Reader<'de> {
     fn unsigned(&mut self) -> Result<u64, DecodeError> {
         match self.byte()? {
             small @ ..0x80 => Ok(small.into()),
+            marker => self.long_unsigned(marker),
+        }
+    }
+
+    fn long_unsigned(&mut self, marker: u8) -> Result<u64, DecodeError> {
+        match marker {
             0xcc => self.byte().map(u64::from),
             0xcd => self.len16().map(u64::from),
             0xce => self.len32().map(u64::from),
@@ -130,12 +137,18 @@ impl<'de> Reader<'de> {
     fn text(&mut self) -> Result<&'de [u8], DecodeError> {
         let len = match self.byte()? {
             short @ 0xa0..0xc0 => (short - 0xa0).into(),
-            0xd9 => self.byte()?.into(),
-            0xda => self.len16()?,
-            0xdb => self.len32()?,
-            _ => return Err(expected("a string")),
+            marker => self.long_text(marker)?,
         };
         self.take(len)
+    }
+
+    fn long_text(&mut self, marker: u8) -> Result<u32, DecodeError> {
+        match marker {
+            0xd9 => self.byte().map(u32::from),
+            0xda => self.len16(),
+            0xdb => self.len32(),
+            _ => Err(expected("a string")),
+        }
     }
 
     #[inline]

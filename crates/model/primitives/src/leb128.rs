@@ -28,7 +28,10 @@ pub fn read(bytes: &mut &[u8]) -> Result<u64, Error> {
         *bytes = rest;
         return Ok((*small).into());
     }
+    read_long(bytes)
+}
 
+fn read_long(bytes: &mut &[u8]) -> Result<u64, Error> {
     let mut number = 0;
     for shift in (0..u64::BITS).step_by(7) {
         let byte = *bytes.split_off_first().ok_or(Error::Truncated)?;

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use placement::ShardId;
 use primitives::splice;
 use primitives::splice::Variants;
+use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 use world::action::ActionRequest;
 use world::released::Purchase;
@@ -24,13 +25,6 @@ pub struct FlatCommand {
     command: Command,
 }
 
-impl FlatCommand {
-    #[inline]
-    fn new(Ticket { client, number, floor, deadline, player }: Ticket, command: &Command) -> Self {
-        Self { client, number, floor, deadline, player, command: command.clone() }
-    }
-}
-
 impl From<FlatCommand> for Envelope {
     #[inline]
     fn from(FlatCommand { client, number, floor, deadline, player, command }: FlatCommand) -> Self {
@@ -45,7 +39,14 @@ impl Serialize for BorrowedCommand<'_> {
     #[inline]
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Self(Ticket { client, number, floor, deadline, player }, command) = self;
-        (client, number, floor, deadline, player, command).serialize(serializer)
+        let mut flat = serializer.serialize_struct("Envelope", 6)?;
+        flat.serialize_field("client", client)?;
+        flat.serialize_field("number", number)?;
+        flat.serialize_field("floor", floor)?;
+        flat.serialize_field("deadline", deadline)?;
+        flat.serialize_field("player", player)?;
+        flat.serialize_field("command", command)?;
+        flat.end()
     }
 }
 
@@ -108,7 +109,10 @@ impl From<&Envelope> for ItemVariants {
             Envelope::Command(ticket, Command::Trade(bargain)) => Self::Bargain(*ticket, bargain.clone()),
             Envelope::Command(ticket, command) => match Purchase::of(command) {
                 Some(purchase) => Self::Purchase(*ticket, purchase),
-                None => Self::Client(FlatCommand::new(*ticket, command)),
+                None => {
+                    let Ticket { client, number, floor, deadline, player } = *ticket;
+                    Self::Client(FlatCommand { client, number, floor, deadline, player, command: command.clone() })
+                }
             },
             Envelope::Action(call) => Self::Action(Box::new(call.request.clone())),
             Envelope::Cheer(cheer) => Self::Cheer(*cheer),
