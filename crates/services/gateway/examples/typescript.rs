@@ -6,7 +6,7 @@ use gateway::messages::{ALL_SHARDS, Frame, FromGateway, MAX_MESSAGE, MAX_SEEN, P
 use gateway::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
 use std::collections::BTreeMap;
 use ts_rs::{Config, TS, TypeVisitor};
-use world::Verb;
+use world::{FeatureLevel, Verb};
 
 /// The declaration of every type that occurs in a message, by name.
 struct Declarations {
@@ -31,17 +31,18 @@ impl TypeVisitor for Declarations {
     }
 }
 
-/// What can be done with a field, and what is said of it afterwards.
-fn deeds() -> String {
+/// The unions of the verbs up to this feature level, and of their outcomes.
+fn deeds(prefix: &str, level: FeatureLevel, remark: &str) -> String {
+    let verbs = || Verb::ALL.iter().filter(|verb| verb.since() <= level);
     let deed = |verb: &Verb| {
         let argument = Argument::of(*verb).map(|argument| format!("; {}", argument.typescript()));
         format!("\n  | {{ readonly do: \"{verb}\"{} }}", argument.unwrap_or_default())
     };
-    let deeds: String = Verb::ALL.iter().map(deed).collect();
-    let done: Vec<String> = Verb::ALL.iter().map(|verb| format!("\"{}\"", verb.done())).collect();
+    let deeds: String = verbs().map(deed).collect();
+    let done: Vec<String> = verbs().map(|verb| format!("\"{}\"", verb.done())).collect();
     format!(
-        "/** What to do with a field. */\nexport type Deed ={deeds};\n\n\
-         /** The `outcome` of a deed that was done. */\nexport type Did = {};",
+        "/** What to do with a field. {remark} */\nexport type {prefix}Deed ={deeds};\n\n\
+         /** The `outcome` of a deed that was done. */\nexport type {prefix}Did = {};",
         done.join(" | ")
     )
 }
@@ -87,7 +88,9 @@ fn main() {
         "/** The most shards for which a hello says what the client has seen. */\nexport const MAX_SEEN = {MAX_SEEN};"
     );
     println!("/** The shard number in a receipt that covers many shards. */\nexport const ALL_SHARDS = {ALL_SHARDS};");
-    println!("\n{}", deeds());
+    println!("\n{}", deeds("Any", FeatureLevel::NEWEST, "Releases add to it: give each `switch` a `default`."));
+    // Released programs switch over these exhaustively.
+    println!("\n{}", deeds("", FeatureLevel::THIRD, "Only the verbs of release 0.3: see `AnyDeed`."));
     for declaration in declarations.found.values() {
         println!("\n{}", declaration.trim_end());
     }

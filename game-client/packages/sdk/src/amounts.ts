@@ -1,6 +1,6 @@
 /** Amounts of acorns. Callers may give a `number` or a `bigint`; the socket needs a `bigint`, and JSON a `number`. */
 
-import type { Deed } from "./messages.ts";
+import type { AnyDeed, Deed } from "./messages.ts";
 
 /** A whole number of acorns. */
 export type Amount = number | bigint;
@@ -12,10 +12,10 @@ export type NewDeed =
   | { readonly do: "buy"; readonly at_most: Amount; readonly version?: number };
 
 /** The deed as it is sent. Throws a `RangeError` if its price is not a whole number. */
-export function toDeed(deed: NewDeed): Deed {
+export function toDeed(deed: NewDeed | AnyDeed): AnyDeed {
   if (deed.do === "offer" && typeof deed.price === "number") return { ...deed, price: BigInt(deed.price) };
   if (deed.do === "buy" && typeof deed.at_most === "number") return { ...deed, at_most: BigInt(deed.at_most) };
-  return deed as Deed;
+  return deed as AnyDeed;
 }
 
 /** A replacer for `JSON.stringify`. Throws a `RangeError` rather than round an amount. */

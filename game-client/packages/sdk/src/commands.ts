@@ -4,10 +4,13 @@
  */
 
 import { fieldKey } from "./grid.ts";
-import type { Command, Deed, Each, FromGateway, Outcome, ProblemDetails } from "./messages.ts";
+import type { AnyDeed, AnyDid, Command, Done, Each, FromGateway, Outcome, ProblemDetails } from "./messages.ts";
 
 /** The result of a command: what the command line would print, or why the command was not even tried. */
 export type Answer = Outcome | { readonly outcome: "problem"; readonly problem: ProblemDetails };
+
+/** The answer to `AnyDeed`. */
+export type AnyAnswer = Answer | (Omit<Done, "outcome"> & { readonly outcome: AnyDid });
 
 /** The message that carries a command. */
 export type CommandMessage = { type: "command" } & Command;
@@ -23,7 +26,7 @@ export interface Place {
 interface Open {
   readonly message: CommandMessage;
   /** What is done. Commands that were given together have the same object here. */
-  readonly deed: Deed;
+  readonly deed: AnyDeed;
   readonly field: number;
   readonly settle: (answer: Answer) => void;
   /** The id of the last message that carried the command. */
@@ -89,14 +92,14 @@ export class Commands {
    * Sends the command as soon as there is a gateway and the earlier commands for this field have their answers. The promise
    * settles once the result of the command is known.
    */
-  give(x: number, y: number, deed: Deed): Promise<Answer> {
+  give(x: number, y: number, deed: AnyDeed): Promise<Answer> {
     const [number, answer] = this.#take({ x, y }, { ...deed });
     this.#say(number);
     return answer;
   }
 
   /** Does the same for many fields, in one message if the gateway takes that many. */
-  giveEach(places: readonly Place[], deed: Deed): readonly Promise<Answer>[] {
+  giveEach(places: readonly Place[], deed: AnyDeed): readonly Promise<Answer>[] {
     const same = { ...deed };
     const taken = places.map((place) => this.#take(place, same));
     const numbers = taken.map(([number]) => number);
@@ -104,7 +107,7 @@ export class Commands {
     return taken.map(([, answer]) => answer);
   }
 
-  #take({ x, y }: Place, deed: Deed): readonly [bigint, Promise<Answer>] {
+  #take({ x, y }: Place, deed: AnyDeed): readonly [bigint, Promise<Answer>] {
     const number = this.#next;
     this.#next += 1n;
     // Message ids have 32 bits; a client never has anywhere near that many commands open. Views have the upper half.

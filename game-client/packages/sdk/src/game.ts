@@ -8,7 +8,7 @@ import { type NewDeed, toDeed } from "./amounts.ts";
 import { type ChunkFields, Room } from "./camps.ts";
 import { type CheerCount, CheerCounts, CheerPoll, MAX_CHEER_FIELDS } from "./cheers.ts";
 import type { AnyFrame, FieldState, FreshFrame, Receipt } from "./codec.ts";
-import { type Answer, Commands, type Place } from "./commands.ts";
+import { type Answer, type AnyAnswer, Commands, type Place } from "./commands.ts";
 import { Connection, type ConnectionOptions, type Renewal, type Status } from "./connection.ts";
 import { Emitter } from "./emitter.ts";
 import {
@@ -29,6 +29,7 @@ import { Api, ApiError, type Feature } from "./http.ts";
 import { HttpClient } from "./http-client.ts";
 import { Land } from "./land.ts";
 import {
+  type AnyDeed,
   type Cheered,
   type CheersAnswer,
   type Deed,
@@ -60,15 +61,21 @@ export interface Shown {
 }
 
 /** A command and its outcome. */
-export interface Settled {
+export interface AnySettled {
   readonly x: number;
   readonly y: number;
-  readonly deed: Deed;
-  readonly answer: Answer;
+  readonly deed: AnyDeed;
+  readonly answer: AnyAnswer;
   /** Whether the command was applied; otherwise its predicted result has been taken back. */
   readonly done: boolean;
   /** For how many fields it was given at once. */
   readonly together: number;
+}
+
+/** The same for a `Deed`. */
+export interface Settled extends AnySettled {
+  readonly deed: Deed;
+  readonly answer: Answer;
 }
 
 interface Giver {
@@ -86,6 +93,7 @@ interface Events {
   land: { readonly block: BlockAt; readonly offsets: readonly number[] | undefined };
   /** The known cheer counts of these fields have changed. */
   cheers: readonly CheerCount[];
+  /** Every command. A program that gives more than `Deed`s declares its listener for `AnySettled`. */
   settled: Settled;
   wallet: Player;
   /** An operator has changed the rules. */
@@ -381,14 +389,18 @@ export class Game extends Emitter<Events> {
    * same field are carried out in order. Rejects if the command cannot be sent at all: the game is closed, the gateway refuses the player,
    * there is none, the field is off the grid, or the price is invalid.
    */
-  async give(x: number, y: number, given: NewDeed): Promise<Settled> {
+  give(x: number, y: number, given: NewDeed): Promise<Settled>;
+  give(x: number, y: number, given: NewDeed | AnyDeed): Promise<AnySettled>;
+  async give(x: number, y: number, given: NewDeed | AnyDeed): Promise<AnySettled> {
     const deed = toDeed(given);
     const state = this.#expect({ x, y }, deed, this.#giver([{ x, y }], deed));
     return this.#settle({ x, y }, deed, state, await this.#commands.give(x, y, deed), 1);
   }
 
   /** Sends the same command for many fields, at most 256, in one message. They are independent: each has its own outcome. */
-  async giveEach(places: readonly Place[], given: NewDeed): Promise<readonly Settled[]> {
+  giveEach(places: readonly Place[], given: NewDeed): Promise<readonly Settled[]>;
+  giveEach(places: readonly Place[], given: NewDeed | AnyDeed): Promise<readonly AnySettled[]>;
+  async giveEach(places: readonly Place[], given: NewDeed | AnyDeed): Promise<readonly AnySettled[]> {
     const deed = toDeed(given);
     if (places.length > MAX_EACH) throw new RangeError(`${places.length} fields at once: at most ${MAX_EACH}`);
     const giver = this.#giver(places, deed);
@@ -469,7 +481,7 @@ export class Game extends Emitter<Events> {
   }
 
   /** Who gives a command, and by which rules. Throws if the command cannot be sent at all. */
-  #giver(places: readonly Place[], deed: Deed): Giver {
+  #giver(places: readonly Place[], deed: AnyDeed): Giver {
     const { player, rules } = this;
     this.#check(places);
     const price = deed.do === "offer" ? deed.price : deed.do === "buy" ? deed.at_most : null;
@@ -483,7 +495,7 @@ export class Game extends Emitter<Events> {
   }
 
   /** Shows what a command will most likely lead to. */
-  #expect({ x, y }: Place, deed: Deed, { player, rules }: Giver): FieldState {
+  #expect({ x, y }: Place, deed: AnyDeed, { player, rules }: Giver): FieldState {
     const key = fieldKey(x, y);
     const state = predict(this.shown(x, y).state, deed, player, rules, this.now(), this.site(x, y));
     this.#pending.set(key, [...(this.#pending.get(key) ?? []), state]);
@@ -492,7 +504,7 @@ export class Game extends Emitter<Events> {
   }
 
   /** Shows what a command has led to. */
-  #settle({ x, y }: Place, deed: Deed, state: FieldState, answer: Answer, together: number): Settled {
+  #settle({ x, y }: Place, deed: AnyDeed, state: FieldState, answer: Answer, together: number): AnySettled {
     const key = fieldKey(x, y);
     const { rules } = this;
     const left = (this.#pending.get(key) ?? []).filter((other) => other !== state);
@@ -506,7 +518,7 @@ export class Game extends Emitter<Events> {
     } else if (answer.outcome === "rejected" && "receipt" in answer && answer.receipt) this.#saw(answer.receipt);
     this.#touched(x, y);
     const settled = { x, y, deed, answer, done, together };
-    this.emit("settled", settled);
+    this.emit("settled", settled as Settled);
     this.refreshWallet(WALLET_SOON_MS);
     return settled;
   }

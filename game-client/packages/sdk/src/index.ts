@@ -6,10 +6,10 @@ export { BANNERS, bannerOf } from "./banner.ts";
 export { type Camp, type ChunkFields, campsIn, heldIn, isCamp, type Obstacle, Room } from "./camps.ts";
 export { type CheerCount, MAX_CHEER_FIELDS } from "./cheers.ts";
 export * from "./codec.ts";
-export { type Answer, Commands, type Place } from "./commands.ts";
+export { type Answer, type AnyAnswer, Commands, type Place } from "./commands.ts";
 export { Connection, type ConnectionOptions, type Renewal, type Socket, type Status } from "./connection.ts";
 export { Emitter } from "./emitter.ts";
-export { Game, type Settled, type Shown } from "./game.ts";
+export { type AnySettled, Game, type Settled, type Shown } from "./game.ts";
 export * from "./grid.ts";
 export {
   type Board,
@@ -34,7 +34,7 @@ export {
 export type { Gateways } from "./http-client.ts";
 export { Land } from "./land.ts";
 export type * as messages from "./messages.ts";
-export { ALL_SHARDS, type Deed, MAX_BLOCKS, MAX_EACH, MAX_SIDE, PROTOCOL } from "./messages.ts";
+export { ALL_SHARDS, type AnyDeed, type Deed, MAX_BLOCKS, MAX_EACH, MAX_SIDE, PROTOCOL } from "./messages.ts";
 export { predict } from "./predict.ts";
 export { drawId } from "./random.ts";
 export {

@@ -15,7 +15,21 @@ export const MAX_SEEN = 128;
 /** The shard number in a receipt that covers many shards. */
 export const ALL_SHARDS = 4294967295;
 
-/** What to do with a field. */
+/** What to do with a field. Releases add to it: give each `switch` a `default`. */
+export type AnyDeed =
+  | { readonly do: "claim"; readonly character?: string }
+  | { readonly do: "plant"; readonly crop: string }
+  | { readonly do: "tend" }
+  | { readonly do: "harvest" }
+  | { readonly do: "build"; readonly building: string }
+  | { readonly do: "offer"; readonly price: bigint | null }
+  | { readonly do: "abandon" }
+  | { readonly do: "buy"; readonly at_most: bigint; readonly version?: number };
+
+/** The `outcome` of a deed that was done. */
+export type AnyDid = "claimed" | "planted" | "tended" | "harvested" | "built" | "offered" | "abandoned" | "bought";
+
+/** What to do with a field. Only the verbs of release 0.3: see `AnyDeed`. */
 export type Deed =
   | { readonly do: "claim"; readonly character?: string }
   | { readonly do: "plant"; readonly crop: string }

@@ -1,7 +1,7 @@
 /** Predicts the most likely result of a command, which is shown at once and taken back if the world decides otherwise. */
 
 import type { FieldState } from "./codec.ts";
-import type { Deed, Rules } from "./messages.ts";
+import type { AnyDeed, Rules } from "./messages.ts";
 import { helpedLeft, ripensIn, type Site, tendedLeft } from "./rules.ts";
 
 const FREE: FieldState = { version: 0, owner: null, character: null, crop: null, structures: [], price: null };
@@ -9,7 +9,7 @@ const FREE: FieldState = { version: 0, owner: null, character: null, crop: null,
 /** The state of the field after `player` has done `deed`. */
 export function predict(
   field: FieldState | undefined,
-  deed: Deed,
+  deed: AnyDeed,
   player: string,
   rules: Rules,
   nowMs: number,
