@@ -5,6 +5,7 @@
 //! | `cli_contract`, `cli_market` | the command line as scripts use it: exit statuses, JSON, messages |
 //! | `stale_offers` | offers whose field has changed |
 //! | `worlds` | the optional mechanics, in both shipped worlds |
+//! | `uproot` | one verb through every interface |
 //! | `gateway` | HTTP and WebSocket |
 //! | `accounts` | logins, names, bans, deletion, keyed commands, the audit log, key rotation |
 //! | `history` | events, rankings and inboxes; who may read them; restarts of the history service |
@@ -56,4 +57,5 @@ mod restored_copies;
 mod slow_clients;
 mod stale_offers;
 mod trades;
+mod uproot;
 mod worlds;

@@ -105,6 +105,8 @@ kinds! {
     RulesChanged: "rules_changed", true, THIRD;
     /// Events are missing here, or earlier ones were undone by a recovery. Every filter lets it pass.
     Gap: "gap", true, THIRD;
+    /// `player` has uprooted `crop`.
+    Uprooted: "uprooted", true, FOURTH;
 }
 
 impl fmt::Display for EventKind {

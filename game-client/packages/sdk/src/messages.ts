@@ -24,10 +24,11 @@ export type AnyDeed =
   | { readonly do: "build"; readonly building: string }
   | { readonly do: "offer"; readonly price: bigint | null }
   | { readonly do: "abandon" }
-  | { readonly do: "buy"; readonly at_most: bigint; readonly version?: number };
+  | { readonly do: "buy"; readonly at_most: bigint; readonly version?: number }
+  | { readonly do: "uproot" };
 
 /** The `outcome` of a deed that was done. */
-export type AnyDid = "claimed" | "planted" | "tended" | "harvested" | "built" | "offered" | "abandoned" | "bought";
+export type AnyDid = "claimed" | "planted" | "tended" | "harvested" | "built" | "offered" | "abandoned" | "bought" | "uprooted";
 
 /** What to do with a field. Only the verbs of release 0.3: see `AnyDeed`. */
 export type Deed =

@@ -40,6 +40,7 @@ export function predict(
       return { ...before, crop: { ...before.crop, ripeMs: nowMs + rest } };
     }
     case "harvest":
+    case "uproot":
       return { ...before, crop: null };
     case "build": {
       const founds = before.owner === null && deed.building === rules.camps?.building;

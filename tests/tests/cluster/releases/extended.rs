@@ -1,6 +1,7 @@
 //! Tests that run the `icefarm` program of an earlier release, which `cargo xtask test --all` builds from the repository's history.
 
 use super::{RELEASES, assert_includes, kept};
+use crate::history::{events, types};
 use cluster_tests::program::{icefarm, released};
 use cluster_tests::workload::{Plan, Workload};
 use cluster_tests::{Cluster, LONG, N3, SMALL, http, must, program, until};
@@ -43,6 +44,20 @@ fn each_release_s_command_line_plays_on_a_cluster_of_today_and_today_s_on_a_clus
             cluster.end();
         }
     }
+}
+
+#[test]
+fn release_3_skips_later_events_and_understands_later_rejections() {
+    let mut cluster = Cluster::prepare("release-events", SMALL);
+    cluster.found();
+    cluster.up_with(&["--history"]);
+    let (new, old) = (cluster.cli(), cluster.cli().with(&released(3, "icefarm")));
+    for words in ["claim 30980,8190", "plant 30980,8190 lichen", "uproot 30980,8190", "offer 30980,8190 5"] {
+        new.json(&format!("{words} --as sid"), 0);
+    }
+
+    assert_eq!(types(&events(&old, "--area 30980,8190 --size 1x1")), ["claimed", "planted", "offered"]);
+    assert_eq!(old.json("buy 30980,8190 --if-version 1 --as manny", 3)["reason"], "field_changed");
 }
 
 #[test]

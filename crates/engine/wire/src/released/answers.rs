@@ -57,3 +57,39 @@ fn remove_later_events(answer: &mut HistoryAnswer, level: FeatureLevel) {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::{Cursor, EventId, EventPage, FeedEvent};
+    use world::{Millis, Outcome, Rejection, WorldEvent};
+
+    #[test]
+    fn an_older_client_skips_later_events_and_its_cursor_advances() {
+        let page = |kinds: &[EventKind]| {
+            let next = Cursor { feed: 1, position: 9 };
+            let event = |kind: &EventKind| FeedEvent {
+                id: EventId(1),
+                cursor: next,
+                time: Millis(0),
+                event: WorldEvent::new(*kind),
+            };
+            let page = EventPage { events: kinds.iter().map(event).collect(), next, has_more: true };
+            Answer::new(1, AnswerBody::History(Box::new(HistoryAnswer::Reply(HistoryReply::Events(page)))))
+        };
+        let both = page(&[EventKind::Planted, EventKind::Uprooted]);
+        assert!(both.is_readable_at(FeatureLevel::FOURTH) && !both.is_readable_at(FeatureLevel::THIRD));
+        assert_eq!(both.for_level(FeatureLevel::THIRD), page(&[EventKind::Planted]));
+    }
+
+    #[test]
+    fn an_older_client_gets_the_released_form_of_a_rejection() {
+        let player = "sid".parse().unwrap();
+        let answer =
+            |why| Answer::new(1, AnswerBody::Settled { outcome: Outcome::Rejected(why), receipts: Vec::new() });
+        assert_eq!(
+            answer(Rejection::Blocked { player }).for_level(FeatureLevel::THIRD),
+            answer(Rejection::TooManyTrades { player, limit: 0 })
+        );
+    }
+}

@@ -51,4 +51,7 @@ verbs! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         version: Option<u32>,
     } => Bought(Acorns), word: "buy", since: LEVELLED, price: at_most;
+
+    /// Remove the crop from your field, ripe or not; it yields nothing
+    Uproot {} => Uprooted, word: "uproot", since: FOURTH;
 }

@@ -38,6 +38,7 @@ impl Land {
             Command::Offer { price, .. } => land.offer(context, price).map(free),
             Command::Abandon { .. } => land.abandon(context).map(free),
             Command::Buy { version, .. } => land.buy(context, funds, version),
+            Command::Uproot { .. } => land.uproot(context).map(free),
         })
     }
 
@@ -225,6 +226,14 @@ impl Land {
             });
         }
         Ok(Deed::Harvested(amount))
+    }
+
+    fn uproot(&mut self, context: Context) -> Result<Deed, Rejection> {
+        let field = context.field;
+        self.own_plot(context)?.1.sown().ok_or(Rejection::NothingPlanted { field })?;
+
+        self.change_plot(field, Plot::clear_crop);
+        Ok(Deed::Uprooted)
     }
 
     fn build(&mut self, context: Context, building: BuildingId, funds: Acorns) -> Result<(Deed, Acorns), Rejection> {

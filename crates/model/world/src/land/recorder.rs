@@ -45,6 +45,7 @@ impl Land {
                 }
                 Deed::Planted | Deed::Tended => WorldEvent { crop: land.field(field).crop.map(|it| it.crop), ..event },
                 Deed::Harvested(acorns) => WorldEvent { crop: crop_before, acorns: Some(acorns), ..event },
+                Deed::Uprooted => WorldEvent { crop: crop_before, ..event },
                 Deed::Built => WorldEvent { acorns: Some(cost), ..event },
                 Deed::Bought(price) => WorldEvent { other: before.owner, acorns: Some(price), ..event },
                 Deed::Claimed | Deed::Offered | Deed::Abandoned => event,

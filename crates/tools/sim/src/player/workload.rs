@@ -143,7 +143,7 @@ impl Player {
         let verb = match random.below(10) {
             0..4 => Verb::Plant,
             4..8 => Verb::Harvest,
-            8 => Verb::Tend,
+            8 => *random.pick(&[Verb::Tend, Verb::Uproot]),
             _ if random.chance(500_000) => Verb::Build,
             _ => Verb::Offer,
         };

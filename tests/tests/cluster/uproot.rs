@@ -1,0 +1,48 @@
+//! A verb that exists only as a row of the table and a rule reaches every interface.
+
+use crate::history::{events, types};
+use cluster_tests::viewer::Viewer;
+use cluster_tests::{Api, Cluster, N1, SMALL, must};
+use icefarm_client::api::{Command, Deed};
+use serde_json::{Value, json};
+
+const AT: (u32, u32) = (30_980, 8_190);
+
+#[test]
+fn every_interface_uproots_and_the_feed_reports_it() {
+    let mut cluster = Cluster::prepare("uproot", SMALL);
+    cluster.found();
+    cluster.up_with(&["--history"]);
+    let (cli, sid) = (cluster.cli(), Api::enter(&cluster, N1, "sid"));
+    let plant = || cli.json("plant 30980,8190 lichen --as sid", 0);
+    let assert_uprooted = |answer: &Value| {
+        assert_eq!(
+            json!([answer["outcome"], answer["field"]["owner"], answer["field"]["crop"]]),
+            json!(["uprooted", "sid", null])
+        );
+    };
+
+    cli.json("claim 30980,8190 --as sid", 0);
+    assert_eq!(cli.json("uproot 30980,8190 --as sid", 3)["reason"], "nothing_planted");
+    plant();
+    assert_eq!(cli.json("uproot 30980,8190 --as manny", 3)["reason"], "not_owner");
+    assert_uprooted(&cli.json("uproot 30980,8190 --as sid", 0));
+
+    plant();
+    assert_uprooted(&sid.command(AT, "uproot", &json!({})).expect(200));
+
+    plant();
+    let (mut page, _) = Viewer::welcomed(&cluster.http(N1), "one-instance-of-a-page", sid.token.as_deref());
+    page.send(&json!({"type": "command", "id": 1, "number": 1, "floor": 1, "do": "uproot", "x": AT.0, "y": AT.1}));
+    assert_uprooted(&page.control("answer")["result"]);
+
+    plant();
+    let operator = cluster.operator();
+    let uproot = Command::Uproot { field: must("30980,8190".parse()) };
+    assert_eq!(must(operator.run(must(operator.client().player("sid")).submit(uproot))).deed(), Ok(Deed::Uprooted));
+
+    let feed = events(&cli, "--type uprooted");
+    assert_eq!(types(&feed), ["uprooted"; 4]);
+    assert_eq!(json!([feed[0]["player"], feed[0]["crop"]]), json!(["sid", "lichen"]));
+    assert_eq!(cli.json("player sid", 0)["player"]["acorns"], 100);
+}
