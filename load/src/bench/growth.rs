@@ -153,7 +153,7 @@ async fn grow(args: &GrowthArgs) -> Result<(), Failure> {
     }
     land.leave_chunk();
     let load = OpenLoop::new(&client, rate, DEPTH);
-    let steps = load.during(&mut land, 32, &claimants, change_all(&mut cluster, &client, &load)).await?;
+    let steps = load.during(&mut land, 32, &claimants, Box::pin(change_all(&mut cluster, &client, &load))).await?;
     stopping.set(true);
     owned += load.answered();
     let mut seen = Vec::new();

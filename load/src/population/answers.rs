@@ -219,7 +219,7 @@ impl Population {
         let me = &mut self.players[player as usize];
         match why {
             Rejection::AlreadyOwned { .. } | Rejection::TooManyInChunk { .. } | Rejection::NoCamp { .. } => {
-                me.give_up(bit)
+                me.give_up(bit);
             }
             // The crop is too ripe to be tended, so there is nothing left to tend.
             Rejection::Ripe { .. } => me.tended |= mask,

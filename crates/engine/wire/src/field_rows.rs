@@ -193,7 +193,7 @@ impl Writer {
         self.field(*field);
         self.number(u64::from(*version));
         if let Some(name) = owner {
-            self.owner(*name);
+            self.owner(name);
         }
         if let Some(CharacterId(character)) = character {
             self.bytes.push(*character);
@@ -218,10 +218,16 @@ impl Writer {
         self.number(zigzag(self.field.wrapping_sub(before)));
     }
 
-    fn owner(&mut self, name: PlayerName) {
-        if let Some((_, number)) = self.owner.filter(|(last, _)| *last == name) {
-            return self.number(number);
+    fn owner(&mut self, name: &PlayerName) {
+        match self.owner {
+            Some((ref last, number)) if last == name => self.number(number),
+            _ => self.other_owner(*name),
         }
+    }
+
+    /// Not inlined, so that the usual row needs no large stack frame.
+    #[inline(never)]
+    fn other_owner(&mut self, name: PlayerName) {
         let next = self.names.len() as u64 + 1;
         let number = *self.names.entry(name).or_insert(next);
         self.owner = Some((name, number));
@@ -234,6 +240,7 @@ impl Writer {
         self.bytes.extend_from_slice(text);
     }
 
+    #[inline]
     fn number(&mut self, number: u64) {
         leb128::write(number, |byte| self.bytes.push(byte));
     }

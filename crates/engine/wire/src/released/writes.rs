@@ -107,13 +107,14 @@ impl From<&Envelope> for ItemVariants {
     fn from(envelope: &Envelope) -> Self {
         match envelope {
             Envelope::Command(ticket, Command::Trade(bargain)) => Self::Bargain(*ticket, bargain.clone()),
-            Envelope::Command(ticket, command) => match Purchase::of(command) {
-                Some(purchase) => Self::Purchase(*ticket, purchase),
-                None => {
+            Envelope::Command(ticket, command) => {
+                if let Some(purchase) = Purchase::of(command) {
+                    Self::Purchase(*ticket, purchase)
+                } else {
                     let Ticket { client, number, floor, deadline, player } = *ticket;
                     Self::Client(FlatCommand { client, number, floor, deadline, player, command: command.clone() })
                 }
-            },
+            }
             Envelope::Action(call) => Self::Action(Box::new(call.request.clone())),
             Envelope::Cheer(cheer) => Self::Cheer(*cheer),
         }

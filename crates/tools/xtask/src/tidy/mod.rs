@@ -5,7 +5,7 @@
 //! | [`layers`] | which crates may import which, and what pure crates may depend on |
 //! | [`purity`] | pure crates name no clock, thread, environment, file, socket or random order |
 //! | [`game_interface`] | `shard` and `host` reach the game only through `shard::game`; `host`, `node` and `client-proto` name no verb |
-//! | [`released`] | only adapters use the frozen types of earlier releases |
+//! | [`frozen_types`] | only adapters use the frozen types of earlier releases |
 //! | [`cycles`] | the top-level modules of the large crates import each other in one direction only |
 //! | [`encapsulation`] | a type with `&mut self` methods has no public fields |
 //! | [`modules`] | tables of modules list exactly the modules that exist |
@@ -20,11 +20,11 @@ mod builds;
 mod commits;
 mod cycles;
 mod encapsulation;
+mod frozen_types;
 mod game_interface;
 mod layers;
 mod modules;
 mod purity;
-mod released;
 mod style;
 pub mod tree;
 
@@ -96,7 +96,7 @@ fn check(tree: &Tree) -> Vec<Finding> {
         game_interface::check,
         encapsulation::check,
         modules::check,
-        released::check,
+        frozen_types::check,
         game_interface::verbs,
         style::check,
         builds::assertions,

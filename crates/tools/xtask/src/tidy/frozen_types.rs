@@ -35,7 +35,7 @@ fn is_released(path: &str) -> bool {
     if parts.next() == Some("icefarm_client") {
         return !matches!(parts.next(), Some("api" | "tokio"));
     }
-    path.contains("::") && path.split("::").any(|part| part == "released")
+    path.rsplit("::").skip(1).any(|part| part == "released")
 }
 
 #[test]
