@@ -121,6 +121,10 @@ test("land is planted, tended, built on, offered, and given up only after a ques
   const panel = page.locator("#panel");
   await panel.getByRole("button", { name: "Claim this field" }).click();
   await panel.getByRole("button", { name: /^Plant lichen/ }).click();
+  await panel.getByRole("button", { name: "Uproot" }).click();
+  await page.getByRole("button", { name: "Pull it out" }).click();
+  await expect(page.locator("#toasts")).toContainText("ready for a new crop");
+  await panel.getByRole("button", { name: /^Plant lichen/ }).click();
   await panel.getByRole("button", { name: /^Tend/ }).click();
   await expect(page.locator("#toasts")).toContainText("is tended");
   await panel.getByText("Build", { exact: true }).click();

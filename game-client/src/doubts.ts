@@ -1,32 +1,40 @@
 /** Finds out what came of commands that got no answer, by looking at their fields once the cluster can be read again. */
 
-import { type Answer, BLOCK, type Deed, type FieldState, type Game, type messages, type Settled } from "@icefarm/sdk";
+import {
+  type AnyAnswer,
+  type AnyDeed,
+  type AnySettled,
+  BLOCK,
+  type FieldState,
+  type Game,
+  type messages,
+} from "@icefarm/sdk";
 import { cornerOf } from "./holdings.ts";
 
 /** The pause between attempts, in milliseconds. */
 const AGAIN_MS = 1_500;
 
-const NOT_DONE: Answer = {
+const NOT_DONE: AnyAnswer = {
   outcome: "problem",
   problem: { type: "urn:icefarm:problem:unanswered", title: "It has not taken effect", status: 0, applied: "no" },
 };
 
 /** The outcome of a command, with its field as it was before. */
-export interface Result extends Settled {
+export interface Result extends AnySettled {
   readonly before?: FieldState | undefined;
   /** What the command earns, in case no answer says so. */
   readonly brings?: number;
 }
 
 /** Whether a command may or may not have taken effect. */
-export function isUnsure({ done, answer }: Pick<Settled, "done" | "answer">): boolean {
+export function isUnsure({ done, answer }: Pick<AnySettled, "done" | "answer">): boolean {
   const said = "problem" in answer ? answer.problem : answer;
   return !done && "applied" in said && said.applied === "unknown";
 }
 
 /** Whether a field shows that `player` has done `deed`. `now` is `undefined` for a free field. */
 export function tookEffect(
-  deed: Deed,
+  deed: AnyDeed,
   before: FieldState | undefined,
   now: messages.Field | undefined,
   player: string,
@@ -44,6 +52,7 @@ export function tookEffect(
     case "tend":
       return isSameCrop && (now?.crop?.ripe_ms ?? 0) < (before?.crop?.ripeMs ?? 0);
     case "harvest":
+    case "uproot":
       return isOwn && !isSameCrop;
     case "build":
       return isOwn && now.structures.includes(deed.building);

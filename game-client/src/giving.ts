@@ -1,6 +1,6 @@
 /** Gives the player's commands, and tells what came of them: at once, while many are under way, and after a time without answers. */
 
-import { type Deed, type Game, harvestOf, helpPays, MAX_EACH } from "@icefarm/sdk";
+import { type AnyDeed, type Game, harvestOf, helpPays, MAX_EACH } from "@icefarm/sdk";
 import { findOut, isUnsure, type Result } from "./doubts.ts";
 import type { Holdings } from "./holdings.ts";
 import type { At, Marks } from "./map/marks.ts";
@@ -16,7 +16,7 @@ const SLOW_MS = 700;
 /** The same command for some fields. */
 export interface Job {
   readonly places: readonly At[];
-  readonly deed: Deed;
+  readonly deed: AnyDeed;
 }
 
 /** The messages that carry these jobs. */
@@ -48,7 +48,7 @@ export class Giving {
   }
 
   /** Gives a command for one field. */
-  async one(at: At, deed: Deed): Promise<void> {
+  async one(at: At, deed: AnyDeed): Promise<void> {
     const noted = this.#note(at, deed);
     const settled = await this.#game.give(at.x, at.y, deed);
     await this.#tell([{ ...noted, ...settled }], ([result]) =>
@@ -84,7 +84,7 @@ export class Giving {
   }
 
   /** Marks a field as pending, and notes what is needed to do without an answer. */
-  #note(at: At, deed: Deed): Pick<Result, "before" | "brings"> {
+  #note(at: At, deed: AnyDeed): Pick<Result, "before" | "brings"> {
     const { rules, player } = this.#game;
     const { state, seen } = this.#game.shown(at.x, at.y);
     const before = seen === "now" ? state : (this.#holdings.state(at) ?? state);

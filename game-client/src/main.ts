@@ -1,6 +1,6 @@
 /** The page: combines the world, the map and everything around it. */
 
-import { BLOCK, type Deed, drawId, Game, type messages, offsetOf, type ReadLevel } from "@icefarm/sdk";
+import { type AnyDeed, BLOCK, drawId, Game, type messages, offsetOf, type ReadLevel } from "@icefarm/sdk";
 import { fieldAt, linkTo, placeIn } from "./address.ts";
 import { Sprites } from "./art/sprites.ts";
 import { Away } from "./away.ts";
@@ -304,7 +304,7 @@ function key(letter: string): boolean {
   return true;
 }
 
-function give(at: At, deed: Deed): void {
+function give(at: At, deed: AnyDeed): void {
   void giving.one(at, deed).finally(() => panel.refresh());
   panel.refresh();
 }

@@ -1,6 +1,6 @@
 /** Sentences about the outcome of a command, and about the state of a field. */
 
-import type { Deed, FieldState, messages, Shown } from "@icefarm/sdk";
+import type { AnyDeed, FieldState, messages, Shown } from "@icefarm/sdk";
 import { ApiError, bannerOf, claimable, growth } from "@icefarm/sdk";
 import { isUnsure, type Result } from "./doubts.ts";
 import { groundNamed, grouped, listed, named, text } from "./text/index.ts";
@@ -28,6 +28,9 @@ export function outcome(result: Result, player: string | undefined, rules?: mess
   if (done && helped) return text.helpDone(helped, grouped(result.brings ?? 0));
   if (done) return text.done[deedOf(deed)](text.field(x, y), grouped(brought(result)));
   if (isUnsure(result)) return text.unanswered;
+  // During an upgrade, an older gateway or shard refuses a new verb as invalid.
+  const isInvalid = "problem" in answer ? answer.problem.status === 400 : answer.outcome === "invalid";
+  if (isInvalid && deed.do === "uproot") return text.afterUpdate;
   if ("problem" in answer) return answer.problem.status === 429 ? text.tooFast : text.tryAgain;
   if (answer.outcome !== "rejected") return text.tryAgain;
   return helped && answer.reason === "already_tended" ? text.helpedAlready : refused(answer, player);
@@ -43,7 +46,7 @@ export function outcomeOfAll(all: readonly Result[], player: string | undefined,
   return refused ? `${some} ${outcome(refused, player)}` : some;
 }
 
-function deedOf(deed: Deed): keyof typeof text.done {
+function deedOf(deed: AnyDeed): keyof typeof text.done {
   return deed.do === "offer" && deed.price === null ? "withdraw" : deed.do;
 }
 

@@ -23,7 +23,7 @@ export interface Replay {
 /** The types of events that change who has which land, and what stands on it. */
 export const LAND_EVENTS = ["claimed", "abandoned", "built", "bought", "transferred", "taken", "released", "lapsed"];
 /** Those that change only a crop. A farm has many more of them, so they are read apart and cannot crowd the others out. */
-export const CROP_EVENTS = ["planted", "harvested"];
+export const CROP_EVENTS = ["planted", "harvested", "uprooted"];
 
 /** The smallest and the largest picture, in fields. */
 const LEAST = { w: 12, h: 9 };

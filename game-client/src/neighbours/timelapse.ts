@@ -44,7 +44,8 @@ export async function showTimelapse(setting: Setting, name: string, at: At | und
     const area = frameOf(await withOutskirts(game, farm), GRID);
     const [land, crops, now] = await Promise.all([
       promptly(game.history, past(game, area, LAND_EVENTS, LAND)),
-      past(game, area, CROP_EVENTS, CROPS),
+      // A gateway of release 0.3 refuses the type `uprooted`.
+      past(game, area, CROP_EVENTS, CROPS).catch(() => past(game, area, ["planted", "harvested"], CROPS)),
       game.api.view(area),
     ]);
     if (!dialog.open) return;

@@ -1,8 +1,8 @@
 /** The panel for the chosen field: what is there, and what the player can do with it. */
 
 import {
+  type AnyDeed,
   claimable,
-  type Deed,
   type FieldState,
   type Game,
   growth,
@@ -39,7 +39,7 @@ import { isPressed, pressOnce } from "./press.ts";
 
 /** What the panel needs from the page. */
 export interface Wishes {
-  give(at: At, deed: Deed): void;
+  give(at: At, deed: AnyDeed): void;
   cheer(at: At): void;
   cheerState(at: At): CheerState;
   /** Makes the field part of an offer to trade. */
@@ -246,7 +246,9 @@ export class Panel {
     const spot = { at, rules, site, room };
     if (!state || state.owner === null) return this.#free(spot);
     if (state.owner !== this.#game.player) return this.#foreign(spot, state, state.owner, ripe);
-    const farming = state.crop ? [this.#growing(spot, state, ripe)] : [this.#planting(spot, state)];
+    const farming = state.crop
+      ? [this.#growing(spot, state, ripe), !ripe && this.#uproot(spot.at)]
+      : [this.#planting(spot, state)];
     const founding = room.needsCamp ? this.#founding(spot) : [];
     const elsewhere = !state.crop && this.#elsewhere(spot);
     return [...farming, ...founding, this.#building(spot, state), this.#selling(spot, state, state.owner), elsewhere];
@@ -330,6 +332,12 @@ export class Panel {
     return this.#deed(at, text.tend, { do: "tend" }, "primary", h("span", {}, text.tend, h("small", {}, sooner)));
   }
 
+  #uproot(at: At): HTMLButtonElement {
+    return button(text.uproot, { "data-do": "uproot", disabled: !this.#wishes.possible() }, async () => {
+      if (await this.#wishes.confirm(text.uprootSure, text.uprootYes)) this.#wishes.give(at, { do: "uproot" });
+    });
+  }
+
   /** Unlike a command, a cheer is possible while the land cannot be changed: any node accepts it. */
   #cheer(at: At): HTMLButtonElement {
     const state = this.#wishes.cheerState(at);
@@ -338,7 +346,7 @@ export class Panel {
     return button(label, attributes, () => this.#wishes.cheer(at), heart(), label);
   }
 
-  #deed(at: At, label: string, deed: Deed, kind = "", ...children: readonly (Node | string)[]): HTMLButtonElement {
+  #deed(at: At, label: string, deed: AnyDeed, kind = "", ...children: readonly (Node | string)[]): HTMLButtonElement {
     const more = "crop" in deed ? deed.crop : "building" in deed ? deed.building : "";
     const disabled = !this.#wishes.possible();
     return button(
@@ -350,7 +358,7 @@ export class Panel {
   }
 
   /** An option: a picture, a name, what it is good for, and what is special about it here. */
-  #choice(at: At, entry: messages.Entry | messages.CropEntry, label: string, brings: string, deed: Deed, tag = "") {
+  #choice(at: At, entry: messages.Entry | messages.CropEntry, label: string, brings: string, deed: AnyDeed, tag = "") {
     const name = [named(entry.name), tag !== "" && h("b", { class: "tag" }, tag)];
     const about = h("span", {}, ...name, h("small", {}, brings));
     return this.#deed(at, tag ? `${label}, ${tag}` : label, deed, "row", picture(this.#sprites, entry), about);

@@ -63,6 +63,9 @@ pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> 
     }
 }
 
+/// How far this client's estimate of the world's time may lag.
+const CLOCK_MARGIN_MS: u64 = 1_000;
+
 /// Describes the difference between two states of a field.
 fn describe_change(before: Option<&FieldView>, now: &FieldView, rules: &RuleBook, time: Millis) -> String {
     let mut changes = Vec::new();
@@ -89,6 +92,9 @@ fn describe_change(before: Option<&FieldView>, now: &FieldView, rules: &RuleBook
         (_, Some(crop)) => {
             let ripe = text::until(crop.ripe, time);
             changes.push(format!("{} grows there, ripe {ripe}", crop_name(rules, crop.crop)));
+        }
+        (Some(old), None) if old.ripe > time.plus(CLOCK_MARGIN_MS) => {
+            changes.push(format!("the {} was removed", crop_name(rules, old.crop)))
         }
         (Some(old), None) => changes.push(format!("the {} was harvested", crop_name(rules, old.crop))),
         (None, None) => {}
@@ -153,7 +159,9 @@ mod tests {
         let tended = FieldView { crop: Some(crop(1_000, 11_000)), version: 3, ..sown.clone() };
         assert_eq!(describe_change(Some(&sown), &tended), format!("5,6: the {lichen} was tended, ripe in 10 s"));
         let harvested = FieldView { crop: None, version: 4, ..tended.clone() };
-        assert_eq!(describe_change(Some(&tended), &harvested), format!("5,6: the {lichen} was harvested"));
+        assert_eq!(describe_change(Some(&tended), &harvested), format!("5,6: the {lichen} was removed"));
+        let ripe = FieldView { crop: Some(crop(0, 1_000)), ..tended.clone() };
+        assert_eq!(describe_change(Some(&ripe), &harvested), format!("5,6: the {lichen} was harvested"));
         let offered = FieldView { price: Some(Acorns(5)), version: 5, ..harvested.clone() };
         assert_eq!(describe_change(Some(&harvested), &offered), "5,6: for sale at 5 acorns");
         assert_eq!(describe_change(Some(&offered), &harvested), "5,6: no longer for sale");

@@ -4,6 +4,7 @@
  */
 
 import { expect, it } from "vitest";
+import type { Settled } from "../src/game.ts";
 import type { Frame, FromGateway, ToGateway } from "../src/messages.ts";
 import { PROTOCOL } from "../src/messages.ts";
 import * as first from "./released/1/messages.ts";
@@ -46,4 +47,8 @@ it("messages of the third release are understood, and it understands what it is 
   ];
   expect(checked).toHaveLength(3);
   expect(PROTOCOL).toBe(third.PROTOCOL);
+});
+
+it("an exhaustive switch over the deeds of the third release still compiles", () => {
+  expect(fits<third.Deed, Settled["deed"]>("deeds")).toBe("deeds");
 });
