@@ -1,12 +1,12 @@
 /** *Harvest all*: brings in what is ripe in all of the player's chunks, and offers to sow the same again. */
 
 import type { Game, messages } from "@icefarm/sdk";
-import type { Result } from "./doubts.ts";
+import type { Giving, Job } from "./commands.ts";
 import type { Estate } from "./estate.ts";
-import type { Giving, Job } from "./giving.ts";
 import type { Holdings } from "./holdings.ts";
 import { grouped, text } from "./text/index.ts";
 import type { Notices } from "./ui/notices.ts";
+import type { Result } from "./unknown-outcomes.ts";
 
 /** What sows the same crops again on the fields that were harvested. A retired crop is left out. */
 export function sowingAgain(harvests: readonly Result[], { crops }: messages.Rules): Job[] {

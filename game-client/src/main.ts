@@ -7,12 +7,11 @@ import { Away } from "./away.ts";
 import { Care } from "./care.ts";
 import { changesIn, sentences } from "./changes.ts";
 import { Cheering } from "./cheering.ts";
+import { Giving, type Job } from "./commands.ts";
 import { Estate } from "./estate.ts";
-import { Giving, type Job } from "./giving.ts";
 import { type Farm, Harvest } from "./harvest.ts";
 import { Pulse } from "./health.ts";
 import { Holdings } from "./holdings.ts";
-import { livingLand } from "./homing.ts";
 import {
   type Departure,
   departure,
@@ -37,6 +36,7 @@ import { mountNeighbours } from "./neighbours/mount.ts";
 import { News } from "./news.ts";
 import { Career } from "./progress.ts";
 import { watchSales } from "./sales.ts";
+import { livingLand } from "./start-location.ts";
 import { grouped, text, write } from "./text/index.ts";
 import { setTheme } from "./text/theme.ts";
 import { leave, type Seat, showAccount, showBan, showCode, showCodeOnce } from "./ui/account.ts";

@@ -2,8 +2,8 @@
 
 import { TERRAINS } from "@icefarm/sdk";
 import type { Farm } from "./harvest.ts";
-import { nearestFree } from "./homing.ts";
 import type { At } from "./map/marks.ts";
+import { nearestFree } from "./start-location.ts";
 import { groundNamed, listed, text } from "./text/index.ts";
 
 /** The nearest field on one of these terrains that the player owns or can get. It says what it has found. */

@@ -2,8 +2,8 @@
 
 import type { AnyDeed, FieldState, messages, Shown } from "@icefarm/sdk";
 import { ApiError, bannerOf, claimable, growth } from "@icefarm/sdk";
-import { isUnsure, type Result } from "./doubts.ts";
 import { groundNamed, grouped, listed, named, text } from "./text/index.ts";
+import { isUnsure, type Result } from "./unknown-outcomes.ts";
 
 /** Whether the problem is that the gateway does not know the token. */
 export function isUnknownToken(problem: messages.ProblemDetails): boolean {

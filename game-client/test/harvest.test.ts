@@ -1,9 +1,9 @@
 import { MAX_EACH } from "@icefarm/sdk";
 import { expect, it } from "vitest";
 import { owned, fullRules as rules } from "../packages/sdk/test/fakes.ts";
-import type { Result } from "../src/doubts.ts";
-import { partsOf } from "../src/giving.ts";
+import { partsOf } from "../src/commands.ts";
 import { sowingAgain } from "../src/harvest.ts";
+import type { Result } from "../src/unknown-outcomes.ts";
 
 it("only what was harvested is sown again, and no retired crop", () => {
   const harvest = (x: number, kind: number, done = true) =>

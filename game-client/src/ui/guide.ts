@@ -2,9 +2,9 @@
 
 import { BLOCK, claimable, type Game, GRID, offsetOf, onGrid, TERRAINS } from "@icefarm/sdk";
 import { fastestHint } from "../hints.ts";
-import { campSiteNear } from "../homing.ts";
 import { keepLesson, lesson } from "../keep.ts";
 import type { At } from "../map/marks.ts";
+import { campSiteNear } from "../start-location.ts";
 import { text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
 import { isPressed } from "./press.ts";

@@ -21,12 +21,12 @@ import {
   yieldOf,
 } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
+import { current, hindered, resident, whyNotAbandon, whyNotPay } from "../available-actions.ts";
 import type { CheerState } from "../cheering.ts";
 import { groundsOf, limitsOf } from "../hints.ts";
 import { character, keepCharacter } from "../keep.ts";
 import type { At } from "../map/marks.ts";
 import { words } from "../neighbours/words.ts";
-import { current, hindered, resident, whyNotAbandon, whyNotPay } from "../offers.ts";
 import { isOrdered } from "../progress.ts";
 import { grouped, named, span, text } from "../text/index.ts";
 import { aboutBuilding, effects, thriving } from "../words.ts";

@@ -19,10 +19,10 @@ import {
   yieldOf,
 } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
+import { compact, hindered, mostAtOnce, resident } from "../available-actions.ts";
 import { cornerOf } from "../holdings.ts";
 import { character } from "../keep.ts";
 import type { Patch } from "../map/marks.ts";
-import { compact, hindered, mostAtOnce, resident } from "../offers.ts";
 import { isOrdered } from "../progress.ts";
 import { grouped, named, span, text } from "../text/index.ts";
 import { button, h, picture } from "./dom.ts";

@@ -1,10 +1,10 @@
 /** Trades with other players: the offers that stand, and the one that the player is putting together. */
 
 import type { Game, messages } from "@icefarm/sdk";
+import { whyNotPay } from "../available-actions.ts";
+import { Standing } from "../ended-trades.ts";
 import { cornerOf } from "../holdings.ts";
 import type { At } from "../map/marks.ts";
-import { whyNotPay } from "../offers.ts";
-import { Standing } from "../standing.ts";
 import { grouped, text } from "../text/index.ts";
 import { tradeNews, whyNot } from "../words.ts";
 import { amountInput, readAmount } from "./amount.ts";

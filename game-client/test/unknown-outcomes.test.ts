@@ -1,7 +1,7 @@
 import type { Answer, Deed, Game, messages } from "@icefarm/sdk";
 import { afterEach, expect, it, vi } from "vitest";
 import { owned } from "../packages/sdk/test/fakes.ts";
-import { findOut, isUnsure, type Result, tookEffect } from "../src/doubts.ts";
+import { findOut, isUnsure, type Result, tookEffect } from "../src/unknown-outcomes.ts";
 import { outcomeOfAll } from "../src/words.ts";
 
 const PLANT: Deed = { do: "plant", crop: "moss" };

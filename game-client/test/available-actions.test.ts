@@ -1,7 +1,7 @@
 import { Room } from "@icefarm/sdk";
 import { expect, it } from "vitest";
 import { owned, rules as plain, fullRules as rules } from "../packages/sdk/test/fakes.ts";
-import { compact, mostAtOnce, resident, whyNotAbandon, whyNotPay } from "../src/offers.ts";
+import { compact, mostAtOnce, resident, whyNotAbandon, whyNotPay } from "../src/available-actions.ts";
 import { en } from "../src/text/en.ts";
 
 it("a retired character gives way to the first one that is not", () => {

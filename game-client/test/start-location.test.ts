@@ -1,7 +1,7 @@
 import { BANNERS, type BlockAt, bannerOf, cellSide, type Game, GRID, offsetOf, Room } from "@icefarm/sdk";
 import { describe, expect, it } from "vitest";
-import { campSiteNear, livingLand, nearestFree } from "../src/homing.ts";
 import type { At } from "../src/map/marks.ts";
+import { campSiteNear, livingLand, nearestFree } from "../src/start-location.ts";
 import { CAMP, COMMONS, chunkOf, OPEN, type Plot, plots } from "./land.ts";
 
 const DAY_MS = 86_400_000;

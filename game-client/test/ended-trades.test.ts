@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { Standing } from "../src/standing.ts";
+import { Standing } from "../src/ended-trades.ts";
 
 const KEY = "icefarm.trades:c1:scrat";
 /** What the browser has stored, and how many characters it has room for. */

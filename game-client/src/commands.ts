@@ -1,11 +1,11 @@
 /** Gives the player's commands, and tells what came of them: at once, while many are under way, and after a time without answers. */
 
 import { type AnyDeed, type Game, harvestOf, helpPays, MAX_EACH } from "@icefarm/sdk";
-import { findOut, isUnsure, type Result } from "./doubts.ts";
 import type { Holdings } from "./holdings.ts";
 import type { At, Marks } from "./map/marks.ts";
 import { grouped, text } from "./text/index.ts";
 import type { Toasts } from "./ui/toasts.ts";
+import { findOut, isUnsure, type Result } from "./unknown-outcomes.ts";
 import { outcome, outcomeOfAll } from "./words.ts";
 
 /** What does not fit into one message goes in parts of this size, which the rate limit admits about once a second. */
