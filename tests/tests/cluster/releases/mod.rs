@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `data` | a release's data directory, feed and backup open whole |
 //! | `programs` | programs written for a release's SDKs run unchanged |
+//! | `released` | the wrappers of the released Rust interface |
 //! | `surface` | a release's flags, routes, JSON keys and metrics still exist |
 //! | `watches` | a watch of release 1 goes on while shards are split and merged |
 //! | `extended` | a release's own `icefarm` beside today's: clients, rolling upgrades, API documents |
@@ -11,6 +12,7 @@
 mod data;
 mod extended;
 mod programs;
+mod released;
 mod surface;
 mod watches;
 
