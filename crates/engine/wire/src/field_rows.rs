@@ -179,6 +179,7 @@ impl Writer {
         Self { bytes: Vec::with_capacity(count * TYPICAL_ROW_BYTES), ..Self::default() }
     }
 
+    #[inline]
     fn row(&mut self, view: &FieldView) {
         let FieldView { field, terrain, owner, character, crop, structures, price, version } = view;
         let flag = |set: bool, flag| if set { flag } else { 0 };
@@ -213,11 +214,13 @@ impl Writer {
         }
     }
 
+    #[inline]
     fn field(&mut self, field: FieldId) {
         let before = std::mem::replace(&mut self.field, field.pack());
         self.number(zigzag(self.field.wrapping_sub(before)));
     }
 
+    #[inline]
     fn owner(&mut self, name: &PlayerName) {
         match self.owner {
             Some((ref last, number)) if last == name => self.number(number),
@@ -247,6 +250,7 @@ impl Writer {
 }
 
 /// Zigzag-encodes a signed difference, so that small differences in either direction are small numbers.
+#[inline]
 fn zigzag(difference: u64) -> u64 {
     let signed = difference.cast_signed();
     (signed << 1 ^ signed >> 63).cast_unsigned()
