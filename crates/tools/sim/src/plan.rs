@@ -60,6 +60,8 @@ pub struct Plan {
     pub cheers: bool,
     /// Whether clients also send keyed commands and bans.
     pub actions: bool,
+    /// Whether players also use the verbs that came after feature level 3.
+    pub later_verbs: bool,
     /// Whether the world has orders, camps, helping and land that lapses.
     pub commons: Option<CommonsPlan>,
     /// Whether players also read under SLAs.
@@ -277,6 +279,7 @@ impl Plan {
         // These too are derived from the seed, so that the other seeds keep their runs.
         plan.cheers = matches!(seed % 7, 0 | 6);
         plan.actions = matches!(seed % 13, 0 | 4 | 8);
+        plan.later_verbs = seed % 17 < 4;
         plan.sla_reads = matches!(seed % 11, 0 | 10);
         plan.audit_interval = matches!(seed % 11, 0 | 9).then_some(200 * MS);
         plan.encode = seed % ENCODE_EVERY == ENCODE_EVERY - 1;
@@ -371,13 +374,14 @@ impl Plan {
         self
     }
 
-    /// Turns off cheers, actions, mechanics, SLAs, the audit and the feed, whose traffic would change the run of a seed that a test has
-    /// picked without them.
+    /// Turns off cheers, actions, later verbs, mechanics, SLAs, the audit and the feed, whose traffic would change the run of a seed that a
+    /// test has picked without them.
     #[must_use]
     pub fn plain(self) -> Self {
         Self {
             cheers: false,
             actions: false,
+            later_verbs: false,
             commons: None,
             sla_reads: false,
             audit_interval: None,
@@ -400,6 +404,7 @@ impl Plan {
             watchers: 0,
             cheers: false,
             actions: false,
+            later_verbs: false,
             commons: None,
             sla_reads: false,
             audit_interval: None,

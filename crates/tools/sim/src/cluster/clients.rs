@@ -94,7 +94,8 @@ impl Cluster {
         self.update_watch(number);
         let count = self.players.len();
         let player = &mut self.players[number];
-        let operation = player.next_operation(&mut self.random, &self.pools, &self.hot, number, count);
+        let operation =
+            player.next_operation(&mut self.random, &self.pools, &self.hot, number, count, self.plan.later_verbs);
         self.enqueue_op(number, operation, None);
         if self.plan.cheers {
             self.play_cheers(number);

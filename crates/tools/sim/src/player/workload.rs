@@ -35,6 +35,7 @@ impl Player {
         hot: &[FieldId],
         me: usize,
         players: usize,
+        later_verbs: bool,
     ) -> Operation {
         if !self.registered && random.chance(300_000) {
             return Operation::Command(Command::Register);
@@ -72,7 +73,7 @@ impl Player {
                 Operation::Command(Command::Claim { field, character })
             }
             66..75 => self.trade(random, hot, (me, players)),
-            _ => Operation::Command(self.work(random, field)),
+            _ => Operation::Command(self.work(random, field, later_verbs)),
         }
     }
 
@@ -138,12 +139,13 @@ impl Player {
         }
     }
 
-    fn work(&mut self, random: &mut Random, hot: FieldId) -> Command {
+    fn work(&mut self, random: &mut Random, hot: FieldId, later_verbs: bool) -> Command {
         let field = if self.mine.is_empty() || random.chance(150_000) { hot } else { *random.pick(&self.mine) };
         let verb = match random.below(10) {
             0..4 => Verb::Plant,
             4..8 => Verb::Harvest,
-            8 => *random.pick(&[Verb::Tend, Verb::Uproot]),
+            8 if later_verbs => *random.pick(&[Verb::Tend, Verb::Uproot]),
+            8 => Verb::Tend,
             _ if random.chance(500_000) => Verb::Build,
             _ => Verb::Offer,
         };
@@ -174,7 +176,7 @@ mod tests {
         let mut random = Random::new(7);
         let mut player = Player::new(0, 3, Clock::default(), Options::default(), &mut random);
         let (pools, hot) = ([FieldPool::default()], ["1,2".parse().unwrap()]);
-        let mut next = || player.next_operation(&mut random, &pools, &hot, 0, 1);
+        let mut next = || player.next_operation(&mut random, &pools, &hot, 0, 1, true);
         let done: Vec<Verb> = std::iter::repeat_with(&mut next)
             .take(2_000)
             .filter_map(|operation| if let Operation::Command(command) = operation { command.verb() } else { None })

@@ -195,7 +195,7 @@ fn rules_without_the_camp_reset_the_counts() {
 #[test]
 fn a_rejection_has_its_own_variant_from_level_4() {
     let mut valley = valley();
-    let (field, player) = (valley.at(30, 30), name("manny"));
+    let (field, player) = (valley.at(10, 0), name("manny"));
     assert_eq!(valley.claim("manny", field), Err(Rejection::TooManyInChunk { field, player, limit: 0 }));
 
     valley.land.raise(FeatureLevel::FOURTH);
