@@ -121,6 +121,7 @@ test("land is planted, tended, built on, offered, and given up only after a ques
   const panel = page.locator("#panel");
   await panel.getByRole("button", { name: "Claim this field" }).click();
   await panel.getByRole("button", { name: /^Plant lichen/ }).click();
+  await panel.getByText("Change the crop").click();
   await panel.getByRole("button", { name: "Uproot" }).click();
   await page.getByRole("button", { name: "Pull it out" }).click();
   await expect(page.locator("#toasts")).toContainText("ready for a new crop");

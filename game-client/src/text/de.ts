@@ -261,6 +261,7 @@ export const de: Text = {
   withdraw: "Nicht verkaufen",
   askFor: "Einen Tausch dafür anbieten",
   putIn: "In einen Tausch geben",
+  changeCrop: "Pflanze wechseln",
   uproot: "Ausreißen",
   uprootSure: "Diese Pflanze ausreißen? Sie bringt nichts ein, und du kannst sofort neu pflanzen.",
   uprootYes: "Ja, ausreißen",

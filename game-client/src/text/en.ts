@@ -273,6 +273,7 @@ export const en = {
   withdraw: "Don’t sell",
   askFor: "Ask for it in a trade",
   putIn: "Put it into a trade",
+  changeCrop: "Change the crop",
   uproot: "Uproot",
   uprootSure: "Uproot this crop? It brings nothing, and you can plant again at once.",
   uprootYes: "Pull it out",

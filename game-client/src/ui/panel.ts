@@ -332,10 +332,15 @@ export class Panel {
     return this.#deed(at, text.tend, { do: "tend" }, "primary", h("span", {}, text.tend, h("small", {}, sooner)));
   }
 
-  #uproot(at: At): HTMLButtonElement {
-    return button(text.uproot, { "data-do": "uproot", disabled: !this.#wishes.possible() }, async () => {
-      if (await this.#wishes.confirm(text.uprootSure, text.uprootYes)) this.#wishes.give(at, { do: "uproot" });
-    });
+  #uproot(at: At): Part {
+    const uproot = button(
+      text.uproot,
+      { class: "danger", "data-do": "uproot", disabled: !this.#wishes.possible() },
+      async () => {
+        if (await this.#wishes.confirm(text.uprootSure, text.uprootYes)) this.#wishes.give(at, { do: "uproot" });
+      },
+    );
+    return section(text.changeCrop, h("div", { class: "selling" }, uproot));
   }
 
   /** Unlike a command, a cheer is possible while the land cannot be changed: any node accepts it. */
