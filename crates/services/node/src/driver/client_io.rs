@@ -88,7 +88,7 @@ impl Node {
         };
         let audits = requests.extract_if(.., |request| matches!(request.body, RequestBody::Audit));
         let answers: Vec<Answer> = audits.enumerate().map(answer).collect();
-        self.answer_in_frames(conn, &answers);
+        self.answer_all(conn, &answers);
     }
 
     /// Removes the requests about keys and for tokens, which the host does not have, and answers them or has the gateway do so.
@@ -102,7 +102,7 @@ impl Node {
                     self.token_requests.spawn(async move { (conn, Answer::new(id, answer.await)) });
                 }
                 (RequestBody::Keys, _) => {
-                    self.answer(conn, &[Answer::new(id, AnswerBody::Keys(Box::new(self.keys.report())))]);
+                    self.answer_all(conn, &[Answer::new(id, AnswerBody::Keys(Box::new(self.keys.report())))]);
                 }
                 _ => self
                     .answer(conn, &[Answer::new(id, AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: 100 }))]),
@@ -130,7 +130,7 @@ impl Node {
         }
     }
 
-    /// Sends answers, as many per frame as fit. An answer that the client cannot decode is replaced by a refusal that it can.
+    /// Sends answers, as many per frame as fit. Every answer passes here, and is adapted to the client's feature level.
     pub(super) fn answer_all(&mut self, conn: ConnId, answers: &[Answer]) {
         let reads = self.clients.level(conn);
         if reads < FeatureLevel::NEWEST && !answers.iter().all(|answer| answer.is_readable_at(reads)) {
@@ -140,7 +140,7 @@ impl Node {
         self.answer_in_frames(conn, answers);
     }
 
-    pub(super) fn answer_in_frames(&mut self, conn: ConnId, answers: &[Answer]) {
+    fn answer_in_frames(&mut self, conn: ConnId, answers: &[Answer]) {
         let weight = |answer: &Answer| match &answer.body {
             AnswerBody::Read { reply, .. } => (reply.fields() + answer.cheers.len()).max(1),
             // It may fill half of the largest frame.

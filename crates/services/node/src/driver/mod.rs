@@ -242,7 +242,7 @@ impl Node {
             self.services.merge(self.host.gossip_services(self.services.counts()));
         }
         for (conn, answers) in self.history.take_answers() {
-            self.answer_in_frames(conn, &answers);
+            self.answer_all(conn, &answers);
         }
         if now.mono >= self.upkeep_at {
             self.upkeep_at = now.mono.plus(micros(UPKEEP_INTERVAL));

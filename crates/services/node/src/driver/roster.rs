@@ -59,7 +59,7 @@ impl Node {
         let answer = [Answer::new(0, AnswerBody::ReadLevels(version, Box::new(levels)))];
         for &conn in clients {
             if self.clients.level(conn) >= answer[0].body.since() {
-                self.answer_in_frames(conn, &answer);
+                self.answer_all(conn, &answer);
             }
         }
     }
@@ -76,7 +76,7 @@ impl Node {
             }
             let ended = roster.ended.shards().collect();
             let located = ShardLocation { row: None, nodes, removed, standbys: Vec::new(), rules, ended };
-            self.answer_in_frames(conn, &[Answer::new(0, AnswerBody::Located(Box::new(located)))]);
+            self.answer_all(conn, &[Answer::new(0, AnswerBody::Located(Box::new(located)))]);
         }
     }
 }

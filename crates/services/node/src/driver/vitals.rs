@@ -35,7 +35,7 @@ impl Node {
                     self.services.retire(service);
                 }
             }
-            self.answer_in_frames(conn, &[Answer::new(id, AnswerBody::Vitals(Box::new(self.vitals(now))))]);
+            self.answer_all(conn, &[Answer::new(id, AnswerBody::Vitals(Box::new(self.vitals(now))))]);
         }
     }
 
@@ -68,7 +68,7 @@ impl Node {
         let answer = [Answer::new(0, AnswerBody::Time(time))];
         for conn in self.clients.at_level(FeatureLevel::FIRST) {
             if self.clients.level(conn) >= answer[0].body.since() {
-                self.answer_in_frames(conn, &answer);
+                self.answer_all(conn, &answer);
             } else if drift > MAX_LEGACY_JUMP_MS {
                 self.close_client(conn, "the world's time has changed: connect again");
             }
