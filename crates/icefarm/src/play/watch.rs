@@ -94,7 +94,7 @@ fn describe_change(before: Option<&FieldView>, now: &FieldView, rules: &RuleBook
             changes.push(format!("{} grows there, ripe {ripe}", crop_name(rules, crop.crop)));
         }
         (Some(old), None) if old.ripe > time.plus(CLOCK_MARGIN_MS) => {
-            changes.push(format!("the {} was removed", crop_name(rules, old.crop)))
+            changes.push(format!("the {} was removed", crop_name(rules, old.crop)));
         }
         (Some(old), None) => changes.push(format!("the {} was harvested", crop_name(rules, old.crop))),
         (None, None) => {}
