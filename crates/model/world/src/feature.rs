@@ -16,7 +16,9 @@ impl Command {
         match self {
             Self::Build { at_most: Some(_), .. } | Self::Trade(_) => FeatureLevel::LEVELLED,
             Self::Buy { version: Some(_), .. } => FeatureLevel::THIRD,
-            _ => self.verb().map_or(FeatureLevel::FIRST, Verb::since),
+            Self::Register => FeatureLevel::FIRST,
+            // A command that is neither above nor in the table must not reach older programs.
+            _ => self.verb().map_or(FeatureLevel::NEWEST, Verb::since),
         }
     }
 }
