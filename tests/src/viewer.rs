@@ -35,6 +35,8 @@ pub struct Seen {
     pub tiles: BTreeMap<(u64, u64, u64), BTreeMap<u64, u64>>,
     /// The version of the rules, if they have changed since the welcome.
     pub rules: Option<u64>,
+    /// The cheers of each field.
+    pub cheers: BTreeMap<(u64, u64), u64>,
 }
 
 /// What the viewer knows about a chunk.
@@ -81,6 +83,19 @@ impl Viewer {
         let mut viewer = Self::connect(http);
         let welcome = viewer.hello(client, token);
         (viewer, welcome)
+    }
+
+    /// Connects as the player of `token`, and follows `me`, `cheers` or `news`.
+    pub fn following(http: &str, token: Option<&str>, word: &str) -> Self {
+        let mut viewer = Self::connect(http);
+        viewer.send(&json!({"type": "hello", "protocol": 1, "client": "a-page-that-follows", "token": token, "follows": [word]}));
+        viewer.control("welcome");
+        viewer
+    }
+
+    /// Returns the first control message of this type that is `wanted`.
+    pub fn control_where(&mut self, kind: &str, wanted: impl Fn(&Value) -> bool) -> Value {
+        std::iter::repeat_with(|| self.control(kind)).find(wanted).expect("the messages have no end")
     }
 
     /// Sends a message.
@@ -251,6 +266,15 @@ impl Viewer {
                 }
             }
             3 => self.seen.rules = Some(number(&frame[1]["version"])),
+            4 => {
+                for row in rows(3) {
+                    let offset = number(&row[0]);
+                    self.seen.cheers.insert(
+                        (number(&frame[1]) * 64 + offset % 64, number(&frame[2]) * 64 + offset / 64),
+                        number(&row[1]),
+                    );
+                }
+            }
             _ => {}
         }
     }

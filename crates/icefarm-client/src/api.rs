@@ -5,9 +5,9 @@
 
 pub use client::{
     AccountInfo, Applied, AuditEntry, AuditQuery, CensusRead, Client, Completions, Consistency, Error, EstateRead,
-    Event, Export, FieldRead, Given, History, Job, Keyed, NodeEntry, NodeState, Options, PackedFields, Player,
-    PlayerRead, Profile, ProgressReport, Read, ReadOptions, Reason, Reply, RequestOptions, Service, SlaCounts,
-    SlaResult, Submission, Submitter, Subscription, Success, Unmet, ViewRead, Watch,
+    Event, Export, FieldRead, Following, Given, History, Job, Keyed, NodeEntry, NodeState, Options, PackedFields,
+    Player, PlayerRead, PlayerReport, Profile, ProgressReport, Read, ReadOptions, Reason, Reply, RequestOptions,
+    Service, SlaCounts, SlaResult, Submission, Submitter, Subscription, Success, Unmet, ViewRead, Watch,
 };
 pub use paxos::{NodeId, Slot};
 pub use placement::directory::Task;
@@ -25,6 +25,6 @@ pub use world::journal::EntryId;
 pub use world::rules::Mechanics;
 pub use world::{
     AccountStatus, Acorns, Bargain, Block, BuildingId, CharacterId, ChunkId, Command, CropId, CropView, DailyOrder,
-    Deed, EntryKind, EventKind, FieldId, FieldView, Goods, Millis, Offer, Outcome, PlayerName, PlayerView, Rect,
-    Rejection, RuleBook, Terrain, TokenId, Trade, TradeId, TradeState, Verb, WorldEvent, Zoom,
+    Deed, EntryKind, Estate, EventKind, FieldId, FieldView, Goods, Millis, Offer, Outcome, PlayerName, PlayerView,
+    Rect, Rejection, RuleBook, Terrain, TokenId, Trade, TradeId, TradeState, Verb, WorldEvent, Zoom,
 };

@@ -12,6 +12,7 @@
 //! 3. After any of these, call [`ClientProto::poll_transmit`] until it returns nothing (send all requests for one node
 //!    in one frame). Then call [`ClientProto::poll_outcome`] until it returns nothing, or
 //!    [`ClientProto::drain_outcomes`]. Every started operation has exactly one outcome.
+//! 4. After [`ClientProto::subscribe`], also call [`ClientProto::poll_notice`] before `poll_transmit`.
 //!
 //! A request returned by `poll_transmit` must either be handed to that node's connection or be followed by
 //! `handle_disconnected`. A connection must deliver each request at most once, and must deliver no answers after it has
@@ -62,6 +63,7 @@ mod routes;
 mod scatter_gather;
 mod sla_monitor;
 mod slab;
+mod subscriptions;
 mod timers;
 mod window;
 
@@ -72,4 +74,5 @@ pub use options::Options;
 pub use packed_fields::PackedFields;
 pub use proto::{ClientProto, ClusterUpdates};
 pub use routes::BrokenMap;
+pub use subscriptions::{ChunkUpdate, Freshness, Notice, TilesUpdate};
 pub use timers::Now;

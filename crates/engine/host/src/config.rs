@@ -80,6 +80,8 @@ pub struct HostConfig {
     pub turn_fields: usize,
     /// At most one read per interval is sampled for the consistency audit; `None` turns the audit off.
     pub audit_interval: Option<Micros>,
+    /// The time between two rounds of reports to the estate index; `None` holds the reports back.
+    pub estate_interval: Option<Micros>,
     /// The threads that apply slots and encode checkpoints. The effects of a turn are the same without them.
     pub workers: Option<Arc<dyn Workers>>,
     /// The secret seed for random back-off and for hash tables.

@@ -9,7 +9,7 @@ use shard::{CheckpointDelta, Origin, Replica};
 use std::collections::BTreeMap;
 use wire::audit::Sample;
 use wire::peer::{Frame, SnapshotPart};
-use wire::{Hold, News, Order, PeerRefusal, Roster};
+use wire::{Hold, Order, PeerRefusal, Roster};
 
 /// One thing that the driver must do. [`Host::finish_turn`](crate::Host::finish_turn) returns effects in the order in which they must be
 /// carried out. If an effect ends the node, the driver drops the rest.
@@ -31,8 +31,6 @@ pub enum Effect {
     SendAnswers,
     /// Close the connection to a refused peer.
     Disconnect(NodeId, PeerRefusal),
-    /// Pass these changes to the node's gateway. Every turn has this effect, since the driver may still have to report a lost change.
-    Publish(Vec<News>),
     /// A shard has begun or ended. Clients of the first release learn of shards only from the greeting, and must reconnect.
     MapChanged,
     /// Read the log, then call `handle_log_read`.
@@ -88,7 +86,6 @@ impl Effect {
             Self::SendAnswers => Phase::Answer,
             Self::ReadLog(_) | Self::LoadChunk(..) => Phase::Read,
             Self::Disconnect(..)
-            | Self::Publish(_)
             | Self::MapChanged
             | Self::ReadPart(_)
             | Self::SendPart(..)

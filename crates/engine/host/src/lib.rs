@@ -58,6 +58,7 @@ mod snapshots;
 mod tests;
 mod workers;
 
+pub use clients::streams::StreamStatus;
 pub use clock::{Micros, Mono, Now};
 pub use cluster::DiskDoubt;
 pub use config::{BootRecords, HostConfig, RecoveredShard, UpgradeConfig};

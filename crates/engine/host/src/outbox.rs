@@ -82,6 +82,8 @@ impl Class {
             | PeerMessage::NoPart { .. }
             | PeerMessage::Pay { .. }
             | PeerMessage::Paid { .. }
+            | PeerMessage::Estate { .. }
+            | PeerMessage::EstateAck { .. }
             | PeerMessage::Errand { .. }
             | PeerMessage::Report { .. }
             | PeerMessage::StatusPoll
@@ -130,6 +132,8 @@ fn weight(message: &PeerMessage) -> usize {
         | PeerMessage::NoPart { .. }
         | PeerMessage::Pay { .. }
         | PeerMessage::Paid { .. }
+        | PeerMessage::Estate { .. }
+        | PeerMessage::EstateAck { .. }
         | PeerMessage::Version(_)
         | PeerMessage::Booted(_)
         | PeerMessage::Checksums(_)

@@ -31,6 +31,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
         cheers: Vec::new(),
         access: primitives::AccessList::default(),
         audit_interval: None,
+        estate_interval: None,
         boot: 1,
         incarnation: Incarnation(u64::from(me.0) * 100),
         first_incarnations: nodes.iter().map(|node| (*node, Incarnation(u64::from(node.0) * 100))).collect(),

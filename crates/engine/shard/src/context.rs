@@ -1,6 +1,6 @@
 //! What the host knows when it steps a replica: the time, the lease, proofs of freshness, and cluster-wide settings.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::game::{OutboxCheers, RuleBook};
 use paxos::Slot;
 use primitives::FeatureLevel;
@@ -19,12 +19,22 @@ pub struct StepContext<'a> {
     pub rules: Option<&'a RuleBook>,
     /// The cheers in the node's outbox, unless it is empty.
     pub cheers: Option<OutboxCheers<'a>>,
+    /// The time between two rounds of reports to the estate index; `None` holds the reports back.
+    pub estate_interval: Option<Micros>,
 }
 
 impl StepContext<'_> {
     /// A context without a lease or a proof.
     pub fn at(now: Mono) -> Self {
-        Self { now, lease: None, proven: &|_| None, cluster: FeatureLevel::FIRST, rules: None, cheers: None }
+        Self {
+            now,
+            lease: None,
+            proven: &|_| None,
+            cluster: FeatureLevel::FIRST,
+            rules: None,
+            cheers: None,
+            estate_interval: None,
+        }
     }
 
     /// The end of the lease, if it is valid now.

@@ -3,7 +3,7 @@
 use crate::clock::Mono;
 use paxos::{Message, NodeId, Record, Slot, Token};
 use placement::{JobId, ShardId};
-use primitives::{Cheer, ChunkId};
+use primitives::{Cheer, ChunkId, FieldId, PlayerName};
 use std::collections::VecDeque;
 use wire::cheers::CheerDecision;
 use wire::{Answer, AnswerBody, CheerCounts, Order, Refusal};
@@ -93,6 +93,10 @@ pub enum Effect {
     },
     /// Tell this node, whose outbox has the cheer, that the cheer is decided.
     CheerDecided(NodeId, Cheer, CheerDecision),
+    /// A field may have gained a cheer, which its subscribers must get.
+    Cheered(FieldId),
+    /// A player's state may have changed, which its subscribers must get.
+    PlayerChanged(PlayerName),
     /// Read a chunk's page, for [`crate::Replica::handle_chunk`].
     LoadChunk {
         /// The chunk.

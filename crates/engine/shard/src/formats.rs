@@ -75,7 +75,10 @@ fn every_kind_of_page_has_a_listed_format() {
     assert!(kinds.contains(&"Chunk"), "{kinds:?}");
     for kind in kinds {
         let field = format!("PageFormats {{ {}:", kind.to_lowercase());
-        assert!(lines.iter().any(|line| line.starts_with(&field)), "`PageFormats` lacks the page of `PageKey::{kind}`");
+        assert!(
+            lines.iter().any(|line| line.replace('_', "").starts_with(&field)),
+            "`PageFormats` lacks the page of `PageKey::{kind}`"
+        );
     }
 }
 
@@ -111,7 +114,7 @@ fn lines() -> BTreeSet<String> {
         accounts::RecordReply, accounts::FirstLogin, accounts::TokenAsk, accounts::TokenAnswer, accounts::AccessMessage,
         world::EventKind, history::PageStart, history::Board, history::Period, history::Audience, history::HistoryQuery,
         history::HistoryFailure, history::HistoryReply, history::HistoryAsk, history::HistoryAnswer,
-        wire::vitals::Service, wire::vitals::VitalsAsk,
+        wire::vitals::Service, wire::vitals::VitalsAsk, wire::stream::Topic, wire::stream::Update, world::land::Backfill,
         wire::BackupAsk, wire::BackupAnswer, wire::RecoveryAsk, wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
         wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>, primitives::AccessKey, world::PageKey,
         world::land::PhaseFormat, world::land::IntentFormat, world::land::PageFormats,

@@ -14,7 +14,7 @@
 //! | `exactly_once` | the table of answered requests |
 //! | [`checkpoint`] | the format of checkpoints |
 //! | [`state`] | the replicated state and `apply`, split and merge, checksums |
-//! | `reads` | consistency levels, watches and subscriptions |
+//! | `reads` | consistency levels and watches |
 //! | `cross_shard` | payments, errands and transactions |
 //! | `replica` | the parts put together |
 //!
@@ -46,10 +46,9 @@ mod tests;
 pub use checkpoint::{CheckpointDelta, ChildCheckpoint, RangeChange, RestoreError, StoredCheckpoint, stored_genesis};
 pub use clock::{MS, Micros, Mono, SECOND};
 pub use context::StepContext;
-pub use cross_shard::{Destination, Outgoing, ShardMessage};
+pub use cross_shard::{Destination, ESTATE_INTERVAL, Outgoing, ShardMessage};
 pub use effect::{ConnId, Effect, Origin, ReplicaAddress};
 pub use log::log_clock::LogClock;
 pub use log::{Batch, Genesis, Item};
-pub use reads::SubscribedBlocks;
 pub use replica::Replica;
 pub use state::{ChildShard, FrozenShard, Restored};

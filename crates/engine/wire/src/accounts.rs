@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use world::access::AccessRecord;
 use world::action::{ACCESS_BUCKET, Action, ActionRejection, ActionRequest, Binding, BindingId, Link};
 use world::journal::{JournalEntry, JournalFilter};
-use world::{Account, Bucket, PlayerName, PlayerView, Progress, Standing, WorldSeed};
+use world::{Account, Bucket, PlayerName, PlayerState, PlayerView, Progress, Standing, WorldSeed};
 
 /// An action on its way to a shard's leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,6 +40,8 @@ pub enum RecordQuery {
     Journal(Bucket, JournalFilter),
     /// A player's level, orders, camps and blocked names.
     Progress(PlayerName),
+    /// A player's wallet, progress, trades and estate.
+    Player(PlayerName),
 }
 
 impl RecordQuery {
@@ -47,7 +49,7 @@ impl RecordQuery {
     pub fn bucket(&self, seed: WorldSeed) -> Bucket {
         match self {
             Self::Standing(_) => ACCESS_BUCKET,
-            Self::Profile(player) | Self::Progress(player) => Bucket::of_player(seed, player),
+            Self::Profile(player) | Self::Progress(player) | Self::Player(player) => Bucket::of_player(seed, player),
             Self::Binding(id) => id.bucket(),
             Self::Journal(bucket, _) => *bucket,
         }
@@ -67,6 +69,8 @@ pub enum RecordReply {
     Journal(Vec<JournalEntry>, Bucket),
     /// The player's progress.
     Progress(Progress),
+    /// The player's state.
+    Player(PlayerState),
 }
 
 /// A request for a player's token. Any node answers it.

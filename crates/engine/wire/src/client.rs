@@ -19,6 +19,7 @@ use crate::checksums::ReplicaChecksums;
 use crate::cheers::{CheerCounts, Cheered};
 use crate::codec::{self, CodecError};
 use crate::history::{HistoryAnswer, HistoryAsk};
+use crate::stream::{Push, StreamAsk};
 use crate::vitals::{Vitals, VitalsAsk};
 use crate::{
     BackupAnswer, BackupAsk, DirectoryAnswer, DirectoryAsk, LedHoldings, Receipt, RecoveryAsk, ShardLocation,
@@ -133,6 +134,8 @@ pub enum RequestBody {
     History(Box<HistoryAsk>),
     /// Asks about clocks, keys and services.
     Vitals(Box<VitalsAsk>),
+    /// Changes the connection's subscriptions.
+    Stream(Box<StreamAsk>),
 }
 
 /// A change of a shard's members, or of its leader. Repeating one has no further effect.
@@ -176,6 +179,7 @@ impl RequestBody {
             | Self::Token(_)
             | Self::Keys
             | Self::Vitals(_)
+            | Self::Stream(_)
             | Self::History(_)
             | Self::Locate(_) => None,
         }
@@ -269,6 +273,8 @@ pub enum AnswerBody {
     Vitals(Box<Vitals>),
     /// Replaces [`Welcome::time`]. It is sent unasked, when log time has jumped or drifted.
     Time(Millis),
+    /// Updates of the connection's subscriptions.
+    Push(Box<Push>),
 }
 
 /// Why a node did not do what it was asked. The comments also say whether a command may have been applied.

@@ -3,6 +3,7 @@
 //!
 //! Each match names every variant, so that a new variant does not compile until it has been given a level.
 
+use crate::accounts::{RecordQuery, RecordReply};
 use crate::backup::{BackupAnswer, BackupAsk};
 use crate::client::{AnswerBody, Change, Query, Refusal, Reply, RequestBody};
 use crate::directory::{DirectoryAnswer, DirectoryAsk};
@@ -46,7 +47,7 @@ impl PeerMessage {
             Self::Introduction(_) | Self::Refused(_) | Self::Health(_) | Self::Cheer(_) | Self::Access(_) => {
                 FeatureLevel::THIRD
             }
-            Self::LogTime(_) | Self::Services(_) => FeatureLevel::FOURTH,
+            Self::LogTime(_) | Self::Services(_) | Self::Estate { .. } | Self::EstateAck { .. } => FeatureLevel::FOURTH,
         }
     }
 }
@@ -90,7 +91,7 @@ impl RequestBody {
             Self::Change { change, .. } => change.since(),
             Self::Directory(ask) => ask.since(),
             Self::Backup(ask) => ask.since(),
-            Self::Vitals(_) => FeatureLevel::FOURTH,
+            Self::Vitals(_) | Self::Stream(_) => FeatureLevel::FOURTH,
             Self::Recovery(_) | Self::Audit | Self::Token(_) | Self::Keys => FeatureLevel::THIRD,
             Self::Node | Self::Shards => FeatureLevel::FIRST,
             Self::Upgrade(_) | Self::Checksums | Self::Holdings(_) | Self::Locate(_) | Self::Gather { .. } => {
@@ -112,6 +113,7 @@ impl Query {
             | Self::Estate(_)
             | Self::Census(_)
             | Self::Changes { .. } => FeatureLevel::FIRST,
+            Self::Record(query) if matches!(**query, RecordQuery::Player(_)) => FeatureLevel::FOURTH,
             Self::Account(_) | Self::Cheers(_) | Self::Record(_) => FeatureLevel::THIRD,
             Self::Trades(_) | Self::Dues(_) | Self::Purse(..) => FeatureLevel::LEVELLED,
         }
@@ -144,6 +146,7 @@ impl AnswerBody {
                 | Reply::Estate(_)
                 | Reply::Census(_)
                 | Reply::Changes(_) => FeatureLevel::FIRST,
+                Reply::Record(record) if matches!(**record, RecordReply::Player(_)) => FeatureLevel::FOURTH,
                 Reply::Account(_) | Reply::Cheers | Reply::Record(_) => FeatureLevel::THIRD,
                 Reply::Trades(_) | Reply::Dues(..) | Reply::Purse(..) => FeatureLevel::LEVELLED,
             },
@@ -151,7 +154,7 @@ impl AnswerBody {
             Self::Directory(answer) => answer.since(),
             Self::Backup(answer) => answer.since(),
             Self::History(answer) => answer.since(),
-            Self::Vitals(_) | Self::Time(_) => FeatureLevel::FOURTH,
+            Self::Vitals(_) | Self::Time(_) | Self::Push(_) => FeatureLevel::FOURTH,
             Self::ReadLevels(..)
             | Self::Cheered(_)
             | Self::Audit(_)
@@ -188,6 +191,7 @@ impl HistoryCall {
         match &self.query {
             HistoryQuery::Events(query) => of_events(query.filter.kinds.iter().copied()),
             HistoryQuery::Ranking(_) => FeatureLevel::THIRD,
+            HistoryQuery::News(_) => FeatureLevel::FOURTH,
         }
     }
 }
@@ -197,6 +201,7 @@ impl HistoryReply {
         match self {
             Self::Events(page) => of_events(page.events.iter().map(|it| it.event.kind)),
             Self::Ranking(_) | Self::Failed(_) => FeatureLevel::THIRD,
+            Self::News(_) => FeatureLevel::FOURTH,
         }
     }
 }

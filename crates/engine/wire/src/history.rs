@@ -272,13 +272,31 @@ pub enum Audience {
     Trusted,
 }
 
-/// A query of either kind.
+/// The players for whom the feed has [news](WorldEvent::is_news).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct News {
+    /// Their [keys](News::key); `None` if the service cannot tell, so that anybody may have news.
+    pub players: Option<Vec<u32>>,
+    /// Where the next query begins.
+    pub next: Cursor,
+}
+
+impl News {
+    /// A short hash of a name. A collision only makes a player read the feed in vain.
+    pub fn key(player: &PlayerName) -> u32 {
+        (xxhash_rust::xxh3::xxh3_64(player.as_bytes()) >> 32) as u32
+    }
+}
+
+/// A query of any kind.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum HistoryQuery {
     /// A page of events.
     Events(EventQuery),
     /// A part of a ranking.
     Ranking(RankingQuery),
+    /// A gateway waits for news after this position, or asks for the position to begin at.
+    News(Option<Cursor>),
 }
 
 /// A query, on its way to the service.
@@ -299,6 +317,7 @@ impl HistoryCall {
             HistoryQuery::Events(query) if !query.start.is_backwards() => {
                 Duration::from_millis(query.wait_ms.min(MAX_WAIT_MS).into())
             }
+            HistoryQuery::News(_) => Duration::from_millis(MAX_WAIT_MS.into()),
             HistoryQuery::Events(_) | HistoryQuery::Ranking(_) => Duration::ZERO,
         }
     }
@@ -318,6 +337,8 @@ pub enum HistoryReply {
     Ranking(Ranking),
     /// There is no result.
     Failed(HistoryFailure),
+    /// The players who have news.
+    News(News),
 }
 
 /// Why a query has no result.

@@ -11,7 +11,7 @@
 //! | [`backup`] | the requests of the archiver, and of recovery without a majority |
 //! | [`receipt`], [`session`], [`holdings`], [`shard_location`] | parts of answers |
 //! | [`peer`], [`peer_handshake`], [`causes`] | the protocol between nodes |
-//! | [`news`] | change events from a node to its own gateway |
+//! | [`stream`] | subscriptions to land, players and the overview |
 //! | [`codec`], `field_rows` | encodings |
 //! | [`released`] | the released encodings of writes, and answers for older clients |
 //! | `feature_gates` | the feature level of each message |
@@ -33,7 +33,6 @@ mod feature_gates;
 mod field_rows;
 pub mod history;
 pub mod holdings;
-pub mod news;
 pub mod peer;
 pub mod peer_handshake;
 pub mod policy;
@@ -41,6 +40,7 @@ pub mod receipt;
 pub mod released;
 pub mod session;
 pub mod shard_location;
+pub mod stream;
 pub mod upgrade;
 pub mod vitals;
 
@@ -58,7 +58,6 @@ pub use directory::{
 };
 pub use field_rows::{RowError, Rows};
 pub use holdings::{Holdings, LedHoldings, ShardSetDigest};
-pub use news::News;
 pub use peer_handshake::{FileDigests, Introduction, PeerRefusal};
 pub use placement::{Level, NotALevel, NotAnSla, Rank, Sla};
 pub use policy::{PolicyReport, PolicySource, Unmet};

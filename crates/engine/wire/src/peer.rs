@@ -12,6 +12,7 @@ use paxos::{Ballot, Configuration, Incarnation, Message, NodeId, QuorumSystem, S
 use placement::planner::ShardView;
 use placement::{Boot, Founding, Location, PeerBoots, ShardId};
 use serde::{Deserialize, Serialize};
+use world::land::EstateReport;
 use world::land::Payment;
 use world::{Bucket, Errand, Millis, PlayerName, Report};
 
@@ -226,6 +227,22 @@ pub enum PeerMessage {
     LogTime(Millis),
     /// The services that the sender expects. A node that joins while a service is down must miss it too.
     Services(crate::vitals::ServiceCounts),
+    /// A report to the estate index.
+    Estate {
+        /// The replica that waits for the acknowledgement.
+        sender: (NodeId, ShardId),
+        /// The player's shard.
+        to: ShardId,
+        /// The report.
+        report: EstateReport,
+    },
+    /// The estate index has a report.
+    EstateAck {
+        /// The shard that sent it.
+        to: ShardId,
+        /// The report.
+        report: EstateReport,
+    },
 }
 
 /// A node's own assessment of whether it can commit writes.

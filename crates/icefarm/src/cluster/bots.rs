@@ -11,7 +11,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
-use world::grid::CHUNK;
 use world::{
     Acorns, Bargain, BuildingId, CharacterId, Command, CropId, FieldId, FieldView, Goods, Millis, Rect, Rejection,
     RuleBook, TradeState,
@@ -140,8 +139,15 @@ impl Bot {
 
     /// Finds the land that the bot had before a restart.
     async fn recall_land(&mut self) {
-        let Ok(estate) = self.client.estate(self.player.name().as_str(), ReadOptions::usual()).await else { return };
-        for rect in estate.chunks.iter().filter_map(|(chunk, _)| Rect::new(chunk.field(0)?, CHUNK, CHUNK).ok()) {
+        let chunks = match self.player.state(ReadOptions::usual()).await.map(|state| state.estate) {
+            Ok(Some(estate)) => Ok(estate.chunks),
+            // Below feature level 4, only the land's own shards know.
+            _ => {
+                self.client.estate(self.player.name().as_str(), ReadOptions::usual()).await.map(|estate| estate.chunks)
+            }
+        };
+
+        for rect in chunks.into_iter().flatten().map(|(chunk, _)| Rect::of_chunk(chunk)) {
             let Ok(view) = self.client.view(rect, ReadOptions::usual()).await else { continue };
             view.fields.iter().for_each(|field| self.see(field));
         }

@@ -86,22 +86,27 @@ async fn reply<'a>(
     }
     loop {
         let permit = window.acquire().await.ok();
-        match (read(shared, &call), &mut call.query) {
+        let may_wait = Instant::now() < deadline;
+        let end = match (read(shared, &call), &mut call.query) {
             (HistoryReply::Events(page), HistoryQuery::Events(query))
-                if page.events.is_empty() && !page.has_more && Instant::now() < deadline =>
+                if page.events.is_empty() && !page.has_more && may_wait =>
             {
-                drop(permit);
                 query.start = PageStart::After(page.next);
-                // After a time-out, the next read is the reply.
-                let _ = timeout_at(deadline, shared.grown_beyond(page.next)).await;
+                page.next
             }
+            (HistoryReply::News(news), _) if news.players.as_ref().is_some_and(Vec::is_empty) && may_wait => news.next,
             (reply, _) => return (reply, permit),
-        }
+        };
+
+        drop(permit);
+        // After a time-out, the next read is the reply.
+        let _ = timeout_at(deadline, shared.grown_beyond(end)).await;
     }
 }
 
 fn read(shared: &SharedFeed, call: &HistoryCall) -> HistoryReply {
     let result = match &call.query {
+        HistoryQuery::News(after) => Ok(shared.feed.news(*after).map(HistoryReply::News)),
         HistoryQuery::Ranking(query) => {
             Ok(shared.feed.ranking(*query, shared.heartbeat.now()).map(HistoryReply::Ranking))
         }

@@ -13,6 +13,7 @@ use crate::pipeline::{self, Completions, Submitter};
 use crate::player::Player;
 use crate::profile::{NodeEntry, Profile};
 use crate::service::Service;
+use crate::subscriptions::{LandStream, Subscribers};
 use client_proto::{ClientProto, Details, Success};
 use paxos::NodeId;
 use placement::ShardId;
@@ -192,6 +193,22 @@ impl Client {
                 registered: Mutex::default(),
             }),
         })
+    }
+
+    /// For a gateway: opens the client's one stream of land.
+    #[doc(hidden)]
+    pub fn land_stream(&self) -> LandStream {
+        LandStream::open(self.subscribers().clone())
+    }
+
+    pub(crate) fn subscribers(&self) -> &Arc<Subscribers> {
+        &self.inner.shared.subscribers
+    }
+
+    /// How many shards the world was founded with.
+    #[doc(hidden)]
+    pub fn founding_shards(&self) -> usize {
+        self.inner.shared.founders.len()
     }
 
     /// Acts as the player `name`. This sends nothing: a player who is not in the world yet enters it with the first

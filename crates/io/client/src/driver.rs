@@ -9,6 +9,7 @@ use crate::direct::{Caller, DirectRequests, Unanswered};
 use crate::error::{ConnectError, Error, Tried, WhyNot};
 use crate::pipeline::{Batch, Completion, PipelineQueue};
 use crate::profile::NodeEntry;
+use crate::subscriptions::Subscribers;
 use bytes::Bytes;
 use client_proto::{
     ClientProto, ClusterUpdates, Details, Failure, Given, Now, OpId, Read, SlaCounts, StartError, Success,
@@ -109,6 +110,7 @@ pub(crate) struct Shared {
     pub tried: watch::Sender<BTreeSet<NodeId>>,
     /// Attempts refused because a queue was full.
     pub overloads: AtomicU64,
+    pub subscribers: Arc<Subscribers>,
 }
 
 #[derive(Debug)]
@@ -128,6 +130,7 @@ pub(crate) struct Driver {
     waiter: Vec<Option<Waiter>>,
     batch: Batch,
     direct: DirectRequests,
+    subscribers: Arc<Subscribers>,
     /// Why the nodes refuse this client's token, if one has said so since the last welcome.
     refusal: Option<String>,
     /// Operations for which there was no room, and all that were requested after them.
@@ -152,7 +155,7 @@ impl Driver {
         (event_sender, events): (mpsc::Sender<LinkEvent>, mpsc::Receiver<LinkEvent>),
         dialer: Arc<Dialer>,
     ) -> Self {
-        let count = nodes.len();
+        let (count, begin) = (nodes.len(), Instant::now());
         let mut links = JoinSet::new();
         let maintain = |(link, node): (usize, &NodeEntry)| {
             connection::maintain(link, node.clone(), dialer.clone(), event_sender.clone())
@@ -160,7 +163,7 @@ impl Driver {
         let tasks = nodes.iter().enumerate().map(|node| links.spawn(maintain(node))).collect();
         Self {
             proto,
-            begin: Instant::now(),
+            begin,
             nodes,
             tasks,
             senders: vec![None; count],
@@ -169,6 +172,7 @@ impl Driver {
             waiter: Vec::new(),
             batch: Batch::default(),
             direct: DirectRequests::default(),
+            subscribers: Arc::new(Subscribers::new(begin.into_std())),
             refusal: None,
             backlog: VecDeque::new(),
             calls,
@@ -207,6 +211,7 @@ impl Driver {
                                 connection_errors: Mutex::new(connection_errors.collect()),
                                 tried: watch::Sender::new(known),
                                 overloads: AtomicU64::new(0),
+                                subscribers: self.subscribers.clone(),
                             });
                             self.senders[link] = Some(sender);
                             self.shared = Some(shared.clone());
@@ -245,6 +250,7 @@ impl Driver {
                 biased;
                 _ = self.events.recv_many(&mut events, MAX_PER_ROUND) => {}
                 taken = self.calls.recv_many(&mut calls, room), if room > 0 => self.draining = taken == 0,
+                () = self.subscribers.changed() => {}
                 () = sleep_until(wake.unwrap_or(self.begin)), if wake.is_some() => {}
                 // Everything has ended without an answer from the network: there is room for what was held back.
                 () = std::future::ready(()), if !self.backlog.is_empty() && self.proto.in_flight() == 0 => {}
@@ -275,6 +281,7 @@ impl Driver {
                 }
             }
             self.begin_all(now, &mut calls);
+            self.subscribers.exchange(now, &mut self.proto);
             self.send(now);
             self.finish();
         }
@@ -328,6 +335,9 @@ impl Driver {
                 }
                 if self.senders[link].take().is_some() {
                     self.proto.handle_disconnected(now, self.nodes[link].id);
+                }
+                if self.refusal.is_some() && self.senders.iter().all(Option::is_none) {
+                    self.subscribers.dismiss_followers();
                 }
                 self.set_connection_error(link, Some(why.to_string()));
             }
@@ -564,6 +574,7 @@ impl Driver {
 
     async fn shut_down(mut self) {
         const GRACE: Duration = Duration::from_secs(1);
+        self.subscribers.dismiss_followers();
         // The links hold the receiving halves of the connections.
         self.events.close();
         self.links.abort_all();

@@ -8,7 +8,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use wire::history::{
     Audience, Board, Cursor, EventFilter, EventPage, EventQuery, FeedEvent, HistoryAnswer, HistoryAsk, HistoryCall,
-    HistoryFailure, HistoryQuery, HistoryReply, MAX_EVENTS, MAX_WAIT_MS, PageStart, Period, Ranking, RankingQuery,
+    HistoryFailure, HistoryQuery, HistoryReply, MAX_EVENTS, MAX_WAIT_MS, News, PageStart, Period, Ranking,
+    RankingQuery,
 };
 use wire::{AnswerBody, Refusal, RequestBody};
 use world::{PlayerName, Rect};
@@ -112,6 +113,13 @@ impl History {
             return Err(mismatched());
         };
         Ok(page)
+    }
+
+    /// For a gateway: waits for the players who have news after a position.
+    #[doc(hidden)]
+    pub async fn news(&self, after: Option<Cursor>) -> Result<News, Error> {
+        let HistoryReply::News(news) = self.call(HistoryQuery::News(after)).await? else { return Err(mismatched()) };
+        Ok(news)
     }
 
     /// Asks one node after the other, until one has the service.

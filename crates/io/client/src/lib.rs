@@ -25,6 +25,7 @@ mod profile_file;
 mod service;
 mod session_check;
 mod status;
+mod subscriptions;
 mod watch;
 
 pub use client::{CensusRead, Client, Consistency, EstateRead, FieldRead, Options, PlayerRead, ReadOptions, ViewRead};
@@ -32,13 +33,17 @@ pub use client_proto::{
     Applied, Given, Options as RequestOptions, PackedFields, Read, Reason, SlaCounts, SlaResult, Success,
 };
 #[doc(hidden)]
+pub use client_proto::{ChunkUpdate, Freshness, Notice, Now, TilesUpdate};
+#[doc(hidden)]
 pub use direct::Unanswered;
 pub use error::{ConnectError, Error, Tried, Unmet, WhyNot};
 pub use history::{History, Subscription};
 pub use pipeline::{Completion, Completions, Job, Submitter};
-pub use player::{Player, ProgressReport, Reply, Submission};
+pub use player::{Following, Player, PlayerReport, ProgressReport, Reply, Submission};
 pub use profile::{NodeEntry, Profile, ProfileError};
 pub use service::{AccountInfo, AuditEntry, AuditQuery, Export, Keyed, Service};
 pub use status::{NodeState, NodeStatus, ShardStatus, Shards};
+#[doc(hidden)]
+pub use subscriptions::{LandStream, StreamClock};
 pub use transport::WanSite;
 pub use watch::{Event, Watch};

@@ -1,8 +1,10 @@
 //! [`Player`]: the SDK's commands on behalf of one player.
 
+mod following;
 mod progress;
 mod submit;
 
+pub use following::{Following, PlayerReport};
 pub use progress::ProgressReport;
 pub use submit::{Reply, Submission};
 

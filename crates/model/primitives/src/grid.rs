@@ -227,6 +227,12 @@ pub struct Rect {
 }
 
 impl Rect {
+    /// The fields of a chunk.
+    pub fn of_chunk(chunk: ChunkId) -> Self {
+        let corner = chunk.field(0).expect("the first field of a chunk is on the grid");
+        Self::new(corner, CHUNK, CHUNK).expect("a chunk is small")
+    }
+
     /// The most fields one view may show.
     pub const MAX_FIELDS: u64 = 65_536;
 

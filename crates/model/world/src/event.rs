@@ -197,6 +197,11 @@ impl WorldEvent {
         [self.player, self.other].contains(&Some(player))
     }
 
+    /// Whether the players that the event names are notified of it. Players know of their own farming anyway.
+    pub fn is_news(&self) -> bool {
+        self.other.is_some() || self.recipient().is_some()
+    }
+
     /// The player in whose inbox the event is: the one to whom another player or a service has done it.
     pub fn recipient(&self) -> Option<PlayerName> {
         use EventKind as Kind;

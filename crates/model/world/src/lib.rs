@@ -16,6 +16,7 @@
 //! | [`errand`] | exactly-once calls from a wallet's shard to other shards |
 //! | [`trade`] | offers to trade fields and acorns |
 //! | [`progress`] | a player's level, daily orders and camps |
+//! | [`player_state`] | what a player's own shard knows of the player |
 //! | [`rejection`] | why the rules reject a command |
 //! | [`action`], [`journal`] | the writes of operators and services, and their record |
 //! | [`event`] | the changes of the world, for the history service |
@@ -31,6 +32,7 @@ pub mod feature;
 pub mod journal;
 pub mod land;
 pub mod outcome;
+pub mod player_state;
 pub mod progress;
 pub mod quantity;
 pub mod rejection;
@@ -50,6 +52,7 @@ pub use grid::{ChunkId, FieldId, Rect};
 pub use land::{Land, PageError, PageKey, Payment, Readiness, Totals};
 pub use name::PlayerName;
 pub use outcome::{CropView, FieldView, Outcome, PlayerView};
+pub use player_state::{Estate, PlayerState};
 pub use primitives::{Account, AccountStatus, Birth, Cheer, Standing, TokenId, access, bucket, grid, name, text};
 pub use progress::{DailyOrder, Progress};
 pub use quantity::{Acorns, Millis};

@@ -89,6 +89,11 @@ impl Block {
         Self { zoom, by: field.y() / side, bx: field.x() / side }
     }
 
+    /// A chunk, as a block of the finest level.
+    pub fn of_chunk(chunk: ChunkId) -> Self {
+        Self { zoom: Zoom::FIELDS, by: chunk.cy(), bx: chunk.cx() }
+    }
+
     /// Its level of detail.
     pub fn zoom(self) -> Zoom {
         self.zoom

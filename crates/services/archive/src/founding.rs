@@ -9,6 +9,7 @@ use placement::directory::HOME;
 use placement::{Founding, Keyring, Membership, PolicyBook, SKIPPED_SLOTS, ShardMap};
 use std::collections::{BTreeMap, BTreeSet};
 use storage::Pages;
+use world::land::rebuild_estate_index;
 use world::{FeatureLevel, Millis, RuleBook};
 
 /// No shard chooses this many slots per millisecond. So the first slot also exceeds those of an earlier restore from the same archive.
@@ -56,6 +57,8 @@ impl NewCluster {
             // The job that would merge a frozen shard is dropped with the old directory.
             shard.state.thaw();
         }
+
+        rebuild_estate_index(&mut world.parts(|_| true));
         world.checkpoint()?;
         Ok(Self { world, map })
     }

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 use storage::{MemoryPages, Pages};
 use wire::peer::SnapshotPart;
+use world::land::WorldPart;
 use world::{Bucket, ChunkId, FieldId, FieldView, Land, PageKey};
 
 /// Pages are committed in transactions of about this size.
@@ -108,6 +109,18 @@ impl Replay {
     pub(crate) fn get_mut(&mut self, shard: ShardId) -> Result<&mut Restored, Error> {
         self.changed.insert(shard);
         self.shards.get_mut(&shard).ok_or_else(|| inconsistent(shard, "it does not exist"))
+    }
+
+    /// All lands by bucket, for a reconciliation.
+    pub(crate) fn parts(&mut self, is_recovered: impl Fn(ShardId) -> bool) -> Vec<WorldPart<'_>> {
+        let mut parts = Vec::new();
+        for (shard, state) in self.states_mut() {
+            let (first, is_recovered) =
+                (state.genesis().map_or(Bucket(0), |genesis| genesis.buckets.0), is_recovered(shard));
+            parts.extend(state.game_mut().map(|game| WorldPart { land: game.land_mut(), first, is_recovered }));
+        }
+        parts.sort_by_key(|part| part.first);
+        parts
     }
 
     pub(crate) fn states_mut(&mut self) -> impl Iterator<Item = (ShardId, &mut State)> {

@@ -2,7 +2,9 @@
 //! and `cargo xtask test generated` fails if that file differs.
 
 use api_json::Argument;
-use gateway::messages::{ALL_SHARDS, Frame, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, ToGateway};
+use gateway::messages::{
+    ALL_SHARDS, CheerRows, Frame, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, ToGateway,
+};
 use gateway::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
 use std::collections::BTreeMap;
 use ts_rs::{Config, TS, TypeVisitor};
@@ -52,6 +54,10 @@ fn main() {
     declarations.visit::<ToGateway>();
     declarations.visit::<FromGateway>();
     declarations.visit::<Frame>();
+    declarations.visit::<Pushed>();
+    declarations.visit::<CheerRows>();
+    declarations.visit::<api_json::ChunksAnswer>();
+    declarations.visit::<api_json::TilesAnswer>();
     declarations.visit::<api_json::PlayerAnswer>();
     declarations.visit::<api_json::EstateAnswer>();
     declarations.visit::<api_json::Registered>();

@@ -28,7 +28,7 @@
 //! | `server` | the HTTP server: listener, connection limits, TLS |
 //! | `access` | tokens, login providers, rate limits |
 //! | `cluster` | the SDK client, reads, idempotency, peer gateways, the consistency audit |
-//! | `live` | streams changes of the land to viewers |
+//! | `live` | streams land, cheers and news to viewers |
 //! | `state` | the state that all requests share |
 //! | `accounts` | registration, logins, credentials and deletion |
 //! | `history_queries` | queries of the history service |
@@ -50,11 +50,11 @@ pub mod server;
 mod startup;
 mod state;
 
+pub use cluster::tap::{NodeTap, OperatorNote, Tap, Unconfirmed, tap};
 pub use config::{
     AccountSettings, CertificateFiles, ClientSecret, Provider, ReloadableSettings, Secrets, Settings, Timeouts,
 };
 pub use error::{BindError, StartError};
-pub use live::{NodeTap, OperatorNote, Tap, TapRequest, Unconfirmed, tap};
 pub use meters::{AuditMeters, Meters, SlaMeters};
 pub use protocol::messages;
 pub use routes::api::document;

@@ -8,9 +8,11 @@ use crate::cluster::birth_checks::BirthChecks;
 use crate::cluster::idempotency::ReuseDetector;
 use crate::cluster::link::{Link, LinkConfig};
 use crate::cluster::peer_gateways::PeerGateways;
+use crate::cluster::scans::ScanQueue;
+use crate::cluster::tap::Tap;
 use crate::config::{ReloadableSettings, Settings};
 use crate::error::StartError;
-use crate::live::{Hub, Tap};
+use crate::live::{Hub, Inboxes};
 use crate::meters::Meters;
 use crate::routes::operator_auth::AdminListener;
 use crate::routes::{self, health::Readiness, metrics::MetricsSource, middleware::cors};
@@ -31,6 +33,7 @@ use tokio::sync::{Mutex, Semaphore, watch};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tower_http::cors::CorsLayer;
+use wire::history::Audience;
 
 /// How long WebSockets may take to close at shutdown.
 const SOCKET_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -46,7 +49,7 @@ pub struct LocalNode {
     pub readiness: Arc<dyn Readiness>,
     /// The node's metrics.
     pub metrics: Arc<dyn MetricsSource>,
-    /// The changes that the node's replicas apply.
+    /// The channels from the node's driver.
     pub tap: Tap,
     /// The gateway's own metrics, which the node publishes.
     pub meters: Meters,
@@ -136,11 +139,11 @@ async fn run(
         secrets: settings.secrets.clone(),
         far: settings.far.clone(),
     });
-    // Long polls and queries to thousands of shards get their own client, so that commands never queue behind them.
-    let slow_link = link.with_own_client();
-    let Tap { requests, events, recoveries, calls, notes, gate_version, leads_directory, samples, auditor } = tap;
+    // Neither commands nor views may queue behind queries to thousands of shards, nor behind each other.
+    let (slow_link, watch_link) = (link.with_own_client(), link.with_own_client());
+    let Tap { level, recoveries, calls, notes, gate_version, leads_directory, samples, auditor } = tap;
     tokio::spawn(auditor.run(samples, slow_link.clone(), meters.audit.clone()));
-    let hub = Hub::spawn(settings.node, slow_link.clone(), (requests, events), recoveries.clone(), meters.clone());
+    let hub = Hub::spawn(settings.node, watch_link.clone(), slow_link.clone(), recoveries.clone(), meters.clone());
     let scheme = if tls.is_some() || settings.behind_https { "https" } else { "http" };
     let peers = if settings.tell_nodes {
         PeerGateways::spawn(scheme, settings.node, &settings.nodes, link.clone())
@@ -166,7 +169,12 @@ async fn run(
         limits: RateLimits::new(settings.live.borrow().clone()),
         link,
         slow_link,
+        summary_scans: ScanQueue::default(),
+        land_scans: ScanQueue::default(),
+        watch_link,
         hub,
+        inboxes: Inboxes::default(),
+        level,
         meters,
         sockets: Arc::new(Semaphore::new(sockets)),
         stopping: stopping.clone(),
@@ -176,6 +184,7 @@ async fn run(
     let (tls, certificate) = tls.unzip();
     tokio::spawn(apply_reloads(app.clone(), settings.live, certificate));
     tokio::spawn(node_calls::serve(app.clone(), calls));
+    tokio::spawn(follow_news(app.clone()));
     tokio::spawn(notes::record_all(app.clone(), notes));
     tokio::spawn(deletion::run(app.clone(), leads_directory));
     let service = routes::service(&app, readiness.clone(), metrics.clone(), Some(cors), settings.tell_nodes);
@@ -196,6 +205,11 @@ async fn run(
     let all = u32::try_from(sockets).unwrap_or(u32::MAX);
     let _ = timeout(SOCKET_CLOSE_TIMEOUT, app.sockets.acquire_many(all)).await;
     Ok(())
+}
+
+async fn follow_news(app: Arc<AppState>) {
+    let Some(client) = app.watch_link.client().await else { return };
+    app.inboxes.clone().follow(client.history().on_behalf_of(Audience::Trusted, app.node.parse().ok())).await;
 }
 
 /// Applies changed settings, and reloads the certificate when its files change.

@@ -7,8 +7,9 @@ use crate::cluster::birth_checks::BirthChecks;
 use crate::cluster::idempotency::ReuseDetector;
 use crate::cluster::link::Link;
 use crate::cluster::peer_gateways::PeerGateways;
+use crate::cluster::scans::ScanQueue;
 use crate::config::ReloadableSettings;
-use crate::live::Hub;
+use crate::live::{Hub, Inboxes};
 use crate::meters::Meters;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
@@ -20,7 +21,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::{Mutex, Semaphore, watch};
 use wire::Level;
-use world::{PlayerName, Rect};
+use world::{FeatureLevel, PlayerName, Rect};
 
 /// This many fields count as one more request in the rate limit.
 const FIELDS_PER_REQUEST: u32 = 1_024;
@@ -48,7 +49,15 @@ pub struct AppState {
     pub link: Link,
     /// A second client, for long polls and for queries to all shards.
     pub slow_link: Link,
+    /// Pages of earlier releases poll summaries, which must not wait behind lists of land.
+    pub summary_scans: ScanQueue,
+    pub land_scans: ScanQueue,
+    /// A third client, for subscriptions and the reads that begin them.
+    pub watch_link: Link,
     pub hub: Hub,
+    pub inboxes: Inboxes,
+    /// The cluster's feature level.
+    pub level: watch::Receiver<FeatureLevel>,
     pub meters: Meters,
     /// One permit for each WebSocket that may be open.
     pub sockets: Arc<Semaphore>,

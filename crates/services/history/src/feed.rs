@@ -2,6 +2,7 @@
 
 use crate::epochs::Epochs;
 use crate::error::Error;
+use crate::news::RecentNews;
 use crate::rankings::{Rankings, week_of};
 use crate::retention::{self, Retention};
 use crate::schema::{
@@ -16,7 +17,7 @@ use std::path::Path;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
 use wire::codec;
-use wire::history::{Cursor, HistoryFailure, Ranking, RankingQuery};
+use wire::history::{Cursor, HistoryFailure, News, Ranking, RankingQuery};
 use world::{Millis, PlayerName};
 
 const CACHE_BYTES: usize = 64 << 20;
@@ -37,6 +38,7 @@ struct State {
     head: Head,
     /// As of `head.next`.
     rankings: Rankings,
+    news: RecentNews,
     epochs: Arc<Epochs>,
     /// How long the service has run before this start.
     ran_before: Duration,
@@ -131,13 +133,23 @@ impl Feed {
         Ok(Ranking { entries, players, cursor: epochs.cursor(head.next) })
     }
 
+    /// The players who have news after a position.
+    pub fn news(&self, after: Option<Cursor>) -> Result<News, HistoryFailure> {
+        let State { head, news, epochs, .. } = &*self.read();
+        head.source.ok_or(HistoryFailure::Behind)?;
+
+        let known = after.filter(|after| after.position <= head.next && epochs.cursor(after.position) == *after);
+        Ok(News { players: known.and_then(|after| news.since(after.position)), next: epochs.cursor(head.next) })
+    }
+
     /// Stores `rows` and the changes to `head` atomically, and then shows them to readers.
     pub(crate) fn append(&self, mut head: Head, rows: &[Row]) -> Result<(), Error> {
         let transaction = begin_write(&self.database)?;
         insert(&transaction, &mut head, rows)?;
         commit(transaction, &head)?;
         let mut state = self.write();
-        for row in rows {
+        for (position, row) in (state.head.next..).zip(rows) {
+            state.news.push(position, &row.event);
             state.rankings.count(&row.event, row.ranking_time());
         }
         let is_due = head.next - head.ranked >= RANKINGS_INTERVAL;
@@ -159,6 +171,7 @@ impl Feed {
         head.ranked = head.next;
         transaction.open_table(RANKINGS)?.insert((), &*codec::encode(&state.rankings))?;
         commit(transaction, &head)?;
+        state.news = RecentNews::new(head.next);
         state.head = head;
         Ok(())
     }
@@ -243,7 +256,7 @@ impl State {
         }
 
         let (epochs, ran_before) = (Epochs::load(&transaction, &head)?, retention::last_mark(&transaction)?);
-        Ok(Self { head, rankings, epochs: Arc::new(epochs), ran_before })
+        Ok(Self { news: RecentNews::new(head.next), head, rankings, epochs: Arc::new(epochs), ran_before })
     }
 }
 

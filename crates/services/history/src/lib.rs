@@ -10,6 +10,7 @@
 //! | `rankings` | scores, and their order |
 //! | `schema` | the tables of the database, and the keys of its index |
 //! | `epochs`, `retention` | the ids in cursors; which events have expired |
+//! | `news` | the players that the latest events name |
 //! | `feed` | appending events and dropping old ones |
 //! | `pages`, `consumers` | reading a page of events; saved cursors |
 //! | `publisher` | the rounds that follow the cluster |
@@ -24,6 +25,7 @@ mod consumers;
 mod epochs;
 mod error;
 mod feed;
+mod news;
 mod pages;
 mod publisher;
 mod rankings;

@@ -4,6 +4,7 @@ use auth::{Gate, Permission, Subject, Verified};
 use wire::accounts::{ActionCall, RecordQuery};
 use wire::client::FIRST_INTERNAL_ID;
 use wire::history::{Audience, HistoryAsk, HistoryCall, HistoryQuery};
+use wire::stream::{StreamAsk, Topic};
 use wire::vitals::VitalsAsk;
 use wire::{DirectoryAsk, Envelope, Query, Request, RequestBody, Ticket, UpgradeOrder};
 use world::action::{AccessChange, Action, BindingId};
@@ -31,6 +32,7 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
         RequestBody::Write { envelope: Envelope::Action(call), .. } => act(gate, token, call, now),
         RequestBody::Read { query: Query::Record(query), .. }
         | RequestBody::Gather { query: Query::Record(query), .. } => read_record(token, query),
+        RequestBody::Stream(ask) => subscribe(token, ask),
         // The gateway authorizes a request for a token.
         RequestBody::Read { .. }
         | RequestBody::Gather { .. }
@@ -156,8 +158,26 @@ fn check_amount(subject: &Subject, action: &Action) -> Result<(), String> {
     }
 }
 
+/// Land is streamed only to gateways, which bound what their viewers watch.
+fn subscribe(token: &Verified, ask: &StreamAsk) -> Result<(), String> {
+    let stream_land = || match token.subject {
+        Subject::Gateway(_) => Ok(()),
+        _ => operator_only(&token.subject, "subscribe to land"),
+    };
+
+    ask.share.as_ref().map_or(Ok(()), |_| stream_land())?;
+    ask.topics.iter().try_for_each(|(topic, _)| match *topic {
+        Topic::Player(player) => read_record(token, &RecordQuery::Player(player)),
+        Topic::Chunk(_) | Topic::Tiles(_) => stream_land(),
+    })
+}
+
 /// Sets the call's audience, by which the history service selects the events.
 fn read_history(token: &Verified, call: &mut HistoryCall) -> Result<(), String> {
+    if matches!(call.query, HistoryQuery::News(_)) {
+        let is_gateway = matches!(token.subject, Subject::Gateway(_));
+        return is_gateway.then_some(()).ok_or_else(|| "only a gateway may ask which players have news".to_owned());
+    }
     let HistoryQuery::Events(query) = &call.query else {
         call.audience = Audience::Public;
         return Ok(());
@@ -185,12 +205,15 @@ fn read_record(token: &Verified, query: &RecordQuery) -> Result<(), String> {
         _ if matches!(token.subject, Subject::Gateway(_)) => Ok(()),
         RecordQuery::Binding(BindingId::Name(_)) => Ok(()),
         RecordQuery::Binding(BindingId::Identity(_) | BindingId::Request(_)) => token.require(Permission::Login),
-        RecordQuery::Standing(player) | RecordQuery::Profile(player) | RecordQuery::Progress(player)
+        RecordQuery::Standing(player)
+        | RecordQuery::Profile(player)
+        | RecordQuery::Progress(player)
+        | RecordQuery::Player(player)
             if is_own(player) || moderates() =>
         {
             Ok(())
         }
-        RecordQuery::Standing(_) | RecordQuery::Profile(_) | RecordQuery::Progress(_) => {
+        RecordQuery::Standing(_) | RecordQuery::Profile(_) | RecordQuery::Progress(_) | RecordQuery::Player(_) => {
             token.require(Permission::Show)
         }
         RecordQuery::Journal(_, filter)

@@ -1,10 +1,8 @@
-//! Configures and starts the HTTP gateway inside the node, and passes its land subscriptions to the host.
+//! Configures and starts the HTTP gateway inside the node.
 
 use crate::config::NodeConfig;
 use crate::error::NodeError;
 use auth::Gate;
-use gateway::TapRequest;
-use host::{Host, Now};
 use paxos::NodeId;
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -41,19 +39,6 @@ pub fn settings(
         files,
         threads: config.gateway_threads,
         timeouts: gateway::Timeouts { header: public.idle, ..gateway::Timeouts::default() },
-    }
-}
-
-/// Passes a request of the gateway to the host.
-pub fn handle_request(host: &mut Host, now: Now, request: TapRequest) {
-    match request {
-        TapRequest::Subscribe { block, done } => {
-            host.subscribe(block);
-            // If the gateway no longer waits, it still gets the changes.
-            let _ = done.send(());
-        }
-        TapRequest::Unsubscribe(block) => host.unsubscribe(block),
-        TapRequest::Freshness(answer) => _ = answer.send(host.freshness(now)),
     }
 }
 

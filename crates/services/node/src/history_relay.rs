@@ -63,6 +63,16 @@ impl HistoryRelay {
         }
     }
 
+    /// The connection of the service.
+    pub fn service(&self) -> Option<ConnId> {
+        self.service.as_ref().map(|service| service.conn)
+    }
+
+    /// Answers a call that the service could not decode.
+    pub fn refuse(&mut self, conn: ConnId, id: u64) {
+        self.answer(conn, id, HistoryAnswer::Reply(HistoryReply::Failed(HistoryFailure::NoService)));
+    }
+
     /// Forgets the service if `conn` was its connection.
     pub fn disconnected(&mut self, conn: ConnId) {
         if self.service.as_ref().is_some_and(|service| service.conn == conn) {

@@ -8,6 +8,7 @@
 //! | `driver` | delivers events to nodes and carries out their turns |
 //! | `effects` | the effects of a node's turn |
 //! | `clients`, `watchers`, `connections` | clients' operations, watches and connections |
+//! | `subscribers` | clients' subscriptions |
 //! | `cheers`, `sla_reads` | cheers and the nodes' outboxes; reads under SLAs |
 //! | `actions` | keyed commands, bans, and the nodes' copies of the access list |
 //! | `commons` | the workload in a world with orders, camps, helping and lapses |
@@ -45,6 +46,7 @@ mod operator_errors;
 mod recovery;
 mod rollbacks;
 mod sla_reads;
+mod subscribers;
 mod tool_calls;
 mod upgrades;
 mod watchers;
@@ -79,6 +81,8 @@ use recovery::Recovery;
 use shard::ConnId;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+pub use subscribers::Mirror;
+use subscribers::Subscribers;
 use watchers::Watch;
 use wire::peer::Frame;
 use wire::{Answer, Request, Welcome};
@@ -168,6 +172,7 @@ pub struct Cluster {
     health_check: HealthCheck,
     players: Vec<Player>,
     watches: Vec<Option<Watch>>,
+    subscribers: Subscribers,
     recovery: Recovery,
     tools: Tools,
     backups: Rc<Backups>,
@@ -218,13 +223,14 @@ impl Cluster {
             unmounted: None,
             health_check: HealthCheck::default(),
             watches: vec![None; players.len()],
+            subscribers: Subscribers::default(),
+            oracle: Oracle::new(map.clone(), players.iter().map(Player::name).collect(), plan.subscriptions),
             players,
             recovery: Recovery::new(pools.len()),
             backups: Rc::new(Backups::new(tools.environment(), plan.seed)),
             tools,
             salvage: Salvage::default(),
             feed: None,
-            oracle: Oracle::new(map.clone()),
             stats: Stats::default(),
             elections: BTreeMap::new(),
             trace: Trace::new(traced),

@@ -83,7 +83,7 @@ impl Expected {
 }
 
 /// Each kind of message, in the order of [`kind`], and when each [`Role`] is expected to receive it: `o` often, `r` rarely, `.` never.
-const KINDS: [(&str, &str); 38] = [
+const KINDS: [(&str, &str); 40] = [
     ("PreVote", "ooooorr"),
     ("PreVoted", "ooo.r.."),
     ("Prepare", "oooorrr"),
@@ -122,6 +122,8 @@ const KINDS: [(&str, &str); 38] = [
     ("Health", "......o"),
     ("Cheer", "......o"),
     ("Access", "......o"),
+    ("Estate", "roo.r.."),
+    ("EstateAck", "rro.r.."),
 ];
 
 /// Counters that are expected only in long campaigns.
@@ -172,6 +174,8 @@ pub fn kind(message: &PeerMessage) -> usize {
         PeerMessage::Health(_) | PeerMessage::LogTime(_) | PeerMessage::Services(_) => 35,
         PeerMessage::Cheer(_) => 36,
         PeerMessage::Access(_) => 37,
+        PeerMessage::Estate { .. } => 38,
+        PeerMessage::EstateAck { .. } => 39,
     }
 }
 
@@ -187,6 +191,8 @@ pub fn shard(message: &PeerMessage) -> Option<placement::ShardId> {
         PeerMessage::Part(part) => Some(part.shard),
         PeerMessage::Pay { to, .. }
         | PeerMessage::Paid { to, .. }
+        | PeerMessage::Estate { to, .. }
+        | PeerMessage::EstateAck { to, .. }
         | PeerMessage::Errand { to, .. }
         | PeerMessage::Report { to, .. } => Some(*to),
         PeerMessage::Probe(_)

@@ -6,6 +6,7 @@
 //! | `answers` | receipts, staleness bounds, sessions and exactly-once outcomes |
 //! | `histories` | linearizability of each field |
 //! | `views` | views and watches against the log |
+//! | `subscriptions`, `estates` | pushed updates against the log; the estate index against the land |
 //! | `trades`, `offers` | trades are atomic, and goods are as offered |
 //! | `balances` | each player's acorns |
 //! | `actions` | each key is executed once, and answered with that outcome |
@@ -23,6 +24,7 @@ mod audits;
 mod balances;
 mod cheers;
 mod commons;
+mod estates;
 mod feed;
 mod final_state;
 mod histories;
@@ -30,6 +32,7 @@ mod offers;
 mod replay;
 mod restore_points;
 mod slas;
+mod subscriptions;
 mod trades;
 mod views;
 
@@ -52,6 +55,7 @@ use placement::{ShardId, ShardMap};
 use shard::state::State;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use subscriptions::SubscriptionLog;
 use trades::TradeLog;
 use views::ObservedView;
 pub use views::ViewKind;
@@ -94,7 +98,7 @@ impl Fingerprint {
 }
 
 /// The properties that are checked against the chosen log or the clients' answers, some of which a recovery may undo.
-const HISTORICAL: [&str; 10] = [
+const HISTORICAL: [&str; 11] = [
     "alarm",
     "audit",
     "cheers read",
@@ -103,6 +107,7 @@ const HISTORICAL: [&str; 10] = [
     "one owner",
     "receipts",
     "sessions",
+    "subscriptions",
     "views",
     "watches",
 ];
@@ -159,6 +164,10 @@ pub struct Oracle {
     /// What every client has seen and written.
     sessions: Sessions,
     watches: Watches,
+    players: Vec<PlayerName>,
+    /// Whether the players follow their own state.
+    has_followers: bool,
+    subscriptions: SubscriptionLog,
     /// Views at slots that the oracle has not replayed yet. The first replica to apply a slot may leave the shard in the same turn, so the
     /// check waits for another replica.
     unchecked_views: Vec<ObservedView>,
@@ -179,7 +188,7 @@ pub struct Oracle {
 
 impl Oracle {
     /// An oracle for a cluster founded with `map`.
-    pub fn new(map: ShardMap) -> Self {
+    pub fn new(map: ShardMap, players: Vec<PlayerName>, has_followers: bool) -> Self {
         Self {
             agreement: Agreement::new(),
             fingerprints: BTreeMap::new(),
@@ -199,6 +208,9 @@ impl Oracle {
             acknowledged: Acknowledged::default(),
             sessions: Sessions::default(),
             watches: Watches::default(),
+            players,
+            has_followers,
+            subscriptions: SubscriptionLog::default(),
             unchecked_views: Vec::new(),
             harvests: Harvests::default(),
             balances: Balances::default(),

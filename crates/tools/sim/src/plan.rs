@@ -62,6 +62,10 @@ pub struct Plan {
     pub actions: bool,
     /// Whether players also use the verbs that came after feature level 3.
     pub later_verbs: bool,
+    /// Whether shards report to the estate index.
+    pub estate_index: bool,
+    /// Whether players subscribe to land, to the overview and to their own state.
+    pub subscriptions: bool,
     /// Whether the world has orders, camps, helping and land that lapses.
     pub commons: Option<CommonsPlan>,
     /// Whether players also read under SLAs.
@@ -280,6 +284,8 @@ impl Plan {
         plan.cheers = matches!(seed % 7, 0 | 6);
         plan.actions = matches!(seed % 13, 0 | 4 | 8);
         plan.later_verbs = seed % 17 < 4;
+        plan.estate_index = true;
+        plan.subscriptions = seed % 19 < 8;
         plan.sla_reads = matches!(seed % 11, 0 | 10);
         plan.audit_interval = matches!(seed % 11, 0 | 9).then_some(200 * MS);
         plan.encode = seed % ENCODE_EVERY == ENCODE_EVERY - 1;
@@ -382,6 +388,8 @@ impl Plan {
             cheers: false,
             actions: false,
             later_verbs: false,
+            estate_index: false,
+            subscriptions: false,
             commons: None,
             sla_reads: false,
             audit_interval: None,
@@ -405,6 +413,8 @@ impl Plan {
             cheers: false,
             actions: false,
             later_verbs: false,
+            estate_index: false,
+            subscriptions: false,
             commons: None,
             sla_reads: false,
             audit_interval: None,

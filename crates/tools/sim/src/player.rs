@@ -10,6 +10,7 @@ use client_proto::{ClientProto, Details, Failure, Now, OpId, Options, Read, Succ
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::{BTreeMap, BTreeSet};
+use wire::stream::{Position, Topic};
 use wire::{Answer, ClientId, Envelope, Level, Request, RequestBody, RequestNo, Welcome};
 use world::action::{AccessChange, Action, ActionRequest, Actor, KeyedCommand, OwnAction};
 use world::{Acorns, Bargain, Cheer, Command, FieldId, Goods, PlayerName, Rect, Trade, TradeId};
@@ -264,6 +265,7 @@ impl Player {
                 | RequestBody::History(_)
                 | RequestBody::Vitals(_)
                 | RequestBody::Keys
+                | RequestBody::Stream(_)
                 | RequestBody::Locate(_) => {}
             }
             outgoing.entry(node).or_default().push(request);
@@ -282,6 +284,31 @@ impl Player {
     /// Handles answers from `node`.
     pub fn handle_answers(&mut self, time: Time, node: NodeId, answers: Vec<Answer>) {
         self.proto.handle_answers(self.now(time), node, answers);
+    }
+
+    /// Subscribes to a topic, from position `seen` if there is one.
+    pub fn subscribe(&mut self, time: Time, topic: Topic, seen: Option<Position>) {
+        self.proto.subscribe(self.now(time), topic, seen);
+    }
+
+    /// Ends a subscription.
+    pub fn unsubscribe(&mut self, topic: Topic) {
+        self.proto.unsubscribe(topic);
+    }
+
+    /// Whether a node has welcomed the client.
+    pub fn is_welcomed(&self) -> bool {
+        self.proto.cluster_time(client_proto::Now(0)).is_some()
+    }
+
+    /// The next notice of its subscriptions.
+    pub fn next_notice(&mut self) -> Option<client_proto::Notice> {
+        self.proto.poll_notice()
+    }
+
+    /// When the client's clock showed `at`.
+    pub fn when(&self, at: client_proto::Now) -> Time {
+        self.clock.when(host::Mono(at.0))
     }
 
     /// The next result, with its pending operation; that is `None` if the operation already had a result.

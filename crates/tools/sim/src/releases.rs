@@ -112,6 +112,8 @@ pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
         | PeerMessage::NoPart { .. }
         | PeerMessage::Pay { .. }
         | PeerMessage::Paid { .. }
+        | PeerMessage::Estate { .. }
+        | PeerMessage::EstateAck { .. }
         | PeerMessage::Errand { .. }
         | PeerMessage::Report { .. }
         | PeerMessage::Checksums(_)

@@ -4,8 +4,10 @@
 use bytes::Bytes;
 use paxos::{Message, Slot};
 use placement::PeerBoots;
+use wire::accounts::RecordReply;
 use wire::history::{EventId, FeedEvent};
 use wire::peer::{Frame, PeerMessage};
+use wire::stream::{Push, Update};
 use wire::{Answer, AnswerBody, CheerCounts, Reply, Request, RequestBody};
 use world::errand::Chore;
 use world::{Acorns, EventKind, FieldView, Outcome, PlayerName, Rejection};
@@ -66,6 +68,16 @@ pub enum Sabotage {
     LostEvents,
     /// The feed has its last event twice, under two ids.
     RepeatedEvents,
+    /// Each pushed update of a chunk lacks its first field.
+    LostUpdates,
+    /// Pushed tiles count every field twice.
+    DoubledTiles,
+    /// Pushed wallets have one acorn more.
+    WrongWallets,
+    /// Heartbeats vouch for replicas that lag.
+    FalseHeartbeats,
+    /// Reports to the estate index count one field more.
+    InflatedEstates,
 }
 
 impl Sabotage {
@@ -105,6 +117,7 @@ impl Sabotage {
                 (Self::InflatedPayments, PeerMessage::Pay { payment, .. }) => {
                     payment.amount = Acorns(payment.amount.0 + 1);
                 }
+                (Self::InflatedEstates, PeerMessage::Estate { report, .. }) => report.fields += 1,
                 (Self::LostTallies, PeerMessage::Pay { payment, .. }) => {
                     *payment = world::Payment::new(payment.from, payment.player, payment.seq, payment.amount);
                 }
@@ -154,6 +167,31 @@ impl Sabotage {
         }
     }
 
+    fn alter_push(self, push: &mut Push) {
+        if let (Self::FalseHeartbeats, Some(heartbeat)) = (self, &mut push.heartbeat) {
+            (heartbeat.bound_ms, heartbeat.lagging) = (0, Vec::new());
+        }
+
+        for (_, update) in &mut push.updates {
+            match (self, update) {
+                (Self::LostUpdates, Update::State { reply: Reply::Changes(rows), .. }) => {
+                    *rows = rows.unpack().flatten().skip(1).collect();
+                }
+                (Self::DoubledTiles, Update::Tiles { cells, .. }) => {
+                    for (_, census) in cells {
+                        *census += *census;
+                    }
+                }
+                (Self::WrongWallets, Update::State { reply: Reply::Record(record), .. }) => {
+                    if let RecordReply::Player(world::PlayerState { wallet: Some(wallet), .. }) = &mut **record {
+                        wallet.acorns.0 += 1;
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
     /// Alters an answer on its way.
     pub(crate) fn alter_answer(self, answer: &mut Answer, repeated: bool) {
         let nobody = PlayerName::new("nobody").expect("a name");
@@ -171,6 +209,7 @@ impl Sabotage {
                 let all = rows.unpack().flatten();
                 *rows = all.take(rows.len().saturating_sub(1)).collect();
             }
+            (_, AnswerBody::Push(push)) => self.alter_push(push),
             (Self::DoubledCheers, _) => answer.cheers.extend(answer.cheers.clone().iter()),
             (Self::HiddenCheers, _) => answer.cheers = CheerCounts::NONE,
             (Self::WrongBounds, AnswerBody::Read { receipt, .. }) => receipt.bound_ms = Some(7),

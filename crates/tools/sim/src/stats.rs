@@ -152,6 +152,12 @@ counters! {
     watched = "watches answered",
     /// Changes of fields that watchers were told of.
     changes_watched = "changes watched",
+    /// Updates that subscribers were pushed.
+    pushed = "updates pushed",
+    /// Chunks whose freshness a heartbeat has vouched for.
+    vouched = "chunks vouched for",
+    /// Entries of the estate index that were compared with the land.
+    indexed_chunks = "chunks indexed",
     /// Slots applied, counted once a shard.
     slots = "slots",
     /// Batches proposed.

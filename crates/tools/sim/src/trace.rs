@@ -101,6 +101,8 @@ fn peer(message: &PeerMessage) -> String {
             format!("pay s{from} to s{to}: {} acorns to {}, number {}", payment.amount, payment.player, payment.seq)
         }
         PeerMessage::Paid { to, player, seq, .. } => format!("paid s{to}: {player}'s number {seq}"),
+        PeerMessage::Estate { sender, to, report } => format!("estate of s{} to s{to}: {report:?}", sender.1),
+        PeerMessage::EstateAck { to, report } => format!("indexed s{to}: {report:?}"),
         PeerMessage::Errand { home, to, errand, .. } => format!("errand of s{} to s{to}: {errand:?}", home.1),
         PeerMessage::Report { to, report, receipt } => {
             format!("report to s{to}, from s{} slot {}: {report:?}", receipt.shard, receipt.slot)
@@ -162,6 +164,7 @@ pub fn request(request: &Request) -> String {
         RequestBody::Token(_) => "token?".to_owned(),
         RequestBody::History(ask) => format!("history: {ask:?}"),
         RequestBody::Vitals(_) => "vitals?".to_owned(),
+        RequestBody::Stream(ask) => format!("{ask:?}"),
         RequestBody::Keys => "keys?".to_owned(),
         RequestBody::Audit => "audit?".to_owned(),
         RequestBody::Node => "node?".to_owned(),
@@ -189,6 +192,7 @@ pub fn answer(answer: &Answer) -> String {
         AnswerBody::History(_) => "history".to_owned(),
         AnswerBody::Vitals(_) => "vitals".to_owned(),
         AnswerBody::Time(time) => format!("{time:?}"),
+        AnswerBody::Push(push) => format!("{push:?}"),
         AnswerBody::Keys(_) => "keys".to_owned(),
         AnswerBody::Audit(_) => "audit".to_owned(),
         AnswerBody::Node(_) => "node".to_owned(),

@@ -123,6 +123,7 @@ fn config(world: World, shards: u32, workers: Option<Arc<dyn Workers>>) -> Resul
         memory_bytes: 1 << 30,
         turn_fields: 65_536,
         audit_interval: None,
+        estate_interval: Some(shard::ESTATE_INTERVAL),
         workers,
         random_seed: 1,
         report: NodeReport {

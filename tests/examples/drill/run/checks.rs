@@ -18,6 +18,7 @@ impl Drill {
 
         self.pause();
         let owners = until("land and wallets are valid", LONG, || self.read_world());
+        until("the estate index and the overview agree with the land", LONG, || self.compare_summaries());
         if self.site.has_history() {
             self.consumer = until("the feed agrees with the world, or has a gap", LONG, || self.follow_feed());
         }
@@ -91,6 +92,29 @@ impl Drill {
             }
         }
         Ok(owners)
+    }
+
+    /// Compares each player's estate index, and each gateway's count of the world, with the land.
+    fn compare_summaries(&self) -> Result<(), String> {
+        let (owners, active) = (self.read_world()?, self.players.lock().model.active());
+        for name in active {
+            let owned = owners.values().filter(|owner| *owner == name).count();
+            let indexed = self.get(&format!("/v1/players/{name}/chunks"))?;
+            if indexed["fields"] != owned {
+                return Err(format!("{name} has {owned} fields, but the index has {indexed}"));
+            }
+        }
+
+        for gateway in self.site.gateways() {
+            let (_, body) = http::get(&gateway, "/v1/tiles/7/0/0")?;
+            let tiles: Value = serde_json::from_str(&body).map_err(|error| error.to_string())?;
+            let rows = tiles["rows"].as_array().ok_or(body)?;
+            let counted: u64 = rows.iter().flat_map(|row| list(row).skip(2).step_by(2)).filter_map(Value::as_u64).sum();
+            if counted != owners.len() as u64 {
+                return Err(format!("{gateway} counts {counted} fields, not {}", owners.len()));
+            }
+        }
+        Ok(())
     }
 
     /// Applies the events after the consumer's cursor, and compares the result and the ranking with the world.

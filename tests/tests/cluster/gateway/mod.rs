@@ -6,6 +6,7 @@
 //! | `accounts` | players who return, and operators who sign in |
 //! | `trades` | trades between players |
 //! | `views` | viewers see changes, whichever node they are connected to |
+//! | `follows` | a player's own state, cheers and news are pushed |
 //! | `slow_viewers` | viewers that read nothing, or send too much |
 //! | `proxy` | nodes behind nginx, while one is restarted |
 //! | `socket_commands` | commands over a WebSocket |
@@ -14,6 +15,7 @@
 
 mod accounts;
 mod api;
+mod follows;
 mod invalid_messages;
 mod operations;
 mod proxy;

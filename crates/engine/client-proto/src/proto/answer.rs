@@ -33,6 +33,7 @@ impl ClientProto {
             AnswerBody::Located(located) => return self.located(*located),
             AnswerBody::ReadLevels(version, levels) => return self.routes.set_read_levels(version, *levels),
             AnswerBody::Time(time) => return self.note_time(node, time),
+            AnswerBody::Push(push) => return self.handle_push(node, *push),
             // The match below names every other answer.
             _ => {}
         }
@@ -138,6 +139,7 @@ impl ClientProto {
             | AnswerBody::History(_)
             | AnswerBody::Keys(_)
             | AnswerBody::Vitals(_)
+            | AnswerBody::Push(_)
             | AnswerBody::Time(_)
             | AnswerBody::ReadLevels(..) => self.mismatched_answer(key, node, is_current),
         }

@@ -4,6 +4,7 @@ use super::ClientProto;
 use crate::api::{Applied, Failure, Reason, wants_leader};
 use crate::parts::{Attempt, Body, Part, Progress, Target};
 use crate::slab::Key;
+use crate::subscriptions::Subscriptions;
 use crate::timers::Now;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
@@ -31,7 +32,7 @@ impl ClientProto {
                 None => self.no_node_connected(key),
             }
         }
-        self.send_batch().or_else(|| self.send_lookup()).or_else(|| self.send_probe())
+        self.send_batch().or_else(|| self.send_lookup()).or_else(|| self.send_probe()).or_else(|| self.send_ask())
     }
 
     /// Whether the program of `node` knows what the part asks for. If not, the operation ends, because it needs a newer
@@ -50,10 +51,16 @@ impl ClientProto {
 
     /// When [`ClientProto::handle_timeout`] must be called next; `None` while nothing is under way.
     pub fn next_timeout(&mut self) -> Option<Now> {
-        [self.parts.next_timeout(), self.operations.next_timeout(), self.slas.next_timeout(), self.next_probe()]
-            .into_iter()
-            .flatten()
-            .min()
+        [
+            self.parts.next_timeout(),
+            self.operations.next_timeout(),
+            self.slas.next_timeout(),
+            self.next_probe(),
+            self.subscriptions.next_timeout(),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 
     /// Handles everything that is due at `now`.
@@ -75,6 +82,7 @@ impl ClientProto {
         }
         self.parts.end_pauses(self.now);
         self.probe();
+        self.with_subscriptions(Subscriptions::handle_timeout);
     }
 
     /// Sends the part again after a pause of at least `at_least_ms`.
@@ -89,6 +97,7 @@ impl ClientProto {
     /// Handles the loss of the connection to `node`: whatever was under way there is sent elsewhere.
     pub(super) fn fail_over(&mut self, node: NodeId) {
         self.batches.disconnected(node);
+        self.subscriptions.end_stream(self.now, node);
         for key in self.parts.disconnected(node) {
             if self.parts.get(key).is_some_and(Part::is_report) {
                 self.give_up(key, Reason::NotConnected);

@@ -9,6 +9,7 @@
 //! | `answer` | what a node's answer means |
 //! | `batching` | batched single-field reads |
 //! | `sla` | reads under an SLA |
+//! | `subscribing` | subscriptions |
 //! | `shard_lookup` | lookups of shards that have moved |
 //! | `probing` | probes of unresponsive nodes, and prompt retries when they recover |
 
@@ -18,6 +19,7 @@ mod batching;
 mod probing;
 mod shard_lookup;
 mod sla;
+mod subscribing;
 
 use crate::api::{Failure, Given, OpId, Read, Reason, StartError, Success};
 use crate::details::Details;
@@ -31,6 +33,7 @@ use crate::retry_budget::RetryBudget;
 use crate::routes::Routes;
 use crate::scatter_gather::{self, Gather, Split};
 use crate::slab::Key;
+use crate::subscriptions::Subscriptions;
 use crate::timers::Now;
 use paxos::NodeId;
 use placement::{Layout, ShardId, directory};
@@ -69,6 +72,7 @@ pub struct ClientProto {
     probes: Probes,
     lookups: Lookups,
     slas: SlaReads,
+    subscriptions: Subscriptions,
     /// The number of attempts refused because a queue was full.
     overloads: u64,
 }
@@ -94,6 +98,7 @@ impl ClientProto {
             probes: Probes::default(),
             lookups: Lookups::default(),
             slas: SlaReads::new(),
+            subscriptions: Subscriptions::default(),
             overloads: 0,
         }
     }
@@ -127,6 +132,7 @@ impl ClientProto {
         }
         self.nodes.welcomed(self.now, node, welcome.time, welcome.reads);
         self.parts.connected();
+        self.subscriptions.retry_soon(self.now);
         if self.nodes.is_any_silent() {
             self.schedule_early_retries();
         }

@@ -70,6 +70,15 @@ impl ClientProto {
         };
         // The end of the shard's range may have been split off.
         let end = matches!(body, Body::Read { query, .. } if query.is_gathered()).then(|| self.routes.last(bucket));
+        self.schedule_lookup(pause, node, bucket, end);
+    }
+
+    /// Asks `node` where `bucket` and the end of its shard are now.
+    pub(super) fn look_up_range(&mut self, node: NodeId, bucket: Bucket) {
+        self.schedule_lookup(LOOKUP_INTERVAL, node, bucket, Some(self.routes.last(bucket)));
+    }
+
+    fn schedule_lookup(&mut self, pause: Duration, node: NodeId, bucket: Bucket, end: Option<Bucket>) {
         let (first, now) = (self.routes.row(bucket).first, self.now);
         let was_asked = self.lookups.last.get(&first).is_some_and(|last| now.since(*last) < pause);
         if !was_asked && self.nodes.reads(node) >= FeatureLevel::LEVELLED {

@@ -29,6 +29,8 @@ enum Limit {
     Waiting,
     Watching,
     Operator,
+    /// A stream has its own limits, and a refused ask would end it.
+    Stream,
 }
 
 impl Limit {
@@ -42,6 +44,7 @@ impl Limit {
             RequestBody::Write { .. } | RequestBody::Token(_) | RequestBody::Holdings(_) | RequestBody::Locate(_) => {
                 Self::Waiting
             }
+            RequestBody::Stream(_) => Self::Stream,
             RequestBody::Change { .. }
             | RequestBody::Directory(_)
             | RequestBody::Node
@@ -64,6 +67,7 @@ impl Admission {
             Limit::Waiting => (self.waiting.total(), &mut self.arrived, MAX_WAITING),
             Limit::Watching => (self.watching.total(), &mut self.arrived, MAX_WATCHING),
             Limit::Operator => (0, &mut self.operator_requests, MAX_OPERATOR_REQUESTS),
+            Limit::Stream => return Ok(()),
         };
         if counted + *arrived >= limit {
             return Err(Refusal::Overloaded { retry_after_ms: RETRY_AFTER_MS });

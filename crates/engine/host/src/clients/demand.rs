@@ -48,6 +48,7 @@ impl Demand {
                 | RequestBody::Token(_)
                 | RequestBody::History(_)
                 | RequestBody::Vitals(_)
+                | RequestBody::Stream(_)
                 | RequestBody::Keys
                 | RequestBody::Locate(_) => continue,
             };
@@ -55,6 +56,16 @@ impl Demand {
                 Some(true) if needs_leader => self.entry(shard, near).decisions += 1,
                 Some(_) if !needs_leader => self.entry(shard, near).looks += 1,
                 _ => {}
+            }
+        }
+    }
+
+    /// Counts one look at each subscribed chunk, for a heartbeat of its stream.
+    pub fn count_watched(&mut self, near: NodeId, watched: impl Iterator<Item = (ShardId, usize)>) {
+        if self.is_multi_region {
+            for (shard, chunks) in watched {
+                let load = self.entry(shard, near);
+                load.looks = load.looks.saturating_add(u32::try_from(chunks).unwrap_or(u32::MAX));
             }
         }
     }

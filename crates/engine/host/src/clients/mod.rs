@@ -5,7 +5,7 @@
 //! | `admission` | limits on the requests that wait at all replicas together |
 //! | `refusals` | why this node cannot serve a request, and where the client should try instead |
 //! | `answers` | the answers of this turn, checked for expiry when they leave |
-//! | `subscription` | the changes that the node's own gateway gets |
+//! | `streams` | subscriptions to land, players and the overview |
 //! | `sampler` | samples of live requests, for the consistency audit |
 //! | `demand` | requests per shard and region, for the controller |
 
@@ -14,22 +14,18 @@ mod answers;
 mod demand;
 mod refusals;
 pub(crate) mod sampler;
-mod subscription;
+pub(crate) mod streams;
 
 pub(crate) use refusals::Router;
 
 use crate::clock::Mono;
-use crate::effect::Effect;
-use crate::outbox::Outbox;
-use crate::replicas::Replicas;
 use admission::Admission;
 use answers::Answers;
 use demand::Demand;
 use paxos::NodeId;
 use placement::ShardId;
-use shard::game::Block;
 use shard::{ConnId, Origin, Replica};
-use subscription::Subscription;
+use streams::Streams;
 use wire::peer::ShardLoad;
 use wire::{Answer, AnswerBody, NodeFigures, NodeReport, Refusal, Request, RequestBody, Roster};
 
@@ -37,7 +33,7 @@ use wire::{Answer, AnswerBody, NodeFigures, NodeReport, Refusal, Request, Reques
 pub(crate) struct Clients {
     admission: Admission,
     answers: Answers,
-    subscription: Subscription,
+    streams: Streams,
     demand: Demand,
     /// The driver's part of the answer to [`RequestBody::Node`].
     about: NodeReport,
@@ -45,8 +41,8 @@ pub(crate) struct Clients {
 
 impl Clients {
     pub fn new(about: NodeReport) -> Self {
-        let (admission, answers, subscription, demand) = Default::default();
-        Self { admission, answers, subscription, demand, about }
+        let (admission, answers, streams, demand) = Default::default();
+        Self { admission, answers, streams, demand, about }
     }
 
     pub fn about(&self) -> &NodeReport {
@@ -78,20 +74,25 @@ impl Clients {
         self.answers.reuse(list);
     }
 
-    pub fn subscribe(&mut self, block: Block, replicas: &Replicas) {
-        self.subscription.add(block, replicas);
+    pub fn streams(&self) -> &Streams {
+        &self.streams
     }
 
-    pub fn unsubscribe(&mut self, block: Block) {
-        self.subscription.remove(block);
+    pub fn streams_mut(&mut self) -> &mut Streams {
+        &mut self.streams
     }
 
-    pub fn subscriptions(&self) -> usize {
-        self.subscription.len()
-    }
-
-    pub fn count_demand(&mut self, near: NodeId, requests: &[Request], leads: impl Fn(ShardId) -> Option<bool>) {
+    pub fn count_demand(
+        &mut self,
+        conn: ConnId,
+        near: NodeId,
+        requests: &[Request],
+        leads: impl Fn(ShardId) -> Option<bool>,
+    ) {
         self.demand.count(near, requests, leads);
+        if requests.iter().any(|request| matches!(&request.body, RequestBody::Stream(ask) if ask.heartbeat.is_some())) {
+            self.demand.count_watched(near, self.streams.watched_chunks(conn));
+        }
     }
 
     pub fn take_demand(&mut self) -> Vec<ShardLoad> {
@@ -108,17 +109,12 @@ impl Clients {
 
     pub fn note_step(&mut self, shard: ShardId, replica: &Replica) {
         self.admission.note_step(shard, replica);
-        self.subscription.note_step(shard, replica);
-    }
-
-    pub fn finish_turn(&mut self, outbox: &mut Outbox) {
-        outbox.emit(Effect::SendAnswers);
-        outbox.emit(Effect::Publish(self.subscription.take_news()));
+        self.streams.note_step(shard, replica);
     }
 
     /// The replica of `shard` is gone.
     pub fn forget(&mut self, shard: ShardId) {
         self.admission.forget(shard);
-        self.subscription.forget(shard);
+        self.streams.forget(shard);
     }
 }

@@ -34,6 +34,7 @@ impl Router<'_> {
             | RequestBody::Token(_)
             | RequestBody::History(_)
             | RequestBody::Vitals(_)
+            | RequestBody::Stream(_)
             | RequestBody::Keys
             | RequestBody::Holdings(_)
             | RequestBody::Locate(_)

@@ -66,6 +66,10 @@ impl Host {
             self.cheers.expire(now, stores, &mut self.outbox);
         }
         for Resolved { cheer, clients, resolution } in self.cheers.finish_turn(&mut self.outbox) {
+            // Like readers, subscribers see the cheers in the outbox.
+            let shard = self.shard_of(cheer).shard;
+            self.clients.streams_mut().note_cheer(shard, cheer.field);
+
             let answer = self.cheer_answer(cheer, resolution);
             for client in clients {
                 self.clients.answer(client, answer.clone());

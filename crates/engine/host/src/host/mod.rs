@@ -30,6 +30,7 @@ use crate::access::AccessCopy;
 use crate::cheers::Cheers;
 use crate::clients::Clients;
 use crate::clients::sampler::Sampler;
+use crate::clock::Micros;
 use crate::clock::{Mono, Now, WorldClock};
 use crate::cluster::{Cluster, Service};
 use crate::config::{HostConfig, RecoveredShard};
@@ -64,6 +65,7 @@ pub struct Host {
     leadership: Leadership,
     clients: Clients,
     sampler: Sampler,
+    estate_interval: Option<Micros>,
     cheers: Cheers,
     access: AccessCopy,
     membership: Membership,
@@ -94,6 +96,7 @@ impl Host {
             leadership: Leadership::new(now.mono, &config),
             controller: Controller::new(config.me, (config.founding.shards, config.founding.voters)),
             sampler: Sampler::new(config.audit_interval),
+            estate_interval: config.estate_interval,
             cheers: Cheers::new(config.me, &config.cheers),
             routing: RoutingTable::new(config.map),
             access: AccessCopy::new(config.access),

@@ -80,6 +80,10 @@ impl Host {
             PeerMessage::Errand { home, to, errand, causes } => {
                 self.deliver_or_forward(to, from == home.0, ShardMessage::Errand { sender: home, errand, causes });
             }
+            PeerMessage::Estate { sender, to, report } => {
+                self.deliver_or_forward(to, from == sender.0, ShardMessage::Estate { sender, report });
+            }
+            PeerMessage::EstateAck { to, report } => self.deliver(to, ShardMessage::EstateAck(report)),
             PeerMessage::Report { to, report, receipt } => self.deliver(to, ShardMessage::Report { report, receipt }),
 
             PeerMessage::Probe(probe) => {

@@ -7,7 +7,7 @@ use crate::controller::{Reply, led_directory};
 use paxos::NodeId;
 use placement::{Layout, ShardId};
 use primitives::{Bucket, FeatureLevel, PlayerName};
-use shard::game::{Block, Game};
+use shard::game::Game;
 use shard::{ConnId, Origin, Replica};
 use wire::audit::Sampled;
 use wire::client::FIRST_INTERNAL_ID;
@@ -100,6 +100,10 @@ impl Host {
                     Err(refusal) => return Some(AnswerBody::Refused(refusal)),
                 }
             }
+            RequestBody::Stream(ask) => {
+                let ended = self.clients.streams_mut().handle_ask(now.mono, origin.conn, *ask, &self.replicas)?;
+                return Some(AnswerBody::Push(Box::new(ended)));
+            }
             RequestBody::Backup(ask) => return self.handle_backup(now.mono, origin, *ask),
             RequestBody::Recovery(ask) => return self.handle_recovery(now.mono, origin, *ask),
             // The auditor, the keys and the history are outside the host. A driver that has them answers for them.
@@ -141,9 +145,9 @@ impl Host {
     }
 
     /// Counts the requests of a client that is nearest to the node `near`.
-    pub fn count_demand(&mut self, near: NodeId, requests: &[Request]) {
+    pub fn count_demand(&mut self, conn: ConnId, near: NodeId, requests: &[Request]) {
         let (leads, replicas) = (self.leadership.leads(), &self.replicas);
-        self.clients.count_demand(near, requests, |shard| replicas.get(shard).map(|_| leads.contains(&shard)));
+        self.clients.count_demand(conn, near, requests, |shard| replicas.get(shard).map(|_| leads.contains(&shard)));
     }
 
     /// Sets the figures in the answer to [`RequestBody::Node`].
@@ -151,14 +155,9 @@ impl Host {
         self.clients.set_figures(figures);
     }
 
-    /// Publishes the changes in `block` from now on. The gateway reads the state before that like any client.
-    pub fn subscribe(&mut self, block: Block) {
-        self.clients.subscribe(block, &self.replicas);
-    }
-
-    /// Stops publishing the changes in `block`.
-    pub fn unsubscribe(&mut self, block: Block) {
-        self.clients.unsubscribe(block);
+    /// A client's connection has closed.
+    pub fn handle_disconnected(&mut self, conn: ConnId) {
+        self.clients.streams_mut().close(conn);
     }
 
     fn node_report(&self) -> NodeReport {

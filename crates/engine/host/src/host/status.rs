@@ -1,13 +1,14 @@
 //! Read-only views for the driver: readiness, the reasons why the node does not serve, and the figures for its metrics.
 
 use super::Host;
+use crate::clients::streams::StreamStatus;
 use crate::clock::{Micros, Mono, Now};
 use crate::cluster::DiskDoubt;
 use paxos::{NodeId, Slot};
 use placement::{Founding, PeerBoots, ReadLevels, ShardId, WorldId};
 use primitives::FeatureLevel;
+use shard::Replica;
 use shard::game::Game;
-use shard::{Replica, StepContext};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::vitals::Vitals;
 use wire::{PeerRefusal, Receipt, UpgradeReport};
@@ -40,6 +41,10 @@ pub struct NodeStatus {
     pub standbys: usize,
     /// Undecided cheers that depend on this disk.
     pub held_cheers: usize,
+    /// The clients' subscriptions.
+    pub streams: StreamStatus,
+    /// The reports and chunks that the replicas owe to the estate index.
+    pub estate_reports: usize,
     /// Log writes in progress.
     pub writes: usize,
     /// Checkpoints in progress.
@@ -206,19 +211,9 @@ impl Host {
         self.leadership.grants().in_quarantine(now)
     }
 
-    /// How many blocks the node's gateway has subscribed to.
-    pub fn subscriptions(&self) -> usize {
-        self.clients.subscriptions()
-    }
-
     /// How fresh each replica here is.
     pub fn freshness(&self, now: Now) -> Vec<Receipt> {
-        let receipt = |(shard, replica): (ShardId, &Replica)| {
-            let (lease, freshness) = (self.lease_until(shard), self.leadership.freshness());
-            let proven = |applied| freshness.proven(shard, applied);
-            replica.freshness(&StepContext { lease, proven: &proven, ..StepContext::at(now.mono) })
-        };
-        self.replicas.iter().map(receipt).collect()
+        self.replicas.iter().map(|(shard, replica)| self.leadership.receipt(now.mono, shard, replica)).collect()
     }
 
     /// How the cluster was founded, as far as this node knows.
@@ -402,6 +397,12 @@ impl Host {
             leases: shards.iter().filter(|shard| shard.lease > Micros::ZERO).count(),
             standbys: self.replicas.iter().filter(|(_, replica)| stands_by(replica)).count(),
             held_cheers: self.held_cheers(),
+            streams: self.clients.streams().status(),
+            estate_reports: self
+                .replicas
+                .iter()
+                .filter_map(|(_, replica)| Some(replica.state().game()?.pending_estate_reports()))
+                .sum(),
             writes: self.disk.writes().len(),
             checkpoints: self.disk.checkpoints().len(),
             chunk_bytes: self.disk.memory().total(),

@@ -8,7 +8,7 @@ mod memory;
 mod requests;
 mod rollback;
 mod snapshots;
-mod subscription;
+mod streams;
 mod turn;
 mod vetting;
 

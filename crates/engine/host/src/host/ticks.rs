@@ -20,6 +20,7 @@ impl Host {
             self.schedule.next_tick(),
             self.snapshots.next_tick(),
             self.cheers.next_tick(),
+            self.clients.streams().next_tick(),
             self.controller.next_poll(),
             self.disk.writes().stuck_at().filter(|_| self.leads() > 0),
         ];

@@ -2,6 +2,7 @@
 
 use super::Host;
 use crate::cheers;
+use crate::clients::streams::Sources;
 use crate::clock::{Mono, Now};
 use crate::effect::{Effect, LogRead, Reader};
 use crate::error::HostError;
@@ -9,8 +10,8 @@ use crate::outbox::{Class, frames};
 use paxos::{Message, NodeId};
 use placement::ShardId;
 use primitives::{FeatureLevel, Millis};
-use shard::StepContext;
 use shard::game::Outcome;
+use shard::{Origin, Replica, StepContext};
 use wire::AnswerBody;
 use wire::audit::Sampled;
 use wire::cheers::CheerMessage;
@@ -49,6 +50,7 @@ impl Host {
             }
         }
         self.finish_cheers(now.mono);
+        self.push_updates(now.mono);
         let directory = self.replicas.get(self.routing.directory_shard()).and_then(|replica| replica.state().game());
         self.access.finish_turn(directory.map(shard::game::Game::access), &mut self.outbox);
         self.leadership.answer_probes(now, &mut self.cluster, &self.replicas, &mut self.outbox);
@@ -57,7 +59,7 @@ impl Host {
         self.membership.finish_turn(&mut self.disk, &mut self.outbox);
         self.disk.finish_turn(now.mono, &mut self.replicas, &mut self.outbox);
         self.cluster.finish_turn(&mut self.outbox);
-        self.clients.finish_turn(&mut self.outbox);
+        self.outbox.emit(Effect::SendAnswers);
         self.emit_frames();
         self.outbox.take_effects()
     }
@@ -73,6 +75,7 @@ impl Host {
             cluster: cluster.upgrade().cluster(),
             rules: cluster.roster().rules.as_deref(),
             cheers: if cheers.is_empty() { None } else { Some(&|rect| cheers.within(rect)) },
+            estate_interval: self.estate_interval,
         };
         let (may_propose, had_budget) = (!disk.writes().is_behind(), *budget > 0);
         replica.step(time, may_propose, &context, budget);
@@ -96,6 +99,27 @@ impl Host {
         }
         for message in messages {
             self.route(message);
+        }
+    }
+
+    fn push_updates(&mut self, now: Mono) {
+        let Self { clients, cluster, leadership, replicas, schedule, cheers, .. } = self;
+        if clients.streams().is_idle() {
+            return;
+        }
+
+        let context = StepContext {
+            cheers: if cheers.is_empty() { None } else { Some(&|rect| cheers.within(rect)) },
+            ..StepContext::at(now)
+        };
+        let freshness = |shard, replica: &Replica| leadership.receipt(now, shard, replica);
+        let mut sources = Sources::new(cluster.founding().seed, replicas, &context, &freshness);
+        for (conn, push) in clients.streams_mut().take_pushes(now, &mut sources, schedule.read_budget()) {
+            clients.answer(Origin { conn, id: 0 }, AnswerBody::Push(Box::new(push)));
+        }
+
+        for shard in sources.into_loading() {
+            self.take_replica_effects(now, shard);
         }
     }
 
@@ -130,6 +154,8 @@ impl Host {
                 shard::Effect::CheerDecided(to, cheer, decision) => {
                     cheers::send(outbox, to, CheerMessage::Decided(cheer, decision));
                 }
+                shard::Effect::Cheered(field) => clients.streams_mut().note_cheer(shard, field),
+                shard::Effect::PlayerChanged(player) => clients.streams_mut().note_player(shard, player),
                 shard::Effect::LoadChunk { chunk } => disk.load(shard, chunk),
                 shard::Effect::ReadLog { to, after, through } => {
                     outbox.emit(Effect::ReadLog(LogRead { shard, to: Reader::Peer(to), after, through }));

@@ -32,9 +32,10 @@ use paxos::NodeId;
 use placement::ShardId;
 use rand_core::SeedableRng;
 use rand_xoshiro::Xoshiro256PlusPlus;
-use shard::Replica;
+use shard::{Replica, StepContext};
 use std::collections::BTreeSet;
 use watermarks::Watermarks;
+use wire::Receipt;
 
 #[derive(Debug)]
 pub(crate) struct Leadership {
@@ -85,6 +86,16 @@ impl Leadership {
     /// When a handover that begins `now` is abandoned.
     pub fn handover_deadline(&self, now: Mono) -> Mono {
         now.plus(self.election_timeout)
+    }
+
+    /// The receipt that an eventual read of `replica` would get.
+    pub fn receipt(&self, now: Mono, shard: ShardId, replica: &Replica) -> Receipt {
+        let proven = |applied| self.freshness().proven(shard, applied);
+        replica.freshness(&StepContext {
+            lease: self.lease_until(shard, replica),
+            proven: &proven,
+            ..StepContext::at(now)
+        })
     }
 
     /// The end of the lease of `replica`, if it leads and has learned all entries of former leaders.

@@ -5,8 +5,8 @@ use paxos::{Incarnation, NodeId, Slot};
 use placement::{Founding, Membership, PeerBoots, ShardId};
 use shard::CheckpointDelta;
 use std::collections::BTreeMap;
+use wire::PeerRefusal;
 use wire::peer::{Frame, PeerMessage, SnapshotPart};
-use wire::{News, PeerRefusal};
 
 #[derive(Debug, Default)]
 pub(crate) struct Turn {
@@ -28,7 +28,6 @@ pub(crate) struct Turn {
     pub rolled_back_by: Option<NodeId>,
     pub diverged: Vec<(ShardId, Slot, NodeId)>,
     pub refused: Vec<(NodeId, PeerRefusal)>,
-    pub news: Vec<News>,
     /// Whether there was any effect but messages and the log write.
     pub is_notable: bool,
 }
@@ -58,7 +57,6 @@ impl Turn {
                 Effect::DiscardDisk(by) => turn.rolled_back_by = Some(by),
                 Effect::Diverged(shard, slot, node) => turn.diverged.push((shard, slot, node)),
                 Effect::Disconnect(node, why) => turn.refused.push((node, why)),
-                Effect::Publish(news) => turn.news = news,
                 _ => {}
             }
         }

@@ -9,6 +9,7 @@
 //! | `outbox` | messages between shards, and their addresses |
 //! | `causes` | the slots of other shards that the next batch depends on |
 //! | `payments` | acorns from a field's shard to a wallet's |
+//! | `estates` | reports from a field's shard to its owner's estate index |
 //! | `errands` | requests from a wallet's shard to another, and their reports |
 //! | `transactions` | the atomic commit of a trade, made of errands |
 //! | `blocked` | items that wait for a prepared transaction |
@@ -16,15 +17,17 @@
 mod blocked;
 mod causes;
 mod errands;
+mod estates;
 mod outbox;
 mod payments;
 mod transactions;
 
+pub use estates::ESTATE_INTERVAL;
 pub use outbox::{Destination, Outgoing, ShardMessage};
 
 use crate::clock::Mono;
 use crate::effect::{Effects, Origin, ReplicaAddress};
-use crate::game::{Errand, ErrandId, Event, Game, Input, Outcome, Output, Payment, Report, ShardSlot};
+use crate::game::{Errand, ErrandId, EstateReport, Event, Game, Input, Outcome, Output, Payment, Report, ShardSlot};
 use crate::log::Item;
 use crate::log::proposals::{Proposals, Waiter};
 use crate::state::State;
@@ -32,6 +35,7 @@ use crate::state::machine::StateMachine;
 use blocked::Blocked;
 use causes::PendingCauses;
 use errands::Errands;
+use estates::Estates;
 use outbox::Outbox;
 use payments::Payments;
 use primitives::{FeatureLevel, Millis, WorldSeed};
@@ -54,6 +58,7 @@ pub(crate) struct CrossShard {
     outbox: Outbox,
     causes: PendingCauses,
     payments: Payments,
+    estates: Estates,
     errands: Errands,
     transactions: Transactions,
     blocked: Blocked,
@@ -74,6 +79,25 @@ impl CrossShard {
             }
             ShardMessage::Errand { sender, errand, .. } => self.handle_errand(sender, errand, cx),
             ShardMessage::Report { report, receipt } => self.handle_report(report, receipt, cx),
+            ShardMessage::Estate { sender, report } => self.handle_estate(sender, report, cx),
+            ShardMessage::EstateAck(report) => {
+                if cx.leads {
+                    self.estates.accept_ack(report);
+                }
+            }
+        }
+    }
+
+    fn handle_estate(&mut self, sender: ReplicaAddress, report: EstateReport, cx: &mut Context<'_>) {
+        let input = Input::Estate(&report);
+        if !cx.machine.owns(input) {
+            return;
+        }
+
+        if cx.machine.game().is_some_and(|game| game.has_indexed(&report)) {
+            self.outbox.acknowledge_estate(sender, report);
+        } else if cx.leads && cx.machine.state().level() >= input.since() {
+            cx.proposals.queue_background(Item::Estate(report), Waiter::Shard(sender));
         }
     }
 
@@ -146,7 +170,7 @@ impl CrossShard {
                 Input::PaymentAck(bucket, player, seq) => self.payments.note_ack_chosen((bucket, *player), seq),
                 Input::Errand(errand) => self.errands.note_chosen(errand.id),
                 Input::Report(report, _) => self.errands.note_report_chosen(report.id),
-                Input::Write(_) | Input::Abort(_) => {}
+                Input::Write(_) | Input::Abort(_) | Input::Estate(_) | Input::EstateAck(_) | Input::Backfill(_) => {}
             }
         }
     }
@@ -154,7 +178,7 @@ impl CrossShard {
     pub fn observe(&mut self, events: &[Event], cx: &mut Context<'_>) {
         for event in events {
             match event {
-                Event::FieldChanged(_) | Event::Cheered(_) => {}
+                Event::FieldChanged(_) | Event::Cheered(_) | Event::PlayerChanged(_) => {}
                 Event::PaymentDue(channel) => self.payments.mark_due(*channel),
                 Event::ErrandsBegun(first) => self.errands.mark_due(*first),
                 Event::CommandEnded(ended) => {
@@ -169,6 +193,7 @@ impl CrossShard {
     pub fn reply(&mut self, sender: ReplicaAddress, output: Output, machine: &StateMachine) {
         match output {
             Output::Received(payment) => self.outbox.acknowledge(sender, payment),
+            Output::Indexed(report) => self.outbox.acknowledge_estate(sender, report),
             Output::Ran(run) => self.outbox.report(sender, run.report, machine.strong_receipt()),
             Output::Outcome(_) | Output::Cheered(..) | Output::Acted(_) | Output::Nothing => {}
         }
@@ -209,6 +234,9 @@ impl CrossShard {
         if self.payments.next_ack_round().is_some_and(|at| at <= now) {
             self.queue_acks(now, cx.proposals);
         }
+        if let Some(game) = cx.machine.game().filter(|_| self.estates.next_round().is_some_and(|at| at <= now)) {
+            self.estates.run_round(now, game, cx.machine.buckets(), cx.proposals, &mut self.outbox);
+        }
         for (item, waiter) in self.blocked.take_ready(now, |item| is_blocked(item, cx)) {
             cx.proposals.queue(item, waiter);
         }
@@ -230,7 +258,10 @@ impl CrossShard {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        self.blocked.next_deadline().into_iter().chain(self.payments.next_ack_round()).min()
+        [self.blocked.next_deadline(), self.payments.next_ack_round(), self.estates.next_round()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 }
 
@@ -242,13 +273,14 @@ fn is_blocked(item: &Item, cx: &Context<'_>) -> bool {
 /// Sending and retrying.
 impl CrossShard {
     pub fn new(address: ReplicaAddress, seed: WorldSeed) -> Self {
-        let (causes, payments, errands, transactions, blocked) = Default::default();
-        Self { outbox: Outbox::new(address, seed), causes, payments, errands, transactions, blocked }
+        let (causes, payments, estates, errands, transactions, blocked) = Default::default();
+        Self { outbox: Outbox::new(address, seed), causes, payments, estates, errands, transactions, blocked }
     }
 
     /// Discards the volatile state, because the leader or the shard's range has changed.
     pub fn reset(&mut self, leads: bool, effects: &mut Effects) {
         (self.payments, self.transactions) = (Payments::new(leads), Transactions::default());
+        self.estates = Estates::default();
         for origin in std::mem::replace(&mut self.errands, Errands::new(leads)).into_clients() {
             // The client's retry gets the outcome.
             effects.refuse(origin, Refusal::Deposed);
@@ -261,6 +293,14 @@ impl CrossShard {
         self.errands.send_due(now, game, &mut self.outbox);
     }
 
+    /// Schedules a round of reports to the estate index for `at`, if the shard owes any.
+    pub fn schedule_estates(&mut self, at: Mono, state: &State) {
+        let may_report = state.level() >= FeatureLevel::FOURTH && state.frozen().is_none();
+        if may_report && state.game().is_some_and(Game::owes_estate_reports) {
+            self.estates.schedule(at);
+        }
+    }
+
     pub fn poll_message(&mut self, machine: &StateMachine) -> Option<Outgoing> {
         self.outbox.pop((machine.state().level() >= FeatureLevel::THIRD).then(|| machine.applied()))
     }
@@ -271,9 +311,11 @@ impl CrossShard {
         (!causes.is_empty()).then_some(Item::Causes(causes))
     }
 
-    /// Whether the shard has a payment or an errand to retry.
-    pub fn has_unacknowledged(game: &Game) -> bool {
-        game.payments(None).next().is_some() || game.errands(None).next().is_some()
+    /// Whether the shard has a payment, an errand or a report to retry.
+    pub fn has_unacknowledged(&self, game: &Game) -> bool {
+        self.estates.next_round().is_some()
+            || game.payments(None).next().is_some()
+            || game.errands(None).next().is_some()
     }
 
     /// Schedules a round of retries, and aborts the transactions that have timed out.

@@ -1,7 +1,7 @@
 //! Messages between shards. A request is addressed to a bucket, whichever shard holds it; a reply to the replica that asked.
 
 use crate::effect::ReplicaAddress;
-use crate::game::{Errand, Input, Payment, Report, ShardSlot};
+use crate::game::{Errand, EstateReport, Input, Payment, Report, ShardSlot};
 use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, PlayerName, WorldSeed};
@@ -48,6 +48,15 @@ pub enum ShardMessage {
         /// The slot that decided the result.
         receipt: Receipt,
     },
+    /// Add this report to the estate index. It has no causes, because a restore rebuilds the index.
+    Estate {
+        /// The replica that waits for the acknowledgement.
+        sender: ReplicaAddress,
+        /// The report.
+        report: EstateReport,
+    },
+    /// The estate index has this report.
+    EstateAck(EstateReport),
 }
 
 impl ShardMessage {
@@ -58,6 +67,7 @@ impl ShardMessage {
                 (&causes[..], None)
             }
             Self::Report { receipt, .. } => (&[][..], Some((receipt.shard, receipt.slot))),
+            Self::Estate { .. } | Self::EstateAck(_) => (&[][..], None),
         };
         listed.iter().copied().chain(reported)
     }
@@ -69,6 +79,8 @@ impl ShardMessage {
             Self::PaymentAck { bucket, player, seq, causes } => PeerMessage::Paid { to, bucket, player, seq, causes },
             Self::Errand { sender, errand, causes } => PeerMessage::Errand { home: sender, to, errand, causes },
             Self::Report { report, receipt } => PeerMessage::Report { to, report, receipt },
+            Self::Estate { sender, report } => PeerMessage::Estate { sender, to, report },
+            Self::EstateAck(report) => PeerMessage::EstateAck { to, report },
         }
     }
 }
@@ -118,6 +130,15 @@ impl Outbox {
         self.messages.push_back((Destination::Replica(to), ShardMessage::Report { report: Box::new(report), receipt }));
     }
 
+    pub fn report_estate(&mut self, report: EstateReport) {
+        let to = Destination::Bucket(Input::Estate(&report).bucket(self.seed));
+        self.messages.push_back((to, ShardMessage::Estate { sender: self.sender, report }));
+    }
+
+    pub fn acknowledge_estate(&mut self, to: ReplicaAddress, report: EstateReport) {
+        self.messages.push_back((Destination::Replica(to), ShardMessage::EstateAck(report)));
+    }
+
     /// Takes the next message, and adds the sender's `applied` slot to its causes. `None` is for a log below feature level 3, whose
     /// messages name no causes.
     pub fn pop(&mut self, applied: Option<Slot>) -> Option<Outgoing> {
@@ -129,8 +150,8 @@ impl Outbox {
                 Some(slot) => causes.push((self.sender.1, slot)),
                 None => causes.clear(),
             },
-            // Its receipt is its cause.
-            ShardMessage::Report { .. } => {}
+            // The cause of an errand's report is its receipt.
+            ShardMessage::Report { .. } | ShardMessage::Estate { .. } | ShardMessage::EstateAck(_) => {}
         }
         Some((to, message))
     }

@@ -6,7 +6,7 @@ use placement::ShardId;
 use primitives::{Bucket, Cheer, FieldId, Millis, PlayerName};
 use wire::{ClientId, Envelope, RequestNo, Ticket};
 use world::action::Acted;
-use world::land::Payment;
+use world::land::{EstateReport, Payment};
 use world::{Asker, Concluded, Deed, ErrandId, Mark, Outcome, Run, Shift};
 
 /// The reply to the sender of an input.
@@ -16,6 +16,8 @@ pub enum Output {
     Outcome(Outcome),
     /// The payment is in the wallet.
     Received(Payment),
+    /// The report is in the estate index.
+    Indexed(EstateReport),
     /// The errand has run.
     Ran(Box<Run>),
     /// The cheer is applied, and its field has this count; `None` if its chunk has no room for it.
@@ -26,7 +28,7 @@ pub enum Output {
     Nothing,
 }
 
-/// A change that `apply` has made. Watches, the view cache, the gateway's subscription and the cross-shard outbox all follow the state
+/// A change that `apply` has made. Watches, the view cache, subscriptions and the cross-shard outbox all follow the state
 /// by these events alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
@@ -34,6 +36,8 @@ pub enum Event {
     FieldChanged(FieldChange),
     /// A field may have gained a cheer. Its version is the same, so watches do not report it.
     Cheered(FieldId),
+    /// A player's wallet, progress, trades or estate may have changed.
+    PlayerChanged(PlayerName),
     /// A payment may be due from this bucket to this player.
     PaymentDue(Channel),
     /// This errand has begun, and so may later ones of the same player.
@@ -76,6 +80,11 @@ impl Game {
         self.0.begin(slot.0);
     }
 
+    /// Appends the events that are reported once for each slot.
+    pub(crate) fn end_slot(&mut self, events: &mut Vec<Event>) {
+        events.extend(self.0.take_changed_players().into_iter().map(Event::PlayerChanged));
+    }
+
     /// Applies `input` at log time `now`, and appends its events. [`Input::chunk`] must be in memory.
     pub(crate) fn apply(&mut self, now: Millis, input: Input<'_>, events: &mut Vec<Event>) -> Output {
         let output = self.dispatch(now, input, events);
@@ -99,6 +108,18 @@ impl Game {
             Input::PaymentAck(bucket, player, seq) => {
                 land.settle(bucket, player, seq);
                 events.push(Event::PaymentDue((bucket, *player)));
+                Output::Nothing
+            }
+            Input::Estate(report) => {
+                land.index_estate(report);
+                Output::Indexed(*report)
+            }
+            Input::EstateAck(report) => {
+                land.acknowledge_estate(report);
+                Output::Nothing
+            }
+            Input::Backfill(chunk) => {
+                land.backfill(chunk);
                 Output::Nothing
             }
             Input::Errand(errand) => land.run(now, errand).map_or(Output::Nothing, |run| ran(run, events)),

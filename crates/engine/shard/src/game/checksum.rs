@@ -19,7 +19,7 @@ impl Game {
                 Ok(ActionOutcome::Field(field, _)) => add_field(sum, field),
                 outcome => (sum ^ self.0.access().version() ^ u64::from(outcome.is_ok())).wrapping_mul(MIX),
             },
-            Output::Outcome(_) | Output::Received(_) | Output::Nothing => sum,
+            Output::Outcome(_) | Output::Received(_) | Output::Indexed(_) | Output::Nothing => sum,
         }
     }
 

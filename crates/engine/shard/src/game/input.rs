@@ -4,7 +4,7 @@ use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, ChunkId, FeatureLevel, FieldId, PlayerName, WorldSeed};
 use wire::{Envelope, Ticket};
-use world::land::Payment;
+use world::land::{EstateReport, Payment};
 use world::{Errand, ErrandId, Report};
 
 /// A slot in the log of some shard.
@@ -25,6 +25,12 @@ pub enum Input<'a> {
     Report(&'a Report, ShardSlot),
     /// A transaction has timed out.
     Abort(&'a ErrandId),
+    /// A chunk's shard reports to the estate index here.
+    Estate(&'a EstateReport),
+    /// The estate index has this report of a chunk here.
+    EstateAck(&'a EstateReport),
+    /// Reports the owners of a chunk from before the estate index.
+    Backfill(ChunkId),
 }
 
 impl<'a> Input<'a> {
@@ -41,6 +47,7 @@ impl<'a> Input<'a> {
             Self::Report(report, _) => report.since(),
             Self::Payment(_) | Self::PaymentAck(..) => FeatureLevel::FIRST,
             Self::Abort(_) => FeatureLevel::LEVELLED,
+            Self::Estate(_) | Self::EstateAck(_) | Self::Backfill(_) => FeatureLevel::FOURTH,
         }
     }
 
@@ -53,6 +60,8 @@ impl<'a> Input<'a> {
             Self::PaymentAck(bucket, ..) => bucket,
             Self::Errand(errand) => errand.chore.site().bucket(seed),
             Self::Report(Report { id, .. }, _) | Self::Abort(id) => home(&id.player),
+            Self::Estate(report) => home(&report.player),
+            Self::EstateAck(&EstateReport { chunk, .. }) | Self::Backfill(chunk) => Bucket::of_chunk(seed, chunk),
         }
     }
 
@@ -61,7 +70,13 @@ impl<'a> Input<'a> {
         match self {
             Self::Write(envelope) => envelope.chunk(),
             Self::Errand(errand) => errand.chore.chunk(),
-            Self::Payment(_) | Self::PaymentAck(..) | Self::Report(..) | Self::Abort(_) => None,
+            Self::Backfill(chunk) => Some(chunk),
+            Self::Estate(_)
+            | Self::EstateAck(_)
+            | Self::Payment(_)
+            | Self::PaymentAck(..)
+            | Self::Report(..)
+            | Self::Abort(_) => None,
         }
     }
 
@@ -70,7 +85,13 @@ impl<'a> Input<'a> {
         match self {
             Self::Write(envelope) => envelope.command()?.field(),
             Self::Errand(errand) => errand.chore.command()?.field(),
-            Self::Payment(_) | Self::PaymentAck(..) | Self::Report(..) | Self::Abort(_) => None,
+            Self::Backfill(_)
+            | Self::Estate(_)
+            | Self::EstateAck(_)
+            | Self::Payment(_)
+            | Self::PaymentAck(..)
+            | Self::Report(..)
+            | Self::Abort(_) => None,
         }
     }
 }

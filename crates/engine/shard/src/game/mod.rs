@@ -29,9 +29,9 @@ pub(crate) use pages::PageHome;
 pub(crate) use pending::Channel;
 pub(crate) use queries::{is_local, scanned_chunks};
 // The values that the engine stores or carries without interpreting them.
-pub use world::land::{PageError, Payment};
+pub use world::land::{EstateReport, PageError, Payment};
 pub use world::rules::version::check as check_rules_version;
-pub use world::{Block, Errand, ErrandId, Outcome, Report, RuleBook, Zoom};
+pub use world::{Block, Census, Errand, ErrandId, Outcome, Report, RuleBook, Shift, Zoom};
 
 use primitives::{AccessList, FeatureLevel, WorldSeed};
 use world::Land;

@@ -1,9 +1,9 @@
-//! The game's view of work that spans shards: unacknowledged payments, open errands, transactions and the fields that they lock.
+//! The game's view of work that spans shards: payments, estate reports, open errands, transactions and the fields that they lock.
 
 use super::apply::{mark, shard_slots};
 use super::{Game, Input, ShardSlot};
-use primitives::{Bucket, PlayerName};
-use world::land::Payment;
+use primitives::{Bucket, ChunkId, PlayerName};
+use world::land::{EstateReport, Payment};
 use world::{Errand, ErrandId, Outcome, Report};
 
 /// The bucket that pays, and the player who is paid. A channel has at most one payment in flight.
@@ -30,6 +30,28 @@ impl Game {
 
     pub(crate) fn has_received(&self, payment: &Payment) -> bool {
         self.0.has_received(payment)
+    }
+
+    /// The unacknowledged reports to the estate index, in order, beginning after `after`.
+    pub(crate) fn estate_reports(&self, after: Option<(ChunkId, PlayerName)>) -> impl Iterator<Item = EstateReport> {
+        self.0.estate_reports(after)
+    }
+
+    pub(crate) fn chunks_to_backfill(&self) -> impl Iterator<Item = ChunkId> {
+        self.0.chunks_to_backfill()
+    }
+
+    pub(crate) fn owes_estate_reports(&self) -> bool {
+        self.0.owes_estate_reports()
+    }
+
+    /// The number of unacknowledged reports, and of chunks to backfill.
+    pub fn pending_estate_reports(&self) -> usize {
+        self.0.pending_estate_reports()
+    }
+
+    pub(crate) fn has_indexed(&self, report: &EstateReport) -> bool {
+        self.0.has_indexed(report)
     }
 
     /// The errands without a report, in order, beginning after `after`.

@@ -6,7 +6,7 @@ use primitives::{Bucket, ChunkId, FieldId, Millis, PlayerName, WorldSeed};
 use std::collections::BTreeSet;
 use wire::accounts::{RecordQuery, RecordReply};
 use wire::{Holdings, Query, Reply};
-use world::{FieldView, Zoom};
+use world::Zoom;
 
 /// Whether a shard that `holds` these buckets can answer `query`. For a rectangle or a player's land, each shard answers for its part.
 pub(crate) fn is_local(query: &Query, seed: WorldSeed, holds: impl Fn(Bucket) -> bool) -> bool {
@@ -105,6 +105,7 @@ impl Game {
                     RecordReply::Profile(land.account(&player), land.links(&player).to_vec())
                 }
                 RecordQuery::Progress(player) => RecordReply::Progress(land.progress(&player)),
+                RecordQuery::Player(player) => RecordReply::Player(land.player_state(&player, now)),
                 RecordQuery::Binding(id) => RecordReply::Binding(land.binding(id)),
                 RecordQuery::Journal(_, filter) => RecordReply::Journal(land.journal(filter), last),
             })),
@@ -131,11 +132,6 @@ impl Game {
             | Query::Record(_)
             | Query::Cheers(_) => false,
         }
-    }
-
-    /// A field's current state; `None` if its chunk is not in memory.
-    pub(crate) fn field(&self, field: FieldId) -> Option<FieldView> {
-        (!self.is_evicted(field.chunk())).then(|| self.0.field(field))
     }
 
     /// What `player` holds in this shard; `None` while an unresolved transaction could change that.

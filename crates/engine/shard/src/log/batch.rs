@@ -1,10 +1,10 @@
 //! The format of a slot in a shard's log: the items of one turn, and the leader's timestamp.
 
-use crate::game::{Errand, ErrandId, Input, Payment, Report, RuleBook};
+use crate::game::{Errand, ErrandId, EstateReport, Input, Payment, Report, RuleBook};
 use bytes::Bytes;
 use paxos::{Configuration, Slot};
 use placement::ShardId;
-use primitives::{Bucket, FeatureLevel, Millis, PlayerName, WorldSeed};
+use primitives::{Bucket, ChunkId, FeatureLevel, Millis, PlayerName, WorldSeed};
 use serde::{Deserialize, Serialize};
 use wire::codec::{self, CodecError, packed};
 use wire::{Causes, Envelope, Order};
@@ -63,6 +63,12 @@ pub enum Item {
     Causes(Causes),
     /// The leader's monotonic clock has advanced by this many hours.
     Tick(u64),
+    /// A report to the estate index of this shard.
+    Estate(EstateReport),
+    /// Records the acknowledgement of a report from this shard.
+    EstateAck(EstateReport),
+    /// Reports the owners of a chunk from before the estate index.
+    Backfill(ChunkId),
 }
 
 /// Who applies an item.
@@ -96,6 +102,9 @@ impl Item {
             Self::Errand(errand) => Kind::Game(Input::Errand(errand)),
             Self::Report(report, shard, slot) => Kind::Game(Input::Report(report, (*shard, *slot))),
             Self::Abort(transaction) => Kind::Game(Input::Abort(transaction)),
+            Self::Estate(report) => Kind::Game(Input::Estate(report)),
+            Self::EstateAck(report) => Kind::Game(Input::EstateAck(report)),
+            Self::Backfill(chunk) => Kind::Game(Input::Backfill(*chunk)),
             Self::Genesis(_) => Kind::Engine { since: FeatureLevel::FIRST },
             Self::Causes(_) | Self::Tick(_) => Kind::Engine { since: FeatureLevel::THIRD },
             Self::Raise(level) => Kind::Engine { since: *level },

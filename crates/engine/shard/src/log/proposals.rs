@@ -100,6 +100,14 @@ impl Proposals {
         self.announced_seq = self.queued_seq;
     }
 
+    /// Defers an item that no client waits for. It is dropped if the queue is a quarter full, so its sender must retry.
+    pub fn queue_background(&mut self, item: Item, waiter: Waiter) {
+        if self.queue.len() < MAX_QUEUED / 4 {
+            self.queue(item, waiter);
+            self.deferred += 1;
+        }
+    }
+
     /// Ends the deferral. Returns the sequence number of the last announced item, unless that item is `applied`.
     pub fn expedite(&mut self, applied: Slot) -> Option<u64> {
         if self.deferred > 0 {

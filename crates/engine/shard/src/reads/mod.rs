@@ -18,20 +18,16 @@
 //! |---|---|
 //! | `recent_changes` | the latest field changes |
 //! | `watchers` | long polls that wait for a change |
-//! | `subscription` | the changes that the node's own gateway gets |
 //! | `view_cache` | encoded views of popular rectangles |
 
 mod recent_changes;
-mod subscription;
 mod view_cache;
 mod watchers;
-
-pub use subscription::SubscribedBlocks;
 
 use crate::clock::{Micros, Mono};
 use crate::context::StepContext;
 use crate::effect::{Effect, Effects, Origin};
-use crate::game::{self, Event, Game};
+use crate::game::{self, Event, FieldChange, Game};
 use crate::refusals::{MOVED, OVERLOADED, not_leader};
 use crate::state::machine::StateMachine;
 use paxos::Slot;
@@ -43,7 +39,7 @@ use std::collections::{BTreeSet, VecDeque};
 use view_cache::ViewCache;
 use watchers::{Watcher, Watchers};
 use wire::client::MAX_FIELDS;
-use wire::{AnswerBody, CheerCounts, Level, News, Query, Refusal, Reply};
+use wire::{AnswerBody, CheerCounts, Level, Query, Refusal, Reply};
 
 /// The most reads that wait for a confirmation, a proof or a chunk.
 const MAX_READS: usize = 16_384;
@@ -203,7 +199,7 @@ impl Reads {
                     self.views.changed(change.field);
                 }
                 Event::Cheered(field) => self.views.changed(*field),
-                Event::PaymentDue(_) | Event::ErrandsBegun(_) | Event::CommandEnded(_) => {}
+                Event::PlayerChanged(_) | Event::PaymentDue(_) | Event::ErrandsBegun(_) | Event::CommandEnded(_) => {}
             }
         }
     }
@@ -215,9 +211,8 @@ impl Reads {
         self.views.clear();
     }
 
-    /// The changes to `blocks` after slot `after`; `None` if there are none.
-    pub fn news(&self, machine: &StateMachine, blocks: &SubscribedBlocks, after: Slot) -> Option<News> {
-        blocks.news(machine, self.changes.after(after))
+    pub fn changes_after(&self, slot: Slot) -> Option<impl Iterator<Item = FieldChange>> {
+        self.changes.after(slot)
     }
 
     pub fn waiting(&self) -> usize {
@@ -319,7 +314,7 @@ impl Reads {
     }
 
     /// The reply to `query`, its cheers, and its cost in fields; or the chunks to load first.
-    fn evaluate(
+    pub fn evaluate(
         &mut self,
         query: &Query,
         game: &Game,

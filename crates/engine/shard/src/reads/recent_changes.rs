@@ -1,4 +1,4 @@
-//! The latest [`FieldChange`] events of a shard, by slot. Watchers and the gateway's subscription both read their changes from here.
+//! The latest [`FieldChange`] events of a shard, by slot. Watchers and subscriptions both read their changes from here.
 
 use crate::game::FieldChange;
 use paxos::Slot;

@@ -69,6 +69,7 @@ impl Replica {
             cross_shard.observe(&events, &mut cx);
         }
         self.reads.observe(slot, &events);
+        self.notify_subscribers(&events);
         match self.proposals.finish(slot) {
             Some((ours, waiters)) if ours == chosen.bytes => {
                 waiters.into_iter().zip(results).for_each(|(waiter, result)| self.reply(waiter, result));
@@ -121,7 +122,9 @@ impl Replica {
                 self.effects.refuse(origin, Refusal::CannotChange { reason: error.to_string() });
             }
             // No client sends such an item.
-            ItemResult::Output(Output::Received(_) | Output::Ran(_) | Output::Cheered(..) | Output::Nothing)
+            ItemResult::Output(
+                Output::Received(_) | Output::Indexed(_) | Output::Ran(_) | Output::Cheered(..) | Output::Nothing,
+            )
             | ItemResult::Internal => {}
         }
     }

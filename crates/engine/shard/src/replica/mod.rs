@@ -8,6 +8,7 @@
 //! | `reconfiguration` | changes of the shard's members and quorums |
 //! | `split_merge` | the replica's steps in a split or merge |
 //! | `checkpoint` | checkpoint progress, snapshots, log truncation and eviction |
+//! | `subscriptions` | what the host needs to serve subscriptions |
 //! | `status` | what the host may ask about the replica |
 
 mod apply;
@@ -17,6 +18,7 @@ mod reconfiguration;
 mod requests;
 mod split_merge;
 mod status;
+mod subscriptions;
 
 use crate::checkpoint::{RestoreError, StoredCheckpoint};
 use crate::clock::Mono;
@@ -156,6 +158,9 @@ impl Replica {
         }
         if let Some(game) = self.machine.game().filter(|_| self.leadership.leads()) {
             self.cross_shard.send_due(wall.max(self.machine.state().log_time()), game);
+            if let Some(interval) = context.estate_interval {
+                self.cross_shard.schedule_estates(now.plus(interval), self.machine.state());
+            }
         }
         self.collect_paxos_effects();
     }
@@ -173,7 +178,8 @@ impl Replica {
     /// Whether [`Replica::handle_retry`] has anything to resend.
     pub fn wants_retry(&self, alive: &dyn Fn(NodeId) -> bool) -> bool {
         self.paxos.wants_retry(alive)
-            || self.leadership.leads() && self.machine.game().is_some_and(CrossShard::has_unacknowledged)
+            || self.leadership.leads()
+                && self.machine.game().is_some_and(|game| self.cross_shard.has_unacknowledged(game))
             || self.awaited_merge().is_some()
     }
 

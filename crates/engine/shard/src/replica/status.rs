@@ -4,11 +4,11 @@ use super::Replica;
 use crate::clock::{Micros, Mono};
 use crate::context::StepContext;
 use crate::game::Game;
-use crate::reads::{SubscribedBlocks, proven_age};
+use crate::reads::proven_age;
 use crate::state::State;
 use paxos::{NodeId, Slot};
 use primitives::Bucket;
-use wire::{Checksum, Level, News, Receipt, ReplicaReport};
+use wire::{Checksum, Level, Receipt, ReplicaReport};
 
 impl Replica {
     /// The node that this replica is on.
@@ -106,11 +106,6 @@ impl Replica {
     pub fn freshness(&self, context: &StepContext<'_>) -> Receipt {
         let (age, _) = proven_age(&self.paxos, self.applied(), context);
         self.machine.receipt(Level::Eventual, age.map(Micros::ceil_ms))
-    }
-
-    /// The changes to `blocks` after slot `after`; `None` if there are none.
-    pub fn news(&self, blocks: &SubscribedBlocks, after: Slot) -> Option<News> {
-        (self.applied() > after).then(|| self.reads.news(&self.machine, blocks, after)).flatten()
     }
 
     /// This replica's report about itself.

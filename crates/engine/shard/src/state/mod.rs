@@ -157,6 +157,10 @@ impl State {
             None => self.apply_own(item),
         };
         let results = batch.items.iter().map(apply).collect();
+
+        if let Some(game) = &mut self.game {
+            game.end_slot(&mut events);
+        }
         Applied { results, events }
     }
 
@@ -239,7 +243,10 @@ impl State {
                 | Item::PaymentAck { .. }
                 | Item::Errand(_)
                 | Item::Report(..)
-                | Item::Abort(_),
+                | Item::Abort(_)
+                | Item::Estate(_)
+                | Item::EstateAck(_)
+                | Item::Backfill(_),
                 ..,
             ) => unreachable!("`Item::input` passes it to the game"),
         }

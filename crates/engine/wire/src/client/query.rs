@@ -95,14 +95,19 @@ impl Reply {
             Self::Estate(chunks) => chunks.len(),
             Self::Census(cells) => cells.len(),
             Self::Trades(trades) => trades.len(),
-            // An entry with the longest texts is as large as this many fields.
-            Self::Record(record) => {
-                if let RecordReply::Journal(entries, _) = &**record {
-                    16 * entries.len()
-                } else {
-                    0
+            Self::Record(record) => match &**record {
+                // An entry with the longest texts is as large as this many fields.
+                RecordReply::Journal(entries, _) => 16 * entries.len(),
+                RecordReply::Player(state) => {
+                    16 * state.trades.len()
+                        + state.progress.blocked().len()
+                        + state.estate.as_ref().map_or(0, |estate| estate.chunks.len())
                 }
-            }
+                RecordReply::Standing(_)
+                | RecordReply::Profile(..)
+                | RecordReply::Binding(_)
+                | RecordReply::Progress(_) => 0,
+            },
             Self::Player(_)
             | Self::Purse(..)
             | Self::Holdings(_)
@@ -149,8 +154,8 @@ impl Query {
             | Self::Estate(_)
             | Self::Census(_)
             | Self::Cheers(_)
-            | Self::Record(_)
             | Self::Changes { .. } => false,
+            Self::Record(query) => matches!(**query, RecordQuery::Player(_)),
         }
     }
 

@@ -45,7 +45,7 @@ fn remove_later_events(answer: &mut HistoryAnswer, level: FeatureLevel) {
     match answer {
         // The page keeps its `next`, so the client's cursor advances past them.
         HistoryAnswer::Reply(HistoryReply::Events(page)) => page.events.retain(|it| it.event.kind.since() <= level),
-        HistoryAnswer::Reply(HistoryReply::Ranking(_) | HistoryReply::Failed(_)) => {}
+        HistoryAnswer::Reply(HistoryReply::Ranking(_) | HistoryReply::News(_) | HistoryReply::Failed(_)) => {}
         HistoryAnswer::Calls(calls) => {
             for (_, call) in calls {
                 let HistoryQuery::Events(query) = &mut call.query else { continue };

@@ -60,7 +60,7 @@ impl Player {
         }
     }
 
-    fn report(&self, progress: &Progress) -> ProgressReport {
+    pub(super) fn report(&self, progress: &Progress) -> ProgressReport {
         let mechanics = &self.client.rules().mechanics;
         let level = mechanics.level(progress.points());
         ProgressReport {

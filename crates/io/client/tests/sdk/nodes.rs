@@ -280,7 +280,8 @@ impl World {
             | RequestBody::Token(_)
             | RequestBody::History(_)
             | RequestBody::Vitals(_)
-            | RequestBody::Keys => {
+            | RequestBody::Keys
+            | RequestBody::Stream(_) => {
                 unreachable!("nodes that do not know it are not asked")
             }
             RequestBody::Shards => AnswerBody::Shards(self.map.shards().iter().map(replica).collect()),

@@ -42,7 +42,8 @@ impl Land {
         self.profiles.get(name).map_or(&[], |profile| &profile.links)
     }
 
-    pub(super) fn is_deleted(&self, name: &PlayerName) -> bool {
+    /// Whether the account of this name was deleted.
+    pub fn is_deleted(&self, name: &PlayerName) -> bool {
         self.profiles.get(name).is_some_and(|profile| profile.is_deleted)
     }
 
@@ -65,7 +66,7 @@ impl Land {
             self.totals.wallets = plus(self.totals.wallets, grant);
             self.totals.granted = plus(self.totals.granted, grant);
             self.changes.head = true;
-            self.changes.players.insert(*player);
+            self.wallet_changed(*player);
             self.emit_wallet(EventKind::Registered, *player, grant);
         }
         let player = self.player(player).unwrap_or(PlayerView { name: *player, acorns: Acorns::ZERO });
@@ -103,6 +104,7 @@ impl Land {
 
     pub(super) fn profile_mut(&mut self, player: PlayerName) -> &mut Profile {
         self.changes.profiles.insert(player);
+        self.changed_players.insert(player);
         self.profiles.entry(player).or_default()
     }
 
@@ -114,6 +116,7 @@ impl Land {
         effects: &mut ActionEffects,
     ) -> ActionOutcome {
         self.profile_mut(player).is_deleted = true;
+        self.erase_estate(player);
         *self.progress_mut(player) = Progress::default();
         effects.begun = self.decline_all(now, player, |_| true);
         // Escrowed acorns may still return to the wallet, and a purchase may still bring a field.

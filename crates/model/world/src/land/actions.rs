@@ -180,7 +180,7 @@ impl Land {
         self.totals.wallets = plus(self.totals.wallets, amount);
         self.totals.granted = plus(self.totals.granted, amount);
         self.changes.head = true;
-        self.changes.players.insert(player);
+        self.wallet_changed(player);
     }
 
     /// Takes acorns out of a wallet and out of the world. The totals book them like the price of a building.
@@ -195,7 +195,7 @@ impl Land {
             *total = plus(*total, amount);
         }
         self.changes.head = true;
-        self.changes.players.insert(player);
+        self.wallet_changed(player);
     }
 
     fn change_access(&mut self, now: Millis, change: AccessChange) -> Outcome {

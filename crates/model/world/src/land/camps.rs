@@ -47,6 +47,7 @@ impl Land {
             for (player, profile) in self.profiles.iter_mut().filter(|(_, profile)| profile.progress.camps() > 0) {
                 profile.progress.uncount_camps(u16::MAX);
                 self.changes.profiles.insert(*player);
+                self.changed_players.insert(*player);
             }
         }
     }

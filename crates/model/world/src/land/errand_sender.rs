@@ -192,6 +192,7 @@ impl Land {
     /// Changes a player's activity, and marks it for the next checkpoint.
     pub(super) fn update_activity<T>(&mut self, player: PlayerName, f: impl FnOnce(&mut PlayerActivity) -> T) -> T {
         self.changes.activities.insert(player);
+        self.changed_players.insert(player);
         self.activities.change(player, f)
     }
 
@@ -252,7 +253,7 @@ impl Land {
         self.wallets.debit(&player, funds);
         self.totals.wallets = minus(self.totals.wallets, funds);
         self.totals.set_aside = plus(self.totals.set_aside, funds);
-        self.changes.players.insert(player);
+        self.wallet_changed(player);
         Ok(())
     }
 
@@ -265,7 +266,7 @@ impl Land {
         totals.wallets = plus(totals.wallets, rest);
         totals.spent = plus(totals.spent, minus(funds, rest));
         self.changes.head = true;
-        self.changes.players.insert(player);
+        self.wallet_changed(player);
     }
 
     /// Begins an errand.

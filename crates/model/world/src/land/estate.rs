@@ -13,6 +13,7 @@ use super::{ledger::plus, residency::BTREE_OVERHEAD};
 use crate::{Acorns, Banner, Block, Census, ChunkId, PlayerName, Zoom};
 use primitives::SeededMap;
 use std::collections::BTreeMap;
+use std::ops::Bound;
 
 /// A player's number of fields in each chunk. Most of the millions of players have only one chunk per shard, which needs no allocation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -197,6 +198,18 @@ impl Estates {
     /// The chunks in which a player has fields, and how many in each.
     pub(super) fn chunks_of(&self, player: &PlayerName) -> &[(ChunkId, u16)] {
         self.players.get(player).map_or(&[], ChunkCounts::chunks)
+    }
+
+    /// How many fields a player has in a chunk.
+    pub(super) fn fields_in(&self, player: &PlayerName, chunk: ChunkId) -> u16 {
+        let chunks = self.chunks_of(player);
+        chunks.binary_search_by_key(&chunk, |entry| entry.0).map_or(0, |at| chunks[at].1)
+    }
+
+    /// The chunks with owned fields, in order, beginning after `after`.
+    pub(super) fn chunks_after(&self, after: Option<ChunkId>) -> impl Iterator<Item = ChunkId> {
+        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
+        self.chunks.range((from, Bound::Unbounded)).map(|(chunk, _)| *chunk)
     }
 
     /// How many fields have an owner.

@@ -4,8 +4,8 @@
 
 use super::{Land, Readiness, chunk::Chunk, ledger::plus, page::Sown, plot::Plot};
 use crate::{
-    Acorns, Bucket, BuildingId, CharacterId, Command, CropId, Deed, EntryKind, EventKind, FieldId, Millis, PlayerName,
-    Rejection, RuleBook, Terrain, TerrainMap, WorldEvent,
+    Acorns, Bucket, BuildingId, CharacterId, ChunkId, Command, CropId, Deed, EntryKind, EventKind, FieldId, Millis,
+    PlayerName, Rejection, RuleBook, Terrain, TerrainMap, WorldEvent,
     progress::Tally,
     rules::{Mechanics, TotalEffects, shorten},
 };
@@ -118,7 +118,7 @@ impl Land {
 
         chunk.or_default().occupy(field.offset(), terrain, &player, character).touch(self.version_floor);
         self.estates.enter(&player, field.chunk());
-        self.estate_changed(player);
+        self.estate_changed(field.chunk(), player);
         Ok(Deed::Claimed)
     }
 
@@ -130,8 +130,8 @@ impl Land {
         plot.touch(self.version_floor);
         self.estates.leave(&from, field.chunk());
         self.estates.enter(&to, field.chunk());
-        self.estate_changed(from);
-        self.estate_changed(to);
+        self.estate_changed(field.chunk(), from);
+        self.estate_changed(field.chunk(), to);
         self.end_empty_tenure(field.chunk(), from);
         self.renew_tenure(field.chunk(), to);
         self.changes.chunks.insert(field.chunk());
@@ -283,7 +283,7 @@ impl Land {
         let chunk = self.chunks.get_mut(&field.chunk()).expect("its owner was seen there");
         chunk.vacate(field.offset()).touch(self.version_floor);
         self.estates.leave(&owner, field.chunk());
-        self.estate_changed(owner);
+        self.estate_changed(field.chunk(), owner);
         self.end_empty_tenure(field.chunk(), owner);
         self.changes.chunks.insert(field.chunk());
     }
@@ -307,7 +307,8 @@ impl Land {
         if self.rules.mechanics.is_retired(kind, id) { Err(Rejection::Retired { kind, id }) } else { Ok(()) }
     }
 
-    fn estate_changed(&mut self, player: PlayerName) {
+    fn estate_changed(&mut self, chunk: ChunkId, player: PlayerName) {
+        self.report_estate(chunk, player);
         if !self.lists_owners {
             self.changes.estates.insert(player);
         }

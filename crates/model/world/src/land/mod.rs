@@ -16,6 +16,7 @@
 //! | `camps`, `tenures` | the camps that land needs; land that lapses |
 //! | `progress` | levels, daily orders and blocked names |
 //! | `estate` | the ownership index, by player and by chunk |
+//! | `estate_reports`, `estate_index` | both ends of the index that tells a player's shard where the player has land |
 //! | `ledger` | wallets, and the outbox of payments to them |
 //! | `errand_sender`, `errand_receiver` | both ends of exactly-once calls between shards |
 //! | `trades` | offers, and the atomic commit of trades |
@@ -44,6 +45,8 @@ mod chunk;
 mod errand_receiver;
 mod errand_sender;
 mod estate;
+mod estate_index;
+mod estate_reports;
 mod farm;
 mod journal;
 mod ledger;
@@ -74,6 +77,9 @@ use chunk::Chunk;
 use errand_receiver::ErrandHistory;
 use errand_sender::Activities;
 use estate::Estates;
+use estate_index::EstateIndex;
+use estate_reports::EstateReports;
+pub use estate_reports::{Backfill, EstateReport};
 use journal::Journal;
 pub use ledger::{Due, Payment};
 use ledger::{Outbox, Wallet, Wallets, minus, plus};
@@ -81,7 +87,7 @@ pub use page::{PageError, PageFault, PageKey};
 #[doc(hidden)]
 pub use page_formats::{IntentFormat, PageFormats, PhaseFormat};
 use primitives::{AccessKey, AccessList};
-pub use reconcile::{Discrepancy, Reconciliation, WorldPart, chunks_in_trades, reconcile};
+pub use reconcile::{Discrepancy, Reconciliation, WorldPart, chunks_in_trades, rebuild_estate_index, reconcile};
 pub use residency::{ChunkAudit, Readiness};
 use std::collections::{BTreeMap, BTreeSet};
 use tenures::Tenures;
@@ -117,6 +123,10 @@ pub struct Land {
     /// See [`Land::begin`].
     entry: u64,
     estates: Estates,
+    reports: EstateReports,
+    index: EstateIndex,
+    /// See [`Land::take_changed_players`].
+    changed_players: BTreeSet<PlayerName>,
     tenures: Tenures,
     /// See [`Land::take_side_payments`].
     side_payments: BTreeSet<Debt>,
@@ -149,6 +159,8 @@ struct Changes {
     journal: BTreeSet<EntryId>,
     access: BTreeSet<AccessKey>,
     tenures: BTreeSet<(ChunkId, PlayerName)>,
+    reports: BTreeSet<ChunkId>,
+    index: BTreeSet<PlayerName>,
 }
 
 impl Changes {
@@ -166,10 +178,13 @@ impl Changes {
             journal,
             access,
             tenures,
+            reports,
+            index,
         } = self;
         !head
             && [chunks.len(), players.len(), channels.len(), estates.len(), activities.len(), histories.len()] == [0; 6]
             && [profiles.len(), bindings.len(), journal.len(), access.len(), tenures.len()] == [0; 5]
+            && [reports.len(), index.len()] == [0; 2]
     }
 }
 
@@ -195,6 +210,9 @@ impl Land {
             intents: IntentIndex::default(),
             entry: 0,
             estates: Estates::default(),
+            reports: EstateReports::default(),
+            index: EstateIndex::default(),
+            changed_players: BTreeSet::new(),
             tenures: Tenures::default(),
             side_payments: BTreeSet::new(),
             totals: Totals::default(),
@@ -225,6 +243,7 @@ impl Land {
     /// Seeds the hash tables with a number that players cannot know. It affects nothing but speed.
     pub fn reseed(&mut self, secret: u64) {
         self.estates.reseed(secret);
+        self.index.reseed(secret);
     }
 
     /// Replaces the rules.
@@ -375,7 +394,7 @@ impl Land {
             self.totals.received = plus(self.totals.received, payment.amount);
             self.totals = self.totals.rebased();
             self.changes.head = true;
-            self.changes.players.insert(payment.player);
+            self.wallet_changed(payment.player);
             if self.is_deleted(&payment.player) {
                 self.burn(EventKind::Burnt, payment.player, payment.amount);
             } else if !payment.tally.is_empty() {
@@ -423,6 +442,16 @@ impl Land {
     /// The channels with a payment that no outcome shows: a helper's reward, or the news of a lost camp. Each is returned once.
     pub fn take_side_payments(&mut self) -> impl Iterator<Item = Debt> {
         std::iter::from_fn(|| self.side_payments.pop_first())
+    }
+
+    /// The players whose [state](Land::player_state) may have changed since the last call.
+    pub fn take_changed_players(&mut self) -> BTreeSet<PlayerName> {
+        std::mem::take(&mut self.changed_players)
+    }
+
+    fn wallet_changed(&mut self, player: PlayerName) {
+        self.changes.players.insert(player);
+        self.changed_players.insert(player);
     }
 
     /// Like [`Land::earn`], for a payment that is not the outcome of the player's own command.

@@ -39,6 +39,10 @@ pub enum PageKey {
     Access(AccessKey),
     /// The tick at which a player last worked in a chunk; only in a world whose land lapses.
     Tenure(ChunkId, PlayerName),
+    /// A chunk's unacknowledged reports to the estate index. This kind and the following need feature level 4.
+    EstateReports(ChunkId),
+    /// A player's entries in the estate index.
+    EstateIndex(PlayerName),
 }
 
 impl PageKey {
@@ -73,6 +77,8 @@ impl PageKey {
             Self::Journal(id) => return write_compound(into, 9, id),
             Self::Access(key) => return write_compound(into, 10, key),
             Self::Tenure(chunk, name) => (11, &chunk.pack().to_be_bytes()[..], Some(name)),
+            Self::EstateReports(chunk) => (12, &chunk.pack().to_be_bytes()[..], None),
+            Self::EstateIndex(name) => (13, &[][..], Some(name)),
         };
         let name = name.map_or(&[][..], PlayerName::as_bytes);
         into.push(tag);
@@ -98,6 +104,8 @@ impl PageKey {
             [11, a, b, c, d, ref text @ ..] => {
                 chunk(a, b, c, d).zip(name(text)).map(|(id, name)| Self::Tenure(id, name))
             }
+            [12, a, b, c, d] => chunk(a, b, c, d).map(Self::EstateReports),
+            [13, ref text @ ..] => name(text).map(Self::EstateIndex),
             _ => None,
         };
         // MessagePack has several encodings of a value, but a page has one key.

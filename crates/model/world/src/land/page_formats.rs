@@ -4,6 +4,8 @@ use super::accounts::Profile;
 use super::cheers::CheerSet;
 use super::errand_receiver::ErrandHistory;
 use super::errand_sender::PlayerActivity;
+use super::estate_index::IndexEntry;
+use super::estate_reports::ChunkReports;
 use super::ledger::{Channel, Wallet};
 use super::page::{Owners, PlotPage};
 use super::residency::Head;
@@ -31,6 +33,8 @@ pub struct PageFormats {
     journal: journal::Stored,
     access: AccessRecord,
     tenure: u64,
+    estate_reports: ChunkReports,
+    estate_index: Vec<IndexEntry>,
 }
 
 /// Exposes a private enum of the page `Affairs`. The test finds all variants of an enum only if it traces that enum on its own.

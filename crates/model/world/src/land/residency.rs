@@ -1,9 +1,11 @@
 //! Persistence of a [`Land`]: recovery from pages, the changed pages for a checkpoint, and loading and evicting chunks.
 
 use super::{
-    Changes, Chunk, ErrandHistory, Land, PageError, PageKey, Totals,
+    Backfill, Changes, Chunk, ErrandHistory, Land, PageError, PageKey, Totals,
     errand_sender::PlayerActivity,
     estate::EstatesBuilder,
+    estate_index::IndexEntry,
+    estate_reports::ChunkReports,
     journal,
     ledger::{Channel, Wallet, plus},
     page::{Page, PageFault},
@@ -53,6 +55,9 @@ pub(super) struct Head {
     /// The journal's ticks. Omitted until the first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     ticks: Option<u64>,
+    /// The highest version of a report to the estate index, and the progress of the backfill. Omitted below feature level 4.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    reports: Option<(u64, Backfill)>,
 }
 
 /// What [`Land::audit_chunk`] has found.
@@ -161,6 +166,8 @@ impl Land {
                 PageKey::Tenure(chunk, player) => {
                     land.tenures.set((chunk, player), Some(Page::decode(page).map_err(refused(key))?)).is_none()
                 }
+                PageKey::EstateReports(chunk) => land.restore_reports(chunk, page).map_err(refused(key))?,
+                PageKey::EstateIndex(player) => land.restore_index(player, page).map_err(refused(key))?,
                 PageKey::Estate(player) => {
                     let chunks: Vec<(ChunkId, u16)> = Page::decode(page).map_err(refused(key))?;
                     estates.insert(player, chunks).is_none()
@@ -198,13 +205,16 @@ impl Land {
     }
 
     /// Sets the log's feature level. From level 2 on, checkpoints list the owners of each chunk instead of the land of each player. From
-    /// level 3 on, the fields of new offers are appraised.
+    /// level 3 on, the fields of new offers are appraised. From level 4 on, owners are reported to the estate index.
     pub fn raise(&mut self, level: FeatureLevel) {
         self.level = level;
         self.lists_owners = level >= FeatureLevel::LEVELLED;
         if self.lists_owners {
             // Each of these players' chunks has changed too.
             self.changes.estates.clear();
+        }
+        if level >= FeatureLevel::FOURTH && !self.reports.is_enabled() {
+            self.backfill_after(None);
         }
     }
 
@@ -327,6 +337,8 @@ impl Land {
             journal,
             access,
             tenures,
+            reports,
+            index,
         } = std::mem::take(&mut self.changes);
         let mut page = Vec::new();
         let mut take = |key, write: Option<Write<'_>>| {
@@ -340,12 +352,13 @@ impl Land {
             let Totals { granted, received, harvested, settled, spent, brought, gone, surplus, missing, .. } =
                 self.totals;
             // Fields are encoded by position, so only trailing ones can be omitted.
-            let ticks = Some(self.journal.ticks()).filter(|ticks| *ticks > 0);
+            let reports = self.reports.head();
+            let ticks = Some(self.journal.ticks()).filter(|ticks| reports.is_some() || *ticks > 0);
             let recovery = Some((surplus, missing, self.version_floor))
                 .filter(|recovery| ticks.is_some() || *recovery != Default::default());
             let spending =
                 Some((spent, brought, gone)).filter(|spending| recovery.is_some() || *spending != Default::default());
-            let head = Head { granted, received, harvested, settled, spending, recovery, ticks };
+            let head = Head { granted, received, harvested, settled, spending, recovery, ticks, reports };
             take(PageKey::Head, Some(&|page| Page::encode(page, &head)));
         }
         for id in chunks {
@@ -382,6 +395,12 @@ impl Land {
         for key in tenures {
             take_page(&mut take, PageKey::Tenure(key.0, key.1), self.tenures.get(&key));
         }
+        for chunk in reports {
+            take_page(&mut take, PageKey::EstateReports(chunk), self.reports.page(chunk));
+        }
+        for player in index {
+            take_page(&mut take, PageKey::EstateIndex(player), self.index.page(&player));
+        }
         self.lists_estates |= !estates.is_empty();
         for player in estates {
             match self.estates.chunks_of(&player) {
@@ -402,6 +421,8 @@ impl Land {
                 * (size_of::<(PlayerName, ErrandHistory)>() * 4 / 3 + BTREE_OVERHEAD + ErrandHistory::USUAL_BYTES)
             + (self.profiles.len() + self.bindings.len() + self.access.len() + self.tenures.len()) * RECORD_BYTES
             + self.journal.len() * JOURNAL_ENTRY_BYTES
+            + self.reports.len() * (size_of::<(PlayerName, u64)>() * 4 / 3 + BTREE_OVERHEAD)
+            + self.index.heap_bytes()
             + self.estates.heap_bytes()
     }
 
@@ -412,8 +433,25 @@ impl Land {
         chunk.inspect(|chunk| chunk.touch())
     }
 
+    fn restore_reports(&mut self, chunk: ChunkId, page: &[u8]) -> Result<bool, PageFault> {
+        let reports: ChunkReports = Page::decode(page)?;
+        if reports.is_empty() {
+            return Err(PageFault::Invalid("no reports"));
+        }
+        Ok(self.reports.restore(chunk, reports))
+    }
+
+    fn restore_index(&mut self, player: PlayerName, page: &[u8]) -> Result<bool, PageFault> {
+        let entries: Vec<IndexEntry> = Page::decode(page)?;
+        if entries.is_empty() || !entries.is_sorted_by(|one, next| one.chunk < next.chunk) {
+            return Err(PageFault::Invalid("an impossible list of chunks"));
+        }
+        Ok(self.index.restore(player, entries))
+    }
+
     fn restore_head(&mut self, page: &[u8]) -> Result<(), PageFault> {
-        let Head { granted, received, harvested, settled, spending, recovery, ticks } = Page::decode(page)?;
+        let Head { granted, received, harvested, settled, spending, recovery, ticks, reports } = Page::decode(page)?;
+        self.reports.restore_head(reports);
         self.journal.restore_ticks(ticks.unwrap_or(0));
         let ((spent, brought, gone), (surplus, missing, version_floor)) =
             (spending.unwrap_or_default(), recovery.unwrap_or_default());

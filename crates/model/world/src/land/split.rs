@@ -19,8 +19,10 @@ impl PageKey {
     pub fn bucket(&self, seed: WorldSeed) -> Option<Bucket> {
         match self {
             Self::Head | Self::Estate(_) => None,
-            Self::Chunk(chunk) | Self::Tenure(chunk, _) => Some(Bucket::of_chunk(seed, *chunk)),
-            Self::Player(player) | Self::Affairs(player) | Self::Profile(player) => {
+            Self::Chunk(chunk) | Self::Tenure(chunk, _) | Self::EstateReports(chunk) => {
+                Some(Bucket::of_chunk(seed, *chunk))
+            }
+            Self::Player(player) | Self::Affairs(player) | Self::Profile(player) | Self::EstateIndex(player) => {
                 Some(Bucket::of_player(seed, player))
             }
             Self::Channel(bucket, _) | Self::Ran(bucket, _) => Some(*bucket),
@@ -55,6 +57,8 @@ impl Land {
             entry: self.entry,
             estates: self.estates.split_off(|chunk| moves(Bucket::of_chunk(seed, chunk))),
             tenures: self.tenures.split_off(|chunk| moves(Bucket::of_chunk(seed, chunk))),
+            reports: self.reports.split_off(|chunk| moves(Bucket::of_chunk(seed, chunk))),
+            index: self.index.split_off(|player| moves(Bucket::of_player(seed, player))),
             version_floor: self.version_floor,
             level: self.level,
             lists_owners: self.lists_owners,
@@ -100,6 +104,8 @@ impl Land {
             self.lists_estates = true;
         }
         self.estates.absorb(other.estates);
+        self.reports.absorb(other.reports);
+        self.index.absorb(other.index);
         self.align_tenures();
         self.totals = audit::add(&self.totals, &other.totals);
         self.version_floor = self.version_floor.max(other.version_floor);

@@ -117,7 +117,7 @@ impl Land {
     }
 
     fn owns_in(&self, chunk: ChunkId, player: &PlayerName) -> bool {
-        self.estates.chunks_of(player).binary_search_by_key(&chunk, |(chunk, _)| *chunk).is_ok()
+        self.estates.fields_in(player, chunk) > 0
     }
 
     fn set_tenure(&mut self, key: Key, tick: Option<u64>) {

@@ -8,7 +8,7 @@ use crate::replay::Replay;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
-use world::land::{Discrepancy, WorldPart, chunks_in_trades, reconcile};
+use world::land::{Discrepancy, chunks_in_trades, reconcile};
 use world::{Bucket, Millis, PlayerName};
 
 /// More changes of one field than a lost history can have had.
@@ -105,13 +105,7 @@ fn reconcile_shards(world: &mut Replay, recovered: &BTreeSet<ShardId>) -> Result
     for chunk in chunks_in_trades(&world.lands()) {
         world.load_chunk(holder(Bucket::of_chunk(seed, chunk)), chunk)?;
     }
-    let mut parts = Vec::new();
-    for (shard, state) in world.states_mut() {
-        let (first, is_recovered) =
-            (state.genesis().map_or(Bucket(0), |genesis| genesis.buckets.0), recovered.contains(&shard));
-        parts.extend(state.game_mut().map(|game| WorldPart { land: game.land_mut(), first, is_recovered }));
-    }
-    parts.sort_by_key(|part| part.first);
+    let mut parts = world.parts(|shard| recovered.contains(&shard));
     // Trades are settled first: their participants may have applied the next version of a field.
     let reconciliation = reconcile(&mut parts);
     for part in parts.iter_mut().filter(|part| part.is_recovered) {

@@ -1,7 +1,7 @@
 //! Answers the node's requests on behalf of its QUIC clients.
 
 use super::{credentials, logins};
-use crate::live::{NodeCall, Unconfirmed};
+use crate::cluster::tap::{NodeCall, Unconfirmed};
 use crate::protocol::problem::{Kind, Problem};
 use crate::state::AppState;
 use auth::{Subject, Verified};

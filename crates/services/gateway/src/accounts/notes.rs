@@ -1,6 +1,6 @@
 //! Writes entries into the audit log for what no action records: changes of the cluster, and credentials that operators and services get.
 
-use crate::live::OperatorNote;
+use crate::cluster::tap::OperatorNote;
 use crate::protocol::problem::Problem;
 use crate::state::AppState;
 use auth::Verified;

@@ -7,3 +7,5 @@ pub mod idempotency;
 pub mod link;
 pub mod peer_gateways;
 pub mod reads;
+pub mod scans;
+pub mod tap;

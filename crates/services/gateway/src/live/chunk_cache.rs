@@ -10,12 +10,10 @@ use bytes::Bytes;
 use paxos::Slot;
 use placement::ShardId;
 use std::collections::{BTreeMap, VecDeque};
+use wire::stream::Position;
 use world::{ChunkId, FieldId, FieldView};
 
 const MAX_HISTORY: usize = 4_096;
-
-/// How far a viewer has seen a chunk.
-pub type Position = (ShardId, Slot);
 
 /// Turns reads and changes into frames for viewers at any position.
 #[derive(Debug)]
@@ -66,7 +64,7 @@ impl ChunkCache {
         self.receipt.as_ref()
     }
 
-    /// Stores a snapshot. The subscription began before the read, so no later change is missing.
+    /// Stores a snapshot. The subscription begins at the first read, so no later change is missing.
     pub fn read(&mut self, receipt: wire::Receipt, fields: &[FieldView]) {
         self.belongs_to(receipt.shard);
         let frame = frames::land(self.chunk, true, &receipt, fields);
@@ -97,6 +95,16 @@ impl ChunkCache {
         }
         raise(&mut self.complete_to, receipt);
         raise(&mut self.receipt, receipt);
+    }
+
+    /// The position up to which no change is missing.
+    pub fn position(&self) -> Option<Position> {
+        self.complete_to.map(|receipt| (receipt.shard, receipt.slot))
+    }
+
+    /// Whether no change up to this position is missing.
+    pub fn is_complete_to(&self, (shard, slot): Position) -> bool {
+        self.complete_to.is_some_and(|known| known.shard == shard && known.slot >= slot)
     }
 
     /// Whether the chunk belonged to another shard, as far as was known.

@@ -1,6 +1,6 @@
 //! Encodes the frames of bulk messages as MessagePack. Each frame is encoded once for all its viewers.
 
-use crate::protocol::messages::{ALL_SHARDS, CropCell, Fresh, Land, NewRules, Receipt, Row, Tiles};
+use crate::protocol::messages::{ALL_SHARDS, CheerRows, CropCell, Fresh, Land, NewRules, Receipt, Row, Tiles};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use world::{Block, Census, ChunkId, FieldView, Millis, PlayerName, RuleBook};
@@ -42,12 +42,13 @@ pub fn tiles(
     bound_ms: Option<u64>,
     cells: impl IntoIterator<Item = (u16, Census)>,
 ) -> Bytes {
-    let row = |(offset, census): (u16, Census)| {
-        let counts = (0..).zip(census.0).filter(|(_, count)| *count > 0).flat_map(|(banner, count)| [banner, count]);
-        std::iter::once(u32::from(offset)).chain(counts).collect()
-    };
-    let rows = cells.into_iter().map(row).collect();
+    let rows = cells.into_iter().map(api_json::tile_row).collect();
     encoded(&Tiles(1, block.zoom().level(), block.bx(), block.by(), whole, bound_ms, rows))
+}
+
+/// The frame for cheer counts of one chunk, by the fields' offsets.
+pub fn cheers(chunk: ChunkId, counts: Vec<(u16, u32)>) -> Bytes {
+    encoded(&CheerRows(4, chunk.cx(), chunk.cy(), counts))
 }
 
 /// The frame that says how fresh a viewer's land is.

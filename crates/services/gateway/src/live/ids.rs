@@ -1,6 +1,7 @@
 //! The identifiers that the hub and its fetch tasks share.
 
 use wire::Level;
+use wire::stream::Topic;
 use world::Block;
 
 /// One viewer, for as long as its connection lives.
@@ -14,6 +15,17 @@ pub struct SceneKey {
     pub level: Option<Level>,
 }
 
-/// Increases whenever changes are lost. A query carries the epoch in which it was sent.
+impl SceneKey {
+    pub fn streamed(block: Block) -> Self {
+        Self { block, level: None }
+    }
+
+    /// The topic of its subscription. A scene at a strong or bounded level has none.
+    pub fn topic(self) -> Option<Topic> {
+        self.level.is_none().then(|| self.block.as_chunk().map_or(Topic::Tiles(self.block), Topic::Chunk))
+    }
+}
+
+/// Increases whenever a chunk moves to another shard, and with a recovery. A query carries the epoch in which it was sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LossEpoch(pub u64);

@@ -21,7 +21,7 @@ struct Inner {
     bytes: usize,
     /// Whether a frame was held back.
     behind: bool,
-    /// When the oldest change in these frames was applied.
+    /// When the oldest change in these frames reached the gateway.
     since: Option<Instant>,
     closed: bool,
 }
@@ -32,7 +32,7 @@ pub struct Delivery {
     pub frames: Vec<Bytes>,
     /// Whether the hub must be told that there is room again.
     pub behind: bool,
-    /// When the oldest change in these frames was applied.
+    /// When the oldest change in these frames reached the gateway.
     pub since: Option<Instant>,
 }
 

@@ -16,6 +16,8 @@ pub const MAX_SEEN: usize = 128;
 pub const ALL_SHARDS: u32 = u32::MAX;
 /// The additions to the protocol that this gateway supports.
 pub const FEATURES: [&str; 3] = ["cheers", "slas", "events"];
+/// The addition that needs feature level 4: [`Hello::follows`].
+pub const FOLLOWS: &str = "follows";
 
 /// A message from the client.
 #[derive(Clone, Debug, PartialEq, Deserialize, TS)]
@@ -82,6 +84,10 @@ pub struct Hello {
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub renews: bool,
+    /// What the gateway shall push: `me`, `cheers`, `news`. It ignores other words.
+    #[serde(default)]
+    #[ts(optional, as = "Option<Vec<String>>")]
+    pub follows: Vec<String>,
 }
 
 /// The rectangle that the client subscribes to, in cells of a zoom level.
@@ -283,6 +289,19 @@ pub enum FromGateway {
     },
 }
 
+/// A control message that only a client which `follows` it gets.
+#[derive(Clone, Debug, PartialEq, Serialize, TS)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Pushed {
+    /// The player's own state, at once and after every change.
+    Me(Box<api_json::Me>),
+    /// The event feed may have news for the player.
+    News {
+        /// Whether such notices come. They do not while the history service is unavailable.
+        pushed: bool,
+    },
+}
+
 /// What a client needs to know to begin.
 #[derive(Clone, Debug, PartialEq, Serialize, TS)]
 pub struct Welcome {
@@ -306,7 +325,7 @@ pub struct Welcome {
     /// How many fields an `each` may name. Gateways that know no such message leave it out.
     #[ts(optional, as = "Option<u32>")]
     pub each: u32,
-    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`. Gateways without any leave it out.
+    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `follows`. Gateways without any leave it out.
     #[ts(optional, as = "Option<Vec<String>>")]
     pub features: Vec<&'static str>,
     /// Other gateways.
@@ -372,6 +391,10 @@ pub struct Fresh(#[ts(type = "2")] pub u8, #[ts(type = "number")] pub u64, pub V
 /// `[3, rules]`
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
 pub struct NewRules(#[ts(type = "3")] pub u8, pub api_json::Rules);
+
+/// `[4, bx, by, rows]`, where a row is `[offset, count]`. Only a client that follows `cheers` gets this frame.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
+pub struct CheerRows(#[ts(type = "4")] pub u8, pub u32, pub u32, pub Vec<(u16, u32)>);
 
 /// One frame of a bulk message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]

@@ -145,3 +145,21 @@ fn a_player_reads_only_the_redacted_entries_about_that_player() {
     }
     assert!(!may_read(shop(), None, false));
 }
+
+#[test]
+fn a_player_follows_nobody_else_and_only_gateways_stream_land_and_news() {
+    let door = Door::new();
+    let stream =
+        |topic| RequestBody::Stream(Box::new(StreamAsk { topics: vec![(topic, None)], ..StreamAsk::default() }));
+    let news = HistoryCall { query: HistoryQuery::News(None), audience: Audience::Trusted, sync: false };
+    let bodies = [
+        stream(Topic::Player(scrat())),
+        stream(Topic::Player("sid".parse().unwrap())),
+        stream(Topic::Chunk(world::ChunkId::new(1, 1).unwrap())),
+        RequestBody::History(Box::new(HistoryAsk::Call(news))),
+    ];
+    let allowed = |subject: Subject| bodies.clone().map(|body| door.ask(subject.clone(), body).is_ok());
+
+    assert_eq!(allowed(Subject::Player(scrat())), [true, false, false, false]);
+    assert_eq!(allowed(gateway()), [true; 4]);
+}

@@ -65,6 +65,7 @@ pub(super) fn requested(request: &RequestBody) {
         | RequestBody::History(_)
         | RequestBody::Vitals(_)
         | RequestBody::Keys
+        | RequestBody::Stream(_)
         | RequestBody::Upgrade(_)
         | RequestBody::Directory(_)
         | RequestBody::Write { .. } => {}

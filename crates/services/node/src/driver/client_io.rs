@@ -4,7 +4,7 @@ use super::{Node, audit_log};
 use crate::client_sessions::{Received, greet};
 use auth::Subject;
 use shard::ConnId;
-use wire::history::HistoryAsk;
+use wire::history::{HistoryAsk, HistoryQuery};
 use wire::vitals::{Service, ServiceReport};
 use wire::{Answer, AnswerBody, Refusal, Request, RequestBody, codec};
 use world::FeatureLevel;
@@ -44,7 +44,7 @@ impl Node {
                     self.host.note_figures(self.telemetry.figures(&status, self.clients.len()));
                 }
                 let near = self.clients.near(conn).unwrap_or(self.data.node);
-                self.host.count_demand(near, &requests);
+                self.host.count_demand(conn, near, &requests);
                 if self.clients.level(conn) < FeatureLevel::LEVELLED {
                     let (map, seed) = (self.host.map(), self.host.founding().seed);
                     let intercept = |request| self.legacy_clients.intercept(now.mono, map, seed, conn, request);
@@ -118,6 +118,15 @@ impl Node {
             if matches!(*ask, HistoryAsk::Poll(_)) && self.clients.level(conn) < FeatureLevel::FOURTH {
                 self.services.heartbeat(now, conn, Service::History, ServiceReport::default());
             }
+            let is_service_older =
+                self.history.service().is_some_and(|it| self.clients.level(it) < FeatureLevel::FOURTH);
+            if is_service_older
+                && matches!(&*ask, HistoryAsk::Call(call) if matches!(call.query, HistoryQuery::News(_)))
+            {
+                self.history.refuse(conn, id);
+                continue;
+            }
+
             self.history.request(now, (conn, matches!(session.token.subject, Subject::Gateway(_))), id, *ask);
         }
     }
@@ -143,6 +152,7 @@ impl Node {
     fn answer_in_frames(&mut self, conn: ConnId, answers: &[Answer]) {
         let weight = |answer: &Answer| match &answer.body {
             AnswerBody::Read { reply, .. } => (reply.fields() + answer.cheers.len()).max(1),
+            AnswerBody::Push(push) => usize::try_from(push.weight()).unwrap_or(MAX_FIELDS_PER_FRAME),
             // It may fill half of the largest frame.
             AnswerBody::Backup(_) | AnswerBody::Audit(_) | AnswerBody::History(_) => MAX_FIELDS_PER_FRAME,
             _ => 1,

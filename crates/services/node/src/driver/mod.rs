@@ -92,7 +92,7 @@ pub struct Node {
     token_requests: JoinSet<(ConnId, wire::Answer)>,
     /// The gateway, until it is started.
     gateway: Option<embedded_gateway::PendingGateway>,
-    /// The channel to the gateway: subscriptions come in, changes go out.
+    /// The channel to the gateway.
     tap: NodeTap,
     ready: Arc<NodeReadiness>,
     /// How long `/readyz` announces a shutdown before it begins.
@@ -190,7 +190,6 @@ impl Node {
                 self.telemetry.set_vitals(&self.vitals(clock::now()));
                 self.telemetry.scrape(scrape, &status, network, self.clients.len(), disk);
             }
-            Some(request) = self.tap.next_request() => embedded_gateway::handle_request(&mut self.host, clock::now(), request),
             Some(Ok((conn, checked))) = self.account_checks.join_next() => {
                 let received = self.clients.admit(conn, checked);
                 self.received(clock::now(), conn, received);
@@ -206,9 +205,6 @@ impl Node {
             self.page_done(done)?;
         }
         let now = clock::now();
-        while let Some(request) = self.tap.try_next_request() {
-            embedded_gateway::handle_request(&mut self.host, now, request);
-        }
         self.check_disk_space(now)?;
         for event in events.drain(..) {
             self.event(now, event);
@@ -222,6 +218,7 @@ impl Node {
         let effects = self.host.finish_turn(now);
         let took = clock::now().mono.since(now.mono);
         self.telemetry.turn(Duration::from_micros(took.0));
+        self.tap.set_level(self.host.cluster_level());
         self.carry_out(effects)?;
         if !self.pending_welcomes.is_empty() && self.host.may_welcome(now.mono) {
             for conn in std::mem::take(&mut self.pending_welcomes) {
@@ -287,6 +284,7 @@ impl Node {
             }
             Event::ClientDown { conn } => {
                 self.clients.down(ConnId(conn.0));
+                self.host.handle_disconnected(ConnId(conn.0));
                 self.legacy_clients.down(ConnId(conn.0));
                 self.history.disconnected(ConnId(conn.0));
             }
@@ -316,7 +314,6 @@ impl Node {
         for conn in self.clients.all() {
             self.close_client(conn, "the node is stopping");
         }
-        self.tap.close();
         let deadline = Instant::now() + CHECKPOINT_GRACE;
         loop {
             let effects = self.host.finish_turn(clock::now());

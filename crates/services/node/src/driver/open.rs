@@ -216,6 +216,7 @@ impl Node {
             cheers: data.cheers()?,
             access,
             audit_interval: config.public.audit_interval.map(micros),
+            estate_interval: Some(shard::ESTATE_INTERVAL),
             upgrade: upgrade_config(&data),
         };
         let replicas = shards.len();

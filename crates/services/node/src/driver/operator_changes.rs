@@ -74,7 +74,8 @@ fn describe(request: &RequestBody) -> Option<(&'static str, String)> {
         | RequestBody::Token(_)
         | RequestBody::History(_)
         | RequestBody::Vitals(_)
-        | RequestBody::Keys => None,
+        | RequestBody::Keys
+        | RequestBody::Stream(_) => None,
     }
 }
 

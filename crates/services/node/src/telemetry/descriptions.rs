@@ -59,7 +59,7 @@ pub fn describe() {
     describe_histogram!(
         "icefarm_gateway_delivery_seconds",
         Unit::Seconds,
-        "Time from applying a change on this node to handing it to the network, for changes that a viewer sees"
+        "Time from a change's arrival at the gateway to handing it to the network, for changes that a viewer sees"
     );
     describe_counter!("icefarm_gateway_requests_total", Unit::Count, "Requests to the API");
     describe_counter!("icefarm_gateway_limited_total", Unit::Count, "Requests and commands refused by rate limits");
@@ -179,6 +179,10 @@ pub fn describe() {
     );
     describe_gauge!("icefarm_leases_held", "Shards led here whose strong reads need no message");
     describe_gauge!("icefarm_standbys", "Replicas held that do not vote");
+    describe_gauge!("icefarm_subscribed_topics", "Chunks, players and zoomed-out blocks that have a subscriber");
+    describe_counter!("icefarm_subscriptions_total", "Subscriptions to chunks and players");
+    describe_counter!("icefarm_overview_counts_total", "Counts of one zoomed-out block by one replica");
+    describe_gauge!("icefarm_estate_reports_pending", "Reports and chunks that the replicas owe to the estate index");
     describe_gauge!("icefarm_watchers", "Watchers that wait for a change");
     describe_gauge!("icefarm_chunk_memory_bytes", Unit::Bytes, "Memory that chunks take");
     describe_gauge!("icefarm_evicted_chunks", "Chunks evicted from memory since the start");

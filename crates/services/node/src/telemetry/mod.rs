@@ -244,6 +244,7 @@ impl Telemetry {
             | AnswerBody::History(_)
             | AnswerBody::Keys(_)
             | AnswerBody::Vitals(_)
+            | AnswerBody::Push(_)
             | AnswerBody::Time(_)
             | AnswerBody::Node(_)
             | AnswerBody::Shards(_)
@@ -261,7 +262,10 @@ impl Telemetry {
 
     /// Counts a client's requests, and `refused` unauthorized ones.
     pub fn requested(&mut self, now: Mono, conn: ConnId, requests: &[Request], refused: usize) {
-        let authorized = requests.iter().filter(|request| request.id < FIRST_INTERNAL_ID).count();
+        let counts = |request: &&Request| {
+            request.id < FIRST_INTERNAL_ID && !matches!(request.body, wire::RequestBody::Stream(_))
+        };
+        let authorized = requests.iter().filter(counts).count();
         self.requests.increment((authorized + refused) as u64);
         self.commands.received(now, conn, requests);
     }

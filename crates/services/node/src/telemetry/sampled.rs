@@ -32,6 +32,10 @@ pub(super) fn set_host(status: &NodeStatus, clients: usize) {
     set("icefarm_held_cheers", status.held_cheers);
     set("icefarm_standbys", status.standbys);
     set("icefarm_watchers", sum(|shard| shard.watchers));
+    set("icefarm_subscribed_topics", status.streams.topics);
+    counter!("icefarm_subscriptions_total").absolute(status.streams.subscribed);
+    counter!("icefarm_overview_counts_total").absolute(status.streams.overview_counts);
+    set("icefarm_estate_reports_pending", status.estate_reports);
     set("icefarm_chunk_memory_bytes", status.chunk_bytes);
     set("icefarm_disk_full", usize::from(status.disk_full));
     set("icefarm_replicas_differing", status.differing);

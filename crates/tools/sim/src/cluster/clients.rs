@@ -106,6 +106,9 @@ impl Cluster {
         if self.plan.commons.is_some() {
             self.play_commons(number);
         }
+        if self.plan.subscriptions {
+            self.play_subscriptions(number);
+        }
         if self.plan.sla_reads {
             self.play_sla_read(number);
         }
@@ -132,7 +135,8 @@ impl Cluster {
     }
 
     /// Sends a client's pending requests, collects its results, and sets its timer.
-    fn flush(&mut self, number: PlayerNo) {
+    pub(super) fn flush(&mut self, number: PlayerNo) {
+        self.take_notices(number);
         let mut outgoing: BTreeMap<NodeId, Vec<Request>> = BTreeMap::new();
         loop {
             self.players[number].take_requests(&mut outgoing);

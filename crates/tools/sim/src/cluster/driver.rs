@@ -38,7 +38,7 @@ impl Cluster {
             // The connection belonged to an earlier process.
             Event::Requests(_, _, conn, _) if !self.connections.is_served(conn) => return,
             Event::Requests(player, _, conn, requests) => {
-                host.count_demand(self.players[player].home(), &requests);
+                host.count_demand(conn, self.players[player].home(), &requests);
                 for request in requests {
                     self.trace.note(self.now, || format!("p{player} -> {node}   {}", trace::request(&request)));
                     host.handle_request(now, conn, request);

@@ -77,11 +77,7 @@ impl Cluster {
                 Effect::Proposed(_) => stats.batches += 1,
                 // The simulator has no gateway, no clients of the first release and no audit log. A refused peer's connection stays open,
                 // which tests that the host drops its frames.
-                Effect::Publish(_)
-                | Effect::MapChanged
-                | Effect::OrderApplied(..)
-                | Effect::Disconnect(..)
-                | Effect::DropReplicas(_) => {}
+                Effect::MapChanged | Effect::OrderApplied(..) | Effect::Disconnect(..) | Effect::DropReplicas(_) => {}
             }
         }
     }

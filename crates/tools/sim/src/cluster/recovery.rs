@@ -13,7 +13,7 @@ use paxos::{Configuration, NodeId};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
 use world::land::{PageKey, Readiness};
-use world::{CharacterId, ChunkId, Command, Land};
+use world::{CharacterId, ChunkId, Command, FeatureLevel, Land};
 
 /// How often recovery is checked.
 const CHECK_INTERVAL: Micros = Micros::from_ms(250);
@@ -129,7 +129,11 @@ impl Cluster {
     pub(super) fn check_recovery(&mut self) {
         let Some(since) = self.recovery.repaired_at else { return };
         self.note_configurations();
-        let blocker = self.recovery_blocker().map(|what| (what, self.cluster_deadline(since)));
+        let blocker = self.recovery_blocker().or_else(|| {
+            self.restart_subscribers();
+            self.stale_subscriber()
+        });
+        let blocker = blocker.map(|what| (what, self.cluster_deadline(since)));
         match blocker.or_else(|| Some((self.tools_blocker(since)?, self.tools_deadline(since)))) {
             None if self.now >= self.plan.min_duration && self.stats.commands >= self.plan.min_commands => {
                 self.recovery.complete = true;
@@ -229,6 +233,11 @@ impl Cluster {
                 if let Some((player, chunk)) = land.and_then(|land| land.lapsed().next()) {
                     return Some(format!("{node} still has the lapsed land of {player} in {chunk:?}"));
                 }
+                let reports =
+                    self.plan.estate_index && replica.is_some_and(|it| it.state().level() >= FeatureLevel::FOURTH);
+                if reports && land.is_some_and(Land::owes_estate_reports) {
+                    return Some(format!("{node} still owes reports to the estate index for shard {}", info.shard));
+                }
                 if let Some(payment) = land.and_then(|land| land.payments().next()) {
                     return Some(format!("{node} still owes {payment:?} for shard {}", info.shard));
                 }
@@ -282,6 +291,9 @@ impl Cluster {
                     Err(what) => return self.oracle.report(self.now, "storage", what),
                 }
             }
+        }
+        if self.plan.estate_index {
+            self.oracle.check_final_estates(self.now, &lands);
         }
         self.check_final_feed(&lands);
         self.oracle.check_final_cheers(self.now, &lands, &self.machines);

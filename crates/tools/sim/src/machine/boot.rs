@@ -119,6 +119,7 @@ impl Machine {
             quarantine,
             checkpoint_bytes: plan.checkpoint_bytes,
             audit_interval: plan.audit_interval,
+            estate_interval: plan.estate_index.then_some(shard::ESTATE_INTERVAL),
             workers: plan.workers.clone(),
             random_seed: random.bits(),
             report: about(self.id, plan.regions),

@@ -31,7 +31,14 @@ impl OfferEvent {
                 version.map(Self::Purchased)
             }
             Input::Errand(errand) => errand.chore.offer().map(|offer| Self::Delivered(Box::new(offer.clone()))),
-            Input::Write(_) | Input::Payment(_) | Input::PaymentAck(..) | Input::Report(..) | Input::Abort(_) => None,
+            Input::Write(_)
+            | Input::Payment(_)
+            | Input::PaymentAck(..)
+            | Input::Report(..)
+            | Input::Abort(_)
+            | Input::Estate(_)
+            | Input::EstateAck(_)
+            | Input::Backfill(_) => None,
         }
     }
 }
@@ -63,7 +70,9 @@ impl OfferLog {
                     }
                     (None, None)
                 }
-                ItemResult::Output(Output::Received(_) | Output::Cheered(..) | Output::Nothing)
+                ItemResult::Output(
+                    Output::Received(_) | Output::Indexed(_) | Output::Cheered(..) | Output::Nothing,
+                )
                 | ItemResult::Repeated(..)
                 | ItemResult::Refused(_)
                 | ItemResult::Ordered(_)

@@ -57,6 +57,7 @@ impl Oracle {
                 self.check_durable(time, machines, shard, slot, hash);
                 self.catch_up(time, machines, at, value);
                 self.replay(time, machines, shard, slot, value);
+                self.record_players();
             }
         }
         self.check_views(time);
@@ -109,6 +110,7 @@ impl Oracle {
                 (
                     Output::Outcome(Outcome::UnderWay(_))
                     | Output::Received(_)
+                    | Output::Indexed(_)
                     | Output::Cheered(_, None)
                     | Output::Nothing,
                     _,
@@ -131,7 +133,11 @@ impl Oracle {
         }
         for event in events {
             match event {
-                Event::FieldChanged(change) => self.watches.changed(shard, slot, land.field(change.field)),
+                Event::FieldChanged(change) => {
+                    let view = land.field(change.field);
+                    self.subscriptions.changed((shard, slot), change, view.version);
+                    self.watches.changed(shard, slot, view);
+                }
                 Event::CommandEnded(ended) => {
                     if let Outcome::Trade(trade) = &ended.outcome
                         && trade.state == TradeState::Done
@@ -145,7 +151,7 @@ impl Oracle {
                         outcomes.push((ended.request, ended.outcome));
                     }
                 }
-                Event::PaymentDue(_) | Event::ErrandsBegun(_) | Event::Cheered(_) => {}
+                Event::PaymentDue(_) | Event::ErrandsBegun(_) | Event::Cheered(_) | Event::PlayerChanged(_) => {}
             }
         }
         let due = shadow.take_due();

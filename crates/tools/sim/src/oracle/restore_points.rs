@@ -51,6 +51,7 @@ impl Oracle {
         // This compares the two ends of every payment, errand and trade, and so does not rely on the recorded causes.
         let all: Vec<ShardId> = world.shards().map(|(shard, ..)| shard).collect();
         let settled = archive::recovery::settle_partial(world, &all)?;
+        self.check_estates(time, &world.lands());
         if settled.players.is_empty() && settled.difference == 0 {
             return Ok(());
         }

@@ -83,7 +83,7 @@ fn a_wrong_verdict_is_detected() {
     let latest = Receipt { shard: SHARD, node: N1, slot, level: Level::Strong, bound_ms: Some(0) };
     // The read is sent one millisecond after the latest slot was acknowledged.
     let is_accepted = |slot, freshness| {
-        let mut oracle = Oracle::new(cluster.map().clone());
+        let mut oracle = Oracle::new(cluster.map().clone(), Vec::new(), false);
         oracle.on_answer_sent(
             now,
             machine,

@@ -31,6 +31,7 @@ mod sabotage;
 mod slas;
 mod snapshots;
 mod splits;
+mod subscriptions;
 mod trades;
 mod upgrades;
 mod wan;

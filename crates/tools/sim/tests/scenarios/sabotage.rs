@@ -200,3 +200,15 @@ fn a_cheer_that_is_counted_twice_is_detected() {
 fn a_decided_cheer_missing_from_a_read_is_detected() {
     assert_detected(&["cheers read"], 3, Sabotage::HiddenCheers, cheer);
 }
+
+#[test]
+fn wrong_pushes_and_false_heartbeats_are_detected() {
+    for sabotage in [Sabotage::LostUpdates, Sabotage::DoubledTiles, Sabotage::WrongWallets, Sabotage::FalseHeartbeats] {
+        assert_detected(&["subscriptions", "watches"], 20, sabotage, |plan| plan.subscriptions = true);
+    }
+}
+
+#[test]
+fn a_wrong_estate_index_is_detected() {
+    assert_detected(&["estate index"], 10, Sabotage::InflatedEstates, |plan| plan.estate_index = true);
+}

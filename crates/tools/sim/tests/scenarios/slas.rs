@@ -29,7 +29,7 @@ fn a_rank_that_the_receipt_or_the_time_does_not_meet_is_detected() {
     let mut cluster = managed_cluster(7, 3, 1);
     let (success, first_rank) = read_under_sla(&mut cluster);
     let is_accepted = |level, took| {
-        let mut oracle = Oracle::new(cluster.map().clone());
+        let mut oracle = Oracle::new(cluster.map().clone(), Vec::new(), false);
         let invocation = oracle.begin(cluster.now(), 2, Vec::new());
         let receipts = [wire::Receipt { level, ..success.receipts()[0] }];
         oracle.on_sla_read(cluster.now().plus(took), &invocation, Some(&first_rank), &receipts);

@@ -7,7 +7,7 @@ use paxos::{Configuration, Incarnation, Message, QuorumSystem};
 use placement::Membership;
 use wire::peer::ShardChange;
 use wire::{Change, Roster};
-use world::{Block, Bucket, FieldId, Millis, Zoom};
+use world::{Bucket, Millis};
 
 const N4: NodeId = NodeId(4);
 
@@ -46,8 +46,8 @@ fn with_an_outsider() -> (Nodes, NodeId) {
 #[test]
 fn a_node_joins_leaves_and_rejoins() {
     let (mut nodes, outsider) = with_an_outsider();
-    // The gateway stays subscribed throughout.
-    nodes.host(outsider).subscribe(Block::of(Zoom::FIELDS, FieldId::new(1, 1).unwrap()));
+    // A stream stays open throughout.
+    nodes.ask(outsider, RequestBody::Stream(Box::new(wire::stream::StreamAsk { seq: 1, ..Default::default() })));
     assert!(nodes.host(outsider).replica(SHARD).is_none());
     assert_eq!(change(&mut nodes, Change::Add(outsider)), AnswerBody::Changed);
     assert_eq!(number(&mut nodes, outsider), Some(1));

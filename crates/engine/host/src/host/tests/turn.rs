@@ -169,11 +169,3 @@ fn each_truncation_is_emitted_once() {
     let truncations: Vec<Slot> = nodes.turns_of(N1).flat_map(|turn| &turn.truncations).map(|(_, slot)| *slot).collect();
     assert!(!truncations.is_empty() && truncations.is_sorted_by(|a, b| a < b), "{truncations:?}");
 }
-
-#[test]
-fn a_turn_without_changes_still_publishes() {
-    let mut nodes = Nodes::serving(3, 1);
-    let now = nodes.now();
-    let effects = nodes.host(N1).finish_turn(now);
-    assert!(effects.iter().any(|effect| matches!(effect, crate::Effect::Publish(news) if news.is_empty())));
-}

@@ -11,12 +11,15 @@
 //! | `trades` | transactions, forgotten votes, and intents without a transaction |
 //! | `payments` | the payment numbers of channels and wallets |
 //! | `camps` | the players' counts of their camps |
+//! | `estates` | the estate index |
 
 mod camps;
 mod errands;
+mod estates;
 mod payments;
 mod trades;
 
+pub use estates::rebuild_estate_index;
 pub use trades::chunks_in_trades;
 
 use super::audit::held_and_created;
@@ -78,6 +81,7 @@ pub fn reconcile(parts: &mut [WorldPart<'_>]) -> Reconciliation {
     // Trades make payments that a wallet may already have.
     world.settle_payments();
     world.uncount_lost_camps();
+    world.rebuild_estate_index();
     world.book_difference();
     world.result
 }

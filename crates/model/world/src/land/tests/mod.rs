@@ -2,6 +2,7 @@
 
 mod actions;
 mod errands;
+mod estates;
 mod farming;
 mod mechanics;
 mod pages;

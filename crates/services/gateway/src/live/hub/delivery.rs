@@ -1,27 +1,31 @@
 //! Handles the viewers' messages, and delivers frames to their mailboxes.
 
+use super::scene::{Cache, Scene, Source};
 use super::{
-    Cache, Consistency, Cursor, HubMessage, HubState, NEW_BLOCKS_PER_S, Scene, SceneKey, ViewError, Viewer, ViewerId,
+    Consistency, Cursor, HubMessage, HubState, NEW_BLOCKS_PER_S, SceneKey, StreamChange, ViewError, Viewer, ViewerId,
 };
 use crate::access::rate_limits::RateLimit;
 use crate::live::fetcher::Query;
 use crate::live::{chunk_cache, tile_cache};
 use crate::protocol::messages::Have;
+use api_json::TilesAnswer;
 use paxos::Slot;
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
 use wire::Level;
 use world::{Block, Zoom};
 
 impl HubState {
-    pub(super) async fn on_message(&mut self, message: HubMessage) {
+    pub(super) fn on_message(&mut self, message: HubMessage) {
         match message {
-            HubMessage::Join(id, mailbox) => {
+            HubMessage::Join { id, mailbox, follows_cheers } => {
                 let viewer = Viewer {
                     mailbox,
                     looks: RateLimit::new(NEW_BLOCKS_PER_S),
                     consistency: Consistency::Session,
                     view: BTreeMap::new(),
+                    cheers: follows_cheers.then(BTreeMap::new),
                     full: false,
                     behind: BTreeSet::new(),
                     session_slots: BTreeMap::new(),
@@ -30,8 +34,9 @@ impl HubState {
             }
             HubMessage::Look { viewer, consistency, blocks, done } => {
                 // A viewer that has gone in the meantime does not wait for the answer.
-                let _ = done.send(self.look(viewer, consistency, blocks).await);
+                let _ = done.send(self.look(viewer, consistency, blocks));
             }
+            HubMessage::Tiles(block, done) => _ = done.send(self.tiles(block)),
             HubMessage::Seen(id, shard, slot) => {
                 if let Some(viewer) = self.viewers.get_mut(&id) {
                     viewer.has_seen(shard, slot);
@@ -57,7 +62,7 @@ impl HubState {
         }
     }
 
-    pub(super) async fn look(
+    pub(super) fn look(
         &mut self,
         id: ViewerId,
         consistency: Consistency,
@@ -70,7 +75,7 @@ impl HubState {
         let cost = u32::try_from(1 + blocks.len() / 16 + new).unwrap_or(u32::MAX);
         viewer.looks.take(cost).map_err(|retry_after_ms| ViewError::TooFast { retry_after_ms })?;
         let keys = blocks.iter().map(|(block, _)| SceneKey { block: *block, level: consistency.level() });
-        self.make_room(keys.collect()).await?;
+        self.make_room(keys.collect())?;
 
         let Some(viewer) = self.viewers.get_mut(&id) else { return Ok(()) };
         let before = std::mem::take(&mut viewer.view);
@@ -78,6 +83,9 @@ impl HubState {
         viewer.consistency = consistency;
         let wanted: BTreeSet<Block> = blocks.iter().map(|(block, _)| *block).collect();
         viewer.behind.retain(|block| same && wanted.contains(block));
+        if let Some(cheers) = &mut viewer.cheers {
+            cheers.retain(|block, _| same && wanted.contains(block));
+        }
         for block in before.keys().filter(|block| !same || !wanted.contains(block)) {
             self.remove_viewer(id, SceneKey { block: *block, level: old });
         }
@@ -102,8 +110,24 @@ impl HubState {
         Ok(())
     }
 
+    /// The counts of a zoomed-out block, which stays subscribed for a while; `None` until they have arrived.
+    fn tiles(&mut self, block: Block) -> Result<Option<TilesAnswer>, ViewError> {
+        let key = SceneKey::streamed(block);
+        self.make_room(vec![key])?;
+        let scene = self.scenes.entry(key).or_insert_with(|| Scene::new(block));
+        scene.idle_since = scene.viewers.is_empty().then_some(self.ticks);
+
+        if let Cache::Tiles(tiles) = &scene.cache
+            && tiles.is_known()
+        {
+            return Ok(Some(TilesAnswer::new(tiles.cells(), scene.bound_ms(Instant::now()))));
+        }
+        self.read(key);
+        Ok(None)
+    }
+
     /// Makes room for the scenes `keys` by evicting scenes without viewers, least recently used first.
-    async fn make_room(&mut self, keys: Vec<SceneKey>) -> Result<(), ViewError> {
+    fn make_room(&mut self, keys: Vec<SceneKey>) -> Result<(), ViewError> {
         let new = keys.iter().filter(|key| !self.scenes.contains_key(key)).count();
         if self.scenes.len() + new <= self.max_scenes {
             return Ok(());
@@ -115,7 +139,7 @@ impl HubState {
         left.sort_unstable();
         // A few more are dropped than necessary, so that the next request need not search again.
         for (_, key) in left.into_iter().take(new.max(self.max_scenes / 16)) {
-            self.drop_scene(key).await;
+            self.drop_scene(key);
         }
         if self.scenes.len() + new <= self.max_scenes { Ok(()) } else { Err(ViewError::TooMuch) }
     }
@@ -130,13 +154,17 @@ impl HubState {
             return self.deliver(id, key);
         }
         if matches!(land.update(Some((shard, slot)), Slot::ZERO), chunk_cache::Update::Unknown) {
-            let subscription = scene.subscribe(key);
             scene.in_flight += 1;
             if let Some(viewer) = self.viewers.get_mut(&id) {
                 // If the whole chunk must be read in the end, the viewer must not be shown an older state than it has.
                 viewer.has_seen(shard, slot);
             }
-            return self.fetcher.delta(id, Query { key, loss_epoch: self.loss_epoch }, shard, slot, subscription);
+            return self.fetcher.delta(
+                id,
+                Query { key, loss_epoch: self.loss_epoch, sent: Instant::now() },
+                shard,
+                slot,
+            );
         }
         if let Some(seen) = self.viewers.get_mut(&id).and_then(|viewer| viewer.view.get_mut(&key.block)) {
             *seen = Some(Cursor::Land((shard, slot)));
@@ -153,7 +181,9 @@ impl HubState {
             }
             if scene.viewers.is_empty() {
                 scene.idle_since = Some(self.ticks);
-                scene.stop_polling();
+                if scene.poller.is_some() {
+                    self.unfollow(key);
+                }
             }
         }
     }
@@ -190,14 +220,26 @@ impl HubState {
         };
         // Changes from before the viewer first saw the block do not count as delayed.
         let since = self.oldest_unsent.filter(|_| seen.is_some());
+        let mut has_room = true;
         for (frame, cursor) in updates {
-            if !viewer.mailbox.put(&frame, since) {
-                viewer.full = true;
-                viewer.behind.insert(key.block);
-                self.meters.held_back.increment(1);
-                return;
+            has_room = has_room && viewer.mailbox.put(&frame, since);
+            if has_room {
+                *seen = Some(cursor);
             }
-            *seen = Some(cursor);
+        }
+
+        if has_room
+            && let Some((cheers, chunk)) = viewer.cheers.as_mut().zip(key.block.as_chunk())
+            && let Some(frame) = scene.cheers.since(chunk, cheers.get(&key.block).copied().unwrap_or(0))
+        {
+            has_room = viewer.mailbox.put(&frame, None);
+            cheers.extend(has_room.then_some((key.block, scene.cheers.version())));
+        }
+
+        if !has_room {
+            viewer.full = true;
+            viewer.behind.insert(key.block);
+            self.meters.held_back.increment(1);
         }
     }
 
@@ -210,7 +252,7 @@ impl HubState {
         // An earlier wait keeps its start time.
         scene.waiting_since.get_or_insert(self.ticks);
         scene.waiting.insert(id);
-        if scene.retries > 0 {
+        if scene.is_backing_off {
             // The scene was read a moment ago, and the answer was too old.
             self.retry.insert(key);
         } else {
@@ -220,18 +262,23 @@ impl HubState {
 
     pub(super) fn read(&mut self, key: SceneKey) {
         let Some(scene) = self.scenes.get_mut(&key) else { return };
-        if std::mem::replace(&mut scene.reading, true) {
+        // A subscription to tiles begins with all of them, and so needs no read.
+        let is_tiles = matches!(scene.cache, Cache::Tiles(_));
+        if is_tiles && scene.source == Source::None {
+            scene.source = if key.topic().is_some() { Source::Stream } else { Source::Polling };
+            self.stream_changes.extend(key.topic().map(|topic| StreamChange::Subscribe(topic, None)));
+        }
+        if is_tiles && scene.source == Source::Stream || std::mem::replace(&mut scene.is_reading, true) {
             return;
         }
-        let subscription = scene.subscribe(key);
         scene.in_flight += 1;
-        let query = Query { key, loss_epoch: self.loss_epoch };
+        let query = Query { key, loss_epoch: self.loss_epoch, sent: Instant::now() };
         match scene.cache {
             Cache::Land(_) => {
                 let level = key.level.or(scene.read_from_leader.then_some(Level::Strong));
-                self.fetcher.snapshot(query, level.unwrap_or(Level::Eventual), subscription);
+                self.fetcher.snapshot(query, level.unwrap_or(Level::Eventual));
             }
-            Cache::Tiles(_) => self.fetcher.count(query, subscription),
+            Cache::Tiles(_) => self.fetcher.count(query),
         }
     }
 
@@ -244,7 +291,7 @@ impl HubState {
         if let Some(scene) = self.scenes.get_mut(&key)
             && scene.waiting.is_empty()
         {
-            scene.waiting_since = None;
+            (scene.waiting_since, scene.is_backing_off, scene.read_from_leader) = (None, false, false);
         }
     }
 }

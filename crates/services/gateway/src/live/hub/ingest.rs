@@ -1,118 +1,107 @@
-//! Feeds the scenes with the results of reads, and with the changes that local replicas apply.
+//! Feeds the scenes with the results of reads, and with the updates that nodes push.
 
-use super::{Cache, Cursor, HubMessage, HubState, MAX_RETRIES, Scene, SceneKey, worst};
+use super::scene::{Cache, Poller, Scene, Source, proven};
+use super::{Cursor, HubMessage, HubState, SceneKey, StreamChange, ViewerId, worst};
 use crate::live::fetcher::{Fetched, Query};
 use crate::live::frames;
-use crate::live::tap::TapEvent;
-use placement::ShardId;
-use std::collections::{BTreeMap, BTreeSet};
+use client::{CensusRead, ChunkUpdate, Freshness, Notice, TilesUpdate};
 use std::time::Instant;
-use wire::{Level, Receipt};
-use world::{Block, Zoom};
+use wire::Receipt;
+use wire::stream::Topic;
+use world::{Block, Census, FieldView};
 
+/// Reads.
 impl HubState {
     pub(super) fn on_fetched(&mut self, fetched: Fetched) {
+        let mut is_outdated = false;
         if let Fetched::Snapshot(query, _) | Fetched::Delta(_, query, _) | Fetched::Counted(query, _) = &fetched
             && let Some(scene) = self.scenes.get_mut(&query.key)
         {
             scene.in_flight -= 1;
-            if query.loss_epoch < scene.min_epoch {
-                return self.on_outdated(&fetched);
-            }
+            scene.is_reading &= matches!(fetched, Fetched::Delta(..));
+            is_outdated = query.loss_epoch < scene.min_epoch;
         }
+
         match fetched {
-            Fetched::Snapshot(Query { key, .. }, Ok((receipt, fields))) => {
-                let Some(scene) = self.scenes.get_mut(&key) else { return };
-                scene.reading = false;
-                if !self.ensure_subscribed(key, receipt) {
-                    return;
-                }
-                let Some(scene) = self.scenes.get_mut(&key) else { return };
-                if let Cache::Land(land) = &mut scene.cache {
-                    land.read(receipt, &fields);
-                }
-                scene.retries = 1;
-                self.wake_waiting(key);
-                if let Some(scene) = self.scenes.get_mut(&key)
-                    && scene.waiting.is_empty()
-                {
-                    (scene.retries, scene.read_from_leader) = (0, false);
-                }
-            }
+            Fetched::Snapshot(query, _) | Fetched::Counted(query, _) if is_outdated => self.wake_waiting(query.key),
+            Fetched::Snapshot(query, Ok((receipt, fields))) => self.on_snapshot(query, receipt, &fields),
+            Fetched::Counted(query, Ok(read)) => self.on_counted(query, read),
             Fetched::Snapshot(Query { key, .. }, Err(error)) | Fetched::Counted(Query { key, .. }, Err(error)) => {
-                self.failed(key, &error);
+                tracing::debug!(block = ?key.block, %error, "cannot read a block");
+                self.retry.extend(self.scenes.get(&key).is_some_and(|scene| !scene.viewers.is_empty()).then_some(key));
             }
-            Fetched::Delta(id, Query { key, .. }, Ok((receipt, fields))) => {
-                if !self.ensure_subscribed(key, receipt) {
-                    return self.wait(id, key);
-                }
-                let Some(scene) = self.scenes.get_mut(&key) else { return };
-                let Cache::Land(land) = &mut scene.cache else { return };
-                land.observe(receipt);
-                let Some(viewer) = self.viewers.get_mut(&id) else { return };
-                let Some(seen @ None) = viewer.view.get_mut(&key.block) else { return };
-                let Some(chunk) = key.block.as_chunk() else { return };
-                let frame = frames::land(chunk, false, &receipt, &fields);
-                if viewer.full || !viewer.mailbox.put(&frame, None) {
-                    // The viewer will be shown the whole chunk later.
-                    viewer.full = true;
-                    viewer.behind.insert(key.block);
-                    return;
-                }
-                *seen = Some(Cursor::Land((receipt.shard, receipt.slot)));
-                self.deliver(id, key);
+            Fetched::Delta(id, query, Ok((receipt, fields))) if !is_outdated => {
+                self.on_delta(id, query, receipt, &fields);
             }
-            Fetched::Delta(id, Query { key, .. }, Err(_)) => self.wait(id, key),
-            Fetched::Polled(key, receipt, fields) => {
-                let Some(scene) = self.scenes.get_mut(&key).filter(|scene| scene.poller.is_some()) else { return };
-                scene.last_fetched = Instant::now();
-                let Cache::Land(land) = &mut scene.cache else { return };
-                if land.is_moved_to(receipt.shard) {
-                    // The next read starts a new long poll.
-                    scene.stop_polling();
-                    self.on_shard_changed(key);
-                    return;
-                }
-                let any = !fields.is_empty();
-                land.changed(receipt, fields);
-                if any {
-                    self.oldest_unsent.get_or_insert_with(Instant::now);
-                    self.dirty.insert(key);
-                }
-            }
-            Fetched::PollFailed(key, error) => {
-                tracing::debug!(block = ?key.block, %error, "a long poll failed");
-            }
-            Fetched::Counted(Query { key, .. }, Ok(read)) => {
-                let me = self.node;
-                let local = |receipt: &&Receipt| self.local.contains_key(&receipt.shard);
-                let answered_remotely =
-                    key.level.is_none() && read.receipts.iter().filter(local).any(|receipt| receipt.node != me);
-                let remote = read.receipts.iter().filter(|receipt| !local(receipt)).map(|receipt| receipt.bound_ms);
-                let bounds: Vec<Option<u64>> = remote.collect();
-                let Some(scene) = self.scenes.get_mut(&key) else { return };
-                scene.reading = false;
-                scene.last_fetched = Instant::now();
-                let Cache::Tiles(tiles) = &mut scene.cache else { return };
-                let slots = read.receipts.iter().map(|receipt| (receipt.shard, receipt.slot));
-                let incomplete = answered_remotely || tiles.has_forgotten(slots.clone());
-                if incomplete && scene.retries < MAX_RETRIES {
-                    scene.retries += 1;
-                    self.retry.insert(key);
-                    return;
-                }
-                // Under sustained load, slightly incomplete counts are better than none. The next recount replaces them.
-                scene.recount = key.level.is_some() || incomplete || !bounds.is_empty();
-                scene.retries = 0;
-                tiles.read(&read.cells, slots, worst(bounds));
-                self.dirty.insert(key);
-                self.wake_waiting(key);
-            }
+            Fetched::Delta(id, query, _) => self.wait(id, query.key),
+            Fetched::Polled(key, receipt, fields) => self.on_polled(key, receipt, fields),
+            Fetched::PollFailed(key, error) => tracing::debug!(block = ?key.block, %error, "a long poll failed"),
         }
     }
 
-    /// The chunk has moved to another shard, so reads in flight may be outdated.
-    fn on_shard_changed(&mut self, key: SceneKey) {
+    fn on_snapshot(&mut self, query: Query, receipt: Receipt, fields: &[FieldView]) {
+        let Some(Scene { cache: Cache::Land(land), is_backing_off, .. }) = self.follow(query, receipt) else { return };
+        land.read(receipt, fields);
+        *is_backing_off = true;
+        self.wake_waiting(query.key);
+    }
+
+    fn on_delta(&mut self, id: ViewerId, query: Query, receipt: Receipt, fields: &[FieldView]) {
+        let key = query.key;
+        let Some(Scene { cache: Cache::Land(land), .. }) = self.follow(query, receipt) else { return };
+        land.observe(receipt);
+
+        let (Some(viewer), Some(chunk)) = (self.viewers.get_mut(&id), key.block.as_chunk()) else { return };
+        let Some(seen @ None) = viewer.view.get_mut(&key.block) else { return };
+        if viewer.full || !viewer.mailbox.put(&frames::land(chunk, false, &receipt, fields), None) {
+            // The viewer will be shown the whole chunk later.
+            viewer.full = true;
+            viewer.behind.insert(key.block);
+            return;
+        }
+
+        *seen = Some(Cursor::Land((receipt.shard, receipt.slot)));
+        self.deliver(id, key);
+    }
+
+    /// Ensures that the chunk's changes after `receipt` arrive. Returns the scene, unless nobody needs it any more.
+    fn follow(&mut self, Query { key, sent, .. }: Query, receipt: Receipt) -> Option<&mut Scene> {
+        if matches!(&self.scenes.get(&key)?.cache, Cache::Land(land) if land.is_moved_to(receipt.shard)) {
+            self.outdate_reads(key);
+            self.unfollow(key);
+        }
+
+        let scene = self.scenes.get_mut(&key)?;
+        if scene.source != Source::None {
+            return Some(scene);
+        }
+        if scene.viewers.is_empty() {
+            return None;
+        }
+
+        scene.proven = proven(sent, receipt.bound_ms);
+        if let Some(topic) = key.topic() {
+            scene.source = Source::Stream;
+            self.stream_changes.push(StreamChange::Subscribe(topic, Some((receipt.shard, receipt.slot))));
+        } else {
+            scene.source = Source::Polling;
+            scene.poller = Some(Poller(self.fetcher.long_poll(key, receipt.shard, receipt.slot)));
+        }
+        Some(scene)
+    }
+
+    /// Ends the scene's subscription and its long poll. A chunk must be read again before it is shown.
+    pub(super) fn unfollow(&mut self, key: SceneKey) {
+        let Some(scene) = self.scenes.get_mut(&key).filter(|scene| scene.source != Source::None) else { return };
+        (scene.source, scene.poller) = (Source::None, None);
+        if let Cache::Land(land) = &mut scene.cache {
+            land.invalidate();
+        }
+        self.stream_changes.extend(key.topic().map(StreamChange::Unsubscribe));
+    }
+
+    /// The chunk has moved to another shard, whose slots cannot be compared with those of the reads in flight.
+    fn outdate_reads(&mut self, key: SceneKey) {
         self.loss_epoch.0 += 1;
         if let Some(scene) = self.scenes.get_mut(&key) {
             scene.min_epoch = self.loss_epoch;
@@ -120,139 +109,138 @@ impl HubState {
         }
     }
 
-    /// Discards a result that may lack lost changes, and reads again.
-    fn on_outdated(&mut self, fetched: &Fetched) {
-        match *fetched {
-            Fetched::Snapshot(Query { key, .. }, _) | Fetched::Counted(Query { key, .. }, _) => {
-                let Some(scene) = self.scenes.get_mut(&key) else { return };
-                scene.reading = false;
-                if !scene.viewers.is_empty() {
-                    self.read(key);
-                }
-            }
-            Fetched::Delta(id, Query { key, .. }, _) => self.wait(id, key),
-            Fetched::Polled(..) | Fetched::PollFailed(..) => {}
+    fn on_polled(&mut self, key: SceneKey, receipt: Receipt, fields: Vec<FieldView>) {
+        let Some(scene) = self.scenes.get_mut(&key).filter(|scene| scene.poller.is_some()) else { return };
+        if matches!(&scene.cache, Cache::Land(land) if land.is_moved_to(receipt.shard)) {
+            self.outdate_reads(key);
+            return self.unfollow(key);
+        }
+
+        scene.proven = proven(Instant::now(), receipt.bound_ms);
+        self.add_changes(key, receipt, fields);
+    }
+
+    fn on_counted(&mut self, Query { key, sent, .. }: Query, read: CensusRead) {
+        if self.scenes.get(&key).is_some_and(|scene| scene.source == Source::Polling) {
+            let bound_ms = worst(read.receipts.iter().map(|receipt| receipt.bound_ms));
+            self.set_tiles(key, true, read.cells, proven(sent, bound_ms));
         }
     }
 
-    /// Ensures that later changes in the chunk arrive, from the local replica or a long poll. Returns `false` if the result must not be
-    /// used.
-    pub(super) fn ensure_subscribed(&mut self, key: SceneKey, receipt: Receipt) -> bool {
-        let here = self.local.contains_key(&receipt.shard);
-        let Some(scene) = self.scenes.get_mut(&key) else { return false };
-        scene.last_fetched = Instant::now();
-        if key.level.is_none() && here && receipt.node == self.node {
-            return true;
-        }
-        if key.level.is_none() && here && scene.retries < MAX_RETRIES {
-            // Another node has answered although this one has a replica. Its answer may be ahead of the changes that this node has
-            // reported.
-            scene.retries += 1;
-            self.retry.insert(key);
-            return false;
-        }
-        if scene.viewers.is_empty() {
-            // The viewer that asked has gone.
-            return false;
-        }
-        if scene.poller.is_none() {
-            scene.poller = Some(self.fetcher.long_poll(key, receipt.shard, receipt.slot));
-            if let Cache::Land(land) = &mut scene.cache {
-                // Local changes from before that slot no longer arrive.
-                land.invalidate();
-                self.dirty.insert(key);
-            }
-        }
-        true
-    }
-
-    pub(super) fn failed(&mut self, key: SceneKey, error: &client::Error) {
-        tracing::debug!(block = ?key.block, %error, "cannot read a block");
-        if let Some(scene) = self.scenes.get_mut(&key) {
-            scene.reading = false;
-            if !scene.viewers.is_empty() {
-                self.retry.insert(key);
-            }
-        }
-    }
-
-    pub(super) fn on_tap_event(&mut self, TapEvent { at, news }: TapEvent) {
-        let Some(news) = news else {
-            tracing::warn!("the gateway missed changes from its node, and reads all watched blocks again");
-            return self.on_loss(|_| true);
-        };
-        self.oldest_unsent.get_or_insert(at);
-        for news in news {
-            let Some(changes) = news.changes else {
-                self.on_loss(|shard| shard == news.shard);
-                continue;
-            };
-            let bound_ms = self.local.get(&news.shard).and_then(|receipt| receipt.bound_ms);
-            let receipt =
-                Receipt { shard: news.shard, node: self.node, slot: news.slot, level: Level::Eventual, bound_ms };
-            let mut by_chunk = BTreeMap::<_, Vec<_>>::new();
-            for field in changes.fields {
-                by_chunk.entry(Block::of(Zoom::FIELDS, field.field)).or_default().push(field);
-            }
-            for (block, fields) in by_chunk {
-                let key = SceneKey { block, level: None };
-                if let Some(Scene { cache: Cache::Land(land), poller: None, .. }) = self.scenes.get_mut(&key) {
-                    let moved = land.is_moved_to(news.shard);
-                    land.changed(receipt, fields);
-                    self.dirty.insert(key);
-                    if moved {
-                        self.on_shard_changed(key);
-                    }
-                }
-            }
-            let mut blocks = BTreeSet::new();
-            for (field, _) in &changes.shifts {
-                blocks.extend(Zoom::all().skip(1).map(|zoom| Block::of(zoom, *field)));
-            }
-            for block in blocks {
-                let key = SceneKey { block, level: None };
-                if let Some(Scene { cache: Cache::Tiles(tiles), .. }) = self.scenes.get_mut(&key)
-                    && tiles.shifted(news.shard, news.slot, &changes.shifts)
-                {
-                    self.dirty.insert(key);
-                }
-            }
-        }
-    }
-
-    /// A recovery may have lost changes that the scenes show. The viewers' connections close, and the caches start over.
-    pub(super) async fn on_recovery(&mut self) {
+    /// A recovery may have lost changes that the scenes show. The viewers' connections close, and the scenes start over.
+    pub(super) fn on_recovery(&mut self) {
         for viewer in self.viewers.keys().copied().collect::<Vec<_>>() {
-            self.on_message(HubMessage::Leave(viewer)).await;
+            self.on_message(HubMessage::Leave(viewer));
         }
+
         self.loss_epoch.0 += 1;
         for (key, scene) in &mut self.scenes {
-            scene.stop_polling();
-            (scene.cache, scene.min_epoch) = (Scene::new(key.block).cache, self.loss_epoch);
+            self.stream_changes.extend(key.topic().map(StreamChange::Unsubscribe));
+            let Scene { in_flight, idle_since, .. } = *scene;
+            *scene = Scene { in_flight, idle_since, min_epoch: self.loss_epoch, ..Scene::new(key.block) };
+        }
+    }
+}
+
+/// Subscriptions. A notice may belong to an earlier subscription of its topic, so its position is checked.
+impl HubState {
+    pub(super) fn on_notice(&mut self, notice: Notice) {
+        match notice {
+            Notice::Chunk(update) => self.on_chunk(update),
+            Notice::Tiles(update) => self.on_tiles(update),
+            Notice::Freshness(freshness) => self.on_freshness(freshness),
+            Notice::Unsupported(Topic::Chunk(chunk)) => self.poll_instead(Block::of_chunk(chunk)),
+            Notice::Unsupported(Topic::Tiles(block)) => self.poll_instead(block),
+            Notice::Unsupported(Topic::Player(_)) | Notice::Player(..) => {}
         }
     }
 
-    /// Changes in these shards were lost: the scenes that show them are read again.
-    pub(super) fn on_loss(&mut self, of: impl Fn(ShardId) -> bool) {
-        self.loss_epoch.0 += 1;
-        let mut again = Vec::new();
-        for (key, scene) in self.scenes.iter_mut().filter(|(key, _)| key.level.is_none()) {
-            match &mut scene.cache {
-                Cache::Land(land) if scene.poller.is_none() && land.shard().is_none_or(&of) => {
-                    scene.min_epoch = self.loss_epoch;
-                    land.invalidate();
-                    self.dirty.insert(*key);
-                }
-                Cache::Tiles(tiles) => {
-                    scene.min_epoch = self.loss_epoch;
-                    tiles.invalidate();
-                    again.push(*key);
-                }
-                Cache::Land(_) => {}
+    fn on_chunk(&mut self, ChunkUpdate { chunk, since, fields, cheers, receipt }: ChunkUpdate) {
+        let key = SceneKey::streamed(Block::of_chunk(chunk));
+        let Some(scene) = self.scenes.get_mut(&key) else { return };
+        let Cache::Land(land) = &mut scene.cache else { return };
+        if !land.is_complete_to(since) {
+            // If it is the current subscription that does not fit the cache, none of its later updates would.
+            let resume = |position| StreamChange::Subscribe(Topic::Chunk(chunk), Some(position));
+            return self.stream_changes.extend(land.position().map(resume));
+        }
+
+        (scene.source, scene.poller) = (Source::Stream, None);
+        if scene.cheers.raise(&cheers) {
+            self.dirty.insert(key);
+        }
+
+        if land.is_moved_to(receipt.shard) {
+            land.read(receipt, &fields.unpack());
+            self.outdate_reads(key);
+        } else {
+            self.add_changes(key, receipt, fields.unpack());
+        }
+    }
+
+    fn on_tiles(&mut self, TilesUpdate { block, is_whole, cells, proven }: TilesUpdate) {
+        let key = SceneKey::streamed(block);
+        let Some(scene) = self.scenes.get_mut(&key).filter(|scene| scene.source != Source::None) else { return };
+        scene.source = Source::Stream;
+        self.set_tiles(key, is_whole, cells, proven.map(|at| self.clock.instant(at)));
+    }
+
+    fn on_freshness(&mut self, Freshness { chunks, blocks }: Freshness) {
+        for (chunk, position, at) in chunks {
+            if let Some(Scene { cache: Cache::Land(land), proven, .. }) =
+                self.scenes.get_mut(&SceneKey::streamed(Block::of_chunk(chunk)))
+                && land.is_complete_to(position)
+            {
+                *proven = (*proven).max(Some(self.clock.instant(at)));
             }
         }
-        for key in again {
-            self.read(key);
+        for (block, at) in blocks {
+            self.scenes
+                .entry(SceneKey::streamed(block))
+                .and_modify(|scene| scene.proven = Some(self.clock.instant(at)));
         }
+
+        self.last_round = Some(self.ticks);
+        self.send_freshness();
+    }
+
+    /// Polls a block until its subscription has an update.
+    fn poll_instead(&mut self, block: Block) {
+        let key = SceneKey::streamed(block);
+        let Some(scene) = self.scenes.get_mut(&key).filter(|scene| scene.source == Source::Stream) else { return };
+        scene.source = Source::Polling;
+        match &scene.cache {
+            Cache::Land(land) => {
+                scene.poller = land.position().map(|(shard, slot)| Poller(self.fetcher.long_poll(key, shard, slot)));
+            }
+            Cache::Tiles(_) => self.read(key),
+        }
+    }
+}
+
+/// Changes, from either source.
+impl HubState {
+    fn add_changes(&mut self, key: SceneKey, receipt: Receipt, fields: Vec<FieldView>) {
+        let Some(Scene { cache: Cache::Land(land), .. }) = self.scenes.get_mut(&key) else { return };
+        if land.is_complete_to((receipt.shard, receipt.slot)) {
+            return;
+        }
+
+        if !fields.is_empty() {
+            self.oldest_unsent.get_or_insert_with(Instant::now);
+            self.dirty.insert(key);
+        }
+        land.changed(receipt, fields);
+    }
+
+    fn set_tiles(&mut self, key: SceneKey, is_whole: bool, cells: Vec<(u16, Census)>, proven: Option<Instant>) {
+        let Some(scene) = self.scenes.get_mut(&key) else { return };
+        scene.proven = proven;
+        let bound_ms = scene.bound_ms(Instant::now());
+        let Cache::Tiles(tiles) = &mut scene.cache else { return };
+
+        tiles.set(is_whole, cells, bound_ms);
+        self.dirty.insert(key);
+        self.wake_waiting(key);
     }
 }

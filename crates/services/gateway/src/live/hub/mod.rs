@@ -1,34 +1,35 @@
 //! The hub: one task that tracks what each viewer sees, and fans changes out to the viewers.
 //!
-//! A *scene* is a block at a read level, with its cache and its viewers. Local replicas push the changes in a scene if they can. Otherwise
-//! a chunk is long-polled, and a zoomed-out block is recounted periodically. Each viewer has a cursor in each of its blocks.
+//! A *scene* is a block at a read level, with its cache and its viewers. A chunk is read once, and then subscribed from the
+//! slot of that read. Each viewer has a cursor in each of its blocks.
 
 mod delivery;
 mod ingest;
 mod maintenance;
+mod scene;
 #[cfg(test)]
 mod tests;
 
-use super::chunk_cache::{self, ChunkCache};
-use super::fetcher::{Fetched, Fetcher, Subscription};
+use super::fetcher::{Fetched, Fetcher};
 use super::ids::{LossEpoch, SceneKey, ViewerId};
 use super::mailbox::Mailbox;
-use super::tap::{TapEvent, TapRequest};
-use super::tile_cache::TileCache;
 use crate::access::rate_limits::RateLimit;
 use crate::cluster::link::Link;
 use crate::meters::Meters;
 use crate::protocol::messages::Have;
+use api_json::TilesAnswer;
+use client::{LandStream, StreamClock};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
+use scene::{Cache, Scene, Source};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::task::AbortHandle;
 use tokio::time::{MissedTickBehavior, interval, sleep_until};
-use wire::{Level, Receipt};
+use wire::Level;
+use wire::stream::{Position, Topic};
 use world::Block;
 
 const MAX_QUEUED_MESSAGES: usize = 4_096;
@@ -38,7 +39,7 @@ const MAX_QUEUED_FETCHES: usize = 1_024;
 const COALESCE_WINDOW: Duration = Duration::from_millis(33);
 const TICK: Duration = Duration::from_millis(250);
 const FRESHNESS_TICKS: u64 = 4;
-/// Ticks between two recounts of a block that spans remote shards.
+/// Ticks between two recounts of a block that is polled.
 const RECOUNT_TICKS: u64 = 4;
 /// How long a scene without viewers is kept, in case one scrolls back.
 const IDLE_SCENE_TICKS: u64 = 40;
@@ -47,15 +48,14 @@ const MAX_SCENES: usize = 65_536;
 /// How many bytes of encoded blocks may be cached.
 const MAX_ENCODED_BYTES: usize = 64 << 20;
 const MAX_FIELD_HISTORY: usize = 262_144;
-/// The most changes of owner in all histories together; each takes 24 bytes.
-const MAX_OWNER_HISTORY: usize = 1 << 20;
 /// The rate limit for changing a view. Each new block costs one, and each view costs one plus a sixteenth of its blocks.
 const NEW_BLOCKS_PER_S: u32 = 512;
 /// How long a viewer whose session is ahead waits for this node to catch up.
 const CATCH_UP_TICKS: u64 = 12;
 const MAX_SESSION_SHARDS: usize = 4_096;
-/// How often a read is retried if a remote node answered despite a local replica, or if it lacks dropped changes.
-const MAX_RETRIES: u32 = 3;
+/// How often, and how long, a request over HTTP looks for the counts of a block that nobody has watched.
+const TILES_INTERVAL: Duration = Duration::from_millis(20);
+const TILES_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Consistency {
@@ -88,7 +88,12 @@ pub enum ViewError {
 }
 
 enum HubMessage {
-    Join(ViewerId, Arc<Mailbox>),
+    Join {
+        id: ViewerId,
+        mailbox: Arc<Mailbox>,
+        follows_cheers: bool,
+    },
+    Tiles(Block, oneshot::Sender<Result<Option<TilesAnswer>, ViewError>>),
     Look {
         viewer: ViewerId,
         consistency: Consistency,
@@ -106,25 +111,37 @@ pub struct Hub(mpsc::Sender<HubMessage>);
 
 impl Hub {
     /// Starts a hub for a node; it ends when its last handle is dropped.
-    pub fn spawn(
-        node: NodeId,
-        link: Link,
-        (tap_requests, events): (mpsc::Sender<TapRequest>, mpsc::Receiver<TapEvent>),
-        recoveries: watch::Receiver<u32>,
-        meters: Meters,
-    ) -> Self {
+    pub fn spawn(node: NodeId, link: Link, slow_link: Link, recoveries: watch::Receiver<u32>, meters: Meters) -> Self {
         let (sender, messages) = mpsc::channel(MAX_QUEUED_MESSAGES);
         let (fetched_tx, fetched) = mpsc::channel(MAX_QUEUED_FETCHES);
-        let state = HubState::new(node, Fetcher { link, tap_requests, fetched: fetched_tx }, meters);
         // Boxed, so that tokio does not instantiate it several times, which saves build time.
-        let work: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(state.run(messages, fetched, events, recoveries));
+        let work: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(async move {
+            let Some(stream) = link.client().await.map(|client| client.land_stream()) else { return };
+            let state = HubState::new(node, Fetcher { link, slow_link, fetched: fetched_tx }, stream.clock(), meters);
+            state.run(stream, messages, fetched, recoveries).await;
+        });
         tokio::spawn(work);
         Self(sender)
     }
 
     /// Adds a viewer, which sees nothing yet.
-    pub async fn join(&self, viewer: ViewerId, mailbox: Arc<Mailbox>) {
-        self.send(HubMessage::Join(viewer, mailbox)).await;
+    pub async fn join(&self, id: ViewerId, mailbox: Arc<Mailbox>, follows_cheers: bool) {
+        self.send(HubMessage::Join { id, mailbox, follows_cheers }).await;
+    }
+
+    /// The counts of a zoomed-out block; `None` if they do not arrive in time.
+    pub async fn tiles(&self, block: Block) -> Result<Option<TilesAnswer>, ViewError> {
+        let began = Instant::now();
+        loop {
+            let (done, tiles) = oneshot::channel();
+            self.send(HubMessage::Tiles(block, done)).await;
+            match tiles.await {
+                Ok(Ok(None)) if began.elapsed() < TILES_TIMEOUT => {
+                    tokio::time::sleep(TILES_INTERVAL.max(began.elapsed() / 4)).await;
+                }
+                result => return result.unwrap_or(Ok(None)),
+            }
+        }
     }
 
     /// Sets the viewer's blocks: it sees these from now on, and no others. Blocks that it holds from before are brought up to date.
@@ -163,7 +180,7 @@ impl Hub {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Cursor {
     /// A position in a chunk.
-    Land(chunk_cache::Position),
+    Land(Position),
     /// A version of a zoomed-out block.
     Tiles(u64),
 }
@@ -174,6 +191,8 @@ struct Viewer {
     consistency: Consistency,
     /// The blocks in view, each with its cursor.
     view: BTreeMap<Block, Option<Cursor>>,
+    /// The version of the cheers that it has of each block; `None` if it does not follow cheers.
+    cheers: Option<BTreeMap<Block, u64>>,
     /// Whether its mailbox is full; the blocks in `behind` have more for it.
     full: bool,
     behind: BTreeSet<Block>,
@@ -199,36 +218,10 @@ impl Viewer {
     }
 }
 
-enum Cache {
-    Land(ChunkCache),
-    Tiles(TileCache),
-}
-
-struct Scene {
-    cache: Cache,
-    viewers: BTreeSet<ViewerId>,
-    /// Viewers that wait for a read of the scene.
-    waiting: BTreeSet<ViewerId>,
-    reading: bool,
-    /// Reads in flight. The scene is kept until they end, because one may be about to subscribe to it.
-    in_flight: u32,
-    /// Set if the node's own replicas report the changes in it.
-    subscription: Option<Subscription>,
-    /// Consecutive reads whose result was unusable.
-    retries: u32,
-    /// The tick since which a viewer waits, if any does.
-    waiting_since: Option<u64>,
-    /// Set when the local replica has been behind a viewer's session for too long.
-    read_from_leader: bool,
-    /// Results of queries from earlier epochs may lack changes.
-    min_epoch: LossEpoch,
-    poller: Option<AbortHandle>,
-    /// Whether parts of it must be read again from time to time.
-    recount: bool,
-    /// When the last read or long poll returned.
-    last_fetched: Instant,
-    /// The tick since which it has no viewers.
-    idle_since: Option<u64>,
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum StreamChange {
+    Subscribe(Topic, Option<Position>),
+    Unsubscribe(Topic),
 }
 
 struct HubState {
@@ -238,21 +231,24 @@ struct HubState {
     max_scenes: usize,
     viewers: HashMap<ViewerId, Viewer>,
     scenes: HashMap<SceneKey, Scene>,
-    /// The shards of which this node has a replica, and how fresh each replica is.
-    local: BTreeMap<ShardId, Receipt>,
+    /// What the event loop has yet to pass to the stream.
+    stream_changes: Vec<StreamChange>,
+    clock: StreamClock,
+    /// The tick of the stream's last report on freshness.
+    last_round: Option<u64>,
     /// Scenes with changes that are not delivered yet.
     dirty: BTreeSet<SceneKey>,
     /// Scenes to read again at the next tick.
     retry: BTreeSet<SceneKey>,
     loss_epoch: LossEpoch,
-    /// When the oldest undelivered change was applied.
+    /// When the oldest undelivered change arrived.
     oldest_unsent: Option<Instant>,
     flushed: Instant,
     ticks: u64,
 }
 
 impl HubState {
-    fn new(node: NodeId, fetcher: Fetcher, meters: Meters) -> Self {
+    fn new(node: NodeId, fetcher: Fetcher, clock: StreamClock, meters: Meters) -> Self {
         Self {
             node,
             fetcher,
@@ -260,7 +256,9 @@ impl HubState {
             max_scenes: MAX_SCENES,
             viewers: HashMap::new(),
             scenes: HashMap::new(),
-            local: BTreeMap::new(),
+            stream_changes: Vec::new(),
+            clock,
+            last_round: None,
             dirty: BTreeSet::new(),
             retry: BTreeSet::new(),
             loss_epoch: LossEpoch::default(),
@@ -272,9 +270,9 @@ impl HubState {
 
     async fn run(
         mut self,
+        mut stream: LandStream,
         mut messages: mpsc::Receiver<HubMessage>,
         mut fetched: mpsc::Receiver<Fetched>,
-        mut events: mpsc::Receiver<TapEvent>,
         mut recoveries: watch::Receiver<u32>,
     ) {
         let mut tick = interval(TICK);
@@ -283,17 +281,21 @@ impl HubState {
             let due = self.flushed + COALESCE_WINDOW;
             tokio::select! {
                 message = messages.recv() => match message {
-                    Some(message) => self.on_message(message).await,
+                    Some(message) => self.on_message(message),
                     None => break,
                 },
                 Some(fetched) = fetched.recv() => self.on_fetched(fetched),
-                news = events.recv() => match news {
-                    Some(news) => self.on_tap_event(news),
-                    None => break,
-                },
-                Ok(()) = recoveries.changed() => self.on_recovery().await,
-                _ = tick.tick() => self.tick().await,
+                Some(notice) = stream.next() => self.on_notice(notice),
+                Ok(()) = recoveries.changed() => self.on_recovery(),
+                _ = tick.tick() => self.tick(),
                 () = sleep_until(due.into()), if !self.dirty.is_empty() => {}
+            }
+
+            for change in self.stream_changes.drain(..) {
+                match change {
+                    StreamChange::Subscribe(topic, seen) => stream.subscribe(topic, seen),
+                    StreamChange::Unsubscribe(topic) => stream.unsubscribe(topic),
+                }
             }
             if !self.dirty.is_empty() && self.flushed.elapsed() >= COALESCE_WINDOW {
                 self.flush();
@@ -302,9 +304,6 @@ impl HubState {
         }
         for viewer in self.viewers.values() {
             viewer.mailbox.close();
-        }
-        for poller in self.scenes.values().filter_map(|scene| scene.poller.as_ref()) {
-            poller.abort();
         }
     }
 
@@ -326,7 +325,7 @@ impl HubState {
         self.flushed = Instant::now();
     }
 
-    async fn tick(&mut self) {
+    fn tick(&mut self) {
         self.ticks += 1;
         for key in std::mem::take(&mut self.retry) {
             self.escalate(key);
@@ -336,19 +335,21 @@ impl HubState {
             let due: Vec<SceneKey> = self
                 .scenes
                 .iter()
-                .filter(|(_, scene)| scene.recount && !scene.viewers.is_empty())
+                .filter(|(_, scene)| scene.source == Source::Polling && matches!(scene.cache, Cache::Tiles(_)))
+                .filter(|(key, scene)| key.level.is_none() || !scene.viewers.is_empty())
                 .map(|(key, _)| *key)
                 .collect();
             for key in due {
                 self.read(key);
             }
         }
-        if self.ticks % FRESHNESS_TICKS == 1 {
-            let receipts = self.fetcher.freshness().await;
-            self.set_local_replicas(receipts);
+
+        // While there are subscriptions, viewers are told right after the heartbeats, when the bounds are lowest.
+        let has_rounds = self.last_round.is_some_and(|tick| self.ticks - tick <= FRESHNESS_TICKS + 1);
+        if !has_rounds && self.ticks % FRESHNESS_TICKS == 1 {
             self.send_freshness();
         }
-        self.evict().await;
+        self.evict();
     }
 
     /// When viewers whose sessions are ahead have waited for [`CATCH_UP_TICKS`], reads from the leader. If that fails too, gives up their
@@ -362,8 +363,6 @@ impl HubState {
             && let Some(shard) = land.shard()
         {
             if key.level.is_none() && !std::mem::replace(&mut scene.read_from_leader, true) {
-                // Accept a remote answer, and long-poll from then on.
-                scene.retries = MAX_RETRIES;
                 return;
             }
             scene.read_from_leader = false;
@@ -379,62 +378,4 @@ impl HubState {
 /// The largest of several bounds; `None` if any of them is unknown.
 fn worst(bounds: impl IntoIterator<Item = Option<u64>>) -> Option<u64> {
     bounds.into_iter().try_fold(0, |worst, bound| Some(bound?.max(worst)))
-}
-
-impl Scene {
-    fn new(block: Block) -> Self {
-        let cache = match block.as_chunk() {
-            Some(chunk) => Cache::Land(ChunkCache::new(chunk)),
-            None => Cache::Tiles(TileCache::new(block)),
-        };
-        Self {
-            cache,
-            viewers: BTreeSet::new(),
-            waiting: BTreeSet::new(),
-            reading: false,
-            in_flight: 0,
-            subscription: None,
-            retries: 0,
-            waiting_since: None,
-            read_from_leader: false,
-            min_epoch: LossEpoch::default(),
-            poller: None,
-            recount: false,
-            last_fetched: Instant::now(),
-            idle_since: None,
-        }
-    }
-
-    /// The subscription that a read of the scene `key` must wait for. A scene at a strong or bounded level has none.
-    fn subscribe(&mut self, key: SceneKey) -> Option<Subscription> {
-        key.level.is_none().then(|| self.subscription.get_or_insert_default().clone())
-    }
-
-    fn is_droppable(&self) -> bool {
-        self.idle_since.is_some() && self.in_flight == 0
-    }
-
-    /// Stops the long poll. The scene must be read again before it is shown.
-    fn stop_polling(&mut self) {
-        if let Some(poller) = self.poller.take() {
-            poller.abort();
-            if let Cache::Land(land) = &mut self.cache {
-                land.invalidate();
-            }
-        }
-    }
-
-    fn encoded_bytes(&self) -> usize {
-        match &self.cache {
-            Cache::Land(land) => land.encoded_bytes(),
-            Cache::Tiles(tiles) => tiles.encoded_bytes(),
-        }
-    }
-
-    fn drop_encoded(&mut self) {
-        match &mut self.cache {
-            Cache::Land(land) => land.drop_encoded(),
-            Cache::Tiles(tiles) => tiles.drop_encoded(),
-        }
-    }
 }

@@ -2,10 +2,9 @@
 
 use super::*;
 use crate::live::fetcher::Query;
-use crate::live::tap::TapRequest;
-use wire::News;
-use wire::news::Changes;
-use world::{FieldId, FieldView, Terrain, Zoom};
+use client::{ChunkUpdate, Freshness, Notice, Now, TilesUpdate};
+use wire::{CheerCounts, Receipt};
+use world::{Census, ChunkId, FieldId, FieldView, Terrain, Zoom};
 
 const NODE: NodeId = NodeId(1);
 const SHARD: ShardId = ShardId(4);
@@ -13,7 +12,6 @@ const SHARD: ShardId = ShardId(4);
 struct Harness {
     state: HubState,
     fetched: mpsc::Receiver<Fetched>,
-    tap_requests: mpsc::Receiver<TapRequest>,
     mailboxes: Vec<Arc<Mailbox>>,
 }
 
@@ -21,42 +19,36 @@ struct Harness {
 type Frame = (bool, u64, usize);
 
 impl Harness {
-    /// A hub with this many viewers, on a node with a replica of the only shard.
-    async fn with(viewers: u64) -> Self {
+    /// A hub with this many viewers.
+    fn with(viewers: u64) -> Self {
         let (fetched_tx, fetched) = mpsc::channel(MAX_QUEUED_FETCHES);
-        let (tap_requests_tx, tap_requests) = mpsc::channel(MAX_QUEUED_MESSAGES);
-        let fetcher = Fetcher { link: Link::disconnected(), tap_requests: tap_requests_tx, fetched: fetched_tx };
-        let mut state = HubState::new(NODE, fetcher, Meters::noop());
-        state.local.insert(SHARD, receipt(0));
-        let mut hub = Self { state, fetched, tap_requests, mailboxes: Vec::new() };
+        let fetcher = Fetcher { link: Link::disconnected(), slow_link: Link::disconnected(), fetched: fetched_tx };
+        let state = HubState::new(NODE, fetcher, StreamClock(Instant::now()), Meters::noop());
+        let mut hub = Self { state, fetched, mailboxes: Vec::new() };
         for id in 0..viewers {
             let mailbox = Arc::<Mailbox>::default();
-            hub.state.on_message(HubMessage::Join(ViewerId(id), mailbox.clone())).await;
+            hub.state.on_message(HubMessage::Join {
+                id: ViewerId(id),
+                mailbox: mailbox.clone(),
+                follows_cheers: id == 0,
+            });
             hub.mailboxes.push(mailbox);
         }
         hub
     }
 
-    async fn look(&mut self, viewer: u64, columns: std::ops::Range<u32>) -> Result<(), ViewError> {
+    fn look(&mut self, viewer: u64, columns: std::ops::Range<u32>) -> Result<(), ViewError> {
         let blocks = columns.map(|column| (block(column), None)).collect();
-        self.state.look(ViewerId(viewer), Consistency::Session, blocks).await
+        self.state.look(ViewerId(viewer), Consistency::Session, blocks)
     }
 
     /// The next request that the hub has made; it stays unanswered.
     async fn query(&mut self) -> SceneKey {
         loop {
-            tokio::select! {
-                biased;
-                Some(sight) = self.tap_requests.recv() => if let TapRequest::Subscribe { done, .. } = sight {
-                    let _ = done.send(());
-                },
-                Some(fetched) = self.fetched.recv() => {
-                    let (Fetched::Snapshot(query, _) | Fetched::Delta(_, query, _) | Fetched::Counted(query, _)) = fetched
-                    else {
-                        panic!("{fetched:?}")
-                    };
-                    return query.key;
-                }
+            if let Fetched::Snapshot(query, _) | Fetched::Delta(_, query, _) | Fetched::Counted(query, _) =
+                self.fetched.recv().await.unwrap()
+            {
+                return query.key;
             }
         }
     }
@@ -84,7 +76,7 @@ impl Harness {
 
     /// The request as the hub would make it now.
     fn query_for(&self, key: SceneKey) -> Query {
-        Query { key, loss_epoch: self.state.loss_epoch }
+        Query { key, loss_epoch: self.state.loss_epoch, sent: Instant::now() }
     }
 
     fn scene(&self, key: SceneKey) -> &Scene {
@@ -96,10 +88,26 @@ impl Harness {
     }
 
     fn change_in(&mut self, shard: ShardId, slot: u64, fields: Vec<FieldView>) {
-        let changes = Changes { fields, shifts: Vec::new() };
-        let news = News { shard, slot: Slot(slot), changes: Some(changes) };
-        self.state.on_tap_event(TapEvent { at: Instant::now(), news: Some(vec![news]) });
+        let Cache::Land(land) = &self.scene(key(0)).cache else { panic!() };
+        let (since, receipt) = (land.position().unwrap(), Receipt { shard, ..receipt(slot) });
+        self.push(ChunkUpdate { since, receipt, ..update(0, 0, fields) });
+    }
+
+    fn push(&mut self, update: ChunkUpdate) {
+        self.state.on_notice(Notice::Chunk(update));
         self.state.flush();
+    }
+
+    /// Every viewer has been shown the first chunk as of slot 10.
+    async fn watching(viewers: u64) -> Self {
+        let mut hub = Self::with(viewers);
+        (0..viewers).for_each(|viewer| hub.look(viewer, 0..1).unwrap());
+        hub.queries().await;
+        hub.answer(10, &fields(5, 1));
+        for viewer in 0..viewers {
+            assert_eq!(hub.taken(viewer).await, [(true, 10, 5)]);
+        }
+        hub
     }
 
     async fn taken(&mut self, viewer: u64) -> Vec<Frame> {
@@ -107,7 +115,7 @@ impl Harness {
         let taken = tokio::time::timeout(Duration::ZERO, mailbox.take()).await;
         let Ok(Some(post)) = taken else { return Vec::new() };
         if post.behind {
-            self.state.on_message(HubMessage::Drained(ViewerId(viewer))).await;
+            self.state.on_message(HubMessage::Drained(ViewerId(viewer)));
         }
         let frames = post.frames.iter().map(|frame| {
             type Raw = (u8, u32, u32, bool, (u32, String, u64, String, Option<u64>), Vec<String>, Vec<Vec<Ignored>>);
@@ -123,6 +131,20 @@ type Ignored = serde::de::IgnoredAny;
 
 fn block(column: u32) -> Block {
     Block::new(Zoom::FIELDS, column, 0).unwrap()
+}
+
+fn chunk() -> ChunkId {
+    block(0).as_chunk().unwrap()
+}
+
+fn update(since: u64, slot: u64, fields: Vec<FieldView>) -> ChunkUpdate {
+    ChunkUpdate {
+        chunk: chunk(),
+        since: (SHARD, Slot(since)),
+        fields: fields.into_iter().collect(),
+        cheers: CheerCounts::NONE,
+        receipt: receipt(slot),
+    }
 }
 
 fn key(column: u32) -> SceneKey {
@@ -150,9 +172,9 @@ fn fields(count: u32, version: u32) -> Vec<FieldView> {
 
 #[tokio::test]
 async fn a_block_is_read_once_and_its_changes_reach_all_viewers() {
-    let mut hub = Harness::with(3).await;
+    let mut hub = Harness::with(3);
     for viewer in 0..3 {
-        hub.look(viewer, 0..1).await.unwrap();
+        hub.look(viewer, 0..1).unwrap();
     }
     assert_eq!(hub.queries().await, 1);
     hub.answer(10, &fields(5, 1));
@@ -160,28 +182,25 @@ async fn a_block_is_read_once_and_its_changes_reach_all_viewers() {
     for viewer in 0..3 {
         assert_eq!(hub.taken(viewer).await, [(true, 10, 5), (false, 11, 2)]);
     }
-    hub.look(2, 7..8).await.unwrap();
+    hub.look(2, 7..8).unwrap();
     hub.change(12, fields(1, 3));
     assert_eq!(hub.taken(1).await, [(false, 12, 1)]);
     assert_eq!(hub.taken(2).await, [], "it sees something else now");
 }
 
 #[tokio::test]
-async fn changes_during_a_read_are_delivered_after_it() {
-    let mut hub = Harness::with(1).await;
-    hub.look(0, 0..1).await.unwrap();
-    assert_eq!(hub.queries().await, 1);
-    hub.change(11, fields(1, 2));
-    assert_eq!(hub.taken(0).await, [], "there is no snapshot yet");
-    hub.answer(10, &fields(5, 1));
-    assert_eq!(hub.taken(0).await, [(true, 10, 5), (false, 11, 1)]);
+async fn a_chunk_is_subscribed_once_from_the_slot_of_its_read() {
+    let mut hub = Harness::watching(2).await;
+    hub.state.read(key(0));
+    hub.answer(12, &fields(5, 2));
+    assert_eq!(hub.state.stream_changes, [StreamChange::Subscribe(Topic::Chunk(chunk()), Some((SHARD, Slot(10))))]);
 }
 
 #[tokio::test]
 async fn a_slow_viewer_gets_one_delta_or_else_a_snapshot() {
-    let mut hub = Harness::with(2).await;
-    hub.look(0, 0..1).await.unwrap();
-    hub.look(1, 0..1).await.unwrap();
+    let mut hub = Harness::with(2);
+    hub.look(0, 0..1).unwrap();
+    hub.look(1, 0..1).unwrap();
     hub.queries().await;
     hub.answer(10, &fields(4_096, 1));
     assert_eq!(hub.taken(1).await, [(true, 10, 4_096)]);
@@ -208,26 +227,28 @@ async fn a_slow_viewer_gets_one_delta_or_else_a_snapshot() {
 }
 
 #[tokio::test]
-async fn lost_changes_cause_a_new_read() {
-    let mut hub = Harness::with(1).await;
-    hub.look(0, 0..1).await.unwrap();
-    hub.queries().await;
-    hub.answer(10, &fields(5, 1));
-    hub.taken(0).await;
-    hub.state.on_tap_event(TapEvent { at: Instant::now(), news: None });
-    hub.state.flush();
-    assert_eq!((hub.taken(0).await, hub.queries().await), (vec![], 1));
-    hub.answer(15, &fields(6, 2));
-    assert_eq!(hub.taken(0).await, [(true, 15, 6)]);
+async fn notices_of_an_earlier_subscription_that_would_leave_a_gap_are_ignored() {
+    let mut hub = Harness::watching(1).await;
+    let vouch = |hub: &mut Harness, slot| {
+        let chunks = vec![(chunk(), (SHARD, Slot(slot)), Now(3_600_000_000))];
+        hub.state.on_notice(Notice::Freshness(Freshness { chunks, blocks: Vec::new() }));
+        hub.scene(key(0)).bound_ms(Instant::now()) == Some(0)
+    };
+
+    hub.push(update(11, 12, fields(1, 3)));
+    assert_eq!((hub.taken(0).await, vouch(&mut hub, 12)), (vec![], false));
+    assert_eq!(hub.state.stream_changes[1], hub.state.stream_changes[0], "it subscribes again");
+    hub.push(update(10, 12, fields(2, 3)));
+    assert_eq!((hub.taken(0).await, vouch(&mut hub, 12)), (vec![(false, 12, 2)], true));
 }
 
 #[tokio::test]
 async fn a_viewer_whose_session_is_ahead_waits_for_a_bounded_time() {
     // The leader of the land answers, or does not.
     for (leads, shown_then) in [(true, (true, 12, 5)), (false, (true, 10, 5))] {
-        let mut hub = Harness::with(1).await;
-        hub.state.on_message(HubMessage::Seen(ViewerId(0), SHARD, Slot(12))).await;
-        hub.look(0, 0..1).await.unwrap();
+        let mut hub = Harness::with(1);
+        hub.state.on_message(HubMessage::Seen(ViewerId(0), SHARD, Slot(12)));
+        hub.look(0, 0..1).unwrap();
         hub.queries().await;
         hub.answer(10, &fields(5, 1));
         assert_eq!(hub.taken(0).await, [], "this node is behind");
@@ -257,95 +278,71 @@ async fn a_viewer_whose_session_is_ahead_waits_for_a_bounded_time() {
         };
         assert_eq!((shown, ticks), (vec![shown_then], CATCH_UP_TICKS + u64::from(!leads)));
         let scene = hub.scene(key(0));
-        assert_eq!((scene.waiting_since, scene.read_from_leader, scene.poller.is_some()), (None, false, leads));
+        assert_eq!((scene.waiting_since, scene.read_from_leader), (None, false));
     }
 }
 
 #[tokio::test]
-async fn a_read_from_before_a_loss_is_repeated() {
-    let mut hub = Harness::with(1).await;
-    hub.look(0, 0..1).await.unwrap();
-    assert_eq!(hub.queries().await, 1);
-    let before = hub.query_for(key(0));
-    // The change at slot 101 is lost before an answer arrives that knows only slot 100.
-    hub.state.on_tap_event(TapEvent { at: Instant::now(), news: None });
-    hub.answered(before, receipt(100), &fields(5, 1));
-    assert_eq!((hub.taken(0).await, hub.queries().await), (vec![], 1));
-    hub.answer(101, &fields(5, 2));
-    assert_eq!(hub.taken(0).await, [(true, 101, 5)]);
-    // The same goes for changes since the viewer saw the chunk elsewhere.
-    hub.look(0, 0..0).await.unwrap();
-    hub.state.scenes.get_mut(&key(0)).unwrap().drop_encoded();
-    let have = Have(0, 0, SHARD.0, 99);
-    hub.state.look(ViewerId(0), Consistency::Session, vec![(block(0), Some(have))]).await.unwrap();
-    assert_eq!(hub.queries().await, 1);
-    let before = hub.query_for(key(0));
-    hub.state.on_tap_event(TapEvent { at: Instant::now(), news: None });
-    hub.state.on_fetched(Fetched::Delta(ViewerId(0), before, Ok((receipt(101), Vec::new()))));
-    assert_eq!((hub.taken(0).await, hub.queries().await), (vec![], 1));
+async fn only_followers_get_cheers_and_only_the_counts_that_have_grown() {
+    let mut hub = Harness::watching(2).await;
+    for (counts, expected) in [([2, 1], vec![(0, 2), (1, 1)]), ([1, 3], vec![(1, 3)])] {
+        let cheers = fields(2, 1).iter().map(|view| view.field).zip(counts).collect();
+        hub.push(ChunkUpdate { cheers, ..update(10, 10, Vec::new()) });
+
+        assert_eq!(hub.mailboxes[0].take().await.unwrap().frames, [crate::live::frames::cheers(chunk(), expected)]);
+        assert_eq!(hub.taken(1).await, []);
+    }
 }
 
 #[tokio::test]
-async fn a_chunk_whose_replica_leaves_is_read_again_and_polled() {
-    let mut hub = Harness::with(1).await;
-    hub.look(0, 0..1).await.unwrap();
-    hub.queries().await;
-    hub.answer(10, &fields(5, 1));
-    hub.taken(0).await;
-    assert!(hub.scene(key(0)).poller.is_none(), "the local replica pushes changes");
-    hub.state.set_local_replicas(vec![receipt(10)]);
-    hub.state.flush();
-    assert_eq!(hub.queries().await, 0);
-    hub.state.set_local_replicas(Vec::new());
-    hub.state.flush();
-    assert_eq!(hub.queries().await, 1);
-    hub.answered(hub.query_for(key(0)), Receipt { node: NodeId(2), ..receipt(12) }, &fields(6, 2));
-    assert!(hub.scene(key(0)).poller.is_some());
-    hub.state.flush();
-    assert_eq!(hub.taken(0).await, [(true, 12, 6)]);
-    let moved = Fetched::Polled(key(0), Receipt { node: NodeId(2), ..receipt(13) }, fields(1, 3));
-    hub.state.on_fetched(moved);
+async fn a_chunk_on_older_nodes_is_polled_until_its_subscription_has_an_update() {
+    let mut hub = Harness::watching(1).await;
+    hub.state.on_notice(Notice::Unsupported(Topic::Chunk(chunk())));
+    hub.state.on_fetched(Fetched::Polled(key(0), receipt(13), fields(1, 3)));
     hub.state.flush();
     assert_eq!(hub.taken(0).await, [(false, 13, 1)]);
+
+    hub.push(update(10, 12, fields(1, 2)));
+    hub.push(update(12, 14, fields(2, 3)));
+    assert_eq!((hub.taken(0).await, hub.scene(key(0)).poller.is_none()), (vec![(false, 14, 2)], true));
 }
 
 #[tokio::test]
 async fn land_whose_shard_was_merged_into_one_with_lower_slots_goes_on_being_shown() {
-    let mut hub = Harness::with(2).await;
+    let mut hub = Harness::with(2);
     let whole = ShardId(3);
-    hub.state.local.insert(whole, Receipt { shard: whole, ..receipt(0) });
     let have = Have(0, 0, SHARD.0, 100_000);
-    hub.look(0, 0..1).await.unwrap();
+    hub.look(0, 0..1).unwrap();
     hub.queries().await;
     hub.answer(100_000, &fields(5, 1));
     hub.taken(0).await;
     // This read was asked for before the merge.
     hub.state.read(key(0));
     let before = hub.query_for(key(0));
-    hub.change_in(whole, 501, fields(1, 2));
+    hub.change_in(whole, 501, fields(5, 2));
     assert_eq!(hub.queries().await, 1);
     hub.answered(before, receipt(100_000), &fields(5, 1));
-    assert_eq!((hub.taken(0).await, hub.queries().await), (vec![], 1), "it may be older than the change");
-    hub.answered(hub.query_for(key(0)), Receipt { shard: whole, ..receipt(501) }, &fields(5, 2));
     hub.change_in(whole, 502, fields(1, 3));
     assert_eq!(hub.taken(0).await, [(true, 501, 5), (false, 502, 1)]);
     // So does a viewer that comes with what it was shown elsewhere before the merge.
-    hub.state.look(ViewerId(1), Consistency::Session, vec![(block(0), Some(have))]).await.unwrap();
+    hub.state.look(ViewerId(1), Consistency::Session, vec![(block(0), Some(have))]).unwrap();
     assert_eq!(hub.taken(1).await, [(true, 501, 5), (false, 502, 1)]);
 }
 
 #[tokio::test]
 async fn a_polled_chunk_is_read_again_when_it_moves_to_another_shard() {
-    let mut hub = Harness::with(1).await;
-    hub.look(0, 0..1).await.unwrap();
+    let mut hub = Harness::with(1);
+    hub.look(0, 0..1).unwrap();
     hub.queries().await;
     let remote = |shard, slot| Receipt { shard: ShardId(shard), node: NodeId(2), ..receipt(slot) };
     hub.answered(hub.query_for(key(0)), remote(9, 100_000), &fields(5, 1));
+    hub.state.on_notice(Notice::Unsupported(Topic::Chunk(chunk())));
     assert_eq!(hub.taken(0).await, [(true, 100_000, 5)]);
     hub.state.on_fetched(Fetched::Polled(key(0), remote(8, 501), fields(5, 2)));
     hub.state.flush();
     assert_eq!((hub.taken(0).await, hub.queries().await), (vec![], 1));
     hub.answered(hub.query_for(key(0)), remote(8, 501), &fields(5, 2));
+    hub.state.on_notice(Notice::Unsupported(Topic::Chunk(chunk())));
     hub.state.on_fetched(Fetched::Polled(key(0), remote(8, 502), fields(1, 3)));
     hub.state.flush();
     assert_eq!(hub.taken(0).await, [(true, 501, 5), (false, 502, 1)]);
@@ -353,23 +350,23 @@ async fn a_polled_chunk_is_read_again_when_it_moves_to_another_shard() {
 
 #[tokio::test]
 async fn an_idle_scene_is_not_polled_and_is_read_again_when_a_viewer_returns() {
-    let mut hub = Harness::with(1).await;
+    let mut hub = Harness::with(1);
     let strong = SceneKey { block: block(0), level: Some(Level::Strong) };
     let look = |blocks: Vec<u32>| blocks.into_iter().map(|column| (block(column), None)).collect::<Vec<_>>();
     let consistency = Consistency::At(Level::Strong);
-    hub.state.look(ViewerId(0), consistency, look(vec![0])).await.unwrap();
+    hub.state.look(ViewerId(0), consistency, look(vec![0])).unwrap();
     hub.queries().await;
     hub.answered(hub.query_for(strong), receipt(10), &fields(5, 1));
     assert!(hub.scene(strong).poller.is_some());
     assert_eq!(hub.taken(0).await, [(true, 10, 5)]);
-    hub.state.look(ViewerId(0), consistency, look(vec![1])).await.unwrap();
+    hub.state.look(ViewerId(0), consistency, look(vec![1])).unwrap();
     assert!(hub.scene(strong).poller.is_none());
     hub.queries().await;
     // A late answer does not start following the scene again.
     hub.state.scenes.get_mut(&strong).unwrap().in_flight += 1;
     hub.answered(hub.query_for(strong), receipt(11), &fields(5, 1));
     assert!(hub.scene(strong).poller.is_none());
-    hub.state.look(ViewerId(0), consistency, look(vec![0, 1])).await.unwrap();
+    hub.state.look(ViewerId(0), consistency, look(vec![0, 1])).unwrap();
     assert_eq!(hub.query().await, strong);
     hub.answered(hub.query_for(strong), receipt(12), &fields(5, 2));
     assert!(hub.scene(strong).poller.is_some());
@@ -378,8 +375,8 @@ async fn an_idle_scene_is_not_polled_and_is_read_again_when_a_viewer_returns() {
 
 #[tokio::test]
 async fn a_viewer_with_a_full_mailbox_gets_no_freshness_report() {
-    let mut hub = Harness::with(1).await;
-    hub.look(0, 0..2).await.unwrap();
+    let mut hub = Harness::with(1);
+    hub.look(0, 0..2).unwrap();
     hub.queries().await;
     let remote = |bound_ms| Receipt { shard: ShardId(9), node: NodeId(2), bound_ms, ..receipt(10) };
     for (column, bound_ms) in [(0, Some(40)), (1, Some(9_000))] {
@@ -398,25 +395,25 @@ async fn a_viewer_with_a_full_mailbox_gets_no_freshness_report() {
 
 #[tokio::test]
 async fn a_block_without_an_answer_is_of_unknown_age_and_one_with_an_answer_is_not() {
-    let mut hub = Harness::with(1).await;
-    hub.look(0, 0..2).await.unwrap();
+    let mut hub = Harness::with(1);
+    hub.look(0, 0..2).unwrap();
     hub.queries().await;
     hub.answer(10, &fields(5, 1));
     let bounds = |hub: &Harness| {
         let receipts = hub.state.freshness(ViewerId(0), &hub.state.viewers[&ViewerId(0)]);
-        receipts.into_iter().map(|receipt| (receipt.0, receipt.4)).collect::<Vec<_>>()
+        receipts.into_iter().map(|receipt| (receipt.0, receipt.4.is_some())).collect::<Vec<_>>()
     };
-    assert_eq!(bounds(&hub), [(SHARD.0, Some(1))], "the other was asked for just now");
+    assert_eq!(bounds(&hub), [(SHARD.0, true)], "the other was asked for just now");
     hub.state.ticks += FRESHNESS_TICKS;
-    assert_eq!(bounds(&hub), [(SHARD.0, Some(1)), (crate::protocol::messages::ALL_SHARDS, None)]);
-    hub.look(0, 0..1).await.unwrap();
-    assert_eq!(bounds(&hub), [(SHARD.0, Some(1))]);
+    assert_eq!(bounds(&hub), [(SHARD.0, true), (crate::protocol::messages::ALL_SHARDS, false)]);
+    hub.look(0, 0..1).unwrap();
+    assert_eq!(bounds(&hub), [(SHARD.0, true)]);
 }
 
 #[tokio::test]
 async fn a_viewer_above_its_rate_limit_keeps_its_old_view() {
-    let mut hub = Harness::with(1).await;
-    hub.look(0, 0..1).await.unwrap();
+    let mut hub = Harness::with(1);
+    hub.look(0, 0..1).unwrap();
     hub.queries().await;
     hub.answer(10, &fields(5, 1));
     hub.taken(0).await;
@@ -425,7 +422,7 @@ async fn a_viewer_above_its_rate_limit_keeps_its_old_view() {
         let mut look = (column..column + 100).collect::<Vec<_>>();
         look.push(0);
         let blocks = look.into_iter().map(|column| (block(column), None)).collect();
-        match hub.state.look(ViewerId(0), Consistency::Session, blocks).await {
+        match hub.state.look(ViewerId(0), Consistency::Session, blocks) {
             Ok(()) => column += 100,
             Err(ViewError::TooFast { retry_after_ms }) => break retry_after_ms,
             Err(other) => panic!("{other}"),
@@ -438,49 +435,47 @@ async fn a_viewer_above_its_rate_limit_keeps_its_old_view() {
 
 #[tokio::test]
 async fn only_idle_scenes_are_evicted_for_new_ones() {
-    let mut hub = Harness::with(3).await;
+    let mut hub = Harness::with(3);
     hub.state.max_scenes = 20;
-    hub.look(0, 0..10).await.unwrap();
-    hub.look(1, 10..20).await.unwrap();
-    assert_eq!(hub.look(2, 100..101).await, Err(ViewError::TooMuch), "all of it is seen");
-    hub.look(1, 10..12).await.unwrap();
-    assert_eq!(hub.look(2, 100..101).await, Err(ViewError::TooMuch), "they have been asked for, and no answer came");
+    hub.look(0, 0..10).unwrap();
+    hub.look(1, 10..20).unwrap();
+    assert_eq!(hub.look(2, 100..101), Err(ViewError::TooMuch), "all of it is seen");
+    hub.look(1, 10..12).unwrap();
+    assert_eq!(hub.look(2, 100..101), Err(ViewError::TooMuch), "they have been asked for, and no answer came");
     assert_eq!(hub.queries().await, 20);
     for column in 0..20 {
         hub.failed(key(column));
+        hub.state.scenes.get_mut(&key(column)).unwrap().source = Source::Stream;
     }
-    hub.look(2, 100..104).await.unwrap();
+    hub.look(2, 100..104).unwrap();
     let kept: Vec<bool> = (0..20).map(|column| hub.state.scenes.contains_key(&key(column))).collect();
     assert_eq!((&kept[..12], hub.state.scenes.len()), (&[true; 12][..], 20), "{kept:?}");
-    let mut away = 0;
-    while let Ok(sight) = hub.tap_requests.try_recv() {
-        away += usize::from(matches!(sight, TapRequest::Unsubscribe(_)));
-    }
+    let away = hub.state.stream_changes.iter().filter(|change| matches!(change, StreamChange::Unsubscribe(_))).count();
     assert_eq!(away, 4, "evicted scenes are unsubscribed");
 }
 
 #[tokio::test]
 async fn an_idle_scene_expires() {
-    let mut hub = Harness::with(1).await;
-    hub.look(0, 0..2).await.unwrap();
+    let mut hub = Harness::with(1);
+    hub.look(0, 0..2).unwrap();
     assert_eq!(hub.queries().await, 2);
     for column in 0..2 {
         hub.failed(key(column));
     }
-    hub.look(0, 0..1).await.unwrap();
+    hub.look(0, 0..1).unwrap();
     hub.state.ticks += IDLE_SCENE_TICKS - 1;
-    hub.state.evict().await;
+    hub.state.evict();
     assert_eq!(hub.state.scenes.len(), 2, "it has not expired yet");
     hub.state.ticks += 1;
-    hub.state.evict().await;
+    hub.state.evict();
     assert_eq!(hub.state.scenes.len(), 1);
 }
 
 #[tokio::test]
 async fn the_total_history_is_bounded() {
-    let mut hub = Harness::with(1).await;
+    let mut hub = Harness::with(1);
     let busy = u32::try_from(MAX_FIELD_HISTORY / 4_096 + 10).unwrap();
-    hub.look(0, 0..busy).await.unwrap();
+    hub.look(0, 0..busy).unwrap();
     for column in 0..busy {
         let Some(Scene { cache: Cache::Land(land), .. }) = hub.state.scenes.get_mut(&key(column)) else { panic!() };
         land.changed(receipt(10), fields(4_096, 1));
@@ -488,39 +483,26 @@ async fn the_total_history_is_bounded() {
     let of = |scene: &Scene| if let Cache::Land(land) = &scene.cache { land.history_len() } else { 0 };
     let history_len = |hub: &Harness| hub.state.scenes.values().map(of).sum::<usize>();
     assert!(history_len(&hub) > MAX_FIELD_HISTORY);
-    hub.state.evict().await;
+    hub.state.evict();
     assert!(history_len(&hub) <= MAX_FIELD_HISTORY);
 }
 
 #[tokio::test]
-async fn an_incomplete_count_is_retried_a_bounded_number_of_times() {
-    let mut hub = Harness::with(1).await;
-    let far = SceneKey { block: Block::new(Zoom::try_from(1).unwrap(), 0, 0).unwrap(), level: None };
-    hub.state.look(ViewerId(0), Consistency::Session, vec![(far.block, None)]).await.unwrap();
-    assert_eq!(hub.query().await, far);
-    let banner = Some(world::Banner::of(&"scrat".parse().unwrap()));
-    let come = (FieldId::new(0, 0).unwrap(), world::Shift { from: None, to: banner });
-    let changes = Changes { fields: Vec::new(), shifts: vec![come; 10] };
-    let news = News { shard: SHARD, slot: Slot(20), changes: Some(changes) };
-    hub.state.on_tap_event(TapEvent { at: Instant::now(), news: Some(vec![news]) });
-    let Some(Scene { cache: Cache::Tiles(tiles), .. }) = hub.state.scenes.get_mut(&far) else { panic!() };
-    tiles.trim_history();
-    let count = |hub: &mut Harness, slot| {
-        let mut read = client::CensusRead::default();
-        read.receipts.push(receipt(slot));
-        let query = hub.query_for(far);
-        hub.state.scenes.get_mut(&far).unwrap().in_flight = 1;
-        hub.state.on_fetched(Fetched::Counted(query, Ok(read)));
-    };
-    let known = |hub: &Harness| matches!(&hub.scene(far).cache, Cache::Tiles(tiles) if tiles.is_known());
-    for _ in 0..MAX_RETRIES {
-        count(&mut hub, 19);
-        assert!(!known(&hub) && hub.state.retry.remove(&far), "it is counted again after a pause");
+async fn tiles_are_subscribed_once_and_counted_only_on_older_nodes() {
+    let mut hub = Harness::with(2);
+    let block = Block::new(Zoom::CHUNKS, 0, 0).unwrap();
+    for viewer in 0..2 {
+        hub.state.look(ViewerId(viewer), Consistency::Session, vec![(block, None)]).unwrap();
     }
-    count(&mut hub, 19);
-    assert!(known(&hub) && hub.scene(far).recount, "it is better than nothing, and soon replaced");
-    count(&mut hub, 20);
-    assert!(!hub.scene(far).recount);
+    let cells = vec![(0, Census([1; 8]))];
+    hub.state.on_notice(Notice::Tiles(TilesUpdate { block, is_whole: true, cells: cells.clone(), proven: None }));
+    (0..RECOUNT_TICKS).for_each(|_| hub.state.tick());
+
+    assert_eq!(hub.mailboxes[1].take().await.unwrap().frames, [crate::live::frames::tiles(block, true, None, cells)]);
+    assert_eq!(hub.state.stream_changes, [StreamChange::Subscribe(Topic::Tiles(block), None)]);
+    assert_eq!(hub.queries().await, 0);
+    hub.state.on_notice(Notice::Unsupported(Topic::Tiles(block)));
+    assert_eq!(hub.queries().await, 1);
 }
 
 #[test]
@@ -528,19 +510,4 @@ fn the_worst_bound_is_the_largest_and_an_unknown_one_is_worse() {
     assert_eq!(worst([Some(3), Some(9), Some(1)]), Some(9));
     assert_eq!(worst([Some(3), None]), None);
     assert_eq!(worst([]), Some(0));
-}
-
-#[tokio::test]
-async fn no_read_of_a_scene_begins_before_its_subscription_is_in_force() {
-    let mut hub = Harness::with(2).await;
-    for viewer in 0..2 {
-        let held = vec![(block(0), Some(Have(0, 0, SHARD.0, 5)))];
-        hub.state.look(ViewerId(viewer), Consistency::Session, held).await.unwrap();
-    }
-    let Some(TapRequest::Subscribe { done, .. }) = hub.tap_requests.recv().await else { panic!("no subscription") };
-    tokio::task::yield_now().await;
-    // Without a cluster a read fails at once, so one that had begun would have its result here.
-    assert!(hub.fetched.is_empty() && hub.tap_requests.is_empty());
-    done.send(()).unwrap();
-    assert_eq!(hub.queries().await, 2);
 }

@@ -3,10 +3,11 @@
 //! | module | contents |
 //! |---|---|
 //! | `players` | registration, wallets and land holdings |
+//! | `me` | a player's state and estate, from one shard |
 //! | `progress` | level, daily orders and blocked names |
 //! | `logins` | external identities, and signing out everywhere |
 //! | `keyed`, `moderation`, `service_auth` | keyed commands; accounts and the audit log; their callers |
-//! | `fields`, `view` | reading one field, or a rectangle |
+//! | `fields`, `view`, `tiles` | reading one field, a rectangle, or a zoomed-out block |
 //! | `commands` | two routes for each verb |
 //! | `cheers` | cheering a field, and the cheers in a rectangle |
 //! | `trades` | offers between players |
@@ -25,6 +26,7 @@ mod fields;
 mod history;
 mod keyed;
 mod logins;
+mod me;
 mod moderation;
 mod openapi;
 mod players;
@@ -32,6 +34,7 @@ mod progress;
 mod responses;
 mod service_auth;
 mod session;
+mod tiles;
 mod trades;
 mod view;
 mod world;
@@ -61,6 +64,8 @@ pub fn routes(app: Arc<AppState>) -> Router {
         .route("/v1/players", post(players::enter))
         .route("/v1/players/{name}", get(players::player))
         .route("/v1/players/{name}/land", get(players::land))
+        .route("/v1/players/{name}/chunks", get(me::chunks))
+        .route("/v1/me", get(me::me))
         .route("/v1/progress", get(progress::progress))
         .route("/v1/orders/{id}/deliver", post(progress::deliver))
         .route("/v1/players/{name}/block", post(progress::block))
@@ -82,6 +87,7 @@ pub fn routes(app: Arc<AppState>) -> Router {
         .route("/v1/audit", get(moderation::audit))
         .route("/v1/fields/{x}/{y}", get(fields::field))
         .route("/v1/view", get(view::view))
+        .route("/v1/tiles/{level}/{bx}/{by}", get(tiles::tiles))
         .route("/v1/fields/{x}/{y}/cheer", post(cheers::cheer))
         .route("/v1/cheers", get(cheers::cheers))
         .route("/v1/events", get(history::events))

@@ -1,7 +1,9 @@
 //! `/openapi.json`: the OpenAPI document, generated from the handlers' annotations.
 
 use super::commands::{self, Verbs};
-use super::{admin, cheers, fields, history, keyed, logins, moderation, players, progress, trades, view, world};
+use super::{
+    admin, cheers, fields, history, keyed, logins, me, moderation, players, progress, tiles, trades, view, world,
+};
 use axum::http::header;
 use axum::response::IntoResponse;
 use std::sync::LazyLock;
@@ -34,7 +36,7 @@ use utoipa::{Modify, OpenApi};
         (name = "operators", description = "Draining, removing and evening out nodes"),
     ),
     paths(
-        players::enter, players::player, players::land,
+        players::enter, players::player, players::land, me::me, me::chunks, tiles::tiles,
         fields::field, commands::submit, commands::submit_each, view::view, world::rules, world::cluster,
         admin::list, admin::begin, admin::pause, admin::resume, admin::plan, admin::undrain, admin::why, admin::lead, admin::regions,
         admin::place, admin::consistency, admin::vitals,

@@ -23,6 +23,8 @@ use world::PlayerName;
 
 /// What a query to all shards adds to a request's cost in the rate limit.
 const FAN_OUT_COST: u32 = 4;
+/// A node sums up this many of its shards for the cost of one query.
+const SHARDS_PER_SUM: usize = 64;
 
 const CHUNKS_PER_PAGE: usize = 1_000;
 
@@ -163,7 +165,12 @@ pub async fn player(
     app.charge(peer, FAN_OUT_COST)?;
     let read_as = async |player: PlayerName| {
         let summary = |asked| client.player_summary(player.as_str(), asked);
-        session.read_with(&app, &client, client::Read::Player(player), consistency.clone(), summary).await
+        // It usually asks each node once, and each shard only if that fails.
+        app.summary_scans.admit(1).await?;
+        let read = session.read_with(&app, &client, client::Read::Player(player), consistency.clone(), summary).await;
+        app.summary_scans
+            .charge(read.as_ref().map_or(0, |read| read.receipts.len()) + client.founding_shards() / SHARDS_PER_SUM);
+        read.map_err(Problem::from)
     };
     let typed = parse_name(&name)?;
     let mut read = read_as(typed).await?;
@@ -207,11 +214,13 @@ pub async fn land(
             .await
     };
     let typed = parse_name(&name)?;
+    app.land_scans.admit(client.founding_shards()).await?;
     let mut read = read_as(typed).await;
     if read.as_ref().is_ok_and(|read| read.chunks.is_empty())
         && let Ok(Some(player)) = names::find(&client, &name).await
         && player != typed
     {
+        app.land_scans.admit(client.founding_shards()).await?;
         read = read_as(player).await;
     }
     match read {

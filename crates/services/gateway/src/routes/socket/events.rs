@@ -2,8 +2,9 @@
 //!
 //! Only a future that was woken is polled, so a message does not pay for the timers and signals that are idle.
 
+use super::follows::Messages;
 use crate::live::Delivery;
-use crate::protocol::messages::FromGateway;
+use crate::protocol::messages::{FromGateway, Pushed};
 use crate::protocol::problem::Problem;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
@@ -27,6 +28,8 @@ pub enum Event {
     Completed(Option<Box<Completion>>),
     /// Frames for the viewer; `None` if the hub has ended.
     Frames(Option<Delivery>),
+    /// A message that the client follows, and the later ones.
+    Pushed(Option<Pushed>, Messages),
     /// The client may have been silent for too long.
     IdleCheck,
     /// The client's next message is within its rate limit.
@@ -50,6 +53,11 @@ impl Events {
     /// Adds an event. It is not polled while the session waits for a slow client, so it must hold nothing that others need.
     pub fn add(&self, event: impl Future<Output = Event> + Send + 'static) {
         self.pending.push(Box::pin(event));
+    }
+
+    /// Adds the next of these messages.
+    pub fn follow(&self, messages: Messages) {
+        self.add(messages.into_future().map(|(message, rest)| Event::Pushed(message, rest)));
     }
 
     /// Fails unless `count` more requests may be in flight.

@@ -3,6 +3,7 @@
 mod command_batch;
 mod credential;
 mod events;
+mod follows;
 mod requests;
 mod seen_slots;
 mod session;

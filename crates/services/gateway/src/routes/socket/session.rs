@@ -7,12 +7,12 @@ use super::command_batch::CommandBatch;
 use super::credential::Credential;
 use super::events::{Completion, Event, Events};
 use super::seen_slots::SeenSlots;
-use super::{requests, viewport};
+use super::{follows, requests, viewport};
 use crate::access::rate_limits::RateLimit;
 use crate::cluster::{commands, idempotency};
 use crate::live::{Delivery, Mailbox, ViewError, ViewerId, message, new_rules};
 use crate::protocol::messages::{
-    Command, Each, FEATURES, FromGateway, Hello, Look, MAX_MESSAGE, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
+    Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Look, MAX_MESSAGE, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
 };
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::shutdown_signalled;
@@ -26,10 +26,10 @@ use placement::ShardId;
 use serde::Deserialize;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use wire::{ClientId, Receipt, RequestNo};
-use world::FieldId;
+use world::{FeatureLevel, FieldId};
 
 /// A connection without a hello after this long is closed.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
@@ -125,6 +125,7 @@ struct Session {
     seen_at_hello: Arc<wire::Session>,
     /// The version of the rules that the client has.
     rules: u32,
+    new_rules: Arc<Notify>,
     mailbox: Arc<Mailbox>,
     events: Events,
     messages: RateLimit,
@@ -146,7 +147,7 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
         Ok(_) => return Err(Close::refused(Problem::bad_request("the first message must be `hello`"))),
         Err(problem) => return Err(Close::with(close_code::PROTOCOL, problem)),
     };
-    let Hello { protocol, client: instance, token, mut seen, renews } = hello;
+    let Hello { protocol, client: instance, token, mut seen, renews, follows } = hello;
     if protocol != PROTOCOL {
         let other = format!("this gateway speaks protocol {PROTOCOL}, the client {protocol}: reload the page");
         return Err(Close::refused(Problem::new(Kind::OtherProtocol, other)));
@@ -181,7 +182,10 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
         player: player.map(|player| player.to_string()),
         rules: api_json::Rules::new(&rules),
         each: u32::try_from(commands::MAX_FIELDS).expect("a few hundred"),
-        features: FEATURES.to_vec(),
+        features: FEATURES
+            .into_iter()
+            .chain((*app.level.borrow() >= FeatureLevel::FOURTH).then_some(FOLLOWS))
+            .collect(),
         nodes: app.peers.current(),
     };
     send(socket, encode(&FromGateway::Welcome(Box::new(welcome)))).await?;
@@ -195,7 +199,8 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
         seen_at_hello.saw(ShardId(shard), Slot(slot));
         seen_slots.add(&app.hub, ShardId(shard), Slot(slot)).await;
     }
-    Ok(Session {
+
+    let mut session = Session {
         app: app.clone(),
         client,
         player,
@@ -203,6 +208,7 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
         seen: seen_slots,
         seen_at_hello: Arc::new(seen_at_hello),
         rules: rules.version,
+        new_rules: Arc::default(),
         mailbox: Arc::default(),
         credential,
         events,
@@ -212,7 +218,9 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
         is_throttled: false,
         last_received: Instant::now(),
         malformed: 0,
-    })
+    };
+    session.join(&follows).await;
+    Ok(session)
 }
 
 /// The events that end a session.
@@ -228,8 +236,24 @@ fn interruptions(mut stopping: watch::Receiver<bool>, mut recoveries: watch::Rec
 }
 
 impl Session {
+    /// Joins the hub, and subscribes to what the client follows.
+    async fn join(&mut self, words: &[String]) {
+        let is_followed = |word: &str| words.iter().any(|given| given == word);
+        self.app.hub.join(self.viewer, self.mailbox.clone(), is_followed("cheers")).await;
+
+        let Some(name) = self.player.as_ref().map(|(player, _)| player.name()) else { return };
+        if is_followed("news") {
+            self.events.follow(follows::news(self.app.inboxes.open(&name)));
+        }
+        if is_followed("me")
+            && let Some(client) = self.app.watch_link.client().await
+            && let Ok(player) = client.player(name.as_str())
+        {
+            self.events.follow(follows::me(client, &player, self.new_rules.clone()));
+        }
+    }
+
     async fn serve(mut self, socket: &mut WebSocket) -> Close {
-        self.app.hub.join(self.viewer, self.mailbox.clone()).await;
         self.await_frames();
         self.await_idle();
         loop {
@@ -282,7 +306,11 @@ impl Session {
                 }
                 return send(socket, encode(&completion.answer)).await;
             }
-            Event::Completed(None) => {}
+            Event::Pushed(Some(message), rest) => {
+                self.events.follow(rest);
+                return send(socket, encode(&message)).await;
+            }
+            Event::Completed(None) | Event::Pushed(None, _) => {}
             Event::Frames(Some(delivery)) => return self.deliver(socket, delivery).await,
             Event::IdleCheck if self.last_received.elapsed() >= self.app.socket_idle => {
                 let silent = format!("silent for {} s: clients must ping", self.app.socket_idle.as_secs());
@@ -311,6 +339,7 @@ impl Session {
         if rules.version != self.rules {
             self.rules = rules.version;
             frames.push(new_rules(&rules));
+            self.new_rules.notify_one();
         }
         let message = message(&frames);
         let bytes = message.len();
@@ -500,7 +529,7 @@ async fn send(socket: &mut WebSocket, bytes: Vec<u8>) -> Result<(), Close> {
     }
 }
 
-fn encode(message: &FromGateway) -> Vec<u8> {
+fn encode(message: &impl serde::Serialize) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(USUAL_ANSWER_BYTES);
     rmp_serde::encode::write_named(&mut bytes, message).expect("our messages have a MessagePack form");
     bytes

@@ -1,0 +1,51 @@
+//! The embedder's calls about subscriptions, and their traffic.
+
+use super::{ClientProto, NO_PART};
+use crate::subscriptions::{Cluster, Notice, Subscriptions};
+use crate::timers::Now;
+use paxos::NodeId;
+use wire::stream::{Position, Push, Topic};
+use wire::{Request, RequestBody};
+
+impl ClientProto {
+    /// Subscribes to a topic, in place of an earlier subscription to it. For a chunk or a player, `seen` is the position of a read: the
+    /// updates go on from there. Call it after the first welcome.
+    pub fn subscribe(&mut self, now: Now, topic: Topic, seen: Option<Position>) {
+        self.advance_clock(now);
+        self.with_subscriptions(|subscriptions, cluster| subscriptions.subscribe(topic, seen, cluster));
+    }
+
+    /// Ends a subscription. Notices that have not been polled yet remain.
+    pub fn unsubscribe(&mut self, topic: Topic) {
+        self.subscriptions.unsubscribe(topic);
+    }
+
+    /// The next notice. While the embedder leaves them here, the nodes hold back and coalesce further updates.
+    pub fn poll_notice(&mut self) -> Option<Notice> {
+        self.subscriptions.poll_notice()
+    }
+
+    pub(super) fn handle_push(&mut self, node: NodeId, push: Push) {
+        if let Some(heartbeat) = &push.heartbeat {
+            self.nodes.measured(node, self.now.since(Now(heartbeat.asked)));
+        }
+        self.with_subscriptions(|subscriptions, cluster| subscriptions.handle_push(node, push, cluster));
+    }
+
+    pub(super) fn send_ask(&mut self) -> Option<(NodeId, Request)> {
+        let (node, ask) = self.subscriptions.poll_ask(self.now)?;
+        Some((node, Request { id: NO_PART, body: RequestBody::Stream(Box::new(ask)) }))
+    }
+
+    /// Runs `change`, and starts the lookups that it asks for.
+    pub(super) fn with_subscriptions(&mut self, change: impl FnOnce(&mut Subscriptions, Cluster<'_>)) {
+        let Some(seed) = self.seed else { return };
+        let cluster =
+            Cluster { now: self.now, seed, routes: &self.routes, nodes: &self.nodes, home: self.options.home };
+        change(&mut self.subscriptions, cluster);
+
+        while let Some((bucket, node)) = self.subscriptions.poll_lookup() {
+            self.look_up_range(node, bucket);
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! A client's subscriptions. Each is *placed* at a replica, and placed again from its last position when that replica fails, lags or no
+//! longer has the topic.
+//!
+//! | module | content |
+//! |---|---|
+//! | `notice` | what the embedder is told |
+//! | `stream` | the stream to one node |
+//! | `selector` | which replica serves a shard |
+//! | `tiles` | the sums of zoomed-out blocks |
+//! | `placing` | placing and withdrawing subscriptions |
+//! | `pushes` | what a node's push means |
+
+mod notice;
+mod placing;
+mod pushes;
+mod selector;
+mod stream;
+mod tiles;
+
+pub use notice::{ChunkUpdate, Freshness, Notice, TilesUpdate};
+pub(crate) use selector::Cluster;
+
+use crate::timers::Now;
+use paxos::NodeId;
+use placement::ShardId;
+use selector::Selector;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+use stream::Stream;
+use tiles::Tiles;
+use wire::stream::{Position, StreamAsk, Topic};
+use world::Bucket;
+
+/// A round asks every stream for a heartbeat.
+const ROUND_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a round's [`Notice::Freshness`] waits for the last heartbeat.
+const ROUND_TIMEOUT: Duration = Duration::from_millis(400);
+/// A node that sends nothing, or does not confirm a subscription, for more rounds than this has failed.
+const PATIENCE_ROUNDS: u32 = 2;
+/// Once in this many rounds, subscriptions move to replicas that have become better.
+const REVIEW_ROUNDS: u64 = 15;
+
+#[derive(Debug)]
+struct Subscription {
+    /// The position of the last update; `None` for tiles.
+    seen: Option<Position>,
+    /// The label of its updates, while it is placed.
+    id: Option<u64>,
+    /// The replica that serves a chunk or a player.
+    source: Option<(NodeId, ShardId)>,
+    proven: Option<Now>,
+    /// Whether the embedder has been told to poll.
+    is_polled: bool,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Subscriptions {
+    by_topic: BTreeMap<Topic, Subscription>,
+    by_id: BTreeMap<u64, Topic>,
+    /// The last id of a subscription or a stream.
+    last_id: u64,
+    /// The chunks and players without a replica.
+    unplaced: BTreeSet<Topic>,
+    /// Those whose replica has sent no update yet, each with the rounds since.
+    unconfirmed: BTreeMap<Topic, u32>,
+    streams: BTreeMap<NodeId, Stream>,
+    selector: Selector,
+    /// A cluster without leases proves no bound, and then the lack of one is no reason to move.
+    has_had_proof: bool,
+    tiles: Tiles,
+    /// The streams' windows bound them.
+    notices: VecDeque<Notice>,
+    /// The shards to look up, by one of their buckets, each with the node to ask.
+    lookups: BTreeMap<Bucket, NodeId>,
+    rounds: u64,
+    next_round: Option<Now>,
+    round_deadline: Option<Now>,
+    next_retry: Option<Now>,
+}
+
+impl Subscriptions {
+    pub fn subscribe(&mut self, topic: Topic, seen: Option<Position>, cluster: Cluster<'_>) {
+        self.unsubscribe(topic);
+        self.by_topic.insert(topic, Subscription { seen, id: None, source: None, proven: None, is_polled: false });
+        self.next_round.get_or_insert(cluster.now.plus(ROUND_INTERVAL));
+
+        let Topic::Tiles(block) = topic else { return self.place(topic, cluster) };
+        self.tiles.insert(block);
+        if self.tiles.shares().is_empty() {
+            self.next_retry = Some(cluster.now);
+        } else {
+            self.place_block(block);
+        }
+    }
+
+    pub fn unsubscribe(&mut self, topic: Topic) {
+        self.withdraw(topic);
+        self.by_topic.remove(&topic);
+        self.unplaced.remove(&topic);
+
+        if let Topic::Tiles(block) = topic {
+            self.tiles.remove(block);
+            if self.tiles.blocks().len() == 0 {
+                self.set_shares(BTreeMap::new());
+            }
+        }
+    }
+
+    pub fn poll_notice(&mut self) -> Option<Notice> {
+        self.notices.pop_front()
+    }
+
+    pub fn poll_lookup(&mut self) -> Option<(Bucket, NodeId)> {
+        self.lookups.pop_first()
+    }
+
+    pub fn poll_ask(&mut self, now: Now) -> Option<(NodeId, StreamAsk)> {
+        let has_consumed = self.notices.is_empty();
+        self.streams.iter_mut().find_map(|(node, stream)| Some((*node, stream.poll_ask(now, has_consumed)?)))
+    }
+
+    pub fn next_timeout(&self) -> Option<Now> {
+        [self.next_round, self.round_deadline, self.next_retry].into_iter().flatten().min()
+    }
+
+    pub fn handle_timeout(&mut self, cluster: Cluster<'_>) {
+        let is_due = |at: &mut Now| *at <= cluster.now;
+        if self.round_deadline.take_if(is_due).is_some() {
+            self.report_freshness();
+        }
+        if self.next_round.take_if(is_due).is_some() {
+            self.begin_round(cluster);
+        }
+        if self.next_retry.take_if(is_due).is_some() {
+            self.place_all(cluster);
+        }
+    }
+
+    fn begin_round(&mut self, cluster: Cluster<'_>) {
+        let now = cluster.now;
+        // The node ends a stream that asks for nothing.
+        self.streams.retain(|_, stream| !stream.is_unused());
+        self.selector.expire(now);
+        if self.by_topic.is_empty() && self.streams.is_empty() {
+            return;
+        }
+        self.rounds += 1;
+        (self.next_round, self.round_deadline) = (Some(now.plus(ROUND_INTERVAL)), Some(now.plus(ROUND_TIMEOUT)));
+
+        let silent =
+            self.streams.iter_mut().filter_map(|(node, it)| (it.begin_round() > PATIENCE_ROUNDS).then_some(*node));
+        for node in silent.collect::<Vec<_>>() {
+            self.selector.note_failure(now, node, None);
+            self.end_stream(now, node);
+        }
+
+        if !self.streams.values().any(Stream::is_blocked) {
+            self.unconfirmed.values_mut().for_each(|rounds| *rounds += 1);
+        }
+        let overdue = self.unconfirmed.extract_if(.., |_, rounds| *rounds > PATIENCE_ROUNDS);
+        for (topic, _) in overdue.collect::<Vec<_>>() {
+            self.fail(topic, cluster);
+        }
+
+        if self.rounds.is_multiple_of(REVIEW_ROUNDS) {
+            self.review(cluster);
+        }
+        self.next_retry = Some(now);
+    }
+
+    fn report_freshness(&mut self) {
+        let proof = |(topic, subscription): (&Topic, &Subscription)| match topic {
+            Topic::Chunk(chunk) => Some((*chunk, subscription.seen?, subscription.proven?)),
+            Topic::Player(_) | Topic::Tiles(_) => None,
+        };
+        let freshness =
+            Freshness { chunks: self.by_topic.iter().filter_map(proof).collect(), blocks: self.tiles.freshness() };
+
+        // No window bounds these notices.
+        self.notices.retain(|notice| !matches!(notice, Notice::Freshness(_)));
+        self.notices.push_back(Notice::Freshness(freshness));
+    }
+}

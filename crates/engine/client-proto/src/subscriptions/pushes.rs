@@ -1,0 +1,128 @@
+//! Turns a node's pushes into notices.
+
+use super::selector::Cluster;
+use super::stream::{Stream, proven};
+use super::{ChunkUpdate, Notice, Subscriptions};
+use crate::packed_fields::PackedFields;
+use paxos::NodeId;
+use placement::ShardId;
+use std::collections::{BTreeMap, BTreeSet};
+use wire::accounts::RecordReply;
+use wire::stream::{Heartbeat, Position, Push, Topic, Update};
+use wire::{CheerCounts, Receipt, Reply};
+
+impl Subscriptions {
+    pub fn handle_push(&mut self, node: NodeId, push: Push, cluster: Cluster<'_>) {
+        let Some(stream) = self.streams.get_mut(&node).filter(|stream| stream.id() == push.stream) else { return };
+        if !stream.accept(&push) {
+            return self.end_stream(cluster.now, node);
+        }
+        let Push { updates, moved, heartbeat, .. } = push;
+
+        // This comes first, so that the tiles of this push state their age.
+        if let Some(heartbeat) = heartbeat.as_ref().filter(|heartbeat| stream.covers_share(heartbeat)) {
+            self.prove_share(node, heartbeat);
+        }
+        for (id, update) in updates {
+            if let Some(&topic) = self.by_id.get(&id) {
+                self.handle_update(node, topic, update, cluster);
+            }
+        }
+
+        if moved.iter().any(|shard| !self.selector.has_failed(node, *shard)) {
+            self.retry_soon(cluster.now);
+        }
+        if !moved.is_empty() {
+            self.note_failed_shards(node, &moved.into_iter().collect(), cluster);
+            self.set_shares(BTreeMap::new());
+        }
+        if let Some(heartbeat) = heartbeat {
+            self.handle_heartbeat(node, &heartbeat, cluster);
+        }
+    }
+
+    fn handle_update(&mut self, node: NodeId, topic: Topic, update: Update, cluster: Cluster<'_>) {
+        let Some(subscription) = self.by_topic.get_mut(&topic) else { return };
+        let notice = match (update, topic, subscription.seen) {
+            (Update::Tiles { is_whole, cells }, Topic::Tiles(block), _) => {
+                let Some(sums) = self.tiles.update(node, block, is_whole, &cells) else { return };
+                Some(Notice::Tiles(sums))
+            }
+            (Update::State { reply, cheers, receipt }, _, Some(since)) => {
+                notice_of(topic, since, reply, cheers, receipt)
+                    .inspect(|_| subscription.seen = Some((receipt.shard, receipt.slot)))
+            }
+            _ => None,
+        };
+        let Some(notice) = notice else { return self.fail(topic, cluster) };
+
+        subscription.is_polled = false;
+        self.unconfirmed.remove(&topic);
+        self.notices.push_back(notice);
+    }
+
+    fn prove_share(&mut self, node: NodeId, heartbeat: &Heartbeat) {
+        let Some(share) = self.tiles.shares().get(&node) else { return };
+        let worst = share.iter().try_fold(0, |worst, (shard, _)| Some(heartbeat.bound_of(*shard)?.max(worst)));
+        if let Some(proven) = proven(heartbeat, worst) {
+            self.tiles.prove(node, proven);
+            self.has_had_proof = true;
+        }
+    }
+
+    fn handle_heartbeat(&mut self, node: NodeId, heartbeat: &Heartbeat, cluster: Cluster<'_>) {
+        let is_new_failure = |(shard, bound): &&(ShardId, Option<u64>)| {
+            (bound.is_some() || self.has_had_proof) && !self.selector.has_failed(node, *shard)
+        };
+        let lagging: BTreeSet<ShardId> =
+            heartbeat.lagging.iter().filter(is_new_failure).map(|(shard, _)| *shard).collect();
+
+        let mut stale = Vec::new();
+        for topic in self.streams.get(&node).into_iter().flat_map(Stream::topics) {
+            let Some(subscription) = self.by_topic.get_mut(&topic) else { continue };
+            let Some((_, shard)) = subscription.source else { continue };
+
+            if !self.unconfirmed.contains_key(&topic) {
+                subscription.proven = subscription.proven.max(proven(heartbeat, heartbeat.bound_of(shard)));
+            }
+            self.has_had_proof |= subscription.proven.is_some();
+            stale.extend(lagging.contains(&shard).then_some(topic));
+        }
+
+        // Another replica may still hear from the leader.
+        if !lagging.is_empty() {
+            self.note_failed_shards(node, &lagging, cluster);
+            for topic in stale {
+                self.place(topic, cluster);
+            }
+            self.divide_shares(cluster);
+        }
+
+        if !self.streams.values().any(Stream::awaits_heartbeat) && self.round_deadline.take().is_some() {
+            self.report_freshness();
+        }
+    }
+
+    /// Avoids `node` for these shards, and looks them up: they may have moved, split or merged.
+    fn note_failed_shards(&mut self, node: NodeId, shards: &BTreeSet<ShardId>, cluster: Cluster<'_>) {
+        for row in cluster.routes.rows().iter().filter(|row| shards.contains(&row.shard)) {
+            self.selector.note_failure(cluster.now, node, Some(row.shard));
+            self.lookups.insert(row.first, node);
+        }
+    }
+}
+
+/// `None` if the reply does not fit the topic.
+fn notice_of(topic: Topic, since: Position, reply: Reply, cheers: CheerCounts, receipt: Receipt) -> Option<Notice> {
+    match (topic, reply) {
+        (Topic::Chunk(chunk), Reply::Changes(rows)) => {
+            let fields = PackedFields::of(vec![rows.checked().ok()?]);
+            Some(Notice::Chunk(ChunkUpdate { chunk, since, fields, cheers, receipt }))
+        }
+        (Topic::Player(player), Reply::Record(record)) => {
+            let RecordReply::Player(state) = *record else { return None };
+            Some(Notice::Player(player, Box::new(state), receipt))
+        }
+        _ => None,
+    }
+}

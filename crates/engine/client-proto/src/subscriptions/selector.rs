@@ -1,0 +1,74 @@
+//! Selects the replica that serves a shard's subscriptions.
+
+use crate::nodes::Nodes;
+use crate::routes::{Routes, Row};
+use crate::timers::Now;
+use paxos::NodeId;
+use placement::ShardId;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use world::{FeatureLevel, WorldSeed};
+
+/// How long a replica is avoided after it has failed.
+const PENALTY: Duration = Duration::from_secs(10);
+/// Subscriptions move to a nearer replica only if that saves this much, so that jitter does not move them.
+const WORTH_MOVING: Duration = Duration::from_millis(20);
+
+/// What the client knows of the cluster.
+#[derive(Clone, Copy)]
+pub(crate) struct Cluster<'a> {
+    pub now: Now,
+    pub seed: WorldSeed,
+    pub routes: &'a Routes,
+    pub nodes: &'a Nodes,
+    pub home: Option<NodeId>,
+}
+
+/// Why no replica can serve a shard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum NoReplica {
+    Disconnected,
+    Unsupported,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Selector {
+    /// When a node last failed for one shard or, with `None`, for all.
+    failures: BTreeMap<(NodeId, Option<ShardId>), Now>,
+}
+
+impl Selector {
+    pub fn note_failure(&mut self, now: Now, node: NodeId, shard: Option<ShardId>) {
+        self.failures.insert((node, shard), now);
+    }
+
+    pub fn has_failed(&self, node: NodeId, shard: ShardId) -> bool {
+        self.failures.contains_key(&(node, Some(shard)))
+    }
+
+    pub fn expire(&mut self, now: Now) {
+        self.failures.retain(|_, at| now.since(*at) < PENALTY);
+    }
+
+    /// The best replica of `row`. The `current` one, which still answers, stays unless another is clearly better.
+    pub fn select(&self, row: &Row, current: Option<NodeId>, cluster: Cluster<'_>) -> Result<NodeId, NoReplica> {
+        let Cluster { nodes, home, .. } = cluster;
+        // The first voter is usually the leader, which learns of a change first.
+        let connected = row.voters.iter().chain(&row.standbys).copied().filter(|node| nodes.is_connected(*node));
+        let capable = connected.clone().filter(|node| nodes.reads(*node) >= FeatureLevel::FOURTH);
+        let failed = |node| self.failures.get(&(node, None)).max(self.failures.get(&(node, Some(row.shard))));
+        let sound = capable.clone().filter(|node| failed(*node).is_none());
+
+        if let Some(home) = sound.clone().find(|node| Some(*node) == home) {
+            return Ok(home);
+        }
+        if let Some(nearest) = nodes.nearest(&sound, None) {
+            let latency = |node| nodes.latency(node).unwrap_or_default();
+            let may_stay = |node: &NodeId| Some(*node) == current && latency(*node) <= latency(nearest) + WORTH_MOVING;
+            return Ok(sound.clone().find(may_stay).unwrap_or(nearest));
+        }
+
+        let why = if connected.count() > 0 { NoReplica::Unsupported } else { NoReplica::Disconnected };
+        capable.min_by_key(|node| (Some(*node) != current, failed(*node))).ok_or(why)
+    }
+}

@@ -1,0 +1,117 @@
+//! The client's end of the stream to one node.
+
+use crate::timers::Now;
+use placement::ShardId;
+use std::collections::{BTreeMap, BTreeSet};
+use wire::stream::{Heartbeat, Push, StreamAsk, Subscribe, Topic, WINDOW};
+use world::Bucket;
+
+/// An ask with this many topics and the largest share fits into a frame.
+const MAX_TOPICS_PER_ASK: usize = 1_024;
+
+/// The shards that one node counts for the tiles.
+pub(super) type Share = Vec<(ShardId, Bucket)>;
+
+#[derive(Debug, Default)]
+pub(super) struct Stream {
+    id: u64,
+    /// The numbers of the last ask and of the last push.
+    asks: u64,
+    pushes: u64,
+    /// The weight that has arrived, and how much of it the node knows to be consumed.
+    received: u64,
+    acknowledged: u64,
+    topics: BTreeSet<Topic>,
+    unsent: BTreeMap<Topic, Option<Subscribe>>,
+    unsent_share: Option<Share>,
+    wants_heartbeat: bool,
+    /// The stamps of the latest heartbeats that were asked for and answered, and of the first that covers the share.
+    asked: u64,
+    answered: u64,
+    share_asked: u64,
+    /// The rounds that have begun since the last push.
+    silent_rounds: u32,
+}
+
+impl Stream {
+    pub fn new(id: u64) -> Self {
+        Self { id, wants_heartbeat: true, ..Self::default() }
+    }
+
+    pub fn id(&self) -> u64 {
+        self.id
+    }
+
+    pub fn topics(&self) -> impl Iterator<Item = Topic> {
+        self.topics.iter().copied()
+    }
+
+    pub fn is_unused(&self) -> bool {
+        self.topics.is_empty() && self.unsent.is_empty()
+    }
+
+    pub fn subscribe(&mut self, topic: Topic, subscribe: Subscribe) {
+        self.topics.insert(topic);
+        self.unsent.insert(topic, Some(subscribe));
+    }
+
+    pub fn unsubscribe(&mut self, topic: Topic) {
+        if self.topics.remove(&topic) {
+            self.unsent.insert(topic, None);
+        }
+    }
+
+    pub fn set_share(&mut self, share: Share) {
+        (self.unsent_share, self.wants_heartbeat) = (Some(share), true);
+    }
+
+    /// Asks for a heartbeat. Returns for how many rounds the node has been silent although it had room to push.
+    pub fn begin_round(&mut self) -> u32 {
+        self.wants_heartbeat = true;
+        self.silent_rounds += u32::from(!self.is_blocked());
+        self.silent_rounds
+    }
+
+    /// Whether the node must wait until the embedder has taken its notices.
+    pub fn is_blocked(&self) -> bool {
+        self.received - self.acknowledged >= WINDOW
+    }
+
+    pub fn awaits_heartbeat(&self) -> bool {
+        self.wants_heartbeat || self.answered < self.asked
+    }
+
+    pub fn covers_share(&self, heartbeat: &Heartbeat) -> bool {
+        self.unsent_share.is_none() && heartbeat.asked >= self.share_asked
+    }
+
+    /// Returns whether `push` is the next one.
+    pub fn accept(&mut self, push: &Push) -> bool {
+        (self.pushes, self.silent_rounds) = (self.pushes + 1, 0);
+        self.received += push.weight();
+        self.answered = push.heartbeat.as_ref().map_or(self.answered, |heartbeat| heartbeat.asked);
+        push.seq == self.pushes
+    }
+
+    /// The next ask. Pushes are acknowledged only once the embedder `has_consumed` their notices.
+    pub fn poll_ask(&mut self, now: Now, has_consumed: bool) -> Option<StreamAsk> {
+        let consumed = if has_consumed { self.received } else { self.acknowledged };
+        if self.unsent.is_empty() && !self.wants_heartbeat && consumed - self.acknowledged < WINDOW / 4 {
+            return None;
+        }
+
+        // Stamps differ even if the clock has not advanced.
+        let heartbeat = std::mem::take(&mut self.wants_heartbeat).then(|| now.0.max(self.asked + 1));
+        self.asked = heartbeat.unwrap_or(self.asked);
+        let share = self.unsent_share.take().inspect(|_| self.share_asked = self.asked);
+
+        (self.asks, self.acknowledged) = (self.asks + 1, consumed);
+        let topics = std::iter::from_fn(|| self.unsent.pop_first()).take(MAX_TOPICS_PER_ASK).collect();
+        Some(StreamAsk { stream: self.id, seq: self.asks, consumed, topics, share, heartbeat })
+    }
+}
+
+/// The time before which everything is included, by a heartbeat's bound.
+pub(super) fn proven(heartbeat: &Heartbeat, bound_ms: Option<u64>) -> Option<Now> {
+    heartbeat.asked.checked_sub(bound_ms?.saturating_mul(1_000)).map(Now)
+}

@@ -1,0 +1,129 @@
+//! A node's end of a subscription stream. The simulator checks the updates' content under faults.
+
+use super::*;
+use wire::Reply;
+use wire::stream::{Push, Resume, StreamAsk, Subscribe, Topic, Update, WINDOW};
+use world::{Block, Bucket, Command, FieldId, Zoom};
+
+fn ask(nodes: &mut Nodes, node: NodeId, ask: StreamAsk) -> Vec<Push> {
+    nodes.ask(node, RequestBody::Stream(Box::new(ask)));
+    pushes(nodes)
+}
+
+fn pushes(nodes: &mut Nodes) -> Vec<Push> {
+    nodes.run_until_idle();
+    nodes.advance(50 * MS);
+    let push = |body| if let AnswerBody::Push(push) = body { Some(*push) } else { None };
+    nodes.answers.drain(..).filter_map(|(_, answer)| push(answer.body)).collect()
+}
+
+fn watch(field: FieldId, seen: Slot) -> StreamAsk {
+    let subscribe = Subscribe { id: 1, resume: Some(Resume { shard: SHARD, seen: (SHARD, seen) }) };
+    StreamAsk { seq: 1, topics: vec![(Topic::Chunk(field.chunk()), Some(subscribe))], ..StreamAsk::default() }
+}
+
+/// The versions of the fields in each update.
+fn versions(pushes: &[Push]) -> Vec<Vec<u32>> {
+    let versions = |(_, update): &(u64, Update)| {
+        let Update::State { reply: Reply::Changes(rows), .. } = update else { panic!("{update:?}") };
+        rows.unpack().map(|view| view.unwrap().version).collect()
+    };
+    pushes.iter().flat_map(|push| &push.updates).map(versions).collect()
+}
+
+fn change(nodes: &mut Nodes, leader: NodeId, field: FieldId) {
+    nodes.command(leader, Command::Offer { field, price: None });
+}
+
+#[test]
+fn a_change_between_the_read_and_the_subscription_is_pushed_and_other_chunks_are_not() {
+    let (mut nodes, leader, follower) = elected();
+    let fields = nodes.claim(leader, 2);
+    let read_at = nodes.replica(leader).applied();
+    change(&mut nodes, leader, fields[0]);
+    nodes.advance(SECOND);
+    assert_eq!(versions(&ask(&mut nodes, follower, watch(fields[0], read_at))), [[2]]);
+
+    change(&mut nodes, leader, fields[1]);
+    assert_eq!(pushes(&mut nodes), []);
+    change(&mut nodes, leader, fields[0]);
+    assert_eq!(versions(&pushes(&mut nodes)), [[3]]);
+}
+
+#[test]
+fn a_replica_behind_the_subscriber_waits_until_it_has_caught_up() {
+    let (mut nodes, leader, follower) = elected();
+    nodes.partitioned = [follower].into();
+    let field = nodes.claim(leader, 1)[0];
+    let read_at = nodes.replica(leader).applied();
+    assert_eq!(ask(&mut nodes, follower, watch(field, read_at)), []);
+
+    nodes.partitioned.clear();
+    nodes.advance(SECOND);
+    assert_eq!(versions(&pushes(&mut nodes)), [[0; 0]]);
+}
+
+#[test]
+fn a_client_that_stops_reading_gets_the_latest_state_before_its_next_heartbeat() {
+    let (mut nodes, leader, _) = elected();
+    let field = nodes.claim(leader, 1)[0];
+    let mut unread = ask(&mut nodes, leader, watch(field, Slot::ZERO));
+    let beat = |seq, consumed| StreamAsk { seq, consumed, heartbeat: Some(seq), ..StreamAsk::default() };
+    for seq in 2..=2_000 {
+        nodes.ask(leader, RequestBody::Stream(Box::new(beat(seq, 0))));
+        change(&mut nodes, leader, field);
+    }
+    unread.extend(pushes(&mut nodes));
+    let weight: u64 = unread.iter().map(Push::weight).sum();
+    assert!((WINDOW..WINDOW + 100).contains(&weight), "{weight}");
+
+    let resumed = ask(&mut nodes, leader, beat(2_001, weight));
+    assert_eq!(versions(&resumed), [[2_000]]);
+    assert_eq!(resumed[0].heartbeat.as_ref().map(|it| (it.asked, it.bound_ms)), Some((2_001, 0)));
+}
+
+#[test]
+fn a_gap_or_silence_ends_the_stream() {
+    let (mut nodes, leader, _) = elected();
+    let field = nodes.claim(leader, 1)[0];
+    let topics = |nodes: &mut Nodes| nodes.host(leader).clients.streams().status().topics;
+
+    ask(&mut nodes, leader, watch(field, Slot::ZERO));
+    assert_eq!(ask(&mut nodes, leader, StreamAsk { seq: 3, ..StreamAsk::default() }), [Push::default()]);
+    assert_eq!(topics(&mut nodes), 0);
+
+    ask(&mut nodes, leader, StreamAsk { stream: 1, ..watch(field, Slot::ZERO) });
+    assert_eq!(topics(&mut nodes), 1);
+    nodes.advance(12 * SECOND);
+    assert_eq!(topics(&mut nodes), 0);
+}
+
+#[test]
+fn a_block_is_counted_once_for_all_streams_and_only_for_a_share_that_matches() {
+    let (mut nodes, leader, follower) = elected();
+    let fields = nodes.claim(leader, 3);
+    nodes.advance(SECOND);
+    let topic = Topic::Tiles(Block::of(Zoom::try_from(7).unwrap(), fields[0]));
+    let overview = |stream, last| StreamAsk {
+        stream,
+        seq: 1,
+        topics: vec![(topic, Some(Subscribe { id: 1, resume: None }))],
+        share: Some(vec![(SHARD, Bucket(last))]),
+        ..StreamAsk::default()
+    };
+    let count = |pushes: Vec<Push>| match &pushes[0].updates[..] {
+        [(_, Update::Tiles { is_whole, cells })] => (*is_whole, cells[0].1.sum()),
+        other => panic!("{other:?}"),
+    };
+
+    assert_eq!(count(ask(&mut nodes, follower, overview(1, u16::MAX))), (true, 3));
+    nodes.command(leader, Command::Abandon { field: fields[1] });
+    assert_eq!(count(pushes(&mut nodes)), (false, 2));
+    assert_eq!(count(ask(&mut nodes, follower, overview(2, u16::MAX))), (true, 2));
+    assert_eq!(nodes.host(follower).clients.streams().status().overview_counts, 1);
+
+    assert_eq!(
+        ask(&mut nodes, follower, overview(3, 7)),
+        [Push { stream: 3, seq: 1, moved: vec![SHARD], ..Push::default() }]
+    );
+}

@@ -1,0 +1,89 @@
+//! Sends a leader's reports to the estate index in rounds, so that the claims of a whole farm share one report.
+
+use super::outbox::Outbox;
+use crate::clock::{Micros, Mono};
+use crate::game::{EstateReport, Game};
+use crate::log::Item;
+use crate::log::proposals::{Proposals, Waiter};
+use primitives::{Bucket, ChunkId, PlayerName};
+use std::collections::BTreeMap;
+
+/// The usual time between two rounds of reports to the estate index.
+pub const ESTATE_INTERVAL: Micros = Micros::from_ms(200);
+/// A report that is still pending after this time is sent again.
+const RETRY_AFTER: Micros = Micros::from_secs(1);
+/// A round has one report for each bucket of the shard, within these limits. So the cluster's rate hardly depends on its shards.
+const MIN_ROUND: usize = 64;
+const MAX_ROUND: usize = 2_048;
+/// The number of owners that a backfilled chunk is assumed to have.
+const OWNERS_PER_CHUNK: usize = 16;
+
+type Key = (ChunkId, PlayerName);
+
+#[derive(Debug)]
+struct Sent {
+    version: u64,
+    at: Mono,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Estates {
+    next_round: Option<Mono>,
+    /// The next round continues after this report, so a shard that is down does not hold up the reports to the others.
+    cursor: Option<Key>,
+    /// The reports that were sent within [`RETRY_AFTER`].
+    sent: BTreeMap<Key, Sent>,
+    /// The acknowledgements since the last round, which then share a slot.
+    acks: Vec<EstateReport>,
+}
+
+impl Estates {
+    pub fn next_round(&self) -> Option<Mono> {
+        self.next_round
+    }
+
+    /// Schedules a round for `at`, unless one is scheduled.
+    pub fn schedule(&mut self, at: Mono) {
+        self.next_round.get_or_insert(at);
+    }
+
+    pub fn accept_ack(&mut self, report: EstateReport) {
+        if self.acks.len() < 2 * MAX_ROUND {
+            self.acks.push(report);
+        }
+    }
+
+    /// Logs the acknowledgements, sends the next reports, and backfills if there is room.
+    pub fn run_round(
+        &mut self,
+        now: Mono,
+        game: &Game,
+        (first, last): (Bucket, Bucket),
+        proposals: &mut Proposals,
+        outbox: &mut Outbox,
+    ) {
+        self.next_round = None;
+        self.sent.retain(|_, sent| now.since(sent.at) < RETRY_AFTER);
+        for report in std::mem::take(&mut self.acks) {
+            proposals.queue_background(Item::EstateAck(report), Waiter::Nobody);
+        }
+
+        let size = (usize::from(last.0 - first.0) + 1).clamp(MIN_ROUND, MAX_ROUND);
+        let is_due =
+            |report: &EstateReport| self.sent.get(&key(report)).is_none_or(|sent| sent.version != report.version);
+        let round: Vec<_> = game.estate_reports(self.cursor).filter(is_due).take(size).collect();
+        self.cursor = round.last().filter(|_| round.len() == size).map(key);
+
+        for chunk in game.chunks_to_backfill().take((size - round.len()) / OWNERS_PER_CHUNK) {
+            proposals.queue_background(Item::Backfill(chunk), Waiter::Nobody);
+        }
+        for report in round {
+            self.sent.insert(key(&report), Sent { version: report.version, at: now });
+            outbox.report_estate(report);
+        }
+    }
+}
+
+fn key(report: &EstateReport) -> Key {
+    (report.chunk, report.player)
+}

@@ -1,0 +1,165 @@
+//! Connects subscribers with the driver. Subscribing never waits, so that it cannot queue behind requests, and works in `drop`.
+
+use client_proto::{ClientProto, Notice, Now};
+use std::collections::hash_map::Entry;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+use tokio::sync::{Notify, mpsc, watch};
+use wire::Receipt;
+use wire::stream::{Position, Topic};
+use world::{PlayerName, PlayerState};
+
+/// Beyond this, notices wait in the protocol, and the nodes hold back further updates.
+const MAX_QUEUED_NOTICES: usize = 256;
+
+/// A player's latest state. A slow follower skips the earlier ones.
+pub(crate) type Latest = Option<(Box<PlayerState>, Receipt)>;
+
+#[derive(Clone, Copy, Debug)]
+enum Change {
+    Subscribe(Option<Position>),
+    Unsubscribe,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// The last change of each topic that the driver has yet to make.
+    changes: BTreeMap<Topic, Change>,
+    players: HashMap<PlayerName, watch::Sender<Latest>>,
+    land: Option<mpsc::Sender<Notice>>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Subscribers {
+    /// The origin of the protocol's clock.
+    epoch: Instant,
+    state: Mutex<State>,
+    wake_driver: Notify,
+}
+
+impl Subscribers {
+    pub fn new(epoch: Instant) -> Self {
+        Self { epoch, state: Mutex::default(), wake_driver: Notify::new() }
+    }
+
+    /// Subscribes to a player from position `seen`, unless another follower has.
+    pub fn follow(&self, player: PlayerName, seen: Position) -> watch::Receiver<Latest> {
+        let State { players, changes, .. } = &mut *self.lock();
+        let sender = players.entry(player).or_insert_with(|| {
+            changes.insert(Topic::Player(player), Change::Subscribe(Some(seen)));
+            self.wake_driver.notify_one();
+            watch::Sender::new(None)
+        });
+
+        // The latest state may be newer than `seen`.
+        let mut receiver = sender.subscribe();
+        receiver.mark_changed();
+        receiver
+    }
+
+    /// Ends the subscription to a player, if `receiver` is its last.
+    pub fn unfollow(&self, player: PlayerName, receiver: watch::Receiver<Latest>) {
+        drop(receiver);
+        let State { players, changes, .. } = &mut *self.lock();
+        if let Entry::Occupied(sender) = players.entry(player)
+            && sender.get().is_closed()
+        {
+            sender.remove();
+            changes.insert(Topic::Player(player), Change::Unsubscribe);
+            self.wake_driver.notify_one();
+        }
+    }
+
+    /// Makes all followers read again, which tells them why the client cannot go on.
+    pub fn dismiss_followers(&self) {
+        let State { players, changes, .. } = &mut *self.lock();
+        changes.extend(players.drain().map(|(player, _)| (Topic::Player(player), Change::Unsubscribe)));
+    }
+
+    /// Completes when [`Subscribers::exchange`] has something to do.
+    pub async fn changed(&self) {
+        self.wake_driver.notified().await;
+    }
+
+    /// Passes the subscribers' changes to the protocol, and its notices to the subscribers.
+    pub fn exchange(&self, now: Now, proto: &mut ClientProto) {
+        let State { changes, players, land } = &mut *self.lock();
+        for (topic, change) in std::mem::take(changes) {
+            match change {
+                Change::Subscribe(seen) => proto.subscribe(now, topic, seen),
+                Change::Unsubscribe => proto.unsubscribe(topic),
+            }
+        }
+
+        while land.as_ref().is_none_or(|land| land.capacity() > 0 || land.is_closed())
+            && let Some(notice) = proto.poll_notice()
+        {
+            if let Notice::Player(player, state, receipt) = notice {
+                players.entry(player).and_modify(|sender| _ = sender.send_replace(Some((state, receipt))));
+            } else if let Some(land) = land {
+                // It fails only if the stream was dropped.
+                let _ = land.try_send(notice);
+            }
+        }
+    }
+
+    fn change(&self, topic: Topic, change: Change) {
+        self.lock().changes.insert(topic, change);
+        self.wake_driver.notify_one();
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// A gateway's subscriptions to chunks and zoomed-out blocks.
+#[derive(Debug)]
+pub struct LandStream {
+    subscribers: Arc<Subscribers>,
+    notices: mpsc::Receiver<Notice>,
+}
+
+impl LandStream {
+    pub(crate) fn open(subscribers: Arc<Subscribers>) -> Self {
+        let (sender, notices) = mpsc::channel(MAX_QUEUED_NOTICES);
+        subscribers.lock().land = Some(sender);
+        Self { subscribers, notices }
+    }
+
+    /// See [`ClientProto::subscribe`].
+    pub fn subscribe(&self, topic: Topic, seen: Option<Position>) {
+        self.subscribers.change(topic, Change::Subscribe(seen));
+    }
+
+    /// Ends a subscription. Notices that are queued still arrive.
+    pub fn unsubscribe(&self, topic: Topic) {
+        self.subscribers.change(topic, Change::Unsubscribe);
+    }
+
+    /// The origin of the times in notices.
+    pub fn clock(&self) -> StreamClock {
+        StreamClock(self.subscribers.epoch)
+    }
+
+    /// The next notice; `None` once the client has opened another stream. Cancelling loses nothing.
+    pub async fn next(&mut self) -> Option<Notice> {
+        let notice = self.notices.recv().await;
+        if self.notices.capacity() <= 1 {
+            self.subscribers.wake_driver.notify_one();
+        }
+        notice
+    }
+}
+
+/// The origin of the times in notices.
+#[derive(Clone, Copy, Debug)]
+pub struct StreamClock(pub Instant);
+
+impl StreamClock {
+    /// Converts a time in a notice.
+    pub fn instant(self, at: Now) -> Instant {
+        self.0 + Duration::from_micros(at.0)
+    }
+}

@@ -1,0 +1,42 @@
+//! What a player's own shard knows of the player.
+
+use crate::{ChunkId, Millis, PlayerView, Progress, Trade};
+use serde::{Deserialize, Serialize};
+
+/// A player's wallet, progress, trades and estate, at one slot of the player's shard.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlayerState {
+    /// The shard's log time. Unlike slots, it orders states across a merge.
+    pub time: Millis,
+    /// The wallet; `None` until the player has registered, and once the account is deleted.
+    pub wallet: Option<PlayerView>,
+    /// Points, orders, camps and blocked names.
+    pub progress: Progress,
+    /// The trades that the player is party to, by id.
+    pub trades: Vec<Trade>,
+    /// `None` below feature level 4, which has no estate index.
+    pub estate: Option<Estate>,
+}
+
+impl PlayerState {
+    /// Whether the states differ in more than their time.
+    pub fn differs_from(&self, other: &Self) -> bool {
+        let Self { time: _, wallet, progress, trades, estate } = self;
+        (wallet, progress, trades, estate) != (&other.wallet, &other.progress, &other.trades, &other.estate)
+    }
+}
+
+/// A player's land according to the estate index, which lags behind the land's own shards.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Estate {
+    /// The number of the player's fields.
+    pub fields: u64,
+    /// The first [`Estate::MAX_CHUNKS`] chunks, row by row, each with the player's number of fields there.
+    pub chunks: Vec<(ChunkId, u16)>,
+}
+
+impl Estate {
+    /// The most chunks that are listed.
+    pub const MAX_CHUNKS: usize = 4_096;
+}

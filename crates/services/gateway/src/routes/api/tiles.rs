@@ -1,0 +1,48 @@
+//! The zoomed-out map, in a form that HTTP caches can share.
+
+use super::responses::CommonErrors;
+use crate::protocol::problem::{Details, Problem};
+use crate::server::http::ClientAddr;
+use crate::state::AppState;
+use axum::extract::rejection::PathRejection;
+use axum::extract::{Path, State};
+use axum::http::header::CACHE_CONTROL;
+use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
+use std::sync::Arc;
+use world::{Block, Zoom};
+
+/// A block has up to 4,096 cells, and costs as much as a view of that many fields.
+const COST: u32 = 4;
+
+/// How many fields belong to each banner, in the 64 × 64 cells of a block.
+#[utoipa::path(
+    get, path = "/v1/tiles/{level}/{bx}/{by}", tag = "fields",
+    params(
+        ("level" = u8, Path, description = "A cell has 4^level fields a side", minimum = 1, maximum = 7, example = 7),
+        ("bx" = u32, Path, description = "The block's column", maximum = 3_906, example = 0),
+        ("by" = u32, Path, description = "The block's row", maximum = 3_906, example = 0),
+    ),
+    responses(
+        (status = 200, description = "The counts. Any cache may keep them for five seconds.", body = api_json::TilesAnswer),
+        (status = 400, description = "There is no such block.", body = Details, content_type = "application/problem+json"),
+        CommonErrors,
+    )
+)]
+pub async fn tiles(
+    State(app): State<Arc<AppState>>,
+    Extension(peer): Extension<ClientAddr>,
+    path: Result<Path<(u8, u32, u32)>, PathRejection>,
+) -> Result<Response, Problem> {
+    let Path((level, bx, by)) = path.map_err(Problem::bad_request)?;
+    let block =
+        Block::new(Zoom::try_from(level).map_err(Problem::bad_request)?, bx, by).map_err(Problem::bad_request)?;
+    if block.zoom() == Zoom::FIELDS {
+        return Err(Problem::bad_request("level 0 has fields, not tiles: see `GET /v1/view`"));
+    }
+    app.charge(peer, COST)?;
+
+    let tiles = app.hub.tiles(block).await.map_err(Problem::at_capacity)?;
+    let tiles = tiles.ok_or_else(|| Problem::at_capacity("a shard has not counted this block in time"))?;
+    Ok(([(CACHE_CONTROL, "public, max-age=5")], Json(tiles)).into_response())
+}

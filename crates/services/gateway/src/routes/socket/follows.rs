@@ -1,0 +1,72 @@
+//! The messages that a connection `follows`: the player's own state, and notices of news.
+
+use crate::live::Inbox;
+use crate::protocol::messages::Pushed;
+use client::{Client, Following, Player};
+use futures_util::StreamExt;
+use futures_util::stream::{BoxStream, unfold};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Notify;
+use tokio::time::sleep;
+use world::{Millis, PlayerName};
+
+/// The pause after a refusal, as by a node of an earlier release.
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
+/// The day's end is checked at least this often, because the world's time can jump.
+const MAX_DAY_TIMER: Duration = Duration::from_mins(1);
+
+/// A message is made when the connection is ready for it, so a slow client gets the latest state.
+pub type Messages = BoxStream<'static, Pushed>;
+
+pub fn news(inbox: Inbox) -> Messages {
+    unfold(inbox, |mut inbox| async { Some((Pushed::News { pushed: inbox.next().await? }, inbox)) }).boxed()
+}
+
+/// `new_rules` makes it send the state again, since levels and orders depend on the rules.
+pub fn me(client: Client, player: &Player, new_rules: Arc<Notify>) -> Messages {
+    let state = OwnState { client, name: player.name(), following: player.follow(), new_rules, orders_until: None };
+    unfold(Box::new(state), |mut state| async { Some((state.next().await, state)) }).boxed()
+}
+
+struct OwnState {
+    client: Client,
+    name: PlayerName,
+    following: Following,
+    new_rules: Arc<Notify>,
+    orders_until: Option<Millis>,
+}
+
+impl OwnState {
+    async fn next(&mut self) -> Pushed {
+        loop {
+            let report = tokio::select! {
+                report = self.following.next() => report.map(Some),
+                () = self.new_rules.notified() => Ok(self.following.latest()),
+                Some(()) = reached(&self.client, self.orders_until) => Ok(self.following.latest()),
+            };
+
+            match report {
+                Ok(Some(report)) => {
+                    self.orders_until = report.progress.orders.first().map(|order| order.until);
+                    if let Some(me) = api_json::Me::new(self.name, &report, &self.client.rules()) {
+                        return Pushed::Me(Box::new(me));
+                    }
+                }
+                Ok(None) => {}
+                Err(error) => {
+                    tracing::debug!(player = %self.name, %error, "cannot follow a player");
+                    sleep(RETRY_PAUSE).await;
+                }
+            }
+        }
+    }
+}
+
+/// Waits until the world's time has reached `time`, if there is one.
+async fn reached(client: &Client, time: Option<Millis>) -> Option<()> {
+    while let left @ 1.. = time?.0.saturating_sub(client.time().0) {
+        sleep(MAX_DAY_TIMER.min(Duration::from_millis(left))).await;
+    }
+    Some(())
+}

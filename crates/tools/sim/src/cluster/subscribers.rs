@@ -1,0 +1,194 @@
+//! Drives clients that subscribe as a gateway does, and keeps the copies that their updates add up to.
+
+use super::Cluster;
+use crate::clock::Time;
+use crate::oracle::{PlayerNo, ViewKind};
+use crate::test_world::SEED;
+use client_proto::{ChunkUpdate, Freshness, Notice, TilesUpdate};
+use std::collections::BTreeMap;
+use wire::Receipt;
+use wire::stream::Topic;
+use world::{Block, Census, FeatureLevel, FieldId, FieldView, Land, PlayerState, Rect, Zoom};
+
+/// The probability that a player changes a subscription when it acts.
+const CHANGE_PPM: u32 = 150_000;
+const MAX_TOPICS: usize = 8;
+/// The fields of a pool among which topics are drawn.
+const NEAR_FIELDS: usize = 64;
+
+/// What the updates of one topic add up to.
+#[derive(Clone, Debug, Default)]
+pub struct Mirror {
+    /// A chunk's fields.
+    pub fields: BTreeMap<FieldId, FieldView>,
+    /// A chunk's cheers.
+    pub cheers: BTreeMap<FieldId, u32>,
+    /// A player's state.
+    pub state: Option<Box<PlayerState>>,
+    /// A block's cells.
+    pub cells: BTreeMap<u16, Census>,
+    /// The receipt of the last update of a chunk or a player.
+    pub receipt: Option<Receipt>,
+    /// The last proof of a chunk's or a block's freshness.
+    pub proven: Option<Time>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Subscribers {
+    mirrors: BTreeMap<(PlayerNo, Topic), Mirror>,
+    has_started_over: bool,
+}
+
+impl Cluster {
+    /// Subscribes to a topic. A player who has it already resumes from its last update.
+    pub fn subscribe(&mut self, number: PlayerNo, topic: Topic) {
+        let receipt = self.subscribers.mirrors.entry((number, topic)).or_default().receipt;
+        self.players[number].subscribe(self.now, topic, receipt.map(|receipt| (receipt.shard, receipt.slot)));
+        self.flush(number);
+    }
+
+    /// What a player has of a subscribed topic.
+    pub fn mirror(&self, number: PlayerNo, topic: Topic) -> &Mirror {
+        &self.subscribers.mirrors[&(number, topic)]
+    }
+
+    pub(super) fn play_subscriptions(&mut self, number: PlayerNo) {
+        if !self.players[number].is_welcomed() || !self.random.chance(CHANGE_PPM) {
+            return;
+        }
+
+        let own: Vec<_> = self.subscribers.mirrors.keys().copied().filter(|(of, _)| *of == number).collect();
+        if own.len() >= MAX_TOPICS {
+            let ended = *self.random.pick(&own);
+            self.subscribers.mirrors.remove(&ended);
+            return self.players[number].unsubscribe(ended.1);
+        }
+
+        let hot = *self.random.pick(&self.hot);
+        let field = self.random.pick(&self.pools).field(self.random.index(NEAR_FIELDS)).unwrap_or(hot);
+        let topic = match self.random.below(4) {
+            0 => Topic::Player(self.random.pick(&self.players).name()),
+            1 => Topic::Chunk(hot.chunk()),
+            2 => Topic::Chunk(field.chunk()),
+            _ => Topic::Tiles(Block::of(*self.random.pick(&Zoom::all().skip(1).collect::<Vec<_>>()), field)),
+        };
+        self.subscribe(number, topic);
+    }
+
+    pub(super) fn take_notices(&mut self, number: PlayerNo) {
+        while let Some(notice) = self.players[number].next_notice() {
+            self.stats.pushed += u64::from(!matches!(notice, Notice::Freshness(_) | Notice::Unsupported(_)));
+            match notice {
+                Notice::Chunk(update) => self.on_chunk(number, &update),
+                Notice::Tiles(update) => self.on_tiles(number, update),
+                Notice::Freshness(freshness) => self.on_freshness(number, freshness),
+                Notice::Player(player, state, receipt) => {
+                    let Some(mirror) = self.subscribers.mirrors.get_mut(&(number, Topic::Player(player))) else {
+                        continue;
+                    };
+                    self.oracle.on_player_pushed(self.now, player, (&state, receipt), mirror.receipt);
+                    (mirror.state, mirror.receipt) = (Some(state), Some(receipt));
+                }
+                Notice::Unsupported(_) => {}
+            }
+        }
+    }
+
+    fn on_chunk(&mut self, number: PlayerNo, update: &ChunkUpdate) {
+        let Some(mirror) = self.subscribers.mirrors.get_mut(&(number, Topic::Chunk(update.chunk))) else { return };
+        mirror.receipt = Some(update.receipt);
+        for view in update.fields.unpack() {
+            let version = view.version;
+            if let Some(later) = mirror.fields.insert(view.field, view).filter(|before| before.version > version) {
+                self.oracle.report(self.now, "subscriptions", format!("{later:?} went back to version {version}"));
+            }
+        }
+        mirror.cheers.extend(update.cheers.iter());
+
+        let (rect, fields) = (Rect::of_chunk(update.chunk), mirror.fields.values().cloned().collect::<Vec<_>>());
+        self.oracle.on_view(self.now, rect, ViewKind::Watch(None), &fields, &[update.receipt]);
+        self.oracle.on_cheers_read(self.now, rect, &mirror.cheers.clone().into_iter().collect(), &[update.receipt]);
+    }
+
+    fn on_tiles(&mut self, number: PlayerNo, TilesUpdate { block, is_whole, cells, proven }: TilesUpdate) {
+        let Some(mirror) = self.subscribers.mirrors.get_mut(&(number, Topic::Tiles(block))) else { return };
+        if is_whole {
+            mirror.cells.clear();
+        }
+        mirror.cells.extend(cells);
+        mirror.cells.retain(|_, census| *census != Census::NOBODY);
+
+        mirror.proven = proven.map(|at| self.players[number].when(at));
+        self.oracle.on_tiles(self.now, block, &mirror.cells, mirror.proven.unwrap_or(Time::ZERO));
+    }
+
+    fn on_freshness(&mut self, number: PlayerNo, Freshness { chunks, blocks }: Freshness) {
+        for (chunk, _, at) in chunks {
+            let Some(mirror) = self.subscribers.mirrors.get_mut(&(number, Topic::Chunk(chunk))) else { continue };
+            let proven = *mirror.proven.insert(self.players[number].when(at));
+            self.oracle.on_chunk_vouched(self.now, chunk, &mirror.fields, proven);
+        }
+        for (block, at) in blocks {
+            let Some(mirror) = self.subscribers.mirrors.get_mut(&(number, Topic::Tiles(block))) else { continue };
+            let proven = *mirror.proven.insert(self.players[number].when(at));
+            self.oracle.on_tiles(self.now, block, &mirror.cells, proven);
+        }
+    }
+
+    /// Like a gateway, the subscribers drop their land after a recovery, which may have lost changes of it.
+    pub(super) fn restart_subscribers(&mut self) {
+        if !self.oracle.is_history_lost() || std::mem::replace(&mut self.subscribers.has_started_over, true) {
+            return;
+        }
+
+        let land = self.subscribers.mirrors.extract_if(.., |(_, topic), _| !matches!(topic, Topic::Player(_)));
+        for ((number, topic), _) in land.collect::<Vec<_>>() {
+            self.subscribe(number, topic);
+        }
+    }
+
+    /// Describes a subscriber that differs from the replicas, which must agree with each other.
+    pub fn stale_subscriber(&self) -> Option<String> {
+        let has_old_node =
+            self.member_machines().any(|it| it.welcome(self.now).is_some_and(|it| it.reads < FeatureLevel::FOURTH));
+        if self.subscribers.mirrors.is_empty() || has_old_node {
+            return None;
+        }
+
+        let has_leases = self.plan.tunings.iter().all(|tuning| tuning.leases);
+        let chunks = self.oracle.touched_chunks();
+        let land_of = |shard| self.member_machines().find_map(|machine| self.land(shard, machine.id(), &chunks).ok());
+        let lands: BTreeMap<_, Land> =
+            self.map.shards().iter().filter_map(|info| Some((info.shard, land_of(info.shard)?))).collect();
+
+        self.subscribers.mirrors.iter().find_map(|((number, topic), mirror)| {
+            let home = topic.bucket(SEED).and_then(|bucket| lands.get(&self.map.shard_of(bucket).shard));
+            let is_current = match (*topic, home) {
+                (Topic::Chunk(chunk), Some(land)) => mirror.has_chunk(Rect::of_chunk(chunk), land),
+                (Topic::Player(player), Some(land)) => {
+                    mirror.state.as_ref().is_some_and(|state| **state == land.player_state(&player, state.time))
+                }
+                (Topic::Tiles(block), _) => mirror.has_tiles(block, lands.values()),
+                (_, None) => false,
+            };
+            let lacks_proof = has_leases && mirror.proven.is_none() && !matches!(topic, Topic::Player(_));
+            (!is_current || lacks_proof).then(|| format!("client {number} has a stale copy of {topic:?}: {mirror:?}"))
+        })
+    }
+}
+
+impl Mirror {
+    fn has_chunk(&self, rect: Rect, land: &Land) -> bool {
+        // A cheer that was pushed from an outbox may have been lost with its disk.
+        let has_cheers = land.cheers_in(rect).all(|(field, count)| self.cheers.get(&field) >= Some(&count));
+        has_cheers && self.fields.values().eq(&land.touched_in(rect, |_| true))
+    }
+
+    fn has_tiles<'a>(&self, block: Block, lands: impl Iterator<Item = &'a Land>) -> bool {
+        let mut cells = BTreeMap::<u16, Census>::new();
+        for (offset, census) in lands.flat_map(|land| land.census(block)) {
+            *cells.entry(offset).or_default() += census;
+        }
+        self.cells == cells
+    }
+}
