@@ -72,7 +72,6 @@ for (const history of [true, false]) {
       await page.getByRole("button", { name: /2 of 64/ }).tap();
       await expect(page.locator("#panel h2")).toHaveText(/^Field 3098[01], 8190$/);
       expect((await eddie.begs("ellie")).status).toBe(201);
-      // The regular poll would take ten seconds.
       await expect(toasts(page)).toContainText("eddie offers you a trade.", { timeout: 4_000 });
       await context.close();
     });

@@ -5,7 +5,7 @@ import { expect, test } from "@playwright/test";
 import { WebSocket } from "ws";
 import { drawId, Game } from "../packages/sdk/src/index.ts";
 import { Cluster } from "./cluster.ts";
-import { chooseMiddle, follow, owner, sit } from "./seat.ts";
+import { chooseMiddle, follow, owner, press, sit } from "./seat.ts";
 
 test("when its node is killed a page goes on with another and has missed nothing", async ({ context }) => {
   const cluster = await Cluster.start();
@@ -66,8 +66,13 @@ test("a page fails over to a node that has moved to an IPv6 address since it was
     await expect(page.locator("#badge")).toHaveAttribute("title", /^n3 /);
     await chooseMiddle(page);
     await page.getByRole("button", { name: "Claim this field" }).click();
-    // The wallet comes over HTTP, which the policy treats apart from the socket.
     await expect(page.locator("#purse")).toContainText("1 field", { timeout: 20_000 });
+    // The account dialog reads over HTTP, which the policy treats apart from the socket.
+    const [read] = await Promise.all([
+      page.waitForResponse((response) => response.url() === `${moved}/v1/me`),
+      press(page, "Account"),
+    ]);
+    expect(read.ok()).toBe(true);
   } finally {
     await cluster.stop();
   }

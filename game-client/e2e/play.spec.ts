@@ -2,7 +2,7 @@
 
 import { expect, type Page, type Request, type Route, test } from "@playwright/test";
 import { Cluster } from "./cluster.ts";
-import { ALONE, chooseMiddle, drag, follow, owner, painted, sit } from "./seat.ts";
+import { ALONE, chooseMiddle, drag, follow, owner, painted, press, sit } from "./seat.ts";
 
 let cluster: Cluster;
 test.beforeAll(async () => {
@@ -295,8 +295,11 @@ test("an offer stays in view when an older answer comes late", async ({ context 
     await released;
     await route.fulfill({ response });
   };
-  await context.route((url) => url.pathname === "/v1/trades", hold, { times: 1 });
+  await context.route((url) => url.pathname === "/v1/me", hold, { times: 1 });
   const page = await sit(context, cluster, 1, "gertie", at({ x, y }));
+  // The account dialog reads the player's state.
+  await press(page, "Account");
+  await page.keyboard.press("Escape");
   await chooseMiddle(page);
   await page.getByRole("button", { name: "Ask for it in a trade" }).click();
   await page.getByRole("button", { name: "Send the offer" }).click();

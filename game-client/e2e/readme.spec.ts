@@ -17,6 +17,7 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   "play.mjs": /^$/,
   "watch.mjs": /30981, 8190 belongs to ellie now\n.*30981 8190 done claimed/s,
   "trade.mjs": /^bought\ntraded\n$/,
+  "me.mjs": /^1\d\d acorns, [1-4] fields\n$/,
   "orders.mjs": /^level 1\n([\w-]+ on \w+: 0 of \d+\n){3}sid\n$/,
   "cheer.mjs": /^30982, 8190 has 1 cheers\n(one disk|two disks|decided)\n$/,
   "sla.mjs": /^ellie owns it: rank [12], \w+\n$/,

@@ -69,7 +69,7 @@ export class Away {
     if (player === undefined || !rules) return;
     this.#told = undefined;
     const then = memory(whose);
-    await estate.refresh();
+    await estate.known();
     const now = await holdings.read([...(then?.chunks ?? []), ...estate.chunks.slice(0, CHUNKS)]);
     const lines = await this.#lines(then, now, player, rules);
     if (whose !== this.#whose) return;

@@ -109,7 +109,7 @@ export class Giving {
     if (!sure) return [];
     await this.#holdings.read(results.filter(isUnsure));
     say(sure, `${text.foundOut} `);
-    this.#game.refreshWallet();
+    void this.#game.refreshMe();
     return sure;
   }
 }

@@ -1,6 +1,12 @@
 /** Notices which trades have ended since the player's were last read, also while the page was closed. */
 
+import type { messages } from "@icefarm/sdk";
 import { keepTrades, keptTrades } from "./keep.ts";
+
+/** Whether an offer has run out by the clock, which the gateway does not announce. */
+export function hasRunOut({ state, until_ms }: messages.Trade, nowMs: number): boolean {
+  return state === "open" && until_ms < nowMs;
+}
 
 /** See the module. */
 export class Standing {

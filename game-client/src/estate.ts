@@ -1,10 +1,20 @@
 /** Knows where a player owns land, and which field of it to visit first. */
 
-import { BLOCK, cellOf, type FieldState, type Game, growth, type messages, stateOf } from "@icefarm/sdk";
+import {
+  BLOCK,
+  cellOf,
+  estateOf,
+  type FieldState,
+  type Game,
+  growth,
+  heldIn,
+  type messages,
+  stateOf,
+} from "@icefarm/sdk";
 import type { At } from "./map/marks.ts";
 
-/** How long after a change the player's land is requested again, in milliseconds. */
-const SOON_MS = 400;
+/** How long the page waits for the list of the player's land, whose shard may have no leader; in milliseconds. */
+const PATIENCE_MS = 10_000;
 /** The number of chunks whose fields are compared before one is chosen. */
 const LOOKED_AT = 8;
 
@@ -15,12 +25,10 @@ export class Estate {
   readonly #game: Game;
   readonly #changed: () => void;
   #chunks: readonly messages.EstateChunk[] = [];
+  #fields: number | undefined;
+  /** The chunks in view in which the player has given commands. They are counted here, because the server's list lags behind. */
+  readonly #counted = new Map<string, messages.EstateChunk>();
   #soon: ReturnType<typeof setTimeout> | undefined;
-  /** Whose land the list shows, and how many fields that player had. */
-  #listed = "";
-  /** How often the list was requested, and which of the requests has the latest answer. */
-  #asked = 0;
-  #told = 0;
   /** The chunks that `next` has visited since it last started over. */
   #visited = new Set<string>();
 
@@ -28,14 +36,21 @@ export class Estate {
   constructor(game: Game, changed: () => void) {
     this.#game = game;
     this.#changed = changed;
-    game.on("wallet", ({ name, fields }) => {
-      const listed = `${game.cluster} ${name} ${fields}`;
-      if (listed !== this.#listed) this.#ask(0);
-      this.#listed = listed;
+    game.on("me", () => this.#list());
+    game.on("welcome", () => {
+      if (!game.me) this.#list();
     });
-    game.on("settled", ({ deed, done }) => {
-      if (done && (deed.do === "claim" || deed.do === "abandon" || deed.do === "buy")) this.#ask(SOON_MS);
+    game.on("settled", ({ x, y, done }) => {
+      if (done) this.#count(Math.floor(x / BLOCK), Math.floor(y / BLOCK));
     });
+    game.on("land", ({ block: { level, bx, by } }) => {
+      if (level === 0 && this.#counted.has(named({ x: bx * BLOCK, y: by * BLOCK }))) this.#count(bx, by);
+    });
+  }
+
+  /** The number of the player's fields, once it is known. */
+  get fields(): number | undefined {
+    return this.#fields;
   }
 
   /** The chunks in which the player owns land. */
@@ -84,25 +99,54 @@ export class Estate {
     return [...fields].sort((one, other) => compare(ripens(one), ripens(other)))[0];
   }
 
-  /** Requests the chunks in which the player owns land. */
-  async refresh(): Promise<void> {
-    const { player } = this.#game;
-    if (player === undefined) return;
-    this.#asked += 1;
-    const asked = this.#asked;
-    const chunks = await this.#game.api.land(player).catch(() => undefined);
-    // The next wallet leads to another attempt.
-    if (!chunks) this.#listed = "";
-    if (!chunks || player !== this.#game.player || asked < this.#told) return;
-    this.#told = asked;
-    this.#chunks = chunks;
-    this.#changed();
+  /** Waits until the player's chunks are known, but not for ever. */
+  async known(): Promise<void> {
+    if (this.#game.player === undefined || this.#game.me) return;
+    await new Promise<void>((settle) => {
+      const end = () => {
+        clearTimeout(timer);
+        off();
+        settle();
+      };
+      const timer = setTimeout(end, PATIENCE_MS);
+      const off = this.#game.on("me", end);
+    });
   }
 
-  #ask(afterMs: number): void {
-    clearTimeout(this.#soon);
-    this.#soon = setTimeout(() => void this.refresh(), afterMs);
+  #count(bx: number, by: number): void {
+    const { land, player } = this.#game;
+    const [x, y, all] = [bx * BLOCK, by * BLOCK, land.fields(bx, by)];
+    if (!all || player === undefined || this.#game.shown(x, y).seen !== "now") return;
+
+    const chunk = { x, y, fields: heldIn(all, player) };
+    if (this.#counted.get(named(chunk))?.fields === chunk.fields) return;
+    this.#counted.set(named(chunk), chunk);
+    // The answers for many fields come one by one.
+    this.#soon ??= setTimeout(() => this.#list());
   }
+
+  #list(): void {
+    clearTimeout(this.#soon);
+    this.#soon = undefined;
+    const { me } = this.#game;
+    const listed = me ? estateOf(me) : [];
+    const unlisted = (me?.player.fields ?? 0) - total(listed);
+
+    const chunks = new Map(listed.map((chunk) => [named(chunk), chunk]));
+    for (const [name, chunk] of this.#counted) {
+      if (this.#game.shown(chunk.x, chunk.y).seen !== "now") this.#counted.delete(name);
+      // The list of a huge estate is cut off, so its total may include this chunk already.
+      else if (unlisted === 0 || chunks.has(name)) chunks.set(name, chunk);
+    }
+
+    this.#chunks = [...chunks.values()].filter(({ fields }) => fields > 0);
+    this.#fields = me && total(this.#chunks) + Math.max(0, unlisted);
+    this.#changed();
+  }
+}
+
+function total(chunks: readonly messages.EstateChunk[]): number {
+  return chunks.reduce((sum, { fields }) => sum + fields, 0);
 }
 
 /** The name of the chunk that a field is in. */

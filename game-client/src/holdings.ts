@@ -1,6 +1,7 @@
 /** Knows the player's fields in all of their chunks, also those out of view, so that ripe crops are counted without asking again. */
 
 import {
+  Backoff,
   BLOCK,
   type ChunkFields,
   cellOf,
@@ -18,10 +19,12 @@ import {
 import type { At } from "./map/marks.ts";
 
 /** The most chunks that one round reads, and how many are read at a time. */
-const ROUND = 24;
+const ROUND = 8;
 const AT_ONCE = 4;
-/** Land out of view is read again after this time, because neighbours and other devices change it; in milliseconds. */
+/** Land out of view is stale after this time, because neighbours and other devices change it; in milliseconds. */
 const STALE_MS = 120_000;
+/** The first pause after a round that has failed, in milliseconds. */
+const FAILED_MS = 10_000;
 
 /** A field of the player. */
 export type Held = At & { readonly state: FieldState };
@@ -60,7 +63,14 @@ export class Holdings {
   readonly #listed: () => readonly messages.EstateChunk[];
   readonly #kept = new Map<number, Kept>();
   #whose = "";
-  #isReading = false;
+  /** The number of fields that the list gave for a chunk when it last matched, or was read. */
+  readonly #listedAs = new Map<number, number>();
+  /** The chunks in which something has happened since they were read. */
+  readonly #changed = new Set<number>();
+  readonly #backoff = new Backoff(FAILED_MS);
+  /** The number of calls of `read` that are under way, and when the last one began. */
+  #reading = 0;
+  #readAt = 0;
 
   /** `listed` returns the chunks in which the player owns land. */
   constructor(game: Game, listed: () => readonly messages.EstateChunk[]) {
@@ -68,7 +78,7 @@ export class Holdings {
     this.#listed = listed;
     game.on("welcome", () => {
       const whose = JSON.stringify([game.cluster, game.player]);
-      if (whose !== this.#whose) this.#kept.clear();
+      if (whose !== this.#whose) for (const known of [this.#kept, this.#listedAs, this.#changed]) known.clear();
       this.#whose = whose;
     });
     game.on("land", ({ block: { level, bx, by } }) => {
@@ -115,21 +125,44 @@ export class Holdings {
     return siteOf(chunk.fields, offsetOf(x, y), TERRAINS[terrain.at(x, y)] ?? "", rules);
   }
 
-  /** Reads some of the chunks that are unknown or out of date, those first that were seen the longest time ago. */
-  async round(): Promise<void> {
-    if (this.#isReading) return;
-    const seenAt = (chunk: messages.EstateChunk) => {
-      const kept = this.#kept.get(keyOf(chunk));
-      return kept && ownIn(kept, this.#game.player).length === chunk.fields ? kept.atMs : -STALE_MS;
-    };
-    const due = this.#listed()
+  /** Something has happened to a field. If it is out of view, the next round reads its chunk. */
+  invalidate(at: At): void {
+    if (this.of(at)) this.#changed.add(keyOf(at));
+  }
+
+  /**
+   * Reads some of the chunks that are unknown, have changed, or were stale when the player last used the page, at `usedAt`. Of those that
+   * have become stale since, it reads one in `STALE_MS`, so that an idle page costs the same with any amount of land.
+   */
+  async round(usedAt: number): Promise<void> {
+    if (this.#reading > 0 || this.#backoff.leftMs > 0) return;
+
+    const now = performance.now();
+    const stale = this.#listed()
       .filter((chunk) => !this.#takeInView(cornerOf(chunk)))
-      .map((chunk) => ({ chunk, atMs: seenAt(chunk) }))
-      .filter(({ atMs }) => performance.now() - atMs >= STALE_MS)
+      .map((chunk) => ({ chunk, atMs: this.#seenAt(chunk) }))
+      .filter(({ atMs }) => now - atMs >= STALE_MS)
       .sort((one, other) => one.atMs - other.atMs);
-    this.#isReading = true;
-    await this.read(due.slice(0, ROUND).map(({ chunk }) => chunk));
-    this.#isReading = false;
+    const due = stale
+      .filter(({ atMs }, nth) => usedAt - atMs >= STALE_MS || (nth === 0 && now - this.#readAt >= STALE_MS))
+      .slice(0, ROUND)
+      .map(({ chunk }) => chunk);
+    if (due.length === 0) return;
+
+    const found = new Set((await this.read(due)).map(({ corner }) => keyOf(corner)));
+    for (const chunk of due) if (found.has(keyOf(chunk))) this.#listedAs.set(keyOf(chunk), chunk.fields);
+    if (found.size < due.length) this.#backoff.failed();
+    else this.#backoff.reset();
+  }
+
+  /** When a chunk was last seen; long ago if it is known to have changed. */
+  #seenAt(chunk: messages.EstateChunk): number {
+    const kept = this.#kept.get(keyOf(chunk));
+    if (!kept || this.#changed.has(keyOf(chunk))) return -STALE_MS;
+    if (ownIn(kept, this.#game.player).length === chunk.fields) this.#listedAs.set(keyOf(chunk), chunk.fields);
+
+    // If the two still differ after a read, the list lags, and another read would not help.
+    return this.#listedAs.get(keyOf(chunk)) === chunk.fields ? kept.atMs : -STALE_MS;
   }
 
   /** Reads these chunks now; returns those that have answered. */
@@ -142,12 +175,17 @@ export class Holdings {
         if (holding) found.push(holding);
       }
     };
+
+    this.#reading += 1;
+    this.#readAt = performance.now();
     await Promise.all(Array.from({ length: AT_ONCE }, work));
+    this.#reading -= 1;
     return found;
   }
 
   async #read(corner: At): Promise<Holding | undefined> {
     const whose = this.#whose;
+    this.#changed.delete(keyOf(corner));
     const all = await this.#game.api.view({ ...corner, w: BLOCK, h: BLOCK }).catch(() => undefined);
     const { rules, player } = this.#game;
     if (!all || !rules || whose !== this.#whose) return undefined;
@@ -166,6 +204,7 @@ export class Holdings {
   #takeInView(corner: At): boolean {
     const fields = this.#game.land.fields(corner.x / BLOCK, corner.y / BLOCK);
     if (!fields || this.#game.shown(corner.x, corner.y).seen !== "now") return false;
+    this.#changed.delete(keyOf(corner));
     this.#kept.set(keyOf(corner), { corner, fields, read: this.of(corner)?.read ?? [], atMs: performance.now() });
     return true;
   }

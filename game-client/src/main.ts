@@ -1,6 +1,7 @@
 /** The page: combines the world, the map and everything around it. */
 
 import { type AnyDeed, BLOCK, drawId, Game, type messages, offsetOf, type ReadLevel } from "@icefarm/sdk";
+import { lastUse, noteUse, watchUse } from "./activity.ts";
 import { fieldAt, linkTo, placeIn } from "./address.ts";
 import { Sprites } from "./art/sprites.ts";
 import { Away } from "./away.ts";
@@ -65,6 +66,8 @@ const LINK_MS = 250;
 const BEGIN_Z = 28;
 /** How long to wait before requesting the drawings again if they could not be loaded, in milliseconds. */
 const DRAWINGS_AGAIN_MS = 5_000;
+/** How often the page checks whether land out of view has to be read, in milliseconds. */
+const ROUND_MS = 1_000;
 
 write(document);
 /** The address that this page was loaded from: a proxy may serve it under a path of its own. */
@@ -91,6 +94,7 @@ const cards = ["panel", "several", "purse", "trades", "notice", "guide", "orders
 );
 
 const map = new WorldMap(canvas, game, sprites, () => {
+  noteUse();
   keepLink();
   followCheers();
 });
@@ -111,6 +115,7 @@ const orders = new Orders(byId("orders", HTMLElement), game, sprites, career, { 
 const purse = new Purse(byId("purse", HTMLElement), game, career, {
   home: () => void estate.next().then(visit),
   hasLand: () => estate.chunks.length > 0,
+  fields: () => estate.fields ?? 0,
   ripe: () => holdings.ripe.length,
   mayHarvest: () => possible() && !harvest.isBusy,
   harvestAll,
@@ -129,7 +134,6 @@ const trades = new Trades(byId("trades", HTMLElement), game, {
   goTo: visit,
   confirm: (question, yes, no) => askSure(dialog, question, yes, no),
   closed: () => canvas.focus(),
-  ended: () => void estate.refresh(),
   acorns: () => purse.wallet?.acorns,
   block: (name) => career.block(name),
 });
@@ -160,7 +164,7 @@ const several = new Several(byId("several", HTMLElement), game, sprites, {
     canvas.focus();
   },
   possible,
-  fields: () => purse.wallet?.fields,
+  fields: () => estate.fields,
   progress: () => career.progress,
   mayTend: (at, state) => care.mayTend(at, state),
 });
@@ -188,6 +192,7 @@ canvas.parentElement?.addEventListener("keydown", (event) => {
 });
 returnFocus(canvas);
 watchPresses();
+watchUse();
 const sight = new Sight(map, canvas, cards);
 
 /** Whether commands can be given now. */
@@ -323,7 +328,7 @@ async function cheer(at: At): Promise<void> {
   panel.refresh();
 }
 
-/** Polls the cheers in view only while somebody can see them. */
+/** Follows the cheers in view only while somebody can see them. */
 function followCheers(): void {
   game.followCheers(!document.hidden && map.camera.z >= HEARTS_FROM);
 }
@@ -334,14 +339,17 @@ game.on("settled", ({ deed, done }) => {
   if (done && deed.do === "harvest") offerCode();
   panel.refresh();
 });
-game.on("wallet", () => document.hidden || void holdings.round());
+setInterval(() => {
+  if (!document.hidden && game.status.state === "open") void holdings.round(lastUse());
+}, ROUND_MS);
 career.on("changed", () => panel.refresh());
-news.on("trades", () => void trades.refresh());
 news.on("land", (events) => {
   // A sale in view has been told already.
   const untold = events.filter(({ type, field }) => type !== "bought" || !field || game.shown(...field).seen !== "now");
   for (const sentence of sentences(changesIn(untold))) toast(sentence, false);
-  game.refreshWallet();
+  // Help changes when a crop is ripe. Sales and lapses show in the list of chunks.
+  for (const { type, field } of events)
+    if (type === "helped" && field) holdings.invalidate({ x: field[0], y: field[1] });
 });
 game.on("land", ({ block, offsets }) => {
   const at = map.marks.cursor;
@@ -351,8 +359,6 @@ game.on("land", ({ block, offsets }) => {
 watchSales(game, (at, buyer, price) => {
   // (A trade tells of itself.)
   if (!trades.concerns(at)) toast(text.sold(buyer, text.field(at.x, at.y), grouped(price)), false);
-  game.refreshWallet();
-  void estate.refresh();
 });
 /** The player that the page is signed in as, or is signing in as. */
 let playing: Identity | undefined;
@@ -416,7 +422,6 @@ async function shutOut(player: Identity, why: string | undefined): Promise<void>
   lookOn();
   await heard("welcome");
   map.repaint();
-  void estate.refresh();
   const own = playedHere();
   if (why !== undefined) forgetIdentity(player, game.cluster);
   if (own && own.token !== player.token) {
@@ -476,7 +481,7 @@ async function takeSeat(entered: Entered | undefined): Promise<void> {
   if (game.player === undefined) return;
   map.repaint();
   choose(undefined, false);
-  await estate.refresh();
+  await estate.known();
   const own = await estate.next();
   if (entered.newCode === undefined) void away.tell();
   else away.begin();
@@ -491,7 +496,7 @@ async function takeSeat(entered: Entered | undefined): Promise<void> {
 }
 
 /** Waits for the game's next event of this kind. */
-function heard(event: "welcome" | "wallet"): Promise<void> {
+function heard(event: "welcome"): Promise<void> {
   return new Promise((settle) => {
     const off = game.on(event, () => {
       off();
@@ -543,7 +548,7 @@ async function begin(): Promise<void> {
   if (learns) away.begin();
   else void away.tell();
   if (!place) {
-    await estate.refresh();
+    await estate.known();
     const own = learns ?? (await estate.next());
     if (own) {
       map.look({ x: own.x + 0.5, y: own.y + 0.5, z: BEGIN_Z });

@@ -4,9 +4,6 @@ import { type Api, Emitter, type Game, type messages, type Order, type Progress 
 import { groundNamed, grouped, named, text } from "./text/index.ts";
 import { whyNot } from "./words.ts";
 
-/** How often it is read if the wallet does not change, in milliseconds. */
-const OFTEN_MS = 60_000;
-
 /** An order in words. */
 export function orderNamed({ crop, terrain }: Order): string {
   return text.order(named(crop), groundNamed(terrain));
@@ -42,25 +39,18 @@ export class Career extends Emitter<{ changed: undefined }> {
   readonly #game: Game;
   readonly #say: (words: string, bad: boolean) => void;
   #known: { readonly whose: string; readonly progress: Progress } | undefined;
-  /** The wallet at the last read, and when that was. */
-  #wallet = "";
-  #readAt = 0;
-  /** How many requests were made, and which of them has the latest answer. */
-  #asked = 0;
-  #told = 0;
 
   constructor(game: Game, say: (words: string, bad: boolean) => void) {
     super();
     this.#game = game;
     this.#say = say;
-    // Points and orders arrive together with their payment, so the wallet tells when to look.
-    game.on("wallet", (wallet) => {
-      const { levels, orders, camps, version } = game.rules ?? {};
-      const now = JSON.stringify([this.#whose, wallet, version]);
-      const isOld = performance.now() - this.#readAt > OFTEN_MS && !document.hidden;
-      if ((!levels && !orders && !camps) || (now === this.#wallet && !isOld)) return;
-      this.#wallet = now;
-      void this.read();
+    game.on("me", ({ progress }) => {
+      const before = this.progress;
+      if (!progress) return;
+
+      this.#known = { whose: this.#whose, progress };
+      for (const news of before ? progressNews(before, progress) : []) say(news, false);
+      this.emit("changed", undefined);
     });
   }
 
@@ -71,14 +61,6 @@ export class Career extends Emitter<{ changed: undefined }> {
   /** The player's progress, once it is known. */
   get progress(): Progress | undefined {
     return this.#known?.whose === this.#whose ? this.#known.progress : undefined;
-  }
-
-  async read(): Promise<void> {
-    this.#readAt = performance.now();
-    await this.#ask((api, token) => api.progress(token)).catch(() => {
-      // The next wallet leads to another attempt.
-      this.#wallet = "";
-    });
   }
 
   deliver(order: Order): Promise<void> {
@@ -94,27 +76,17 @@ export class Career extends Emitter<{ changed: undefined }> {
   }
 
   async #change(request: (api: Api, token: string) => Promise<Progress>, says: string): Promise<void> {
+    const { api, token } = this.#game;
+    if (token === undefined) return;
+
     try {
-      await this.#ask(request, says);
+      await request(api, token);
+      this.#say(says, false);
     } catch (error) {
       this.#say(whyNot(error, this.#game.player, text.noAnswer), true);
-      await this.read();
     }
-    this.#game.refreshWallet();
-  }
 
-  async #ask(request: (api: Api, token: string) => Promise<Progress>, says?: string): Promise<void> {
-    const [{ api, token }, whose] = [this.#game, this.#whose];
-    if (token === undefined) return;
-    this.#asked += 1;
-    const asked = this.#asked;
-    const progress = await request(api, token);
-    if (says !== undefined) this.#say(says, false);
-    if (whose !== this.#whose || asked < this.#told) return;
-    this.#told = asked;
-    const before = this.progress;
-    this.#known = { whose, progress };
-    for (const news of before ? progressNews(before, progress) : []) this.#say(news, false);
-    this.emit("changed", undefined);
+    // The answer has no receipt, so it cannot be put in order with what is pushed.
+    await this.#game.refreshMe();
   }
 }

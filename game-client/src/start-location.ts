@@ -64,7 +64,7 @@ export function campSiteNear(game: Game, near: At): At | undefined {
  * place early, because the counts cannot tell a village from one program with many names.
  */
 async function* promising(game: Game): AsyncGenerator<readonly [chunk: Tile, weight: number]> {
-  const read = async (block: BlockAt) => tilesOf(block, await game.glimpse(block));
+  const read = async (block: BlockAt) => tilesOf(block, await game.tiles(block));
   const first = (tiles: Tile[], count: number) =>
     tiles.sort((one, other) => promise(other) - promise(one)).slice(0, count);
   const seconds: (readonly [Tile, number])[] = [];

@@ -1,12 +1,10 @@
-import type { Game, messages } from "@icefarm/sdk";
+import type { Game } from "@icefarm/sdk";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { Estate } from "../src/estate.ts";
 
 let estate: Estate;
-/** Answers the requests for the player's land, or fails them. */
-let asked: { readonly settle: (chunks: readonly messages.EstateChunk[]) => void; readonly fail: () => void }[];
-let cluster: string;
-let wallet: (fields: number) => Promise<unknown>;
+let me: object | undefined;
+let listeners: Record<string, (event?: unknown) => void>;
 
 /** Whether the land is in view. */
 let seen: "now" | "before";
@@ -16,9 +14,7 @@ const field = (crop: object | null) => ({ version: 1, owner: "scrat", character:
 
 beforeEach(() => {
   vi.useFakeTimers();
-  asked = [];
-  cluster = "c1";
-  const listeners: Record<string, (event: unknown) => void> = {};
+  [me, listeners, seen] = [undefined, {}, "now"];
   const game = {
     player: "scrat",
     rules: { characters: [], crops: [{ name: "lichen" }], buildings: [] },
@@ -26,50 +22,73 @@ beforeEach(() => {
     // The page has seen a ripe crop here before.
     land: { fields: () => new Map([[0, field({ kind: 0, plantedMs: 0, ripeMs: 50 })]]) },
     shown: () => ({ seen }),
-    get cluster() {
-      return cluster;
+    get me() {
+      return me;
     },
     on: (event: string, listener: (event: unknown) => void) => {
       listeners[event] = listener;
+      return () => {};
     },
     api: {
-      land: () => new Promise((settle, fail) => asked.push({ settle, fail: () => fail(new Error("gone")) })),
       // It was harvested since.
       view: () => Promise.resolve([{ x: 64, y: 0, ...field(null), price: null }]),
     },
   };
   estate = new Estate(game as unknown as Game, () => {});
-  wallet = (fields) => {
-    listeners["wallet"]?.({ name: "scrat", fields });
-    return vi.runAllTimersAsync();
-  };
 });
 afterEach(() => {
   vi.useRealTimers();
 });
 
-it("the list of land is requested again if that has failed, and in another world", async () => {
-  await wallet(1);
-  asked[0]?.fail();
-  await wallet(1);
-  await wallet(1);
-  expect(asked).toHaveLength(2);
-  asked[1]?.settle(chunk(64));
-  await wallet(1);
-  expect([asked.length, estate.chunks]).toEqual([2, chunk(64)]);
-  cluster = "c2";
-  await wallet(1);
-  expect(asked).toHaveLength(3);
+/** Pushes a list with one field in each of these columns of chunks. */
+function push(columns: number[], fields = columns.length): void {
+  me = { player: { fields }, chunks: columns.map((cx) => [cx, 0]), chunk_fields: columns.map(() => 1) };
+  listeners["me"]?.();
+}
+
+function claim(): void {
+  listeners["settled"]?.({ x: 64, y: 0, done: true });
+  vi.advanceTimersByTime(0);
+}
+
+it("a claim in view counts at once, and only once when the list catches up", () => {
+  push([]);
+  claim();
+  expect([estate.fields, estate.chunks]).toEqual([1, chunk(64)]);
+  for (const columns of [[], [1]]) {
+    push(columns);
+    expect([estate.fields, estate.chunks]).toEqual([1, chunk(64)]);
+  }
+
+  seen = "before";
+  push([2]);
+  expect(estate.chunks).toEqual(chunk(128));
 });
 
-it("the list of land is the latest, whichever answer comes first", async () => {
-  await wallet(1);
-  await wallet(2);
-  asked[1]?.settle(chunk(128));
-  await wallet(2);
-  asked[0]?.settle(chunk(64));
-  await wallet(2);
-  expect(estate.chunks).toEqual(chunk(128));
+it("a list that is cut off keeps its total", () => {
+  push([2], 9_000);
+  claim();
+  expect(estate.fields).toBe(9_000);
+});
+
+it("another player does not inherit the list", () => {
+  push([2]);
+  me = undefined;
+  listeners["welcome"]?.();
+  expect([estate.fields, estate.chunks]).toEqual([undefined, []]);
+});
+
+it("the wait for the list ends when it comes, or after ten seconds", async () => {
+  const ended = vi.fn();
+  void estate.known().then(ended);
+  await vi.advanceTimersByTimeAsync(9_999);
+  expect(ended).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1);
+
+  void estate.known().then(ended);
+  push([]);
+  await vi.advanceTimersByTimeAsync(0);
+  expect(ended).toHaveBeenCalledTimes(2);
 });
 
 it.each([

@@ -1,5 +1,5 @@
 import type { Game, Progress } from "@icefarm/sdk";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { fullRules as rules } from "../packages/sdk/test/fakes.ts";
 import { Career, nextUnlock, progressNews } from "../src/progress.ts";
 
@@ -19,26 +19,16 @@ it("the next unlock may be some levels away, and there is none after the last", 
   expect(nextUnlock(rules, 3).buildings).toEqual([]);
 });
 
-it("progress is read when the wallet changes, and an answer that was overtaken is dropped", async () => {
-  vi.stubGlobal("document", { hidden: false });
-  const answers: ((progress: Progress) => void)[] = [];
-  let wallet = (_: object) => {};
-  const game = {
-    player: "scrat",
-    token: "secret",
-    rules,
-    api: { progress: () => new Promise((settle) => answers.push(settle)) },
-    on: (_: string, listener: typeof wallet) => {
-      wallet = listener;
-    },
+it("progress follows `me`, tells only of changes, and is not another player's", () => {
+  let me = (_: object) => {};
+  const on = (_: string, listener: typeof me) => {
+    me = listener;
   };
-  const career = new Career(game as unknown as Game, () => {});
-  for (const acorns of [1, 1, 2]) wallet({ acorns });
-  expect(answers).toHaveLength(2);
-  answers[1]?.(at(2, 0));
-  answers[0]?.(at(1, 0));
-  await vi.waitFor(() => expect(career.progress?.level).toBe(2));
+  const [game, said] = [{ player: "scrat", on }, [] as string[]];
+  const career = new Career(game as unknown as Game, (words) => said.push(words));
+  for (const progress of [at(2, 0), at(3, 0), at(3, 0), undefined]) me({ progress });
+  expect([career.progress?.level, said.length]).toEqual([3, 1]);
+
   game.player = "sid";
   expect(career.progress).toBeUndefined();
-  vi.unstubAllGlobals();
 });

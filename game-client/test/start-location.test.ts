@@ -30,7 +30,7 @@ function world(land: readonly Plot[], rules = OPEN, at = (_x: number, _y: number
     return tiles;
   };
   const fields = (bx: number, by: number) => chunkOf(within({ level: 0, bx, by }));
-  const game = { rules, terrain: { at }, player: "new", now: () => NOW, glimpse, land: { fields } };
+  const game = { rules, terrain: { at }, player: "new", now: () => NOW, glimpse, tiles: glimpse, land: { fields } };
   return { ...game, shown: () => ({ seen: "never" }) } as unknown as Game;
 }
 

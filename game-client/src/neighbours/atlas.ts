@@ -1,9 +1,10 @@
 /**
- * Finds the settlements. Each look at a block interrupts the player's view for a moment, so it takes one at a time, with pauses: the whole
- * world, then the regions that matter most, and the heart of the settlements that are in view.
+ * Finds the settlements. It looks at one block at a time, with pauses: the whole world, then the regions that matter most, and the heart of
+ * the settlements that are in view. Then it rests until the player uses the page again.
  */
 
-import { type BlockAt, COARSEST, cellSide, type Game } from "@icefarm/sdk";
+import { Backoff, type BlockAt, COARSEST, cellSide, type Game } from "@icefarm/sdk";
+import { lastUse } from "../activity.ts";
 import { farmsIn, middleOf } from "../map/farms.ts";
 import { WORLD } from "../map/ground.ts";
 import type { WorldMap } from "../map/map.ts";
@@ -12,12 +13,14 @@ import { touches } from "../map/plates.ts";
 import { centreOf, DISTRICT_LEVEL, type Settlement, settlementsOf, type Tile, tilesOf } from "../map/settlements.ts";
 import { chunksOf, peek } from "./peek.ts";
 
-/** The pause between two looks, and after one without an answer; in milliseconds. */
+/** The pause between two looks, and the first after one without an answer; in milliseconds. */
 const PAUSE_MS = 400;
 const FAILED_MS = 10_000;
 /** How old the counts may be while the player looks at fields, and while the player looks from afar; in milliseconds. */
 const OLD_MS = 300_000;
 const OLD_AFAR_MS = 15_000;
+/** The pause between two looks of an idle page that shows the land from afar, in milliseconds. */
+const IDLE_MS = 60_000;
 /** The number of regions that are looked at, of the world and of the view; and the number of hearts in view. */
 const REGIONS = 12;
 const HEARTS = 6;
@@ -30,6 +33,9 @@ interface Region {
 }
 
 type Heart = Pick<Settlement, "at" | "owner">;
+
+/** Resolves with whether it had an answer. */
+type Look = () => Promise<boolean>;
 
 const keyOf = ({ x, y }: At) => `${x},${y}`;
 
@@ -45,6 +51,10 @@ export class Atlas {
   readonly #regions = new Map<string, Region>();
   /** By the fullest cell of their settlement; `undefined` if a search has found nobody. */
   readonly #hearts = new Map<string, Heart | undefined>();
+  readonly #backoff = new Backoff(FAILED_MS);
+  /** The last use of the page for which all looks have been taken. */
+  #doneFor: number | undefined;
+  #lookedAt = 0;
 
   constructor(game: Game, map: WorldMap) {
     this.#game = game;
@@ -54,6 +64,7 @@ export class Atlas {
       [this.#cluster, this.#seed, this.#world, this.#worldSince] = [cluster, seed, [], Number.NEGATIVE_INFINITY];
       this.#regions.clear();
       this.#hearts.clear();
+      this.#doneFor = undefined;
       this.#publish();
     });
     void map.arrived.then(() => this.#survey());
@@ -75,35 +86,59 @@ export class Atlas {
       if (heart) return heart.at;
     }
     this.#worldSince = Number.NEGATIVE_INFINITY;
+    this.#doneFor = undefined;
     return undefined;
   }
 
   async #survey(): Promise<void> {
     const rests = document.hidden || this.#game.status.state !== "open";
-    const answered = rests || (await this.#step());
-    setTimeout(() => void this.#survey(), answered ? PAUSE_MS : FAILED_MS);
+    const look = rests ? undefined : this.#nextLook();
+    if (look) {
+      if (await look()) this.#backoff.reset();
+      else this.#backoff.failed();
+      this.#lookedAt = performance.now();
+    }
+    setTimeout(() => void this.#survey(), Math.max(PAUSE_MS, this.#backoff.leftMs));
   }
 
-  /** Takes the most urgent look, if any is due; returns `false` if it had no answer. */
-  async #step(): Promise<boolean> {
-    const isAfar = this.#map.level > 0;
-    const isOld = (since: number) => performance.now() - since > (isAfar ? OLD_AFAR_MS : OLD_MS);
-    if (isOld(this.#worldSince)) {
-      const world = await this.#read(WORLD);
-      if (!world) return false;
-      [this.#world, this.#worldSince] = [world, performance.now()];
-      this.#publish();
-      return true;
+  /** The most urgent look, if any is due. */
+  #nextLook(): Look | undefined {
+    const [isAfar, usedAt, now] = [this.#map.level > 0, lastUse(), performance.now()];
+    if (usedAt === this.#doneFor) {
+      // Every other look is left for the regions.
+      return isAfar && now - this.#lookedAt >= IDLE_MS ? this.#countsBefore(now - 2 * IDLE_MS) : undefined;
     }
+
+    const look = isAfar
+      ? (this.#countsBefore(usedAt - OLD_AFAR_MS) ?? this.#missingHeart())
+      : this.#countsBefore(usedAt - OLD_MS);
+    if (!look) this.#doneFor = usedAt;
+    return look;
+  }
+
+  /** A look at counts that are missing, or were read before this time and may have changed. */
+  #countsBefore(time: number): Look | undefined {
+    if (this.#worldSince < time) return () => this.#readWorld();
+
     const seen = this.#world.filter((region) => this.#isSeen(COARSEST, region));
     const due = [...seen.slice(0, REGIONS), ...this.#world.slice(0, REGIONS)].find((region) => {
       const known = this.#regions.get(keyOf(region));
-      return !known || (known.fields !== region.fields && isOld(known.since));
+      return !known || (known.fields !== region.fields && known.since < time);
     });
-    if (due) return (await this.#readRegion(due)) !== undefined;
-    const named = isAfar ? this.inView.filter(({ name }) => name !== undefined).slice(0, HEARTS) : [];
+    return due && (async () => (await this.#readRegion(due)) !== undefined);
+  }
+
+  #missingHeart(): Look | undefined {
+    const named = this.inView.filter(({ name }) => name !== undefined).slice(0, HEARTS);
     const cell = named.flatMap(({ cells }) => cells[0] ?? []).find((cell) => !this.#hearts.has(keyOf(cell)));
-    if (cell) await this.#readHeart(cell);
+    return cell && (() => this.#readHeart(cell).then(() => true));
+  }
+
+  async #readWorld(): Promise<boolean> {
+    const world = await this.#read(WORLD);
+    if (!world) return false;
+    [this.#world, this.#worldSince] = [world, performance.now()];
+    this.#publish();
     return true;
   }
 
@@ -114,7 +149,7 @@ export class Atlas {
 
   async #read(block: BlockAt): Promise<Tile[] | undefined> {
     // A gateway does not send again what is in view.
-    const tiles = (this.#map.shows(block) && this.#game.land.tiles(block)) || (await this.#game.glimpse(block));
+    const tiles = (this.#map.shows(block) && this.#game.land.tiles(block)) || (await this.#game.tiles(block));
     return tiles && tilesOf(block, tiles);
   }
 

@@ -1,6 +1,6 @@
 /** Finds a player's farm. */
 
-import { ApiError, BLOCK, type Game } from "@icefarm/sdk";
+import { ApiError, BLOCK, estateOf, type Game } from "@icefarm/sdk";
 import { type Farm, farmsIn } from "../map/farms.ts";
 import { says } from "./dialog-words.ts";
 import { peek } from "./peek.ts";
@@ -8,9 +8,8 @@ import { peek } from "./peek.ts";
 /** The largest farm in the chunk where a player has the most land, or else a sentence that says why there is none. */
 export async function farmOf(game: Game, typed: string): Promise<Farm | string> {
   try {
-    // A typed name finds its player in any letter case; land is listed under the exact one.
-    const { name } = await game.api.player(typed);
-    const chunks = await game.api.land(name);
+    const { name, ...land } = await game.chunksOf(typed);
+    const chunks = estateOf(land);
     for (const { x, y } of chunks.sort((one, other) => other.fields - one.fields).slice(0, 3)) {
       const [bx, by] = [x / BLOCK, y / BLOCK];
       const fields = await peek(game, { x: bx, y: by });

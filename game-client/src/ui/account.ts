@@ -91,7 +91,7 @@ export async function showAccount(seat: Seat, player: Identity): Promise<void> {
     action(text.delete, "deleteAccount"),
   ];
   show(seat, `${text.account}: ${player.name}`, [h("div", { class: "list menu" }, ...actions), blocked, problem]);
-  void seat.career.read().then(() => listBlocked(blocked, seat.career));
+  void game.refreshMe().then(() => listBlocked(blocked, seat.career));
   const { providers } = await loginOptions(game);
   logins.hidden = providers.length === 0;
   logins.append(...providers.map((provider) => loginButton(game, provider, true, problem)));

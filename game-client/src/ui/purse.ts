@@ -1,18 +1,19 @@
 /** The player's card: name, wallet and level, and the ways to the player's land, orders and account. */
 
-import type { Game, messages } from "@icefarm/sdk";
+import type { Game, Me } from "@icefarm/sdk";
 import { type Career, isReady } from "../progress.ts";
 import { grouped, text } from "../text/index.ts";
 import { button, chip, h } from "./dom.ts";
 
 /** Shown until the player's wallet is known. */
-const NOTHING = { acorns: 0, pending: 0, fields: 0 };
+const NOTHING = { acorns: 0, pending: 0 };
 
 /** What the purse needs from the page. */
 export interface Errands {
   /** Goes to the next piece of the player's land. */
   home(): void;
   hasLand(): boolean;
+  fields(): number;
   /** How many of the player's fields are ripe. */
   ripe(): number;
   /** Whether a harvest can begin now. */
@@ -36,7 +37,6 @@ export class Purse {
   readonly #game: Game;
   readonly #career: Career;
   readonly #errands: Errands;
-  #wallet: messages.Player | undefined;
   // The same elements stay in place, because the player may be about to press one.
   readonly #name = h("strong", { class: "name" });
   readonly #acorns = h("b", {});
@@ -71,10 +71,7 @@ export class Purse {
       button(text.otherDevice, { class: "quiet leave" }, () => errands.playElsewhere()),
       button(text.account, { class: "quiet leave" }, () => errands.account()),
     );
-    game.on("wallet", (wallet) => {
-      this.#wallet = wallet;
-      this.draw();
-    });
+    game.on("me", () => this.draw());
     game.on("welcome", () => this.draw());
     career.on("changed", () => this.draw());
     // Crops ripen without any message.
@@ -82,15 +79,16 @@ export class Purse {
   }
 
   /** The player's wallet, once it is known. */
-  get wallet(): messages.Player | undefined {
-    return this.#wallet?.name === this.#game.player ? this.#wallet : undefined;
+  get wallet(): Me["player"] | undefined {
+    return this.#game.me?.player;
   }
 
   draw(): void {
     const { player } = this.#game;
     this.#root.hidden = player === undefined;
     if (player === undefined) return;
-    const { acorns, pending, fields } = this.wallet ?? NOTHING;
+    const { acorns, pending = 0 } = this.wallet ?? NOTHING;
+    const fields = this.#errands.fields();
     put(this.#name, player);
     this.#name.title = player;
     put(this.#acorns, grouped(acorns));

@@ -2,7 +2,7 @@
 
 import type { Game, messages } from "@icefarm/sdk";
 import { whyNotPay } from "../available-actions.ts";
-import { Standing } from "../ended-trades.ts";
+import { hasRunOut, Standing } from "../ended-trades.ts";
 import { cornerOf } from "../holdings.ts";
 import type { At } from "../map/marks.ts";
 import { grouped, text } from "../text/index.ts";
@@ -12,8 +12,8 @@ import { button, form, h } from "./dom.ts";
 import { focusIn, refocus } from "./focus.ts";
 import { isPressed, pressOnce } from "./press.ts";
 
-/** How often the offers are read again while the page is in sight, because none ends with an event when it runs out; in milliseconds. */
-const OFTEN_MS = 10_000;
+/** The land of a trade may change this long after the trade is reported as ended, in milliseconds. */
+const MOMENT_MS = 5_000;
 /** The most acorns that can change hands at once. */
 const MOST = Number.MAX_SAFE_INTEGER;
 /** About so many trades that have ended are told one by one: there is no room for more at a time. */
@@ -35,8 +35,6 @@ export interface Wishes {
   confirm(question: string, yes: string, no?: string): Promise<boolean>;
   /** The card has gone, and the focus was in it. */
   closed(): void;
-  /** A trade has ended, perhaps by changing hands. */
-  ended(): void;
   /** The player's acorns, if they are known. */
   acorns(): number | undefined;
   block(player: string): Promise<void>;
@@ -53,10 +51,8 @@ export class Trades {
   #known: readonly messages.Trade[] = [];
   readonly #standing = new Standing();
   #basket: readonly Chosen[] = [];
-  #readAt = Number.NEGATIVE_INFINITY;
-  /** How often the offers were requested, and which of the requests has the latest answer. */
-  #asked = 0;
-  #told = 0;
+  /** The trades that were carried out a moment ago. */
+  readonly #justDone = new Set<messages.Trade>();
   #busy = false;
   #shown = "";
   readonly #count = h("span", {});
@@ -83,16 +79,10 @@ export class Trades {
     this.#wishes = wishes;
     root.replaceChildren(this.#fold);
     pressOnce(root);
-    game.on("welcome", () => void this.#read(0));
-    game.on("wallet", () => {
-      if (!document.hidden) void this.#read(OFTEN_MS);
-      this.#draw();
-    });
-  }
-
-  /** Reads the offers now. */
-  refresh(): Promise<void> {
-    return this.#read(0);
+    for (const event of ["welcome", "me"] as const) game.on(event, () => this.#update());
+    setInterval(() => {
+      if (game.status.state === "open" && this.#known.some((trade) => hasRunOut(trade, game.now()))) this.#update();
+    }, 1_000);
   }
 
   /** A field was chosen: where only one of the two has room, folds the card. */
@@ -102,7 +92,7 @@ export class Trades {
 
   /** Whether an offer that stands, or stood a moment ago, is about this field. */
   concerns({ x, y }: At): boolean {
-    return this.#known.some(({ gives, wants }) =>
+    return [...this.#known, ...this.#justDone].some(({ gives, wants }) =>
       [...gives.fields, ...wants.fields].some((field) => `${field}` === `${x},${y}`),
     );
   }
@@ -128,38 +118,40 @@ export class Trades {
     this.#root.scrollTop += top(this.#body.lastElementChild) - top(this.#root);
   }
 
-  async #read(olderThanMs: number): Promise<void> {
-    const token = this.#wishes.token();
-    const { cluster, player } = this.#game;
-    if (token === undefined || cluster === undefined || player === undefined) {
+  #update(): void {
+    const { cluster, player, me } = this.#game;
+    if (cluster === undefined || player === undefined || !me?.trades) {
       this.#known = [];
       this.#draw();
       return;
     }
-    if (performance.now() - this.#readAt < olderThanMs) return;
-    this.#readAt = performance.now();
-    this.#asked += 1;
-    const asked = this.#asked;
-    const known = await this.#game.api.trades(token).catch(() => undefined);
-    // An answer that a later one has overtaken is old.
-    if (known && asked > this.#told) {
-      this.#told = asked;
-      const before = new Set(this.#known.map(({ trade }) => trade));
-      this.#known = known.filter(({ state }) => STANDS.has(state));
-      const senders = this.#known.filter(({ trade, by }) => by !== player && !before.has(trade)).map(({ by }) => by);
-      for (const by of [...new Set(senders)].slice(0, NEWS)) this.#wishes.say(text.offerBy(by), false);
-      const names = this.#known.map(({ trade }) => trade);
-      const ended = this.#standing.ended(cluster, player, names);
-      if (ended.length > 0) this.#wishes.ended();
-      const news = known.flatMap((trade) => {
-        const one = ended.includes(trade.trade) ? tradeNews(trade, player) : undefined;
-        return one ? [one] : [];
-      });
-      const others = news.length - NEWS;
-      if (others > 1) this.#wishes.say(text.ended.others(grouped(others)), false);
-      for (const one of others > 1 ? news.slice(others) : news) this.#wishes.say(...one);
-    }
+
+    const now = this.#game.now();
+    const all = me.trades.map((trade) => (hasRunOut(trade, now) ? { ...trade, state: "expired" } : trade));
+    const before = new Set(this.#known.map(({ trade }) => trade));
+    this.#known = all.filter(({ state }) => STANDS.has(state));
+    const senders = this.#known.filter(({ trade, by }) => by !== player && !before.has(trade)).map(({ by }) => by);
+    for (const by of [...new Set(senders)].slice(0, NEWS)) this.#wishes.say(text.offerBy(by), false);
+
+    const names = this.#known.map(({ trade }) => trade);
+    const ended = this.#standing.ended(cluster, player, names);
+    this.#tellEnded(
+      all.filter(({ trade }) => ended.includes(trade)),
+      player,
+    );
     this.#draw();
+  }
+
+  #tellEnded(ended: readonly messages.Trade[], player: string): void {
+    for (const trade of ended.filter(({ state }) => state === "done")) {
+      this.#justDone.add(trade);
+      setTimeout(() => this.#justDone.delete(trade), MOMENT_MS);
+    }
+
+    const news = ended.map((trade) => tradeNews(trade, player)).filter((one) => one !== undefined);
+    const others = news.length - NEWS;
+    if (others > 1) this.#wishes.say(text.ended.others(grouped(others)), false);
+    for (const one of others > 1 ? news.slice(others) : news) this.#wishes.say(...one);
   }
 
   #draw(): void {
@@ -222,7 +214,6 @@ export class Trades {
   async #block(sender: string): Promise<void> {
     if (!(await this.#wishes.confirm(text.blockSure(sender), text.block, text.cancel))) return;
     await this.#wishes.block(sender);
-    await this.#read(0);
   }
 
   /** Fields that can be visited, and acorns. */
@@ -333,8 +324,7 @@ export class Trades {
     );
     this.#busy = false;
     this.#wishes.say(refused ?? says, refused !== undefined);
-    this.#game.refreshWallet();
-    await this.#read(0);
+    await this.#game.refreshMe();
     this.#draw();
     return refused === undefined;
   }

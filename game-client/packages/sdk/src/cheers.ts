@@ -1,6 +1,7 @@
-/** The cheer counts that a client knows, and the polling that keeps those in view current. Land frames do not carry them. */
+/** The cheer counts that a client knows. Those in view are pushed, or else polled. */
 
-import { fieldKey, GRID, onGrid, type Rect } from "./grid.ts";
+import { Backoff, isOverload } from "./backoff.ts";
+import { BLOCK, fieldKey, GRID, onGrid, type Rect } from "./grid.ts";
 
 /** The most fields whose cheers one request may ask for. */
 export const MAX_CHEER_FIELDS = 65_536;
@@ -36,6 +37,13 @@ export class CheerCounts {
     this.#changed(risen);
   }
 
+  /** Removes all counts, and returns them. */
+  drain(): CheerCount[] {
+    const counts = [...this.#counts].map(([key, count]): CheerCount => [key % GRID, Math.floor(key / GRID), count]);
+    this.#counts.clear();
+    return counts;
+  }
+
   /** Drops all counts outside `kept`, and reports them as 0. */
   forget(kept?: Rect): void {
     const dropped: CheerCount[] = [];
@@ -50,7 +58,8 @@ export class CheerCounts {
 }
 
 /** Reads a rectangle shortly after it has settled and then regularly, with at most one read in flight. */
-export class CheerPoll {
+class CheerPoll {
+  readonly #backoff = new Backoff(POLL_MS);
   readonly #read: (rect: Rect) => Promise<unknown>;
   #rect: Rect | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -76,16 +85,79 @@ export class CheerPoll {
   #schedule(afterMs: number): void {
     clearTimeout(this.#timer);
     const rect = this.#rect;
-    if (rect && !this.#inFlight) this.#timer = setTimeout(() => void this.#poll(rect), afterMs);
+    if (!rect || this.#inFlight) return;
+    this.#timer = setTimeout(() => void this.#poll(rect), Math.max(afterMs, this.#backoff.leftMs));
   }
 
   async #poll(rect: Rect): Promise<void> {
     this.#inFlight = true;
     // A failed read leaves the counts valid as lower bounds, and the next one makes up for it.
-    await this.#read(rect).catch(() => {});
+    await this.#read(rect).then(
+      () => this.#backoff.reset(),
+      (error) => isOverload(error) && this.#backoff.failed(error),
+    );
     this.#inFlight = false;
     this.#schedule(rect === this.#rect ? POLL_MS : SETTLE_MS);
   }
+}
+
+/** How the cheers in view are kept current. */
+interface Following {
+  /** The fields in view, if the view is of level 0. */
+  readonly view: Rect | undefined;
+  /** Whether the program follows them. */
+  readonly isWanted: boolean;
+  /** Whether the gateway has cheers, and does not push them. */
+  readonly mustPoll: boolean;
+}
+
+/** The counts from answers and, while the program follows them, those in view. */
+export class Cheers {
+  readonly #known: CheerCounts;
+  /** What was pushed while the program did not follow. The gateway will not send it again. */
+  readonly #unreported = new CheerCounts(() => {});
+  readonly #poll: CheerPoll;
+  #isWanted = false;
+  #kept: Rect | undefined;
+
+  constructor(read: (rect: Rect) => Promise<unknown>, changed: (counts: readonly CheerCount[]) => void) {
+    this.#known = new CheerCounts(changed);
+    this.#poll = new CheerPoll(read);
+  }
+
+  at(x: number, y: number): number {
+    return this.#known.at(x, y);
+  }
+
+  follow({ view, isWanted, mustPoll }: Following): void {
+    const begins = isWanted && !this.#isWanted;
+    this.#isWanted = isWanted;
+    this.#poll.follow(isWanted && mustPoll ? view : undefined);
+    this.#kept = this.#poll.rect ?? (view && wholeBlocks(view));
+
+    // A program may add its listener right after it begins to follow.
+    if (begins) queueMicrotask(() => this.pushed(this.#unreported.drain()));
+  }
+
+  learn(counts: readonly CheerCount[]): void {
+    this.#known.learn(counts, this.#kept);
+  }
+
+  pushed(counts: readonly CheerCount[]): void {
+    (this.#isWanted ? this.#known : this.#unreported).learn(counts, this.#kept);
+  }
+
+  forget(): void {
+    this.#unreported.forget();
+    this.#known.forget();
+  }
+}
+
+/** The blocks that a rectangle touches, in fields. */
+function wholeBlocks({ x, y, w, h }: Rect): Rect {
+  const [left, top] = [x - (x % BLOCK), y - (y % BLOCK)];
+  const roundedUp = (fields: number) => Math.ceil(fields / BLOCK) * BLOCK;
+  return { x: left, y: top, w: roundedUp(x + w - left), h: roundedUp(y + h - top) };
 }
 
 /** The middle of a rectangle, in about the same shape, with at most `MAX_CHEER_FIELDS` fields. */

@@ -1,6 +1,7 @@
 /** Converts between bytes and messages: decodes MessagePack, and turns the positions in frames into named properties. */
 
-import { CELLS } from "./grid.ts";
+import type { CheerCount } from "./cheers.ts";
+import { CELLS, cellOf } from "./grid.ts";
 import type { FromGateway, Rules, ToGateway } from "./messages.ts";
 import { type Bytes, pack, unpack } from "./msgpack.ts";
 import { ProtocolError, toBigInt, toNumber, withNumbers } from "./u64.ts";
@@ -72,8 +73,10 @@ export interface RulesFrame {
 }
 
 export type AnyFrame = LandFrame | TilesFrame | FreshFrame | RulesFrame;
-/** One message: either a control message or a list of frames. */
-export type Incoming = { readonly control: FromGateway } | { readonly frames: readonly AnyFrame[] };
+/** One message: either a control message or a list of frames. Only a client that follows `cheers` gets any. */
+export type Incoming =
+  | { readonly control: FromGateway }
+  | { readonly frames: readonly AnyFrame[]; readonly cheers?: readonly CheerCount[] };
 
 export type { Bytes };
 
@@ -90,7 +93,10 @@ export function decodeMessage(bytes: ArrayBuffer | Uint8Array): Incoming {
   } catch (error) {
     throw new ProtocolError(`not MessagePack: ${error instanceof Error ? error.message : String(error)}`);
   }
-  if (Array.isArray(value)) return { frames: value.flatMap(frame) };
+  if (Array.isArray(value)) {
+    const [frames, cheers] = [value.flatMap(frame), value.flatMap(cheerCounts)];
+    return cheers.length > 0 ? { frames, cheers } : { frames };
+  }
   if (typeof value !== "object" || value === null) throw new ProtocolError("neither a map nor a list");
   return { control: control(value as Record<string, unknown>) };
 }
@@ -148,16 +154,6 @@ function land(parts: readonly unknown[]): LandFrame {
 
 function tiles(parts: readonly unknown[]): TilesFrame {
   const [, level, bx, by, whole, bound, rows] = parts;
-  const row = (value: unknown): readonly [number, readonly number[]] => {
-    const [at, ...pairs] = list(value).map(toNumber);
-    const counts = new Array<number>(8).fill(0);
-    for (let nth = 0; nth + 1 < pairs.length; nth += 2) {
-      const banner = pairs[nth] ?? 8;
-      if (banner > 7) throw new ProtocolError(`there is no banner ${banner}`);
-      counts[banner] = pairs[nth + 1] ?? 0;
-    }
-    return [offset(at), counts];
-  };
   return {
     kind: "tiles",
     level: toNumber(level),
@@ -165,8 +161,33 @@ function tiles(parts: readonly unknown[]): TilesFrame {
     by: toNumber(by),
     whole: whole === true,
     boundMs: optional(bound, toNumber),
-    rows: list(rows).map(row),
+    rows: list(rows).map(decodeTileRow),
   };
+}
+
+/** Decodes a row of a tiles frame, or of `Api.tiles`. */
+export function decodeTileRow(value: unknown): TilesFrame["rows"][number] {
+  const [at, ...pairs] = list(value).map(toNumber);
+  const counts = new Array<number>(8).fill(0);
+  for (let nth = 0; nth + 1 < pairs.length; nth += 2) {
+    const banner = pairs[nth] ?? 8;
+    if (banner > 7) throw new ProtocolError(`there is no banner ${banner}`);
+    counts[banner] = pairs[nth + 1] ?? 0;
+  }
+  return [offset(at), counts];
+}
+
+/** The counts in a frame, if it is one of cheers. */
+function cheerCounts(value: unknown): CheerCount[] {
+  const [kind, bx, by, rows] = list(value);
+  if (kind !== 4) return [];
+
+  const block = { bx: toNumber(bx), by: toNumber(by) };
+  return list(rows).map((row) => {
+    const [at, count] = list(row);
+    const { x, y } = cellOf(block, offset(at));
+    return [x, y, toNumber(count)];
+  });
 }
 
 function receipt(value: unknown): Receipt {

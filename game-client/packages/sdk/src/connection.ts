@@ -3,6 +3,7 @@
  * with another one. It does not interpret the messages that it carries.
  */
 
+import type { CheerCount } from "./cheers.ts";
 import { type AnyFrame, type Bytes, decodeMessage, encodeMessage } from "./codec.ts";
 import { Emitter } from "./emitter.ts";
 import { urlOf } from "./http-client.ts";
@@ -11,9 +12,11 @@ import {
   type Hello,
   PROTOCOL,
   type ProblemDetails,
+  type Pushed,
   type ToGateway,
   type Welcome,
 } from "./messages.ts";
+import { Watchdog } from "./watchdog.ts";
 
 /** The state of the connection. */
 export type Status =
@@ -58,19 +61,28 @@ export interface Renewal {
   readonly recoveryCode: string | undefined;
 }
 
+/** What a `Game` adds to its connection. */
+interface Owner {
+  /** Whether to ask the gateway for everything that it can push. */
+  readonly follows: boolean;
+  /** Whether a command has no answer yet. */
+  isWaiting(): boolean;
+}
+
 interface Events {
   renewed: Renewal;
   status: Status;
   welcome: Welcome;
   control: FromGateway;
   frames: readonly AnyFrame[];
+  pushed: Pushed;
+  cheers: readonly CheerCount[];
   /** The round-trip time in milliseconds. */
   latency: number;
 }
 
-/** How often the gateway is pinged, and how long it may stay silent before the connection gives it up; in milliseconds. */
-const PING_MS = 2_000;
-const SILENT_MS = 4_000;
+/** How often the connection checks its deadlines, in milliseconds. */
+const CHECK_MS = 250;
 /** The shortest and the longest wait between attempts, in milliseconds. */
 const FIRST_WAIT_MS = 250;
 const LONGEST_WAIT_MS = 5_000;
@@ -82,6 +94,7 @@ const LASTING_MS = 5_000;
 /** A lasting connection to the world over sockets that come and go. */
 export class Connection extends Emitter<Events> {
   readonly #client: string;
+  readonly #owner: Owner | undefined;
   readonly #open: ((url: string) => Socket) | undefined;
   readonly #gateways: string[];
   #current = 0;
@@ -94,17 +107,18 @@ export class Connection extends Emitter<Events> {
   #failures = 0;
   #retry: ReturnType<typeof setTimeout> | undefined;
   #pulse: ReturnType<typeof setInterval> | undefined;
-  #heardAt = 0;
+  #watchdog = new Watchdog();
   #openedAt = 0;
   #pings = new Map<number, number>();
   #lastPing = 0;
   /** Counts attempts, because a listener for the status may close the connection, or start it again, while the status is being emitted. */
   #turn = 0;
 
-  constructor({ gateways, client, open }: ConnectionOptions) {
+  constructor({ gateways, client, open }: ConnectionOptions, owner?: Owner) {
     super();
     if (gateways.length === 0) throw new RangeError("a connection needs the address of at least one gateway");
     this.#client = client;
+    this.#owner = owner;
     this.#gateways = [...new Set(gateways.map(urlOf))];
     const native = typeof WebSocket === "undefined" ? undefined : (url: string): Socket => new WebSocket(url);
     this.#open = open ?? native;
@@ -152,13 +166,14 @@ export class Connection extends Emitter<Events> {
   send(message: ToGateway): boolean {
     if (this.#status.state !== "open" || !this.#socket) return false;
     this.#socket.send(encodeMessage(message));
+    this.#watchdog.sent();
     return true;
   }
 
   /** Tries at once if the connection is waiting, because the network may be back. If the connection is open, pings the gateway. */
   nudge(): void {
     if (this.#status.state === "waiting") this.#connect();
-    else if (this.#status.state === "open") this.#beat();
+    else if (this.#status.state === "open") this.#ping();
   }
 
   /** Closes the connection. */
@@ -192,11 +207,12 @@ export class Connection extends Emitter<Events> {
     this.#socket = socket;
     socket.binaryType = "arraybuffer";
     this.#openedAt = performance.now();
-    this.#heardAt = this.#openedAt;
-    this.#pulse = setInterval(() => this.#beat(), PING_MS);
+    this.#watchdog = new Watchdog();
+    this.#pulse = setInterval(() => this.#check(), CHECK_MS);
     socket.onopen = () => {
       const hello: Hello = { protocol: PROTOCOL, client: this.#client, seen: this.#seen() ?? [] };
       if (this.#token !== undefined) Object.assign(hello, { token: this.#token, renews: true });
+      if (this.#owner?.follows) hello.follows = this.#token === undefined ? ["cheers"] : ["me", "cheers", "news"];
       socket.send(encodeMessage({ type: "hello", ...hello }));
     };
     socket.onmessage = ({ data }: { readonly data: unknown }) => {
@@ -210,7 +226,7 @@ export class Connection extends Emitter<Events> {
   }
 
   #heard(data: unknown): void {
-    this.#heardAt = performance.now();
+    this.#watchdog.heard();
     let incoming: ReturnType<typeof decodeMessage>;
     try {
       incoming = decodeMessage(data as ArrayBuffer);
@@ -219,10 +235,18 @@ export class Connection extends Emitter<Events> {
       return;
     }
     if ("frames" in incoming) {
+      if (incoming.frames.some(({ kind }) => kind === "fresh")) this.#watchdog.heardFresh();
       this.emit("frames", incoming.frames);
+      if (incoming.cheers) this.emit("cheers", incoming.cheers);
       return;
     }
-    const { control } = incoming;
+
+    const control = incoming.control as FromGateway | Pushed;
+    if (control.type === "me" || control.type === "news") {
+      this.emit("pushed", control);
+      return;
+    }
+
     if (control.type === "welcome") this.#welcomed(control);
     else if (control.type === "pong") this.#ponged(control.id);
     else if (control.type === "renewed") {
@@ -243,26 +267,25 @@ export class Connection extends Emitter<Events> {
     this.#become({ state: "open", gateway: this.gateway, node: welcome.node, region: welcome.region });
     if (turn !== this.#turn) return;
     this.emit("welcome", welcome);
-    this.#beat();
+    this.#ping();
   }
 
-  #beat(): void {
-    const now = performance.now();
-    if (this.#status.state === "connecting" && now - this.#openedAt > OPEN_WITHIN_MS) {
-      this.#lost("the gateway does not answer");
-    } else if (this.#status.state === "open" && this.#silentFor(now) > SILENT_MS) {
-      this.#lost("the gateway has fallen silent");
-    } else if (this.#status.state === "open") {
-      this.#lastPing += 1;
-      this.#pings.set(this.#lastPing, now);
-      this.send({ type: "ping", id: this.#lastPing });
+  #check(): void {
+    if (this.#status.state === "connecting") {
+      if (performance.now() - this.#openedAt > OPEN_WITHIN_MS) this.#lost("the gateway does not answer");
+      return;
     }
+
+    const verdict = this.#watchdog.check(this.#owner?.isWaiting() ?? false);
+    if (verdict === "leave") this.#lost("the gateway has fallen silent");
+    else if (verdict === "ping") this.#ping();
   }
 
-  /** How long the gateway has left a ping unanswered. A page in the background can ping, and so get answers, only once a minute. */
-  #silentFor(now: number): number {
-    const asked = this.#pings.values().next().value;
-    return asked === undefined ? 0 : now - Math.max(asked, this.#heardAt);
+  #ping(): void {
+    this.#lastPing += 1;
+    if (!this.send({ type: "ping", id: this.#lastPing })) return;
+    this.#pings.set(this.#lastPing, performance.now());
+    this.#watchdog.pinged();
   }
 
   #ponged(id: number): void {

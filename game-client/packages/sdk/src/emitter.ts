@@ -10,6 +10,10 @@ export class Emitter<Events extends object> {
     return () => listeners.delete(listener);
   }
 
+  protected hasListenerFor(event: keyof Events): boolean {
+    return (this.#listeners.get(event)?.size ?? 0) > 0;
+  }
+
   /** Calls all listeners. If one throws, the others are still called, and the emitter continues. */
   protected emit<Name extends keyof Events>(event: Name, value: Events[Name]): void {
     const listeners = this.#listeners.get(event);

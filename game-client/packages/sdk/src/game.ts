@@ -6,11 +6,12 @@
 import { Accounts } from "./accounts.ts";
 import { type NewDeed, toDeed } from "./amounts.ts";
 import { type ChunkFields, Room } from "./camps.ts";
-import { type CheerCount, CheerCounts, CheerPoll, MAX_CHEER_FIELDS } from "./cheers.ts";
-import type { AnyFrame, FieldState, FreshFrame, Receipt } from "./codec.ts";
+import { type CheerCount, Cheers, MAX_CHEER_FIELDS } from "./cheers.ts";
+import { type AnyFrame, decodeTileRow, type FieldState, type FreshFrame, type Receipt } from "./codec.ts";
 import { type Answer, type AnyAnswer, Commands, type Place } from "./commands.ts";
 import { Connection, type ConnectionOptions, type Renewal, type Status } from "./connection.ts";
 import { Emitter } from "./emitter.ts";
+import { chunksByScan } from "./fallback.ts";
 import {
   BLOCK,
   type BlockAt,
@@ -28,11 +29,13 @@ import { History } from "./history.ts";
 import { Api, ApiError, type Feature } from "./http.ts";
 import { HttpClient } from "./http-client.ts";
 import { Land } from "./land.ts";
+import { type Chunks, type Me, OwnState } from "./me.ts";
 import {
   type AnyDeed,
   type Cheered,
   type CheersAnswer,
   type Deed,
+  type EventsAnswer,
   type FieldAnswer,
   type FromGateway,
   type Look,
@@ -42,9 +45,11 @@ import {
   type Outcome,
   type Player,
   type ProblemDetails,
+  type Pushed,
   type Rules,
   type Welcome,
 } from "./messages.ts";
+import { type NewsOptions, Notices } from "./news.ts";
 import { predict } from "./predict.ts";
 import { REQUEST_IDS, Requests } from "./requests.ts";
 import { type Site, siteOf, stateOf } from "./rules.ts";
@@ -95,6 +100,9 @@ interface Events {
   cheers: readonly CheerCount[];
   /** Every command. A program that gives more than `Deed`s declares its listener for `AnySettled`. */
   settled: Settled;
+  /** The player's own state: soon after each welcome, and after every change. It never goes back. */
+  me: Me;
+  /** The wallet: after a change, after every batch of commands, and every five seconds. */
   wallet: Player;
   /** An operator has changed the rules. */
   rules: Rules;
@@ -104,9 +112,6 @@ interface Events {
   problem: ProblemDetails;
 }
 
-/** How soon the wallet is read after something happened, and how often otherwise; in milliseconds. */
-const WALLET_SOON_MS = 150;
-const WALLET_OFTEN_MS = 5_000;
 /** The ids of views start here; those of commands are lower, and those of other requests higher. */
 const LOOK_IDS = 0x8000_0000;
 /** How long to wait before repeating a view that was refused for the moment, unless the gateway says when; in milliseconds. */
@@ -114,6 +119,8 @@ const LOOK_AGAIN_MS = 1_000;
 const MAX_U64 = 2n ** 64n - 1n;
 /** The longest time that a glimpse takes before the view continues, in milliseconds. */
 const GLIMPSE_MS = 2_000;
+/** How long `tiles` waits for an answer over HTTP, in milliseconds. */
+const TILES_MS = 4_000;
 
 const NO_PLAYER = "nobody plays yet: start with a token, and wait for `welcomed()`";
 const CLOSED: ProblemDetails = { type: "urn:icefarm:problem:closed", title: "The game was closed", status: 0 };
@@ -132,8 +139,18 @@ export class Game extends Emitter<Events> {
     (message) => this.#connection.send(message),
     (feature) => this.status.state === "open" && !this.supports(feature),
   );
-  readonly #cheers = new CheerCounts((counts) => this.emit("cheers", counts));
-  readonly #cheerPoll = new CheerPoll((rect) => this.readCheers(rect));
+  readonly #own: OwnState = new OwnState(this, {
+    me: (me) => this.emit("me", me),
+    wallet: (wallet) => this.emit("wallet", wallet),
+    wantsMe: () => this.#readsMe || this.hasListenerFor("me"),
+  });
+  #readsMe = false;
+  readonly #notices = new Notices();
+  readonly #cheers = new Cheers(
+    (rect) => this.readCheers(rect),
+    (counts) => this.emit("cheers", counts),
+  );
+  #viewIsPushed = true;
   #followsCheers = false;
   /** The fields in view, if the view is of level 0. Unlike `#view`, it also follows moves within the same blocks. */
   #fieldsInView: Rect | undefined;
@@ -157,12 +174,6 @@ export class Game extends Emitter<Events> {
   /** The changes of the message that is being taken in. */
   #news: Events["land"][] | undefined;
   #aheadMs = 0;
-  #walletTimer: ReturnType<typeof setTimeout> | undefined;
-  /** When the wallet will be read next, by `performance.now()`. */
-  #walletDue = Number.POSITIVE_INFINITY;
-  /** How often the wallet was requested, and which of the requests has the latest answer. */
-  #walletAsked = 0;
-  #walletTold = 0;
 
   constructor(options: ConnectionOptions) {
     super();
@@ -170,7 +181,7 @@ export class Game extends Emitter<Events> {
       if (this.#news) this.#news.push({ block, offsets });
       else this.emit("land", { block, offsets });
     });
-    this.#connection = new Connection(options);
+    this.#connection = new Connection(options, { follows: true, isWaiting: () => this.underWay > 0 });
     this.#commands = new Commands((message) => this.#connection.send(message));
     this.#connection.on("status", (status) => this.#became(status));
     this.#connection.on("welcome", (welcome) => this.#welcomed(welcome));
@@ -178,6 +189,8 @@ export class Game extends Emitter<Events> {
     this.#connection.on("control", (control) => this.#heard(control));
     this.#connection.on("latency", (latency) => this.emit("latency", latency));
     this.#connection.on("frames", (frames) => this.#told(frames));
+    this.#connection.on("pushed", (message) => this.#pushed(message));
+    this.#connection.on("cheers", (counts) => this.#cheers.pushed(counts));
   }
 
   /** Connects, as the player of `token` or only to look. */
@@ -207,8 +220,6 @@ export class Game extends Emitter<Events> {
 
   /** Closes the game. Commands without an answer are settled; for those that were sent the outcome is unknown. */
   close(): void {
-    clearTimeout(this.#walletTimer);
-    this.#walletDue = Number.POSITIVE_INFINITY;
     clearTimeout(this.#lookAgain);
     this.#connection.close();
     this.#commands.abandon(CLOSED);
@@ -254,6 +265,32 @@ export class Game extends Emitter<Events> {
     );
   }
 
+  /**
+   * What happens to the player, by pages like `history.pages`, but with no request waiting at the gateway. The player's own commands cause
+   * no page, and come with the next one. Throws once the game is closed, or somebody else plays.
+   */
+  async *news(options: NewsOptions = {}): AsyncGenerator<EventsAnswer, void> {
+    const { cluster, player } = this;
+    if (player === undefined) throw new Error(NO_PLAYER);
+    const check = () => {
+      this.#check([]);
+      if (cluster !== this.cluster || player !== this.player) throw new ApiError(REPLACED);
+    };
+    const read = (keys: object) => this.#requests.ask<EventsAnswer>({ type: "events", player, ...keys }, "events");
+
+    check();
+    for await (const page of this.#notices.pages({ read, check, notifies: () => this.supports("follows") }, options)) {
+      if (page.events.some(({ type }) => type !== "cheered" && type !== "helped")) this.#own.suspect();
+      yield page;
+    }
+  }
+
+  /** The player's own state, as the event `me` last told it. */
+  get me(): Me | undefined {
+    this.#readsMe = true;
+    return this.#own.me;
+  }
+
   /** The token in use: the one given to `start`, or its latest successor. */
   get token(): string | undefined {
     return this.#connection.token;
@@ -283,7 +320,7 @@ export class Game extends Emitter<Events> {
   }
 
   /** Whether the gateway that last welcomed the client has a feature. */
-  supports(feature: Feature): boolean {
+  supports(feature: Feature | "follows"): boolean {
     return this.#welcome?.features?.includes(feature) ?? false;
   }
 
@@ -307,7 +344,8 @@ export class Game extends Emitter<Events> {
       return;
     }
     this.#fieldsInView = level === 0 ? rect : undefined;
-    this.#pollCheers();
+    this.#viewIsPushed = read === "session" || read === "eventual";
+    this.#steerCheers();
     const blocks = blocksIn(level, rect);
     const first = blocks[0];
     const last = blocks.at(-1);
@@ -352,6 +390,18 @@ export class Game extends Emitter<Events> {
     const seen = this.land.tiles(block);
     if (this.#view) this.#look(this.land.have(this.#view.blocks));
     return seen;
+  }
+
+  /** Like `glimpse` for a block of level 1 to 7, but the view goes on meanwhile if the gateway has `follows`. */
+  async tiles(block: BlockAt): Promise<ReadonlyMap<number, readonly number[]> | undefined> {
+    if (!this.supports("follows")) return this.glimpse(block);
+    const answer = await this.api.tiles(block, AbortSignal.timeout(TILES_MS)).catch(() => undefined);
+    return answer && new Map(answer.rows.map(decodeTileRow));
+  }
+
+  /** Where any player has land, and the name in its registered letter case. Unlike `api.chunks`, it works at every feature level. */
+  chunksOf(name: string): Promise<Chunks & { readonly name: string }> {
+    return this.supports("follows") ? this.api.chunks(name) : chunksByScan(this.api, name);
   }
 
   /** A field as it should be shown, including the predicted results of unanswered commands. */
@@ -424,7 +474,7 @@ export class Game extends Emitter<Events> {
     );
     if (result.outcome !== "ok") throw new ApiError(problemOf(result));
     this.#saw(result.receipt);
-    this.#learnCheers([[x, y, result.field.cheers ?? 0]]);
+    this.#cheers.learn([[x, y, result.field.cheers ?? 0]]);
     return ranked(result, [result.receipt]);
   }
 
@@ -435,7 +485,7 @@ export class Game extends Emitter<Events> {
     const cheered = await this.#requests.ask<Cheered>({ type: "cheer", x, y }, "cheers");
     const { shard, slot } = cheered.receipt;
     if (shard !== undefined && slot !== undefined) this.#saw({ shard, slot });
-    this.#learnCheers([[x, y, cheered.field.cheers]]);
+    this.#cheers.learn([[x, y, cheered.field.cheers]]);
     return cheered;
   }
 
@@ -450,26 +500,23 @@ export class Game extends Emitter<Events> {
     if (!onGrid(w - 1, h - 1) || w * h > MAX_CHEER_FIELDS)
       throw new RangeError(`${w} × ${h} fields: 1 to ${MAX_CHEER_FIELDS}`);
     const answer = await this.#requests.ask<CheersAnswer>({ type: "cheers", x, y, w, h }, "cheers");
-    this.#learnCheers(answer.cheers);
+    this.#cheers.learn(answer.cheers);
     return answer;
   }
 
   /**
-   * Starts or stops reading the cheers in view every three seconds; the event `cheers` reports changes. Nothing is read while the view is
-   * above level 0 or the gateway lacks the feature. Of a view with more than `MAX_CHEER_FIELDS` fields, the middle is read.
+   * Starts or stops following the cheers in a view of level 0; the event `cheers` reports changes. They are pushed. For a `strong` or
+   * `bounded` view, or without `follows`, they are read every three seconds: at most `MAX_CHEER_FIELDS` fields in the middle.
    */
   followCheers(follow = true): void {
     this.#followsCheers = follow;
-    this.#pollCheers();
+    this.#steerCheers();
   }
 
-  #pollCheers(): void {
-    const polls = this.#followsCheers && this.status.state === "open" && this.supports("cheers");
-    this.#cheerPoll.follow(polls ? this.#fieldsInView : undefined);
-  }
-
-  #learnCheers(counts: readonly CheerCount[]): void {
-    this.#cheers.learn(counts, this.#cheerPoll.rect);
+  #steerCheers(): void {
+    const isPushed = this.#viewIsPushed && this.supports("follows");
+    const mustPoll = !isPushed && this.status.state === "open" && this.supports("cheers");
+    this.#cheers.follow({ view: this.#fieldsInView, isWanted: this.#followsCheers, mustPoll });
   }
 
   /** Throws if nobody would ever answer a request for these fields. */
@@ -514,47 +561,38 @@ export class Game extends Emitter<Events> {
     if (done && rules) {
       this.#saw(answer.receipt);
       this.land.learn(x, y, stateOf(answer.field, rules), { ...answer.receipt, slot: BigInt(answer.receipt.slot) });
-      this.#learnCheers([[x, y, answer.field.cheers ?? 0]]);
+      this.#cheers.learn([[x, y, answer.field.cheers ?? 0]]);
     } else if (answer.outcome === "rejected" && "receipt" in answer && answer.receipt) this.#saw(answer.receipt);
     this.#touched(x, y);
     const settled = { x, y, deed, answer, done, together };
     this.emit("settled", settled as Settled);
-    this.refreshWallet(WALLET_SOON_MS);
+    this.#own.settled(deed, done);
     return settled;
   }
 
-  /**
-   * Reads the wallet after this time, unless it will be read sooner. After that it is read regularly, because the proceeds of harvests
-   * arrive by themselves.
-   */
+  /** Reads the wallet after this time, unless it will be read sooner. Changes also arrive without this. */
   refreshWallet(afterMs = 0): void {
-    const due = performance.now() + afterMs;
-    if (due >= this.#walletDue || this.#isOver) return;
-    clearTimeout(this.#walletTimer);
-    this.#walletDue = due;
-    this.#walletTimer = setTimeout(() => void this.#askWallet(), afterMs);
+    this.#own.readWithin(afterMs);
   }
 
-  async #askWallet(): Promise<void> {
-    this.#walletDue = Number.POSITIVE_INFINITY;
-    const { player } = this;
-    if (player === undefined) return;
-    this.#walletAsked += 1;
-    const asked = this.#walletAsked;
-    const wallet = await this.api.player(player).catch(() => undefined);
-    // (If the player has changed, the new player's wallet has already been requested.)
-    if (player !== this.player || this.#isOver) return;
-    // An answer that a later one has overtaken is old.
-    if (wallet && asked > this.#walletTold) {
-      this.#walletTold = asked;
-      this.emit("wallet", wallet);
+  /** Reads `me` now, so that it includes what was just done over HTTP. If that fails, the change arrives later. */
+  refreshMe(): Promise<void> {
+    this.#readsMe = true;
+    return this.#own.refresh();
+  }
+
+  #pushed(message: Pushed): void {
+    if (message.type === "news") {
+      this.#notices.heard(message.pushed);
+      return;
     }
-    this.refreshWallet(wallet && wallet.pending > 0 ? WALLET_SOON_MS * 4 : WALLET_OFTEN_MS);
-  }
 
-  /** Whether nothing will happen any more, unless the game is started again. */
-  get #isOver(): boolean {
-    return this.status.state === "closed" || this.status.state === "refused";
+    // The cluster's upgrade has finished since the welcome.
+    if (this.#welcome && !this.supports("follows")) {
+      this.#welcome = { ...this.#welcome, features: [...(this.#welcome.features ?? []), "follows"] };
+      this.#steerCheers();
+    }
+    this.#own.pushed(message);
   }
 
   #sight(x: number, y: number): Shown["seen"] {
@@ -584,8 +622,9 @@ export class Game extends Emitter<Events> {
 
   #welcomed(welcome: Welcome): void {
     const before = this.#welcome;
+    const isOtherPlayer = before?.cluster !== welcome.cluster || before.player !== welcome.player;
     // What one player has said must not be done by another, and not in another world.
-    if (before?.cluster !== welcome.cluster || before.player !== welcome.player) {
+    if (isOtherPlayer) {
       this.#commands.abandon(REPLACED);
       // Reads may be requested before the first welcome.
       if (before) this.#requests.abandon(REPLACED);
@@ -604,20 +643,22 @@ export class Game extends Emitter<Events> {
     if (this.#view) this.#look(this.land.have(this.#view.blocks));
     this.#commands.again();
     this.#requests.again();
-    this.#pollCheers();
+    this.#steerCheers();
     if (isOtherWorld) this.#cheers.forget();
-    if (this.player !== undefined) this.refreshWallet();
+    this.#own.welcomed(isOtherPlayer);
     // This comes last, so that new commands and views from listeners follow those from before.
     this.emit("status", this.status);
     if (this.status.state === "open") this.emit("welcome", welcome);
   }
 
   #became(status: Status): void {
+    if (status.state === "closed" || status.state === "refused") this.#own.stop();
+    this.#notices.wake();
     if (status.state === "refused") {
       this.#commands.abandon(status.problem);
       this.#requests.abandon(status.problem);
     }
-    this.#pollCheers();
+    this.#steerCheers();
     // Who hears of an open connection may ask who plays, or give a command, so the welcome is taken in first.
     if (status.state !== "open") this.emit("status", status);
   }
@@ -641,6 +682,7 @@ export class Game extends Emitter<Events> {
       if (frame.kind === "fresh") this.emit("fresh", frame);
       if (frame.kind === "rules" && this.#welcome) {
         this.#welcome = { ...this.#welcome, rules: frame.rules };
+        this.#own.suspect();
         this.emit("rules", frame.rules);
       }
     }

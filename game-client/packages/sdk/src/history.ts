@@ -5,7 +5,7 @@ import { ApiError, type HttpClient, isUnanswered, playerPath, unsupported, withQ
 import type { EventsAnswer, RankingAnswer, ReadEvents, WorldEvent } from "./messages.ts";
 
 /** The longest wait for an event that a gateway allows, in milliseconds. */
-const WAIT_MS = 10_000;
+export const WAIT_MS = 10_000;
 /** The first and the longest pause between attempts, unless the gateway asks for more; in milliseconds. */
 const FIRST_PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 5_000;
@@ -157,7 +157,7 @@ function eventsPath({ after, player, types, area, limit, waitMs, sync }: EventQu
 }
 
 /** A game that was closed, or that has another player now, gives no answer either, but never will. */
-function isTransient({ kind, problem: { status } }: ApiError): boolean {
+export function isTransient({ kind, problem: { status } }: ApiError): boolean {
   return kind !== "closed" && kind !== "replaced" && (status === 429 || isUnanswered(status));
 }
 
@@ -167,7 +167,7 @@ function explained(error: unknown): unknown {
 }
 
 /** The outcome of `work`, or `undefined` as soon as `signal` aborts. */
-function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T | undefined> {
+export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T | undefined> {
   return new Promise((settle, fail) => {
     const abort = () => settle(undefined);
     if (signal?.aborted) abort();

@@ -1,7 +1,7 @@
 /** The part of the HTTP API that a client needs besides its socket. `GET /openapi.json` describes the whole API. */
 
 import type { Amount } from "./amounts.ts";
-import type { Rect } from "./grid.ts";
+import type { BlockAt, Rect } from "./grid.ts";
 import { History } from "./history.ts";
 import {
   ApiError,
@@ -15,16 +15,19 @@ import {
 import type {
   Cheered,
   CheersAnswer,
+  ChunksAnswer,
   EstateAnswer,
   EstateChunk,
   Field,
   FieldAnswer,
   Goods,
+  Me,
   Player,
   PlayerAnswer,
   ProgressAnswer,
   Receipt,
   Registered,
+  TilesAnswer,
   Trade,
   TradeAnswer,
   TradesAnswer,
@@ -83,7 +86,22 @@ export class Api {
     return this.#http.ask("/v1/players", { post: true, token, key, body: { name, recovery_code: recoveryCode } });
   }
 
-  /** A player's wallet. */
+  /** The wallet, land, progress and trades of the token's player, from one shard. Needs feature level 4. */
+  me(token: string): Promise<Me> {
+    return this.#http.ask("/v1/me", { token });
+  }
+
+  /** The chunks in which a player has land, from one shard. They lag a moment behind a claim. Needs feature level 4. */
+  chunks(name: string): Promise<ChunksAnswer> {
+    return this.#http.ask(`${playerPath(name)}/chunks`);
+  }
+
+  /** The owned land of a block of level 1 to 7. */
+  tiles({ level, bx, by }: BlockAt, signal?: AbortSignal): Promise<TilesAnswer> {
+    return this.#http.ask(`/v1/tiles/${level}/${bx}/${by}`, { signal });
+  }
+
+  /** A player's wallet. It is exact, and asks every shard: prefer `me`. */
   async player(name: string): Promise<Player> {
     return (await this.readPlayer(name)).player;
   }
@@ -93,7 +111,7 @@ export class Api {
     return this.#read(playerPath(name), options);
   }
 
-  /** The chunks in which a player has land. */
+  /** The chunks in which a player has land. It is exact, and asks every shard: prefer `chunks`. */
   async land(name: string): Promise<EstateChunk[]> {
     const chunks: EstateChunk[] = [];
     let after: string | null = null;

@@ -2,6 +2,7 @@
 
 export { Accounts, type FirstLogin, Login, type PendingLogin } from "./accounts.ts";
 export type { Amount, NewDeed } from "./amounts.ts";
+export { Backoff } from "./backoff.ts";
 export { BANNERS, bannerOf } from "./banner.ts";
 export { type Camp, type ChunkFields, campsIn, heldIn, isCamp, type Obstacle, Room } from "./camps.ts";
 export { type CheerCount, MAX_CHEER_FIELDS } from "./cheers.ts";
@@ -33,8 +34,10 @@ export {
 } from "./http.ts";
 export type { Gateways } from "./http-client.ts";
 export { Land } from "./land.ts";
+export { type Chunks, estateOf, type Me } from "./me.ts";
 export type * as messages from "./messages.ts";
 export { ALL_SHARDS, type AnyDeed, type Deed, MAX_BLOCKS, MAX_EACH, MAX_SIDE, PROTOCOL } from "./messages.ts";
+export type { NewsOptions } from "./news.ts";
 export { predict } from "./predict.ts";
 export { drawId } from "./random.ts";
 export {

@@ -777,7 +777,7 @@ seen?: Array<[number, bigint]>,
 /**
  * Whether the client stores the token of a `renewed` message.
  */
-renews?: boolean, };
+renews?: boolean, follows?: Array<string>, };
 
 /**
  * A player with land in a chunk may `tend` another player's crop there.
@@ -1827,3 +1827,13 @@ trade?: Trade,
  * Who has caused it, unless that was a player's command.
  */
 origin?: EventOrigin, };
+
+export type Me = { outcome: "ok", player: { name: string, acorns: number, fields: number, }, chunks: Array<[number, number]>, chunk_fields: Array<number>, progress: Progress, trades: Array<Trade>, receipt: Receipt, };
+
+export type Pushed = { "type": "me" } & Me | { "type": "news", pushed: boolean, };
+
+export type CheerRows = [4, number, number, Array<[number, number]>];
+
+export type ChunksAnswer = { outcome: "ok", name: string, fields: number, chunks: Array<[number, number]>, chunk_fields: Array<number>, receipt: Receipt, };
+
+export type TilesAnswer = { outcome: "ok", bound_ms: number | null, rows: Array<Array<number>>, };

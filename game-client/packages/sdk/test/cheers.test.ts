@@ -153,7 +153,10 @@ describe("cheers in view", () => {
     expect(last().of("cheers")).toHaveLength(1);
     await pass(1);
     refuse("cheers", 503);
-    await pass(3_000);
+    await pass(2_999);
+    expect(last().of("cheers")).toHaveLength(2);
+    // Overload adds up to a half.
+    await pass(1_501);
     expect(last().of("cheers")).toHaveLength(3);
     game.followCheers(false);
     await counted();

@@ -104,9 +104,9 @@ describe("a connection", () => {
   it("leaves a gateway that has fallen silent, and one that never lets it in", async () => {
     connection.start(undefined, () => []);
     last().welcomes();
-    await vi.advanceTimersByTimeAsync(4_000);
-    expect(last().of("ping").length).toBeGreaterThan(1);
-    await vi.advanceTimersByTimeAsync(5_000);
+    await vi.advanceTimersByTimeAsync(3_900);
+    expect(sockets).toHaveLength(1);
+    await vi.advanceTimersByTimeAsync(600);
     expect(sockets).toHaveLength(2);
     expect(sockets[0]?.closed).toBe(true);
     await vi.advanceTimersByTimeAsync(8_000);

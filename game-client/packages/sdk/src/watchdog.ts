@@ -1,0 +1,65 @@
+/** Decides when to ping a gateway and when to give it up. Pings are rare, unless the gateway owes a message and stays silent. */
+
+/** The time between pings while all is well, in milliseconds. */
+const PING_MS = 20_000;
+/** A gateway that owes a message is pinged after this much silence, and given up after that much; in milliseconds. */
+const SUSPECT_MS = 2_000;
+const SILENT_MS = 4_000;
+/** The least time that a ping gets for its answer. In a background tab, timers may run only once a minute. */
+const PONG_MS = 1_500;
+
+/** Watches one socket. Times are those of `performance.now()`. */
+export class Watchdog {
+  #heardAt = performance.now();
+  #pingedAt = this.#heardAt;
+  /** When the first message, and the first ping, were sent since the gateway last spoke. */
+  #askedAt: number | undefined;
+  #probedAt: number | undefined;
+  /** When the last `fresh` frame came, and the last late one. The next is expected only if they have been punctual for a while. */
+  #freshAt: number | undefined;
+  #lateAt = Number.NEGATIVE_INFINITY;
+  #expectsFresh = false;
+
+  /** A message was sent. The gateway answers every kind. */
+  sent(): void {
+    this.#askedAt ??= performance.now();
+  }
+
+  pinged(): void {
+    this.#pingedAt = performance.now();
+    this.#probedAt ??= this.#pingedAt;
+  }
+
+  /** Any message has arrived. */
+  heard(): void {
+    const now = performance.now();
+    // The gateway is only slow, and a ping for each late frame would add to its load.
+    if (now - this.#heardAt >= SUSPECT_MS) this.#expectsFresh = false;
+
+    this.#heardAt = now;
+    this.#askedAt = undefined;
+    this.#probedAt = undefined;
+  }
+
+  /** A `fresh` frame has arrived, so the next is due in a second. */
+  heardFresh(): void {
+    const now = performance.now();
+    if (now - (this.#freshAt ?? now) >= SUSPECT_MS) this.#lateAt = now;
+    this.#freshAt = now;
+    this.#expectsFresh = now - this.#lateAt >= PING_MS;
+  }
+
+  /** What to do now. `isWaiting` says whether a command has no answer yet. */
+  check(isWaiting: boolean): "wait" | "ping" | "leave" {
+    const now = performance.now();
+    const owesSince = this.#expectsFresh ? this.#heardAt : (this.#askedAt ?? (isWaiting ? this.#heardAt : now));
+    const silence = now - owesSince;
+
+    if (this.#probedAt !== undefined) return silence >= SILENT_MS && now - this.#probedAt >= PONG_MS ? "leave" : "wait";
+    if (silence < SUSPECT_MS && now - this.#pingedAt < PING_MS) return "wait";
+
+    // The silence so far counts towards the limit.
+    this.#askedAt = owesSince;
+    return "ping";
+  }
+}
