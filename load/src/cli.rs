@@ -1,7 +1,9 @@
 //! The command line of `icefarm-load`.
 
 use crate::bench::claims::PLAYERS;
+use crate::bench::crowd::CrowdArgs;
 use crate::bench::gateway::GatewayArgs;
+use crate::crowd::visit::VisitArgs;
 use crate::profile::{MAX_PLAYERS, Period, Rate, Share};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
@@ -28,6 +30,7 @@ Examples:
   icefarm-load bench-slow-disk                              p99 of claims with one slow disk among three
   icefarm-load bench-reads                                  reads with and without a lease
   icefarm-load bench-gateway --against old/icefarm          HTTP, WebSocket and SDK, as ratios to another build
+  icefarm-load bench-crowd --players 5000                   what a player of the web page costs
   icefarm-load bench-failover --shards 4096                 a dead node's shards, each timed
   icefarm-load bench-growth --shards 4096                   three nodes join, and the first three leave
   icefarm-load soak                                         twelve million commands
@@ -64,6 +67,10 @@ pub enum Verb {
     BenchTrades(TradesArgs),
     /// Claims, farming and reads over HTTP and WebSocket beside the SDK, and compared with another build
     BenchGateway(GatewayArgs),
+    /// Players who do what the web page does: players for each core, memory, and how long they wait
+    BenchCrowd(CrowdArgs),
+    /// One scripted visit of a player of the crowd; prints the requests of each step as JSON
+    Visit(VisitArgs),
     /// People who watch busy land through one node's WebSocket: memory, CPU, bytes, and how late they see changes
     BenchViewers(ViewersArgs),
     /// Kill the node that leads most, and see when each of its shards serves claims again

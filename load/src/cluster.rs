@@ -3,7 +3,7 @@
 use crate::common::fresh_land::FreshLand;
 use crate::{Failure, NoAnswer, Usage};
 use client::{Client, NodeState, Profile};
-use harness::{Size, TempDir, procfs};
+use harness::{Signal, Size, TempDir, procfs};
 use std::ffi::OsString;
 use std::fs;
 use std::io::ErrorKind;
@@ -12,6 +12,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::time::Duration;
 use wire::NodeFigures;
+
+/// Rate limits that no run reaches. All players come from one address.
+const LIVE_TOML: &str = "[http]\ncommands_per_s = 1000000\nrequests_per_s = 100000000\n";
 
 /// A running cluster.
 #[derive(Debug)]
@@ -31,7 +34,10 @@ pub struct Shape {
     pub voters: u32,
     /// The number of shards, a power of two.
     pub shards: u32,
-    /// A text in the default world file, and its replacement.
+    pub world: World,
+    /// Whether the history service runs too.
+    pub history: bool,
+    /// A text in the world file, and its replacement.
     pub world_edit: Option<(&'static str, String)>,
     /// A file with regions, over which the nodes spread.
     pub regions: Option<PathBuf>,
@@ -41,7 +47,38 @@ pub struct Shape {
 
 impl Default for Shape {
     fn default() -> Self {
-        Self { nodes: 3, voters: 3, shards: 64, world_edit: None, regions: None, program: None }
+        Self {
+            nodes: 3,
+            voters: 3,
+            shards: 64,
+            world: World::IceAge,
+            history: false,
+            world_edit: None,
+            regions: None,
+            program: None,
+        }
+    }
+}
+
+/// A world that is shipped in `maps/worlds`.
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+pub enum World {
+    IceAge,
+    Commons,
+}
+
+impl World {
+    /// The world's file, with one text replaced.
+    fn file(self, edit: Option<(&str, String)>) -> Result<String, Failure> {
+        let file = match self {
+            Self::IceAge => include_str!("../../maps/worlds/ice-age.toml"),
+            Self::Commons => include_str!("../../maps/worlds/commons.toml"),
+        };
+        match edit {
+            None => Ok(file.to_owned()),
+            Some((before, after)) if file.contains(before) => Ok(file.replacen(before, &after, 1)),
+            Some((before, _)) => Err(format!("the world file has no {before}").into()),
+        }
     }
 }
 
@@ -96,13 +133,12 @@ impl Cluster {
         let program = shape.program.map_or_else(icefarm, Ok)?;
         let folder = TempDir::new("load")?;
         let mut arguments = vec!["--voters".into(), shape.voters.to_string().into()];
-        if let Some((before, after)) = shape.world_edit {
-            let world = include_str!("../../maps/worlds/ice-age.toml");
-            if !world.contains(before) {
-                return Err(format!("the default world has no {before}").into());
-            }
-            arguments.extend(["--world".into(), folder.write("world.toml", world.replacen(before, &after, 1))?.into()]);
+        // An older program may not read this tree's file, so it gets none if its own default will do.
+        if !matches!((shape.world, &shape.world_edit), (World::IceAge, None)) {
+            let file = folder.write("world.toml", shape.world.file(shape.world_edit)?)?;
+            arguments.extend(["--world".into(), file.into()]);
         }
+        arguments.extend(shape.history.then(|| "--history".into()));
         arguments.extend(shape.regions.into_iter().flat_map(|file| ["--regions".into(), file.into()]));
         let (data, size) =
             (data.unwrap_or_else(|| folder.path().join("data")), Size { nodes: shape.nodes, shards: shape.shards });
@@ -133,6 +169,26 @@ impl Cluster {
     pub async fn finish(mut self, client: Client) -> Result<(), Failure> {
         client.close().await;
         Ok(self.shut_down()?)
+    }
+
+    /// Has the running nodes reload their limits. A player who registers before they have done so is within the default burst, or retries.
+    pub fn raise_rate_limits(&self) -> Result<(), Failure> {
+        for node in self.nodes() {
+            fs::write(self.home(node).join("live.toml"), LIVE_TOML)?;
+            self.signal(node, Signal::HUP)?;
+        }
+        Ok(())
+    }
+
+    /// Like [`Cluster::finish`], but kills the servers: draining the gateways and writing checkpoints takes longer than a short run.
+    pub async fn discard(mut self, client: Client) -> Result<(), Failure> {
+        client.close().await;
+        if let Ok(history) = self.history_pid() {
+            harness::signal(history, Signal::KILL)?;
+        }
+        self.stop_nodes(&self.nodes().collect::<Vec<_>>(), Signal::KILL)?;
+        self.kill_all();
+        Ok(())
     }
 
     /// The disk space that is allocated to the cluster's files.

@@ -9,6 +9,7 @@
 //! | `profile` | the TOML file that describes a run |
 //! | `population` | the simulated players: where they live, when they act, what they own (pure) |
 //! | `gateway_players` | players who connect over HTTP or a WebSocket |
+//! | `crowd` | players who do what the web page does |
 //! | `verify` | checks of receipts, linearizability and wallets |
 //! | `run_command` | `run`, from reading the profile to writing the report |
 //! | `run` | the event loop that drives the players against a cluster |
@@ -27,6 +28,7 @@ mod bench;
 mod cli;
 mod closed_loop;
 mod cluster;
+mod crowd;
 mod gateway_players;
 mod population;
 mod profile;
@@ -125,6 +127,8 @@ async fn run(verb: Verb) -> Result<(), Failure> {
         Verb::BenchReads(args) => bench::reads::bench(&args).await,
         Verb::BenchTrades(args) => bench::trades::bench(&args).await,
         Verb::BenchGateway(args) => Box::pin(bench::gateway::bench(&args)).await,
+        Verb::BenchCrowd(args) => Box::pin(bench::crowd::bench(&args)).await,
+        Verb::Visit(args) => Box::pin(crowd::visit::run(&args)).await,
         Verb::BenchViewers(args) => bench::viewers::bench(&args).await,
         Verb::BenchFailover(args) => bench::failover::bench(&args).await,
         Verb::BenchRestart(args) => bench::restart::bench(&args).await,

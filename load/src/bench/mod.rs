@@ -7,6 +7,7 @@
 //! | `reads` | reads with and without a lease |
 //! | `trades` | purchases and trades, beside claims |
 //! | `gateway` | claims, farming and reads over HTTP and WebSocket beside the SDK; two builds in turn |
+//! | `crowd` | what a player of the web page costs the servers, and how long it waits |
 //! | `viewers` | viewers that watch land through a gateway |
 //! | `growth` | what players notice while all nodes are exchanged |
 //! | `regions` | claims and reads from regions that are far apart |
@@ -19,11 +20,13 @@
 //! | `paths` | the hot pure paths alone: nanoseconds, and instructions for CI |
 //! | `floors` | baselines that no system can beat on this machine |
 //! | `open_loop` | (claims at a fixed rate, as background load) |
+//! | `program` | (a build of `icefarm`, which may have to be unpacked) |
 //! | `stats`, `claims_report` | (medians and ratios; the report of `claims`) |
 
 pub mod backup;
 pub mod claims;
 mod claims_report;
+pub mod crowd;
 pub mod events;
 pub mod failover;
 pub mod floors;
@@ -33,6 +36,7 @@ pub mod memory;
 mod open_loop;
 pub mod partitions;
 pub mod paths;
+mod program;
 pub mod reads;
 pub mod rebuild;
 pub mod regions;
@@ -46,6 +50,7 @@ pub mod viewers;
 pub mod workers;
 
 use crate::{Failure, NoAnswer};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::time::{Duration, Instant};
 
 /// Polls `check` until it returns true. Unlike `harness::poll`, this lets the clients on this thread run meanwhile.
@@ -62,4 +67,10 @@ async fn wait_until(
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     Ok(())
+}
+
+/// The usual soft limit of 1,024 files is too low for a socket per player. If this fails, the error of a connection says so later.
+fn raise_open_file_limit() {
+    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
 }

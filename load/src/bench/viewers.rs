@@ -186,8 +186,17 @@ async fn open(http: String, nth: usize, (w, h): (u32, u32)) -> Result<Socket, St
     let place = u32::try_from(nth).unwrap_or(u32::MAX);
     let (free_x, free_y) = (CHUNKS * 64 - w.min(CHUNKS * 64 - 1), CHUNKS * 64 - h.min(CHUNKS * 64 - 1));
     let (dx, dy) = (place.wrapping_mul(7_919) % free_x, place.wrapping_mul(104_729) % free_y);
-    let hello = ToGateway::Hello { protocol: 1, client: format!("viewer-{nth:012}"), token: None };
-    let look = ToGateway::Look { id: 1, level: 0, x: FROM.0 * 64 + dx, y: FROM.1 * 64 + dy, w, h, read: None };
+    let hello = ToGateway::Hello { protocol: 1, client: format!("viewer-{nth:012}"), token: None, follows: &[] };
+    let look = ToGateway::Look {
+        id: 1,
+        level: 0,
+        x: FROM.0 * 64 + dx,
+        y: FROM.1 * 64 + dy,
+        w,
+        h,
+        read: None,
+        have: Vec::new(),
+    };
     for message in [hello, look] {
         socket.send(encoded(&message)).await.map_err(|error| words(&error))?;
     }
@@ -236,7 +245,7 @@ impl Received {
     }
 
     fn note(&mut self, frame: &Frame, now: Duration) {
-        let Frame(Some(Land { whole: false, rows, .. })) = frame else { return };
+        let Frame::Land(Land { whole: false, rows, .. }) = frame else { return };
         let now = u64::try_from(now.as_micros() / 100).unwrap_or(u64::MAX) % TIMESTAMP_PERIOD;
         for price in rows.iter().filter_map(|row| row.price) {
             self.changes += 1;

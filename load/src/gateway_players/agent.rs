@@ -155,6 +155,7 @@ impl Agent {
     /// Enters the world, and gets a token.
     async fn enter(&mut self, gateways: &Gateways, name: PlayerName) -> Attempt {
         let request = HttpRequest {
+            compressed: false,
             method: Method::POST,
             path: "/v1/players".to_owned(),
             token: &gateways.operator,
@@ -188,7 +189,8 @@ impl Agent {
             _ => return Ok(Err(unsupported())),
         };
         let key = body.as_ref().map(|_| format!("{}-{}", self.client, self.number));
-        let response = self.http(gateways).await?.send(HttpRequest { method, path, token, key, body }).await?;
+        let response =
+            self.http(gateways).await?.send(HttpRequest { method, path, token, compressed: false, key, body }).await?;
         Ok(parse_response(&response).and_then(|answer| match job {
             Job::Do(_, command) => answer.to_command(gateways, name, command),
             Job::Ask(Read::Field(_), _) => answer.to_look(gateways),
@@ -215,7 +217,8 @@ impl Agent {
             }
             Job::Ask(Read::View(rect), options) => {
                 let (corner, w, h, read) = (rect.corner(), rect.w(), rect.h(), Some(level(options)));
-                let look = |id| Message::Look { id, level: 0, x: corner.x(), y: corner.y(), w, h, read };
+                let look =
+                    |id| Message::Look { id, level: 0, x: corner.x(), y: corner.y(), w, h, read, have: Vec::new() };
                 socket.send(look, Some(rect)).await?
             }
             _ => return Ok(Err(unsupported())),

@@ -14,10 +14,11 @@ use world::{Acorns, BuildingId, CharacterId, CropId, CropView, FieldId, FieldVie
 pub struct Row {
     /// Which field.
     pub field: FieldId,
-    version: u32,
-    owner: Option<PlayerName>,
+    pub version: u32,
+    pub owner: Option<PlayerName>,
     character: Option<u8>,
-    crop: Option<(u8, u64, u64)>,
+    /// The crop, and when it was planted and is ripe.
+    pub crop: Option<(u8, u64, u64)>,
     structures: Vec<u8>,
     /// The price, if the field is for sale.
     pub price: Option<u64>,
@@ -54,9 +55,17 @@ pub struct Land {
     pub rows: Vec<Row>,
 }
 
-/// A frame; `None` if it is not about fields.
+/// A frame.
 #[derive(Debug)]
-pub struct Frame(pub Option<Land>);
+pub enum Frame {
+    Land(Land),
+    /// The counts of a block above level 0.
+    Tiles {
+        level: u8,
+        block: (u32, u32),
+    },
+    Other,
+}
 
 /// A receipt: shard, node, slot, level and bound.
 type RawReceipt = (u32, String, u64, String, Option<u64>);
@@ -74,9 +83,16 @@ impl<'de> Deserialize<'de> for Frame {
             }
 
             fn visit_seq<A: SeqAccess<'de>>(self, mut parts: A) -> Result<Frame, A::Error> {
-                if parts.next_element::<u8>()? != Some(0) {
+                let kind = parts.next_element::<u8>()?;
+                if kind != Some(0) {
+                    let frame = match kind {
+                        Some(1) => {
+                            Frame::Tiles { level: next(&mut parts)?, block: (next(&mut parts)?, next(&mut parts)?) }
+                        }
+                        _ => Frame::Other,
+                    };
                     while parts.next_element::<IgnoredAny>()?.is_some() {}
-                    return Ok(Frame(None));
+                    return Ok(frame);
                 }
                 let (bx, by) = (next(&mut parts)?, next(&mut parts)?);
                 let whole = next(&mut parts)?;
@@ -98,7 +114,7 @@ impl<'de> Deserialize<'de> for Frame {
                 });
                 let rows = cells.into_iter().filter_map(row).collect();
                 while parts.next_element::<IgnoredAny>()?.is_some() {}
-                Ok(Frame(Some(Land { block: (bx, by), whole, receipt, rows })))
+                Ok(Frame::Land(Land { block: (bx, by), whole, receipt, rows }))
             }
         }
         deserializer.deserialize_seq(Parts)
@@ -121,7 +137,7 @@ mod tests {
         let frames =
             ((0, 480, 124, false, receipt, ["a"], vec![row(Some(0), Some(9)), row(None, None)]), (2, 5, [receipt]));
         let frames: Vec<Frame> = rmp_serde::from_slice(&rmp_serde::to_vec(&frames).unwrap()).unwrap();
-        let [Frame(Some(land)), Frame(None)] = &frames[..] else { panic!("{frames:?}") };
+        let [Frame::Land(land), Frame::Other] = &frames[..] else { panic!("{frames:?}") };
         assert_eq!((land.block, land.whole, land.receipt.unwrap().slot), ((480, 124), false, Slot(5)));
         let rows: Vec<_> = land.rows.iter().map(|row| (row.field, row.owner, row.price)).collect();
         let field = FieldId::new(480 * 64 + 1, 124 * 64 + 1).unwrap();

@@ -26,7 +26,10 @@ pub struct Connection {
 pub struct HttpRequest<'a> {
     pub method: Method,
     pub path: String,
+    /// Empty for a request without a token.
     pub token: &'a str,
+    /// Whether the response may be compressed. Its body is returned as it comes.
+    pub compressed: bool,
     /// The same command with the same key takes effect once.
     pub key: Option<String>,
     pub body: Option<Value>,
@@ -63,14 +66,20 @@ impl Connection {
 
     /// Sends a request, and reads the response. An overloaded node's `Retry-After` becomes the error.
     pub async fn send(&mut self, request: HttpRequest<'_>) -> Result<Response, Retry> {
-        let HttpRequest { method, path, token, key, body } = request;
+        let HttpRequest { method, path, token, compressed, key, body } = request;
         let mut request = Request::builder().method(method).uri(path).header(header::HOST, &self.host);
-        request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
+        if !token.is_empty() {
+            request = request.header(header::AUTHORIZATION, format!("Bearer {token}"));
+        }
+        if compressed {
+            request = request.header(header::ACCEPT_ENCODING, "gzip, br");
+        }
         if let Some(key) = key {
             request = request.header("Idempotency-Key", key);
         }
         let body = body.map_or_else(Bytes::new, |body| body.to_string().into());
         let request = request.header(header::CONTENT_TYPE, "application/json").body(Full::new(body));
+        self.sender.ready().await.map_err(|_| Retry::Broken)?;
         let answer = self.sender.send_request(request.map_err(|_| Retry::Broken)?).await.map_err(|_| Retry::Broken)?;
         let status = answer.status().as_u16();
         let after = answer.headers().get(header::RETRY_AFTER).and_then(|after| after.to_str().ok()?.parse().ok());

@@ -13,9 +13,11 @@
 
 mod agent;
 pub mod frames;
-mod http;
-mod json_answers;
+pub mod http;
+pub mod json_answers;
 pub mod socket;
+
+pub use agent::Retry;
 
 use crate::profile::{Group, Through};
 use crate::run::distribution::Distribution;

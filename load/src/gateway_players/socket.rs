@@ -11,13 +11,16 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{MissedTickBehavior, interval};
+use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{Error as Refused, Message as Sent};
-use tokio_tungstenite::{WebSocketStream, client_async};
+use tokio_tungstenite::{WebSocketStream, client_async, client_async_with_config};
 use wire::Receipt;
 use world::Rect;
 
-/// The time between two pings, as in the web page.
+/// The time between two pings, as in a web page that polls.
 pub const PING: Duration = Duration::from_secs(2);
+/// tungstenite zeroes its read buffer before every read, and the default is 128 KiB.
+const READ_BYTES: usize = 1_024;
 
 /// A message to the gateway.
 #[derive(Debug, Serialize)]
@@ -28,6 +31,8 @@ pub enum Message {
         client: String,
         #[serde(skip_serializing_if = "Option::is_none")]
         token: Option<String>,
+        #[serde(skip_serializing_if = "<[_]>::is_empty")]
+        follows: &'static [&'static str],
     },
     Look {
         id: u32,
@@ -38,6 +43,9 @@ pub enum Message {
         h: u32,
         #[serde(skip_serializing_if = "Option::is_none")]
         read: Option<String>,
+        /// The column, row, shard and slot of each chunk that the client still holds.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        have: Vec<(u32, u32, u32, u64)>,
     },
     Command {
         id: u32,
@@ -54,6 +62,20 @@ pub enum Message {
         x: u32,
         y: u32,
         read: String,
+    },
+    Cheers {
+        id: u32,
+        x: u32,
+        y: u32,
+        w: u32,
+        h: u32,
+    },
+    Events {
+        id: u32,
+        after: String,
+        player: String,
+        types: &'static [&'static str],
+        wait_ms: u32,
     },
     Ping {
         id: u32,
@@ -106,7 +128,8 @@ impl Connection {
             }
             Err(_) => return Err(Retry::Broken),
         };
-        let hello = Message::Hello { protocol: 1, client: client.to_owned(), token: Some(token.to_owned()) };
+        let hello =
+            Message::Hello { protocol: 1, client: client.to_owned(), token: Some(token.to_owned()), follows: &[] };
         socket.send(encoded(&hello)).await.map_err(|_| Retry::Broken)?;
         match socket.next().await {
             Some(Ok(Sent::Binary(bytes))) if control(&bytes).is_some_and(|control| control.r#type == "welcome") => {}
@@ -215,8 +238,10 @@ impl Session {
 
     fn on_frames(&mut self, bytes: &[u8]) {
         let Ok(frames) = rmp_serde::from_slice::<Vec<Frame>>(bytes) else { return };
-        for Land { block, whole, receipt, rows } in frames.into_iter().filter_map(|Frame(land)| land) {
-            if whole && self.pending_view.blocks.remove(&block) {
+        for frame in frames {
+            if let Frame::Land(Land { block, whole: true, receipt, rows }) = frame
+                && self.pending_view.blocks.remove(&block)
+            {
                 self.pending_view.rows.extend(rows);
                 self.pending_view.receipts.extend(receipt);
             }
@@ -243,6 +268,14 @@ impl Session {
     }
 }
 
+/// Opens a bare WebSocket to the gateway at `host`, for messages that are mostly short.
+pub async fn connect(host: &str) -> Result<WebSocketStream<TcpStream>, Refused> {
+    let stream = TcpStream::connect(host).await?;
+    stream.set_nodelay(true)?;
+    let config = WebSocketConfig::default().read_buffer_size(READ_BYTES);
+    Ok(client_async_with_config(format!("ws://{host}/v1/ws"), stream, Some(config)).await?.0)
+}
+
 /// A message as MessagePack.
 pub fn encoded(message: &Message) -> Sent {
     Sent::Binary(rmp_serde::to_vec_named(message).expect("a message has a form").into())
@@ -266,8 +299,12 @@ struct Problem {
     retry_after_ms: Option<u64>,
 }
 
-/// Reads a control message, which is a map. Lists are frames.
+/// Reads a control message.
 fn control(bytes: &[u8]) -> Option<Control> {
-    let is_map = bytes.first().is_some_and(|first| first & 0xf0 == 0x80 || matches!(first, 0xde | 0xdf));
-    if is_map { rmp_serde::from_slice(bytes).ok() } else { None }
+    if is_control(bytes) { rmp_serde::from_slice(bytes).ok() } else { None }
+}
+
+/// Whether a message is a control message, which is a map. Lists are frames.
+pub fn is_control(bytes: &[u8]) -> bool {
+    bytes.first().is_some_and(|first| first & 0xf0 == 0x80 || matches!(first, 0xde | 0xdf))
 }

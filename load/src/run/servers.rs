@@ -36,12 +36,14 @@ pub struct Metrics {
     pub leads: f64,
     /// The number of requests that it has refused.
     pub refusals: f64,
+    /// The reports to the estate index that are not acknowledged yet; `None` if the program keeps no such index.
+    pub estate_reports: Option<f64>,
 }
 
 impl Metrics {
     /// All metrics at zero.
     pub fn nothing(at: Instant) -> Self {
-        Self { at, began: 0.0, cpu_s: 0.0, memory: 0.0, syncs: 0.0, leads: 0.0, refusals: 0.0 }
+        Self { at, began: 0.0, cpu_s: 0.0, memory: 0.0, syncs: 0.0, leads: 0.0, refusals: 0.0, estate_reports: None }
     }
 }
 
@@ -130,6 +132,7 @@ fn read(page: &str) -> Metrics {
             "icefarm_log_syncs_total" => &mut metrics.syncs,
             "icefarm_shards_led" => &mut metrics.leads,
             "icefarm_refusals_total" => &mut metrics.refusals,
+            "icefarm_estate_reports_pending" => metrics.estate_reports.get_or_insert(0.0),
             _ => continue,
         };
         *figure += value.parse().unwrap_or(0.0);

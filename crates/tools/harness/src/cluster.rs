@@ -201,6 +201,12 @@ impl Cluster {
         self.running(node).ok_or_else(|| Error::NotRunning(node.to_string()))
     }
 
+    /// The process id of the history service that `icefarm up --history` has started.
+    pub fn history_pid(&self) -> Result<u32, Error> {
+        let pid = read(&self.data.join("history/pid"))?.trim().parse().ok();
+        pid.filter(|pid| procfs::is_running(*pid)).ok_or_else(|| Error::NotRunning("the history service".to_owned()))
+    }
+
     /// Sends a signal to a running node; returns at once.
     pub fn signal(&self, node: NodeId, with: Signal) -> Result<(), Error> {
         signal(self.pid(node)?, with)

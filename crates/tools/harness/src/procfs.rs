@@ -21,6 +21,18 @@ pub fn cpu_seconds(pid: u32) -> Result<f64, Error> {
     sum(&read(&path)?, 11..13).map(seconds).ok_or(Error::Malformed { path, expected: "CPU times".to_owned() })
 }
 
+/// The name and the CPU seconds of each thread of a process that still runs. The first thread is called `main`.
+pub fn thread_cpu_seconds(pid: u32) -> Result<Vec<(String, f64)>, Error> {
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).map_err(Error::io(format!("list the threads of {pid}")))?;
+    let named = threads.flatten().filter_map(|thread| {
+        let stat = fs::read_to_string(thread.path().join("stat")).ok()?;
+        let (id, name) = stat.rsplit_once(')')?.0.split_once(" (")?;
+        let name = if id.parse() == Ok(pid) { "main" } else { name };
+        Some((name.to_owned(), seconds(sum(&stat, 11..13)?)))
+    });
+    Ok(named.collect())
+}
+
 /// The CPU seconds of these processes and all of their descendants, including those that have ended and been reaped.
 pub fn tree_cpu_seconds(roots: &[u32]) -> Result<f64, Error> {
     let entries = fs::read_dir("/proc").map_err(Error::io("read /proc".to_owned()))?;

@@ -97,7 +97,7 @@ pub fn bench(arguments: &[String]) -> Result<(), Failure> {
     };
     let verb = match what.as_str() {
         "claims" | "scale" | "slow-disk" | "reads" | "trades" | "viewers" | "failover" | "restart" | "rebuild"
-        | "backup" | "events" | "growth" | "regions" | "gateway" | "workers" => format!("bench-{what}"),
+        | "backup" | "events" | "growth" | "regions" | "gateway" | "crowd" | "workers" => format!("bench-{what}"),
         // It runs in virtual time, so it needs neither nodes nor a release build.
         "slas" => return sim(arguments),
         "soak" | "idle" | "paths" => what.clone(),

@@ -69,7 +69,7 @@ static STEPS: [Step; 18] = [
         targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--example=release_*"], work: clusters },
     Step { name: "drill", about: "a minute of the runbook's procedures in combination", phase: Foreground, targets: run::DRILL_TARGETS,
         work: |run| succeed(Command::new(run.workspace.tested_program("examples/drill")).args(["--from", "1", "--minutes", "1"])) },
-    Step { name: "browser", about: "the web page in a browser", phase: Foreground, targets: &["--bin=icefarm"],
+    Step { name: "browser", about: "the web page in a browser", phase: Foreground, targets: &["--bin=icefarm", "--bin=icefarm-load"],
         work: |run| page::browse(&run.workspace) },
     Step { name: "clippy", about: "lints; warnings are errors", phase: Background, targets: &[],
         work: |run| lint::clippy(&run.workspace) },
@@ -268,7 +268,7 @@ mod tests {
 
     #[test]
     fn only_what_the_chosen_steps_need_is_built() {
-        assert_eq!(parse("sim browser").unwrap().targets(), ["--bin=icefarm", "--bin=sim"]);
+        assert_eq!(parse("sim browser").unwrap().targets(), ["--bin=icefarm", "--bin=icefarm-load", "--bin=sim"]);
         assert_eq!(parse("build").unwrap().targets(), parse("").unwrap().targets());
     }
 

@@ -13,14 +13,11 @@ use crate::bench::trades::{self, Buyers};
 use crate::cluster::{Cluster, Shape};
 use crate::common::fresh_land::FreshLand;
 use client::Client;
-use harness::{Signal, procfs};
-use std::fs;
+use harness::procfs;
 use std::path::PathBuf;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// Rate limits that no run reaches. All players come from one address.
-const LIVE_TOML: &str = "[http]\ncommands_per_s = 1000000\nrequests_per_s = 100000000\n";
 /// The operations of each player before the measurement, on average.
 const WARM_UP_PER_PLAYER: u64 = 4;
 /// The claims of `sdk-million` that are in flight.
@@ -40,31 +37,18 @@ pub async fn run(
     let farms = matches!(workload, Workload::Players(_, Operation::Farm));
     let world_edit = farms.then(|| (FAST_CROPS.0, FAST_CROPS.1.to_owned()));
     let shape = Shape { world_edit, program: Some(program.to_owned()), ..Shape::default() };
-    let (mut cluster, client, land) = Cluster::launch(data, shape).await?;
-    let nodes: Vec<_> = cluster.nodes().collect();
-    let meter = CpuMeter { nodes: nodes.iter().map(|node| cluster.pid(*node)).collect::<Result<_, _>>()? };
+    let (cluster, client, land) = Cluster::launch(data, shape).await?;
+    let meter = CpuMeter { nodes: cluster.nodes().map(|node| cluster.pid(node)).collect::<Result<_, _>>()? };
     let run = match workload {
         Workload::Players(path, operation) => {
-            raise_rate_limits(&cluster)?;
+            cluster.raise_rate_limits()?;
             players(args, &client, land, (path, operation), &meter).await?
         }
         Workload::SdkMillion => million(args, &client, land, &meter).await?,
         Workload::Purchases => purchases(args, &client, land, &meter).await?,
     };
-    client.close().await;
-    // A clean stop would drain the gateways and write checkpoints, which takes longer than most runs.
-    cluster.stop_nodes(&nodes, Signal::KILL)?;
-    cluster.kill_all();
+    cluster.discard(client).await?;
     Ok(run)
-}
-
-/// Has the running nodes reload their limits. A player who registers before they have done so is within the default burst, or retries.
-fn raise_rate_limits(cluster: &Cluster) -> Result<(), Failure> {
-    for node in cluster.nodes() {
-        fs::write(cluster.home(node).join("live.toml"), LIVE_TOML)?;
-        cluster.signal(node, Signal::HUP)?;
-    }
-    Ok(())
 }
 
 async fn players(

@@ -7,7 +7,6 @@
 //! |---|---|
 //! | `args` | the command line |
 //! | `workload` | the workloads, their names and their sizes |
-//! | `program` | a build of `icefarm`, which may have to be unpacked |
 //! | `measure` | one run of one workload on a new cluster |
 //! | `players` | the closed loop of players with a connection each |
 //! | `script` | what a player does next |
@@ -18,7 +17,6 @@ mod args;
 mod http;
 mod measure;
 mod players;
-mod program;
 mod report;
 mod script;
 mod socket;
@@ -26,15 +24,14 @@ mod workload;
 
 pub use args::GatewayArgs;
 
+use super::program::Program;
 use crate::Failure;
-use program::Program;
 use report::Row;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::task::LocalSet;
 
 /// Runs the rounds of each workload and prints the result.
 pub async fn bench(args: &GatewayArgs) -> Result<(), Failure> {
-    raise_open_file_limit();
+    super::raise_open_file_limit();
     let tested = Program::open(&args.program.clone().map_or_else(crate::cluster::icefarm, Ok)?)?;
     let baseline = args.against.as_deref().map(Program::open).transpose()?;
     let (rounds, mut rows) = (args.rounds(), Vec::new());
@@ -70,10 +67,4 @@ pub async fn bench(args: &GatewayArgs) -> Result<(), Failure> {
         say!("{}", report::Overview(&rows).to_string().trim_end());
     }
     Ok(())
-}
-
-/// The usual soft limit of 1,024 files is too low for a socket per player. If this fails, the error of a connection says so later.
-fn raise_open_file_limit() {
-    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
 }

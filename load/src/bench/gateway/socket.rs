@@ -3,17 +3,13 @@
 use super::players::{Answer, RuleNames};
 use super::script::Action;
 use crate::Failure;
-use crate::gateway_players::socket::{Message as ToGateway, encoded};
+use crate::gateway_players::socket::{Message as ToGateway, connect, encoded};
 use futures_util::{SinkExt, StreamExt};
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
-use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::{Bytes, Message};
-use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 use world::{FieldId, Verb};
-
-/// tungstenite zeroes its read buffer before every read, and the default is 128 KiB.
-const READ_BYTES: usize = 1_024;
 
 /// A player's WebSocket.
 #[derive(Debug)]
@@ -27,13 +23,9 @@ pub struct Connection {
 impl Connection {
     /// Connects to the gateway at `host` as the player with this token.
     pub async fn open(host: &str, token: &str, names: &RuleNames) -> Result<Self, Failure> {
-        let stream = TcpStream::connect(host).await?;
-        stream.set_nodelay(true)?;
-        let config = WebSocketConfig::default().read_buffer_size(READ_BYTES);
-        let (socket, _) = client_async_with_config(format!("ws://{host}/v1/ws"), stream, Some(config)).await?;
-        let mut connection = Self { socket, names: names.clone(), id: 0 };
+        let mut connection = Self { socket: connect(host).await?, names: names.clone(), id: 0 };
         let client = format!("{:016x}{:016x}", getrandom::u64()?, getrandom::u64()?);
-        let hello = ToGateway::Hello { protocol: 1, client, token: Some(token.to_owned()) };
+        let hello = ToGateway::Hello { protocol: 1, client, token: Some(token.to_owned()), follows: &[] };
         connection.socket.send(encoded(&hello)).await?;
         let greeting = connection.receive().await?;
         match rmp_serde::from_slice(&greeting)? {

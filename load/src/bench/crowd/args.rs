@@ -1,0 +1,85 @@
+//! The command line of `bench-crowd`.
+
+use crate::bench::program::Program;
+use crate::bench::soak::FAST_CROPS;
+use crate::cli::Common;
+use crate::cluster::{Shape, World};
+use clap::{Args, value_parser};
+use std::path::PathBuf;
+
+#[derive(Debug, Args)]
+pub struct CrowdArgs {
+    #[command(flatten)]
+    pub common: Common,
+    /// Players, each with a page of its own
+    #[arg(long, value_name = "N", default_value_t = 2_000, value_parser = value_parser!(u32).range(1..=200_000))]
+    pub players: u32,
+    /// The measured time
+    #[arg(long, value_name = "S", default_value_t = 20, value_parser = value_parser!(u64).range(1..=3_600))]
+    pub seconds: u64,
+    /// Once they have a field, the players only keep their pages open
+    #[arg(long)]
+    pub idle: bool,
+    /// Poll like the page of version 0.3, even if the cluster can push
+    #[arg(long)]
+    pub poll: bool,
+    /// The world
+    #[arg(long, value_enum, default_value = "ice-age")]
+    world: World,
+    /// Nodes; three of them have a replica of each shard [default: 6, or 3 with --claims]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(3..))]
+    nodes: Option<u32>,
+    /// Shards, a power of two
+    #[arg(long, value_name = "N", default_value_t = 64)]
+    pub shards: u32,
+    /// Spread the nodes over the regions of this file, and emulate their distances
+    #[arg(long, value_name = "FILE")]
+    regions: Option<PathBuf>,
+    /// The players use only the gateways of this region [default: all gateways]
+    #[arg(long, value_name = "REGION", requires = "regions")]
+    pub players_in: Option<String>,
+    /// The `icefarm` to measure, or an .xz file of it [default: the one beside this program]
+    #[arg(long, value_name = "PROGRAM")]
+    pub program: Option<PathBuf>,
+    /// Also measure a baseline with another `icefarm`, or an .xz file of it
+    #[arg(long, value_name = "PROGRAM")]
+    pub against: Option<PathBuf>,
+    /// Also measure a baseline with this many shards
+    #[arg(long, value_name = "N")]
+    pub against_shards: Option<u32>,
+    /// The players of a baseline that cannot serve as many [default: --players]
+    #[arg(long, value_name = "N", requires = "against", value_parser = value_parser!(u32).range(1..=200_000))]
+    pub against_players: Option<u32>,
+    /// Instead of the crowd, measure claims through the SDK until the estate index is complete
+    #[arg(long, conflicts_with_all = ["players", "seconds", "idle", "poll", "world", "players_in", "against_players"])]
+    pub claims: bool,
+    /// With --claims: the claims of each run with farms of 32 fields; runs with farms of one field have a quarter as many
+    #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = value_parser!(u32).range(32..=100_000_000))]
+    pub fields: u32,
+    /// With --claims: the runs of each size of farm and each cluster; medians count
+    #[arg(long, value_name = "N", default_value_t = 4, value_parser = value_parser!(u32).range(1..))]
+    pub rounds: u32,
+}
+
+impl CrowdArgs {
+    /// The cluster that `program` runs. For claims it is that of `bench-claims`.
+    pub(super) fn shape(&self, program: &Program) -> Shape {
+        let plays = !self.claims;
+        Shape {
+            nodes: self.nodes.unwrap_or(if plays { 6 } else { 3 }),
+            voters: 3,
+            shards: self.shards,
+            world: self.world,
+            history: plays,
+            // Otherwise a short run would end before the first harvest, and miss the payments between shards.
+            world_edit: plays.then(|| (FAST_CROPS.0, FAST_CROPS.1.to_owned())),
+            regions: self.regions.clone(),
+            program: Some(program.path().to_owned()),
+        }
+    }
+
+    /// Where the data of the run with this name is kept, if anywhere.
+    pub fn data(&self, run: &str) -> Option<PathBuf> {
+        self.common.data.as_ref().map(|data| data.join(run))
+    }
+}

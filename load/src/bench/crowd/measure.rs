@@ -1,0 +1,85 @@
+//! One run of the crowd: a new cluster, its cost while it is empty, the players' arrival, and the measurement.
+
+use super::args::CrowdArgs;
+use super::meter::{Load, Meter};
+use super::report::{Measured, Run};
+use crate::bench::wait_until;
+use crate::cluster::{Cluster, Shape};
+use crate::crowd::{COMMAND_INTERVAL, Crowd, Options};
+use crate::{Failure, NoAnswer, Usage};
+use client::Client;
+use std::time::{Duration, Instant};
+use tokio::time::sleep;
+
+/// The limit for the history service to catch up, and for the next player to arrive.
+const TIMEOUT: Duration = Duration::from_mins(1);
+/// The most times that the empty cluster is measured.
+const EMPTY_WINDOWS: u32 = 5;
+
+/// Starts a cluster, lets the crowd play on it, and stops it.
+pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32) -> Result<Run, Failure> {
+    let (nodes, shards, time) = (shape.nodes, shape.shards, Duration::from_secs(args.seconds));
+    eprintln!("crowd, {role}: starting {nodes} nodes with {shards} shards");
+    let (cluster, client, _) = Cluster::launch(args.data(role), shape).await?;
+    cluster.raise_rate_limits()?;
+    let gateways = gateways(&client, args.players_in.as_deref()).await?;
+    let crowd = Crowd::new(Options { gateways, players, polls: args.poll }).await?;
+    history_catches_up(&client).await?;
+    let meter = Meter::new(&cluster)?;
+    let empty = at_rest(&meter, time / 4).await?;
+
+    eprintln!("crowd, {role}: {players} players arrive");
+    let begun = Instant::now();
+    let mut tasks = crowd.spawn(args.idle);
+    while crowd.arrived() < players {
+        let before = crowd.arrived();
+        let waited = wait_until("a player arrives", TIMEOUT, async || Ok(crowd.arrived() > before)).await;
+        waited.map_err(|late| NoAnswer(format!("{late}; errors: {:?}", crowd.take_tally().errors)))?;
+    }
+    let arrival = begun.elapsed();
+
+    // The backlog of the arrivals is not the cost of playing.
+    history_catches_up(&client).await?;
+    crowd.begin_play();
+    sleep(COMMAND_INTERVAL.min(time / 2)).await;
+
+    eprintln!("crowd, {role}: measuring for {} s", args.seconds);
+    let before = crowd.take_tally();
+    let loaded = meter.over(time).await?;
+    let tally = crowd.finish().await;
+
+    tasks.shutdown().await;
+    cluster.discard(client).await?;
+    Ok(Run::new(Measured { players, nodes, shards, polls: crowd.polls(), arrival, time, empty, loaded, before, tally }))
+}
+
+/// The addresses of the gateways in this region, or else of all.
+async fn gateways(client: &Client, region: Option<&str>) -> Result<Vec<String>, Failure> {
+    let entries = client.nodes().await?.into_iter().map(|node| node.entry);
+    let chosen = entries.filter(|entry| region.is_none_or(|region| entry.region.as_str() == region));
+    let gateways: Vec<_> = chosen.map(|entry| entry.http).collect();
+    if gateways.is_empty() {
+        return Err(Usage(format!("--players-in: no node is in {}", region.unwrap_or_default())).into());
+    }
+    Ok(gateways)
+}
+
+async fn history_catches_up(client: &Client) -> Result<(), Failure> {
+    wait_until("the feed has caught up", TIMEOUT, async || Ok(client.history().synced().end().await.is_ok())).await
+}
+
+/// Measures the empty cluster until its cost stops falling. Subtracting the work of its start would make the players look cheap.
+async fn at_rest(meter: &Meter, window: Duration) -> Result<Load, Failure> {
+    let mut lowest = meter.over(window).await?;
+    for _ in 1..EMPTY_WINDOWS {
+        let next = meter.over(window).await?;
+        let has_settled = next.server_cores >= 0.9 * lowest.server_cores;
+        if next.server_cores < lowest.server_cores {
+            lowest = next;
+        }
+        if has_settled {
+            break;
+        }
+    }
+    Ok(lowest)
+}

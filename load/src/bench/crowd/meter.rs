@@ -1,0 +1,73 @@
+//! The CPU time and the memory of a cluster's servers. They are read from `/proc`, which costs the servers nothing.
+
+use crate::Failure;
+use crate::cluster::Cluster;
+use harness::procfs;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+/// The process ids of the servers.
+#[derive(Debug)]
+pub struct Meter {
+    nodes: Vec<u32>,
+    history: u32,
+}
+
+/// The mean use of the machine over some time.
+#[derive(Debug, Serialize)]
+pub struct Load {
+    /// The nodes and the history service.
+    pub server_cores: f64,
+    /// The same by the names of the nodes' threads, and `history`.
+    pub cores_by_thread: BTreeMap<String, f64>,
+    pub generator_cores: f64,
+    /// The servers' resident memory at the end. It leaves out the program's file, which they share.
+    pub server_bytes: u64,
+}
+
+/// CPU seconds since the processes began.
+struct Reading {
+    servers: f64,
+    threads: BTreeMap<String, f64>,
+    generator: f64,
+}
+
+impl Meter {
+    pub fn new(cluster: &Cluster) -> Result<Self, Failure> {
+        let nodes = cluster.nodes().map(|node| cluster.pid(node)).collect::<Result<_, _>>()?;
+        Ok(Self { nodes, history: cluster.history_pid()? })
+    }
+
+    /// Measures from now on for this long.
+    pub async fn over(&self, time: Duration) -> Result<Load, Failure> {
+        let (begun, first) = (Instant::now(), self.read()?);
+        tokio::time::sleep(time).await;
+        let (seconds, last) = (begun.elapsed().as_secs_f64(), self.read()?);
+
+        let mut cores_by_thread = last.threads;
+        for (name, used) in &mut cores_by_thread {
+            // A thread that has ended takes its time with it.
+            *used = (*used - first.threads.get(name).unwrap_or(&0.0)).max(0.0) / seconds;
+        }
+        let memory = self.nodes.iter().chain([&self.history]).map(|pid| procfs::memory_bytes(*pid, "RssAnon"));
+        Ok(Load {
+            server_cores: (last.servers - first.servers) / seconds,
+            cores_by_thread,
+            generator_cores: (last.generator - first.generator) / seconds,
+            server_bytes: memory.sum::<Result<_, _>>()?,
+        })
+    }
+
+    fn read(&self) -> Result<Reading, Failure> {
+        let mut servers = procfs::cpu_seconds(self.history)?;
+        let mut threads = BTreeMap::from([("history".to_owned(), servers)]);
+        for pid in &self.nodes {
+            servers += procfs::cpu_seconds(*pid)?;
+            for (name, seconds) in procfs::thread_cpu_seconds(*pid)? {
+                *threads.entry(name).or_default() += seconds;
+            }
+        }
+        Ok(Reading { servers, threads, generator: procfs::cpu_seconds(std::process::id())? })
+    }
+}

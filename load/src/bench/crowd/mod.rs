@@ -1,0 +1,58 @@
+//! `bench-crowd`: what a player of the web page costs the servers and how long it waits, optionally as a ratio to a baseline.
+//!
+//! The baseline is another build, another number of shards, or both. Only one cluster runs at a time.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | `args` | the command line |
+//! | `measure` | one run of the crowd on a new cluster |
+//! | `meter` | the CPU time and the memory of the servers |
+//! | `report` | the figures of a run, and their table |
+//! | `claims` | `--claims`: claims through the SDK, until the estate index is complete |
+
+mod args;
+mod claims;
+mod measure;
+mod meter;
+mod report;
+
+pub use args::CrowdArgs;
+
+use super::program::Program;
+use crate::cluster::{Shape, icefarm};
+use crate::{Failure, Missed};
+use report::Report;
+use tokio::task::LocalSet;
+
+/// Measures the tested cluster and the baseline, and prints the result.
+pub async fn bench(args: &CrowdArgs) -> Result<(), Failure> {
+    super::raise_open_file_limit();
+    let program = Program::open(&args.program.clone().map_or_else(icefarm, Ok)?)?;
+    let against = args.against.as_deref().map(Program::open).transpose()?;
+    let tested = args.shape(&program);
+    let baseline = (against.is_some() || args.against_shards.is_some()).then(|| Shape {
+        shards: args.against_shards.unwrap_or(args.shards),
+        ..args.shape(against.as_ref().unwrap_or(&program))
+    });
+    if args.claims {
+        return claims::bench(args, &tested, baseline.as_ref()).await;
+    }
+
+    let run = async |role, shape, players| {
+        LocalSet::new().run_until(Box::pin(measure::run(args, role, shape, players))).await
+    };
+    let tested = run("tested", tested, args.players).await?;
+    let baseline = match baseline {
+        Some(shape) => Some(run("baseline", shape, args.against_players.unwrap_or(args.players)).await?),
+        None => None,
+    };
+
+    let is_clean = tested.has_few_errors();
+    let report = Report::new(tested, baseline);
+    if args.common.json {
+        say!("{}", serde_json::to_string(&report)?);
+    } else {
+        say!("{}", report.to_string().trim_end());
+    }
+    if is_clean { Ok(()) } else { Err(Missed("more than 0.1% of the crowd's requests failed".to_owned()).into()) }
+}

@@ -1,0 +1,205 @@
+//! The figures of the crowd's runs, as JSON and as a Markdown table.
+
+use super::meter::Load;
+use crate::bench::stats::{Summary, figure};
+use crate::common::{grouped, grouped_rate};
+use crate::crowd::tally::{Counts, Tally};
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+/// What was observed in a run.
+#[derive(Debug)]
+pub struct Measured {
+    pub players: u32,
+    pub nodes: u32,
+    pub shards: u32,
+    pub polls: bool,
+    /// How long it took until all players had land.
+    pub arrival: Duration,
+    pub time: Duration,
+    pub empty: Load,
+    pub loaded: Load,
+    /// What happened before the measured time, and in it.
+    pub before: Tally,
+    pub tally: Tally,
+}
+
+/// The figures of a run. Those for each player and each core are without the cost of the empty cluster.
+#[derive(Debug, Serialize)]
+pub struct Run {
+    players: u32,
+    nodes: u32,
+    shards: u32,
+    mode: &'static str,
+    arrival_s: f64,
+    seconds: f64,
+    /// `None` if the players' cost is lost in the noise of the empty cluster.
+    players_per_core: Option<f64>,
+    bytes_per_player: f64,
+    answer: Summary,
+    neighbour: Summary,
+    viewers_per_change: Option<f64>,
+    requests: Counts,
+    /// The outcomes of the commands.
+    outcomes: BTreeMap<String, u64>,
+    errors: BTreeMap<String, u64>,
+    errors_before: BTreeMap<String, u64>,
+    empty: Load,
+    loaded: Load,
+}
+
+impl Run {
+    pub fn new(measured: Measured) -> Self {
+        let Measured { players, nodes, shards, polls, arrival, time, empty, loaded, before, tally } = measured;
+        let cores = loaded.server_cores - empty.server_cores;
+        let sightings = figure(tally.neighbour.histogram().len());
+        Self {
+            players,
+            nodes,
+            shards,
+            mode: if polls { "poll" } else { "push" },
+            arrival_s: arrival.as_secs_f64(),
+            seconds: time.as_secs_f64(),
+            players_per_core: (cores > 0.0).then(|| f64::from(players) / cores),
+            bytes_per_player: (figure(loaded.server_bytes) - figure(empty.server_bytes)) / f64::from(players),
+            answer: Summary::new(&tally.answer, time),
+            neighbour: Summary::new(&tally.neighbour, time),
+            viewers_per_change: (tally.changes > 0).then(|| sightings / figure(tally.changes)),
+            requests: tally.requests,
+            outcomes: tally.outcomes,
+            errors: tally.errors,
+            errors_before: before.errors,
+            empty,
+            loaded,
+        }
+    }
+
+    /// Whether at most one in a thousand requests has failed.
+    pub fn has_few_errors(&self) -> bool {
+        self.errors.values().sum::<u64>() * 1_000 <= self.requests.values().sum()
+    }
+
+    fn per_player_minute(&self, count: u64) -> String {
+        format!("{:.2}", figure(count) * 60.0 / self.seconds / f64::from(self.players))
+    }
+
+    /// The cores that the players add to each kind of thread.
+    fn added_cores(&self) -> String {
+        let empty = |name| self.empty.cores_by_thread.get(name).unwrap_or(&0.0);
+        let added = self.loaded.cores_by_thread.iter().map(|(name, cores)| (name, cores - empty(name)));
+        list(added.filter(|(_, cores)| cores.abs() >= 0.001).map(|(name, cores)| (name, format!("{cores:.3}"))))
+    }
+}
+
+/// The result of the benchmark.
+#[derive(Debug, Serialize)]
+pub struct Report {
+    tested: Run,
+    baseline: Option<Run>,
+    /// The servers' CPU for a player, tested to baseline.
+    cpu_ratio: Option<f64>,
+}
+
+impl Report {
+    pub fn new(tested: Run, baseline: Option<Run>) -> Self {
+        let cpu_ratio =
+            baseline.as_ref().and_then(|baseline| Some(baseline.players_per_core? / tested.players_per_core?));
+        Self { tested, baseline, cpu_ratio }
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let has_baseline = self.baseline.is_some();
+        f.write_str(if has_baseline {
+            "| | tested | baseline |\n|---|---|---|\n"
+        } else {
+            "| | tested |\n|---|---|\n"
+        })?;
+        let mut row = |name: &str, cell: fn(&Run) -> String| {
+            let cells: Vec<_> = [&self.tested].into_iter().chain(&self.baseline).map(cell).collect();
+            writeln!(f, "| {name} | {} |", cells.join(" | "))
+        };
+
+        row("cluster", |run| format!("{} nodes, {} shards", run.nodes, grouped(run.shards.into())))?;
+        row("players", |run| {
+            format!("{} ({}), arrived in {:.0} s", grouped(run.players.into()), run.mode, run.arrival_s)
+        })?;
+        row("players for each server core", |run| or_dash(run.players_per_core.map(grouped_rate)))?;
+        row("memory for each player", |run| format!("{:.1} kB", run.bytes_per_player / 1e3))?;
+        row("command to answer, p50 / p99", |run| latency(run.answer))?;
+        row("command to a neighbour's screen, p50 / p99", |run| latency(run.neighbour))?;
+        row("others who see a change", |run| or_dash(run.viewers_per_change.map(|viewers| format!("{viewers:.1}"))))?;
+        row("commands a second", |run| grouped_rate(run.answer.per_s))?;
+        row("their outcomes", |run| list(&run.outcomes))?;
+        row("requests of a player in a minute", |run| run.per_player_minute(run.requests.values().sum()))?;
+        row("by kind", |run| list(run.requests.iter().map(|(kind, count)| (kind, run.per_player_minute(*count)))))?;
+        row("servers' cores, empty / with players", |run| {
+            format!("{:.3} / {:.3}", run.empty.server_cores, run.loaded.server_cores)
+        })?;
+        row("added cores by thread", Run::added_cores)?;
+        row("generator's cores", |run| format!("{:.3}", run.loaded.generator_cores))?;
+        row("errors", |run| list(&run.errors))?;
+        row("errors before the measured time", |run| list(&run.errors_before))?;
+
+        match self.cpu_ratio {
+            Some(ratio) => writeln!(f, "\nservers' CPU for a player, tested to baseline: {ratio:.3}"),
+            None if has_baseline => writeln!(f, "\nno ratio: these players cost less than the empty cluster varies"),
+            None => Ok(()),
+        }
+    }
+}
+
+fn or_dash(text: Option<String>) -> String {
+    text.unwrap_or_else(|| "-".to_owned())
+}
+
+fn latency(Summary { per_s, p50_ms, p99_ms }: Summary) -> String {
+    or_dash((per_s > 0.0).then(|| format!("{p50_ms:.1} / {p99_ms:.1} ms")))
+}
+
+fn list(entries: impl IntoIterator<Item = (impl fmt::Display, impl fmt::Display)>) -> String {
+    let entries: Vec<_> = entries.into_iter().map(|(name, value)| format!("{name} {value}")).collect();
+    if entries.is_empty() { "none".to_owned() } else { entries.join(", ") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A run on a cluster that takes a quarter of a core while it is empty.
+    fn run(players: u32, cores: f64) -> Run {
+        let load = |server_cores| Load {
+            server_cores,
+            cores_by_thread: BTreeMap::new(),
+            generator_cores: 0.0,
+            server_bytes: 0,
+        };
+        let (time, empty, loaded) = (Duration::from_secs(1), load(0.25), load(cores));
+        let (before, tally) = Default::default();
+        Run::new(Measured {
+            players,
+            nodes: 6,
+            shards: 64,
+            polls: false,
+            arrival: time,
+            time,
+            empty,
+            loaded,
+            before,
+            tally,
+        })
+    }
+
+    #[test]
+    fn the_ratio_is_for_one_player_and_without_the_empty_cluster() {
+        assert_eq!(Report::new(run(400, 0.5), Some(run(100, 0.75))).cpu_ratio, Some(0.125));
+    }
+
+    #[test]
+    fn a_cost_below_the_noise_gives_no_ratio() {
+        assert_eq!(Report::new(run(400, 0.2), Some(run(100, 0.75))).cpu_ratio, None);
+    }
+}

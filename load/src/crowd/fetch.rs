@@ -1,0 +1,140 @@
+//! A page's HTTP requests. They run beside its WebSocket, and reuse connections as a browser does.
+
+use super::view::View;
+use super::{Crowd, StepError, TIMEOUT};
+use crate::gateway_players::Retry;
+use crate::gateway_players::http::{Connection, HttpRequest};
+use bytes::Bytes;
+use futures_util::StreamExt;
+use futures_util::future::LocalBoxFuture;
+use futures_util::stream::FuturesUnordered;
+use hyper::Method;
+use serde_json::json;
+use std::rc::Rc;
+use world::PlayerName;
+use world::grid::CHUNK;
+
+/// Who sits at a page.
+#[derive(Clone, Debug)]
+pub struct Identity {
+    pub number: u32,
+    pub name: PlayerName,
+    /// `None` until the player has registered.
+    pub token: Option<String>,
+}
+
+/// An HTTP request of the page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fetch {
+    Logins,
+    Register,
+    /// Asks whether the recovery code can be shown again later.
+    RecoveryCode,
+    Tiles(View),
+    Fields(View),
+    Inbox,
+    Wallet,
+    Estate,
+    Progress,
+    Trades,
+}
+
+impl Fetch {
+    fn kind(self) -> &'static str {
+        match self {
+            Self::Logins => "GET /v1/logins",
+            Self::Register | Self::RecoveryCode => "POST /v1/players",
+            Self::Tiles(_) => "GET /v1/tiles",
+            Self::Fields(_) => "GET /v1/view",
+            Self::Inbox => "GET /v1/players/NAME/inbox",
+            Self::Wallet => "GET /v1/players/NAME",
+            Self::Estate => "GET /v1/players/NAME/land",
+            Self::Progress => "GET /v1/progress",
+            Self::Trades => "GET /v1/trades",
+        }
+    }
+
+    fn request(self, Identity { number, name, token }: &Identity) -> HttpRequest<'_> {
+        let path = match self {
+            Self::Logins => "/v1/logins".to_owned(),
+            Self::Register | Self::RecoveryCode => "/v1/players".to_owned(),
+            Self::Tiles(View { level, x, y, .. }) => format!("/v1/tiles/{level}/{}/{}", x / CHUNK, y / CHUNK),
+            Self::Fields(View { x, y, w, h, .. }) => format!("/v1/view?x={x}&y={y}&w={w}&h={h}"),
+            Self::Inbox => format!("/v1/players/{name}/inbox?limit=100"),
+            Self::Wallet => format!("/v1/players/{name}"),
+            Self::Estate => format!("/v1/players/{name}/land"),
+            Self::Progress => "/v1/progress".to_owned(),
+            Self::Trades => "/v1/trades".to_owned(),
+        };
+
+        let registers = matches!(self, Self::Register | Self::RecoveryCode);
+        let is_private = matches!(self, Self::RecoveryCode | Self::Inbox | Self::Progress | Self::Trades);
+        HttpRequest {
+            method: if registers { Method::POST } else { Method::GET },
+            path,
+            token: token.as_deref().filter(|_| is_private).unwrap_or_default(),
+            // Only these two short answers are read.
+            compressed: !matches!(self, Self::Register | Self::Wallet),
+            key: registers.then(|| format!("crowd-{self:?}-{number:020}")),
+            body: registers.then(|| json!({ "name": name.as_str() })),
+        }
+    }
+}
+
+/// The body of a successful response, and the connection that is free again.
+type Exchanged = Result<(Bytes, Connection), String>;
+
+/// The requests of one page that have no answer yet, and its idle connections.
+#[derive(Default)]
+pub struct Fetches {
+    running: FuturesUnordered<LocalBoxFuture<'static, (Fetch, Exchanged)>>,
+    idle: Vec<Connection>,
+}
+
+impl Fetches {
+    pub fn begin(&mut self, crowd: &Rc<Crowd>, who: &Identity, fetch: Fetch) {
+        crowd.counter.borrow_mut().note_request(fetch.kind());
+        self.idle.retain(Connection::is_open);
+        let (crowd, who, idle) = (crowd.clone(), who.clone(), self.idle.pop());
+        self.running.push(Box::pin(async move {
+            let exchanged = tokio::time::timeout(TIMEOUT, exchange(&crowd, &who, fetch, idle)).await;
+            (fetch, exchanged.unwrap_or_else(|_| Err("timed out".to_owned())))
+        }));
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.running.is_empty()
+    }
+
+    /// Waits until a request has ended; `None` if none is running.
+    pub async fn next(&mut self) -> Option<(Fetch, Result<Bytes, StepError>)> {
+        let (fetch, exchanged) = self.running.next().await?;
+        let body = exchanged.map(|(body, connection)| {
+            self.idle.push(connection);
+            body
+        });
+        Some((fetch, body.map_err(|why| StepError(format!("{}: {why}", fetch.kind())))))
+    }
+
+    /// Closes all idle connections but so many.
+    pub fn keep_idle(&mut self, connections: usize) {
+        self.idle.truncate(connections);
+    }
+}
+
+async fn exchange(crowd: &Crowd, who: &Identity, fetch: Fetch, idle: Option<Connection>) -> Exchanged {
+    let explain = |retry| match retry {
+        Retry::Broken => "no connection",
+        Retry::After(_) => "status 429 or 5xx",
+    };
+    let mut connection = match idle {
+        Some(connection) => connection,
+        None => Connection::open(crowd.gateway(who.number), crowd.disconnects.subscribe()).await.map_err(explain)?,
+    };
+
+    let response = connection.send(fetch.request(who)).await.map_err(explain)?;
+    match response.status {
+        200 | 201 => Ok((response.body, connection)),
+        status => Err(format!("status {status}")),
+    }
+}

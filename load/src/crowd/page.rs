@@ -1,0 +1,414 @@
+//! An open page. It has no task of its own: while the player waits for anything, the page reads its WebSocket and does its chores.
+
+use super::background::{Background, Chore};
+use super::control::{Answer, Control, Me};
+use super::farm::{Farm, Order};
+use super::fetch::{Fetch, Fetches, Identity};
+use super::view::View;
+use super::{Crowd, StepError, TIMEOUT};
+use crate::gateway_players::frames::{Frame, Land};
+use crate::gateway_players::socket::{Message, connect, encoded, is_control};
+use bytes::Bytes;
+use futures_util::{SinkExt, StreamExt};
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::pin::pin;
+use std::rc::Rc;
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::time::{Instant, sleep_until, timeout};
+use tokio_tungstenite::{WebSocketStream, tungstenite};
+
+/// The events that the page follows.
+const EVENT_TYPES: &[&str] = &[
+    "trade_offered",
+    "trade_withdrawn",
+    "trade_declined",
+    "traded",
+    "trade_lapsed",
+    "trade_displaced",
+    "bought",
+    "cheered",
+    "helped",
+    "rewarded",
+    "lapsed",
+];
+const LONG_POLL_MS: u32 = 10_000;
+/// The longest time that the page looks at a block in place of its view.
+const GLIMPSE: Duration = Duration::from_secs(2);
+/// The real time that a skipped second of polling takes. Faster polls would run into the gateway's rate limits.
+const SKIPPED_SECOND: Duration = Duration::from_millis(50);
+
+pub struct Page {
+    farm: Farm,
+    crowd: Rc<Crowd>,
+    who: Identity,
+    socket: WebSocketStream<TcpStream>,
+    background: Background,
+    fetches: Fetches,
+    is_welcomed: bool,
+    /// The id of the last message, which is also the number of a command.
+    id: u32,
+    /// The chores on the WebSocket that have no answer yet, by id.
+    chores: BTreeMap<u32, Chore>,
+    cursor: Option<String>,
+    /// What the gateway shows, and its blocks that have not arrived.
+    view: Option<View>,
+    missing: Vec<(u32, u32)>,
+    /// Whether the last `look` has no answer yet.
+    is_turning: bool,
+    /// The shard and the slot up to which each chunk is known.
+    held: BTreeMap<(u32, u32), (u32, u64)>,
+    /// Since when the player's village is in view.
+    watches_since: Option<Instant>,
+    /// The answers that the player waits for.
+    answer: Option<Answer>,
+    awaited: Option<Fetch>,
+    fetched: Bytes,
+}
+
+impl Page {
+    /// Connects, and waits for the welcome.
+    pub async fn open(crowd: &Rc<Crowd>, who: &Identity) -> Result<Self, StepError> {
+        let mut page = Self {
+            farm: Farm::default(),
+            crowd: crowd.clone(),
+            who: who.clone(),
+            socket: dial(crowd, who).await?,
+            background: Background::new(crowd.polls()),
+            fetches: Fetches::default(),
+            is_welcomed: false,
+            id: 0,
+            chores: BTreeMap::new(),
+            cursor: None,
+            view: None,
+            missing: Vec::new(),
+            is_turning: false,
+            held: BTreeMap::new(),
+            watches_since: None,
+            answer: None,
+            awaited: None,
+            fetched: Bytes::new(),
+        };
+        page.greet().await?;
+        Ok(page)
+    }
+
+    /// Goes on with a new WebSocket, as the player who has just registered.
+    pub async fn sign_in(&mut self, who: &Identity) -> Result<(), StepError> {
+        self.socket = dial(&self.crowd, who).await?;
+        self.who = who.clone();
+        self.background = Background::new(self.crowd.polls());
+        self.chores.clear();
+        self.greet().await?;
+
+        match self.view.take() {
+            Some(view) => self.look(view).await,
+            None => Ok(()),
+        }
+    }
+
+    pub fn farm(&self) -> &Farm {
+        &self.farm
+    }
+
+    /// The time by the page's clock, which [`Self::skip`] puts forward.
+    pub fn now(&self) -> Instant {
+        self.background.now()
+    }
+
+    /// Whether the player has earned something to buy with. The starting acorns do not count in the commons.
+    pub fn has_earnings(&self) -> bool {
+        self.background.wallet().is_some_and(|wallet| wallet.acorns > self.crowd.rules.starting_acorns)
+    }
+
+    /// Waits until the page knows where the player has land.
+    pub async fn learn_estate(&mut self) -> Result<(), StepError> {
+        if self.crowd.polls() {
+            self.fetch(Fetch::Estate).await.map(drop)
+        } else {
+            self.expect("`me`", |page| page.background.wallet().is_some()).await
+        }
+    }
+
+    /// Moves the view, and waits for its blocks.
+    pub async fn look(&mut self, view: View) -> Result<(), StepError> {
+        self.turn_to(view, "session").await?;
+        self.background.handle_view();
+        self.expect(if view.level == 0 { "land" } else { "tiles" }, Self::has_view).await
+    }
+
+    /// Reads one block, unless it is in view: over HTTP if the cluster offers that, or else by looking away for a moment.
+    pub async fn glimpse(&mut self, block: View) -> Result<(), StepError> {
+        if block.blocks().all(|at| self.shows(block.level, at)) {
+            return Ok(());
+        }
+        if block.level > 0 && !self.crowd.polls() {
+            return self.fetch(Fetch::Tiles(block)).await.map(drop);
+        }
+
+        let before = self.view.take();
+        self.turn_to(block, "eventual").await?;
+        self.run(Instant::now() + GLIMPSE, Self::has_view).await?;
+        self.view = None;
+        match before {
+            Some(view) => self.look(view).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Sends a request over HTTP, and waits for its body.
+    pub async fn fetch(&mut self, fetch: Fetch) -> Result<Bytes, StepError> {
+        self.awaited = Some(fetch);
+        self.fetches.begin(&self.crowd, &self.who, fetch);
+        // The request's own time-out comes first, and names it.
+        self.run(Instant::now() + 2 * TIMEOUT, |page| page.awaited.is_none()).await?;
+        Ok(std::mem::take(&mut self.fetched))
+    }
+
+    /// Sends a command, and waits for its answer.
+    pub async fn command(&mut self, Order { verb, field, arguments, .. }: Order) -> Result<Answer, StepError> {
+        let id = self.next_id();
+        let (number, x, y) = (id.into(), field.x(), field.y());
+        self.send("command", Message::Command { id, number, floor: number, r#do: verb.word(), x, y, arguments })
+            .await?;
+
+        self.run(Instant::now() + TIMEOUT, |page| page.answer.is_some()).await?;
+        let answer = self.answer.take().ok_or_else(|| timed_out("the answer to a command"))?;
+        self.background.handle_outcome(&answer.outcome);
+        Ok(answer)
+    }
+
+    /// Leaves the page to itself until then.
+    pub async fn rest(&mut self, until: Instant) -> Result<(), StepError> {
+        // A browser would keep connections for a minute, but one process cannot hold two sockets for each player of a large crowd.
+        self.fetches.keep_idle(self.crowd.polls().into());
+        self.run(until, |_| false).await.map(drop)
+    }
+
+    /// Does the chores of so many seconds without waiting for them to pass.
+    pub async fn skip(&mut self, seconds: u32) -> Result<(), StepError> {
+        for _ in 0..seconds {
+            self.background.skip(Duration::from_secs(1));
+            self.do_chores().await?;
+            self.expect("the page's own requests", Self::is_quiet).await?;
+            if self.crowd.polls() {
+                self.rest(Instant::now() + SKIPPED_SECOND).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until something `has_come`. An error calls it `what`.
+    pub async fn expect(&mut self, what: &str, has_come: impl Fn(&Self) -> bool) -> Result<(), StepError> {
+        if self.run(Instant::now() + TIMEOUT, has_come).await? { Ok(()) } else { Err(timed_out(what)) }
+    }
+
+    /// Runs the page until `is_done` or the deadline; returns whether it is done.
+    async fn run(&mut self, deadline: Instant, is_done: impl Fn(&Self) -> bool) -> Result<bool, StepError> {
+        let mut timer = pin!(sleep_until(deadline));
+        while !is_done(self) {
+            // Most messages change no timer, so they leave it registered.
+            let wake = self.background.wake().map_or(deadline, |wake| wake.min(deadline));
+            if wake != timer.deadline() {
+                timer.as_mut().reset(wake);
+            }
+
+            tokio::select! {
+                biased;
+                () = &mut timer => {
+                    if wake == deadline {
+                        return Ok(false);
+                    }
+                    self.do_chores().await?;
+                }
+                message = self.socket.next() => match message.transpose().map_err(broken)? {
+                    Some(tungstenite::Message::Binary(bytes)) if is_control(&bytes) => self.handle_control(&bytes)?,
+                    Some(tungstenite::Message::Binary(bytes)) => self.handle_frames(&bytes)?,
+                    Some(tungstenite::Message::Ping(_) | tungstenite::Message::Pong(_)) => {}
+                    _ => return Err(broken("closed by the gateway")),
+                },
+                Some((fetch, body)) = self.fetches.next(), if !self.fetches.is_empty() => self.handle_fetched(fetch, body)?,
+            }
+        }
+        Ok(true)
+    }
+
+    async fn greet(&mut self) -> Result<(), StepError> {
+        let token = self.who.token.clone();
+        let follows: &[&str] = match (self.crowd.polls(), &token) {
+            (true, _) => &[],
+            (false, None) => &["cheers"],
+            (false, Some(_)) => &["me", "cheers", "news"],
+        };
+        let client = format!("crowd-{:016x}", getrandom::u64().map_err(broken)?);
+
+        self.is_welcomed = false;
+        self.send("hello", Message::Hello { protocol: 1, client, token, follows }).await?;
+        self.expect("the welcome", |page| page.is_welcomed).await?;
+        self.background.handle_welcome(self.who.token.is_some());
+        self.do_chores().await
+    }
+
+    async fn turn_to(&mut self, view: View, read: &str) -> Result<(), StepError> {
+        let View { level, x, y, w, h } = view;
+        let (mut have, mut missing) = (Vec::new(), Vec::new());
+        for block in view.blocks().filter(|block| !self.shows(level, *block)) {
+            match self.held.get(&block).filter(|_| level == 0) {
+                Some(&(shard, slot)) => have.push((block.0, block.1, shard, slot)),
+                None => missing.push(block),
+            }
+        }
+
+        let shows_village = view.shows(0, self.crowd.village(self.who.number).chunk);
+        self.watches_since = shows_village.then(|| self.watches_since.unwrap_or_else(Instant::now));
+        (self.view, self.missing, self.is_turning) = (Some(view), missing, true);
+        let look = Message::Look { id: self.next_id(), level, x, y, w, h, read: Some(read.to_owned()), have };
+        self.send(if level == 0 { "look" } else { "look afar" }, look).await
+    }
+
+    async fn do_chores(&mut self) -> Result<(), StepError> {
+        while let Some(chore) = self.background.poll_chore() {
+            let id = self.next_id();
+            let (kind, message) = match (chore, self.view) {
+                (Chore::Ping, _) => ("ping", Message::Ping { id }),
+                (Chore::Events, _) => ("events", self.events(id)),
+                (Chore::Cheers, Some(View { level: 0, x, y, w, h })) => ("cheers", Message::Cheers { id, x, y, w, h }),
+                (Chore::Cheers, _) => continue,
+                (Chore::Fetch(fetch), _) => {
+                    self.fetches.begin(&self.crowd, &self.who, fetch);
+                    continue;
+                }
+            };
+            self.chores.insert(id, chore);
+            self.send(kind, message).await?;
+        }
+        Ok(())
+    }
+
+    fn events(&self, id: u32) -> Message {
+        let wait_ms = if self.long_polls() { LONG_POLL_MS } else { 0 };
+        let after = self.cursor.as_deref().unwrap_or("now").to_owned();
+        Message::Events { id, after, player: self.who.name.to_string(), types: EVENT_TYPES, wait_ms }
+    }
+
+    async fn send(&mut self, kind: &'static str, message: Message) -> Result<(), StepError> {
+        self.crowd.counter.borrow_mut().note_request(kind);
+        self.socket.send(encoded(&message)).await.map_err(broken)
+    }
+
+    fn handle_control(&mut self, bytes: &[u8]) -> Result<(), StepError> {
+        let Control { r#type, id, result, problem, pushed } = rmp_serde::from_slice(bytes).map_err(broken)?;
+        if let Some(chore) = id.and_then(|id| self.chores.remove(&id)) {
+            match chore {
+                Chore::Events => self.background.handle_events(problem.is_none()),
+                Chore::Cheers => self.background.handle_cheers(),
+                Chore::Ping | Chore::Fetch(_) => {}
+            }
+            self.cursor = result.and_then(|result| result.next).or(self.cursor.take());
+            // The player does not notice a failed chore, and plays on.
+            if let Some(problem) = problem {
+                self.crowd.counter.borrow_mut().note_error(StepError(format!("{chore:?}: {}", problem.title)));
+            }
+            return Ok(());
+        }
+
+        match r#type {
+            "welcome" => self.is_welcomed = true,
+            "looking" => self.is_turning = false,
+            "answer" => self.answer = result,
+            "me" => self.background.handle_wallet(Some(rmp_serde::from_slice::<Me>(bytes).map_err(broken)?.player)),
+            "news" => self.background.handle_news(pushed == Some(true)),
+            _ => {}
+        }
+        problem.map_or(Ok(()), |problem| Err(StepError(problem.title)))
+    }
+
+    fn handle_frames(&mut self, bytes: &[u8]) -> Result<(), StepError> {
+        for frame in rmp_serde::from_slice::<Vec<Frame>>(bytes).map_err(broken)? {
+            let (level, block) = match frame {
+                Frame::Land(land) => {
+                    self.handle_land(&land);
+                    (0, land.block)
+                }
+                Frame::Tiles { level, block } => (level, block),
+                Frame::Other => continue,
+            };
+            if self.view.is_some_and(|view| view.level == level) {
+                self.missing.retain(|missing| *missing != block);
+            }
+        }
+        Ok(())
+    }
+
+    fn handle_land(&mut self, Land { block, receipt, rows, .. }: &Land) {
+        self.held.extend(receipt.map(|receipt| (*block, (receipt.shard.0, receipt.slot.0))));
+        let village = self.crowd.village(self.who.number);
+        if *block != village.chunk {
+            return;
+        }
+
+        for row in rows {
+            self.farm.learn(row, self.who.name);
+            village.see(self.who.number, row.field, row.version, |due| {
+                // A change from before the player looked this way was not late.
+                if self.watches_since.is_some_and(|since| since <= due) {
+                    self.crowd.counter.borrow_mut().note_sighting(due);
+                }
+            });
+        }
+    }
+
+    fn handle_fetched(&mut self, fetch: Fetch, mut body: Result<Bytes, StepError>) -> Result<(), StepError> {
+        if fetch == Fetch::Wallet {
+            let me = body.as_ref().ok().and_then(|body| serde_json::from_slice::<Me>(body).ok());
+            if me.is_none() {
+                body = body.and(Err(StepError("a wallet cannot be read".to_owned())));
+            }
+            self.background.handle_wallet(me.map(|me| me.player));
+        }
+
+        if self.awaited.take_if(|awaited| *awaited == fetch).is_some() {
+            self.fetched = body?;
+        } else if let Err(error) = body {
+            self.crowd.counter.borrow_mut().note_error(error);
+        }
+        Ok(())
+    }
+
+    fn next_id(&mut self) -> u32 {
+        self.id += 1;
+        self.id
+    }
+
+    fn shows(&self, level: u8, block: (u32, u32)) -> bool {
+        self.view.is_some_and(|view| view.shows(level, block))
+    }
+
+    fn has_view(&self) -> bool {
+        !self.is_turning && self.missing.is_empty()
+    }
+
+    fn long_polls(&self) -> bool {
+        self.crowd.polls() && self.cursor.is_some()
+    }
+
+    /// Whether all chores have their answers, except for a long poll.
+    fn is_quiet(&self) -> bool {
+        self.fetches.is_empty() && self.chores.values().all(|chore| *chore == Chore::Events && self.long_polls())
+    }
+}
+
+async fn dial(crowd: &Crowd, who: &Identity) -> Result<WebSocketStream<TcpStream>, StepError> {
+    // The handshake's state is large, and every player's task would keep room for it.
+    let connected = timeout(TIMEOUT, Box::pin(connect(crowd.gateway(who.number)))).await;
+    connected.map_err(|_| timed_out("a WebSocket"))?.map_err(broken)
+}
+
+fn broken(why: impl Display) -> StepError {
+    StepError(format!("WebSocket: {why}"))
+}
+
+fn timed_out(what: &str) -> StepError {
+    StepError(format!("timed out waiting for {what}"))
+}

@@ -1,0 +1,184 @@
+//! The steps of a player, each with the requests that it causes on the real page.
+
+use super::farm::{Farm, Order};
+use super::fetch::{Fetch, Identity};
+use super::page::Page;
+use super::view::{DISTRICT_LEVEL, View, WORLD_LEVEL};
+use super::{Crowd, StepError};
+use crate::gateway_players::json_answers::JsonAnswer;
+use crate::population::names::Names;
+use std::rc::Rc;
+use std::time::Duration;
+use tokio::time::Instant;
+use world::Verb;
+use world::grid::CHUNK;
+
+/// The age at which a page that is in use reads its list of settlements again: while it shows fields, and from afar.
+const ATLAS_AGE: Duration = Duration::from_mins(5);
+const ATLAS_AGE_AFAR: Duration = Duration::from_secs(15);
+
+/// A player at an open page. Dropping it closes the page.
+pub struct Player {
+    page: Page,
+    crowd: Rc<Crowd>,
+    number: u32,
+    /// The middle of the player's plot.
+    home: (u32, u32),
+    /// When the page last read its list of settlements.
+    surveyed: Option<Instant>,
+    /// Whether the page has found the settlement's largest farm, at which it puts up a sign.
+    has_sign: bool,
+}
+
+/// The player with this number, before the first visit.
+pub fn newcomer(number: u32) -> Identity {
+    Identity { number, name: Names::new(0, 0).of(number), token: None }
+}
+
+impl Player {
+    /// Opens the page, and ends up looking at the player's plot. A newcomer registers, and `who` gets the token.
+    pub async fn enter(crowd: &Rc<Crowd>, who: &mut Identity) -> Result<Self, StepError> {
+        let (page, number) = (Page::open(crowd, who).await?, who.number);
+        let home = crowd.village(number).home(number);
+        let mut player = Self { page, crowd: crowd.clone(), number, home, surveyed: None, has_sign: false };
+        if who.token.is_none() {
+            player.register(who).await?;
+        } else {
+            player.come_back().await?;
+        }
+        Ok(player)
+    }
+
+    pub fn page(&mut self) -> &mut Page {
+        &mut self.page
+    }
+
+    pub fn farm(&self) -> &Farm {
+        self.page.farm()
+    }
+
+    /// Follows the page's guide: takes a field, and plants it.
+    pub async fn settle(&mut self) -> Result<(), StepError> {
+        if self.page.farm().size() == 0 {
+            self.give(self.expansion(), Instant::now()).await?;
+        }
+        self.give(self.page.farm().plant(), Instant::now()).await
+    }
+
+    /// Claims another field, and offers one to the neighbours.
+    pub async fn sell(&mut self) -> Result<(), StepError> {
+        self.give(self.expansion(), Instant::now()).await?;
+        self.give(self.offer(), Instant::now()).await
+    }
+
+    pub fn expansion(&self) -> Option<Order> {
+        self.page.farm().expand(self.crowd.village(self.number).plot(self.number), &self.crowd.rules)
+    }
+
+    pub fn offer(&self) -> Option<Order> {
+        self.page.farm().offer(self.home)
+    }
+
+    pub fn purchase(&self) -> Option<Order> {
+        self.page.farm().buy().filter(|_| self.page.has_earnings())
+    }
+
+    /// Gives the command, if there is one, and waits until the player's own view has the change. Latencies count from `due`.
+    pub async fn give(&mut self, order: Option<Order>, due: Instant) -> Result<(), StepError> {
+        let Some(order @ Order { verb, field, version, .. }) = order else { return Ok(()) };
+        let village = self.crowd.village(self.number);
+        village.announce(self.number, field, version, due);
+        self.crowd.counter.borrow_mut().note_command(due);
+
+        let answer = self.page.command(order).await;
+        let outcome = answer.as_ref().map_or("unanswered", |answer| &answer.outcome);
+        let is_done = outcome == verb.done();
+        self.crowd.counter.borrow_mut().note_outcome(due, outcome, is_done);
+        if is_done {
+            self.page.expect("the player's own change", |page| page.farm().version(field) > version).await?;
+            return self.survey(ATLAS_AGE).await;
+        }
+
+        village.retract(field, due);
+        let answer = answer?;
+        match answer.reason.as_deref().unwrap_or_default() {
+            // A neighbour was faster.
+            "field_changed" | "not_for_sale" if verb == Verb::Buy => Ok(()),
+            reason => Err(StepError(format!("{}: {} {reason}", verb.word(), answer.outcome))),
+        }
+    }
+
+    /// Looks at the next chunk for a while, and returns.
+    pub async fn pan(&mut self, stay: Duration) -> Result<(), StepError> {
+        self.page.look(View::near((self.home.0 + CHUNK, self.home.1))).await?;
+        self.survey(ATLAS_AGE).await?;
+        self.page.rest(Instant::now() + stay).await?;
+        self.page.look(View::near(self.home)).await
+    }
+
+    /// Looks at the surroundings and then at the whole world, each for a while, and returns.
+    pub async fn zoom_out(&mut self, stay: Duration) -> Result<(), StepError> {
+        self.page.look(View::afar(self.home)).await?;
+        self.survey(ATLAS_AGE_AFAR).await?;
+        if !std::mem::replace(&mut self.has_sign, true) {
+            // All villages together are one settlement, so every page looks at the same farm.
+            self.glimpse(&[1, 0], self.crowd.village(0).home(0)).await?;
+        }
+        self.page.rest(Instant::now() + stay).await?;
+
+        self.page.look(View::world()).await?;
+        self.page.rest(Instant::now() + stay).await?;
+        self.page.look(View::near(self.home)).await
+    }
+
+    async fn register(&mut self, who: &mut Identity) -> Result<(), StepError> {
+        self.page.fetch(Fetch::Logins).await?;
+        self.find_land().await?;
+        self.page.look(View::near(self.home)).await?;
+        self.survey(ATLAS_AGE).await?;
+
+        // The dialog that asks for a name reads the logins again.
+        self.page.fetch(Fetch::Logins).await?;
+        let body = self.page.fetch(Fetch::Register).await?;
+        let token = serde_json::from_slice::<JsonAnswer>(&body).ok().and_then(|answer| answer.token);
+        who.token = Some(token.ok_or_else(|| StepError("a registration has no token".to_owned()))?);
+        self.page.sign_in(who).await?;
+        self.page.fetch(Fetch::RecoveryCode).await?;
+        self.page.learn_estate().await?;
+
+        // The page searches again, because neighbours may have arrived while the player chose a name.
+        self.find_land().await
+    }
+
+    async fn come_back(&mut self) -> Result<(), StepError> {
+        // The page reads the player's land once to tell what has changed, and once to choose where to begin.
+        for _ in 0..2 {
+            self.page.learn_estate().await?;
+            self.page.fetch(Fetch::Fields(View::block(0, self.home))).await?;
+        }
+        self.page.fetch(Fetch::Inbox).await?;
+        self.page.look(View::near(self.home)).await?;
+        self.survey(ATLAS_AGE).await
+    }
+
+    /// Zooms in from the whole world as the page does, but towards the player's own village instead of the liveliest.
+    async fn find_land(&mut self) -> Result<(), StepError> {
+        self.glimpse(&[WORLD_LEVEL, DISTRICT_LEVEL, 1, 0], self.home).await
+    }
+
+    /// Reads the list of settlements, unless it is younger than `age`.
+    async fn survey(&mut self, age: Duration) -> Result<(), StepError> {
+        if self.surveyed.is_some_and(|at| self.page.now() - at < age) {
+            return Ok(());
+        }
+        self.surveyed = Some(self.page.now());
+        self.glimpse(&[WORLD_LEVEL, DISTRICT_LEVEL], self.home).await
+    }
+
+    async fn glimpse(&mut self, levels: &[u8], field: (u32, u32)) -> Result<(), StepError> {
+        for level in levels {
+            self.page.glimpse(View::block(*level, field)).await?;
+        }
+        Ok(())
+    }
+}
