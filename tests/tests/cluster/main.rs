@@ -23,6 +23,7 @@
 //! | `policy`, `health` | the policy that the cluster stores, and what it reports of itself |
 //! | `one_node` | every operator's verb on a cluster of one node |
 //! | `load` | the load generator |
+//! | `crowd` | what a player of the web page costs, whatever the size of the cluster |
 //! | `lab` | `icefarm lab`, which needs no cluster |
 //! | `releases` | compatibility with earlier releases |
 
@@ -31,6 +32,7 @@ mod backups;
 mod cli_contract;
 mod cli_market;
 mod consistency;
+mod crowd;
 mod damaged_disks;
 mod disasters;
 mod full_disks;

@@ -1,0 +1,119 @@
+//! What a player of the web page costs the shards, and the benchmark that measures a crowd of such players.
+
+use cluster_tests::viewer::Viewer;
+use cluster_tests::{Api, Cluster, LONG, N1, SMALL, Size, cli, must, program, until};
+use paxos::NodeId;
+use serde_json::{Value, json};
+use std::fs;
+use std::process::Command;
+
+/// The work that nodes do for single players, and the work that all viewers of a block share.
+const REQUESTS: &[&str] = &["icefarm_requests_total", "icefarm_subscriptions_total"];
+const OVERVIEW: &[&str] = &["icefarm_overview_counts_total"];
+
+/// Runs the load generator, which must succeed.
+fn load(words: &str) -> Value {
+    cli::run(Command::new(program::built("icefarm-load")).args(words.split_whitespace())).expect(0).json()
+}
+
+/// The sum of these counters over all nodes.
+fn total(cluster: &Cluster, counters: &[&str]) -> u64 {
+    cluster.nodes().flat_map(|node| counters.iter().map(move |counter| cluster.metric(node, counter))).sum()
+}
+
+/// The requests and subscriptions that the nodes serve for one visit.
+#[derive(Debug)]
+struct Cost {
+    push: u64,
+    poll: u64,
+}
+
+fn cost_of_a_visit(size: Size) -> Cost {
+    // A busy machine would add hedged requests and retries.
+    let mut cluster = Cluster::prepare_exclusive("crowd-visit", size);
+    let (world, text) = (cluster.folder().join("world.toml"), include_str!("../../../maps/worlds/ice-age.toml"));
+    must(fs::write(&world, text.replace(r#"ripens_after = "20s""#, r#"ripens_after = "1s""#)));
+    cluster.up_with(&["--history", "--world", &world.to_string_lossy()]);
+    cluster.cli().retry("ranking land");
+
+    let visit = |player: u32, flags: &str| {
+        let before = total(&cluster, REQUESTS);
+        let record = load(&format!("visit {} --player {player} {flags}", cluster.http(N1)));
+        assert!(player == 0 || record["outcomes"]["bought"] == 1, "{record}");
+        total(&cluster, REQUESTS) - before
+    };
+    // The first visitor finds nothing to buy. The gateways' own rare requests can only add to a count, so the lower of two is taken.
+    visit(0, "");
+    Cost { push: visit(1, "").min(visit(2, "")), poll: visit(3, "--poll") }
+}
+
+#[test]
+fn a_visit_costs_at_most_half_more_on_a_large_cluster_unless_it_polls() {
+    let small = cost_of_a_visit(Size { nodes: 3, shards: 64 });
+    let large = cost_of_a_visit(Size { nodes: 6, shards: 1_024 });
+    println!("3 nodes, 64 shards: {small:?}; 6 nodes, 1,024 shards: {large:?}");
+
+    assert!(small.push >= 7, "the registration and the six commands must be counted");
+    assert!(2 * large.push <= 3 * small.push, "something asks every shard or every node");
+    assert!(2 * large.poll > 3 * small.poll, "the counters miss the reads that ask everybody");
+}
+
+/// A viewer of the block of `level` at the world's corner, once it has arrived.
+fn overview(cluster: &Cluster, node: NodeId, level: u64) -> Viewer {
+    let (mut viewer, _) = Viewer::welcomed(&cluster.http(node), "a-viewer-of-the-overview", None);
+    viewer.send(&json!({ "type": "look", "id": 1, "level": level, "x": 0, "y": 0, "w": 60, "h": 60 }));
+    viewer.until("the block has arrived", |viewer| viewer.seen().tiles.contains_key(&(level, 0, 0)));
+    viewer
+}
+
+#[test]
+fn the_overview_is_counted_for_each_block_and_not_for_each_viewer() {
+    let cluster = Cluster::start("crowd-overview", SMALL);
+    let at_each_node = |level| cluster.nodes().map(|node| overview(&cluster, node, level)).collect::<Vec<_>>();
+    let replicas = u64::from(SMALL.nodes * SMALL.shards);
+    let counts_reach = |least| {
+        until("every replica has counted", LONG, || match total(&cluster, OVERVIEW) {
+            counts if counts >= least => Ok(counts),
+            counts => Err(format!("{counts} counts")),
+        })
+    };
+    let _first = at_each_node(7);
+    assert_eq!(counts_reach(replicas), replicas);
+
+    // Neither more viewers nor a change has the block counted again.
+    let mut more: Vec<_> = (0..4).flat_map(|_| at_each_node(7)).collect();
+    Api::enter(&cluster, N1, "scrat").command((30_930, 8_190), "claim", &json!({})).expect(200);
+    for viewer in &mut more {
+        viewer.until("the claim is seen", |viewer| viewer.seen().tiles[&(7, 0, 0)].values().sum::<u64>() == 1);
+    }
+    assert_eq!(total(&cluster, OVERVIEW), replicas);
+
+    let _of_another_block = at_each_node(6);
+    assert_eq!(counts_reach(2 * replicas), 2 * replicas);
+}
+
+fn plays_without_errors(world: &str) {
+    // The benchmark starts its own nodes. This gives it a turn on the machine, and a directory that is kept if the test fails.
+    let place = Cluster::prepare("crowd-bench", SMALL);
+    let data = place.data().display();
+    let report = load(&format!("bench-crowd --json --world {world} --players 55 --shards 8 --seconds 3 --data {data}"));
+
+    let run = &report["tested"];
+    assert_eq!(
+        (&run["mode"], &run["errors"], &run["errors_before"]),
+        (&json!("push"), &json!({}), &json!({})),
+        "{run}"
+    );
+    assert!(run["answer"]["per_s"].as_f64() > Some(0.0), "{run}");
+    assert!(run["viewers_per_change"].as_f64().is_some_and(|viewers| (8.0..=10.0).contains(&viewers)), "{run}");
+}
+
+#[test]
+fn a_small_crowd_plays_in_the_ice_age() {
+    plays_without_errors("ice-age");
+}
+
+#[test]
+fn a_small_crowd_plays_in_the_commons() {
+    plays_without_errors("commons");
+}
