@@ -4,6 +4,7 @@ import { execFile } from "node:child_process";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { expect, type Page, test } from "@playwright/test";
+import type { messages } from "../packages/sdk/src/index.ts";
 import { unpack } from "../packages/sdk/src/msgpack.ts";
 import { Cluster, ONE_NODE, PROGRAM } from "./cluster.ts";
 import { link, type Spot } from "./farmer.ts";
@@ -11,7 +12,7 @@ import { ALONE, chooseMiddle, follow, press, register } from "./seat.ts";
 import { HASTIEST } from "./worlds.ts";
 
 /** How long both are idle, by their own clocks; in seconds. */
-const IDLE_S = 180;
+const IDLE_S = 120;
 /** The size of a field when the page opens, in pixels. */
 const NEAR = 28;
 /** The kind of the frame that a gateway sends every second. */
@@ -118,6 +119,13 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, number) => total + number, 0);
 }
 
+/** Whether the crop of the chosen field is ripe on the server. The page's clock is ahead, so it offers the harvest too early. */
+async function isRipe(page: Page): Promise<boolean> {
+  const [x, y] = (await page.locator("#panel h2").innerText()).match(/\d+/g) ?? [];
+  const { field } = (await (await fetch(`${cluster.at(1)}/v1/fields/${x}/${y}`)).json()) as messages.FieldAnswer;
+  return (field.crop?.ripe_ms ?? Number.POSITIVE_INFINITY) < Date.now();
+}
+
 /** Takes the steps of `icefarm-load visit` on the real page. A neighbour offers the field `offered`. */
 async function pageVisit(page: Page, offered: Spot): Promise<Visit["steps"]> {
   const [traffic, panel] = [new Traffic(page), page.locator("#panel")];
@@ -146,6 +154,7 @@ async function pageVisit(page: Page, offered: Spot): Promise<Visit["steps"]> {
 
   await press(page, "Claim this field");
   await panel.locator('[data-what="lichen"]').click();
+  await expect.poll(() => isRipe(page), { intervals: [100] }).toBe(true);
   await panel.locator('[data-do="harvest"]').click();
   await expect(page.locator("#purse")).toContainText("102 acorns");
   await endStep("farm");

@@ -44,7 +44,7 @@ fn cost_of_a_visit(size: Size) -> Cost {
     };
     // The first visitor finds nothing to buy. The gateways' own rare requests can only add to a count, so the lower of two is taken.
     visit(0, "");
-    Cost { push: visit(1, "").min(visit(2, "")), poll: visit(3, "--poll") }
+    Cost { push: visit(1, "").min(visit(2, "")), poll: visit(3, "--poll --idle 0") }
 }
 
 #[test]

@@ -15,8 +15,8 @@ use std::time::{Duration, Instant};
 /// The claims in each chunk: one large farm, or as many small ones.
 const PER_CHUNK: u32 = 32;
 const IN_FLIGHT: usize = 8_192;
-/// A gauge may be a second old, so the index is complete only if no report shows for longer. This wait is not counted.
-const QUIET: Duration = Duration::from_millis(1_200);
+/// The nodes are not read at the same instant, so the index is complete only if no report shows for this long. This wait is not counted.
+const QUIET: Duration = Duration::from_millis(300);
 const INDEX_TIMEOUT: Duration = Duration::from_mins(2);
 
 #[derive(Clone, Copy, Debug, Serialize)]
