@@ -172,6 +172,10 @@ test("newcomers begin where there is life, found with four looks and no wait in 
     const context = await browser.newContext();
     const page = await context.newPage();
     const levels: unknown[] = [];
+    page.on("request", (request) => {
+      const level = /\/v1\/tiles\/(\d)\//.exec(request.url())?.[1];
+      if (level) levels.push(level);
+    });
     page.on("websocket", (socket) =>
       socket.on("framesent", ({ payload }) => {
         const said = decode(payload as Buffer, { useBigInt64: true }) as Record<string, unknown>;
