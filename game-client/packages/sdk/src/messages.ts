@@ -255,6 +255,11 @@ shard?: number,
 slot?: number, };
 
 /**
+ * `[4, bx, by, rows]`, where a row is `[offset, count]`. Only a client that follows `cheers` gets this frame.
+ */
+export type CheerRows = [4, number, number, Array<[number, number]>];
+
+/**
  * The answer to a cheer.
  */
 export type Cheered = { outcome: "cheered", field: CheeredField, receipt: CheerReceipt, };
@@ -276,6 +281,23 @@ export type CheersAnswer = { outcome: "ok",
  * `[x, y, cheers]` for each field that has any.
  */
 cheers: Array<[number, number, number]>, receipts: Array<Receipt>, };
+
+/**
+ * Where a player has land, according to the estate index.
+ */
+export type ChunksAnswer = { outcome: "ok", name: string, 
+/**
+ * The number of the player's fields.
+ */
+fields: number, receipt: Receipt, 
+/**
+ * The first 4,096 chunks with fields of the player, as `[x / 64, y / 64]`, row by row.
+ */
+chunks: Array<[number, number]>, 
+/**
+ * The player's number of fields in each of them.
+ */
+chunk_fields: Array<number>, };
 
 /**
  * A cluster's nodes and shards.
@@ -777,7 +799,11 @@ seen?: Array<[number, bigint]>,
 /**
  * Whether the client stores the token of a `renewed` message.
  */
-renews?: boolean, follows?: Array<string>, };
+renews?: boolean, 
+/**
+ * What the gateway shall push: `me`, `cheers`, `news`. It ignores other words.
+ */
+follows?: Array<string>, };
 
 /**
  * A player with land in a chunk may `tend` another player's crop there.
@@ -942,6 +968,19 @@ read?: string,
 have?: Array<Have>, };
 
 /**
+ * A player's wallet, estate, progress and trades.
+ */
+export type Me = { outcome: "ok", player: OwnWallet, progress: Progress, trades: Array<Trade>, receipt: Receipt, 
+/**
+ * The first 4,096 chunks with fields of the player, as `[x / 64, y / 64]`, row by row.
+ */
+chunks: Array<[number, number]>, 
+/**
+ * The player's number of fields in each of them.
+ */
+chunk_fields: Array<number>, };
+
+/**
  * A change of a player's standing.
  */
 export type Moderated = { outcome: "banned" | "unbanned" | "revoked" | "deleting" | "deleted", player: ModeratedPlayer, };
@@ -1028,6 +1067,12 @@ http: string, };
  * The result, in the same form as the command line's JSON.
  */
 export type Outcome = Done | FieldAnswer | Problem;
+
+export type OwnWallet = { name: string, acorns: number, 
+/**
+ * The number of the player's fields. Like `chunks`, it lags a moment behind a claim.
+ */
+fields: number, };
 
 export type Player = { name: string, acorns: number, pending: number, fields: number, };
 
@@ -1173,6 +1218,15 @@ blocked: Array<string>, };
  * A player's progress.
  */
 export type ProgressAnswer = { outcome: "ok", progress: Progress, };
+
+/**
+ * A control message that only a client which `follows` it gets.
+ */
+export type Pushed = { "type": "me" } & Me | { "type": "news", 
+/**
+ * Whether such notices come. They do not while the history service is unavailable.
+ */
+pushed: boolean, };
 
 /**
  * A part of a ranking.
@@ -1526,6 +1580,19 @@ export type Theme = { title?: string, currency?: Currency, hints: Array<string>,
 export type Tiles = [1, number, number, number, boolean, number | null, Array<Array<number>>];
 
 /**
+ * The owned land of one zoomed-out block.
+ */
+export type TilesAnswer = { outcome: "ok", 
+/**
+ * The greatest possible staleness; `null` if it cannot be proven. A cache adds its `Age`.
+ */
+bound_ms: number | null, 
+/**
+ * `[offset, banner, count, banner, count, ...]` for each cell with an owned field.
+ */
+rows: Array<Array<number>>, };
+
+/**
  * A message from the client.
  */
 export type ToGateway = { "type": "hello" } & Hello | { "type": "look" } & Look | { "type": "command" } & Command | { "type": "each" } & Each | { "type": "field" } & ReadField | { "type": "cheer", 
@@ -1738,7 +1805,7 @@ rules: Rules,
  */
 each?: number, 
 /**
- * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`. Gateways without any leave it out.
+ * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `follows`. Gateways without any leave it out.
  */
 features?: Array<string>, 
 /**
@@ -1827,13 +1894,3 @@ trade?: Trade,
  * Who has caused it, unless that was a player's command.
  */
 origin?: EventOrigin, };
-
-export type Me = { outcome: "ok", player: { name: string, acorns: number, fields: number, }, chunks: Array<[number, number]>, chunk_fields: Array<number>, progress: Progress, trades: Array<Trade>, receipt: Receipt, };
-
-export type Pushed = { "type": "me" } & Me | { "type": "news", pushed: boolean, };
-
-export type CheerRows = [4, number, number, Array<[number, number]>];
-
-export type ChunksAnswer = { outcome: "ok", name: string, fields: number, chunks: Array<[number, number]>, chunk_fields: Array<number>, receipt: Receipt, };
-
-export type TilesAnswer = { outcome: "ok", bound_ms: number | null, rows: Array<Array<number>>, };
