@@ -73,7 +73,10 @@ async fn at_rest(meter: &Meter, window: Duration) -> Result<Load, Failure> {
     let mut lowest = meter.over(window).await?;
     for _ in 1..EMPTY_WINDOWS {
         let next = meter.over(window).await?;
-        let has_settled = next.server_cores >= 0.9 * lowest.server_cores;
+        let has_settled =
+            next.server_cores >= 0.9 * lowest.server_cores && 50 * next.server_bytes >= 49 * lowest.server_bytes;
+        // The allocator returns the memory of the start only after a while, so the latest figure counts.
+        lowest.server_bytes = next.server_bytes;
         if next.server_cores < lowest.server_cores {
             lowest = next;
         }
