@@ -2,7 +2,7 @@
 
 use crate::output::{Exit, Failure};
 use crate::session::{ClusterNodes, Heartbeat};
-use archive::{Followed, Nodes, Replay};
+use archive::{Followed, Horizon, Nodes, Replay};
 use client::Client;
 use history::{Feed, Publisher, Retention, Step};
 use paxos::{Incarnation, NodeId};
@@ -18,8 +18,10 @@ use wire::history::Cursor;
 
 /// The interval of rounds. A query that waits for the feed to catch up starts one at once.
 const ROUND_INTERVAL: Duration = Duration::from_millis(500);
-/// Each round costs every shard a confirmation of its leader, so queries cannot make them follow each other without a pause.
+/// A query's round costs every shard a strong read, so queries cannot make rounds follow each other without a pause.
 const MIN_PAUSE: Duration = Duration::from_millis(25);
+/// Without a query, rounds with strong reads are this far apart for each shard, so that their cost does not grow with the cluster.
+const CONFIRMATION_SPACING: Duration = Duration::from_millis(4);
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(30);
 /// The chunks that the service keeps in memory, and the cache of their store.
 const MEMORY_BYTES: usize = 512 << 20;
@@ -112,11 +114,18 @@ async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> h
         publisher.note_predecessor();
     }
 
-    let mut logged = String::new();
+    let (mut logged, mut next_confirmation) = (String::new(), Instant::now());
     loop {
         let began = Instant::now();
-        let step = publisher.step().await;
+        let horizon = if began >= next_confirmation { Horizon::Acknowledged } else { Horizon::Reported };
+        let step = publisher.step(horizon).await;
         let is_complete = matches!(step, Ok(Step::Round(Followed::Complete)));
+        if is_complete && horizon == Horizon::Acknowledged {
+            let shards = publisher.world().map_or(0, |world| world.shards().count());
+            next_confirmation = began
+                + CONFIRMATION_SPACING.saturating_mul(shards.try_into().unwrap_or(u32::MAX)).min(CHECKPOINT_INTERVAL);
+        }
+
         let state = match step {
             Ok(Step::Base) => "loaded the world from the cluster".to_owned(),
             Ok(Step::Round(Followed::Complete)) => "following the cluster".to_owned(),
@@ -144,8 +153,11 @@ async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> h
         shared
             .synced
             .send_replace(publisher.synced().and_then(|synced| now.checked_sub(elapsed.saturating_sub(synced))));
+
         sleep(MIN_PAUSE).await;
-        let _ = timeout_at((began + ROUND_INTERVAL).into(), shared.round_wanted.notified()).await;
+        if timeout_at((began + ROUND_INTERVAL).into(), shared.round_wanted.notified()).await.is_ok() {
+            next_confirmation = began;
+        }
     }
 }
 

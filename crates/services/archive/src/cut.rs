@@ -106,6 +106,14 @@ impl Round {
         open
     }
 
+    /// Takes the surveyed slots as targets. A shard counts as confirmed if a replica claims to lead it.
+    pub fn trust(&mut self, survey: &ClusterSurvey, world: &Replay) {
+        for (shard, _) in unfrozen(world) {
+            self.confirmed.extend(survey.replicas(shard).iter().any(|(_, replica)| replica.leads).then_some(shard));
+            self.raise(shard, survey.chosen(shard));
+        }
+    }
+
     /// Fetches until every shard has reached its target and every cause, or cannot.
     async fn fetch(
         &mut self,

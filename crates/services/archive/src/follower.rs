@@ -50,10 +50,19 @@ pub trait EventSink {
     fn flush(&mut self) -> Result<(), Self::Error>;
 }
 
+/// How far a round goes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Horizon {
+    /// To everything that was acknowledged before the round began. This costs a strong read in each shard.
+    Acknowledged,
+    /// To the slots that the nodes report as chosen. This costs no request for a quiet shard, and may miss the latest slots.
+    Reported,
+}
+
 /// How far a round has got.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Followed {
-    /// The world has everything that was acknowledged before the round began.
+    /// The world has reached the round's [`Horizon`].
     Complete,
     /// This shard, and perhaps others, could not be brought up to date.
     Partial(ShardId),
@@ -137,14 +146,23 @@ impl Follower {
         Ok(())
     }
 
-    /// Applies what the cluster has chosen, and renews the hold on the nodes' logs.
-    pub async fn round<S: EventSink>(&mut self, nodes: &dyn Nodes, sink: &mut S) -> Result<Followed, S::Error> {
+    /// Applies what the cluster has chosen. A round to [`Horizon::Acknowledged`] also renews the hold on the nodes' logs.
+    pub async fn round<S: EventSink>(
+        &mut self,
+        nodes: &dyn Nodes,
+        horizon: Horizon,
+        sink: &mut S,
+    ) -> Result<Followed, S::Error> {
         let survey = ClusterSurvey::continuing(nodes, self.source.world, &mut self.lineage).await?;
         survey.check_any()?;
         sink.set_lineage(&self.lineage);
 
         let (mut round, mut queues, mut stuck) = (Round::default(), Queues::new(), BTreeSet::new());
-        round.confirm(nodes, &survey, &self.world).await;
+        match horizon {
+            Horizon::Acknowledged => _ = round.confirm(nodes, &survey, &self.world).await,
+            Horizon::Reported => round.trust(&survey, &self.world),
+        }
+
         loop {
             let has_applied = self.drain((&mut round, &mut queues, &stuck), sink)?;
             let is_empty = |shard: &ShardId| !stuck.contains(shard) && queues.get(shard).is_none_or(VecDeque::is_empty);
@@ -164,10 +182,14 @@ impl Follower {
             }
         }
         sink.flush()?;
-        let retained = survey.nodes().values().flat_map(|survey| &survey.merged).map(|(shard, ..)| *shard);
-        // A merge is stored at once, so the log of a merged shard is never needed again.
-        let merged = retained.filter(|shard| self.world.ended().has(*shard)).map(|shard| (shard, Slot(u64::MAX)));
-        hold(nodes, self.checkpointed.iter().copied().chain(merged).collect()).await;
+
+        if horizon == Horizon::Acknowledged {
+            let retained = survey.nodes().values().flat_map(|survey| &survey.merged).map(|(shard, ..)| *shard);
+            // A merge is stored at once, so the log of a merged shard is never needed again.
+            let merged = retained.filter(|shard| self.world.ended().has(*shard)).map(|shard| (shard, Slot(u64::MAX)));
+            hold(nodes, self.checkpointed.iter().copied().chain(merged).collect()).await;
+        }
+
         let incomplete = round.incomplete(&self.world);
         let gap = incomplete.iter().find(|shard| round.has_gap(**shard, &survey, &self.world));
         Ok(match (gap, incomplete.first()) {

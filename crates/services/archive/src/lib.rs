@@ -55,7 +55,7 @@ pub use archiver::{Archiver, Progress, Schedule};
 pub use audit::{Audit, audit};
 pub use catalog::{Catalog, Generation};
 pub use error::Error;
-pub use follower::{AppliedSlot, EventSink, Followed, Follower};
+pub use follower::{AppliedSlot, EventSink, Followed, Follower, Horizon};
 pub use founding::NewCluster;
 pub use later_access::{LaterAccess, Skipped, apply_later_access};
 pub use layout::{MARKER, Point, Source};

@@ -4,7 +4,7 @@ use crate::error::Error;
 use crate::feed::Feed;
 use crate::retention::Retention;
 use crate::schema::{Head, Row};
-use archive::{AppliedSlot, EventSink, Followed, Follower, Lineage, Nodes, Replay};
+use archive::{AppliedSlot, EventSink, Followed, Follower, Horizon, Lineage, Nodes, Replay};
 use placement::{ClusterId, SKIPPED_SLOTS, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -102,7 +102,7 @@ impl<'a> Publisher<'a> {
 
     /// Loads a base if there is none, and otherwise runs a round. After an error that [is not transient](Error::is_transient), or if the
     /// future is dropped, the publisher must not be used again.
-    pub async fn step(&mut self) -> Result<Step, Error> {
+    pub async fn step(&mut self, horizon: Horizon) -> Result<Step, Error> {
         let Some(follower) = &mut self.follower else { return self.rebase().await.map(|()| Step::Base) };
         self.feed.follow_week(self.nodes.now())?;
 
@@ -115,7 +115,7 @@ impl<'a> Publisher<'a> {
             rows: Vec::new(),
             has_new_boot: false,
         };
-        let followed = match follower.round(self.nodes, &mut sink).await {
+        let followed = match follower.round(self.nodes, horizon, &mut sink).await {
             Err(error @ Error::Follow(archive::Error::RolledBack)) => {
                 // The published slots will be decided again, and differently.
                 self.follower = None;
@@ -132,11 +132,11 @@ impl<'a> Publisher<'a> {
         self.feed.prune(self.retention, self.nodes.elapsed())?;
         let gap_since = self.gap_since.take().unwrap_or(began);
         match followed {
-            Followed::Complete => {
+            Followed::Complete if horizon == Horizon::Acknowledged => {
                 let open = open_trades(follower.world());
                 self.note_complete(began, open);
             }
-            Followed::Partial(_) => {}
+            Followed::Complete | Followed::Partial(_) => {}
             Followed::Gap { is_certain: false, .. } if began < gap_since + GAP_PATIENCE => {
                 self.gap_since = Some(gap_since);
             }

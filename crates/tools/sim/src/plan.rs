@@ -177,6 +177,8 @@ impl BackupPlan {
 /// How the history service runs.
 #[derive(Clone, Copy, Debug)]
 pub struct FeedPlan {
+    /// The rounds without strong reads that follow each round with them.
+    pub unconfirmed_rounds: u32,
     /// The time between two checkpoints of its world.
     pub checkpoint_interval: Duration,
     /// The service is killed after a random time below this.
@@ -191,6 +193,7 @@ impl FeedPlan {
             checkpoint_interval: Duration::from_secs(*random.pick(&[0, 2, 30])),
             max_lifetime: *random.pick(&[None, Some(4 * SECOND), Some(12 * SECOND)]),
             begins_early: random.chance(700_000),
+            unconfirmed_rounds: *random.pick(&[0, 1, 4]),
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::plan::FeedPlan;
 use crate::random::Random;
 use crate::stats::Stats;
 use crate::tools::Environment;
-use archive::{Nodes, Replay};
+use archive::{Horizon, Nodes, Replay};
 use futures_util::future::{Either, select};
 use history::{Error, Feed, Publisher, Retention, Step};
 use paxos::Slot;
@@ -70,7 +70,7 @@ impl FeedService {
                     std::future::pending::<()>().await;
                 }
             };
-            if let Either::Left((failed, _)) = select(pin!(self.publish(&mut publisher)), pin!(killed)).await {
+            if let Either::Left((failed, _)) = select(pin!(self.publish(&mut publisher, plan)), pin!(killed)).await {
                 return failed;
             }
             self.stats.borrow_mut().killed_feeds += 1;
@@ -80,10 +80,14 @@ impl FeedService {
         }
     }
 
-    async fn publish(&self, publisher: &mut Publisher<'_>) -> Result<std::convert::Infallible, Error> {
+    async fn publish(&self, publisher: &mut Publisher<'_>, plan: FeedPlan) -> Result<std::convert::Infallible, Error> {
+        let mut rounds = 0;
         loop {
+            let horizon = if rounds == 0 { Horizon::Acknowledged } else { Horizon::Reported };
+            rounds = (rounds + 1) % (plan.unconfirmed_rounds + 1);
+
             let step = publisher
-                .step()
+                .step(horizon)
                 .await
                 .map(Some)
                 .or_else(|error| if error.is_transient() { Ok(None) } else { Err(error) })?;

@@ -11,7 +11,12 @@ use world::{Acorns, Command, EventKind};
 
 fn followed(sabotage: Sabotage, max_lifetime: Option<sim::clock::Micros>) -> Cluster {
     let mut cluster = managed_cluster_of(Plan { players: 2, sabotage, ..Plan::quiet(7, 3, 3, 4) });
-    cluster.start_feed(FeedPlan { checkpoint_interval: Duration::from_secs(5), max_lifetime, begins_early: true });
+    cluster.start_feed(FeedPlan {
+        checkpoint_interval: Duration::from_secs(5),
+        max_lifetime,
+        begins_early: true,
+        unconfirmed_rounds: 1,
+    });
     catch_up(&mut cluster);
     for player in [0, 1] {
         must_do(&mut cluster, player, Operation::Command(Command::Register));
