@@ -157,6 +157,11 @@ impl Machine {
         self.clock.wall_ahead_ms = ahead_ms;
     }
 
+    /// The node's settings, which a restart may have changed.
+    pub fn tuning(&self) -> Tuning {
+        self.tuning
+    }
+
     /// Gives the node other settings at its next start.
     pub fn tune(&mut self, tuning: Tuning) {
         self.tuning = tuning;

@@ -112,7 +112,7 @@ impl Host {
             cheers: if cheers.is_empty() { None } else { Some(&|rect| cheers.within(rect)) },
             ..StepContext::at(now)
         };
-        let freshness = |shard, replica: &Replica| leadership.receipt(now, shard, replica);
+        let freshness = |shard, replica: &Replica| leadership.pushed_receipt(now, shard, replica);
         let mut sources = Sources::new(cluster.founding().seed, replicas, &context, &freshness);
         for (conn, push) in clients.streams_mut().take_pushes(now, &mut sources, schedule.read_budget()) {
             clients.answer(Origin { conn, id: 0 }, AnswerBody::Push(Box::new(push)));

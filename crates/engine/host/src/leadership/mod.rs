@@ -40,6 +40,7 @@ use wire::Receipt;
 #[derive(Debug)]
 pub(crate) struct Leadership {
     election_timeout: Micros,
+    drift_ppm: u64,
     led: LedShards,
     timers: ElectionTimers,
     grants: LeaseGrants,
@@ -57,6 +58,7 @@ impl Leadership {
         }
         Self {
             election_timeout: config.election_timeout,
+            drift_ppm: config.clock_drift_ppm,
             led: LedShards::new(config.me),
             timers: ElectionTimers::new(config.election_timeout, Xoshiro256PlusPlus::seed_from_u64(config.random_seed)),
             grants,
@@ -96,6 +98,14 @@ impl Leadership {
             proven: &proven,
             ..StepContext::at(now)
         })
+    }
+
+    /// Like [`Leadership::receipt`], with a bound that also holds on the receiver's clock. A subscriber subtracts the bound from its own
+    /// time, so without a margin for drift the proof of a replica that is cut off would creep forward.
+    pub fn pushed_receipt(&self, now: Mono, shard: ShardId, replica: &Replica) -> Receipt {
+        let (fast, slow) = (1_000_000 + self.drift_ppm, 1_000_000_u64.saturating_sub(self.drift_ppm).max(1));
+        let receipt = self.receipt(now, shard, replica);
+        Receipt { bound_ms: receipt.bound_ms.map(|bound| bound.saturating_mul(fast).div_ceil(slow)), ..receipt }
     }
 
     /// The end of the lease of `replica`, if it leads and has learned all entries of former leaders.

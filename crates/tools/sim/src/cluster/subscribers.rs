@@ -155,7 +155,7 @@ impl Cluster {
             return None;
         }
 
-        let has_leases = self.plan.tunings.iter().all(|tuning| tuning.leases);
+        let has_leases = self.member_machines().all(|machine| machine.tuning().leases);
         let chunks = self.oracle.touched_chunks();
         let land_of = |shard| self.member_machines().find_map(|machine| self.land(shard, machine.id(), &chunks).ok());
         let lands: BTreeMap<_, Land> =

@@ -64,6 +64,24 @@ fn subscriptions_follow_a_merge_a_split_and_the_move_of_their_replica() {
 }
 
 #[test]
+fn a_slow_clock_does_not_advance_the_proof_of_a_replica_that_is_cut_off() {
+    let mut plan = plan(5, 3, 1);
+    for clock in &mut plan.clocks {
+        clock.drift_ppm = -sim::plan::MAX_DRIFT_PPM.cast_signed();
+    }
+    let mut cluster = managed_cluster_of(plan);
+    let field = field(&cluster, 0);
+    subscribe(&mut cluster, &[field]);
+    assert_current(&mut cluster, 0);
+
+    let cut_at = cluster.now();
+    cluster.interceptor().frames(|_, _, _| drop_if(true));
+    cluster.run_for(100 * SECOND);
+
+    assert!(cluster.mirror(1, Topic::Chunk(field.chunk())).proven.unwrap() < cut_at.plus(SECOND));
+}
+
+#[test]
 fn a_subscription_leaves_a_replica_that_has_lost_its_leader_while_the_stream_stays_open() {
     let mut cluster = managed_cluster_of(plan(5, 3, 1));
     let field = field(&cluster, 0);
