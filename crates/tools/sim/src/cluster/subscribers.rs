@@ -2,6 +2,7 @@
 
 use super::Cluster;
 use crate::clock::Time;
+use crate::machine::Machine;
 use crate::oracle::{PlayerNo, ViewKind};
 use crate::test_world::SEED;
 use client_proto::{ChunkUpdate, Freshness, Notice, TilesUpdate};
@@ -155,7 +156,11 @@ impl Cluster {
             return None;
         }
 
-        let has_leases = self.member_machines().all(|machine| machine.tuning().leases);
+        // A shorter grant lapses between two probes. A real node refuses that setting.
+        let has_leases = self
+            .member_machines()
+            .map(Machine::tuning)
+            .all(|tuning| tuning.leases && tuning.lease_grant >= 2 * self.plan.probe_every);
         let chunks = self.oracle.touched_chunks();
         let land_of = |shard| self.member_machines().find_map(|machine| self.land(shard, machine.id(), &chunks).ok());
         let lands: BTreeMap<_, Land> =
