@@ -11,8 +11,8 @@ use wire::codec::encode;
 use wire::{Answer, AnswerBody, Level, Query, Reply, Request};
 use world::{CharacterId, Command, FieldId};
 
-/// The connections that always exist: the operator's, and two of the node's own gateway, for players and for viewers.
-const OWN_CONNECTIONS: u64 = 3;
+/// The connections that always exist: the operator's, and three of the node's own gateway, for players, viewers and watches.
+const OWN_CONNECTIONS: u64 = 4;
 const ONE_NODE: Size = Size { nodes: 1, shards: 1 };
 const LONG: Duration = Duration::from_secs(40);
 /// The number of requests in a frame.
