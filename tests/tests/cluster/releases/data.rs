@@ -128,8 +128,9 @@ fn assert_a_page_can_buy(cluster: &Cluster) {
 fn open(level: u32) -> (Cluster, Value) {
     // The archive fixes the QUIC ports, and the clients of another cluster might bind them.
     let mut cluster = Cluster::prepare_exclusive("release-data", SMALL);
+    // `-m` dates the files now: a node retains its log for the history service only while its `HISTORY` is less than a day old.
     let mut unpack = Command::new("tar");
-    run_to_end("tar", unpack.arg("-xJf").arg(kept(level, "data.tar.xz")).arg("-C").arg(cluster.folder()));
+    run_to_end("tar", unpack.arg("-mxJf").arg(kept(level, "data.tar.xz")).arg("-C").arg(cluster.folder()));
     cluster.up();
     let (cli, facts) = (cluster.cli(), kept_json(level, "facts.json"));
     assert_fields_and_players(&cli, &facts);
