@@ -139,13 +139,19 @@ fn a_disk_full_of_log_kept_for_a_dead_node_is_cleaned_up_by_its_own_node() {
     let Some((mut cluster, disk)) = cluster_with_small_disk("full-log", 3, N1) else { return };
     cluster.up();
     cluster.kill(N3);
-    // The space must be too small for the log, and hold the land twice: a checkpoint copies the pages that it replaces. A contested field
-    // puts two claims into the log.
+    // The space must be too small for the log, and hold the land and its index twice: a checkpoint copies the pages that it replaces. So
+    // the fields are contested, which puts two claims for each into the log, and the workload stops once n1 has recovered.
     disk.fill_but(3_328 << 10);
-    let plan = Plan { clients: 64, distinct: 2_000, contested: 34_000, timeout: Duration::from_secs(50) };
-    let history = Workload::start(cluster.profile(), plan).finish();
-    assert!(cluster.log(N1).contains("the disk is full"), "the workload was too small to fill the disk");
-    assert!(cluster.log(N1).contains("there is space on the disk again"));
+    let workload =
+        Workload::start(cluster.profile(), Plan { clients: 64, distinct: 2_000, contested: 34_000, ..ENDLESS });
+    while !cluster.log(N1).contains("there is space on the disk again") {
+        workload.wait_more(SOME, LONG);
+    }
+    workload.wait_more(SOME, LONG);
+    workload.stop_claiming();
+    let history = workload.finish();
+
+    assert!(cluster.log(N1).contains("the disk is full"));
     println!("{} claims; the slowest took {:?}", history.claims.len(), history.slowest());
     let operator = cluster.operator();
     history.assert_equal_at(&operator, [N1, N2].into_iter());
