@@ -19,7 +19,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use wire::accounts::KeyReport;
-use wire::{AnswerBody, DirectoryAsk, Refusal, RequestBody};
+use wire::{AnswerBody, DirectoryAnswer, DirectoryAsk, Refusal, RequestBody};
 
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -208,7 +208,22 @@ impl Job<'_> {
     }
 
     async fn order(&self, step: RotationStep) -> Result<(), Failure> {
-        query_directory(self.session, &self.action, DirectoryAsk::Rotate(Box::new(step))).await.map(drop)
+        self.ask(DirectoryAsk::Rotate(Box::new(step))).await.map(drop)
+    }
+
+    /// Retries an idempotent request until the time-out: a rotation closes the nodes' connections, so the quorum comes and goes.
+    async fn ask(&self, request: DirectoryAsk) -> Result<DirectoryAnswer, Failure> {
+        let begun = Instant::now();
+        loop {
+            match query_directory(self.session, &self.action, request.clone()).await {
+                Err(failure)
+                    if failure.status == Exit::Unavailable && begun.elapsed() < self.session.globals.timeout =>
+                {
+                    tokio::time::sleep(POLL_INTERVAL).await;
+                }
+                answer => return answer,
+            }
+        }
     }
 
     /// Waits until every node's report `is_done`. The time-out restarts on progress.
@@ -258,9 +273,7 @@ impl Job<'_> {
 
     /// The nodes according to the directory, which also lists those that are down.
     async fn members(&self) -> Result<Vec<NodeId>, Failure> {
-        let wire::DirectoryAnswer::Regions(regions) =
-            query_directory(self.session, &self.action, DirectoryAsk::Regions).await?
-        else {
+        let DirectoryAnswer::Regions(regions) = self.ask(DirectoryAsk::Regions).await? else {
             return Err(super::query::unexpected_answer(&self.action));
         };
         // The directory lists a node only once it has answered, so one that was never up is known from the profile alone.

@@ -8,6 +8,7 @@ use cluster_tests::{Operator, Signal};
 use std::fs;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::time::{Duration, Instant};
 use world::{CharacterId, FieldId};
 
 /// Stops the background requests when the test ends, even by a panic.
@@ -148,4 +149,17 @@ fn the_authority_is_replaced_while_a_node_sleeps_and_restarts_and_old_connection
     cluster.down();
     cluster.run_nodes(&[N1, N2, N3, added]);
     cli.retry("admin verify --cluster");
+}
+
+#[test]
+fn a_rotation_waits_for_a_quorum_until_its_timeout() {
+    let cluster = start("rotate-no-quorum");
+    let cli = cluster.cli();
+    cluster.kill_together(&[N2, N3]);
+    // From here on, n1 refuses at once.
+    let _ = cli.words("claim 30930,8190 --as scrat").expect(4);
+
+    let begun = Instant::now();
+    let _ = cli.words("admin rotate authority --timeout 5s").expect(4).mentions(&["n2", "n3"]);
+    assert!(begun.elapsed() >= Duration::from_secs(5));
 }
