@@ -6,7 +6,7 @@ use crate::game::{EstateReport, Game};
 use crate::log::Item;
 use crate::log::proposals::{Proposals, Waiter};
 use primitives::{Bucket, ChunkId, PlayerName};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The usual time between two rounds of reports to the estate index.
 pub const ESTATE_INTERVAL: Micros = Micros::from_ms(200);
@@ -19,6 +19,25 @@ const MAX_ROUND: usize = 2_048;
 const OWNERS_PER_CHUNK: usize = 16;
 
 type Key = (ChunkId, PlayerName);
+
+/// What the duplicates of a log item have in common.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum ItemId {
+    Report(Key, u64),
+    Ack(Key, u64),
+    Backfill(ChunkId),
+}
+
+impl ItemId {
+    fn of(item: &Item) -> Option<Self> {
+        match item {
+            Item::Estate(report) => Some(Self::Report(key(report), report.version)),
+            Item::EstateAck(report) => Some(Self::Ack(key(report), report.version)),
+            Item::Backfill(chunk) => Some(Self::Backfill(*chunk)),
+            _ => None,
+        }
+    }
+}
 
 #[derive(Debug)]
 struct Sent {
@@ -35,6 +54,8 @@ pub(super) struct Estates {
     sent: BTreeMap<Key, Sent>,
     /// The acknowledgements since the last round, which then share a slot.
     acks: Vec<EstateReport>,
+    /// The items that are queued or proposed. Without this, every retry would add to the log of a shard that is already slow.
+    queued: BTreeSet<ItemId>,
 }
 
 impl Estates {
@@ -53,6 +74,19 @@ impl Estates {
         }
     }
 
+    /// Queues an item of the index, unless a duplicate is on its way into the log or the queue is busy. Every such item is retried.
+    pub fn queue(&mut self, item: Item, waiter: Waiter, proposals: &mut Proposals) {
+        if proposals.has_background_room() && ItemId::of(&item).is_none_or(|id| self.queued.insert(id)) {
+            proposals.queue_background(item, waiter);
+        }
+    }
+
+    pub fn note_chosen(&mut self, items: &[Item]) {
+        for id in items.iter().filter_map(ItemId::of) {
+            self.queued.remove(&id);
+        }
+    }
+
     /// Logs the acknowledgements, sends the next reports, and backfills if there is room.
     pub fn run_round(
         &mut self,
@@ -65,7 +99,7 @@ impl Estates {
         self.next_round = None;
         self.sent.retain(|_, sent| now.since(sent.at) < RETRY_AFTER);
         for report in std::mem::take(&mut self.acks) {
-            proposals.queue_background(Item::EstateAck(report), Waiter::Nobody);
+            self.queue(Item::EstateAck(report), Waiter::Nobody, proposals);
         }
 
         let size = (usize::from(last.0 - first.0) + 1).clamp(MIN_ROUND, MAX_ROUND);
@@ -75,7 +109,7 @@ impl Estates {
         self.cursor = round.last().filter(|_| round.len() == size).map(key);
 
         for chunk in game.chunks_to_backfill().take((size - round.len()) / OWNERS_PER_CHUNK) {
-            proposals.queue_background(Item::Backfill(chunk), Waiter::Nobody);
+            self.queue(Item::Backfill(chunk), Waiter::Nobody, proposals);
         }
         for report in round {
             self.sent.insert(key(&report), Sent { version: report.version, at: now });

@@ -97,7 +97,7 @@ impl CrossShard {
         if cx.machine.game().is_some_and(|game| game.has_indexed(&report)) {
             self.outbox.acknowledge_estate(sender, report);
         } else if cx.leads && cx.machine.state().level() >= input.since() {
-            cx.proposals.queue_background(Item::Estate(report), Waiter::Shard(sender));
+            self.estates.queue(Item::Estate(report), Waiter::Shard(sender), cx.proposals);
         }
     }
 
@@ -164,6 +164,7 @@ impl CrossShard {
 impl CrossShard {
     /// These items are chosen. A duplicate of one of them may be queued again, since the item may be refused.
     pub fn note_chosen(&mut self, items: &[Item]) {
+        self.estates.note_chosen(items);
         for input in items.iter().filter_map(Item::input) {
             match input {
                 Input::Payment(payment) => self.payments.note_chosen(payment),

@@ -100,12 +100,15 @@ impl Proposals {
         self.announced_seq = self.queued_seq;
     }
 
-    /// Defers an item that no client waits for. It is dropped if the queue is a quarter full, so its sender must retry.
+    /// Whether background work may be queued. It leaves most of the queue to clients.
+    pub fn has_background_room(&self) -> bool {
+        self.queue.len() < MAX_QUEUED / 4
+    }
+
+    /// Defers an item that no client waits for.
     pub fn queue_background(&mut self, item: Item, waiter: Waiter) {
-        if self.queue.len() < MAX_QUEUED / 4 {
-            self.queue(item, waiter);
-            self.deferred += 1;
-        }
+        self.queue(item, waiter);
+        self.deferred += 1;
     }
 
     /// Ends the deferral. Returns the sequence number of the last announced item, unless that item is `applied`.

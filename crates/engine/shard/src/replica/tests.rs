@@ -2,7 +2,7 @@
 
 use super::reconfiguration::Incarnations;
 use super::*;
-use crate::game::PageError;
+use crate::game::{EstateReport, PageError};
 use crate::log::proposals::MAX_QUEUED;
 use crate::log::{Batch, Item};
 use crate::refusals::OVERLOADED;
@@ -34,6 +34,26 @@ fn an_unreadable_batch_is_reported_once_and_halts_apply() {
     let reported: Vec<_> = solo.effects.iter().filter(|effect| matches!(effect, Effect::Unreadable { .. })).collect();
     assert!(matches!(reported[..], [Effect::Unreadable { slot: Slot(2), .. }]), "{reported:?}");
     assert_eq!(solo.replica.applied(), Slot(1));
+}
+
+#[test]
+fn a_retried_estate_report_is_proposed_once() {
+    let mut solo = Solo::leading();
+    solo.cluster = FeatureLevel::FOURTH;
+    solo.run();
+    let sender = ReplicaAddress { node: N2, shard: ShardId(1) };
+    let chunk = FieldId::new(0, 0).unwrap().chunk();
+    let report = EstateReport { chunk, player: named("scrat"), fields: 1, version: 1 };
+    let later = EstateReport { version: 2, ..report };
+
+    for report in [report, report, later, report, later] {
+        solo.replica.handle_shard_message(ShardMessage::Estate { sender, report });
+    }
+    solo.run();
+
+    let proposed = solo.effects.iter().rfind(|effect| matches!(effect, Effect::Proposed { .. }));
+    assert!(matches!(proposed, Some(Effect::Proposed { items: 2 })), "{proposed:?}");
+    assert!(solo.replica.state().game().unwrap().has_indexed(&later));
 }
 
 #[test]
