@@ -42,7 +42,7 @@ type Answers = Vec<(NodeEntry, Result<Success, Error>)>;
 pub struct Options {
     /// Time-outs and limits of requests.
     pub requests: client_proto::Options,
-    /// A connection attempt that takes longer than this is given up, and tried again later.
+    /// A connection attempt that takes longer than this is given up, and tried again later. Stalls of this process do not count.
     pub connect_timeout: Duration,
     /// The pause after the first failure to connect; it doubles up to `max_reconnect`.
     pub min_reconnect: Duration,

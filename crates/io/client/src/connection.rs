@@ -9,7 +9,7 @@ use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use transport::{ClientConnection, ClientEndpoint, ClientReceiver, ClientSender, ConnectError, Tuning};
 use wire::codec::encode_named;
 use wire::{Answer, Greeting, Hello, Welcome};
@@ -210,8 +210,8 @@ async fn connect_at(node: &NodeEntry, dialer: &Dialer, addrs: &[SocketAddr]) -> 
     let within = dialer.greeting_timeout;
     // (In a new cluster, a node first makes sure that the others know the same world.)
     let silent =
-        |_| WhyNot::Broken(format!("connected, but not greeted within {within:?}: are the cluster's other nodes up?"));
-    timeout(within, greet(connection, dialer)).await.map_err(silent)?
+        || WhyNot::Broken(format!("connected, but not greeted within {within:?}: are the cluster's other nodes up?"));
+    transport::tick_timeout(within, greet(connection, dialer)).await.ok_or_else(silent)?
 }
 
 async fn greet(mut connection: ClientConnection, dialer: &Dialer) -> Result<Greeted, WhyNot> {

@@ -10,6 +10,7 @@ use crate::identity::ClusterCert;
 use crate::node::TransportError;
 use crate::outbox::Refused;
 use crate::quic;
+use crate::tick_timeout::tick_timeout;
 use crate::tls_alert;
 use crate::wan_socket::WanSite;
 use bytes::Bytes;
@@ -20,7 +21,7 @@ use std::collections::VecDeque;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 /// How long to wait for the `CONNECTION_CLOSE` frame to be sent. It leaves at once unless this machine is overloaded.
 const CLOSE_FLUSH_TIMEOUT: Duration = Duration::from_millis(10);
@@ -30,7 +31,7 @@ const CLOSE_POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// Settings of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClientTuning {
-    /// A connection attempt that takes longer is given up.
+    /// A connection attempt that takes longer is given up. Time in which this process stalls does not count.
     pub connect: Duration,
     /// The most bytes that may wait to be sent.
     pub queue: usize,
@@ -174,7 +175,7 @@ impl ClientEndpoint {
     /// Connects to a node and verifies that it is the right one. The client has not yet proven anything about itself.
     pub async fn connect(&self, addr: SocketAddr, node: NodeId) -> Result<ClientConnection, ConnectError> {
         let after = self.settings.connect;
-        timeout(after, self.try_connect(addr, node)).await.map_err(|_| ConnectError::Timeout { node, addr, after })?
+        tick_timeout(after, self.try_connect(addr, node)).await.ok_or(ConnectError::Timeout { node, addr, after })?
     }
 
     /// Connects to a node at whichever of its addresses answers first (RFC 8305). If none does, returns the error of each, in order.
