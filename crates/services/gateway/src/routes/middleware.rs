@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tower::util::MapResponseLayer;
 use tower_http::compression::predicate::SizeAbove;
-use tower_http::compression::{CompressionLayer, DefaultPredicate, Predicate};
+use tower_http::compression::{CompressionLayer, CompressionLevel, DefaultPredicate, Predicate};
 use tower_http::cors::{AllowOrigin, CorsLayer};
 
 /// A smaller body fits into one packet anyway, and setting up an encoder for it costs more than the rest of the request.
@@ -26,8 +26,16 @@ pub fn close_when_stopping(readiness: Arc<dyn Readiness>) -> MapResponseLayer<im
     MapResponseLayer::new(move |response| if readiness.stops() { close_after(response) } else { response })
 }
 
-pub fn compression() -> CompressionLayer<impl Predicate> {
-    CompressionLayer::new().compress_when(DefaultPredicate::new().and(SizeAbove::new(MIN_COMPRESSED_BYTES)))
+/// The level for the API's answers. Above it, Brotli sets up megabytes of tables for every response.
+pub const FAST_COMPRESSION: CompressionLevel = CompressionLevel::Precise(1);
+/// The level for the page's files, whose size decides how soon the page shows.
+pub const DENSE_COMPRESSION: CompressionLevel = CompressionLevel::Default;
+
+/// Leaves a response alone that an inner layer has compressed.
+pub fn compression(level: CompressionLevel) -> CompressionLayer<impl Predicate> {
+    CompressionLayer::new()
+        .quality(level)
+        .compress_when(DefaultPredicate::new().and(SizeAbove::new(MIN_COMPRESSED_BYTES)))
 }
 
 /// Applies the rate limit per client address. Monitoring routes are exempt, because they must answer when the node is busy.

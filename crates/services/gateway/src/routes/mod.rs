@@ -41,9 +41,11 @@ pub fn service(
     let monitoring = metrics::routes(source)
         .layer(from_fn_with_state(app.clone(), operator_auth::require))
         .merge(health::routes(readiness.clone()).layer(from_fn_with_state(app.clone(), operator_auth::mark_untrusted)));
+    let pages = pages::routes(has_peers).layer(middleware::compression(middleware::DENSE_COMPRESSION));
+
     // No route accepts the method of a CORS preflight request, so the CORS layer must wrap the fallbacks.
-    let routes = with_fallbacks(monitoring.merge(pages::routes(has_peers)).merge(limited)).layer((
-        middleware::compression(),
+    let routes = with_fallbacks(monitoring.merge(pages).merge(limited)).layer((
+        middleware::compression(middleware::FAST_COMPRESSION),
         option_layer(cors.clone()),
         middleware::close_when_stopping(readiness),
     ));
