@@ -52,8 +52,6 @@ pub(super) struct Estates {
     cursor: Option<Key>,
     /// The reports that were sent within [`RETRY_AFTER`].
     sent: BTreeMap<Key, Sent>,
-    /// The acknowledgements since the last round, which then share a slot.
-    acks: Vec<EstateReport>,
     /// The items that are queued or proposed. Without this, every retry would add to the log of a shard that is already slow.
     queued: BTreeSet<ItemId>,
 }
@@ -66,12 +64,6 @@ impl Estates {
     /// Schedules a round for `at`, unless one is scheduled.
     pub fn schedule(&mut self, at: Mono) {
         self.next_round.get_or_insert(at);
-    }
-
-    pub fn accept_ack(&mut self, report: EstateReport) {
-        if self.acks.len() < 2 * MAX_ROUND {
-            self.acks.push(report);
-        }
     }
 
     /// Queues an item of the index, unless a duplicate is on its way into the log or the queue is busy. Every such item is retried.
@@ -87,7 +79,7 @@ impl Estates {
         }
     }
 
-    /// Logs the acknowledgements, sends the next reports, and backfills if there is room.
+    /// Sends the next reports, and backfills if there is room.
     pub fn run_round(
         &mut self,
         now: Mono,
@@ -98,9 +90,6 @@ impl Estates {
     ) {
         self.next_round = None;
         self.sent.retain(|_, sent| now.since(sent.at) < RETRY_AFTER);
-        for report in std::mem::take(&mut self.acks) {
-            self.queue(Item::EstateAck(report), Waiter::Nobody, proposals);
-        }
 
         let size = (usize::from(last.0 - first.0) + 1).clamp(MIN_ROUND, MAX_ROUND);
         let is_due =

@@ -80,11 +80,7 @@ impl CrossShard {
             ShardMessage::Errand { sender, errand, .. } => self.handle_errand(sender, errand, cx),
             ShardMessage::Report { report, receipt } => self.handle_report(report, receipt, cx),
             ShardMessage::Estate { sender, report } => self.handle_estate(sender, report, cx),
-            ShardMessage::EstateAck(report) => {
-                if cx.leads {
-                    self.estates.accept_ack(report);
-                }
-            }
+            ShardMessage::EstateAck(report) => self.handle_estate_ack(report, cx),
         }
     }
 
@@ -98,6 +94,13 @@ impl CrossShard {
             self.outbox.acknowledge_estate(sender, report);
         } else if cx.leads && cx.machine.state().level() >= input.since() {
             self.estates.queue(Item::Estate(report), Waiter::Shard(sender), cx.proposals);
+        }
+    }
+
+    fn handle_estate_ack(&mut self, report: EstateReport, cx: &mut Context<'_>) {
+        let input = Input::EstateAck(&report);
+        if cx.leads && cx.machine.owns(input) && cx.machine.state().level() >= input.since() {
+            self.estates.queue(Item::EstateAck(report), Waiter::Nobody, cx.proposals);
         }
     }
 
