@@ -41,7 +41,7 @@ fn a_retried_estate_report_is_proposed_once() {
     let mut solo = Solo::leading();
     solo.cluster = FeatureLevel::FOURTH;
     solo.run();
-    let sender = ReplicaAddress { node: N2, shard: ShardId(1) };
+    let sender = (N2, ShardId(1));
     let chunk = FieldId::new(0, 0).unwrap().chunk();
     let report = EstateReport { chunk, player: named("scrat"), fields: 1, version: 1 };
     let later = EstateReport { version: 2, ..report };
