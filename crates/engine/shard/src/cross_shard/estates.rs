@@ -2,7 +2,7 @@
 
 use super::outbox::Outbox;
 use crate::clock::{Micros, Mono};
-use crate::game::{EstateReport, Game};
+use crate::game::{EstateReport, Game, Input};
 use crate::log::Item;
 use crate::log::proposals::{Proposals, Waiter};
 use primitives::{Bucket, ChunkId, PlayerName};
@@ -30,11 +30,16 @@ enum ItemId {
 
 impl ItemId {
     fn of(item: &Item) -> Option<Self> {
-        match item {
-            Item::Estate(report) => Some(Self::Report(key(report), report.version)),
-            Item::EstateAck(report) => Some(Self::Ack(key(report), report.version)),
-            Item::Backfill(chunk) => Some(Self::Backfill(*chunk)),
-            _ => None,
+        match item.input()? {
+            Input::Estate(report) => Some(Self::Report(key(report), report.version)),
+            Input::EstateAck(report) => Some(Self::Ack(key(report), report.version)),
+            Input::Backfill(chunk) => Some(Self::Backfill(chunk)),
+            Input::Write(_)
+            | Input::Payment(_)
+            | Input::PaymentAck(..)
+            | Input::Errand(_)
+            | Input::Report(..)
+            | Input::Abort(_) => None,
         }
     }
 }
