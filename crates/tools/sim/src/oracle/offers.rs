@@ -1,12 +1,13 @@
 //! Checks that fields change hands only at the version at which they were offered or purchased.
 
 use checker::{ChangedGoods, Offers, goods};
-use shard::game::{Game, Input, Output};
+use shard::game::{Event, Game, Input, Output};
 use shard::state::{ItemResult, State};
 use std::collections::BTreeMap;
 use wire::Envelope;
 use world::action::ActionOutcome;
 use world::errand::Chore;
+use world::land::Land;
 use world::{Bargain, Command, Errand, FeatureLevel, FieldId, Offer, Outcome, PlayerName, TradeId};
 
 /// A log item's role in an offer or purchase.
@@ -100,6 +101,15 @@ impl OfferLog {
             }
         }
         Ok(())
+    }
+
+    /// Records the changed fields as a batch has left them. No result names a field that lapses, or whose owner is deleted.
+    pub fn observe(&mut self, events: &[Event], land: &Land) {
+        for event in events {
+            if let Event::FieldChanged(change) = event {
+                self.offers.changed(land.field(change.field));
+            }
+        }
     }
 
     /// Checks a trade in which these fields changed hands, each with its version afterwards.

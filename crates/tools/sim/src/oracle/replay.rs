@@ -101,6 +101,7 @@ impl Oracle {
         let Applied { results, events } = shadow.apply(slot, &batch);
         let mut goods = self.offers.applied((level, shadow), offer_events, &results);
         let Some(land) = shadow.game().map(Game::land) else { return };
+        self.offers.observe(&events, land);
         self.trades.record_prepared((shard, slot), prepared, land);
         let (grant, mut outcomes) = (land.rules().starting_acorns, Vec::new());
         for (item, result) in batch.items.iter().zip(results) {

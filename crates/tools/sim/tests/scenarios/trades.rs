@@ -4,10 +4,11 @@ use crate::harness::*;
 use client_proto::{Failure, OpId, Read, Reason, Success};
 use placement::ShardId;
 use sim::oracle::PlayerNo;
+use sim::plan::CommonsPlan;
 use sim::player::{Operation, TradeAction};
-use sim::test_world::{FieldPool, SEED, bucket_of, shard};
+use sim::test_world::{CAMP, FieldPool, SEED, bucket_of, shard};
 use wire::{Change, DirectoryAsk};
-use world::{Acorns, Bucket, Command, FieldId, Outcome, Rect, Rejection, TradeId, TradeState};
+use world::{Acorns, Bucket, Command, CropId, FieldId, Outcome, Rect, Rejection, TradeId, TradeState};
 
 const SHARDS: u32 = 8;
 
@@ -513,4 +514,35 @@ fn a_trade_takes_two_consecutive_consensus_rounds() {
         times[times.len() / 2]
     });
     assert!(2 * trade < 5 * claim, "a claim takes {claim:?}, and a trade {trade:?}");
+}
+
+#[test]
+fn a_crop_that_lapsed_before_the_offer_is_no_loss_to_the_trade() {
+    let commons = Some(CommonsPlan { lapses_after_h: 1 });
+    let cluster = managed_cluster_of(Plan { commons, ..quiet(7, 3, 3, 1) });
+    let [fields, camps] = [6_400, 6_401].map(|y| [6_400, 6_437].map(|x| FieldId::new(x, y).unwrap()));
+    let mut market = Market { cluster, fields };
+    let settle = |cluster: &mut Cluster, player: PlayerNo| {
+        must_do(cluster, player, Operation::Command(Command::build(camps[player], CAMP, Acorns(1))));
+        must_claim(cluster, player, fields[player]);
+    };
+    register(&mut market.cluster, 0);
+    register(&mut market.cluster, 1);
+
+    settle(&mut market.cluster, 0);
+    must_do(&mut market.cluster, 0, Operation::Command(Command::Plant { field: fields[0], crop: CropId(0) }));
+    for _ in 0..3 {
+        market.cluster.skip_hour();
+        market.cluster.run_for(2 * SECOND);
+    }
+    assert_eq!(market.cluster.oracle().stats().lapsed_fields, 2);
+
+    // A player may offer a field before owning it.
+    let trade = market.offer(0, fields[0], fields[1]);
+    settle(&mut market.cluster, 0);
+    settle(&mut market.cluster, 1);
+    let op = market.accept(1, trade, fields[0], fields[1]);
+
+    assert!(is_traded(&result(&mut market.cluster, 1, op, 5)));
+    recover_and_check(&mut market.cluster);
 }
