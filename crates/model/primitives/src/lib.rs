@@ -15,6 +15,7 @@
 //! | [`name`] | player names |
 //! | [`permission`] | what the token of a service may allow |
 //! | [`seed`] | the world's seed |
+//! | [`expiring_map`] | a map of entries that expire after ten minutes, in few checkpoint pages |
 //! | [`seeded_map`] | a hash map whose order is never visible |
 //! | [`splice`](mod@splice) | variants that only the encoding of an enum has |
 //! | [`text`] | decoding of hand-edited text files |
@@ -27,6 +28,7 @@ pub mod bucket;
 pub mod cheer;
 pub mod compact;
 pub mod edition;
+pub mod expiring_map;
 pub mod feature;
 pub mod grid;
 pub mod leb128;
@@ -44,6 +46,7 @@ pub use birth::{Account, Birth};
 pub use bucket::Bucket;
 pub use cheer::Cheer;
 pub use edition::{Difference, Edition};
+pub use expiring_map::ExpiringMap;
 pub use feature::FeatureLevel;
 pub use grid::{ChunkId, FieldId, Rect};
 pub use name::PlayerName;

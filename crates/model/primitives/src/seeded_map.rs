@@ -30,6 +30,13 @@ impl Key for u128 {
     }
 }
 
+impl Key for [u8; 16] {
+    #[inline]
+    fn hash(&self, seed: u64) -> u64 {
+        xxh3_64_with_seed(self, seed)
+    }
+}
+
 /// A map with dense entries and a hash index of their positions.
 ///
 /// Users choose the keys, so they must not know the seed, or they could make keys collide. The owner supplies a secret with

@@ -16,11 +16,14 @@ use crate::game::{PageError, PageHome};
 use bytes::Bytes;
 use paxos::Slot;
 use placement::ShardId;
+use primitives::expiring_map::MalformedSegment;
 use primitives::{Bucket, WorldSeed};
 use wire::codec::CodecError;
 
 /// The first byte of the keys of the request table's pages. The game's keys begin with lower bytes.
 pub(crate) const CLIENT_TAG: u8 = 0xC0;
+/// The same for the segments of first requests. Written from feature level 4 on.
+pub(crate) const FIRST_REQUESTS_TAG: u8 = 0xC1;
 /// The key of the directory's page.
 pub const DIRECTORY_TAG: u8 = 0xD0;
 /// The key of the page of causes. Written from feature level 3 on.
@@ -67,7 +70,7 @@ impl ChildCheckpoint {
     /// Whether the parent keeps the page with this key, and whether the child gets it.
     pub fn page_homes(&self, key: &[u8]) -> (bool, bool) {
         let home = match key.first() {
-            Some(&CLIENT_TAG) => PageHome::Both,
+            Some(&(CLIENT_TAG | FIRST_REQUESTS_TAG)) => PageHome::Both,
             Some(&(DIRECTORY_TAG | CAUSES_TAG)) => PageHome::Parent,
             _ => PageHome::of(self.seed, key),
         };
@@ -81,7 +84,8 @@ impl ChildCheckpoint {
 
 /// Whether a merge moves the page with this key to the surviving shard. That shard rewrites the other pages.
 pub fn moves_in_merge(key: &[u8]) -> bool {
-    !matches!(key.first(), Some(&(CLIENT_TAG | DIRECTORY_TAG | CAUSES_TAG))) && !PageHome::is_summary(key)
+    !matches!(key.first(), Some(&(CLIENT_TAG | FIRST_REQUESTS_TAG | DIRECTORY_TAG | CAUSES_TAG)))
+        && !PageHome::is_summary(key)
 }
 
 /// A whole checkpoint, as the store returns it.
@@ -103,6 +107,9 @@ pub enum RestoreError {
     /// The head or a client's page cannot be decoded.
     #[error("{0}")]
     Codec(#[from] CodecError),
+    /// A segment of the request table cannot be decoded.
+    #[error("{0}")]
+    Segment(#[from] MalformedSegment),
     /// The game refused a page.
     #[error("{0}")]
     Page(#[from] PageError),

@@ -7,6 +7,9 @@
 //! [`MAX_DEADLINE_MS`] ahead of log time: a late retry is too old to be applied, and is reported as forgotten, not as expired. A full
 //! table refuses new clients and never evicts one.
 //!
+//! Each `Idempotency-Key` is a client with a single request, so such clients far outnumber the others. From feature level 4 on, the final
+//! outcome of a client's first request is therefore kept encoded in an [`ExpiringMap`], and only a second request creates a record.
+//!
 //! | module | content |
 //! |---|---|
 //! | `outcomes` | one client's outcomes, by request number |
@@ -19,19 +22,22 @@ pub(crate) use quotas::Quotas;
 
 use crate::game::{CommandEnded, Outcome, ShardSlot};
 use outcomes::Outcomes;
-use primitives::{Millis, SeededMap};
+use primitives::{ExpiringMap, FeatureLevel, Millis, SeededMap, expiring_map};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{ClientId, RequestNo, Ticket};
 
 /// How long a silent client is remembered, in log time.
-pub const RETENTION_MS: u64 = 600_000;
+pub const RETENTION_MS: u64 = expiring_map::RETENTION_MS;
 /// How far ahead of log time a deadline may be.
 pub const MAX_DEADLINE_MS: u64 = 120_000;
 const _: () =
     assert!(MAX_DEADLINE_MS + ACTIVITY_GRAIN_MS < RETENTION_MS, "a forgotten client's commands must have expired");
 
-pub(crate) const MAX_CLIENTS: usize = 65_536;
+/// The table's capacity from feature level 4 on, and below it.
+const MAX_CLIENTS: usize = 524_288;
+const RELEASED_MAX_CLIENTS: usize = 65_536;
+const FIRST_REQUEST: RequestNo = RequestNo(1);
 /// The most outcomes recorded per client.
 const MAX_OUTCOMES: usize = 16_384;
 /// The resolution of a client's last activity, which need only be accurate relative to the retention.
@@ -86,16 +92,31 @@ pub struct RequestTable {
     by_activity: BTreeSet<(Millis, ClientId)>,
     /// The clients whose pages the next checkpoint writes or deletes. One that was dropped and came back may be listed twice.
     changed: Vec<ClientId>,
+    /// The outcomes of request number 1, by client id.
+    first_requests: ExpiringMap,
+    level: FeatureLevel,
 }
 
 impl RequestTable {
     /// Sets the secret seed of the hash table.
     pub fn reseed(&mut self, seed: u64) {
         self.clients.reseed(seed);
+        self.first_requests.reseed(seed);
+    }
+
+    /// The log has reached this feature level.
+    pub fn raise(&mut self, level: FeatureLevel) {
+        self.level = level;
     }
 
     /// Checks a command at log time `now`.
     pub fn verdict(&self, ticket: &Ticket, now: Millis) -> Verdict {
+        if ticket.number == FIRST_REQUEST
+            && let Some(outcome) = self.first_requests.get(ticket.client.0)
+        {
+            return wire::codec::decode("outcome", outcome).map_or(Verdict::Forgotten, Verdict::Repeat);
+        }
+
         if let Some(record) = self.clients.get(&ticket.client.0) {
             if let Some(outcome) = record.outcomes.get(ticket.number) {
                 return Verdict::Repeat(outcome.clone());
@@ -108,7 +129,7 @@ impl RequestTable {
             if record.outcomes.len() >= MAX_OUTCOMES && oldest.is_some_and(|oldest| oldest >= ticket.floor) {
                 return Verdict::Full;
             }
-        } else if self.clients.len() >= MAX_CLIENTS {
+        } else if self.clients() >= self.capacity() {
             return Verdict::Full;
         }
         if ticket.number < ticket.floor {
@@ -127,6 +148,17 @@ impl RequestTable {
 
     /// Records the outcome of a command that was [`Verdict::Fresh`].
     pub fn record(&mut self, ticket: &Ticket, now: Millis, outcome: Outcome) {
+        if ticket.number == FIRST_REQUEST
+            && self.level >= FeatureLevel::FOURTH
+            && !self.knows(ticket.client)
+            && !matches!(outcome, Outcome::UnderWay(_))
+        {
+            let encoded = wire::codec::encode(&outcome);
+            if encoded.len() <= expiring_map::MAX_VALUE_BYTES {
+                return self.first_requests.insert(now, ticket.client.0, &encoded);
+            }
+        }
+
         let record = self.clients.get_or_insert_with(ticket.client.0, || {
             self.by_activity.insert((now, ticket.client));
             ClientRecord {
@@ -171,6 +203,7 @@ impl RequestTable {
 
     /// Drops the clients that have been idle for [`RETENTION_MS`].
     pub fn prune(&mut self, now: Millis) {
+        self.first_requests.expire(now);
         while let Some(&(active, client)) = self.by_activity.first()
             && active.plus(RETENTION_MS) <= now
         {
@@ -187,6 +220,8 @@ impl RequestTable {
             clients: self.clients.clone(),
             by_activity: self.by_activity.clone(),
             changed: self.changed.clone(),
+            first_requests: self.first_requests.copy(),
+            level: self.level,
         };
         copy.take_changed();
         copy
@@ -194,6 +229,8 @@ impl RequestTable {
 
     /// Merges in another shard's table. Both tables may have a request from before a split, of which only one has the final outcome.
     pub fn absorb(&mut self, other: Self) {
+        self.first_requests.absorb(other.first_requests);
+
         for (client, theirs) in other.clients.into_sorted() {
             let client = ClientId(client);
             self.changed.push(client);
@@ -246,12 +283,21 @@ impl RequestTable {
         Ok(())
     }
 
+    /// For checkpoints: the part of the table that has pages of its own kind.
+    pub fn first_requests(&mut self) -> &mut ExpiringMap {
+        &mut self.first_requests
+    }
+
     pub fn knows(&self, client: ClientId) -> bool {
         self.clients.get(&client.0).is_some()
     }
 
     pub fn clients(&self) -> usize {
-        self.clients.len()
+        self.clients.len() + self.first_requests.len()
+    }
+
+    fn capacity(&self) -> usize {
+        if self.level >= FeatureLevel::FOURTH { MAX_CLIENTS } else { RELEASED_MAX_CLIENTS }
     }
 }
 
@@ -360,7 +406,7 @@ mod tests {
     fn a_full_table_refuses_only_new_clients() {
         let from = |client| Ticket { client: ClientId(client), ..ticket(1, 1, 1_000) };
         let mut requests = RequestTable::default();
-        let most = MAX_CLIENTS as u128;
+        let most = RELEASED_MAX_CLIENTS as u128;
         for client in 1..=most {
             requests.record(&from(client), Millis(0), outcome(7));
         }
@@ -369,6 +415,27 @@ mod tests {
         requests.prune(Millis(RETENTION_MS));
         let later = Ticket { deadline: Millis(RETENTION_MS + 1), ..from(most + 1) };
         assert_eq!(requests.verdict(&later, Millis(RETENTION_MS)), Verdict::Fresh);
+    }
+
+    #[test]
+    fn idempotency_keys_hold_their_rate_beyond_the_retention() {
+        // 10,000 a second on 64 shards are 156 for each.
+        const INTERVAL_MS: u64 = 6;
+        let keyed = |key: u64, now: u64| Ticket { client: ClientId(key.into()), ..ticket(1, 1, now + 1_000) };
+        let (mut requests, mut quotas) = (RequestTable::default(), Quotas::default());
+        requests.raise(FeatureLevel::FOURTH);
+
+        for key in 0..900_000 / INTERVAL_MS {
+            let now = Millis(key * INTERVAL_MS);
+            requests.prune(now);
+            let new = keyed(key, now.0);
+            assert!(quotas.admit(now, &requests, &new) && requests.verdict(&new, now) == Verdict::Fresh, "at {now}");
+            requests.record(&new, now, outcome(key));
+
+            let oldest = key.saturating_sub(RETENTION_MS / INTERVAL_MS);
+            assert_eq!(requests.verdict(&keyed(oldest, now.0), now), Verdict::Repeat(outcome(oldest)));
+        }
+        assert!(requests.clients() < 102_000 && requests.take_changes().is_empty());
     }
 
     #[test]

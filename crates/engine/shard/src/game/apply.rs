@@ -76,8 +76,9 @@ impl From<(Asker, ErrandId, Outcome, Vec<Mark>)> for CommandEnded {
 
 impl Game {
     /// The inputs that follow belong to this slot.
-    pub(crate) fn begin_slot(&mut self, slot: Slot) {
+    pub(crate) fn begin_slot(&mut self, slot: Slot, now: Millis) {
         self.0.begin(slot.0);
+        self.0.expire_request_keys(now);
     }
 
     /// Appends the events that are reported once for each slot.

@@ -21,7 +21,7 @@ pub(crate) enum PageHome {
 impl PageHome {
     pub fn of(seed: WorldSeed, key: &[u8]) -> Self {
         match PageKey::from_bytes(key) {
-            Ok(PageKey::Estate(_)) => Self::Both,
+            Ok(PageKey::Estate(_) | PageKey::RequestKeys(_)) => Self::Both,
             Ok(key) => key.bucket(seed).map_or(Self::Parent, Self::Bucket),
             Err(_) => Self::Parent,
         }
@@ -29,7 +29,7 @@ impl PageHome {
 
     /// Whether the page summarizes a whole shard, so that a merge rewrites it instead of moving it.
     pub fn is_summary(key: &[u8]) -> bool {
-        matches!(PageKey::from_bytes(key), Ok(PageKey::Head | PageKey::Estate(_)))
+        matches!(PageKey::from_bytes(key), Ok(PageKey::Head | PageKey::Estate(_) | PageKey::RequestKeys(_)))
     }
 }
 

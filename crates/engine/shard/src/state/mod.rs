@@ -148,7 +148,7 @@ impl State {
         }
         self.log_time = self.log_time.max(batch.time);
         if let Some(game) = &mut self.game {
-            game.begin_slot(slot);
+            game.begin_slot(slot, self.log_time);
         }
         self.requests.prune(self.log_time);
         let mut events = Vec::with_capacity(batch.items.len());
@@ -208,6 +208,7 @@ impl State {
             (Item::Genesis(_), Some(_), _) => {}
             (Item::Raise(level), game, _) => {
                 self.level = self.level.max(*level);
+                self.requests.raise(self.level);
                 if let Some(game) = game {
                     game.raise(self.level);
                 }

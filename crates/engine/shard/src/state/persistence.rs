@@ -1,7 +1,9 @@
 //! Converts a shard's state to checkpoint deltas, and restores it from a checkpoint.
 
 use super::{HighestCauses, State};
-use crate::checkpoint::{CLIENT_TAG, CheckpointDelta, DIRECTORY_TAG, Head, PageBuffer, RestoreError, StoredCheckpoint};
+use crate::checkpoint::{
+    CLIENT_TAG, CheckpointDelta, DIRECTORY_TAG, FIRST_REQUESTS_TAG, Head, PageBuffer, RestoreError, StoredCheckpoint,
+};
 use crate::game::{Game, PageError};
 use paxos::Slot;
 use primitives::ChunkId;
@@ -29,6 +31,8 @@ impl State {
         let Head { genesis, log_time, configuration, since, level, checksum, history, .. } =
             Head::decode(&stored.head)?;
         let mut state = Self { genesis, log_time, configuration, since, level, checksum, history, ..Self::default() };
+        state.requests.raise(level);
+
         let mut game_pages = Vec::new();
         for entry @ (key, page) in &stored.pages {
             if key[..] == [DIRECTORY_TAG] {
@@ -38,6 +42,9 @@ impl State {
             } else if let Some((&CLIENT_TAG, id)) = key.split_first() {
                 let id = <[u8; 16]>::try_from(id).map_err(|_| RestoreError::ClientKey(key.len()))?;
                 state.requests.restore(ClientId(u128::from_be_bytes(id)), page)?;
+            } else if let Some((&FIRST_REQUESTS_TAG, number)) = key.split_first() {
+                let number = number.try_into().map_err(|_| RestoreError::ClientKey(key.len()))?;
+                state.requests.first_requests().restore(u64::from_be_bytes(number), page)?;
             } else {
                 game_pages.push(entry);
             }
@@ -76,6 +83,9 @@ impl State {
                 bytes.extend_from_slice(&client.0.to_be_bytes());
             };
             pages.push(write_key, page.as_deref());
+        }
+        for (number, segment) in self.requests.first_requests().take_changes() {
+            pages.push(|bytes| bytes.extend([FIRST_REQUESTS_TAG].into_iter().chain(number.to_be_bytes())), segment);
         }
         if std::mem::take(&mut self.directory_changed) {
             pages.push(|bytes| bytes.push(DIRECTORY_TAG), Some(&codec::encode(&self.directory)));

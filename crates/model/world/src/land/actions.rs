@@ -7,7 +7,7 @@ use crate::action::{
     AccessChange, Acted, Action, ActionOutcome, ActionRejection, ActionRequest, Binding, BindingId, KeyedCommand,
 };
 use crate::journal::{JournalEntry, JournalFilter};
-use crate::{Acorns, ErrandId, EventKind, FieldId, Millis, PlayerName, PlayerView, Shift, WorldEvent};
+use crate::{Acorns, ErrandId, EventKind, FeatureLevel, FieldId, Millis, PlayerName, PlayerView, Shift, WorldEvent};
 use primitives::{AccessEntry, AccessList, AccessRecord, AccountStatus, Standing};
 
 pub(super) type Outcome = Result<ActionOutcome, ActionRejection>;
@@ -98,7 +98,8 @@ impl Land {
 
     /// The binding of `id`.
     pub fn binding(&self, id: BindingId) -> Option<Binding> {
-        self.bindings.get(&id).map(|(binding, _)| *binding)
+        let recent = || if let BindingId::Request(key) = id { self.request_key(key) } else { None };
+        self.bindings.get(&id).map(|(binding, _)| *binding).or_else(recent)
     }
 
     fn bind(&mut self, now: Millis, id: BindingId, binding: Binding) -> Binding {
@@ -106,8 +107,14 @@ impl Land {
             self.changes.bindings.insert(expired);
         }
         self.binding(id).unwrap_or_else(|| {
-            self.bindings.insert(id, (binding, now));
-            self.changes.bindings.insert(id);
+            if let BindingId::Request(key) = id
+                && self.level >= FeatureLevel::FOURTH
+            {
+                self.bind_request_key(now, key, binding);
+            } else {
+                self.bindings.insert(id, (binding, now));
+                self.changes.bindings.insert(id);
+            }
             binding
         })
     }

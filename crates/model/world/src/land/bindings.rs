@@ -1,4 +1,4 @@
-//! First-wins records of whom a name, an external identity or an idempotency key belongs to.
+//! First-wins records of whom a name, an external identity or, below feature level 4, an idempotency key belongs to.
 
 use crate::action::{Binding, BindingId};
 use crate::{Bucket, Millis};

@@ -22,7 +22,7 @@
 //! | `trades` | offers, and the atomic commit of trades |
 //! | `actions` | keyed commands and the access list |
 //! | `accounts` | registration, external identities and deletion |
-//! | `journal`, `bindings` | the record of audited actions; first-wins records |
+//! | `journal`, `bindings`, `request_keys` | the record of audited actions; first-wins records |
 //! | `cheers` | the grow-only set of cheers |
 //! | `recorder` | the events for the history service |
 //! | `audit` | the conservation of acorns |
@@ -56,6 +56,7 @@ mod plot;
 mod progress;
 mod reconcile;
 mod recorder;
+mod request_keys;
 mod residency;
 mod split;
 mod tenures;
@@ -86,7 +87,7 @@ use ledger::{Outbox, Wallet, Wallets, minus, plus};
 pub use page::{PageError, PageFault, PageKey};
 #[doc(hidden)]
 pub use page_formats::{IntentFormat, PageFormats, PhaseFormat};
-use primitives::{AccessKey, AccessList};
+use primitives::{AccessKey, AccessList, ExpiringMap};
 pub use reconcile::{Discrepancy, Reconciliation, WorldPart, chunks_in_trades, rebuild_estate_index, reconcile};
 pub use residency::{ChunkAudit, Readiness};
 use std::collections::{BTreeMap, BTreeSet};
@@ -112,6 +113,7 @@ pub struct Land {
     outbox: Outbox,
     profiles: BTreeMap<PlayerName, Profile>,
     bindings: Bindings,
+    request_keys: ExpiringMap,
     journal: Journal,
     access: AccessList,
     /// The outgoing errands and the trades of this land's players.
@@ -203,6 +205,7 @@ impl Land {
             outbox: Outbox::default(),
             profiles: BTreeMap::new(),
             bindings: Bindings::default(),
+            request_keys: ExpiringMap::default(),
             journal: Journal::default(),
             access: AccessList::default(),
             activities: Activities::default(),
@@ -244,6 +247,7 @@ impl Land {
     pub fn reseed(&mut self, secret: u64) {
         self.estates.reseed(secret);
         self.index.reseed(secret);
+        self.request_keys.reseed(secret);
     }
 
     /// Replaces the rules.

@@ -43,6 +43,8 @@ pub enum PageKey {
     EstateReports(ChunkId),
     /// A player's entries in the estate index.
     EstateIndex(PlayerName),
+    /// A [segment](primitives::expiring_map) of the bindings of idempotency keys, without a format byte.
+    RequestKeys(u64),
 }
 
 impl PageKey {
@@ -79,6 +81,7 @@ impl PageKey {
             Self::Tenure(chunk, name) => (11, &chunk.pack().to_be_bytes()[..], Some(name)),
             Self::EstateReports(chunk) => (12, &chunk.pack().to_be_bytes()[..], None),
             Self::EstateIndex(name) => (13, &[][..], Some(name)),
+            Self::RequestKeys(number) => (14, &number.to_be_bytes()[..], None),
         };
         let name = name.map_or(&[][..], PlayerName::as_bytes);
         into.push(tag);
@@ -106,6 +109,7 @@ impl PageKey {
             }
             [12, a, b, c, d] => chunk(a, b, c, d).map(Self::EstateReports),
             [13, ref text @ ..] => name(text).map(Self::EstateIndex),
+            [14, ref number @ ..] => number.try_into().ok().map(u64::from_be_bytes).map(Self::RequestKeys),
             _ => None,
         };
         // MessagePack has several encodings of a value, but a page has one key.

@@ -35,6 +35,8 @@ pub struct PageFormats {
     tenure: u64,
     estate_reports: ChunkReports,
     estate_index: Vec<IndexEntry>,
+    /// Each value in a segment.
+    request_keys: crate::action::Binding,
 }
 
 /// Exposes a private enum of the page `Affairs`. The test finds all variants of an enum only if it traces that enum on its own.

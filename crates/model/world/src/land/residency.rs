@@ -168,6 +168,10 @@ impl Land {
                 }
                 PageKey::EstateReports(chunk) => land.restore_reports(chunk, page).map_err(refused(key))?,
                 PageKey::EstateIndex(player) => land.restore_index(player, page).map_err(refused(key))?,
+                PageKey::RequestKeys(number) => {
+                    let restored = land.request_keys.restore(number, page);
+                    restored.map(|()| true).map_err(|_| refused(key)(PageFault::Invalid("a malformed segment")))?
+                }
                 PageKey::Estate(player) => {
                     let chunks: Vec<(ChunkId, u16)> = Page::decode(page).map_err(refused(key))?;
                     estates.insert(player, chunks).is_none()
@@ -340,6 +344,10 @@ impl Land {
             reports,
             index,
         } = std::mem::take(&mut self.changes);
+        for (number, segment) in self.request_keys.take_changes() {
+            take(PageKey::RequestKeys(number), segment);
+        }
+
         let mut page = Vec::new();
         let mut take = |key, write: Option<Write<'_>>| {
             page.clear();
@@ -422,6 +430,7 @@ impl Land {
             + (self.profiles.len() + self.bindings.len() + self.access.len() + self.tenures.len()) * RECORD_BYTES
             + self.journal.len() * JOURNAL_ENTRY_BYTES
             + self.reports.len() * (size_of::<(PlayerName, u64)>() * 4 / 3 + BTREE_OVERHEAD)
+            + self.request_keys.heap_bytes()
             + self.index.heap_bytes()
             + self.estates.heap_bytes()
     }

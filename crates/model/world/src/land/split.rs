@@ -18,7 +18,7 @@ impl PageKey {
     /// The bucket that a page belongs to; `None` if the page describes the whole land.
     pub fn bucket(&self, seed: WorldSeed) -> Option<Bucket> {
         match self {
-            Self::Head | Self::Estate(_) => None,
+            Self::Head | Self::Estate(_) | Self::RequestKeys(_) => None,
             Self::Chunk(chunk) | Self::Tenure(chunk, _) | Self::EstateReports(chunk) => {
                 Some(Bucket::of_chunk(seed, *chunk))
             }
@@ -50,6 +50,7 @@ impl Land {
             outbox: self.outbox.split_off(moves),
             profiles: self.profiles.extract_if(.., |player, _| moves(Bucket::of_player(seed, player))).collect(),
             bindings: self.bindings.split_off(moves),
+            request_keys: self.request_keys.copy(),
             journal: self.journal.split_off(moves),
             activities: self.activities.split_off(|player| moves(Bucket::of_player(seed, player))),
             histories: self.histories.extract_if(.., |(bucket, _), _| moves(*bucket)).collect(),
@@ -89,6 +90,7 @@ impl Land {
         self.outbox.absorb(other.outbox);
         self.profiles.extend(other.profiles);
         self.bindings.absorb(other.bindings);
+        self.request_keys.absorb(other.request_keys);
         let tenures =
             [(std::mem::take(&mut self.tenures), self.journal.ticks()), (other.tenures, other.journal.ticks())];
         self.journal.absorb(other.journal);
