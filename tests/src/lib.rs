@@ -33,6 +33,7 @@ pub mod program;
 pub mod raw_client;
 mod s3_server;
 mod small_disk;
+mod standalone_gateway;
 pub mod viewer;
 pub mod workload;
 
@@ -45,6 +46,7 @@ pub use operator::Operator;
 pub use program::Program;
 pub use s3_server::S3Server;
 pub use small_disk::SmallDisk;
+pub use standalone_gateway::StandaloneGateway;
 
 use paxos::NodeId;
 use std::fmt::Display;

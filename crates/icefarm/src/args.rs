@@ -66,6 +66,15 @@ pub fn parse_listen(text: &str) -> Result<SocketAddr, String> {
     found.iter().find(|addr| addr.is_ipv4()).or(found.first()).copied().ok_or_else(|| "this host has no address".into())
 }
 
+/// An address to advertise, so a name stays a name. It may have been copied from a browser.
+pub fn parse_http(text: &str) -> Result<transport::Address, String> {
+    let text = text.trim().trim_start_matches("http://").trim_end_matches('/');
+    if let Ok(port) = text.trim_start_matches(':').parse() {
+        return Ok(SocketAddr::from((Ipv4Addr::LOCALHOST, port)).into());
+    }
+    text.parse().map_err(|_| "write HOST:PORT or PORT, like 10.0.1.1:8080".to_owned())
+}
+
 fn parse_reason(text: &str) -> Result<String, String> {
     (text.len() <= MAX_REASON)
         .then(|| text.to_owned())

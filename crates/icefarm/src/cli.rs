@@ -2,7 +2,7 @@
 
 use crate::admin::AdminVerb;
 use crate::args::{DEFAULT_PROFILE, Globals};
-use crate::cluster::{ClusterVerb, node::NodeArgs, up::UpArgs, wan::WanVerb};
+use crate::cluster::{ClusterVerb, gateway::GatewayArgs, node::NodeArgs, up::UpArgs, wan::WanVerb};
 use crate::history::HistoryVerb;
 use crate::lab::LabArgs;
 use crate::play::PlayVerb;
@@ -47,6 +47,8 @@ pub enum Verb {
     Up(UpArgs),
     /// Run one node in the foreground
     Node(NodeArgs),
+    /// Serve the page, HTTP and WebSockets without a replica, in the foreground
+    Gateway(GatewayArgs),
     /// Create the files for a cluster on several machines
     #[command(subcommand)]
     Cluster(ClusterVerb),
@@ -109,7 +111,7 @@ pub fn command() -> clap::Command {
     let hide = |verb: clap::Command| verb.mut_args(|arg| if arg.is_global_set() { arg.hide(true) } else { arg });
     let mut command = Cli::command();
     command.build();
-    for verb in ["up", "node", "completions", "man"] {
+    for verb in ["up", "node", "gateway", "completions", "man"] {
         command = command.mut_subcommand(verb, hide);
     }
     command = command.mut_subcommand("lab", |lab| {
@@ -122,7 +124,9 @@ pub fn command() -> clap::Command {
         })
     };
     command = command.mut_subcommand("admin", |admin| admin.mut_subcommand("verify", alone));
-    command.mut_subcommand("cluster", |cluster| cluster.mut_subcommand("init", hide).mut_subcommand("add-node", hide))
+    command.mut_subcommand("cluster", |cluster| {
+        cluster.mut_subcommand("init", hide).mut_subcommand("add-node", hide).mut_subcommand("add-gateway", hide)
+    })
 }
 
 #[cfg(test)]

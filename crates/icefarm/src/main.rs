@@ -9,7 +9,7 @@
 //! |---|---|
 //! | `output` | text, JSON, errors and exit statuses |
 //! | `args`, `runtime` | shared options and value parsers; the tokio runtime |
-//! | `cluster` | `cluster`, `up`, `node` and `wan`: creates and runs clusters |
+//! | `cluster` | `cluster`, `up`, `node`, `gateway` and `wan`: creates and runs clusters |
 //! | `session` | the connection to a running cluster |
 //! | `economy` | `rules check`: a world file's economy, for designers |
 //! | `play` | the players' subcommands |
@@ -71,6 +71,7 @@ fn main() -> ExitCode {
 fn run(cli: Cli) -> Result<(), Failure> {
     match cli.verb {
         Verb::Up(args) => cluster::up::run(&args),
+        Verb::Gateway(args) => cluster::gateway::run(&args),
         Verb::Node(args) => cluster::node::run(&args),
         Verb::Cluster(verb) => cluster::run(&cli.globals, &verb),
         Verb::Wan(verb) => cluster::wan::run(&cli.globals, verb),

@@ -1,5 +1,8 @@
-//! What any outcome may carry besides its result: cheers, and how a read has met its consistency.
+//! What any outcome may carry besides its result: cheers, how a read has met its consistency, and why it was slow.
 
+use crate::api::Reason;
+use paxos::NodeId;
+use placement::ShardId;
 use std::time::Duration;
 use wire::{CheerCounts, Sla};
 
@@ -13,6 +16,32 @@ pub struct Details {
     pub sla: Option<Box<SlaResult>>,
     /// For a bounded read that replicas have refused: the lowest staleness bound that one of them could prove.
     pub refused_bound_ms: Option<u64>,
+    /// For an operation that took [`Delay::THRESHOLD`] or longer.
+    pub delay: Option<Box<Delay>>,
+}
+
+/// Where a slow operation spent its time. If it asked several shards, this is about the last to answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Delay {
+    /// The shard that was asked.
+    pub shard: Option<ShardId>,
+    /// The shard's leader, as far as the client knows.
+    pub leader: Option<NodeId>,
+    /// The node of the last attempt.
+    pub node: Option<NodeId>,
+    /// The number of attempts before the last.
+    pub retries: u32,
+    /// Why the latest of them failed.
+    pub cause: Option<Reason>,
+    /// The time before the last attempt.
+    pub retrying: Duration,
+    /// The duration of the last attempt.
+    pub last_attempt: Duration,
+}
+
+impl Delay {
+    /// Faster operations are not worth an allocation.
+    pub const THRESHOLD: Duration = Duration::from_millis(100);
 }
 
 /// How a read under an SLA has ended.

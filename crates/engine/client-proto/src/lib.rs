@@ -68,7 +68,7 @@ mod timers;
 mod window;
 
 pub use api::{Applied, Failure, Given, OpId, Read, Reason, StartError, Success};
-pub use details::{Details, SlaCounts, SlaResult};
+pub use details::{Delay, Details, SlaCounts, SlaResult};
 pub use nodes::WelcomeError;
 pub use options::Options;
 pub use packed_fields::PackedFields;

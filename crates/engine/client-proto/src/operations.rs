@@ -9,6 +9,7 @@ use crate::slab::{Key, Slab};
 use crate::timers::{Now, TimerQueue};
 use crate::window::Window;
 use std::collections::VecDeque;
+use std::time::Duration;
 use wire::RequestNo;
 
 /// The outcome of an operation.
@@ -19,6 +20,7 @@ struct Op {
     /// The number, if this is a command.
     number: Option<RequestNo>,
     parts: OpParts,
+    began: Now,
     /// Allocated only if there are any.
     details: Option<Box<Details>>,
     /// Whether the outcome is waiting to be polled.
@@ -86,13 +88,19 @@ impl Operations {
         self.slab.next_key()
     }
 
-    /// Adds an operation, which ends at `until` at the latest.
+    /// Adds an operation, which ends after `timeout` at the latest.
     #[inline]
-    pub fn begin(&mut self, number: Option<RequestNo>, parts: OpParts, until: Now) -> OpId {
-        let key = self.slab.insert(Op { number, parts, details: None, done: false });
+    pub fn begin(&mut self, number: Option<RequestNo>, parts: OpParts, began: Now, timeout: Duration) -> OpId {
+        let key = self.slab.insert(Op { number, parts, began, details: None, done: false });
         let slab = &self.slab;
-        self.timeouts.push(until, key, |key| is_under_way(slab, key));
+        self.timeouts.push(began.plus(timeout), key, |key| is_under_way(slab, key));
         OpId { slot: key.index, generation: key.generation }
+    }
+
+    /// When an operation began.
+    #[inline]
+    pub fn began(&self, key: Key) -> Option<Now> {
+        self.slab.get(key).map(|op| op.began)
     }
 
     /// The number of a command.

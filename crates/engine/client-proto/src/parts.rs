@@ -31,7 +31,16 @@ pub(crate) struct Part {
     pub body: Body,
     /// The earlier attempts and failures.
     pub retries: RetryHistory,
+    pub sends: Sends,
     progress: Progress,
+}
+
+/// How often a part was sent, and where and when last.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sends {
+    pub count: u32,
+    pub node: NodeId,
+    pub at: Now,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +83,8 @@ pub(crate) enum Progress {
 
 impl Part {
     pub fn new(op: Key, target: Target, only: Option<NodeId>, body: Body) -> Self {
-        Self { op, target, only, body, retries: RetryHistory::default(), progress: Progress::Ready }
+        let sends = Sends { count: 0, node: NodeId(0), at: Now(0) };
+        Self { op, target, only, body, retries: RetryHistory::default(), sends, progress: Progress::Ready }
     }
 
     pub fn progress(&self) -> Progress {
@@ -296,6 +306,7 @@ impl Parts {
         let label = self.attempts << INDEX_BITS | u64::from(key.index);
         let part = self.slab.get_mut(key).expect("the caller has seen it");
         part.progress = Progress::InFlight { label, node, sent: now };
+        part.sends = Sends { count: part.sends.count + 1, node, at: now };
         if part.may_hedge() {
             let (when, slab) = (now.plus(options.look_timeout), &self.slab);
             self.hedges.push(when, label, |label| is_in_flight(slab, label));

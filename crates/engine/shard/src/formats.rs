@@ -115,6 +115,7 @@ fn lines() -> BTreeSet<String> {
         world::EventKind, history::PageStart, history::Board, history::Period, history::Audience, history::HistoryQuery,
         history::HistoryFailure, history::HistoryReply, history::HistoryAsk, history::HistoryAnswer,
         wire::vitals::Service, wire::vitals::VitalsAsk, wire::stream::Topic, wire::stream::Update, world::land::Backfill,
+        wire::gateways::GatewayState, wire::gateways::KeyStep, wire::gateways::GatewaysAsk, wire::gateways::GatewaysAnswer,
         wire::BackupAsk, wire::BackupAnswer, wire::RecoveryAsk, wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
         wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>, primitives::AccessKey, world::PageKey,
         world::land::PhaseFormat, world::land::IntentFormat, world::land::PageFormats,

@@ -18,6 +18,7 @@ use crate::audit::AuditReport;
 use crate::checksums::ReplicaChecksums;
 use crate::cheers::{CheerCounts, Cheered};
 use crate::codec::{self, CodecError};
+use crate::gateways::{GatewaysAnswer, GatewaysAsk};
 use crate::history::{HistoryAnswer, HistoryAsk};
 use crate::stream::{Push, StreamAsk};
 use crate::vitals::{Vitals, VitalsAsk};
@@ -136,6 +137,8 @@ pub enum RequestBody {
     Vitals(Box<VitalsAsk>),
     /// Changes the connection's subscriptions.
     Stream(Box<StreamAsk>),
+    /// The heartbeat of a standalone gateway, or a request for their list.
+    Gateways(Box<GatewaysAsk>),
 }
 
 /// A change of a shard's members, or of its leader. Repeating one has no further effect.
@@ -179,6 +182,7 @@ impl RequestBody {
             | Self::Token(_)
             | Self::Keys
             | Self::Vitals(_)
+            | Self::Gateways(_)
             | Self::Stream(_)
             | Self::History(_)
             | Self::Locate(_) => None,
@@ -275,6 +279,8 @@ pub enum AnswerBody {
     Time(Millis),
     /// Updates of the connection's subscriptions.
     Push(Box<Push>),
+    /// Answers [`RequestBody::Gateways`].
+    Gateways(Box<GatewaysAnswer>),
 }
 
 /// Why a node did not do what it was asked. The comments also say whether a command may have been applied.

@@ -91,7 +91,7 @@ impl RequestBody {
             Self::Change { change, .. } => change.since(),
             Self::Directory(ask) => ask.since(),
             Self::Backup(ask) => ask.since(),
-            Self::Vitals(_) | Self::Stream(_) => FeatureLevel::FOURTH,
+            Self::Vitals(_) | Self::Gateways(_) | Self::Stream(_) => FeatureLevel::FOURTH,
             Self::Recovery(_) | Self::Audit | Self::Token(_) | Self::Keys => FeatureLevel::THIRD,
             Self::Node | Self::Shards => FeatureLevel::FIRST,
             Self::Upgrade(_) | Self::Checksums | Self::Holdings(_) | Self::Locate(_) | Self::Gather { .. } => {
@@ -154,7 +154,7 @@ impl AnswerBody {
             Self::Directory(answer) => answer.since(),
             Self::Backup(answer) => answer.since(),
             Self::History(answer) => answer.since(),
-            Self::Vitals(_) | Self::Time(_) | Self::Push(_) => FeatureLevel::FOURTH,
+            Self::Vitals(_) | Self::Gateways(_) | Self::Time(_) | Self::Push(_) => FeatureLevel::FOURTH,
             Self::ReadLevels(..)
             | Self::Cheered(_)
             | Self::Audit(_)

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`client`] | the client protocol |
 //! | [`directory`], [`policy`], [`upgrade`], [`checksums`], [`vitals`] | operators' requests and reports |
+//! | [`gateways`] | the heartbeats of standalone gateways |
 //! | [`accounts`] | actions, their records, and requests for tokens |
 //! | [`history`] | queries of the history service |
 //! | [`audit`] | samples and reports of the consistency audit |
@@ -31,6 +32,7 @@ pub mod codec;
 pub mod directory;
 mod feature_gates;
 mod field_rows;
+pub mod gateways;
 pub mod history;
 pub mod holdings;
 pub mod peer;

@@ -112,6 +112,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses requests because it has too many"
           runbook: "Overload"
+      - alert: IcefarmGatewayOverloaded
+        expr: rate(icefarm_gateway_shed_total[2m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The gateway of {{ $labels.instance }} turns newcomers away"
+          runbook: "Overload"
       - alert: IcefarmFalseReceipt
         expr: increase(icefarm_audit_false_receipts_total[15m]) > 0
         labels: { severity: critical }

@@ -2,7 +2,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `status`, `shards`, `top`, `regions`, `why`, `consistency` | reports on nodes, shards, placement and reads |
+//! | `status`, `shards`, `top`, `gateways`, `regions`, `why`, `consistency` | reports on nodes, shards, placement and reads |
 //! | `vitals` | warnings about clocks, keys and services |
 //! | `jobs` | drain, remove, rebalance, split and merge |
 //! | `replica`, `repair` | membership changes of single shards, and the repair of a wiped node |
@@ -20,6 +20,7 @@ mod backup;
 mod consequences;
 mod consistency;
 mod diff;
+mod gateways;
 mod jobs;
 mod keyed;
 mod node_health;
@@ -230,6 +231,8 @@ pub enum AdminVerb {
         #[arg(value_parser = parse_shard)]
         shard: ShardId,
     },
+    /// List the gateways that run without a node
+    Gateways,
     /// List the regions, what is led from there, and the milliseconds between them
     Regions,
     /// Show what each read level costs and how stale its answers are, from an audit of live traffic
@@ -305,6 +308,7 @@ async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Fai
         AdminVerb::Pause { job } => jobs::pause(session, job, true).await,
         AdminVerb::Resume { job } => jobs::pause(session, job, false).await,
         AdminVerb::Why { shard } => why::run(session, shard).await,
+        AdminVerb::Gateways => gateways::list(session).await,
         AdminVerb::Regions => regions::list(session).await,
         AdminVerb::Consistency => consistency::show(session).await,
         AdminVerb::MoveHome { shard, home } => regions::move_home(session, shard, &home).await,

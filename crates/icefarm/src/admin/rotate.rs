@@ -4,8 +4,8 @@
 //! 2. **Use the new.** The secrets are written into each node's folder, and the node picks them up.
 //! 3. **Drop the old**, when the operator repeats the command with `--finish`.
 //!
-//! Each step begins only when every node that is not lost has confirmed the one before. The state is in the keyring and in
-//! `ca/rotating-KIND`, so the command can be interrupted and repeated.
+//! Each step begins only when every node that is not lost, and every running gateway, has confirmed the one before. The state is in the
+//! keyring and in `ca/rotating-KIND`, so the command can be interrupted and repeated.
 
 use super::query::{POLL_INTERVAL, query_directory};
 use crate::args::Globals;
@@ -19,6 +19,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use wire::accounts::KeyReport;
+use wire::gateways::{KeyProgress, KeyStep};
 use wire::{AnswerBody, DirectoryAnswer, DirectoryAsk, Refusal, RequestBody};
 
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -123,13 +124,17 @@ impl Job<'_> {
         let rotation = self.files.rotation()?;
         self.order(RotationStep::Trust(self.kind, rotation.clone())).await?;
         self.wait("trust the new key", |report| self.stored(report, &rotation).is_some()).await?;
+        self.wait_for_gateways("trust the new key", &rotation, KeyStep::Trusted).await?;
         self.step("trusted", "every node trusts the old and the new key")?;
         let folder = self.files.install(&nodes)?;
         self.step(
             "installed",
-            &format!("wrote NODE/keys/{folder} for every node: copy each to its machine, if that is another one"),
+            &format!(
+                "wrote NODE/keys/{folder} for every node and gateway: copy each to its machine, if that is another one"
+            ),
         )?;
         self.wait("use the new key", |report| self.uses(report, &rotation.new)).await?;
+        self.wait_for_gateways("use the new key", &rotation, KeyStep::InUse).await?;
         self.files.switch()?;
         let renew = match self.kind {
             KeyKind::Authority => "give ca/ca.crt to every client",
@@ -153,12 +158,14 @@ impl Job<'_> {
         self.order(RotationStep::Trust(self.kind, rotation.clone())).await?;
         self.files.install(&self.members().await?)?;
         self.wait("use the new key", |report| self.uses(report, &rotation.new)).await?;
+        self.wait_for_gateways("use the new key", &rotation, KeyStep::InUse).await?;
 
         // This client's own credentials must not be those that it is about to drop.
         let profile = self.files.switch()?;
         self.session.client.renew(&profile).map_err(Failure::machine)?;
         await_followers(&self.session.globals.cluster).await;
         self.drop_old_key(&rotation).await?;
+        self.wait_for_gateways("drop the old key", &rotation, KeyStep::Dropped).await?;
         self.files.conclude()?;
         self.result("rotated", &rotation, &format!("every node has dropped the old {}", self.kind))
     }
@@ -250,6 +257,30 @@ impl Job<'_> {
                 return Err(Failure::unavailable(message, client::Reason::Timeout, &missing).hint(
                     "start a node that is down or name it with --lost, and copy the new folder in NODE/keys to a node on another machine; then run this again",
                 ));
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Waits until every running standalone gateway has completed `step`.
+    async fn wait_for_gateways(&self, what: &str, rotation: &Rotation, step: KeyStep) -> Result<(), Failure> {
+        let (begun, goal) = (Instant::now(), KeyProgress { rotation: rotation.number, step });
+        loop {
+            let mut late =
+                self.session.client.gateways().await.map_err(|error| self.session.explain(&self.action, &error))?;
+            late.retain(|gateway| gateway.keys.get(&self.kind) < Some(&goal));
+            if late.is_empty() {
+                return Ok(());
+            }
+
+            if begun.elapsed() >= self.session.globals.timeout {
+                let message = format!(
+                    "{}: waiting for the gateways at {} to {what}",
+                    self.action,
+                    text::list(late.iter().map(|gateway| &gateway.http))
+                );
+                return Err(Failure::unavailable(message, client::Reason::Timeout, &[])
+                    .hint("copy the new folder in GATEWAY/keys to their machines, or stop them; then run this again"));
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }

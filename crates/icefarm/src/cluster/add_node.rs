@@ -115,7 +115,7 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
 }
 
 /// Each local node's entry in its own `node.toml`.
-fn own_rows(dir: &Path) -> Result<BTreeMap<NodeId, NodeRow>, Failure> {
+pub(super) fn own_rows(dir: &Path) -> Result<BTreeMap<NodeId, NodeRow>, Failure> {
     let row = |node: NodeId| {
         // A folder without such a file was never finished.
         let text = read_text(&dir.join(node.to_string()).join("node.toml")).ok()?;
@@ -127,7 +127,7 @@ fn own_rows(dir: &Path) -> Result<BTreeMap<NodeId, NodeRow>, Failure> {
 
 /// The seed nodes for a new node. All nodes in the template may have left, so this adds those with a folder and those in the client
 /// profile.
-fn known_nodes(
+pub(super) fn known_nodes(
     named: &[NodeRow],
     homes: BTreeMap<NodeId, NodeRow>,
     learned: &[NodeEntry],
@@ -184,7 +184,7 @@ fn check_free<'a>(
 }
 
 /// The highest node that has a folder, and the configuration of the lowest, to be copied.
-fn last_node_and_template(dir: &Path) -> Result<(NodeId, (PathBuf, String)), Failure> {
+pub(super) fn last_node_and_template(dir: &Path) -> Result<(NodeId, (PathBuf, String)), Failure> {
     let nodes = node_dirs(dir)?;
     let configured = nodes.iter().find_map(|node| {
         let path = dir.join(node.to_string()).join("node.toml");

@@ -9,6 +9,7 @@
 //! | `wan.toml`, `regions.toml` | an emulated network between regions, if the cluster has one |
 //! | `LOCK` | held by the `icefarm up` that runs the cluster |
 //! | `nI/` | node I: `node.toml`, `keys/`, `data/`, `logs/`, `pid` |
+//! | `gI/` | standalone gateways: `gateway.toml`, `keys/` |
 
 use crate::output::Failure;
 use auth::TokenKey;
@@ -18,6 +19,7 @@ use node::NodeFile;
 use node::config::read_text;
 use paxos::NodeId;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::fs;
 use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
 use std::path::{Path, PathBuf};
@@ -93,6 +95,24 @@ pub fn node_dirs(dir: &Path) -> Result<Vec<NodeId>, Failure> {
     let mut nodes: Vec<NodeId> = entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect();
     nodes.sort_unstable();
     Ok(nodes)
+}
+
+/// The folder of standalone gateways.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct GatewayDir {
+    pub number: u32,
+    pub name: String,
+}
+
+/// The gateways' finished folders in `dir`, the lowest first.
+pub fn gateway_dirs(dir: &Path) -> Result<Vec<GatewayDir>, Failure> {
+    let folder = |entry: fs::DirEntry| {
+        let name = entry.file_name().into_string().ok()?;
+        let number = name.strip_prefix('g')?.parse().ok()?;
+        entry.path().join("gateway.toml").is_file().then_some(GatewayDir { number, name })
+    };
+    let entries = fs::read_dir(dir).map_err(|error| Failure::io("read", dir, &error))?;
+    Ok(entries.flatten().filter_map(folder).collect::<BTreeSet<_>>().into_iter().collect())
 }
 
 /// The key directory of a node in `dir` that has the current token keys. The folder of a removed node misses later rotations.

@@ -255,7 +255,7 @@ pub fn create_node_dir(
     let identity = keys.ca.issue_node(id).map_err(|error| Failure::cannot("issue a node's certificate", error))?;
     let identity = keys.cross_signed.iter().fold(identity, NodeIdentity::cross_signed_like);
     identity.save(&folder).map_err(|error| Failure::cannot("save a node's identity", error))?;
-    let token = keys.tokens.issue(&Token::new(cluster, Subject::Gateway(id), now()));
+    let token = keys.tokens.issue(&Token::new(cluster, Subject::Gateway(Some(id)), now()));
     keys.players.save(&folder, Some(&token)).map_err(|error| Failure::cannot("save the gateway's keys", error))?;
     write(&home.join("node.toml"), &file.render())
 }

@@ -7,18 +7,18 @@
 //! | `token.key`, `players.key`, ... | new token keys |
 //! | `installed` | the nodes' folders have the secrets, which must no longer change |
 
-use super::files::{newest_node_keys, write};
+use super::files::{gateway_dirs, newest_node_keys, write};
 use super::init::{TokenSecrets, now};
 use crate::output::{Exit, Failure};
 use auth::secrets::{PlayerKeys, latest_number, rotation_folder};
-use auth::{PublicKeys, Subject, Token, TokenKey};
+use auth::{PublicKeys, SignedToken, Subject, Token, TokenDetails, TokenKey};
 use client::Profile;
 use paxos::NodeId;
 use placement::{ClusterId, KeyKind, Rotation};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use transport::{ClusterCa, NodeIdentity};
+use transport::{ClusterCa, ClusterCert, NodeIdentity};
 
 const ROTATION: &str = "rotation.json";
 const INSTALLED: &str = "installed";
@@ -120,8 +120,8 @@ impl KeyFiles {
         Ok(PlayerKeys::load_latest(&newest_node_keys(&self.dir)?).map_err(failed)?.0)
     }
 
-    fn keys_of(&self, node: NodeId) -> PathBuf {
-        self.dir.join(node.to_string()).join("keys")
+    fn keys_of(&self, home: &str) -> PathBuf {
+        self.dir.join(home).join("keys")
     }
 
     /// Creates the new keys. No node gets them yet.
@@ -192,7 +192,7 @@ impl KeyFiles {
         PlayerKeys { recovery: keys.signing.clone(), ..keys }.save(&self.next, None).map_err(failed)
     }
 
-    /// Writes the secrets into the folders of `nodes`, and returns the name of the new folder there.
+    /// Writes the secrets into the folders of `nodes` and of all gateways, and returns the name of the new folder there.
     pub fn install(&self, nodes: &[NodeId]) -> Result<String, Failure> {
         let Rotation { number, nodes: reissued, .. } = self.rotation()?;
         write(&self.next.join(INSTALLED), "")?;
@@ -203,13 +203,53 @@ impl KeyFiles {
                     self.install_tokens(node, number, &self.next_token_key()?, &self.next_player_keys()?)?;
                 }
                 KeyKind::Authority if reissued.contains_key(&node) => {
-                    self.create_folder(node, number, |folder| self.next_identity(node)?.save(folder).map_err(failed))?;
+                    self.create_folder(&node.to_string(), number, |folder| {
+                        self.next_identity(node)?.save(folder).map_err(failed)
+                    })?;
                 }
                 // The node was added during the overlap, by the new authority.
                 KeyKind::Authority => {}
             }
         }
+
+        for gateway in gateway_dirs(&self.dir)? {
+            self.create_folder(&gateway.name, number, |folder| match self.kind {
+                KeyKind::Tokens => {
+                    let token = self.gateway_token(&self.next_token_key()?, &gateway.name);
+                    self.next_player_keys()?.save(folder, Some(&token)).map_err(failed)
+                }
+                KeyKind::Authority => self.copy_authority(&self.next, folder),
+            })?;
+        }
         Ok(rotation_folder(Path::new(""), self.kind, number).display().to_string())
+    }
+
+    /// Writes the keys in use into the folder of a new gateway, and returns their public halves.
+    pub fn create_gateway_keys(&self, name: &str) -> Result<PublicKeys, Failure> {
+        self.check_switched()?;
+        let operator =
+            TokenKey::load(&self.ca.join(TOKEN_KEY)).map_err(|error| Failure::cannot("read the tokens' key", error))?;
+        let (players, token) = (self.current_player_keys()?, self.gateway_token(&operator, name));
+
+        let save = |folder: &Path| players.save(folder, Some(&token)).map_err(failed);
+        save(&self.keys_of(name))?;
+        self.copy_authority(&self.ca, &self.keys_of(name))?;
+        // The number tells the gateway that a keyring from before a rollback is outdated.
+        if let Some(number) = self.current_number()? {
+            self.create_folder(name, number, save)?;
+        }
+        Ok(PublicKeys { operator: operator.public(), players: players.signing.public() })
+    }
+
+    fn gateway_token(&self, operator: &TokenKey, name: &str) -> SignedToken {
+        let details = TokenDetails { holder: Some(name.to_owned()), ..TokenDetails::default() };
+        operator.issue(&Token { details, ..Token::new(self.cluster, Subject::Gateway(None), now()) })
+    }
+
+    fn copy_authority(&self, from: &Path, to: &Path) -> Result<(), Failure> {
+        ClusterCert::load(&from.join("ca.crt"), self.cluster)
+            .and_then(|cert| cert.save(&to.join("ca.crt")))
+            .map_err(failed)
     }
 
     /// Writes the token keys in use, which are those of rotation `number`, into the folder of `node`.
@@ -226,18 +266,18 @@ impl KeyFiles {
         operator: &TokenKey,
         players: &PlayerKeys,
     ) -> Result<(), Failure> {
-        let token = operator.issue(&Token::new(self.cluster, Subject::Gateway(node), now()));
-        self.create_folder(node, number, |folder| players.save(folder, Some(&token)).map_err(failed))
+        let token = operator.issue(&Token::new(self.cluster, Subject::Gateway(Some(node)), now()));
+        self.create_folder(&node.to_string(), number, |folder| players.save(folder, Some(&token)).map_err(failed))
     }
 
-    /// Creates a node's folder of a rotation, unless it exists. A node must never start from half a folder.
+    /// Creates the folder of a rotation in `home`, unless it exists. A node must never start from half a folder.
     fn create_folder(
         &self,
-        node: NodeId,
+        home: &str,
         number: u32,
         fill: impl FnOnce(&Path) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
-        let keys = self.keys_of(node);
+        let keys = self.keys_of(home);
         let (partial, folder) = (keys.join(".partial"), rotation_folder(&keys, self.kind, number));
         if folder.exists() {
             return Ok(());

@@ -1,22 +1,26 @@
-//! Creates clusters and runs their nodes: `icefarm cluster`, `up`, `node` and `wan`.
+//! Creates clusters and runs their nodes: `icefarm cluster`, `up`, `node`, `gateway` and `wan`.
 //!
 //! | module | contents |
 //! |---|---|
-//! | `init`, `add_node`, `token` | `icefarm cluster`: creates configurations, certificates and tokens |
+//! | `init`, `add_node`, `add_gateway`, `token` | `icefarm cluster`: creates configurations, certificates and tokens |
 //! | `key_files`, `renewal` | the files of a key rotation; clients that follow one |
 //! | `inheritance` | the keys that a restored cluster takes over from the old one |
-//! | `node` | `icefarm node`: one node in the foreground |
-//! | `up`, `supervisor`, `processes`, `bots` | `icefarm up`: a local cluster, its processes and its demo players |
+//! | `node`, `gateway`, `daemon` | `icefarm node` and `gateway`: one process in the foreground |
+//! | `up`, `supervisor`, `processes`, `local_gateways`, `bots` | `icefarm up`: a local cluster, its processes and its demo players |
 //! | `wan` | `icefarm wan`: the emulated network between regions |
 //! | `files` | the layout of a cluster's directory |
 //! | `ports`, `public_address` | free local ports; the readiness probe of a node |
 
+mod add_gateway;
 mod add_node;
 mod bots;
+mod daemon;
 pub mod files;
+pub mod gateway;
 pub mod inheritance;
 pub mod init;
 pub mod key_files;
+mod local_gateways;
 pub mod node;
 mod ports;
 mod processes;
@@ -29,6 +33,7 @@ pub mod wan;
 
 use crate::args::Globals;
 use crate::output::Failure;
+use add_gateway::AddGatewayArgs;
 use add_node::AddNodeArgs;
 use clap::Subcommand;
 use init::InitArgs;
@@ -48,6 +53,11 @@ pub enum ClusterVerb {
         after_help = "Example:\n  icefarm cluster add-node farm --node 10.0.0.4:4400,8080\n  icefarm node --config farm/n4/node.toml"
     )]
     AddNode(AddNodeArgs),
+    /// Create the folder of a gateway that runs without a node
+    #[command(
+        after_help = "Example:\n  icefarm cluster add-gateway farm --http 10.0.1.1:8080\n  icefarm gateway --config farm/g1/gateway.toml"
+    )]
+    AddGateway(AddGatewayArgs),
     /// Create a token: for monitoring, an operator, a studio's server, or a player who has lost token and recovery code
     #[command(
         after_help = "Examples:\n  icefarm cluster token --days 365 > console.token\n  icefarm cluster token scrat\n  icefarm cluster token --operator --name anna\n  icefarm cluster token --service shop --may grant,charge --max-acorns 5000"
@@ -59,6 +69,7 @@ pub fn run(globals: &Globals, verb: &ClusterVerb) -> Result<(), Failure> {
     match verb {
         ClusterVerb::Init(args) => init::run(args),
         ClusterVerb::AddNode(args) => add_node::run(args, globals.json),
+        ClusterVerb::AddGateway(args) => add_gateway::run(args, globals.json),
         ClusterVerb::Token(args) => token::run(globals, args),
     }
 }

@@ -11,7 +11,7 @@ use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
 
 const STDERR_TAIL_BYTES: u64 = 4_096;
 
-/// A node, or the history service, that runs as a child process.
+/// A node, a gateway or the history service that runs as a child process.
 #[derive(Debug)]
 pub struct ChildProcess {
     name: String,
@@ -23,12 +23,13 @@ pub struct ChildProcess {
 }
 
 impl ChildProcess {
-    pub fn start(home: &Path, name: &str) -> Result<Self, Failure> {
-        let (config, logs) = (home.join("node.toml"), home.join("logs"));
+    /// `verb` is `node` or `gateway`.
+    pub fn start(verb: &str, home: &Path, name: &str) -> Result<Self, Failure> {
+        let (config, logs) = (home.join(format!("{verb}.toml")), home.join("logs"));
         Self::spawn(
             home,
             name,
-            &["node".as_ref(), "--config".as_ref(), config.as_ref(), "--log-dir".as_ref(), logs.as_ref()],
+            &[verb.as_ref(), "--config".as_ref(), config.as_ref(), "--log-dir".as_ref(), logs.as_ref()],
         )
     }
 

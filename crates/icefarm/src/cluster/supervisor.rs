@@ -1,6 +1,7 @@
 //! The supervisor of `icefarm up`: starts the node processes, waits until they are ready, reports those that exit, and stops them.
 
 use super::files::ClusterFile;
+use super::local_gateways::LocalGateways;
 use super::processes::{ChildProcess, describe};
 use super::public_address::PublicAddress;
 use super::{bots, files, processes};
@@ -66,26 +67,44 @@ fn report_history_exit(process: &mut ChildProcess, data: &Path) -> bool {
     process.has_exited()
 }
 
-/// The node processes of a local cluster.
+/// What runs beside the nodes.
+pub struct Extras {
+    pub bots: usize,
+    pub history: bool,
+    /// The names of the gateways' folders.
+    pub gateways: Vec<String>,
+}
+
+/// The processes of a local cluster.
 pub struct Supervisor {
     data: PathBuf,
     nodes: Vec<ChildProcess>,
+    gateways: LocalGateways,
     history: Option<ChildProcess>,
     stop: StopSignals,
 }
 
 impl Supervisor {
-    pub async fn run(data: &Path, founded: &ClusterFile, extras: (usize, bool)) -> Result<(), Failure> {
-        let mut cluster =
-            Self { data: data.to_owned(), nodes: Vec::new(), history: None, stop: StopSignals::install()? };
+    pub async fn run(data: &Path, founded: &ClusterFile, extras: Extras) -> Result<(), Failure> {
+        let mut cluster = Self {
+            data: data.to_owned(),
+            nodes: Vec::new(),
+            gateways: LocalGateways::default(),
+            history: None,
+            stop: StopSignals::install()?,
+        };
         let result = cluster.serve(founded, extras).await;
         cluster.stop().await;
         result
     }
 
-    async fn serve(&mut self, founded: &ClusterFile, (bots, history): (usize, bool)) -> Result<(), Failure> {
+    async fn serve(
+        &mut self,
+        founded: &ClusterFile,
+        Extras { bots, history, gateways }: Extras,
+    ) -> Result<(), Failure> {
         for name in nodes_to_start(&self.data, founded)? {
-            let process = ChildProcess::start(&self.data.join(&name), &name)?;
+            let process = ChildProcess::start("node", &self.data.join(&name), &name)?;
             self.nodes.push(process);
         }
         let addresses = self.configs()?.iter().map(PublicAddress::of).collect::<Result<Vec<_>, _>>()?;
@@ -102,7 +121,11 @@ impl Supervisor {
         if history && !self.start_history(&profile).await? {
             return Ok(());
         }
-        stdout::text(&format!("{}\n\nready\n\n{}", self.table(founded)?, self.next_steps(&first)))?;
+        let gateways = tokio::select! {
+            rows = self.gateways.start(&self.data, &gateways, connect(&profile)) => rows?,
+            () = self.stop.recv() => return Ok(()),
+        };
+        stdout::text(&format!("{}{gateways}\n\nready\n\n{}", self.table(founded)?, self.next_steps(&first)))?;
         let bots = self.start_bots(bots, &profile).await?;
         let result = self.watch().await;
         if let Some(bots) = bots {
@@ -260,6 +283,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
                 return Err(Failure::machine("all nodes have ended, and none was started again")
                     .hint("the lines above say why; `icefarm up` continues with the same data"));
             }
+            self.gateways.report_exits(&self.data);
             if let Some(history) = &mut self.history {
                 report_history_exit(history, &self.data);
             }
@@ -279,6 +303,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
 
     /// Stops every node with SIGTERM, and after a time-out with SIGKILL.
     async fn stop(&mut self) {
+        self.nodes.extend(self.gateways.kill());
         self.nodes.extend(self.history.take());
         for node in &self.nodes {
             node.terminate();

@@ -1,8 +1,10 @@
 //! `icefarm up`: runs a whole cluster on this machine, with every node in a process of its own.
 
+use super::add_gateway::{self, AddGatewayArgs};
+use super::add_node::own_rows;
 use super::files::{ClusterFile, NodeAddress};
 use super::init::Plan;
-use super::supervisor::Supervisor;
+use super::supervisor::{Extras, Supervisor};
 use super::{files, init, ports, processes, wan};
 use crate::args::parse_listen;
 use crate::output::{Failure, stdout};
@@ -53,6 +55,9 @@ pub struct UpArgs {
     /// Let N players roam and farm, so that there is something to see
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = RangedU64ValueParser::<usize>::new().range(..=1_000_000))]
     pub bots: usize,
+    /// Also run N standalone gateways, on free ports; they take turns in the regions
+    #[arg(long, value_name = "N", default_value_t = 0, value_parser = RangedU64ValueParser::<usize>::new().range(..=1_000))]
+    pub gateways: usize,
     /// Also run the history service, for events, rankings and webhooks
     #[arg(long, overrides_with = "history")]
     pub history: bool,
@@ -98,9 +103,27 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     if let (Some(http), false) = (args.http, is_new) {
         files::set_http(&args.data, &ports::http_addrs(http, founded.nodes as usize)?)?;
     }
-    let result = runtime::block_on(Supervisor::run(&args.data, &founded, (args.bots, args.history)));
+    let extras = Extras { bots: args.bots, history: args.history, gateways: gateway_folders(args)? };
+    let result = runtime::block_on(Supervisor::run(&args.data, &founded, extras));
     drop(lock);
     result
+}
+
+/// The names of the first folders of gateways. Those that are missing are created, beside one node after the other.
+fn gateway_folders(args: &UpArgs) -> Result<Vec<String>, Failure> {
+    let mut names: Vec<String> =
+        files::gateway_dirs(&args.data)?.into_iter().map(|dir| dir.name).take(args.gateways).collect();
+    let nodes = own_rows(&args.data)?;
+    let Some(first) = nodes.values().next().filter(|_| names.len() < args.gateways) else { return Ok(names) };
+
+    // The nodes have not bound their ports yet.
+    let mut free = ports::http_addrs(first.http.with_port(0).listen(), args.gateways - names.len() + nodes.len())?;
+    free.retain(|addr| nodes.values().all(|node| node.http.port() != addr.port()));
+    for (node, addr) in nodes.values().cycle().take(args.gateways).skip(names.len()).zip(free) {
+        let (http, region) = (first.http.with_port(addr.port()), Some(node.region.clone()));
+        names.push(add_gateway::create(&AddGatewayArgs { dir: args.data.clone(), http, region })?);
+    }
+    Ok(names)
 }
 
 /// Locks the directory. The lock file holds this process's id.

@@ -104,7 +104,7 @@ impl Gate {
                 token.generation,
                 rules.standings.get(&player).copied().unwrap_or_default(),
             ),
-            Subject::Gateway(node) if rules.removed.contains(&node) => Err(TokenError::NodeRemoved(node)),
+            Subject::Gateway(Some(node)) if rules.removed.contains(&node) => Err(TokenError::NodeRemoved(node)),
             Subject::Gateway(_)
             | Subject::LocalOperator
             | Subject::Observer

@@ -34,9 +34,9 @@ pub enum Subject {
     Player(PlayerName),
     /// An observer of the cluster, who may look at everything but change nothing.
     Observer,
-    /// The gateway of a node: may send commands for any player, because it has checked that player's own token, and may
-    /// ask for reports.
-    Gateway(NodeId),
+    /// The gateway of a node, or a standalone one: may send commands for any player, because it has checked that player's own token, and
+    /// may ask for reports.
+    Gateway(Option<NodeId>),
     /// An archiver: an observer that may also copy logs and checkpoints, and have the nodes retain their logs.
     Archiver,
     /// A studio's server.
@@ -73,7 +73,7 @@ pub struct TokenDetails {
     pub birth: Option<Birth>,
     /// The player's [generation](primitives::Standing::generation).
     pub generation: u64,
-    /// The operator's name in the audit log.
+    /// The name of the operator or the standalone gateway in the audit log.
     pub holder: Option<String>,
 }
 

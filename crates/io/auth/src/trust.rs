@@ -99,7 +99,8 @@ impl Verified {
             }
             Subject::Service(service) => (Role::Service, service.name.clone()),
             Subject::Player(player) => (Role::Player, player.to_string()),
-            Subject::Gateway(node) => (Role::Gateway, node.to_string()),
+            Subject::Gateway(Some(node)) => (Role::Gateway, node.to_string()),
+            Subject::Gateway(None) => (Role::Gateway, self.holder.as_deref().unwrap_or_default().to_owned()),
         };
         Actor { role, name, token: self.id }
     }

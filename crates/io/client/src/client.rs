@@ -14,6 +14,7 @@ use crate::player::Player;
 use crate::profile::{NodeEntry, Profile};
 use crate::service::Service;
 use crate::subscriptions::{LandStream, Subscribers};
+use crate::trace::Wait;
 use client_proto::{ClientProto, Details, Success};
 use paxos::NodeId;
 use placement::ShardId;
@@ -397,5 +398,8 @@ impl Client {
 }
 
 async fn outcome(receiver: oneshot::Receiver<Outcome>) -> Outcome {
-    receiver.await.unwrap_or_else(|_| (Err(Error::Closed), Details::default()))
+    let wait = Wait::begin();
+    let mut outcome = receiver.await.unwrap_or_else(|_| (Err(Error::Closed), Details::default()));
+    wait.end(&mut outcome.1);
+    outcome
 }

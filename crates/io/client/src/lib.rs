@@ -26,6 +26,7 @@ mod service;
 mod session_check;
 mod status;
 mod subscriptions;
+mod trace;
 mod watch;
 
 pub use client::{CensusRead, Client, Consistency, EstateRead, FieldRead, Options, PlayerRead, ReadOptions, ViewRead};
@@ -33,7 +34,7 @@ pub use client_proto::{
     Applied, Given, Options as RequestOptions, PackedFields, Read, Reason, SlaCounts, SlaResult, Success,
 };
 #[doc(hidden)]
-pub use client_proto::{ChunkUpdate, Freshness, Notice, Now, TilesUpdate};
+pub use client_proto::{ChunkUpdate, Delay, Freshness, Notice, Now, TilesUpdate};
 #[doc(hidden)]
 pub use direct::Unanswered;
 pub use error::{ConnectError, Error, Tried, Unmet, WhyNot};
@@ -45,5 +46,7 @@ pub use service::{AccountInfo, AuditEntry, AuditQuery, Export, Keyed, Service};
 pub use status::{NodeState, NodeStatus, ShardStatus, Shards};
 #[doc(hidden)]
 pub use subscriptions::{LandStream, StreamClock};
+#[doc(hidden)]
+pub use trace::Trace;
 pub use transport::WanSite;
 pub use watch::{Event, Watch};

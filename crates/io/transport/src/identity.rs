@@ -111,6 +111,13 @@ impl ClusterCert {
         self
     }
 
+    /// Also trusts the authorities of the latest `rotation`.
+    #[must_use]
+    pub fn under(self, rotation: Option<&Rotation>) -> Self {
+        let Some(Rotation { new, old, .. }) = rotation else { return self };
+        old.iter().fold(self.with_hex(new), |authority, old| authority.with_hex(old))
+    }
+
     /// Only the first certificate.
     #[must_use]
     pub fn newest(mut self) -> Self {
@@ -246,9 +253,8 @@ impl NodeIdentity {
     /// This identity as it is used under the latest `rotation` of the authority.
     #[must_use]
     pub fn under(mut self, rotation: Option<&Rotation>) -> Self {
-        let Some(Rotation { new, old, .. }) = rotation else { return self };
-        self.authority = old.iter().fold(self.authority.with_hex(new), |authority, old| authority.with_hex(old));
-        if old.is_none() {
+        self.authority = self.authority.under(rotation);
+        if rotation.is_some_and(|rotation| rotation.old.is_none()) {
             self.chain.truncate(1);
         }
         self

@@ -79,6 +79,7 @@ fn main() {
     declarations.visit::<api_json::WhyAnswer>();
     declarations.visit::<api_json::Regions>();
     declarations.visit::<api_json::Vitals>();
+    declarations.visit::<api_json::Gateways>();
     declarations.visit::<api_json::Consistency>();
     declarations.visit::<api_json::ProgressAnswer>();
     println!(

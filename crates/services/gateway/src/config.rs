@@ -1,4 +1,4 @@
-//! The gateway's configuration, as its node passes it in.
+//! The gateway's configuration, as its process passes it in.
 
 use auth::secrets::PlayerKeys;
 use auth::{Gate, SignedToken};
@@ -16,9 +16,11 @@ use transport::{ClusterCert, WanSite};
 /// The settings that are fixed when the gateway starts.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// The node that the gateway belongs to.
-    pub node: NodeId,
-    /// The node's region.
+    /// The node that the gateway belongs to, unless it is standalone.
+    pub node: Option<NodeId>,
+    /// The name that clients see: the node's, or a random one.
+    pub name: String,
+    /// The gateway's region.
     pub region: String,
     /// All nodes of the cluster.
     pub nodes: Vec<NodeEntry>,
@@ -61,6 +63,10 @@ pub struct ReloadableSettings {
     pub trusted_proxies: Vec<IpNet>,
     /// Whether addresses, paths and processes are shown to operators alone.
     pub operators_only: bool,
+    /// Newcomers are turned away while tasks wait this long for a thread; `None` admits all.
+    pub overload_lag: Option<Duration>,
+    /// A request that takes this long is logged; `None` logs none.
+    pub slow_request: Option<Duration>,
     /// How players enter.
     pub accounts: AccountSettings,
 }

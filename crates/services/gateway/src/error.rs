@@ -29,8 +29,7 @@ pub enum StartError {
 }
 
 /// Each way to start a node has its own option for the address.
-const CHOOSE_ANOTHER: &str =
-    "choose another HTTP address (`icefarm node --listen-http`, `icefarm up --http`, or http_admin in live.toml)";
+const CHOOSE_ANOTHER: &str = "choose another HTTP address (`icefarm node --listen-http`, `icefarm gateway --http`, `icefarm up --http`, or http_admin in live.toml)";
 
 /// Why a port could not be bound. Each message says what to do.
 #[derive(Debug, thiserror::Error)]

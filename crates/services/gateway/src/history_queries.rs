@@ -1,6 +1,5 @@
 //! Queries of the history service, as HTTP and the WebSocket share them.
 
-use crate::access::tokens::now;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::shutdown_signalled;
 use crate::state::AppState;
@@ -13,7 +12,7 @@ const DEFAULT_EVENTS: u32 = 100;
 
 /// The history as `audience` may read it.
 pub fn history(app: &AppState, audience: Audience, sync: bool) -> Result<History, Problem> {
-    let history = app.fan_out_client(None)?.history().on_behalf_of(audience, app.node.parse().ok());
+    let history = app.fan_out_client(None)?.history().on_behalf_of(audience, app.node);
     Ok(if sync { history.synced() } else { history })
 }
 
@@ -39,7 +38,7 @@ pub async fn page(
         () = shutdown_signalled(&mut stopping) => return Err(Problem::stopping()),
     };
     // The token may have been revoked during a long poll.
-    token.map(|token| app.auth.gate.check(token, now())).transpose()?;
+    token.map(|token| app.auth.recheck(token)).transpose()?;
     Ok(api_json::EventsAnswer::new(&page, &app.client()?.rules()))
 }
 

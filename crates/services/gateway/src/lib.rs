@@ -1,8 +1,8 @@
-//! A node's front end for players and scripts: the HTTP API, the WebSocket and the web pages.
+//! The front end for players and scripts: the HTTP API, the WebSocket and the web pages.
 //!
-//! The gateway is an ordinary client of the cluster, and does not know which node leads which shard. From its own node it gets only
-//! readiness ([`Readiness`]), metrics ([`MetricsSource`]) and the changes that local replicas apply ([`Tap`]). It runs on its own threads,
-//! so viewers do not slow down consensus.
+//! The gateway is an ordinary client of the cluster, and does not know which node leads which shard. It runs inside a node or alone. From
+//! the driver of either process it gets only readiness ([`Readiness`]), metrics ([`MetricsSource`]) and what decides on tokens ([`Tap`]).
+//! It has its own threads, so viewers do not slow down consensus.
 //!
 //! | path | answer |
 //! |---|---|
@@ -23,10 +23,11 @@
 //! | module | contents |
 //! |---|---|
 //! | `config`, `error`, `meters` | settings, start-up errors, metric handles |
+//! | `handover` | the schedule for closing WebSockets before a shutdown |
 //! | [`outbound`] | the HTTP client for other people's servers |
 //! | `protocol` | WebSocket messages and problem details |
-//! | `server` | the HTTP server: listener, connection limits, TLS |
-//! | `access` | tokens, login providers, rate limits |
+//! | `server` | the HTTP server: listener, connection limits, TLS, request ids and timing |
+//! | `access` | tokens, login providers, rate limits, load shedding |
 //! | `cluster` | the SDK client, reads, idempotency, peer gateways, the consistency audit |
 //! | `live` | streams land, cheers and news to viewers |
 //! | `state` | the state that all requests share |
@@ -40,6 +41,7 @@ mod accounts;
 mod cluster;
 mod config;
 mod error;
+mod handover;
 mod history_queries;
 mod live;
 mod meters;
@@ -50,6 +52,7 @@ pub mod server;
 mod startup;
 mod state;
 
+pub use cluster::link::{Link, LinkConfig};
 pub use cluster::tap::{NodeTap, OperatorNote, Tap, Unconfirmed, tap};
 pub use config::{
     AccountSettings, CertificateFiles, ClientSecret, Provider, ReloadableSettings, Secrets, Settings, Timeouts,

@@ -27,6 +27,10 @@ pub struct Meters {
     pub limited: Counter,
     /// HTTP connections refused because there were too many.
     pub refused: Counter,
+    /// Newcomers and requests turned away in an overload.
+    pub shed: Counter,
+    /// How long tasks wait until they run, in seconds.
+    pub lag: Gauge,
     /// How long the certificate for the public address is still valid, in seconds.
     pub certificate: Gauge,
     /// Reads under an SLA.
@@ -48,6 +52,8 @@ impl Meters {
             requests: Counter::noop(),
             limited: Counter::noop(),
             refused: Counter::noop(),
+            shed: Counter::noop(),
+            lag: Gauge::noop(),
             certificate: Gauge::noop(),
             slas: SlaMeters::new(|_| Counter::noop()),
             audit: AuditMeters::new(|_, _| Counter::noop(), (Histogram::noop(), Counter::noop()), Counter::noop()),

@@ -1,5 +1,6 @@
 //! Starts the gateway on its own threads, wires its parts together, and shuts it down.
 
+use crate::access::admission::Admission;
 use crate::access::oidc::RelyingParty;
 use crate::access::rate_limits::RateLimits;
 use crate::access::tokens::Authenticator;
@@ -12,6 +13,7 @@ use crate::cluster::scans::ScanQueue;
 use crate::cluster::tap::Tap;
 use crate::config::{ReloadableSettings, Settings};
 use crate::error::StartError;
+use crate::handover::Handover;
 use crate::live::{Hub, Inboxes};
 use crate::meters::Meters;
 use crate::routes::operator_auth::AdminListener;
@@ -21,6 +23,7 @@ use crate::server::http::{serve, shutdown_signalled};
 use crate::server::tls::{Certificate, CertificateWatcher, acceptor};
 use crate::state::AppState;
 use axum::Extension;
+use std::convert::Infallible;
 use std::net::TcpListener;
 use std::num::NonZeroUsize;
 use std::pin::{Pin, pin};
@@ -29,8 +32,8 @@ use std::sync::atomic::AtomicU64;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
-use tokio::sync::{Mutex, Semaphore, watch};
-use tokio::time::timeout;
+use tokio::sync::{Mutex, watch};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 use tower_http::cors::CorsLayer;
 use wire::history::Audience;
@@ -39,11 +42,14 @@ use wire::history::Audience;
 const SOCKET_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often the certificate's files are read without a reload signal.
 const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_mins(1);
+/// How often the lag is sampled with many clients, and with few.
+const LAG_INTERVAL: Duration = Duration::from_millis(20);
+const IDLE_LAG_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The connection limits of the admin listener.
 const ADMIN_LIMITS: ConnectionLimits = ConnectionLimits { served: 56, refused: 8, files: 64 };
 
-/// What a gateway gets from its node.
+/// What a gateway gets from its node, or from a standalone gateway's driver.
 pub struct LocalNode {
     /// The node's readiness.
     pub readiness: Arc<dyn Readiness>,
@@ -58,23 +64,65 @@ pub struct LocalNode {
 /// A running gateway.
 #[derive(Debug)]
 pub struct Running {
+    controls: Controls,
+    /// `None` once it is being joined.
+    thread: Option<JoinHandle<()>>,
+}
+
+/// What a gateway shares with its driver.
+#[derive(Clone, Debug)]
+struct Controls {
     stop: watch::Sender<bool>,
-    thread: JoinHandle<()>,
+    handover: watch::Sender<Option<Handover>>,
+    admission: Arc<Admission>,
 }
 
 impl Running {
+    /// The number of open WebSockets.
+    pub fn sockets(&self) -> usize {
+        self.controls.admission.sockets()
+    }
+
+    /// Whether newcomers are turned away.
+    pub fn is_overloaded(&self) -> bool {
+        self.controls.admission.is_overloaded()
+    }
+
+    /// Whether the gateway's thread has ended.
+    pub fn has_ended(&self) -> bool {
+        self.thread.as_ref().is_none_or(JoinHandle::is_finished)
+    }
+
+    /// Refuses new WebSockets, and closes the open ones at an even rate, within `limit`. HTTP requests are still served.
+    pub fn hand_over(&self, limit: Duration) -> impl Future<Output = ()> + use<> {
+        let controls = self.controls.clone();
+        async move {
+            let handover = Handover::begin(controls.admission.sockets(), limit);
+            controls.handover.send_replace(Some(handover));
+            sleep(handover.duration).await;
+        }
+    }
+
     /// Begins the shutdown: WebSockets close at once, and requests in flight may finish.
     pub fn stop(&self) {
-        self.stop.send_replace(true);
+        self.controls.handover.send_replace(Some(Handover::begin(0, Duration::ZERO)));
+        self.controls.stop.send_replace(true);
     }
 
     /// Stops the gateway, and waits at most `within` for its thread.
-    pub async fn ended(self, within: Duration) {
+    pub async fn ended(mut self, within: Duration) {
         self.stop();
-        let ended = tokio::task::spawn_blocking(move || self.thread.join());
+        let Some(thread) = self.thread.take() else { return };
+        let ended = tokio::task::spawn_blocking(move || thread.join());
         if timeout(within, ended).await.is_err() {
             tracing::warn!("the gateway did not stop in time");
         }
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.stop();
     }
 }
 
@@ -97,9 +145,14 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
         .transpose()?;
     let cors = cors(&settings.allow_origins)?;
     let runtime = runtime(settings.threads).map_err(system("start the gateway's runtime"))?;
-    let (stop, stopping) = watch::channel(false);
+
+    let (limits, sockets) = ConnectionLimits::divide(settings.files, settings.connections, settings.sockets);
+    let admission = Arc::new(Admission::new(sockets, node.meters.shed.clone(), node.meters.lag.clone()));
+    let controls = Controls { stop: watch::Sender::default(), handover: watch::Sender::default(), admission };
+    let serve = run(listeners, settings, node, tls, cors, limits, controls.clone());
+
     let work = async move {
-        if let Err(error) = run(listeners, settings, node, tls, cors, stopping).await {
+        if let Err(error) = serve.await {
             tracing::error!(%error, "the gateway has failed");
         }
     };
@@ -110,7 +163,7 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
         // A hanging DNS lookup must not block the shutdown.
         runtime.shutdown_background();
     });
-    Ok(Running { stop, thread: thread.map_err(system("start the gateway's thread"))? })
+    Ok(Running { controls, thread: Some(thread.map_err(system("start the gateway's thread"))?) })
 }
 
 /// With several threads, the one that calls `block_on` only accepts connections.
@@ -125,7 +178,8 @@ async fn run(
     node: LocalNode,
     tls: Option<(TlsAcceptor, Arc<Certificate>)>,
     cors: CorsLayer,
-    stopping: watch::Receiver<bool>,
+    limits: ConnectionLimits,
+    controls: Controls,
 ) -> Result<(), StartError> {
     let system = |doing| move |source| StartError::System { doing, source };
     let listener = tokio::net::TcpListener::from_std(listeners.public).map_err(system("listen"))?;
@@ -141,24 +195,23 @@ async fn run(
     });
     // Neither commands nor views may queue behind queries to thousands of shards, nor behind each other.
     let (slow_link, watch_link) = (link.with_own_client(), link.with_own_client());
-    let Tap { level, recoveries, calls, notes, gate_version, leads_directory, samples, auditor } = tap;
+    let Tap { level, recoveries, calls, notes, gate_version, gate_expiry, leads_directory, samples, auditor } = tap;
     tokio::spawn(auditor.run(samples, slow_link.clone(), meters.audit.clone()));
-    let hub = Hub::spawn(settings.node, watch_link.clone(), slow_link.clone(), recoveries.clone(), meters.clone());
+    let hub =
+        Hub::spawn(settings.name.clone(), watch_link.clone(), slow_link.clone(), recoveries.clone(), meters.clone());
     let scheme = if tls.is_some() || settings.behind_https { "https" } else { "http" };
-    let peers = if settings.tell_nodes {
-        PeerGateways::spawn(scheme, settings.node, &settings.nodes, link.clone())
-    } else {
-        PeerGateways::none()
-    };
-    let (limits, sockets) = ConnectionLimits::divide(settings.files, settings.connections, settings.sockets);
+    let peers =
+        if settings.tell_nodes { PeerGateways::spawn(scheme, &settings, link.clone()) } else { PeerGateways::none() };
+
     let any = settings.allow_origins.iter().any(|origin| origin == "*");
     let app = Arc::new(AppState {
         cluster: cluster.to_string(),
-        node: settings.node.to_string(),
+        name: settings.name.clone(),
+        node: settings.node,
         region: settings.region.clone(),
         peers,
         origins: (!any).then(|| settings.allow_origins.clone()),
-        auth: Authenticator::new(settings.gate.clone(), settings.secrets.clone()),
+        auth: Authenticator::new(settings.gate.clone(), gate_expiry, settings.secrets.clone()),
         births: BirthChecks::new(link.clone(), recoveries),
         oidc: RelyingParty::default(),
         settings: settings.live.clone(),
@@ -176,8 +229,10 @@ async fn run(
         inboxes: Inboxes::default(),
         level,
         meters,
-        sockets: Arc::new(Semaphore::new(sockets)),
-        stopping: stopping.clone(),
+        admission: controls.admission.clone(),
+        slow_log: Arc::default(),
+        handover: controls.handover.subscribe(),
+        stopping: controls.stop.subscribe(),
         next_viewer_id: AtomicU64::new(0),
         status_cache: Mutex::new(None),
     });
@@ -190,7 +245,7 @@ async fn run(
     let service = routes::service(&app, readiness.clone(), metrics.clone(), Some(cors), settings.tell_nodes);
     let limiter = |limits| ConnectionLimiter::new(limits, app.meters.refused.clone());
     let shutdown = || {
-        let mut stopping = stopping.clone();
+        let mut stopping = controls.stop.subscribe();
         async move { shutdown_signalled(&mut stopping).await }
     };
     let operators = async {
@@ -201,15 +256,33 @@ async fn run(
         serve(admin, service, None, settings.timeouts, limiter(ADMIN_LIMITS), shutdown()).await
     };
     let public = serve(listener, service, tls, settings.timeouts, limiter(limits), shutdown());
-    tokio::try_join!(public, operators).map_err(system("accept connections"))?;
-    let all = u32::try_from(sockets).unwrap_or(u32::MAX);
-    let _ = timeout(SOCKET_CLOSE_TIMEOUT, app.sockets.acquire_many(all)).await;
+    tokio::select! {
+        served = async { tokio::try_join!(public, operators) } => served.map_err(system("accept connections"))?,
+        never = sample_lag(&app) => match never {},
+    };
+
+    let _ = timeout(SOCKET_CLOSE_TIMEOUT, app.admission.all_sockets_closed()).await;
     Ok(())
+}
+
+/// Measures how late a timer and a round trip through the hub are. That covers the runtime's queues and the hub's.
+async fn sample_lag(app: &AppState) -> Infallible {
+    // The hub starts when it has a client.
+    app.hub.ping().await;
+    loop {
+        let (began, pause) =
+            (Instant::now(), if app.admission.is_crowded() { LAG_INTERVAL } else { IDLE_LAG_INTERVAL });
+        sleep(pause).await;
+        app.hub.ping().await;
+
+        let (interval, limit) = (began.elapsed(), app.settings.borrow().overload_lag);
+        app.admission.observe(interval.saturating_sub(pause), interval, limit);
+    }
 }
 
 async fn follow_news(app: Arc<AppState>) {
     let Some(client) = app.watch_link.client().await else { return };
-    app.inboxes.clone().follow(client.history().on_behalf_of(Audience::Trusted, app.node.parse().ok())).await;
+    app.inboxes.clone().follow(client.history().on_behalf_of(Audience::Trusted, app.node)).await;
 }
 
 /// Applies changed settings, and reloads the certificate when its files change.
@@ -224,6 +297,7 @@ async fn apply_reloads(
         if let (Some(watcher), Some(files)) = (&mut watcher, &settings.certificate) {
             app.meters.certificate.set(watcher.reload(files).as_secs_f64());
         }
+        app.slow_log.set_threshold(settings.slow_request);
         app.limits.set(settings);
         // An error means that there will be no more changes.
         if let Ok(Err(_)) = timeout(CERTIFICATE_POLL_INTERVAL, live.changed()).await {

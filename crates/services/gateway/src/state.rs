@@ -1,5 +1,6 @@
 //! The state that all requests share.
 
+use crate::access::admission::Admission;
 use crate::access::oidc::RelyingParty;
 use crate::access::rate_limits::RateLimits;
 use crate::access::tokens::{Authenticator, bearer};
@@ -9,17 +10,20 @@ use crate::cluster::link::Link;
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::scans::ScanQueue;
 use crate::config::ReloadableSettings;
+use crate::handover::Handover;
 use crate::live::{Hub, Inboxes};
 use crate::meters::Meters;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
+use crate::server::timing::SlowLog;
 use auth::{Subject, Verified};
 use axum::http::HeaderMap;
 use client::Client;
+use paxos::NodeId;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
-use tokio::sync::{Mutex, Semaphore, watch};
+use tokio::sync::{Mutex, watch};
 use wire::Level;
 use world::{FeatureLevel, PlayerName, Rect};
 
@@ -30,7 +34,9 @@ const STATUS_CACHE_TTL: Duration = Duration::from_millis(500);
 #[derive(Debug)]
 pub struct AppState {
     pub cluster: String,
-    pub node: String,
+    pub name: String,
+    /// `None` in a standalone gateway.
+    pub node: Option<NodeId>,
     pub region: String,
     pub peers: PeerGateways,
     /// Origins whose pages may open WebSockets; `None` allows all.
@@ -59,9 +65,11 @@ pub struct AppState {
     /// The cluster's feature level.
     pub level: watch::Receiver<FeatureLevel>,
     pub meters: Meters,
-    /// One permit for each WebSocket that may be open.
-    pub sockets: Arc<Semaphore>,
-    /// Whether the node is shutting down.
+    pub admission: Arc<Admission>,
+    pub slow_log: Arc<SlowLog>,
+    /// Set once the gateway is about to stop.
+    pub handover: watch::Receiver<Option<Handover>>,
+    /// Whether the handover has ended, and the server is shutting down.
     pub stopping: watch::Receiver<bool>,
     pub next_viewer_id: AtomicU64,
     pub status_cache: Mutex<Option<(Instant, Arc<api_json::Cluster>)>>,

@@ -1,11 +1,12 @@
 //! Tests the HTTP server with raw requests over loopback: limits, time-outs, monitoring routes and shutdown.
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
-use axum::extract::ws::WebSocketUpgrade;
 use axum::routing::any;
+use axum::{body::Body, extract::Request};
 use gateway::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
 use gateway::server::http::{Service, at_capacity_routes, serve, timed_out_routes, with_fallbacks};
 use gateway::{BindError, MetricsSource, Missing, Readiness, Rendering, Timeouts, bind, monitoring_routes};
+use hyper_util::rt::TokioIo;
 use metrics::Counter;
 use serde_json::{Value, json};
 use std::{
@@ -24,6 +25,7 @@ use tokio::{
     task::{JoinHandle, JoinSet},
     time::timeout,
 };
+use tungstenite::handshake::server::create_response_with_body;
 
 const ANY_PORT: &str = "127.0.0.1:0";
 
@@ -68,13 +70,23 @@ impl Server {
         let node = Arc::new(Node::default());
         let (stop, stopped) = oneshot::channel::<()>();
         let state: Arc<dyn Readiness> = node.clone();
-        let open = |upgrade: WebSocketUpgrade| async move {
-            upgrade.on_upgrade(|mut socket| async move { while socket.recv().await.is_some() {} })
+        let open = |request: Request| async move {
+            let response = create_response_with_body(&request, Body::empty).expect("a handshake");
+            tokio::spawn(async move {
+                let mut socket = TokioIo::new(hyper::upgrade::on(request).await.expect("an upgrade"));
+                tokio::io::copy(&mut socket, &mut tokio::io::sink()).await
+            });
+            response
         };
         let routes = with_fallbacks(monitoring_routes(state, node.clone()).route("/socket", any(open)));
         let refused = Arc::new(AtomicU64::new(0));
         let limiter = ConnectionLimiter::new(limits, Counter::from_arc(refused.clone()));
-        let service = Service { routes, at_capacity: at_capacity_routes(), timed_out: timed_out_routes() };
+        let service = Service {
+            routes,
+            at_capacity: at_capacity_routes(),
+            timed_out: timed_out_routes(),
+            slow_log: Arc::default(),
+        };
         let task = tokio::spawn(serve(listener, service, None, timeouts, limiter, async {
             let _ = stopped.await;
         }));

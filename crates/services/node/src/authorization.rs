@@ -3,6 +3,7 @@
 use auth::{Gate, Permission, Subject, Verified};
 use wire::accounts::{ActionCall, RecordQuery};
 use wire::client::FIRST_INTERNAL_ID;
+use wire::gateways::GatewaysAsk;
 use wire::history::{Audience, HistoryAsk, HistoryCall, HistoryQuery};
 use wire::stream::{StreamAsk, Topic};
 use wire::vitals::VitalsAsk;
@@ -43,11 +44,17 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
         RequestBody::Vitals(ask) if matches!(**ask, VitalsAsk::Heartbeat(..)) && *subject != Subject::Archiver => {
             operator_only(subject, "report as a service")
         }
+        RequestBody::Gateways(ask)
+            if matches!(**ask, GatewaysAsk::Heartbeat(_)) && *subject != Subject::Gateway(None) =>
+        {
+            Err("only a standalone gateway may report as one".to_owned())
+        }
         RequestBody::Node
         | RequestBody::Shards
         | RequestBody::Checksums
         | RequestBody::Audit
         | RequestBody::Vitals(_)
+        | RequestBody::Gateways(_)
         | RequestBody::Keys
         | RequestBody::Upgrade(UpgradeOrder::Status)
         | RequestBody::Directory(
@@ -87,7 +94,10 @@ fn operator_only(subject: &Subject, what: &str) -> Result<(), String> {
         Subject::Observer | Subject::Archiver => {
             "this token can read everything and change nothing: ask the cluster's operator for another".to_owned()
         }
-        Subject::Gateway(node) => format!("this token belongs to the gateway of {node}: only an operator may {what}"),
+        Subject::Gateway(None) => format!("this token belongs to a gateway: only an operator may {what}"),
+        Subject::Gateway(Some(node)) => {
+            format!("this token belongs to the gateway of {node}: only an operator may {what}")
+        }
         Subject::Player(name) => format!("this token is {name}'s: only an operator may {what}"),
         Subject::Service(service) => {
             format!("this token belongs to the service {}: only an operator may {what}", service.name)

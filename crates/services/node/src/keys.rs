@@ -1,4 +1,4 @@
-//! The keys that the node uses and trusts: its files, combined with the keyring in the roster.
+//! The keys that a node or a standalone gateway uses and trusts: its files, combined with the keyring in the roster.
 //!
 //! During a rotation a task watches the key directory. Once the operator has installed the new secrets there, it passes them to the
 //! transport and the gateway.
@@ -15,8 +15,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::timeout;
-use transport::{NodeIdentity, Transport};
+use transport::{ClusterCert, NodeIdentity, Transport};
 use wire::accounts::KeyReport;
+use wire::gateways::{KeyProgress, KeyStep};
 
 /// How often the key directory is read while a rotation waits for this node.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -24,7 +25,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Where a node's keys come from.
 #[derive(Clone, Debug)]
 pub struct KeySource {
-    pub node: NodeId,
+    /// `None` for a standalone gateway, which has no identity.
+    pub node: Option<NodeId>,
     pub directory: PathBuf,
     /// The token keys according to `node.toml`.
     pub configured: TokenKeys,
@@ -33,7 +35,8 @@ pub struct KeySource {
 /// The latest secrets in the key directory.
 #[derive(Clone, Debug)]
 pub struct KeyFiles {
-    identity: NodeIdentity,
+    identity: Option<NodeIdentity>,
+    authority: ClusterCert,
     authority_file: PathBuf,
     players: PlayerKeys,
     token: SignedToken,
@@ -46,7 +49,10 @@ pub struct KeyFiles {
 impl KeySource {
     pub fn load(&self) -> Result<KeyFiles, NodeError> {
         let folder = latest_folder(&self.directory, KeyKind::Authority);
-        let identity = NodeIdentity::load(&folder, self.configured.cluster, self.node)?;
+        let (cluster, authority_file) = (self.configured.cluster, folder.join("ca.crt"));
+        let identity = self.node.map(|node| NodeIdentity::load(&folder, cluster, node)).transpose()?;
+        let authority = ClusterCert::load(&authority_file, cluster)?;
+
         let (players, tokens) = PlayerKeys::load_latest(&self.directory)?;
         let own = match players.operator {
             Some(operator) => TokenKeys {
@@ -57,7 +63,8 @@ impl KeySource {
         };
         Ok(KeyFiles {
             identity,
-            authority_file: folder.join("ca.crt"),
+            authority,
+            authority_file,
             token: SignedToken::load(&tokens.join(GATEWAY_TOKEN))?,
             players,
             own,
@@ -67,8 +74,8 @@ impl KeySource {
 }
 
 impl KeyFiles {
-    pub fn identity(&self, keyring: &Keyring) -> NodeIdentity {
-        self.identity.clone().under(keyring.get(KeyKind::Authority))
+    pub fn identity(&self, keyring: &Keyring) -> Option<NodeIdentity> {
+        Some(self.identity.clone()?.under(keyring.get(KeyKind::Authority)))
     }
 
     /// The keys whose tokens are accepted.
@@ -86,7 +93,7 @@ impl KeyFiles {
     }
 
     pub fn secrets(&self, keyring: &Keyring) -> Secrets {
-        let authority = self.identity(keyring).authority().clone();
+        let authority = self.authority.clone().under(keyring.get(KeyKind::Authority));
         Secrets {
             players: self.players.clone(),
             token: self.token.clone(),
@@ -110,11 +117,8 @@ impl KeyFiles {
         Applied { report: KeyReport { keyring: keyring.clone(), in_use, trouble }, stale }
     }
 
-    fn in_use(&self) -> BTreeMap<KeyKind, String> {
-        BTreeMap::from([
-            (KeyKind::Authority, self.identity.authority().to_hex()),
-            (KeyKind::Tokens, self.own.current.to_string()),
-        ])
+    pub fn in_use(&self) -> BTreeMap<KeyKind, String> {
+        BTreeMap::from([(KeyKind::Authority, self.authority.to_hex()), (KeyKind::Tokens, self.own.current.to_string())])
     }
 }
 
@@ -126,10 +130,23 @@ struct Applied {
 }
 
 /// The parts of the node that use keys.
+#[derive(Clone)]
 pub struct KeyUsers {
-    pub transport: Transport,
+    pub transport: Option<Transport>,
     pub gate: Arc<Gate>,
     pub gateway: watch::Sender<Secrets>,
+}
+
+impl KeyUsers {
+    pub fn apply(&self, files: &KeyFiles, keyring: &Keyring) {
+        self.gate.set_keys(files.token_keys(keyring));
+        self.gateway.send_replace(files.secrets(keyring));
+        if let Some((transport, identity)) = self.transport.as_ref().zip(files.identity(keyring))
+            && let Err(error) = transport.set_identity(&identity)
+        {
+            tracing::error!(%error, "cannot use the new identity");
+        }
+    }
 }
 
 /// The driver's handle to the task that follows the keyring. Dropping it ends the task.
@@ -153,6 +170,27 @@ impl KeyKeeper {
     /// The roster has this keyring.
     pub fn set_keyring(&self, keyring: &Keyring) {
         self.keyring.send_if_modified(|known| std::mem::replace(known, keyring.clone()) != *keyring);
+    }
+
+    /// Like [`KeyKeeper::set_keyring`], and waits until the users have the keys.
+    pub async fn apply_keyring(&mut self, keyring: &Keyring) {
+        self.set_keyring(keyring);
+        // The task ends only at shutdown.
+        let _ = self.applied.wait_for(|applied| applied.report.keyring == *keyring).await;
+    }
+
+    /// How far the latest rotations were followed.
+    pub fn progress(&self) -> BTreeMap<KeyKind, KeyProgress> {
+        let KeyReport { keyring, in_use, .. } = &self.applied.borrow().report;
+        let progress = |(kind, rotation): (&KeyKind, &Rotation)| {
+            let step = match (in_use.get(kind) == Some(&rotation.new), &rotation.old) {
+                (false, _) => KeyStep::Trusted,
+                (true, Some(_)) => KeyStep::InUse,
+                (true, None) => KeyStep::Dropped,
+            };
+            (*kind, KeyProgress { rotation: rotation.number, step })
+        };
+        keyring.0.iter().map(progress).collect()
     }
 
     /// A roster with this keyring is durable.
@@ -211,11 +249,7 @@ async fn follow(
         let before = report.borrow().report.clone();
         if (&before.keyring, &before.in_use) != (&next.report.keyring, &next.report.in_use) {
             tracing::info!(is_current = is_current(&files), "a key rotation has taken a step");
-            users.gate.set_keys(files.token_keys(&keyring));
-            users.gateway.send_replace(files.secrets(&keyring));
-            if let Err(error) = users.transport.set_identity(&files.identity(&keyring)) {
-                tracing::error!(%error, "cannot use the new identity");
-            }
+            users.apply(&files, &keyring);
         }
         report.send_replace(next);
         let wait = if is_current(&files) { Duration::MAX } else { POLL_INTERVAL };

@@ -15,7 +15,8 @@
 //! | `legacy_clients` | a compatibility layer for clients that predate splits and merges |
 //! | `founding` | the cluster's initial parameters, checked against `node.toml` |
 //! | `founding_marker` | the file that keeps a wiped node from founding a second world |
-//! | `embedded_gateway` | the HTTP gateway that runs inside the node |
+//! | `gateway_setup` | starts a gateway from its configuration |
+//! | `standalone`, `gateway_registry` | the driver of a gateway without a node; the list of such gateways |
 //! | `readiness` | the diagnosis behind `/readyz` |
 //! | `telemetry` | Prometheus metrics |
 //! | `inspection` | offline verification of a data directory |
@@ -27,10 +28,11 @@ mod client_sessions;
 mod clock;
 pub mod config;
 mod driver;
-mod embedded_gateway;
 mod error;
 mod founding;
 mod founding_marker;
+mod gateway_registry;
+mod gateway_setup;
 mod history_relay;
 mod inspection;
 mod keys;
@@ -41,6 +43,7 @@ mod open_file_limit;
 mod page_thread;
 mod readiness;
 mod services;
+mod standalone;
 mod telemetry;
 
 pub use config::{ConfigError, NodeConfig, NodeFile};
@@ -48,3 +51,4 @@ pub use driver::{LOCK_TIMEOUT, Node};
 pub use error::NodeError;
 pub use gateway::ReloadableSettings;
 pub use inspection::inspect;
+pub use standalone::StandaloneGateway;

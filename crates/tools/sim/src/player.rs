@@ -264,6 +264,7 @@ impl Player {
                 | RequestBody::Token(_)
                 | RequestBody::History(_)
                 | RequestBody::Vitals(_)
+                | RequestBody::Gateways(_)
                 | RequestBody::Keys
                 | RequestBody::Stream(_)
                 | RequestBody::Locate(_) => {}

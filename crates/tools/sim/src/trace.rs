@@ -163,6 +163,7 @@ pub fn request(request: &Request) -> String {
         }
         RequestBody::Token(_) => "token?".to_owned(),
         RequestBody::History(ask) => format!("history: {ask:?}"),
+        RequestBody::Gateways(_) => "gateways?".to_owned(),
         RequestBody::Vitals(_) => "vitals?".to_owned(),
         RequestBody::Stream(ask) => format!("{ask:?}"),
         RequestBody::Keys => "keys?".to_owned(),
@@ -190,6 +191,7 @@ pub fn answer(answer: &Answer) -> String {
         AnswerBody::Acted(acted, receipt) => format!("slot {}: {acted:?}", receipt.slot),
         AnswerBody::Token(_) => "token".to_owned(),
         AnswerBody::History(_) => "history".to_owned(),
+        AnswerBody::Gateways(_) => "gateways".to_owned(),
         AnswerBody::Vitals(_) => "vitals".to_owned(),
         AnswerBody::Time(time) => format!("{time:?}"),
         AnswerBody::Push(push) => format!("{push:?}"),

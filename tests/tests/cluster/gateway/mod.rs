@@ -10,17 +10,23 @@
 //! | `slow_viewers` | viewers that read nothing, or send too much |
 //! | `proxy` | nodes behind nginx, while one is restarted |
 //! | `socket_commands` | commands over a WebSocket |
+//! | `idempotency_keys` | keys through a split, a merge and restarts |
+//! | `standalone` | gateways without a node: heartbeats, bans, rotations, overload and the handover |
+//! | `slow_requests` | request ids, `Server-Timing` and the log of slow requests |
 //! | `invalid_messages` | invalid messages |
 //! | `operations` | what operators and their load balancers see |
 
 mod accounts;
 mod api;
 mod follows;
+mod idempotency_keys;
 mod invalid_messages;
 mod operations;
 mod proxy;
+mod slow_requests;
 mod slow_viewers;
 mod socket_commands;
+mod standalone;
 mod trades;
 mod views;
 

@@ -139,6 +139,7 @@ impl ClientProto {
             | AnswerBody::History(_)
             | AnswerBody::Keys(_)
             | AnswerBody::Vitals(_)
+            | AnswerBody::Gateways(_)
             | AnswerBody::Push(_)
             | AnswerBody::Time(_)
             | AnswerBody::ReadLevels(..) => self.mismatched_answer(key, node, is_current),
@@ -174,6 +175,8 @@ impl ClientProto {
 
     fn gather(&mut self, key: Key, unpacked: ShardReply, receipt: Receipt) {
         let op = self.parts.get(key).expect("the caller has seen it").op;
+        self.note_delay(op, Some(key));
+
         let success = if let Some(gathering) = self.operations.gathering(op) {
             self.parts.remove(key);
             let success = gathering.add(unpacked, receipt);

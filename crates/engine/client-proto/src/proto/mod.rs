@@ -8,6 +8,7 @@
 //! | `attempt` | how a part is sent: to which node, when it is sent again, and when it is given up |
 //! | `answer` | what a node's answer means |
 //! | `batching` | batched single-field reads |
+//! | `delays` | where a slow operation spent its time |
 //! | `sla` | reads under an SLA |
 //! | `subscribing` | subscriptions |
 //! | `shard_lookup` | lookups of shards that have moved |
@@ -16,6 +17,7 @@
 mod answer;
 mod attempt;
 mod batching;
+mod delays;
 mod probing;
 mod shard_lookup;
 mod sla;
@@ -365,7 +367,7 @@ impl ClientProto {
     }
 
     fn begin(&mut self, number: Option<RequestNo>, asked: OpParts) -> OpId {
-        self.operations.begin(number, asked, self.now.plus(self.options.request_timeout))
+        self.operations.begin(number, asked, self.now, self.options.request_timeout)
     }
 
     /// Restarts scatter-gather reads after the map has changed, because the old parts no longer cover the read.
@@ -409,6 +411,7 @@ impl ClientProto {
 
     /// Ends an operation, and forgets what is left of its parts.
     fn finish(&mut self, key: Key, result: Result<Success, Failure>) {
+        self.note_delay(key, None);
         self.drop_parts(key);
         if let Some(result) = self.end_leg(key, result) {
             self.operations.finish(key, result);

@@ -53,6 +53,7 @@ impl Limit {
             | RequestBody::Audit
             | RequestBody::History(_)
             | RequestBody::Vitals(_)
+            | RequestBody::Gateways(_)
             | RequestBody::Keys
             | RequestBody::Backup(_)
             | RequestBody::Recovery(_)

@@ -48,6 +48,7 @@ impl Demand {
                 | RequestBody::Token(_)
                 | RequestBody::History(_)
                 | RequestBody::Vitals(_)
+                | RequestBody::Gateways(_)
                 | RequestBody::Stream(_)
                 | RequestBody::Keys
                 | RequestBody::Locate(_) => continue,

@@ -34,6 +34,7 @@ impl Router<'_> {
             | RequestBody::Token(_)
             | RequestBody::History(_)
             | RequestBody::Vitals(_)
+            | RequestBody::Gateways(_)
             | RequestBody::Stream(_)
             | RequestBody::Keys
             | RequestBody::Holdings(_)

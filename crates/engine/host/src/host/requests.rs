@@ -108,7 +108,7 @@ impl Host {
             RequestBody::Recovery(ask) => return self.handle_recovery(now.mono, origin, *ask),
             // The auditor, the keys and the history are outside the host. A driver that has them answers for them.
             RequestBody::Audit => return Some(AnswerBody::Audit(Box::default())),
-            RequestBody::Token(_) | RequestBody::Keys => {
+            RequestBody::Token(_) | RequestBody::Keys | RequestBody::Gateways(_) => {
                 return Some(AnswerBody::Refused(Refusal::Invalid { reason: "this node has no keys".to_owned() }));
             }
             RequestBody::History(_) => {

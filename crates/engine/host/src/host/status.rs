@@ -290,6 +290,11 @@ impl Host {
         self.cluster.roster().record.recoveries
     }
 
+    /// This node's copy of the roster.
+    pub fn roster(&self) -> &wire::Roster {
+        self.cluster.roster()
+    }
+
     /// Whether this node was removed from the cluster.
     pub fn is_removed(&self) -> bool {
         self.cluster.roster().removed.contains(&self.cluster.me())

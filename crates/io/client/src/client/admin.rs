@@ -7,6 +7,7 @@ use crate::error::Error;
 use crate::player::mismatched_answer;
 use crate::profile::NodeEntry;
 use crate::status::{self, NodeStatus, Shards};
+use crate::trace::Wait;
 use client_proto::Success;
 use paxos::NodeId;
 use placement::ShardId;
@@ -16,6 +17,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use wire::audit::AuditReport;
+use wire::gateways::{GatewayReport, GatewaysAnswer, GatewaysAsk};
 use wire::vitals::{Vitals, VitalsAsk};
 use wire::{
     AnswerBody, Change, DirectoryAnswer, DirectoryAsk, Refusal, ReplicaChecksums, RequestBody, UpgradeOrder,
@@ -129,11 +131,28 @@ impl Client {
         Ok(reports.into_iter().filter_map(|(node, vitals)| Some((node, vitals.ok()?))).collect())
     }
 
+    /// The standalone gateways that any node hears, by name.
+    #[doc(hidden)]
+    pub async fn gateways(&self) -> Result<Vec<GatewayReport>, Error> {
+        let lists = self.reports(RequestBody::Gateways(Box::new(GatewaysAsk::List)), gateway_list).await?;
+        let all = lists.into_values().flatten().flatten().map(|report| (report.name.clone(), report));
+        Ok(all.collect::<BTreeMap<_, _>>().into_values().collect())
+    }
+
+    /// The standalone gateways that `node` hears, if it answers.
+    #[doc(hidden)]
+    pub async fn gateways_at(&self, node: NodeId) -> Option<Vec<GatewayReport>> {
+        gateway_list(
+            self.ask_node(node, RequestBody::Gateways(Box::new(GatewaysAsk::List)), REPORT_TIMEOUT).await.ok()?,
+        )
+    }
+
     async fn reports<T>(
         &self,
         body: RequestBody,
         extract: fn(AnswerBody) -> Option<T>,
     ) -> Result<BTreeMap<NodeId, Result<T, Unanswered>>, Error> {
+        let _wait = Wait::begin();
         self.try_all_nodes().await;
         let mut asked = JoinSet::new();
         for NodeEntry { id, .. } in self.known_nodes() {
@@ -154,6 +173,7 @@ impl Client {
     /// Sends a request to `node` once, and returns its answer as it is.
     #[doc(hidden)]
     pub async fn ask_node(&self, node: NodeId, body: RequestBody, timeout: Duration) -> Result<AnswerBody, Unanswered> {
+        let _wait = Wait::begin();
         let (caller, answer) = oneshot::channel();
         let asked = async {
             self.inner.calls.send(Call::Direct(node, Box::new(body), caller)).await.ok()?;
@@ -170,4 +190,9 @@ impl Client {
     fn connection_errors(&self) -> BTreeMap<NodeId, String> {
         self.inner.shared.connection_errors.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
+}
+
+fn gateway_list(answer: AnswerBody) -> Option<Vec<GatewayReport>> {
+    let AnswerBody::Gateways(answer) = answer else { return None };
+    if let GatewaysAnswer::List(reports) = *answer { Some(reports) } else { None }
 }

@@ -280,6 +280,7 @@ impl World {
             | RequestBody::Token(_)
             | RequestBody::History(_)
             | RequestBody::Vitals(_)
+            | RequestBody::Gateways(_)
             | RequestBody::Keys
             | RequestBody::Stream(_) => {
                 unreachable!("nodes that do not know it are not asked")

@@ -1,5 +1,6 @@
 //! Access control: who the caller is, and how much it may request.
 
+pub mod admission;
 pub mod oidc;
 mod proxies;
 pub mod rate_limits;

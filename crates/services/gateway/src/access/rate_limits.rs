@@ -194,6 +194,8 @@ mod tests {
             requests_per_s: 5,
             trusted_proxies: Vec::new(),
             operators_only: false,
+            overload_lag: None,
+            slow_request: None,
             accounts: crate::config::AccountSettings::default(),
         }
     }

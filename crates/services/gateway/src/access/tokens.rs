@@ -6,7 +6,7 @@ use auth::{Gate, SignedToken, Subject, Token, TokenDetails, TokenError, Verified
 use axum::http::{HeaderMap, header};
 use placement::ClusterId;
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::watch;
 use world::{Account, Millis, PlayerName};
 
@@ -17,21 +17,47 @@ pub type Holder = (PlayerName, Account, u64);
 #[derive(Debug)]
 pub struct Authenticator {
     pub gate: Arc<Gate>,
+    /// In a standalone gateway, when the gate stops counting as current.
+    gate_expiry: watch::Receiver<Option<Instant>>,
     cluster: ClusterId,
     secrets: watch::Receiver<Secrets>,
 }
 
 impl Authenticator {
-    pub fn new(gate: Arc<Gate>, secrets: watch::Receiver<Secrets>) -> Self {
-        Self { cluster: gate.keys().cluster, gate, secrets }
+    pub fn new(
+        gate: Arc<Gate>,
+        gate_expiry: watch::Receiver<Option<Instant>>,
+        secrets: watch::Receiver<Secrets>,
+    ) -> Self {
+        Self { cluster: gate.keys().cluster, gate, gate_expiry, secrets }
     }
 
     /// Checks a token, given as text. A player's token may also need a check of the account's birth number.
     pub fn verify(&self, token: &str) -> Result<Verified, Problem> {
-        let now = now();
-        let verified = self.gate.authenticate(token, now)?;
-        self.gate.check(&verified, now)?;
+        let verified = self.authenticate(token)?;
+        self.gate.check(&verified, now())?;
         Ok(verified)
+    }
+
+    /// Checks only the signature of a token.
+    pub fn authenticate(&self, token: &str) -> Result<Verified, Problem> {
+        self.require_current_gate()?;
+        Ok(self.gate.authenticate(token, now())?)
+    }
+
+    /// Checks that the token of an open connection is still valid.
+    pub fn recheck(&self, token: &Verified) -> Result<(), Problem> {
+        self.require_current_gate()?;
+        Ok(self.gate.check(token, now())?)
+    }
+
+    /// A stale gate would accept a banned player, and refuse a token from a new key.
+    pub fn require_current_gate(&self) -> Result<(), Problem> {
+        if self.gate_expiry.borrow().is_none_or(|end| Instant::now() < end) {
+            return Ok(());
+        }
+        Err(Problem::at_capacity("this gateway reaches no node, and so cannot check tokens: use another gateway")
+            .with_reason(Some("not_connected")))
     }
 
     /// The token of a request, if it has one, and what it says. It serves to recognize operators and services.

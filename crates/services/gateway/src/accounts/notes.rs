@@ -35,7 +35,7 @@ pub async fn record_all(app: Arc<AppState>, mut notes: mpsc::Receiver<OperatorNo
     for number in 0_u64.. {
         let Some(OperatorNote { actor, reason, note }) = notes.recv().await else { return };
         let (service, key) =
-            (client.service().naming(actor).because(&reason), format!("{}/{run:x}/{number}", app.node));
+            (client.service().naming(actor).because(&reason), format!("{}/{run:x}/{number}", app.name));
         while let Err(Error::Unavailable { .. }) = service.act_with_key(Action::Note(note.clone()), key.clone()).await {
             sleep(RETRY_PAUSE).await;
         }

@@ -5,7 +5,7 @@ use crate::protocol::problem::{Kind, Problem};
 use api_json::as_requested;
 use bytes::Bytes;
 use client::{Client, Error, Given, Reply};
-use std::collections::HashMap;
+use foldhash::HashMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::timeout;

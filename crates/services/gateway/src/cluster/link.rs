@@ -17,10 +17,13 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// What the gateway needs to connect to the cluster.
 #[derive(Clone, Debug)]
 pub struct LinkConfig {
+    /// The cluster's id.
     pub cluster: ClusterId,
-    /// This node's id: requests that any replica may answer are sent to this node.
-    pub node: NodeId,
+    /// The gateway's own node, which gets the requests that any replica may answer.
+    pub node: Option<NodeId>,
+    /// The nodes to dial first.
     pub nodes: Vec<NodeEntry>,
+    /// The gateway's credentials.
     pub secrets: watch::Receiver<Secrets>,
     /// The node's position in an emulated network.
     pub far: Option<WanSite>,
@@ -30,6 +33,8 @@ pub struct LinkConfig {
 #[derive(Clone, Debug)]
 pub struct Link {
     client: watch::Receiver<Option<Client>>,
+    /// Why the last attempt to connect has failed.
+    failure: watch::Receiver<Option<String>>,
     /// `None` only in tests.
     config: Option<Arc<LinkConfig>>,
 }
@@ -42,11 +47,12 @@ impl Link {
 
     fn spawn(config: Arc<LinkConfig>) -> Self {
         let (found, client) = watch::channel(None);
-        let link = Self { client, config: Some(config.clone()) };
+        let (failed, failure) = watch::channel(None);
+        let link = Self { client, failure, config: Some(config.clone()) };
         tokio::spawn(async move {
             // The client lives as long as any clone of the link.
             tokio::select! {
-                () = config.maintain(&found) => found.closed().await,
+                () = config.maintain(&found, &failed) => found.closed().await,
                 () = found.closed() => {}
             }
         });
@@ -62,7 +68,7 @@ impl Link {
     /// A link without a cluster: no request gets an answer.
     #[cfg(test)]
     pub(crate) fn disconnected() -> Self {
-        Self { client: watch::channel(None).1, config: None }
+        Self { client: watch::channel(None).1, failure: watch::channel(None).1, config: None }
     }
 
     /// Waits for the client; `None` if there will never be one.
@@ -76,8 +82,13 @@ impl Link {
         self.client.borrow().clone()
     }
 
+    /// Why the last attempt to connect has failed.
+    pub fn failure(&self) -> Option<String> {
+        self.failure.borrow().clone()
+    }
+
     /// A client of its own for an operator's `token`. The audit log gives `reason` for its changes.
-    pub async fn client_with(&self, token: SignedToken, reason: Option<String>) -> Result<Client, Problem> {
+    pub(crate) async fn client_with(&self, token: SignedToken, reason: Option<String>) -> Result<Client, Problem> {
         let (Some(config), Some(known)) = (&self.config, self.try_client()) else { return Err(Problem::starting()) };
         // The nodes of the configuration may have left since.
         config.connect((token, reason), known.known_nodes(), Options::default()).await.map_err(|error| {
@@ -89,9 +100,11 @@ impl Link {
 
 impl LinkConfig {
     /// Connects, and then passes on the secrets of each rotation.
-    async fn maintain(&self, found: &watch::Sender<Option<Client>>) {
+    async fn maintain(&self, found: &watch::Sender<Option<Client>>, failed: &watch::Sender<Option<String>>) {
         let mut secrets = self.secrets.clone();
-        let requests = client::RequestOptions { home: Some(self.node), ..client::RequestOptions::default() };
+        let requests = client::RequestOptions { home: self.node, ..client::RequestOptions::default() };
+        // A node's gateway waits for its own process; a standalone one must not flood the nodes with handshakes that they refuse.
+        let pause = if self.node.is_some() { RETRY_INTERVAL } else { 10 * RETRY_INTERVAL };
         let client = loop {
             let (token, options) = (
                 secrets.borrow_and_update().token.clone(),
@@ -99,9 +112,12 @@ impl LinkConfig {
             );
             match self.connect((token, None), self.nodes.clone(), options).await {
                 Ok(client) => break client,
-                Err(error) => tracing::debug!(%error, "the gateway cannot connect to its cluster yet"),
+                Err(error) => {
+                    tracing::debug!(%error, "the gateway cannot connect to its cluster yet");
+                    failed.send_replace(Some(error.to_string()));
+                }
             }
-            tokio::time::sleep(RETRY_INTERVAL).await;
+            tokio::time::sleep(pause).await;
         };
         found.send_replace(Some(client.clone()));
         while secrets.changed().await.is_ok() {
@@ -141,7 +157,7 @@ mod tests {
         let (players, authority) = (PlayerKeys::create().unwrap(), ClusterCa::create(cluster).unwrap().cert().clone());
         // Without a certificate's file, no client calls anyone.
         let secrets = watch::channel(Secrets { players, token, authority, authority_file: PathBuf::new() }).1;
-        let link = Link::connect(LinkConfig { cluster, node: NodeId(1), nodes: Vec::new(), secrets, far: None });
+        let link = Link::connect(LinkConfig { cluster, node: None, nodes: Vec::new(), secrets, far: None });
         assert!(link.client.same_channel(&link.clone().client));
         assert!(!link.client.same_channel(&link.with_own_client().client));
     }

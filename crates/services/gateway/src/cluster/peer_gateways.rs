@@ -1,104 +1,199 @@
-//! The addresses of the other nodes' gateways, to which clients fail over. They come from this node's configuration at first, and then from
-//! the nodes' own reports.
+//! The other gateways, to which clients fail over: those of the nodes, and the standalone ones that the nodes hear.
 
 use crate::cluster::link::Link;
+use crate::config::Settings;
 use crate::protocol::messages::OtherNode;
-use client::{NodeEntry, NodeState, NodeStatus};
+use client::{Client, NodeState, NodeStatus};
 use paxos::NodeId;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::sync::watch;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
+use wire::gateways::{GatewayReport, GatewayState, HEARTBEAT_INTERVAL};
 
 /// How often the nodes are asked for their addresses.
-const REFRESH_INTERVAL: Duration = Duration::from_mins(1);
+const NODES_INTERVAL: Duration = Duration::from_mins(1);
+/// The most gateways that a client is told of each [tier](Tiers), so that a welcome does not grow with the cluster.
+const SAMPLE_SIZES: [usize; 4] = [8, 2, 4, 2];
+
+/// The gateways by preference: this region's, its backups, other regions', and their backups.
+type Tiers = [Vec<OtherNode>; 4];
 
 /// The known gateways. Clones share them.
 #[derive(Clone, Debug)]
-pub struct PeerGateways(watch::Receiver<Vec<OtherNode>>);
+pub struct PeerGateways(watch::Receiver<Tiers>);
 
 impl PeerGateways {
-    /// An empty list, for nodes that do not advertise their peers.
+    /// An empty list, for gateways that do not advertise their peers.
     pub fn none() -> Self {
-        Self(watch::channel(Vec::new()).1)
+        Self(watch::channel(Tiers::default()).1)
     }
 
-    /// Starts with all nodes in `listed` except `me`, and refreshes their addresses over `link`.
-    pub fn spawn(scheme: &'static str, me: NodeId, listed: &[NodeEntry], link: Link) -> Self {
-        let addresses = listed.iter().filter(|node| node.id != me);
-        let mut addresses: Addresses =
-            addresses.map(|node| (node.id, (node.region.clone(), node.http.clone()))).collect();
-        let (sender, peers) = watch::channel(render(scheme, &addresses));
+    /// Starts with the nodes of the configuration, and refreshes the list over `link`.
+    pub fn spawn(scheme: &'static str, settings: &Settings, link: Link) -> Self {
+        let nodes =
+            settings.nodes.iter().map(|node| (node.id, Site { region: node.region.clone(), http: node.http.clone() }));
+        let known = Known {
+            scheme,
+            name: settings.name.clone(),
+            region: settings.region.clone(),
+            nodes: nodes.collect(),
+            standalone: Vec::new(),
+        };
+        let (sender, peers) = watch::channel(known.tiers());
+
+        let own = settings.node;
         tokio::spawn(async move {
-            let refresh = async {
-                let Some(client) = link.client().await else { return };
-                loop {
-                    if client.nodes().await.is_ok_and(|nodes| update(&mut addresses, me, &nodes)) {
-                        sender.send_replace(render(scheme, &addresses));
-                    }
-                    sleep(REFRESH_INTERVAL).await;
-                }
-            };
+            let Some(client) = link.client().await else { return };
             tokio::select! {
-                () = refresh => {}
+                () = known.refresh(&client, own, &sender) => {}
                 () = sender.closed() => {}
             }
         });
         Self(peers)
     }
 
-    pub fn current(&self) -> Vec<OtherNode> {
-        self.0.borrow().clone()
+    /// Each client gets another order. So even those of earlier releases, which try the first entry, spread over the survivors.
+    pub fn sample(&self) -> Vec<OtherNode> {
+        let sample = |(tier, size): (&Vec<OtherNode>, usize)| {
+            let mut chosen: Vec<OtherNode> = fastrand::choose_multiple(tier, size).into_iter().cloned().collect();
+            fastrand::shuffle(&mut chosen);
+            chosen
+        };
+        self.0.borrow().iter().zip(SAMPLE_SIZES).flat_map(sample).collect()
     }
 }
 
-/// The region and address of each node.
-type Addresses = BTreeMap<NodeId, (String, String)>;
-
-/// Applies the nodes' reports, and returns whether an address changed. A node that is down keeps its address.
-fn update(addresses: &mut Addresses, me: NodeId, nodes: &[NodeStatus]) -> bool {
-    let mut changed = false;
-    for node in nodes.iter().filter(|node| node.entry.id != me) {
-        let NodeState::Up(report) = &node.state else { continue };
-        let entry = (report.region.clone(), report.http.clone());
-        changed |= addresses.insert(report.node, entry.clone()) != Some(entry);
-    }
-    changed
+struct Site {
+    region: String,
+    http: String,
 }
 
-/// The gateways that browsers can reach.
-fn render(scheme: &str, addresses: &Addresses) -> Vec<OtherNode> {
-    let reachable = |http: &str| {
-        let address = http.parse::<SocketAddr>();
-        !http.is_empty() && address.map_or(true, |address| !address.ip().is_unspecified())
-    };
-    let addresses = addresses.iter().filter(|(_, (_, http))| reachable(http));
-    addresses
-        .map(|(node, (region, http))| OtherNode {
+struct Known {
+    scheme: &'static str,
+    /// This gateway's name and region.
+    name: String,
+    region: String,
+    nodes: BTreeMap<NodeId, Site>,
+    standalone: Vec<GatewayReport>,
+}
+
+impl Known {
+    async fn refresh(mut self, client: &Client, own: Option<NodeId>, peers: &watch::Sender<Tiers>) {
+        let mut nodes_due = Instant::now();
+        loop {
+            if Instant::now() >= nodes_due {
+                if let Ok(nodes) = client.nodes().await {
+                    self.update_nodes(&nodes);
+                }
+                nodes_due = Instant::now() + NODES_INTERVAL;
+            }
+
+            // Every node hears every gateway, so any one will do.
+            if let Some(node) = own.or_else(|| fastrand::choice(self.nodes.keys()).copied())
+                && let Some(standalone) = client.gateways_at(node).await
+            {
+                self.standalone = standalone;
+            }
+
+            peers.send_replace(self.tiers());
+            sleep(HEARTBEAT_INTERVAL).await;
+        }
+    }
+
+    /// A node that is down keeps its address, and one that was removed is forgotten.
+    fn update_nodes(&mut self, nodes: &[NodeStatus]) {
+        self.nodes.retain(|id, _| nodes.iter().any(|node| node.entry.id == *id));
+        for node in nodes {
+            if let NodeState::Up(report) = &node.state {
+                self.nodes.insert(report.node, Site { region: report.region.clone(), http: report.http.clone() });
+            }
+        }
+    }
+
+    fn tiers(&self) -> Tiers {
+        let takes_players = |it: &&GatewayReport| {
+            matches!(it.state, GatewayState::Serving | GatewayState::Overloaded) && is_reachable(&it.http)
+        };
+        let standalone = || self.standalone.iter().filter(takes_players);
+        let of_standalone = standalone().map(|it| OtherNode {
+            node: it.name.clone(),
+            region: it.region.clone(),
+            http: format!("{}://{}", if it.is_https { "https" } else { "http" }, it.http),
+            backup: false,
+        });
+        let of_nodes = self.nodes.iter().filter(|(_, site)| is_reachable(&site.http)).map(|(node, site)| OtherNode {
             node: node.to_string(),
-            region: region.clone(),
-            http: format!("{scheme}://{http}"),
-        })
-        .collect()
+            region: site.region.clone(),
+            http: format!("{}://{}", self.scheme, site.http),
+            backup: standalone().any(|it| it.region == site.region),
+        });
+
+        let mut tiers = Tiers::default();
+        for peer in of_standalone.chain(of_nodes).filter(|peer| peer.node != self.name) {
+            tiers[2 * usize::from(peer.region != self.region) + usize::from(peer.backup)].push(peer);
+        }
+        tiers
+    }
+}
+
+/// Whether browsers can dial this address.
+fn is_reachable(http: &str) -> bool {
+    !http.is_empty() && !http.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_unspecified())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use client::NodeEntry;
+    use std::collections::BTreeSet;
 
-    fn entry(id: u32, http: &str) -> NodeEntry {
-        NodeEntry { id: NodeId(id), quic: "10.0.0.1:4400".into(), http: http.into(), region: "VA".into() }
+    fn known(nodes: impl IntoIterator<Item = (u32, &'static str, &'static str)>) -> Known {
+        let nodes =
+            nodes.into_iter().map(|(id, region, http)| (NodeId(id), Site { region: region.into(), http: http.into() }));
+        Known {
+            scheme: "https",
+            name: "me".into(),
+            region: "VA".into(),
+            nodes: nodes.collect(),
+            standalone: Vec::new(),
+        }
     }
 
     #[test]
-    fn a_node_that_is_down_keeps_its_address_and_an_unreachable_one_is_not_listed() {
-        let known =
-            [(NodeId(2), ("VA".to_owned(), "n2.example:80".to_owned())), (NodeId(3), ("VA".to_owned(), String::new()))];
-        let mut addresses = Addresses::from(known);
-        let down = NodeStatus { entry: entry(2, "10.0.0.2:80"), state: NodeState::Down("silent".into()), level: None };
-        assert!(!update(&mut addresses, NodeId(1), &[down]));
-        let listed = render("https", &addresses);
-        assert_eq!(listed.iter().map(|other| other.http.as_str()).collect::<Vec<_>>(), ["https://n2.example:80"]);
+    fn a_node_that_is_down_keeps_its_address_and_an_unreachable_or_removed_one_is_not_listed() {
+        let mut known = known([(2, "VA", "n2.example:80"), (3, "VA", ""), (4, "VA", "n4.example:80")]);
+        let entry =
+            |id| NodeEntry { id: NodeId(id), quic: String::new(), http: "10.0.0.2:80".into(), region: "VA".into() };
+        known.update_nodes(&[2, 3].map(|id| NodeStatus {
+            entry: entry(id),
+            state: NodeState::Down("silent".into()),
+            level: None,
+        }));
+        assert_eq!(
+            known.tiers().concat().iter().map(|other| &other.http).collect::<Vec<_>>(),
+            ["https://n2.example:80"]
+        );
+    }
+
+    #[test]
+    fn clients_get_bounded_samples_that_begin_with_any_standalone_gateway_of_the_region() {
+        let mut known = known((1..=100).map(|id| (id, if id > 50 { "VA" } else { "TO" }, "node.example:80")));
+        let report = |name: &str, state| GatewayReport {
+            name: name.into(),
+            http: "g.example:80".into(),
+            region: "VA".into(),
+            state,
+            ..GatewayReport::default()
+        };
+        known.standalone = ["me", "a", "b", "c"].map(|name| report(name, GatewayState::Serving)).into();
+        known.standalone.push(report("leaving", GatewayState::Draining));
+        let peers = PeerGateways(watch::channel(known.tiers()).1);
+
+        let first: BTreeSet<String> = (0..200).map(|_| peers.sample().swap_remove(0).node).collect();
+        assert_eq!(Vec::from_iter(first), ["a", "b", "c"]);
+        let kinds: Vec<_> = peers.sample().into_iter().map(|peer| (peer.region == "VA", peer.backup)).collect();
+        assert_eq!(kinds, [&[(true, false); 3][..], &[(true, true); 2], &[(false, false); 4]].concat());
     }
 }

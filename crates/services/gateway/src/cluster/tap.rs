@@ -1,8 +1,9 @@
-//! The bounded channels from a node's driver to its gateway. The driver never waits for the gateway.
+//! The bounded channels to a gateway from its driver, which is a node's or a standalone gateway's. The driver never waits for the gateway.
 
 use crate::cluster::auditor::SharedAuditor;
 use auth::Verified;
 use std::sync::Arc;
+use std::time::Instant;
 use tokio::sync::{mpsc, oneshot, watch};
 use wire::accounts::TokenAsk;
 use wire::audit::{AuditReport, Sample};
@@ -55,6 +56,7 @@ pub struct Tap {
     pub(crate) notes: mpsc::Receiver<OperatorNote>,
     /// Changes when open connections must check their tokens again.
     pub(crate) gate_version: watch::Receiver<u64>,
+    pub(crate) gate_expiry: watch::Receiver<Option<Instant>>,
     pub(crate) leads_directory: watch::Receiver<bool>,
     pub(crate) samples: mpsc::Receiver<Box<Sample>>,
     pub(crate) auditor: Arc<SharedAuditor>,
@@ -68,6 +70,7 @@ pub struct NodeTap {
     calls: mpsc::Sender<NodeCall>,
     notes: mpsc::Sender<OperatorNote>,
     gate_version: watch::Sender<u64>,
+    gate_expiry: watch::Sender<Option<Instant>>,
     leads_directory: watch::Sender<bool>,
     samples: mpsc::Sender<Box<Sample>>,
     auditor: Arc<SharedAuditor>,
@@ -82,15 +85,27 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
     let (calls_tx, calls) = mpsc::channel(MAX_QUEUED_REQUESTS);
     let (notes_tx, notes) = mpsc::channel(MAX_QUEUED_NOTES);
     let (gate_version_tx, gate_version) = watch::channel(0);
+    let (gate_expiry_tx, gate_expiry) = watch::channel(None);
     let (leads_directory_tx, leads_directory) = watch::channel(false);
     (
-        Tap { level, recoveries, calls, notes, gate_version, leads_directory, samples, auditor: auditor.clone() },
+        Tap {
+            level,
+            recoveries,
+            calls,
+            notes,
+            gate_version,
+            gate_expiry,
+            leads_directory,
+            samples,
+            auditor: auditor.clone(),
+        },
         NodeTap {
             level: level_tx,
             recoveries: recoveries_tx,
             calls: calls_tx,
             notes: notes_tx,
             gate_version: gate_version_tx,
+            gate_expiry: gate_expiry_tx,
             leads_directory: leads_directory_tx,
             samples: samples_tx,
             auditor,
@@ -150,6 +165,14 @@ impl NodeTap {
     pub fn set_access(&self, gate_version: u64, leads_directory: bool) {
         self.gate_version.send_if_modified(|known| std::mem::replace(known, gate_version) != gate_version);
         self.leads_directory.send_replace(leads_directory);
+    }
+
+    /// Reports until when the gate counts as level with a node's. Without a lease, the gateway closes its players' connections.
+    pub fn set_gate_lease(&self, end: Option<Instant>) {
+        self.gate_expiry.send_replace(Some(end.unwrap_or_else(Instant::now)));
+        if end.is_none() {
+            self.gate_version.send_modify(|_| {});
+        }
     }
 
     /// Reports the cluster's feature level.

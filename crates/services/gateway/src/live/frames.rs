@@ -68,14 +68,14 @@ pub fn aggregate_receipt(node: &str, bound_ms: Option<u64>) -> Receipt {
     Receipt(ALL_SHARDS, node.to_owned(), 0, "eventual".to_owned(), bound_ms)
 }
 
-pub fn message(frames: &[Bytes]) -> Vec<u8> {
-    let mut message = Vec::with_capacity(5 + frames.iter().map(Bytes::len).sum::<usize>());
+/// Appends the bulk message of these frames.
+pub fn write_message(message: &mut Vec<u8>, frames: &[Bytes]) {
+    message.reserve(16 + frames.iter().map(Bytes::len).sum::<usize>());
     let count = u32::try_from(frames.len()).expect("a mailbox holds far fewer");
-    rmp::encode::write_array_len(&mut message, count).expect("writing into memory cannot fail");
+    rmp::encode::write_array_len(message, count).expect("writing into memory cannot fail");
     for frame in frames {
         message.extend_from_slice(frame);
     }
-    message
 }
 
 fn encoded(frame: &impl serde::Serialize) -> Bytes {

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Waker};
 use std::time::Instant;
-use tokio::sync::Notify;
 
 /// A single frame may be larger, and is then queued alone.
 const MAX_BYTES: usize = 128 << 10;
@@ -12,7 +12,6 @@ const MAX_BYTES: usize = 128 << 10;
 #[derive(Debug, Default)]
 pub struct Mailbox {
     state: Mutex<Inner>,
-    notify: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -24,6 +23,7 @@ struct Inner {
     /// When the oldest change in these frames reached the gateway.
     since: Option<Instant>,
     closed: bool,
+    waker: Option<Waker>,
 }
 
 #[derive(Debug, Default)]
@@ -38,7 +38,9 @@ pub struct Delivery {
 
 impl Mailbox {
     /// Adds a frame. Returns `false` if there is no room; then the viewer is behind until it has emptied the mailbox.
-    pub(super) fn put(&self, frame: &Bytes, since: Option<Instant>) -> bool {
+    ///
+    /// The session's waker goes to `wakers`. The hub wakes it after the last frame, so that all leave in one message.
+    pub(super) fn put(&self, frame: &Bytes, since: Option<Instant>, wakers: &mut Vec<Waker>) -> bool {
         let mut state = self.lock();
         if state.bytes > 0 && state.bytes + frame.len() > MAX_BYTES {
             state.behind = true;
@@ -47,32 +49,37 @@ impl Mailbox {
         state.bytes += frame.len();
         state.frames.push(frame.clone());
         state.since = [state.since, since].into_iter().flatten().min();
-        drop(state);
-        self.notify.notify_one();
+        wakers.extend(state.waker.take());
         true
     }
 
     pub(super) fn close(&self) {
-        self.lock().closed = true;
-        self.notify.notify_one();
+        let mut state = self.lock();
+        state.closed = true;
+        if let Some(waker) = state.waker.take() {
+            waker.wake();
+        }
     }
 
-    /// Waits for frames and takes them all; `None` once the mailbox is closed and empty.
-    pub async fn take(&self) -> Option<Delivery> {
-        loop {
-            {
-                let mut state = self.lock();
-                if !state.frames.is_empty() {
-                    let (frames, behind) = (std::mem::take(&mut state.frames), std::mem::take(&mut state.behind));
-                    state.bytes = 0;
-                    return Some(Delivery { frames, behind, since: state.since.take() });
-                }
-                if state.closed {
-                    return None;
-                }
-            }
-            self.notify.notified().await;
+    /// Takes all frames; `None` once the mailbox is closed and empty.
+    pub fn poll_take(&self, cx: &mut Context<'_>) -> Poll<Option<Delivery>> {
+        let mut state = self.lock();
+        if !state.frames.is_empty() {
+            let (frames, behind) = (std::mem::take(&mut state.frames), std::mem::take(&mut state.behind));
+            state.bytes = 0;
+            return Poll::Ready(Some(Delivery { frames, behind, since: state.since.take() }));
         }
+        if state.closed {
+            return Poll::Ready(None);
+        }
+
+        state.waker.get_or_insert_with(|| cx.waker().clone()).clone_from(cx.waker());
+        Poll::Pending
+    }
+
+    #[cfg(test)]
+    pub async fn take(&self) -> Option<Delivery> {
+        std::future::poll_fn(|cx| self.poll_take(cx)).await
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
@@ -88,7 +95,7 @@ mod tests {
     async fn a_viewer_that_takes_nothing_is_sent_a_bounded_amount_until_it_does() {
         let mailbox = Mailbox::default();
         let frame = Bytes::from(vec![0; MAX_BYTES / 4]);
-        let put = |count: usize| (0..count).filter(|_| mailbox.put(&frame, None)).count();
+        let put = |count: usize| (0..count).filter(|_| mailbox.put(&frame, None, &mut Vec::new())).count();
         assert_eq!(put(6), 4);
         let delivery = mailbox.take().await.unwrap();
         assert_eq!((delivery.frames.len(), delivery.behind), (4, true));
@@ -102,7 +109,10 @@ mod tests {
     async fn a_frame_that_is_too_large_goes_alone() {
         let mailbox = Mailbox::default();
         let large = Bytes::from(vec![0; 2 * MAX_BYTES]);
-        assert!(mailbox.put(&large, None) && !mailbox.put(&Bytes::from_static(b"x"), None));
+        assert!(
+            mailbox.put(&large, None, &mut Vec::new())
+                && !mailbox.put(&Bytes::from_static(b"x"), None, &mut Vec::new())
+        );
         assert_eq!(mailbox.take().await.unwrap().frames, [large]);
     }
 
@@ -112,10 +122,10 @@ mod tests {
         let early = Instant::now();
         let late = early + std::time::Duration::from_millis(5);
         for since in [Some(late), None, Some(early)] {
-            mailbox.put(&frame, since);
+            mailbox.put(&frame, since, &mut Vec::new());
         }
         assert_eq!(mailbox.take().await.unwrap().since, Some(early));
-        mailbox.put(&frame, None);
+        mailbox.put(&frame, None, &mut Vec::new());
         assert_eq!(mailbox.take().await.unwrap().since, None);
     }
 }

@@ -28,7 +28,7 @@ mod inboxes;
 mod mailbox;
 mod tile_cache;
 
-pub use frames::{message, new_rules};
+pub use frames::{new_rules, write_message};
 pub use hub::{Consistency, Hub, ViewError};
 pub use ids::ViewerId;
 pub use inboxes::{Inbox, Inboxes};

@@ -88,6 +88,10 @@ pub struct Hello {
     #[serde(default)]
     #[ts(optional, as = "Option<Vec<String>>")]
     pub follows: Vec<String>,
+    /// Whether any gateway has welcomed this client before. An overloaded gateway turns other clients away first.
+    #[serde(default)]
+    #[ts(optional, as = "Option<bool>")]
+    pub resumes: bool,
 }
 
 /// The rectangle that the client subscribes to, in cells of a zoom level.
@@ -286,6 +290,10 @@ pub enum FromGateway {
     Bye {
         /// The reason.
         problem: Details,
+        /// Other gateways, if the client should try one.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        #[ts(optional, as = "Option<Vec<OtherNode>>")]
+        nodes: Vec<OtherNode>,
     },
 }
 
@@ -309,7 +317,7 @@ pub struct Welcome {
     pub protocol: u32,
     /// The cluster's id. Anything remembered from another cluster belongs to another world.
     pub cluster: String,
-    /// The gateway's node.
+    /// The gateway's node, or the name of a standalone gateway.
     pub node: String,
     /// The node's region.
     pub region: String,
@@ -328,19 +336,23 @@ pub struct Welcome {
     /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `follows`. Gateways without any leave it out.
     #[ts(optional, as = "Option<Vec<String>>")]
     pub features: Vec<&'static str>,
-    /// Other gateways.
+    /// A random sample of the other gateways, those of this region first.
     pub nodes: Vec<OtherNode>,
 }
 
 /// Another gateway that the client can use.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
 pub struct OtherNode {
-    /// Its node.
+    /// Its node, or its name.
     pub node: String,
     /// The node's region.
     pub region: String,
     /// Its address, like `http://10.0.0.2:8080`.
     pub http: String,
+    /// Set for a node's own gateway if its region has standalone ones, which clients should prefer.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub backup: bool,
 }
 
 /// The result, in the same form as the command line's JSON.

@@ -182,6 +182,12 @@ impl Problem {
         Self { applied: Some("no"), retry_after_ms: Some(1_000), ..Self::new(Kind::Unavailable, detail) }
     }
 
+    /// The gateway's threads are saturated. The pause is random, so that those who are turned away do not return together.
+    pub fn overloaded() -> Self {
+        let problem = Self::at_capacity("this gateway is overloaded: try again in a moment, or use another gateway");
+        Self { reason: Some("overloaded"), retry_after_ms: Some(fastrand::u64(2_000..6_000)), ..problem }
+    }
+
     /// The cluster's answer does not match the request.
     pub fn unexpected_answer() -> Self {
         Self { applied: Some("unknown"), ..Self::new(Kind::Unavailable, "it answered something else: this is a bug") }

@@ -27,7 +27,8 @@ pub trait Readiness: Send + Sync + 'static {
 /// A condition that keeps a node from being ready.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Missing {
-    /// A stable name for scripts: `leader`, `disk`, `recovery`, `founding`, `incarnation`, `copy`, `removed` or `stopping`.
+    /// A stable name for scripts: `leader`, `disk`, `recovery`, `founding`, `incarnation`, `copy`, `removed`, `stopping` or, for a
+    /// standalone gateway, `cluster`.
     pub what: &'static str,
     /// An explanation for people.
     pub detail: String,

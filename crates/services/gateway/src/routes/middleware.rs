@@ -1,10 +1,13 @@
-//! Middleware in front of the routes: the per-address rate limit, CORS, compression, and closing connections before shutdown.
+//! Middleware in front of the routes: the per-address rate limit, load shedding, CORS, compression, and closing connections before shutdown.
 
 use super::api::SESSION;
 use super::health::Readiness;
 use super::operator_auth::REASON;
+use crate::access::admission::Arrival;
 use crate::error::StartError;
-use crate::server::http::{ClientAddr, close_after};
+use crate::server::http::{ClientAddr, close_after, is_long_poll};
+use crate::server::request_id::{REQUEST_ID, TRACEPARENT};
+use crate::server::timing::SERVER_TIMING;
 use crate::state::AppState;
 use axum::Extension;
 use axum::extract::{Request, State};
@@ -38,7 +41,7 @@ pub fn compression(level: CompressionLevel) -> CompressionLayer<impl Predicate> 
         .compress_when(DefaultPredicate::new().and(SizeAbove::new(MIN_COMPRESSED_BYTES)))
 }
 
-/// Applies the rate limit per client address. Monitoring routes are exempt, because they must answer when the node is busy.
+/// Applies the rate limit per client address, and sheds load. Monitoring routes are exempt, because they must answer when the node is busy.
 pub async fn rate_limit(
     State(app): State<Arc<AppState>>,
     Extension(ClientAddr(peer)): Extension<ClientAddr>,
@@ -48,9 +51,22 @@ pub async fn rate_limit(
     app.meters.requests.increment(1);
     let caller = app.limits.caller(peer, request.headers());
     request.extensions_mut().insert(ClientAddr(caller));
-    match app.charge(ClientAddr(caller), 1) {
-        Ok(()) => next.run(request).await,
-        Err(problem) => problem.into_response(),
+
+    let admit = |()| arrival(&request).map_or(Ok(()), |arrival| app.admission.admit(arrival));
+    if let Err(problem) = app.charge(ClientAddr(caller), 1).and_then(admit) {
+        return problem.into_response();
+    }
+
+    let _permit = (!is_long_poll(request.uri())).then(|| app.admission.begin_request());
+    next.run(request).await
+}
+
+/// `None` for a WebSocket, which is judged by its `hello`, and for the routes that operators need during an overload.
+fn arrival(request: &Request) -> Option<Arrival> {
+    match request.uri().path() {
+        "/v1/players" | "/v1/logins" if request.method() == Method::POST => Some(Arrival::Newcomer),
+        path if path == "/v1/ws" || path.starts_with("/v1/cluster") => None,
+        _ => Some(Arrival::Request),
     }
 }
 
@@ -68,7 +84,16 @@ pub fn cors(origins: &[String]) -> Result<CorsLayer, StartError> {
     Ok(CorsLayer::new()
         .allow_origin(allowed)
         .allow_methods([Method::GET, Method::POST])
-        .allow_headers([header::AUTHORIZATION, header::CONTENT_TYPE, key, SESSION.clone(), REASON.clone()])
-        .expose_headers([header::RETRY_AFTER, SESSION.clone()])
+        .allow_headers([
+            header::AUTHORIZATION,
+            header::CONTENT_TYPE,
+            key,
+            SESSION.clone(),
+            REASON.clone(),
+            REQUEST_ID.clone(),
+            TRACEPARENT.clone(),
+            HeaderName::from_static("tracestate"),
+        ])
+        .expose_headers([header::RETRY_AFTER, SESSION.clone(), REQUEST_ID.clone(), SERVER_TIMING.clone()])
         .max_age(Duration::from_hours(1)))
 }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `api` | the JSON API under `/v1`, and its OpenAPI document |
 //! | `socket` | the WebSocket at `/v1/ws` |
-//! | `pages` | the embedded web pages |
+//! | `pages`, `page_cache` | the embedded web pages, compressed once |
 //! | `health`, `metrics` | `/healthz`, `/readyz` and `/metrics` |
 //! | `operator_auth` | restricts routes to operators |
 //! | `middleware` | rate limit, CORS, compression, closing connections before shutdown |
@@ -14,6 +14,7 @@ pub mod health;
 pub mod metrics;
 pub mod middleware;
 pub mod operator_auth;
+mod page_cache;
 mod pages;
 pub mod socket;
 
@@ -41,7 +42,9 @@ pub fn service(
     let monitoring = metrics::routes(source)
         .layer(from_fn_with_state(app.clone(), operator_auth::require))
         .merge(health::routes(readiness.clone()).layer(from_fn_with_state(app.clone(), operator_auth::mark_untrusted)));
-    let pages = pages::routes(has_peers).layer(middleware::compression(middleware::DENSE_COMPRESSION));
+    let pages = pages::routes(has_peers)
+        .layer(middleware::compression(middleware::DENSE_COMPRESSION))
+        .layer(from_fn_with_state(page_cache::new(), page_cache::serve));
 
     // No route accepts the method of a CORS preflight request, so the CORS layer must wrap the fallbacks.
     let routes = with_fallbacks(monitoring.merge(pages).merge(limited)).layer((
@@ -53,6 +56,7 @@ pub fn service(
         routes,
         at_capacity: at_capacity_routes().layer(option_layer(cors.clone())),
         timed_out: timed_out_routes().layer(option_layer(cors)),
+        slow_log: app.slow_log.clone(),
     }
 }
 

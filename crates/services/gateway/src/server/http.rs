@@ -3,6 +3,8 @@
 use crate::config::Timeouts;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::connection_limits::{Admitted, ConnectionLimiter};
+use crate::server::request_id::{REQUEST_ID, RequestIds};
+use crate::server::timing::{Label, SERVER_TIMING, SlowLog, Timing};
 use axum::{
     Router,
     body::Body,
@@ -19,6 +21,7 @@ use std::{
     io,
     net::{IpAddr, SocketAddr},
     pin::{Pin, pin},
+    sync::Arc,
     time::Duration,
 };
 use tokio::{
@@ -70,6 +73,8 @@ pub struct Service {
     pub at_capacity: Router,
     /// For requests that have timed out: see [`timed_out_routes`].
     pub timed_out: Router,
+    /// Gets the timing of every request but long polls.
+    pub slow_log: Arc<SlowLog>,
 }
 
 /// Serves on `listener` until `shutdown` completes, then gives requests in flight a grace period.
@@ -83,7 +88,7 @@ pub async fn serve(
     limiter: ConnectionLimiter,
     shutdown: impl Future<Output = ()> + Send,
 ) -> io::Result<()> {
-    let Service { routes, at_capacity, timed_out } = service;
+    let Service { routes, at_capacity, timed_out, slow_log } = service;
     let (stop, stopping) = watch::channel(false);
     let mut connections = JoinSet::new();
     let mut shutdown = pin!(shutdown);
@@ -96,6 +101,7 @@ pub async fn serve(
         let routes = ConnectionRoutes {
             routes: routes.clone(),
             timed_out: timed_out.clone(),
+            slow_log: slow_log.clone(),
             from: ClientAddr(from.ip()),
             timeout: timeouts.response,
             limiter: limiter.clone(),
@@ -159,14 +165,34 @@ async fn refuse() -> Problem {
 struct ConnectionRoutes {
     routes: Router,
     timed_out: Router,
+    slow_log: Arc<SlowLog>,
     from: ClientAddr,
     timeout: Duration,
     limiter: ConnectionLimiter,
 }
 
 impl ConnectionRoutes {
+    /// Adds the request's id and timing to its response.
+    async fn respond(&self, request: Request) -> Response {
+        let (ids, method, uri) = (RequestIds::of(request.headers()), request.method().clone(), request.uri().clone());
+        let (mut response, timing) = Timing::of(pin!(self.respond_within_limits(request))).await;
+
+        if !is_long_poll(&uri) {
+            let label = Label {
+                id: format_args!("{}", ids.id.to_str().unwrap_or_default()),
+                trace_id: ids.trace.as_ref().and_then(|id| id.to_str().ok()),
+                request: format_args!("{method} {} {}", uri.path(), response.status().as_u16()),
+            };
+            self.slow_log.record(label, &timing);
+        }
+
+        response.headers_mut().insert(&REQUEST_ID, ids.id);
+        response.headers_mut().insert(&SERVER_TIMING, timing.header());
+        response
+    }
+
     /// Limits the body size and the response time, and disables keep-alive when permits are scarce.
-    async fn respond(&self, mut request: Request) -> Response {
+    async fn respond_within_limits(&self, mut request: Request) -> Response {
         request.extensions_mut().insert(self.from);
         DefaultBodyLimit::max(MAX_BODY_BYTES).apply(&mut request);
         let origin = request.headers().get(header::ORIGIN).cloned();
@@ -181,6 +207,11 @@ impl ConnectionRoutes {
         };
         if self.limiter.is_nearly_full() { close_after(response) } else { response }
     }
+}
+
+/// Whether the request asks to wait, so that a late answer is no sign of trouble.
+pub(crate) fn is_long_poll(uri: &Uri) -> bool {
+    uri.query().is_some_and(|query| query.contains("wait_ms="))
 }
 
 /// Closes the connection after `response`, unless it is a WebSocket upgrade.

@@ -4,4 +4,6 @@ pub mod connection_limits;
 mod counted_stream;
 pub mod http;
 pub mod listener;
+pub(crate) mod request_id;
+pub mod timing;
 pub(crate) mod tls;

@@ -70,11 +70,14 @@ impl Gateways {
                 requests_per_s: 1_000,
                 trusted_proxies: Vec::new(),
                 operators_only: false,
+                overload_lag: None,
+                slow_request: None,
                 accounts: AccountSettings::default(),
             });
             let settings = Settings {
                 threads: std::num::NonZeroUsize::new(3).unwrap(),
-                node,
+                node: Some(node),
+                name: node.to_string(),
                 region: "local".into(),
                 nodes: profile.nodes.clone(),
                 gate: Arc::new(Gate::new(TokenKeys {

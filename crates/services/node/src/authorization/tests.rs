@@ -48,7 +48,7 @@ fn scrat() -> PlayerName {
 }
 
 fn gateway() -> Subject {
-    Subject::Gateway(NodeId(2))
+    Subject::Gateway(Some(NodeId(2)))
 }
 
 fn shop() -> Subject {

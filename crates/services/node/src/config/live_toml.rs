@@ -1,4 +1,4 @@
-//! `live.toml`, beside `node.toml`: the settings that a running node reloads on SIGHUP. Each key that is present overrides `node.toml`.
+//! `live.toml`, beside `node.toml` or `gateway.toml`: the settings that are reloaded on SIGHUP. Its keys override the other file's.
 
 use super::accounts_table::AccountsTable;
 use super::bounds;
@@ -22,6 +22,10 @@ const DEFAULT_CONNECTIONS: usize = 8_192;
 /// A sample takes seven unbatched reads. Two a second still fill the rows of a ten-minute report.
 const DEFAULT_AUDITS_PER_S: u32 = 2;
 const MAX_AUDITS_PER_S: u32 = 1_000;
+/// A command waits in the gateway's queues several times, so players begin to feel this lag.
+const DEFAULT_OVERLOAD_LAG_MS: u32 = 20;
+/// Longer than a paid command takes between continents.
+const DEFAULT_SLOW_REQUEST_MS: u32 = 1_000;
 const LOG_LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
 
 /// The contents of `live.toml`.
@@ -51,6 +55,9 @@ struct LiveHttp {
     trusted_proxies: Vec<Network>,
     idle_s: Option<u64>,
     drain_s: Option<u64>,
+    handover_s: Option<u32>,
+    overload_lag_ms: Option<u32>,
+    slow_request_ms: Option<u32>,
     operators_only: Option<bool>,
 }
 
@@ -95,6 +102,8 @@ pub struct ServingConfig {
     pub idle: Duration,
     /// How long `/readyz` announces that the node will stop before it does.
     pub drain: Duration,
+    /// The longest time over which WebSockets are then closed, if the file sets one.
+    pub handover: Option<Duration>,
 }
 
 /// Normalizes an origin to the form that browsers send. One copied from the address bar ends with a slash.
@@ -102,9 +111,14 @@ fn normalize_origin(origin: &str) -> String {
     origin.trim().trim_end_matches('/').to_ascii_lowercase()
 }
 
+fn unless_zero(ms: u32) -> Option<Duration> {
+    (ms > 0).then(|| Duration::from_millis(ms.into()))
+}
+
 impl ServingConfig {
-    /// Reads the settings from `node.toml`, given as `http`, and from `live.toml` in `directory`.
-    pub fn load(http: Http, directory: &Path) -> Result<Self, ConfigError> {
+    /// Reads the settings from the table `http` of `file`, and from `live.toml` beside it.
+    pub fn load(http: Http, file: &Path) -> Result<Self, ConfigError> {
+        let directory = file.parent().unwrap_or(Path::new("."));
         let path = directory.join("live.toml");
         let text = match read_text(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
@@ -159,10 +173,7 @@ impl ServingConfig {
             unknown_level.map(|level| format!("log: there is no level '{level}', only {}", LOG_LEVELS.join(", ")))
         });
         if let Some(what) = problem {
-            return Err(ConfigError::Invalid {
-                path: if in_node_toml { directory.join("node.toml") } else { path },
-                what,
-            });
+            return Err(ConfigError::Invalid { path: if in_node_toml { file.to_owned() } else { path }, what });
         }
         let certificate = http.tls_certificate.zip(http.tls_key);
         let certificate =
@@ -175,6 +186,8 @@ impl ServingConfig {
                 trusted_proxies: live.trusted_proxies.into_iter().map(|Network(network)| network).collect(),
                 // A separate address for operators would be pointless if the public one showed the same.
                 operators_only: live.operators_only.unwrap_or(http_admin.is_some()),
+                overload_lag: unless_zero(live.overload_lag_ms.unwrap_or(DEFAULT_OVERLOAD_LAG_MS)),
+                slow_request: unless_zero(live.slow_request_ms.unwrap_or(DEFAULT_SLOW_REQUEST_MS)),
                 accounts,
             },
             log,
@@ -188,6 +201,7 @@ impl ServingConfig {
             behind_https: live.behind_https,
             idle,
             drain,
+            handover: live.handover_s.map(|seconds| Duration::from_secs(seconds.into())),
         })
     }
 }

@@ -3,6 +3,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `node_toml` | the schema of `node.toml` |
+//! | `gateway_toml` | `gateway.toml`, for a standalone gateway |
 //! | `live_toml` | the settings that a running node reloads |
 //! | `accounts_table` | the table `[accounts]` of `live.toml` |
 //! | `bounds` | the upper bound of numbers in both files |
@@ -11,16 +12,19 @@
 mod accounts_table;
 mod bounds;
 mod error;
+mod gateway_toml;
 mod live_toml;
 mod node_toml;
 
 pub use error::ConfigError;
+pub use gateway_toml::{GatewayConfig, GatewayFile};
 pub use live_toml::ServingConfig;
 pub use node_toml::{FormerRow, Http, Layout, NodeFile, NodeRow, Storage, Threads, Timing, read_text};
 
 use auth::{FormerCluster, PublicKeys, TokenKeys};
 use paxos::NodeId;
 use placement::PolicyBook;
+use serde::de::DeserializeOwned;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::num::NonZeroUsize;
@@ -106,13 +110,35 @@ fn resolve(directory: &Path, path: &Path) -> PathBuf {
     at_home.unwrap_or(literal)
 }
 
+fn read_toml<T: DeserializeOwned>(path: &Path) -> Result<T, ConfigError> {
+    let text = read_text(path).map_err(|source| ConfigError::Read { path: path.to_owned(), source })?;
+    toml::from_str(&text)
+        .map_err(|error| ConfigError::Malformed { path: path.to_owned(), detail: bounds::explain(&error) })
+}
+
+fn parse_former(rows: &[FormerRow]) -> Result<Vec<FormerCluster>, String> {
+    let parse = |row: &FormerRow| row.cluster.parse().map(|cluster| FormerCluster { cluster, operator: row.token_key });
+    rows.iter().map(parse).collect::<Result<_, _>>().map_err(|error| format!("former: {error}"))
+}
+
+/// The rows with their ids, in order.
+fn parse_nodes(rows: Vec<NodeRow>) -> Result<Vec<(NodeId, NodeRow)>, String> {
+    let mut nodes = Vec::new();
+    for row in rows {
+        let id: NodeId = row.node.parse().map_err(|error| format!("nodes: {error}"))?;
+        if nodes.iter().any(|(known, _)| *known == id) {
+            return Err(format!("nodes: {id} is listed twice"));
+        }
+        nodes.push((id, row));
+    }
+    nodes.sort_by_key(|(id, _)| *id);
+    Ok(nodes)
+}
+
 impl NodeConfig {
     /// Reads and checks `node.toml`.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        let text = read_text(path).map_err(|source| ConfigError::Read { path: path.to_owned(), source })?;
-        let file: NodeFile = toml::from_str(&text)
-            .map_err(|error| ConfigError::Malformed { path: path.to_owned(), detail: bounds::explain(&error) })?;
-        Self::check(path, file)
+        Self::check(path, read_toml(path)?)
     }
 
     fn check(path: &Path, file: NodeFile) -> Result<Self, ConfigError> {
@@ -120,20 +146,7 @@ impl NodeConfig {
         let directory = path.parent().unwrap_or(Path::new("."));
         let node: NodeId = file.node.parse().map_err(|error| invalid(format!("node: {error}")))?;
         let cluster = file.cluster.parse().map_err(|error| invalid(format!("cluster: {error}")))?;
-        let former = |row: &FormerRow| match row.cluster.parse() {
-            Ok(cluster) => Ok(FormerCluster { cluster, operator: row.token_key }),
-            Err(error) => Err(invalid(format!("former: {error}"))),
-        };
-        let former = file.former.iter().map(former).collect::<Result<_, _>>()?;
-        let mut nodes = Vec::new();
-        for row in file.nodes {
-            let id: NodeId = row.node.parse().map_err(|error| invalid(format!("nodes: {error}")))?;
-            if nodes.iter().any(|(known, _)| *known == id) {
-                return Err(invalid(format!("nodes: {id} is listed twice")));
-            }
-            nodes.push((id, row));
-        }
-        nodes.sort_by_key(|(id, _)| *id);
+        let (former, nodes) = (parse_former(&file.former).map_err(invalid)?, parse_nodes(file.nodes).map_err(invalid)?);
         let founders = file.layout.founders(&nodes).map_err(|what| invalid(format!("layout: founders: {what}")))?;
         let Some((_, own)) = nodes.iter().find(|(id, _)| *id == node) else {
             return Err(invalid(format!("node {node} is not in the list of nodes")));
@@ -199,7 +212,7 @@ impl NodeConfig {
                 retiring: None,
                 former,
             },
-            public: ServingConfig::load(file.http, directory)?,
+            public: ServingConfig::load(file.http, path)?,
             layout: file.layout,
             founders,
             probe: Duration::from_millis(probe_ms),

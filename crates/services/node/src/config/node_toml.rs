@@ -244,7 +244,7 @@ impl Threads {
     /// The most threads of each kind.
     pub const MAX: usize = 1_024;
 
-    fn is_default(&self) -> bool {
+    pub(super) fn is_default(&self) -> bool {
         *self == Self::default()
     }
 

@@ -64,6 +64,7 @@ pub(super) fn requested(request: &RequestBody) {
         | RequestBody::Token(_)
         | RequestBody::History(_)
         | RequestBody::Vitals(_)
+        | RequestBody::Gateways(_)
         | RequestBody::Keys
         | RequestBody::Stream(_)
         | RequestBody::Upgrade(_)

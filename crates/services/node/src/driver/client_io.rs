@@ -51,6 +51,7 @@ impl Node {
                     requests = requests.into_iter().filter_map(intercept).collect();
                 }
                 self.answer_vitals(now, conn, &mut requests);
+                self.answer_gateways(now.mono, conn, &mut requests);
                 self.answer_audits(conn, &mut requests);
                 self.answer_about_keys(conn, &mut requests);
                 if let Some(session) =

@@ -5,6 +5,7 @@
 //! | `open` | start-up and recovery |
 //! | `client_io` | requests from clients, and their answers |
 //! | `vitals` | the report on clocks, keys and services; the time that clients are told |
+//! | `gateways` | the heartbeats of standalone gateways |
 //! | `disk_io` | jobs and results of the log and checkpoint threads |
 //! | `effects` | carrying out a turn's effects |
 //! | `metadata` | metadata updates, and the work that waits for them |
@@ -13,8 +14,9 @@
 
 use crate::client_sessions::{ClientSessions, Received, Session};
 use crate::clock::{self, micros};
-use crate::embedded_gateway;
 use crate::error::NodeError;
+use crate::gateway_registry::GatewayRegistry;
+use crate::gateway_setup::{GATEWAY_GRACE, PendingGateway};
 use crate::history_relay::HistoryRelay;
 use crate::keys::KeyKeeper;
 use crate::legacy_clients::LegacyClients;
@@ -42,6 +44,7 @@ mod audit_log;
 mod client_io;
 mod disk_io;
 mod effects;
+mod gateways;
 mod metadata;
 mod open;
 mod operator_changes;
@@ -61,8 +64,6 @@ const READINESS_INTERVAL: Duration = Duration::from_millis(200);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a clean stop may write checkpoints.
 const CHECKPOINT_GRACE: Duration = Duration::from_secs(4);
-/// How long the gateway may take to end.
-const GATEWAY_GRACE: Duration = Duration::from_secs(3);
 /// How long a clean stop then lets queued frames reach the network.
 const NETWORK_GRACE: Duration = Duration::from_millis(500);
 
@@ -82,6 +83,7 @@ pub struct Node {
     legacy_clients: LegacyClients,
     history: HistoryRelay,
     services: Services,
+    gateways: GatewayRegistry,
     /// The log time that the clients were last told.
     announced_time: host::Now,
     /// Authenticated clients that wait until the host may welcome them.
@@ -91,12 +93,14 @@ pub struct Node {
     /// The requests for tokens that the gateway is answering.
     token_requests: JoinSet<(ConnId, wire::Answer)>,
     /// The gateway, until it is started.
-    gateway: Option<embedded_gateway::PendingGateway>,
+    gateway: Option<PendingGateway>,
     /// The channel to the gateway.
     tap: NodeTap,
     ready: Arc<NodeReadiness>,
     /// How long `/readyz` announces a shutdown before it begins.
     drain: Duration,
+    /// How long the gateway may then take to hand its players over.
+    handover: Duration,
     /// Holds the data directory's lock until the node has stopped.
     metadata: metadata::MetadataWriter,
     data: DataInfo,
@@ -124,12 +128,16 @@ impl Node {
     /// Runs until `stop` completes, or until an error that the node must not survive.
     pub async fn run(mut self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
         self.follow_recoveries();
-        let gateway = self.gateway.take().map(embedded_gateway::PendingGateway::start).transpose()?;
+        let gateway = self.gateway.take().map(PendingGateway::start).transpose()?;
         let (ready, drain) = (self.ready.clone(), self.drain);
+        let handover = gateway.as_ref().map(|gateway| gateway.hand_over(self.handover));
         let stop = async move {
             stop.await;
             ready.announce_stop();
             sleep(drain).await;
+            if let Some(handover) = handover {
+                handover.await;
+            }
         };
         let mut stop = std::pin::pin!(stop);
         let mut events = Vec::with_capacity(MAX_EVENTS_PER_TURN);
@@ -236,6 +244,7 @@ impl Node {
             self.sweep_at = now.mono.plus(micros(SWEEP_INTERVAL));
             self.sweep_connections(now);
             self.history.sweep(now.mono);
+            self.gateways.sweep(now.mono);
             self.services.merge(self.host.gossip_services(self.services.counts()));
         }
         for (conn, answers) in self.history.take_answers() {

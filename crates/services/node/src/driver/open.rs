@@ -5,10 +5,11 @@ use super::metadata::MetadataWriter;
 use crate::client_sessions::ClientSessions;
 use crate::clock::{self, micros};
 use crate::config::{ConfigError, NodeConfig};
-use crate::embedded_gateway::{self, PendingGateway};
 use crate::error::NodeError;
 use crate::founding;
 use crate::founding_marker::FoundingMarker;
+use crate::gateway_registry::GatewayRegistry;
+use crate::gateway_setup::{self, Configured, PendingGateway};
 use crate::history_relay::HistoryRelay;
 use crate::keys::{KeyKeeper, KeySource, KeyUsers};
 use crate::log_thread::{LogConfig, LogLimits, LogThread};
@@ -48,6 +49,9 @@ const SNAPSHOT_RETENTION: Duration = Duration::from_mins(1);
 /// a rollback.
 const FINALIZE_AFTER: Duration = Duration::from_hours(24);
 
+/// With the drain and the checkpoints, a node stops within the ten seconds that container engines wait.
+const DEFAULT_HANDOVER: Duration = Duration::from_secs(2);
+
 /// About how many fields reads may return in one turn: some milliseconds' work.
 const MAX_FIELDS_PER_TURN: usize = 65_536;
 
@@ -61,7 +65,7 @@ impl Node {
         let files = open_file_limit::raise();
         let mut world = config.world()?;
         let key_source =
-            KeySource { node: config.node, directory: config.keys.clone(), configured: config.tokens.clone() };
+            KeySource { node: Some(config.node), directory: config.keys.clone(), configured: config.tokens.clone() };
         let key_files = key_source.load()?;
         // The directory comes first: if the node is running already, the error should say so instead of naming a port.
         let mut data = lock_data_dir(&config).await?;
@@ -124,7 +128,8 @@ impl Node {
             data.store_founding(&founding)?;
         }
         let keyring = roster.record.keyring.clone();
-        let (identity, gate) = (key_files.identity(&keyring), Arc::new(Gate::new(key_files.token_keys(&keyring))));
+        let identity = key_files.identity(&keyring).expect("the source names a node");
+        let gate = Arc::new(Gate::new(key_files.token_keys(&keyring)));
         let (access_file, access) = data.access()?;
         gate.set_removed(roster.removed.clone());
         gate.enforce(access.after(0));
@@ -235,12 +240,19 @@ impl Node {
             (Arc::new(NodeReadiness::starting()), Telemetry::new(peers, config.public.live.certificate.is_some()));
         let (gateways_tap, tap) = gateway::tap(config.clock_drift_ppm);
         let (secrets_sender, secrets) = watch::channel(key_files.secrets(&keyring));
-        let users = KeyUsers { transport: transport.clone(), gate: gate.clone(), gateway: secrets_sender };
+        let users = KeyUsers { transport: Some(transport.clone()), gate: gate.clone(), gateway: secrets_sender };
         let keys = KeyKeeper::start(key_source, key_files, keyring, users);
         let gateway = PendingGateway {
             listeners: Listeners { public: http, admin },
-            settings: embedded_gateway::settings(
-                &config,
+            settings: gateway_setup::settings(
+                Configured {
+                    node: Some(config.node),
+                    name: config.node.to_string(),
+                    region: &config.region,
+                    nodes: config.nodes(),
+                    public: &config.public,
+                    threads: config.gateway_threads,
+                },
                 far,
                 live,
                 (gate.clone(), secrets),
@@ -278,6 +290,7 @@ impl Node {
             sweep_at: Mono(0),
             history: HistoryRelay::default(),
             services,
+            gateways: GatewayRegistry::default(),
             announced_time: clock::now(),
             legacy_clients: crate::legacy_clients::LegacyClients::default(),
             gateway: Some(gateway),
@@ -294,6 +307,7 @@ impl Node {
             pending_welcomes: Vec::new(),
             account_checks: tokio::task::JoinSet::new(),
             drain: config.public.drain,
+            handover: config.public.handover.unwrap_or(DEFAULT_HANDOVER),
             readiness_at: Mono(0),
             reclaim_at: Mono(0),
             scrapes,

@@ -74,6 +74,7 @@ fn describe(request: &RequestBody) -> Option<(&'static str, String)> {
         | RequestBody::Token(_)
         | RequestBody::History(_)
         | RequestBody::Vitals(_)
+        | RequestBody::Gateways(_)
         | RequestBody::Keys
         | RequestBody::Stream(_) => None,
     }

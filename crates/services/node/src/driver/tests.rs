@@ -43,7 +43,7 @@ impl NodeDir {
         let authority = ClusterCa::create(self.1).expect("randomness");
         authority.issue_node(N1).expect("randomness").save(&self.0.join("keys")).expect("room");
         let (operator, players) = (TokenKey::create().expect("randomness"), PlayerKeys::create().expect("randomness"));
-        let gateway = operator.issue(&Token::new(self.1, Subject::Gateway(N1), world::Millis(0)));
+        let gateway = operator.issue(&Token::new(self.1, Subject::Gateway(Some(N1)), world::Millis(0)));
         players.save(&self.0.join("keys"), Some(&gateway)).expect("room");
         let here = || "127.0.0.1:0".parse().expect("an address");
         let file = NodeFile {

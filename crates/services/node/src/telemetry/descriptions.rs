@@ -61,6 +61,8 @@ pub fn describe() {
         Unit::Seconds,
         "Time from a change's arrival at the gateway to handing it to the network, for changes that a viewer sees"
     );
+    describe_counter!("icefarm_gateway_shed_total", Unit::Count, "Newcomers and requests turned away in an overload");
+    describe_gauge!("icefarm_gateway_lag_seconds", Unit::Seconds, "How long the gateway's tasks wait until they run");
     describe_counter!("icefarm_gateway_requests_total", Unit::Count, "Requests to the API");
     describe_counter!("icefarm_gateway_limited_total", Unit::Count, "Requests and commands refused by rate limits");
     describe_counter!(

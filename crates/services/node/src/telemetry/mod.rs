@@ -7,6 +7,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `commands` | how many commands arrive of each verb, and how long their answers take |
+//! | `gateway_metrics` | the metrics of a gateway, inside a node or alone |
 //! | `health` | whether the shards are served, and the policy is met |
 //! | `per_shard` | the metrics of each replica |
 //! | `process` | what the kernel reports about this process |
@@ -15,16 +16,18 @@
 
 mod commands;
 mod descriptions;
+mod gateway_metrics;
 mod health;
 mod per_shard;
 mod process;
 mod sampled;
 
+pub use gateway_metrics::GatewayTelemetry;
 pub use sampled::Disk;
 
 use commands::Commands;
 use descriptions::{REFUSALS, reason};
-use gateway::{AuditMeters, Meters, MetricsSource, Rendering, SlaMeters};
+use gateway::{Meters, MetricsSource, Rendering};
 use health::Health;
 use host::{Mono, NodeStatus};
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram, with_local_recorder};
@@ -123,11 +126,9 @@ impl Telemetry {
     pub fn new(peers: impl IntoIterator<Item = NodeId>, has_certificate: bool) -> Self {
         let recorder = Arc::new(recorder());
         with_local_recorder(&*recorder, || {
-            descriptions::describe();
-            gauge!("icefarm_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1);
+            describe_process();
             let kinds = REFUSALS.map(|kind| (kind, counter!("icefarm_refusals_total", "reason" => kind)));
             let peers = peers.into_iter().map(|node| (node, Peer::new(node)));
-            gauge!("process_start_time_seconds").set(started());
             Self {
                 commands: Commands::new(),
                 turns: histogram!("icefarm_turn_seconds"),
@@ -147,31 +148,7 @@ impl Telemetry {
                 snapshot_bytes: counter!("icefarm_snapshot_received_bytes_total"),
                 health: Health::new(),
                 peers: peers.collect(),
-                gateway: Meters {
-                    viewers: gauge!("icefarm_gateway_viewers"),
-                    scenes: gauge!("icefarm_gateway_scenes"),
-                    messages: counter!("icefarm_gateway_messages_total"),
-                    bytes: counter!("icefarm_gateway_sent_bytes_total"),
-                    held_back: counter!("icefarm_gateway_held_back_total"),
-                    delivery: histogram!("icefarm_gateway_delivery_seconds"),
-                    requests: counter!("icefarm_gateway_requests_total"),
-                    limited: counter!("icefarm_gateway_limited_total"),
-                    refused: counter!("icefarm_gateway_connections_refused_total"),
-                    slas: SlaMeters::new(|rank| counter!("icefarm_sla_reads_total", "rank" => rank)),
-                    audit: AuditMeters::new(
-                        |level, result| counter!("icefarm_audit_reads_total", "level" => level, "result" => result),
-                        (
-                            histogram!("icefarm_audit_convergence_seconds"),
-                            counter!("icefarm_audit_convergence_timeouts_total"),
-                        ),
-                        counter!("icefarm_audit_false_receipts_total"),
-                    ),
-                    certificate: if has_certificate {
-                        gauge!("icefarm_certificate_expiry_seconds")
-                    } else {
-                        Gauge::noop()
-                    },
-                },
+                gateway: Meters { audit: gateway_metrics::audit_meters(), ..gateway_metrics::meters(has_certificate) },
                 log_before: LogStats::default(),
                 figures: NodeFigures::default(),
                 handle: recorder.handle(),
@@ -244,6 +221,7 @@ impl Telemetry {
             | AnswerBody::History(_)
             | AnswerBody::Keys(_)
             | AnswerBody::Vitals(_)
+            | AnswerBody::Gateways(_)
             | AnswerBody::Push(_)
             | AnswerBody::Time(_)
             | AnswerBody::Node(_)
@@ -367,8 +345,10 @@ impl Telemetry {
     }
 }
 
-fn started() -> f64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64()
+fn describe_process() {
+    descriptions::describe();
+    gauge!("icefarm_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1);
+    gauge!("process_start_time_seconds").set(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default());
 }
 
 fn recorder() -> PrometheusRecorder {

@@ -25,7 +25,8 @@ static GATEWAY: LazyLock<Signer> = LazyLock::new(|| Signer::new(2));
 /// The only tokens of the target `token-forged` that may be accepted.
 static ISSUED: LazyLock<Vec<SignedToken>> = LazyLock::new(|| {
     let service = Subject::Service(Box::new(Service::new("shop".to_owned(), &[Permission::Grant], 500)));
-    let others = [service, Subject::LocalOperator, Subject::Observer, Subject::Gateway(NodeId(3)), Subject::Archiver];
+    let others =
+        [service, Subject::LocalOperator, Subject::Observer, Subject::Gateway(Some(NodeId(3))), Subject::Archiver];
     let by_operator = others.into_iter().map(|subject| OPERATOR.key.issue(&token(subject, None)));
     let by_gateway = [None, Some(Birth(7))].map(|birth| GATEWAY.key.issue(&token(Subject::Player(player().0), birth)));
     by_operator.chain(by_gateway).collect()

@@ -44,6 +44,7 @@ impl Oracle {
             | AnswerBody::History(_)
             | AnswerBody::Keys(_)
             | AnswerBody::Vitals(_)
+            | AnswerBody::Gateways(_)
             | AnswerBody::Push(_)
             | AnswerBody::Time(_)
             | AnswerBody::ReadLevels(..) => return,

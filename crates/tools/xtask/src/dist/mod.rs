@@ -23,11 +23,12 @@ use std::{
 const MAX_BYTES: u64 = 14_000_000;
 
 /// Files that are included unchanged: the path in the workspace, and the path in the archive.
-const FILES: [(&str, &str); 16] = [
+const FILES: [(&str, &str); 17] = [
     ("crates/icefarm/package/README.md", "README.md"),
     ("crates/icefarm/package/Containerfile", "Containerfile"),
     ("crates/icefarm/package/icefarm@.service", "icefarm@.service"),
     ("crates/icefarm/package/icefarm-backup.service", "icefarm-backup.service"),
+    ("crates/icefarm/package/icefarm-gateway@.service", "icefarm-gateway@.service"),
     ("crates/icefarm/package/icefarm-history.service", "icefarm-history.service"),
     ("crates/icefarm/package/monitoring", "share/icefarm/monitoring"),
     ("docs/consistency.md", "docs/consistency.md"),
@@ -43,7 +44,7 @@ const FILES: [(&str, &str); 16] = [
 ];
 
 /// The shells, and where each looks for completions below a `share` folder.
-const COMPLETIONS: [(&str, &str); 3] = [
+const COMPLETIONS: [(&str, &str); 4] = [
     ("bash", "bash-completion/completions/icefarm"),
     ("zsh", "zsh/site-functions/_icefarm"),
     ("fish", "fish/vendor_completions.d/icefarm.fish"),

@@ -27,6 +27,7 @@ impl HubState {
                     view: BTreeMap::new(),
                     cheers: follows_cheers.then(BTreeMap::new),
                     full: false,
+                    is_report_due: false,
                     behind: BTreeSet::new(),
                     session_slots: BTreeMap::new(),
                 };
@@ -37,6 +38,7 @@ impl HubState {
                 let _ = done.send(self.look(viewer, consistency, blocks));
             }
             HubMessage::Tiles(block, done) => _ = done.send(self.tiles(block)),
+            HubMessage::Ping(done) => _ = done.send(()),
             HubMessage::Seen(id, shard, slot) => {
                 if let Some(viewer) = self.viewers.get_mut(&id) {
                     viewer.has_seen(shard, slot);
@@ -220,9 +222,12 @@ impl HubState {
         };
         // Changes from before the viewer first saw the block do not count as delayed.
         let since = self.oldest_unsent.filter(|_| seen.is_some());
+        if viewer.is_report_due && !updates.is_empty() {
+            self.reports.early.push(id);
+        }
         let mut has_room = true;
         for (frame, cursor) in updates {
-            has_room = has_room && viewer.mailbox.put(&frame, since);
+            has_room = has_room && viewer.mailbox.put(&frame, since, &mut self.wakers);
             if has_room {
                 *seen = Some(cursor);
             }
@@ -232,7 +237,7 @@ impl HubState {
             && let Some((cheers, chunk)) = viewer.cheers.as_mut().zip(key.block.as_chunk())
             && let Some(frame) = scene.cheers.since(chunk, cheers.get(&key.block).copied().unwrap_or(0))
         {
-            has_room = viewer.mailbox.put(&frame, None);
+            has_room = viewer.mailbox.put(&frame, None, &mut self.wakers);
             cheers.extend(has_room.then_some((key.block, scene.cheers.version())));
         }
 

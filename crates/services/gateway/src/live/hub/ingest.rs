@@ -53,7 +53,7 @@ impl HubState {
 
         let (Some(viewer), Some(chunk)) = (self.viewers.get_mut(&id), key.block.as_chunk()) else { return };
         let Some(seen @ None) = viewer.view.get_mut(&key.block) else { return };
-        if viewer.full || !viewer.mailbox.put(&frames::land(chunk, false, &receipt, fields), None) {
+        if viewer.full || !viewer.mailbox.put(&frames::land(chunk, false, &receipt, fields), None, &mut self.wakers) {
             // The viewer will be shown the whole chunk later.
             viewer.full = true;
             viewer.behind.insert(key.block);
@@ -201,7 +201,7 @@ impl HubState {
         }
 
         self.last_round = Some(self.ticks);
-        self.send_freshness();
+        self.begin_reports();
     }
 
     /// Polls a block until its subscription has an update.

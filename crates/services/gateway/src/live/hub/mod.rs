@@ -4,6 +4,7 @@
 //! slot of that read. Each viewer has a cursor in each of its blocks.
 
 mod delivery;
+mod freshness;
 mod ingest;
 mod maintenance;
 mod scene;
@@ -19,12 +20,15 @@ use crate::meters::Meters;
 use crate::protocol::messages::Have;
 use api_json::TilesAnswer;
 use client::{LandStream, StreamClock};
-use paxos::{NodeId, Slot};
+use foldhash::HashMap;
+use freshness::DueReports;
+use paxos::Slot;
 use placement::ShardId;
 use scene::{Cache, Scene, Source};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::pin::Pin;
+use std::collections::{BTreeMap, BTreeSet};
+use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::task::Waker;
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{MissedTickBehavior, interval, sleep_until};
@@ -33,6 +37,7 @@ use wire::stream::{Position, Topic};
 use world::Block;
 
 const MAX_QUEUED_MESSAGES: usize = 4_096;
+const MAX_BATCH: usize = 64;
 /// Beyond this, the fetch tasks wait.
 const MAX_QUEUED_FETCHES: usize = 1_024;
 /// Changes within this time are combined into one frame.
@@ -103,6 +108,7 @@ enum HubMessage {
     Seen(ViewerId, ShardId, Slot),
     Drained(ViewerId),
     Leave(ViewerId),
+    Ping(oneshot::Sender<()>),
 }
 
 /// A handle to the hub. Clones share the hub.
@@ -110,14 +116,14 @@ enum HubMessage {
 pub struct Hub(mpsc::Sender<HubMessage>);
 
 impl Hub {
-    /// Starts a hub for a node; it ends when its last handle is dropped.
-    pub fn spawn(node: NodeId, link: Link, slow_link: Link, recoveries: watch::Receiver<u32>, meters: Meters) -> Self {
+    /// Starts the hub of the gateway `name`; it ends when its last handle is dropped.
+    pub fn spawn(name: String, link: Link, slow_link: Link, recoveries: watch::Receiver<u32>, meters: Meters) -> Self {
         let (sender, messages) = mpsc::channel(MAX_QUEUED_MESSAGES);
         let (fetched_tx, fetched) = mpsc::channel(MAX_QUEUED_FETCHES);
         // Boxed, so that tokio does not instantiate it several times, which saves build time.
         let work: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(async move {
             let Some(stream) = link.client().await.map(|client| client.land_stream()) else { return };
-            let state = HubState::new(node, Fetcher { link, slow_link, fetched: fetched_tx }, stream.clock(), meters);
+            let state = HubState::new(name, Fetcher { link, slow_link, fetched: fetched_tx }, stream.clock(), meters);
             state.run(stream, messages, fetched, recoveries).await;
         });
         tokio::spawn(work);
@@ -170,6 +176,13 @@ impl Hub {
         self.send(HubMessage::Leave(viewer)).await;
     }
 
+    /// Waits until the hub has handled all earlier messages.
+    pub async fn ping(&self) {
+        let (done, pong) = oneshot::channel();
+        self.send(HubMessage::Ping(done)).await;
+        let _ = pong.await;
+    }
+
     async fn send(&self, message: HubMessage) {
         // If the hub has ended, the mailbox is closed, which ends the viewer's session.
         let _ = self.0.send(message).await;
@@ -196,6 +209,8 @@ struct Viewer {
     /// Whether its mailbox is full; the blocks in `behind` have more for it.
     full: bool,
     behind: BTreeSet<Block>,
+    /// Whether it has yet to get this second's report on freshness.
+    is_report_due: bool,
     /// The slots that it has seen through commands, reads or other gateways.
     session_slots: BTreeMap<ShardId, Slot>,
 }
@@ -225,7 +240,7 @@ enum StreamChange {
 }
 
 struct HubState {
-    node: NodeId,
+    name: String,
     fetcher: Fetcher,
     meters: Meters,
     max_scenes: usize,
@@ -236,6 +251,9 @@ struct HubState {
     clock: StreamClock,
     /// The tick of the stream's last report on freshness.
     last_round: Option<u64>,
+    reports: DueReports,
+    /// The sessions that have new frames.
+    wakers: Vec<Waker>,
     /// Scenes with changes that are not delivered yet.
     dirty: BTreeSet<SceneKey>,
     /// Scenes to read again at the next tick.
@@ -248,17 +266,19 @@ struct HubState {
 }
 
 impl HubState {
-    fn new(node: NodeId, fetcher: Fetcher, clock: StreamClock, meters: Meters) -> Self {
+    fn new(name: String, fetcher: Fetcher, clock: StreamClock, meters: Meters) -> Self {
         Self {
-            node,
+            name,
             fetcher,
             meters,
             max_scenes: MAX_SCENES,
-            viewers: HashMap::new(),
-            scenes: HashMap::new(),
+            viewers: HashMap::default(),
+            scenes: HashMap::default(),
             stream_changes: Vec::new(),
             clock,
             last_round: None,
+            reports: DueReports::default(),
+            wakers: Vec::new(),
             dirty: BTreeSet::new(),
             retry: BTreeSet::new(),
             loss_epoch: LossEpoch::default(),
@@ -277,18 +297,25 @@ impl HubState {
     ) {
         let mut tick = interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let (mut batch, mut window) = (Vec::new(), pin!(sleep_until(self.flushed.into())));
         loop {
-            let due = self.flushed + COALESCE_WINDOW;
+            let due = (self.flushed + COALESCE_WINDOW).into();
+            if self.has_unsent() && window.deadline() != due {
+                window.as_mut().reset(due);
+            }
+
             tokio::select! {
-                message = messages.recv() => match message {
-                    Some(message) => self.on_message(message),
-                    None => break,
-                },
+                count = messages.recv_many(&mut batch, MAX_BATCH) => {
+                    if count == 0 {
+                        break;
+                    }
+                    batch.drain(..).for_each(|message| self.on_message(message));
+                }
                 Some(fetched) = fetched.recv() => self.on_fetched(fetched),
                 Some(notice) = stream.next() => self.on_notice(notice),
                 Ok(()) = recoveries.changed() => self.on_recovery(),
                 _ = tick.tick() => self.tick(),
-                () = sleep_until(due.into()), if !self.dirty.is_empty() => {}
+                () = &mut window, if self.has_unsent() => {}
             }
 
             for change in self.stream_changes.drain(..) {
@@ -297,14 +324,19 @@ impl HubState {
                     StreamChange::Unsubscribe(topic) => stream.unsubscribe(topic),
                 }
             }
-            if !self.dirty.is_empty() && self.flushed.elapsed() >= COALESCE_WINDOW {
+            if self.has_unsent() && self.flushed.elapsed() >= COALESCE_WINDOW {
                 self.flush();
             }
+            self.wakers.drain(..).for_each(Waker::wake);
             self.meters.watching(self.viewers.len(), self.scenes.len());
         }
         for viewer in self.viewers.values() {
             viewer.mailbox.close();
         }
+    }
+
+    fn has_unsent(&self) -> bool {
+        !self.dirty.is_empty() || !self.reports.is_empty()
     }
 
     fn flush(&mut self) {
@@ -321,6 +353,9 @@ impl HubState {
                 scene.viewers = viewers;
             }
         }
+
+        // A bound follows the changes that it vouches for.
+        self.send_reports();
         self.oldest_unsent = None;
         self.flushed = Instant::now();
     }
@@ -347,7 +382,7 @@ impl HubState {
         // While there are subscriptions, viewers are told right after the heartbeats, when the bounds are lowest.
         let has_rounds = self.last_round.is_some_and(|tick| self.ticks - tick <= FRESHNESS_TICKS + 1);
         if !has_rounds && self.ticks % FRESHNESS_TICKS == 1 {
-            self.send_freshness();
+            self.begin_reports();
         }
         self.evict();
     }

@@ -3,6 +3,7 @@
 use super::*;
 use crate::live::fetcher::Query;
 use client::{ChunkUpdate, Freshness, Notice, Now, TilesUpdate};
+use paxos::NodeId;
 use wire::{CheerCounts, Receipt};
 use world::{Census, ChunkId, FieldId, FieldView, Terrain, Zoom};
 
@@ -23,7 +24,7 @@ impl Harness {
     fn with(viewers: u64) -> Self {
         let (fetched_tx, fetched) = mpsc::channel(MAX_QUEUED_FETCHES);
         let fetcher = Fetcher { link: Link::disconnected(), slow_link: Link::disconnected(), fetched: fetched_tx };
-        let state = HubState::new(NODE, fetcher, StreamClock(Instant::now()), Meters::noop());
+        let state = HubState::new(NODE.to_string(), fetcher, StreamClock(Instant::now()), Meters::noop());
         let mut hub = Self { state, fetched, mailboxes: Vec::new() };
         for id in 0..viewers {
             let mailbox = Arc::<Mailbox>::default();

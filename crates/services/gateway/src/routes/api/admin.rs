@@ -366,3 +366,17 @@ pub async fn vitals(State(app): State<Arc<AppState>>) -> Result<Response, Proble
     let nodes = app.fan_out_client(None)?.vitals(VitalsAsk::Read).await?;
     Ok(no_store(StatusCode::OK, &api_json::Vitals::new(&nodes)))
 }
+
+/// The gateways that run without a node.
+#[utoipa::path(
+    get, path = "/v1/cluster/gateways", tag = "operators",
+    responses(
+        (status = 200, description = "Those that any node has heard in the last five seconds.", body = api_json::Gateways),
+        AdminReadErrors,
+        CommonErrors,
+    )
+)]
+pub async fn gateways(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
+    let reports = app.fan_out_client(None)?.gateways().await?;
+    Ok(no_store(StatusCode::OK, &api_json::Gateways::from(reports)))
+}

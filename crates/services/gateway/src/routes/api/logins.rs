@@ -182,7 +182,7 @@ pub async fn sign_out(
     Body(body): Body<SignOut>,
 ) -> Result<Response, Problem> {
     let token = bearer(&headers)?.ok_or_else(|| Problem::new(Kind::NoToken, "send `Authorization: Bearer TOKEN`"))?;
-    let (player, caller) = (parse_name(&name)?, app.auth.gate.authenticate(token, now())?);
+    let (player, caller) = (parse_name(&name)?, app.auth.authenticate(token)?);
     // A retry comes with a token that its first attempt has revoked. The access list's shard tells it from any other use of that token.
     app.auth.gate.check_any_generation(&caller, now())?;
     app.check_birth(&caller).await?;

@@ -59,6 +59,7 @@ pub fn routes(app: Arc<AppState>) -> Router {
         .route("/v1/cluster/regions", get(admin::regions))
         .route("/v1/cluster/consistency", get(admin::consistency))
         .route("/v1/cluster/vitals", get(admin::vitals))
+        .route("/v1/cluster/gateways", get(admin::gateways))
         .route_layer(from_fn_with_state(app.clone(), operator_auth::require));
     commands::routes(admin_reads)
         .route("/v1/players", post(players::enter))

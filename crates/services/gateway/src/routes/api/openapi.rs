@@ -39,7 +39,7 @@ use utoipa::{Modify, OpenApi};
         players::enter, players::player, players::land, me::me, me::chunks, tiles::tiles,
         fields::field, commands::submit, commands::submit_each, view::view, world::rules, world::cluster,
         admin::list, admin::begin, admin::pause, admin::resume, admin::plan, admin::undrain, admin::why, admin::lead, admin::regions,
-        admin::place, admin::consistency, admin::vitals,
+        admin::place, admin::consistency, admin::vitals, admin::gateways,
         cheers::cheer, cheers::cheers, trades::list, trades::offer, trades::accept, trades::decline,
         logins::options, logins::start, logins::enter, logins::sign_out, keyed::grant, keyed::charge, keyed::take, keyed::spoil,
         moderation::account, moderation::export, moderation::ban, moderation::unban, moderation::revoke, moderation::delete,

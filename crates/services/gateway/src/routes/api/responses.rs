@@ -1,8 +1,8 @@
 //! Response helpers, and the OpenAPI descriptions of error responses that several routes share.
 
 use crate::protocol::problem::{Details, Problem};
-use axum::Json;
-use axum::http::{StatusCode, header};
+use axum::body::Body;
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use client::Error;
 use serde::Serialize;
@@ -191,7 +191,17 @@ pub enum HistoryErrors {
 
 /// A JSON response that must not be cached.
 pub fn no_store(status: StatusCode, object: &impl Serialize) -> Response {
-    (status, [(header::CACHE_CONTROL, "no-store")], Json(object)).into_response()
+    // Axum's `Json` writes through a `BytesMut`, which is several times slower than a vector.
+    let mut json = Vec::with_capacity(512);
+    match serde_json::to_writer(&mut json, object) {
+        Ok(()) => json_response(status, json),
+        Err(_) => Problem::unexpected_answer().into_response(),
+    }
+}
+
+fn json_response(status: StatusCode, json: Vec<u8>) -> Response {
+    let headers = [(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "no-store")];
+    (status, headers.map(|(name, value)| (name, HeaderValue::from_static(value))), Body::from(json)).into_response()
 }
 
 /// The response to a failed command: 409 with the `refusal` if the game's rules rejected it, and otherwise problem details.

@@ -3,9 +3,11 @@
 use super::events::{Completion, Events};
 use crate::cluster::{commands, idempotency};
 use crate::protocol::messages::{FromGateway, Outcome};
+use crate::server::timing::{Label, Timing};
 use crate::state::AppState;
 use client::{Error, Given, Player, Reply, Submission};
 use futures_util::FutureExt;
+use std::pin::pin;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
@@ -37,7 +39,9 @@ impl CommandBatch {
             // A task of its own would be a large part of what a simple command costs the gateway.
             match self.player.try_submit(&self.submission(number, command.clone())) {
                 Some(started) => {
-                    events.add_request(started.map(move |answer| batch.complete(id, number, &command, answer)));
+                    events.add_request(
+                        async move { batch.complete(id, number, &command, Timing::of(pin!(started)).await) },
+                    );
                 }
                 None => events.spawn(batch.run(id, number, command)),
             }
@@ -86,10 +90,23 @@ impl CommandBatch {
     }
 
     async fn run(self, id: u32, number: RequestNo, command: Command) -> Completion {
-        self.complete(id, number, &command, self.send(number, &command).await)
+        self.complete(id, number, &command, Timing::of(pin!(self.send(number, &command))).await)
     }
 
-    fn complete(&self, id: u32, number: RequestNo, command: &Command, answer: Result<Reply, Error>) -> Completion {
+    fn complete(
+        &self,
+        id: u32,
+        number: RequestNo,
+        command: &Command,
+        (answer, timing): (Result<Reply, Error>, Timing),
+    ) -> Completion {
+        let label = Label {
+            id: format_args!("{}/{}", self.player.name(), number.0),
+            trace_id: None,
+            request: format_args!("ws {}", command.verb().map_or("", Verb::word)),
+        };
+        self.app.slow_log.record(label, &timing);
+
         let seen = commands::receipts(&answer).to_vec();
         let answered = |result| FromGateway::Answer { id, number: Some(number.0), result };
         let answer = match answer {

@@ -50,7 +50,7 @@ impl Credential {
 
     /// Checks the token, begins its renewal if that is due, and waits for the next reason to check it.
     pub fn check(&mut self, mut gate_version: watch::Receiver<u64>, events: &Events) -> Result<(), Problem> {
-        self.app.auth.gate.check(&self.token, now())?;
+        self.app.auth.recheck(&self.token)?;
         if self.may_renew && self.app.auth.can_renew(&self.token) {
             self.may_renew = false;
             let (app, player, token) = (self.app.clone(), self.player, self.token.clone());

@@ -1,15 +1,16 @@
-//! What a WebSocket session waits for besides its client.
+//! What a WebSocket session waits for besides its client and its mailbox.
 //!
 //! Only a future that was woken is polled, so a message does not pay for the timers and signals that are idle.
 
 use super::follows::Messages;
-use crate::live::Delivery;
 use crate::protocol::messages::{FromGateway, Pushed};
 use crate::protocol::problem::Problem;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
+use std::task::{Context, Poll, ready};
 use tokio::sync::{oneshot, watch};
+use tokio::time::Instant;
 use wire::Receipt;
 use wire::accounts::Issued;
 
@@ -26,8 +27,6 @@ pub struct Completion {
 pub enum Event {
     /// A request has ended; `None` if its task was cancelled.
     Completed(Option<Box<Completion>>),
-    /// Frames for the viewer; `None` if the hub has ended.
-    Frames(Option<Delivery>),
     /// A message that the client follows, and the later ones.
     Pushed(Option<Pushed>, Messages),
     /// The client may have been silent for too long.
@@ -40,7 +39,8 @@ pub enum Event {
     Renewed(Box<Issued>),
     /// A recovery has begun or ended.
     Recovery,
-    Stopping,
+    /// The gateway will stop. The session ends at this time, or at once.
+    Handover(Option<Instant>),
 }
 
 #[derive(Default)]
@@ -86,10 +86,10 @@ impl Events {
         tokio::spawn(async move { _ = answer.send(work.await) });
     }
 
-    pub async fn next(&mut self) -> Option<Event> {
-        let event = self.pending.next().await?;
-        self.in_flight -= usize::from(matches!(event, Event::Completed(_)));
-        Some(event)
+    pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Option<Event>> {
+        let event = ready!(self.pending.poll_next_unpin(cx));
+        self.in_flight -= usize::from(matches!(event, Some(Event::Completed(_))));
+        Poll::Ready(event)
     }
 }
 
@@ -102,10 +102,10 @@ mod tests {
         let mut events = Events::default();
         let mut promises: Vec<_> = (0..MAX_IN_FLIGHT).map(|_| events.promise()).collect();
         events.add(async { Event::IdleCheck });
-        assert!(matches!(events.next().await, Some(Event::IdleCheck)));
+        assert!(matches!(std::future::poll_fn(|cx| events.poll_next(cx)).await, Some(Event::IdleCheck)));
         assert!(events.check_room(1).is_err());
         promises.pop();
-        assert!(matches!(events.next().await, Some(Event::Completed(None))));
+        assert!(matches!(std::future::poll_fn(|cx| events.poll_next(cx)).await, Some(Event::Completed(None))));
         assert!(events.check_room(1).is_ok() && events.check_room(2).is_err());
     }
 }

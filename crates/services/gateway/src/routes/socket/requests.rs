@@ -6,9 +6,11 @@ use crate::cluster::reads::{self, CallerRead};
 use crate::history_queries as history;
 use crate::protocol::messages::{FromGateway, Outcome, ReadEvents, ReadField};
 use crate::protocol::problem::Problem;
+use crate::server::timing::{Label, Timing};
 use crate::state::AppState;
 use auth::Verified;
 use client::{Client, Player, ReadOptions, Unmet};
+use std::pin::pin;
 use std::sync::Arc;
 use tokio::sync::OwnedSemaphorePermit;
 use wire::Session;
@@ -35,7 +37,12 @@ pub fn field(
             session: Some(&seen),
             query: client::Read::Field(field),
         };
-        let read = caller.run(consistency, |asked| client.field(field, asked)).await;
+        let (read, timing) = Timing::of(pin!(caller.run(consistency, |asked| client.field(field, asked)))).await;
+        app.slow_log.record(
+            Label { id: format_args!("{id}"), trace_id: None, request: format_args!("ws field {field}") },
+            &timing,
+        );
+
         let seen = read.iter().map(|read| read.receipt).collect();
         let result = match read {
             Ok(read) => Outcome::Field(api_json::FieldAnswer::new(&read, &client.rules())),

@@ -3,28 +3,34 @@
 //! One task reads the client's messages, and writes its frames and answers. Commands and reads proceed without it. While a write
 //! blocks, the task does not read, which applies backpressure to the client.
 
+use super::close::{Close, CloseCode};
 use super::command_batch::CommandBatch;
 use super::credential::Credential;
 use super::events::{Completion, Event, Events};
+use super::framing::Socket;
 use super::seen_slots::SeenSlots;
 use super::{follows, requests, viewport};
+use crate::access::admission::Arrival;
 use crate::access::rate_limits::RateLimit;
 use crate::cluster::{commands, idempotency};
-use crate::live::{Delivery, Mailbox, ViewError, ViewerId, message, new_rules};
+use crate::handover::Handover;
+use crate::live::{Delivery, Mailbox, ViewError, ViewerId, new_rules, write_message};
 use crate::protocol::messages::{
-    Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Look, MAX_MESSAGE, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
+    Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Look, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
 };
 use crate::protocol::problem::{Kind, Problem};
-use crate::server::http::shutdown_signalled;
 use crate::state::AppState;
-use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
 use bytes::Bytes;
 use client::{Client, Player};
-use futures_util::{FutureExt, SinkExt};
+use futures_util::FutureExt;
+use hyper::upgrade::OnUpgrade;
 use paxos::Slot;
 use placement::ShardId;
 use serde::Deserialize;
+use std::convert::Infallible;
+use std::future::poll_fn;
 use std::sync::Arc;
+use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -33,8 +39,8 @@ use world::{FeatureLevel, FieldId};
 
 /// A connection without a hello after this long is closed.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
-/// The connection is closed when a write blocks for this long.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long the last messages may take.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How many messages of a client are handled in a second; twice as many in a burst.
 const MESSAGES_PER_S: u32 = 256;
 /// How many `cheers` messages of a client are answered in a second. Each may read 65,536 fields.
@@ -42,76 +48,43 @@ const CHEER_READS_PER_S: u32 = 8;
 /// How many `events` messages of a client are answered in a second, and how many may wait.
 const EVENT_READS_PER_S: u32 = 32;
 const MAX_EVENT_READS: usize = 4;
-/// The answer to a command fits, so its buffer need not grow.
-const USUAL_ANSWER_BYTES: usize = 512;
-/// The WebSocket protocol's limit.
-const MAX_CLOSE_REASON_BYTES: usize = 123;
 /// After this many malformed messages the connection is closed.
 const MAX_MALFORMED: u32 = 16;
 
-/// Why a connection ends.
-struct Close {
-    code: u16,
-    problem: Option<Problem>,
-}
+/// Serves one client until the client leaves, breaks the protocol, or the gateway stops.
+///
+/// The steps that a session takes rarely are boxed, because its task is as large as its largest step.
+pub async fn run(upgrade: OnUpgrade, app: Arc<AppState>, _permit: OwnedSemaphorePermit) {
+    let Ok(upgraded) = upgrade.await else { return };
+    let (mut socket, viewer) = (Box::pin(Socket::new(upgraded)).await, ViewerId(app.next_viewer()));
 
-impl Close {
-    fn gone() -> Self {
-        Self { code: close_code::NORMAL, problem: None }
-    }
-
-    fn refused(problem: Problem) -> Self {
-        Self::with(close_code::POLICY, problem)
-    }
-
-    /// A client whose account cannot be read just now must try again, and keep its token.
-    fn unauthenticated(problem: Problem) -> Self {
-        if problem.status().is_server_error() { Self::with(close_code::AGAIN, problem) } else { Self::refused(problem) }
-    }
-
-    /// The close codes of RFC 6455, section 7.4.1.
-    fn broken(error: &tungstenite::Error) -> Self {
-        match error {
-            tungstenite::Error::Capacity(_) => Self::with(
-                close_code::SIZE,
-                Problem::new(Kind::TooLarge, format!("a message has at most {MAX_MESSAGE} bytes")),
-            ),
-            tungstenite::Error::Protocol(_) => Self::with(close_code::PROTOCOL, Problem::bad_request(error)),
-            tungstenite::Error::Utf8(_) => Self::with(close_code::INVALID, Problem::bad_request(error)),
-            _ => Self::gone(),
-        }
-    }
-
-    fn with(code: u16, problem: Problem) -> Self {
-        Self { code, problem: Some(problem) }
-    }
-}
-
-/// Serves one client until the client leaves, breaks the protocol, or the node stops.
-pub async fn run(mut socket: WebSocket, app: Arc<AppState>, permit: OwnedSemaphorePermit) {
-    let viewer = ViewerId(app.next_viewer());
-    let end = match handshake(&mut socket, &app, viewer).await {
-        Ok(session) => {
-            let end = session.serve(&mut socket).await;
+    let end = match Box::pin(handshake(&mut socket, &app, viewer)).await {
+        Ok(mut session) => {
+            let Err(end) = session.serve(&mut socket).await;
             app.hub.leave(viewer).await;
             end
         }
         Err(end) => end,
     };
-    // Best effort: the client may be gone.
-    let _ = timeout(Duration::from_secs(2), close(&mut socket, end)).await;
-    drop(permit);
+    Box::pin(close(&mut socket, &app, end)).await;
 }
 
-async fn close(socket: &mut WebSocket, end: Close) {
+async fn close(socket: &mut Socket, app: &AppState, end: Close) {
     let reason = end.problem.as_ref().map_or_else(String::new, |problem| problem.details().sentence());
     if let Some(problem) = end.problem {
-        let bye = FromGateway::Bye { problem: problem.details() };
-        let _ = socket.send(Message::Binary(encode(&bye).into())).await;
+        let nodes = if problem.status().is_server_error() { app.peers.sample() } else { Vec::new() };
+        socket.queue(&FromGateway::Bye { problem: problem.details(), nodes });
     }
-    let reason = &reason[..reason.floor_char_boundary(MAX_CLOSE_REASON_BYTES)];
-    let _ = socket.send(Message::Close(Some(CloseFrame { code: end.code, reason: reason.into() }))).await;
-    let _ = socket.flush().await;
+    let _ = timeout(CLOSE_TIMEOUT, socket.close(end.code, &reason)).await;
+}
+
+/// What a session does next.
+enum Step {
+    Receive(Result<Option<Bytes>, Close>),
+    React(Event),
+    /// `None` if the hub has ended.
+    Deliver(Option<Delivery>),
+    Flush,
 }
 
 struct Session {
@@ -137,17 +110,17 @@ struct Session {
 }
 
 /// Reads `hello`, and answers with `welcome`.
-async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId) -> Result<Session, Close> {
-    let first = timeout(HELLO_TIMEOUT, next_message(socket)).await.map_err(|_| {
+async fn handshake(socket: &mut Socket, app: &Arc<AppState>, viewer: ViewerId) -> Result<Box<Session>, Close> {
+    let first = timeout(HELLO_TIMEOUT, socket.next_message()).await.map_err(|_| {
         let late = format!("no `hello` arrived within {} s", HELLO_TIMEOUT.as_secs());
         Close::refused(Problem::new(Kind::Late, late))
     })??;
     let hello = match decode(&first) {
         Ok(ToGateway::Hello(hello)) => hello,
         Ok(_) => return Err(Close::refused(Problem::bad_request("the first message must be `hello`"))),
-        Err(problem) => return Err(Close::with(close_code::PROTOCOL, problem)),
+        Err(problem) => return Err(Close::with(CloseCode::Protocol, problem)),
     };
-    let Hello { protocol, client: instance, token, mut seen, renews, follows } = hello;
+    let Hello { protocol, client: instance, token, mut seen, renews, follows, resumes } = hello;
     if protocol != PROTOCOL {
         let other = format!("this gateway speaks protocol {PROTOCOL}, the client {protocol}: reload the page");
         return Err(Close::refused(Problem::new(Kind::OtherProtocol, other)));
@@ -158,24 +131,29 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
         let what = "`client` must be 16 to 64 letters, digits, `-` and `_`, drawn at random";
         return Err(Close::refused(Problem::bad_request(what)));
     }
+
+    app.admission.admit(if resumes { Arrival::Resuming } else { Arrival::Newcomer }).map_err(Close::unavailable)?;
+    // Until then, the cluster's feature level and its recoveries are not known either.
+    app.auth.require_current_gate().map_err(Close::unavailable)?;
+
     let mut recoveries = app.births.recoveries().clone();
     // Clients drop what they hold when this name changes.
     let cluster = match *recoveries.borrow_and_update() {
         0 => app.cluster.clone(),
         count => format!("{}+{count}", app.cluster),
     };
-    let mut events = interruptions(app.stopping.clone(), recoveries);
+    let mut events = interruptions(viewer, app.handover.clone(), recoveries);
     let credential = match &token {
         Some(token) => Some(Credential::verify(app, token, renews, &mut events).await.map_err(Close::unauthenticated)?),
         None => None,
     };
     let player = credential.as_ref().map(Credential::player);
-    let client = app.client().map_err(|problem| Close::with(close_code::AGAIN, problem))?;
+    let client = app.client().map_err(Close::unavailable)?;
     let rules = client.rules();
     let welcome = Welcome {
         protocol: PROTOCOL,
         cluster,
-        node: app.node.clone(),
+        node: app.name.clone(),
         region: app.region.clone(),
         seed: client.seed().0,
         time_ms: client.time().0,
@@ -186,9 +164,10 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
             .into_iter()
             .chain((*app.level.borrow() >= FeatureLevel::FOURTH).then_some(FOLLOWS))
             .collect(),
-        nodes: app.peers.current(),
+        nodes: app.peers.sample(),
     };
-    send(socket, encode(&FromGateway::Welcome(Box::new(welcome)))).await?;
+    socket.queue(&FromGateway::Welcome(Box::new(welcome)));
+
     let numbered = |player: world::PlayerName| {
         Ok::<_, Problem>((client.player(player.as_str())?, idempotency::for_instance(player, &instance)))
     };
@@ -220,16 +199,20 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
         malformed: 0,
     };
     session.join(&follows).await;
-    Ok(session)
+    Ok(Box::new(session))
 }
 
 /// The events that end a session.
-fn interruptions(mut stopping: watch::Receiver<bool>, mut recoveries: watch::Receiver<u32>) -> Events {
+fn interruptions(
+    viewer: ViewerId,
+    mut handover: watch::Receiver<Option<Handover>>,
+    mut recoveries: watch::Receiver<u32>,
+) -> Events {
     let events = Events::default();
     events.add(async move {
         tokio::select! {
             Ok(()) = recoveries.changed() => Event::Recovery,
-            () = shutdown_signalled(&mut stopping) => Event::Stopping,
+            turn = handover.wait_for(Option::is_some).map(|it| Some((*it.ok()?)?.turn_of(viewer.0))) => Event::Handover(turn),
         }
     });
     events
@@ -253,31 +236,44 @@ impl Session {
         }
     }
 
-    async fn serve(mut self, socket: &mut WebSocket) -> Close {
-        self.await_frames();
+    async fn serve(&mut self, socket: &mut Socket) -> Result<Infallible, Close> {
         self.await_idle();
         loop {
-            let done = tokio::select! {
-                bytes = next(socket), if !self.is_throttled => self.receive(socket, bytes).await,
-                Some(event) = self.events.next() => self.react(socket, event).await,
-            };
-            if let Err(end) = done {
-                return end;
+            match poll_fn(|cx| self.poll_step(socket, cx)).await {
+                Step::Receive(bytes) => self.receive(socket, bytes?).await?,
+                Step::React(event) => self.react(socket, event).await?,
+                Step::Deliver(Some(delivery)) => self.deliver(socket, delivery).await?,
+                Step::Deliver(None) => return Err(Close::with(CloseCode::Away, Problem::stopping())),
+                Step::Flush => socket.flush().await?,
             }
         }
     }
 
-    fn await_frames(&self) {
-        let mailbox = self.mailbox.clone();
-        self.events.add(async move { Event::Frames(mailbox.take().await) });
+    /// Writes only when nothing else is ready, so that one system call carries several messages. Frames come last: for a slow client they
+    /// are always ready, whereas its messages have a rate limit.
+    fn poll_step(&mut self, socket: &mut Socket, cx: &mut Context<'_>) -> Poll<Step> {
+        Poll::Ready(if socket.must_flush() {
+            Step::Flush
+        } else if let Poll::Ready(Some(event)) = self.events.poll_next(cx) {
+            Step::React(event)
+        } else if !self.is_throttled
+            && let Poll::Ready(bytes) = socket.poll_next(cx)
+        {
+            Step::Receive(bytes)
+        } else if let Poll::Ready(delivery) = self.mailbox.poll_take(cx) {
+            Step::Deliver(delivery)
+        } else if socket.has_queued() {
+            Step::Flush
+        } else {
+            return Poll::Pending;
+        })
     }
 
     fn await_idle(&self) {
         self.events.add(sleep_until(self.last_received + self.app.socket_idle).map(|()| Event::IdleCheck));
     }
 
-    async fn receive(&mut self, socket: &mut WebSocket, bytes: Result<Option<Bytes>, Close>) -> Result<(), Close> {
-        let bytes = bytes?;
+    async fn receive(&mut self, socket: &mut Socket, bytes: Option<Bytes>) -> Result<(), Close> {
         self.last_received = Instant::now();
         if let Err(wait_ms) = self.messages.take(1) {
             self.is_throttled = true;
@@ -289,29 +285,30 @@ impl Session {
             Err(problem) => {
                 self.malformed += 1;
                 if self.malformed >= MAX_MALFORMED {
-                    return Err(Close::with(close_code::PROTOCOL, problem));
+                    return Err(Close::with(CloseCode::Protocol, problem));
                 }
                 Some(FromGateway::Problem { id: message_id(&bytes), problem: problem.details() })
             }
         };
-        let Some(reply) = reply.as_ref().map(encode) else { return Ok(()) };
-        send(socket, reply).await
+        if let Some(reply) = reply {
+            socket.queue(&reply);
+        }
+        Ok(())
     }
 
-    async fn react(&mut self, socket: &mut WebSocket, event: Event) -> Result<(), Close> {
+    async fn react(&mut self, socket: &mut Socket, event: Event) -> Result<(), Close> {
         match event {
             Event::Completed(Some(completion)) => {
                 for Receipt { shard, slot, .. } in &completion.seen {
                     self.seen.add(&self.app.hub, *shard, *slot).await;
                 }
-                return send(socket, encode(&completion.answer)).await;
+                socket.queue(&completion.answer);
             }
             Event::Pushed(Some(message), rest) => {
                 self.events.follow(rest);
-                return send(socket, encode(&message)).await;
+                socket.queue(&message);
             }
             Event::Completed(None) | Event::Pushed(None, _) => {}
-            Event::Frames(Some(delivery)) => return self.deliver(socket, delivery).await,
             Event::IdleCheck if self.last_received.elapsed() >= self.app.socket_idle => {
                 let silent = format!("silent for {} s: clients must ping", self.app.socket_idle.as_secs());
                 return Err(Close::refused(Problem::new(Kind::Late, silent)));
@@ -319,37 +316,37 @@ impl Session {
             Event::IdleCheck => self.await_idle(),
             Event::TokenCheck(gate_version) => {
                 if let Some(credential) = &mut self.credential {
-                    credential.check(gate_version, &self.events).map_err(Close::refused)?;
+                    credential.check(gate_version, &self.events).map_err(Close::unauthenticated)?;
                 }
             }
             Event::Renewed(issued) => {
                 if let Some(credential) = &mut self.credential {
-                    return send(socket, encode(&credential.adopt(*issued).map_err(Close::refused)?)).await;
+                    socket.queue(&credential.adopt(*issued).map_err(Close::unauthenticated)?);
                 }
             }
             Event::Unthrottled => self.is_throttled = false,
-            Event::Recovery => return Err(Close::with(close_code::AGAIN, Problem::starting())),
-            Event::Frames(None) | Event::Stopping => return Err(Close::with(close_code::AWAY, Problem::stopping())),
+            Event::Recovery => return Err(Close::unavailable(Problem::starting())),
+            Event::Handover(Some(turn)) => self.events.add(sleep_until(turn).map(|()| Event::Handover(None))),
+            Event::Handover(None) => return Err(Close::with(CloseCode::Away, Problem::stopping())),
         }
         Ok(())
     }
 
-    async fn deliver(&mut self, socket: &mut WebSocket, delivery: Delivery) -> Result<(), Close> {
+    async fn deliver(&mut self, socket: &mut Socket, delivery: Delivery) -> Result<(), Close> {
         let (mut frames, rules) = (delivery.frames, self.client.rules());
         if rules.version != self.rules {
             self.rules = rules.version;
             frames.push(new_rules(&rules));
             self.new_rules.notify_one();
         }
-        let message = message(&frames);
-        let bytes = message.len();
-        let sent = send(socket, message).await;
+
+        let bytes = socket.queue_with(|message| write_message(message, &frames));
         self.app.meters.sent(bytes, delivery.since.map(|since| since.elapsed()));
         if delivery.behind {
+            socket.flush().await?;
             self.app.hub.drained(self.viewer).await;
         }
-        self.await_frames();
-        sent
+        Ok(())
     }
 
     /// Handles a message; returns the answer if there is one at once.
@@ -360,7 +357,7 @@ impl Session {
                 let again = Problem::bad_request("`hello` was already sent");
                 Some(FromGateway::Problem { id: None, problem: again.details() })
             }
-            ToGateway::Look(look) => Some(self.look(&look).await),
+            ToGateway::Look(look) => Some(Box::pin(self.look(&look)).await),
             ToGateway::Command(command) => refused(command.id, self.command(command)),
             ToGateway::Each(each) => refused(each.id, self.each(&each)),
             ToGateway::Field(field) => {
@@ -478,30 +475,6 @@ fn refused(id: u32, begun: Result<(), Problem>) -> Option<FromGateway> {
     begun.err().map(|problem| FromGateway::Problem { id: Some(id), problem: problem.details() })
 }
 
-async fn next_message(socket: &mut WebSocket) -> Result<Bytes, Close> {
-    loop {
-        if let Some(bytes) = next(socket).await? {
-            return Ok(bytes);
-        }
-    }
-}
-
-/// The next message; `None` for a Ping or Pong frame, which only shows that the client is alive. The library answers pings itself.
-async fn next(socket: &mut WebSocket) -> Result<Option<Bytes>, Close> {
-    match socket.recv().await {
-        Some(Ok(Message::Binary(bytes))) => Ok(Some(bytes)),
-        Some(Ok(Message::Text(_))) => Err(Close::with(
-            close_code::UNSUPPORTED,
-            Problem::bad_request("messages are binary: MessagePack, not text"),
-        )),
-        Some(Ok(Message::Ping(_) | Message::Pong(_))) => Ok(None),
-        Some(Ok(Message::Close(_))) | None => Err(Close::gone()),
-        Some(Err(error)) => {
-            Err(error.into_inner().downcast().map_or_else(|_| Close::gone(), |error| Close::broken(&error)))
-        }
-    }
-}
-
 /// The id of a malformed message, if it can be read, so that the client knows which message was refused.
 fn message_id(bytes: &[u8]) -> Option<u32> {
     #[derive(Deserialize)]
@@ -516,21 +489,4 @@ fn decode(bytes: &[u8]) -> Result<ToGateway, Problem> {
     let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
     ToGateway::deserialize(&mut reader)
         .map_err(|error| Problem::bad_request(format!("not a message of the protocol: {error}")))
-}
-
-async fn send(socket: &mut WebSocket, bytes: Vec<u8>) -> Result<(), Close> {
-    match timeout(WRITE_TIMEOUT, socket.send(Message::Binary(bytes.into()))).await {
-        Ok(Ok(())) => Ok(()),
-        Ok(Err(_)) => Err(Close::gone()),
-        Err(_) => {
-            let slow = format!("the client read nothing for {} s", WRITE_TIMEOUT.as_secs());
-            Err(Close::refused(Problem::bad_request(slow)))
-        }
-    }
-}
-
-fn encode(message: &impl serde::Serialize) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(USUAL_ANSWER_BYTES);
-    rmp_serde::encode::write_named(&mut bytes, message).expect("our messages have a MessagePack form");
-    bytes
 }

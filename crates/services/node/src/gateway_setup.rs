@@ -1,32 +1,47 @@
-//! Configures and starts the HTTP gateway inside the node.
+//! Configures and starts a gateway, inside a node or alone.
 
-use crate::config::NodeConfig;
+use crate::config::{NodeRow, ServingConfig};
 use crate::error::NodeError;
 use auth::Gate;
 use paxos::NodeId;
+use std::num::NonZeroUsize;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::watch;
 use transport::WanSite;
 
-/// The gateway's settings, from the node's configuration.
+/// How long the gateway may take to end.
+pub const GATEWAY_GRACE: Duration = Duration::from_secs(3);
+
+/// What `node.toml` or `gateway.toml` says about a gateway.
+pub struct Configured<'a> {
+    pub node: Option<NodeId>,
+    pub name: String,
+    pub region: &'a str,
+    pub nodes: &'a [(NodeId, NodeRow)],
+    pub public: &'a ServingConfig,
+    pub threads: NonZeroUsize,
+}
+
 pub fn settings(
-    config: &NodeConfig,
+    configured: Configured<'_>,
     far: Option<WanSite>,
     live: watch::Receiver<gateway::ReloadableSettings>,
     (gate, secrets): (Arc<Gate>, watch::Receiver<gateway::Secrets>),
     files: usize,
 ) -> gateway::Settings {
-    let node = |(id, row): &(NodeId, crate::config::NodeRow)| client::NodeEntry {
+    let Configured { node, name, region, nodes, public, threads } = configured;
+    let entry = |(id, row): &(NodeId, NodeRow)| client::NodeEntry {
         id: *id,
         quic: row.quic.to_string(),
         http: row.http.to_string(),
         region: row.region.clone(),
     };
-    let public = &config.public;
     gateway::Settings {
-        node: config.node,
-        region: config.region.clone(),
-        nodes: config.nodes().iter().map(node).collect(),
+        node,
+        name,
+        region: region.to_owned(),
+        nodes: nodes.iter().map(entry).collect(),
         gate,
         secrets,
         far,
@@ -37,7 +52,7 @@ pub fn settings(
         sockets: public.sockets,
         connections: public.connections,
         files,
-        threads: config.gateway_threads,
+        threads,
         timeouts: gateway::Timeouts { header: public.idle, ..gateway::Timeouts::default() },
     }
 }

@@ -1,0 +1,143 @@
+//! What `icefarm node` and `icefarm gateway` share: logging, reloading on SIGHUP, and exit statuses.
+
+use crate::output::{Exit, Failure};
+use crate::runtime;
+use node::config::{ServingConfig, Threads};
+use node::{ConfigError, NodeError};
+use std::cell::Cell;
+use std::fs;
+use std::io::IsTerminal;
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+use tokio::signal::unix::SignalKind;
+use tokio::sync::watch;
+use tracing_appender::rolling::{RollingFileAppender, Rotation};
+use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{Registry, fmt, reload};
+
+/// The number of daily log files that are kept.
+const LOGS_KEPT: usize = 7;
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct DaemonArgs {
+    /// Write the log to files in DIR, one per day, kept for a week (default: to stderr)
+    #[arg(long, value_name = "DIR")]
+    pub log_dir: Option<PathBuf>,
+    /// How much to log: error, warn, info, debug or trace
+    #[arg(long, value_name = "LEVEL", default_value = "info", env = "ICEFARM_LOG")]
+    pub log: LevelFilter,
+    /// End with status 7 instead of 6 after a fault that another start may mend, such as a port in use
+    #[arg(long, env = "ICEFARM_SUPERVISED", value_parser = clap::builder::BoolishValueParser::new())]
+    pub supervised: bool,
+    /// Stop when stdin is closed (so that the process does not outlive the `up` that started it)
+    #[arg(long, hide = true)]
+    pub until_stdin_closes: bool,
+}
+
+/// Converts an error, and notes whether a restart could help.
+pub type ToFailure<'a> = &'a dyn Fn(&NodeError) -> Failure;
+
+impl DaemonArgs {
+    /// Runs `serve`, and gives its failure the status that a supervisor expects.
+    pub fn supervise(&self, serve: &dyn Fn(ToFailure<'_>) -> Result<(), Failure>) -> Result<(), Failure> {
+        let is_permanent = Cell::new(false);
+        let to_failure = |error: &NodeError| {
+            is_permanent.set(error.is_permanent());
+            to_failure(error)
+        };
+        serve(&to_failure).map_err(|mut failure| {
+            if self.log_dir.is_some() {
+                tracing::error!("{failure}");
+            }
+            if self.supervised && failure.status == Exit::Machine && !is_permanent.get() {
+                failure.status = Exit::Temporary;
+            }
+            failure
+        })
+    }
+
+    /// The names of the log files begin with `prefix`.
+    pub fn start_logging(&self, prefix: &str) -> Result<LogLevel, Failure> {
+        let (filter, handle) = reload::Layer::new(self.log);
+        let level = LogLevel { from_args: self.log, set: handle };
+        let (registry, lines) = (tracing_subscriber::registry().with(filter), fmt::layer().with_target(false));
+        let Some(dir) = &self.log_dir else {
+            registry.with(lines.with_ansi(std::io::stderr().is_terminal()).with_writer(std::io::stderr)).init();
+            return Ok(level);
+        };
+        let unusable = |error: String| Failure::machine(format!("cannot log to {}: {error}", dir.display()));
+        fs::create_dir_all(dir).map_err(|error| unusable(error.to_string()))?;
+        let files = RollingFileAppender::builder()
+            .rotation(Rotation::DAILY)
+            .filename_prefix(prefix)
+            .filename_suffix("log")
+            .max_log_files(LOGS_KEPT)
+            .build(dir)
+            .map_err(|error| unusable(error.to_string()))?;
+        registry.with(lines.with_ansi(false).with_writer(std::sync::Mutex::new(files))).init();
+        Ok(level)
+    }
+}
+
+pub fn parse_threads(text: &str) -> Result<NonZeroUsize, String> {
+    let count = text.trim().parse::<NonZeroUsize>().ok().filter(|count| count.get() <= Threads::MAX);
+    count.ok_or_else(|| format!("expected a number of threads from 1 to {}", Threads::MAX))
+}
+
+pub struct LogLevel {
+    from_args: LevelFilter,
+    set: reload::Handle<LevelFilter, Registry>,
+}
+
+impl LogLevel {
+    /// Applies the level in `live.toml`, or else the one from the command line.
+    fn apply(&self, config: &ServingConfig) {
+        let level = config.log.as_ref().and_then(|level| level.parse().ok()).unwrap_or(self.from_args);
+        // An error means that logging has already ended.
+        let _ = self.set.reload(level);
+    }
+}
+
+/// Reloads the configuration on SIGHUP. Settings that cannot change at run time wait for a restart.
+pub fn reload_on_sighup(
+    path: &Path,
+    config: &ServingConfig,
+    level: LogLevel,
+    load: fn(&Path) -> Result<ServingConfig, ConfigError>,
+) -> Result<watch::Receiver<node::ReloadableSettings>, Failure> {
+    level.apply(config);
+    let mut hangup = runtime::signal(SignalKind::hangup())?;
+    let (live, receiver) = watch::channel(config.live.clone());
+    let speaks_https = config.live.certificate.is_some();
+    let path = path.to_owned();
+    tokio::spawn(async move {
+        while hangup.recv().await.is_some() {
+            match load(&path) {
+                Ok(config) => {
+                    level.apply(&config);
+                    if config.live.certificate.is_some() != speaks_https {
+                        let (now, then) = if speaks_https { ("HTTPS", "HTTP") } else { ("HTTP", "HTTPS") };
+                        tracing::warn!(
+                            "SIGHUP: the public address goes on with {now}: {then} needs a restart of this process"
+                        );
+                    }
+                    live.send_replace(config.live);
+                    tracing::info!("SIGHUP: certificates, limits, proxies and log level now follow the files");
+                }
+                Err(error) => tracing::error!(%error, "SIGHUP: nothing was changed"),
+            }
+        }
+    });
+    Ok(receiver)
+}
+
+fn to_failure(error: &NodeError) -> Failure {
+    let status = match error {
+        NodeError::Config(_) => Exit::Usage,
+        NodeError::Thread(_) => Exit::Bug,
+        _ => Exit::Machine,
+    };
+    Failure::new(status, error.to_string())
+}

@@ -1,0 +1,149 @@
+//! Reads and writes the messages of a WebSocket.
+//!
+//! Tungstenite reads, answers pings and closes. Messages are written past it: its write buffer never shrinks, so every socket would hold
+//! the size of its largest message for ever. Here, all messages that are ready leave in one write, and their buffer is then freed.
+
+use super::close::{Close, CloseCode};
+use crate::protocol::messages::MAX_MESSAGE;
+use crate::protocol::problem::Problem;
+use bytes::Bytes;
+use futures_util::task::{ArcWake, AtomicWaker, waker_ref};
+use futures_util::{SinkExt, StreamExt};
+use hyper::upgrade::Upgraded;
+use hyper_util::rt::TokioIo;
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll, ready};
+use tokio::io::AsyncWriteExt;
+use tokio_tungstenite::WebSocketStream;
+use tungstenite::Message;
+use tungstenite::protocol::frame::FrameHeader;
+use tungstenite::protocol::frame::coding::{Data, OpCode};
+use tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
+
+/// A command fits. The library zeroes this many bytes before every attempt to read.
+const READ_BUFFER: usize = 256;
+/// Beyond this size, queued messages are written without waiting for more.
+const MAX_QUEUED_BYTES: usize = 16 << 10;
+/// The answer to a command fits, so the buffer need not grow.
+const USUAL_MESSAGE_BYTES: usize = 512;
+/// The WebSocket protocol's limit.
+const MAX_CLOSE_REASON_BYTES: usize = 123;
+
+pub struct Socket {
+    stream: WebSocketStream<TokioIo<Upgraded>>,
+    readable: Arc<Readable>,
+    /// Whole frames.
+    queued: Vec<u8>,
+    /// The library must finish its pong before other bytes follow.
+    owes_pong: bool,
+}
+
+/// Set when a read may make progress. A session mostly wakes to write, and then skips the attempt to read.
+struct Readable {
+    is_set: AtomicBool,
+    task: AtomicWaker,
+}
+
+impl ArcWake for Readable {
+    fn wake_by_ref(this: &Arc<Self>) {
+        this.is_set.store(true, Ordering::Release);
+        this.task.wake();
+    }
+}
+
+impl Socket {
+    pub async fn new(upgraded: Upgraded) -> Self {
+        let config = WebSocketConfig::default()
+            .max_message_size(Some(MAX_MESSAGE))
+            .max_frame_size(Some(MAX_MESSAGE))
+            .read_buffer_size(READ_BUFFER)
+            .write_buffer_size(0);
+        Self {
+            stream: WebSocketStream::from_raw_socket(TokioIo::new(upgraded), Role::Server, Some(config)).await,
+            readable: Arc::new(Readable { is_set: AtomicBool::new(true), task: AtomicWaker::new() }),
+            queued: Vec::new(),
+            owes_pong: false,
+        }
+    }
+
+    /// The next message; `None` for a Ping or Pong frame, which only shows that the client is alive.
+    pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Result<Option<Bytes>, Close>> {
+        self.readable.task.register(cx.waker());
+        if !self.readable.is_set.swap(false, Ordering::AcqRel) {
+            return Poll::Pending;
+        }
+        let received = ready!(self.stream.poll_next_unpin(&mut Context::from_waker(&waker_ref(&self.readable))));
+        self.readable.is_set.store(true, Ordering::Release);
+
+        self.owes_pong |= matches!(received, Some(Ok(Message::Ping(_))));
+        Poll::Ready(match received {
+            Some(Ok(Message::Binary(bytes))) => Ok(Some(bytes)),
+            Some(Ok(Message::Text(_))) => Err(Close::with(
+                CloseCode::Unsupported,
+                Problem::bad_request("messages are binary: MessagePack, not text"),
+            )),
+            Some(Ok(Message::Ping(_) | Message::Pong(_) | Message::Frame(_))) => Ok(None),
+            Some(Ok(Message::Close(_))) | None => Err(Close::gone()),
+            Some(Err(error)) => Err(Close::broken(&error)),
+        })
+    }
+
+    pub async fn next_message(&mut self) -> Result<Bytes, Close> {
+        loop {
+            match poll_fn(|cx| self.poll_next(cx)).await? {
+                Some(bytes) => return Ok(bytes),
+                None => self.flush().await?,
+            }
+        }
+    }
+
+    /// Queues a control message.
+    pub fn queue(&mut self, message: &impl serde::Serialize) {
+        self.queue_with(|bytes| {
+            rmp_serde::encode::write_named(bytes, message).expect("our messages have a MessagePack form");
+        });
+    }
+
+    /// Queues the message that `write` appends, and returns its size.
+    pub fn queue_with(&mut self, write: impl FnOnce(&mut Vec<u8>)) -> usize {
+        let begin = self.queued.len();
+        self.queued.reserve(USUAL_MESSAGE_BYTES);
+        write(&mut self.queued);
+
+        // The header's size depends on the message's.
+        let size = self.queued.len() - begin;
+        let header = FrameHeader { is_final: true, opcode: OpCode::Data(Data::Binary), ..FrameHeader::default() };
+        header.format(size as u64, &mut self.queued).expect("writing into memory cannot fail");
+        self.queued[begin..].rotate_left(size);
+        size
+    }
+
+    pub fn has_queued(&self) -> bool {
+        !self.queued.is_empty()
+    }
+
+    pub fn must_flush(&self) -> bool {
+        self.owes_pong || self.queued.len() >= MAX_QUEUED_BYTES
+    }
+
+    /// Fails if the client reads nothing for the server's write time-out.
+    pub async fn flush(&mut self) -> Result<(), Close> {
+        if std::mem::take(&mut self.owes_pong) {
+            self.stream.flush().await.map_err(|_| Close::gone())?;
+        }
+
+        let (io, queued) = (self.stream.get_mut(), std::mem::take(&mut self.queued));
+        io.write_all(&queued).await.map_err(|_| Close::gone())?;
+        io.flush().await.map_err(|_| Close::gone())
+    }
+
+    pub async fn close(&mut self, code: CloseCode, reason: &str) {
+        let reason = reason[..reason.floor_char_boundary(MAX_CLOSE_REASON_BYTES)].into();
+        // The client may be gone.
+        let _ = self.flush().await;
+        let _ = self.stream.close(Some(CloseFrame { code, reason })).await;
+        let _ = self.stream.flush().await;
+    }
+}

@@ -1,0 +1,42 @@
+//! Answers the heartbeats of standalone gateways, and lists them.
+
+use super::Node;
+use host::Mono;
+use shard::ConnId;
+use wire::gateways::{GatewayHeartbeat, GatewayUpdate, GatewaysAnswer, GatewaysAsk, RosterExcerpt, RosterVersion};
+use wire::{Answer, AnswerBody, Request, RequestBody};
+
+/// The most records of the access list in one answer.
+const MAX_RECORDS: usize = 8_192;
+
+impl Node {
+    /// Answers and removes the requests about gateways.
+    pub(super) fn answer_gateways(&mut self, now: Mono, conn: ConnId, requests: &mut Vec<Request>) {
+        for Request { id, body } in requests.extract_if(.., |request| matches!(request.body, RequestBody::Gateways(_)))
+        {
+            let RequestBody::Gateways(ask) = body else { continue };
+            let answer = match *ask {
+                GatewaysAsk::List => GatewaysAnswer::List(self.gateways.list()),
+                GatewaysAsk::Heartbeat(heartbeat) => {
+                    let update = self.update_for(&heartbeat);
+                    self.gateways.record(now, heartbeat.report);
+                    GatewaysAnswer::Update(update)
+                }
+            };
+            self.answer_all(conn, &[Answer::new(id, AnswerBody::Gateways(Box::new(answer)))]);
+        }
+    }
+
+    fn update_for(&self, heartbeat: &GatewayHeartbeat) -> GatewayUpdate {
+        let (access, roster) = (self.host.access(), self.host.roster());
+        let version = RosterVersion { recoveries: roster.record.recoveries, version: roster.version };
+        let excerpt =
+            || RosterExcerpt { version, keyring: roster.record.keyring.clone(), removed: roster.removed.clone() };
+        GatewayUpdate {
+            records: access.after(heartbeat.access).take(MAX_RECORDS).collect(),
+            access: access.version(),
+            roster: (heartbeat.roster != Some(version)).then(excerpt),
+            level: self.host.cluster_level(),
+        }
+    }
+}

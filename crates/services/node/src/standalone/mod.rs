@@ -1,0 +1,315 @@
+//! The driver of a gateway that runs without a node. It has no disk, and learns from the answers to its heartbeats what a node learns from
+//! its replicas. It runs on the main thread with a client of its own, so an overload of the gateway does not delay the heartbeats.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | `heartbeats` | the requests in flight |
+//! | `access_lease` | whether tokens may be served |
+
+mod access_lease;
+mod heartbeats;
+
+use crate::config::GatewayConfig;
+use crate::error::NodeError;
+use crate::gateway_setup::{self, Configured, GATEWAY_GRACE};
+use crate::keys::{KeyKeeper, KeySource, KeyUsers};
+use crate::open_file_limit;
+use crate::telemetry::GatewayTelemetry;
+use access_lease::AccessLease;
+use auth::Gate;
+use gateway::{Link, LinkConfig, Listeners, LocalNode, Missing, NodeTap, Readiness, ReloadableSettings, Running};
+use heartbeats::{Answer, Heartbeats};
+use placement::Keyring;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::watch;
+use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
+use transport::WanSite;
+use wire::gateways::{GatewayHeartbeat, GatewayReport, GatewayState, HEARTBEAT_INTERVAL};
+use world::FeatureLevel;
+
+/// With the drain, a gateway stops within the ten seconds that container engines wait.
+const DEFAULT_HANDOVER: Duration = Duration::from_secs(7);
+/// How long the last heartbeat may take.
+const FAREWELL_TIMEOUT: Duration = Duration::from_millis(500);
+/// How often a gateway without a node says so in its log.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
+
+/// A gateway without a node.
+pub struct StandaloneGateway {
+    config: GatewayConfig,
+    gateway: Running,
+    tap: NodeTap,
+    telemetry: Arc<GatewayTelemetry>,
+    status: watch::Sender<Status>,
+    link: Link,
+    heartbeats: Heartbeats,
+    /// The parts of the report that never change.
+    about: GatewayReport,
+    lease: AccessLease,
+    level: FeatureLevel,
+    key_source: KeySource,
+    key_users: KeyUsers,
+    keys: KeyKeeper,
+    warning_due: Instant,
+}
+
+#[derive(Default)]
+struct Status {
+    has_lease: bool,
+    stops: bool,
+    /// Why a node did not answer.
+    failure: Option<String>,
+}
+
+struct GatewayReadiness(watch::Receiver<Status>);
+
+/// An overload does not count: a load balancer would cut off those who play.
+impl Readiness for GatewayReadiness {
+    fn missing(&self) -> Vec<Missing> {
+        let Status { has_lease, stops, failure } = &*self.0.borrow();
+        let why = failure.as_deref().unwrap_or("it is starting");
+        let cluster = (!has_lease).then(|| Missing {
+            what: "cluster",
+            detail: format!("the gateway lacks a node's current access list: {why}"),
+        });
+        cluster
+            .into_iter()
+            .chain(stops.then(|| Missing { what: "stopping", detail: "the gateway is stopping".to_owned() }))
+            .collect()
+    }
+
+    fn stops(&self) -> bool {
+        self.0.borrow().stops
+    }
+}
+
+impl StandaloneGateway {
+    /// Binds the ports and begins to serve. It must be called inside a tokio runtime.
+    pub fn start(config: GatewayConfig, live: watch::Receiver<ReloadableSettings>) -> Result<Self, NodeError> {
+        let key_source = KeySource { node: None, directory: config.keys.clone(), configured: config.tokens.clone() };
+        let (files, keyring) = (key_source.load()?, Keyring::default());
+        let gate = Arc::new(Gate::new(files.token_keys(&keyring)));
+        let (secrets_sender, secrets) = watch::channel(files.secrets(&keyring));
+        let key_users = KeyUsers { transport: None, gate: gate.clone(), gateway: secrets_sender };
+        let keys = KeyKeeper::start(key_source.clone(), files, keyring, key_users.clone());
+
+        let listeners = Listeners {
+            public: gateway::bind(config.listen_http)?,
+            admin: config.public.http_admin.map(gateway::bind).transpose()?,
+        };
+        let about = describe(&config, &listeners)?;
+
+        let GatewayConfig { region, nodes, public, threads, .. } = &config;
+        let configured = Configured { node: None, name: about.name.clone(), region, nodes, public, threads: *threads };
+        let far = config.wan.as_ref().map(|wan| WanSite::new(wan, region)).transpose()?;
+        let descriptors = open_file_limit::for_connections(open_file_limit::raise());
+        let settings = gateway_setup::settings(configured, far.clone(), live, (gate, secrets.clone()), descriptors);
+        let link = Link::connect(LinkConfig {
+            cluster: config.tokens.cluster,
+            node: None,
+            nodes: settings.nodes.clone(),
+            secrets,
+            far,
+        });
+
+        let (gateways_tap, tap) = gateway::tap(0);
+        tap.set_gate_lease(None);
+        let (status, telemetry) =
+            (watch::Sender::default(), Arc::new(GatewayTelemetry::new(public.live.certificate.is_some())));
+        let local = LocalNode {
+            readiness: Arc::new(GatewayReadiness(status.subscribe())),
+            metrics: telemetry.clone(),
+            tap: gateways_tap,
+            meters: telemetry.meters.clone(),
+        };
+        let gateway = gateway::start(listeners, settings, local)?;
+
+        tracing::info!(name = %about.name, http = %about.http, "started");
+        Ok(Self {
+            config,
+            gateway,
+            tap,
+            telemetry,
+            status,
+            link,
+            heartbeats: Heartbeats::default(),
+            about,
+            lease: AccessLease::default(),
+            level: FeatureLevel::FIRST,
+            key_source,
+            key_users,
+            keys,
+            warning_due: Instant::now() + 2 * HEARTBEAT_INTERVAL,
+        })
+    }
+
+    /// The address at which clients find it.
+    pub fn http(&self) -> &str {
+        &self.about.http
+    }
+
+    /// Serves until `stop` completes, and then hands the players over.
+    pub async fn run(mut self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
+        self.serve_until(pin!(stop)).await?;
+
+        // Load balancers and the other gateways must stop sending players here first.
+        self.status.send_modify(|status| status.stops = true);
+        self.serve_until(pin!(sleep(self.config.public.drain))).await?;
+        tracing::info!(sockets = self.gateway.sockets(), "handing the players over");
+        self.serve_until(pin!(self.gateway.hand_over(self.config.public.handover.unwrap_or(DEFAULT_HANDOVER)))).await?;
+
+        self.gateway.stop();
+        self.broadcast(GatewayState::Stopped);
+        let _ = timeout(FAREWELL_TIMEOUT, async { while self.heartbeats.next().await.is_some() {} }).await;
+        self.gateway.ended(GATEWAY_GRACE).await;
+        tracing::info!("stopped");
+        Ok(())
+    }
+
+    async fn serve_until(&mut self, mut end: Pin<&mut dyn Future<Output = ()>>) -> Result<(), NodeError> {
+        let (link, mut ticks) = (self.link.clone(), interval(HEARTBEAT_INTERVAL));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        // A heartbeat to a node that is still being dialled would fail at once, and that node may have the latest list.
+        let mut is_dialled = self.status.borrow().has_lease;
+        let mut dialled = pin!(async {
+            link.client().await?.try_all_nodes().await;
+            Some(())
+        });
+
+        while !self.gateway.has_ended() {
+            tokio::select! {
+                () = &mut end => return Ok(()),
+                _ = &mut dialled, if !is_dialled => {
+                    is_dialled = true;
+                    ticks.reset_immediately();
+                }
+                _ = ticks.tick() => {
+                    self.upkeep();
+                    if is_dialled {
+                        self.broadcast(self.state());
+                    }
+                }
+                Some(answer) = self.heartbeats.next() => self.handle_answer(answer).await,
+            }
+        }
+        Err(NodeError::Thread("gateway"))
+    }
+
+    fn state(&self) -> GatewayState {
+        match *self.status.borrow() {
+            Status { stops: true, .. } => GatewayState::Draining,
+            Status { has_lease: false, .. } => GatewayState::Starting,
+            _ if self.gateway.is_overloaded() => GatewayState::Overloaded,
+            _ => GatewayState::Serving,
+        }
+    }
+
+    fn heartbeat(&self, state: GatewayState) -> GatewayHeartbeat {
+        let report = GatewayReport {
+            state,
+            sockets: self.gateway.sockets() as u64,
+            keys: self.keys.progress(),
+            ..self.about.clone()
+        };
+        GatewayHeartbeat { report, access: self.lease.access, roster: self.lease.roster }
+    }
+
+    fn broadcast(&mut self, state: GatewayState) {
+        let Some(client) = self.link.try_client() else { return };
+        let heartbeat = self.heartbeat(state);
+        for node in client.known_nodes() {
+            self.heartbeats.send(client.clone(), node.id, heartbeat.clone());
+        }
+    }
+
+    async fn handle_answer(&mut self, Answer { node, sent, update }: Answer) {
+        match update {
+            Err(why) => self.status.send_modify(|status| status.failure = Some(format!("{node}: {why}"))),
+            Ok(update) => {
+                self.level = self.level.max(update.level);
+                let changes = self.lease.renew(sent, update);
+                if !changes.records.is_empty() {
+                    self.key_users.gate.enforce(changes.records);
+                }
+                if let Some(roster) = changes.roster {
+                    self.key_users.gate.set_removed(roster.removed);
+                    self.keys.apply_keyring(&roster.keyring).await;
+                    self.tap.set_recoveries(roster.version.recoveries);
+                }
+                if let Some(client) = self.link.try_client().filter(|_| changes.has_more) {
+                    self.heartbeats.send(client, node, self.heartbeat(self.state()));
+                }
+            }
+        }
+
+        // The first node to answer may lag, so the result counts when all have answered, or at the next tick.
+        if self.heartbeats.is_empty() {
+            self.publish();
+        }
+    }
+
+    fn publish(&mut self) {
+        let end = self.lease.end(Instant::now());
+        let has_lease = end.is_some();
+        self.tap.set_level(self.level);
+        self.tap.set_access(self.key_users.gate.version(), false);
+        self.tap.set_gate_lease(end);
+
+        let has_changed =
+            self.status.send_if_modified(|status| std::mem::replace(&mut status.has_lease, has_lease) != has_lease);
+        if has_changed && has_lease {
+            tracing::info!("the access list is current: serving players");
+            self.broadcast(self.state());
+        }
+    }
+
+    fn upkeep(&mut self) {
+        self.telemetry.upkeep();
+        self.publish();
+        if self.status.borrow().has_lease {
+            return;
+        }
+
+        if self.link.try_client().is_none() {
+            self.status.send_modify(|status| status.failure = self.link.failure());
+        }
+        if Instant::now() >= self.warning_due {
+            self.warning_due = Instant::now() + WARNING_INTERVAL;
+            tracing::warn!(why = self.status.borrow().failure, "no current access list: refusing players");
+        }
+        self.reload_keys();
+    }
+
+    /// A gateway that was cut off during a whole rotation is refused by the nodes, and so never sees the keyring.
+    fn reload_keys(&mut self) {
+        let Some(files) = self.key_source.load().ok().filter(|files| files.in_use() != self.keys.report().in_use)
+        else {
+            return;
+        };
+        tracing::info!("the key directory has other keys: connecting with those");
+
+        self.key_users.apply(&files, &Keyring::default());
+        self.keys = KeyKeeper::start(self.key_source.clone(), files, Keyring::default(), self.key_users.clone());
+        self.lease.roster = None;
+    }
+}
+
+fn describe(config: &GatewayConfig, listeners: &Listeners) -> Result<GatewayReport, NodeError> {
+    let bound =
+        listeners.public.local_addr().map_err(|source| NodeError::System { doing: "ask for the HTTP port", source })?;
+    let http = if config.http.port() == 0 { config.http.with_port(bound.port()) } else { config.http.clone() };
+    let random =
+        getrandom::u32().map_err(|error| NodeError::System { doing: "get random bits", source: error.into() })?;
+
+    Ok(GatewayReport {
+        name: format!("g-{random:08x}"),
+        http: http.to_string(),
+        is_https: config.public.behind_https || config.public.live.certificate.is_some(),
+        region: config.region.clone(),
+        pid: std::process::id(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        ..GatewayReport::default()
+    })
+}

@@ -1,0 +1,69 @@
+//! The metrics of a gateway, inside a node or alone.
+
+use super::{describe_process, float, process, recorder};
+use gateway::{AuditMeters, Meters, MetricsSource, Rendering, SlaMeters};
+use metrics::{Gauge, counter, gauge, histogram, with_local_recorder};
+use metrics_exporter_prometheus::PrometheusHandle;
+
+/// Registers the metrics that every gateway has.
+pub(super) fn meters(has_certificate: bool) -> Meters {
+    Meters {
+        viewers: gauge!("icefarm_gateway_viewers"),
+        scenes: gauge!("icefarm_gateway_scenes"),
+        messages: counter!("icefarm_gateway_messages_total"),
+        bytes: counter!("icefarm_gateway_sent_bytes_total"),
+        held_back: counter!("icefarm_gateway_held_back_total"),
+        delivery: histogram!("icefarm_gateway_delivery_seconds"),
+        requests: counter!("icefarm_gateway_requests_total"),
+        limited: counter!("icefarm_gateway_limited_total"),
+        refused: counter!("icefarm_gateway_connections_refused_total"),
+        slas: SlaMeters::new(|rank| counter!("icefarm_sla_reads_total", "rank" => rank)),
+        audit: Meters::noop().audit,
+        shed: counter!("icefarm_gateway_shed_total"),
+        lag: gauge!("icefarm_gateway_lag_seconds"),
+        certificate: if has_certificate { gauge!("icefarm_certificate_expiry_seconds") } else { Gauge::noop() },
+    }
+}
+
+/// Only a node's gateway audits reads.
+pub(super) fn audit_meters() -> AuditMeters {
+    AuditMeters::new(
+        |level, result| counter!("icefarm_audit_reads_total", "level" => level, "result" => result),
+        (histogram!("icefarm_audit_convergence_seconds"), counter!("icefarm_audit_convergence_timeouts_total")),
+        counter!("icefarm_audit_false_receipts_total"),
+    )
+}
+
+/// All metrics of a standalone gateway.
+pub struct GatewayTelemetry {
+    pub meters: Meters,
+    memory: Gauge,
+    handle: PrometheusHandle,
+}
+
+impl GatewayTelemetry {
+    pub fn new(has_certificate: bool) -> Self {
+        let recorder = recorder();
+        with_local_recorder(&recorder, || {
+            describe_process();
+            Self {
+                meters: meters(has_certificate),
+                memory: gauge!("process_resident_memory_bytes"),
+                handle: recorder.handle(),
+            }
+        })
+    }
+
+    /// Drains the histograms' sample buffers; must be called regularly.
+    pub fn upkeep(&self) {
+        self.handle.run_upkeep();
+    }
+}
+
+impl MetricsSource for GatewayTelemetry {
+    fn render(&self, _per_shard: bool) -> Rendering {
+        let usage = process::usage();
+        self.memory.set(float(usage.resident_bytes));
+        Box::pin(std::future::ready(Some(self.handle.render() + &process::render_cpu(usage))))
+    }
+}
