@@ -2,8 +2,8 @@
 
 use crate::Failure;
 use crate::cli::Task;
+use crate::common::stats::{Distribution, Summary};
 use harness::procfs::tree_cpu_seconds;
-use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 use std::cell::{Cell, RefCell};
 use std::ops::Range;
@@ -44,18 +44,17 @@ pub struct Meter {
     to: Instant,
     next: Cell<u64>,
     done: Cell<u64>,
-    latency: RefCell<Histogram<u64>>,
+    latency: RefCell<Distribution>,
     /// CPU seconds per 1,000 operations: of the servers, and of the client.
     cpu: Cell<(f64, f64)>,
 }
 
 impl Meter {
     /// Starts measuring now.
-    pub fn new(seconds: u64) -> Result<Self, Failure> {
+    pub fn new(seconds: u64) -> Self {
         let from = Instant::now() + WARM_UP;
         let to = from + Duration::from_secs(seconds);
-        let latency = RefCell::new(Histogram::new(3)?);
-        Ok(Self { from, to, next: Cell::new(0), done: Cell::new(0), latency, cpu: Cell::default() })
+        Self { from, to, next: Cell::new(0), done: Cell::new(0), latency: RefCell::default(), cpu: Cell::default() }
     }
 
     /// Whether new operations may still begin.
@@ -71,13 +70,11 @@ impl Meter {
     }
 
     /// Records that `count` operations that began at `begun` have been answered now.
-    pub fn done(&self, begun: Instant, now: Instant, count: u64) -> Result<(), Failure> {
+    pub fn done(&self, begun: Instant, now: Instant, count: u64) {
         if (self.from..self.to).contains(&now) {
             self.done.set(self.done.get() + count);
-            let micros = u64::try_from((now - begun).as_micros())?.max(1);
-            self.latency.borrow_mut().record_n(micros, count)?;
+            self.latency.borrow_mut().note_many(now - begun, count);
         }
-        Ok(())
     }
 
     /// Measures the CPU of the servers and the client while operations are counted.
@@ -94,16 +91,8 @@ impl Meter {
 
     /// The result.
     pub fn measured(&self) -> Measured {
-        let latency = self.latency.borrow();
-        let ms = |quantile| latency.value_at_quantile(quantile) as f64 / 1e3;
+        let Summary { per_s, p50_ms, p99_ms } = Summary::new(&self.latency.borrow(), self.to - self.from);
         let (servers_cpu, client_cpu) = self.cpu.get();
-        Measured {
-            per_s: self.done.get() as f64 / (self.to - self.from).as_secs_f64(),
-            p50_ms: ms(0.5),
-            p99_ms: ms(0.99),
-            servers_cpu,
-            client_cpu,
-            answer_bytes: None,
-        }
+        Measured { per_s, p50_ms, p99_ms, servers_cpu, client_cpu, answer_bytes: None }
     }
 }

@@ -3,9 +3,9 @@
 use super::wait_until;
 use crate::Failure;
 use crate::bench::claims::{Claimants, PLAYERS, Until, claim_fresh_land};
-use crate::bench::stats::{figure, median, ratio};
 use crate::cli::BackupArgs;
 use crate::cluster::{Cluster, Resources, Shape, icefarm};
+use crate::common::stats::{figure, median, ratio};
 use harness::{Process, TempDir, procfs};
 use serde::Serialize;
 use serde_json::Value;

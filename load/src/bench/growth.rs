@@ -2,10 +2,10 @@
 
 use crate::bench::claims::{self, Claimants, PLAYERS, Until};
 use crate::bench::open_loop::OpenLoop;
-use crate::bench::stats::figure;
 use crate::bench::wait_until;
 use crate::cli::GrowthArgs;
 use crate::cluster::{Cluster, Shape, total};
+use crate::common::stats::figure;
 use crate::{Failure, NoAnswer, WrongAnswer};
 use client::{Client, Event, Player, ReadOptions};
 use paxos::NodeId;

@@ -2,9 +2,9 @@
 
 use crate::Failure;
 use crate::bench::claims;
-use crate::bench::stats::figure;
 use crate::cli::{FillArgs, IdleArgs};
 use crate::cluster::{Cluster, Resources, Shape, total};
+use crate::common::stats::figure;
 use serde::Serialize;
 use std::time::Duration;
 

@@ -21,7 +21,7 @@
 //! | `floors` | baselines that no system can beat on this machine |
 //! | `open_loop` | (claims at a fixed rate, as background load) |
 //! | `program` | (a build of `icefarm`, which may have to be unpacked) |
-//! | `stats`, `claims_report` | (medians and ratios; the report of `claims`) |
+//! | `claims_report` | (the report of `claims`) |
 
 pub mod backup;
 pub mod claims;
@@ -44,7 +44,6 @@ pub mod restart;
 pub mod scale;
 pub mod slow_disk;
 pub mod soak;
-pub mod stats;
 pub mod trades;
 pub mod viewers;
 pub mod workers;

@@ -2,7 +2,7 @@
 
 use crate::bench::claims::{Claimants, check_claimed, claim};
 use crate::common::fresh_land::FreshLand;
-use crate::run::distribution::Distribution;
+use crate::common::stats::Distribution;
 use crate::{Failure, NoAnswer, WrongAnswer};
 use client::Client;
 use std::cell::{Cell, RefCell};

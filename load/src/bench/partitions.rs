@@ -3,8 +3,8 @@
 //! The goals conflict: a hot city should spread over all shards, a view of the surroundings should involve few of them, and a node that
 //! joins should get its share in few moves. No cluster is started: the seed decides where each player lives.
 
-use crate::bench::stats::{figure, median, percentile};
 use crate::cli::PartitionsArgs;
+use crate::common::stats::{figure, median, percentile};
 use crate::population::home::Map;
 use crate::profile::{Changes, Profile};
 use crate::report::plots::{Series, by_rank};

@@ -5,8 +5,8 @@
 //! operations alone. A path fails if it takes more than [`TOLERANCE`] more than the committed figure. It also fails if it takes that much
 //! less, so that the committed figures stay accurate.
 
-use crate::bench::stats::{figure, median};
 use crate::cli::PathsArgs;
+use crate::common::stats::{figure, median};
 use crate::{Failure, Missed, Usage};
 use hot_paths::{Path, Scene};
 use std::collections::BTreeMap;

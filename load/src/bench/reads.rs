@@ -2,13 +2,11 @@
 
 use crate::bench::claims::{self, Claimants, PLAYERS, Until};
 use crate::bench::floors;
-use crate::bench::stats::median;
-use crate::bench::stats::{Summary, figure, ratio};
 use crate::cli::ReadsArgs;
 use crate::closed_loop;
 use crate::cluster::{Cluster, Shape, total};
 use crate::common::fresh_land::FreshLand;
-use crate::run::distribution::Distribution;
+use crate::common::stats::{Distribution, Summary, figure, median, ratio};
 use crate::{Failure, WrongAnswer};
 use client::{Client, Job, Read, ReadOptions, Success};
 use serde::Serialize;

@@ -2,11 +2,11 @@
 
 use crate::bench::claims::{self, Claimants, PLAYERS, Until, check_claimed, claim};
 use crate::bench::open_loop::OpenLoop;
-use crate::bench::stats::figure;
 use crate::cli::RebuildArgs;
 use crate::closed_loop;
 use crate::cluster::{Cluster, Shape, total};
 use crate::common::fresh_land::FreshLand;
+use crate::common::stats::figure;
 use crate::{Failure, WrongAnswer};
 use client::Client;
 use paxos::NodeId;

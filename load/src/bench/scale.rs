@@ -2,9 +2,9 @@
 
 use crate::Failure;
 use crate::bench::claims::{Claimants, Outcomes, PLAYERS, Until, claim_fresh_land};
-use crate::bench::stats::figure;
 use crate::cli::ScaleArgs;
 use crate::cluster::{Cluster, Resources, Shape};
+use crate::common::stats::figure;
 use serde::Serialize;
 use std::path::PathBuf;
 use std::time::Duration;

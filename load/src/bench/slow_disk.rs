@@ -2,11 +2,11 @@
 
 use crate::Failure;
 use crate::bench::claims::{self, Claimants, PLAYERS, Until};
-use crate::bench::stats::median;
 use crate::bench::wait_until;
 use crate::cli::SlowDiskArgs;
 use crate::cluster::{Cluster, Shape};
 use crate::common::fresh_land::FreshLand;
+use crate::common::stats::median;
 use client::Client;
 use harness::Signal;
 use paxos::NodeId;

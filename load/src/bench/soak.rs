@@ -1,9 +1,9 @@
 //! Claims, plants, harvests and abandons the same land over and over. Its use of disk and memory must level off.
 
-use crate::bench::stats::figure;
 use crate::cli::SoakArgs;
 use crate::closed_loop;
 use crate::cluster::{Cluster, Resources, Shape};
+use crate::common::stats::figure;
 use crate::{Failure, WrongAnswer};
 use client::{Client, Job, Success};
 use serde::Serialize;

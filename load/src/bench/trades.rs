@@ -2,12 +2,11 @@
 //!
 //! A trade is a transaction over several shards. Three concurrent claims in different shards are its baseline.
 
-use crate::bench::stats::{Summary, ratio};
 use crate::cli::TradesArgs;
 use crate::cluster::{Cluster, Shape};
 use crate::common::fresh_land::FreshLand;
+use crate::common::stats::{Distribution, Summary, ratio};
 use crate::population::rng::Rng;
-use crate::run::distribution::Distribution;
 use crate::verify::check_wallets;
 use crate::{Failure, Usage, WrongAnswer};
 use client::{Client, Error, Player, ReadOptions};

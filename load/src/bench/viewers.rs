@@ -4,9 +4,9 @@
 //! price is the moment at which it was requested, so a viewer that receives it knows how long that took.
 
 use crate::bench::claims::{check_claimed, claim};
-use crate::bench::stats::figure;
 use crate::cli::ViewersArgs;
 use crate::cluster::{Cluster, Resources, Shape};
+use crate::common::stats::figure;
 use crate::gateway_players::frames::{Frame, Land};
 use crate::gateway_players::socket::{Message as ToGateway, PING, encoded};
 use crate::{Failure, NoAnswer, closed_loop};

@@ -5,6 +5,7 @@
 //! | `stdout`, `signals` | output that survives a closed pipe; Ctrl-C and SIGTERM |
 //! | `fresh_land` | a generator of unclaimed fields |
 //! | `log_floor` | the storage baseline: appends and syncs of the nodes' log alone |
+//! | `stats` | distributions, medians and ratios |
 //! | `hardware` | the machine that a measurement ran on |
 
 #[macro_use]
@@ -13,6 +14,7 @@ pub mod fresh_land;
 pub mod hardware;
 pub mod log_floor;
 pub mod signals;
+pub mod stats;
 
 /// Any error. Its type decides the exit status.
 pub type Failure = Box<dyn std::error::Error>;

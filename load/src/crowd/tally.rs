@@ -1,6 +1,6 @@
 //! What the crowd has sent and how long it has waited, over some time.
 
-use crate::run::distribution::Distribution;
+use crate::common::stats::Distribution;
 use std::collections::BTreeMap;
 use tokio::time::Instant;
 

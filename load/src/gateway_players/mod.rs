@@ -19,8 +19,8 @@ pub mod socket;
 
 pub use agent::Retry;
 
+use crate::common::stats::Distribution;
 use crate::profile::{Group, Through};
-use crate::run::distribution::Distribution;
 use crate::run::results::Storm;
 use agent::{Agent, Reconnect};
 use client::{Completion, Job};

@@ -1,7 +1,7 @@
 //! The complete histograms, in the log format of `HdrHistogram`, which other tools can read.
 
 use crate::Failure;
-use crate::run::distribution::Distribution;
+use crate::common::stats::Distribution;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hdrhistogram::serialization::interval_log::{IntervalLogIterator, IntervalLogWriterBuilder, LogEntry, Tag};

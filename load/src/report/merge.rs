@@ -7,8 +7,8 @@ use super::{
     Cpu, HDR, Latency, MORE, NOT_BEGUN, PerPlayer, Report, histograms, latency, quantiles, stale_quantiles, staleness,
 };
 use crate::cli::MergeArgs;
+use crate::common::stats::Distribution;
 use crate::profile::ActionKind;
-use crate::run::distribution::Distribution;
 use crate::{Failure, Missed, Usage};
 use std::collections::BTreeMap;
 use std::fs;

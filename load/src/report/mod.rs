@@ -10,10 +10,10 @@ pub mod plots;
 mod text;
 
 use crate::common::hardware;
+use crate::common::stats::Distribution;
 use crate::profile::{ActionKind, Profile};
 use crate::progress::share;
 use crate::run::Plan;
-use crate::run::distribution::Distribution;
 use crate::run::results::{Results, RunOutcome, Second};
 use crate::run::servers::Server;
 use crate::run::sla_ranks::SlaRanks;

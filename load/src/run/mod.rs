@@ -4,7 +4,6 @@
 //! clients has a task of its own, and shares nothing with this one but its pipeline.
 
 mod audit;
-pub mod distribution;
 pub mod faults;
 mod in_flight;
 mod recorder;
@@ -17,6 +16,7 @@ pub mod sla_ranks;
 mod timer;
 
 use crate::common::grouped;
+use crate::common::stats::Distribution;
 use crate::gateway_players::{GatewayGroup, Gateways};
 use crate::population::arrivals::Arrivals;
 use crate::population::rng::Purpose;
@@ -26,7 +26,6 @@ use crate::progress::{Progress, Snapshot};
 use crate::verify::{Histories, Receipts};
 use crate::{Failure, Interrupted, Usage, WrongAnswer};
 use client::{Client, Completion};
-use distribution::Distribution;
 use faults::Faults;
 use harness::procfs;
 use in_flight::InFlight;

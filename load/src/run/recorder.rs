@@ -1,7 +1,7 @@
 //! Records counts and latencies during a run, per second and in total.
 
-use super::distribution::Distribution;
 use super::results::{GroupResults, Results, Second};
+use crate::common::stats::Distribution;
 use crate::profile::ActionKind;
 use crate::verify::Age;
 use std::time::Duration;

@@ -1,9 +1,9 @@
 //! The results of a run, as plain data.
 
-use super::distribution::Distribution;
 use super::server_usage::ServerUsage;
 use super::sla_ranks::SlaRanks;
 use crate::Interrupted;
+use crate::common::stats::Distribution;
 use crate::profile::{ActionKind, FaultKind};
 use paxos::NodeId;
 use serde::{Deserialize, Serialize};

@@ -44,13 +44,13 @@ trait Worker {
 
 /// Runs all workers, each with `width` operations per turn.
 async fn run_workers<S: Worker>(task: &Task, workers: Vec<S>, width: u64) -> Result<Measured, Failure> {
-    let (meter, checker) = (Meter::new(task.seconds)?, Checker::new(task));
+    let (meter, checker) = (Meter::new(task.seconds), Checker::new(task));
     let (meter_ref, checker_ref) = (&meter, &checker);
     let loops = workers.into_iter().map(|mut worker| async move {
         while meter_ref.is_open() {
             let begun = Instant::now();
             worker.turn(meter_ref.take(width), checker_ref).await?;
-            meter_ref.done(begun, Instant::now(), width)?;
+            meter_ref.done(begun, Instant::now(), width);
         }
         Ok::<(), Failure>(())
     });

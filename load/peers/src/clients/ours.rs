@@ -39,7 +39,7 @@ pub async fn run(task: &Task) -> Result<Measured, Failure> {
     options.requests.max_in_flight = task.in_flight.max(options.requests.max_in_flight);
     let client = Client::connect(Profile::load(Path::new(&task.at))?, options).await?;
     let mut workload = Workload::prepare(task, &client).await?;
-    let (meter, checker) = (Meter::new(task.seconds)?, Checker::new(task));
+    let (meter, checker) = (Meter::new(task.seconds), Checker::new(task));
     try_join(drive(task, &client, &mut workload, &meter, &checker), meter.watch(task)).await?;
     client.close().await;
     let answer_bytes = if let Workload::View { answer_bytes, .. } = workload { Some(answer_bytes) } else { None };
@@ -164,7 +164,7 @@ async fn drive(
                 Ok(success) => workload.check(field, number, success, checker)?,
                 Err(failure) => return Err(format!("{field}: {failure}").into()),
             }
-            meter.done(begun, now, 1)?;
+            meter.done(begun, now, 1);
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Our performance goals, each a ratio to a peer or a floor within one round.
 
-use super::statistics::Estimate;
 use super::{Race, Subject, System};
+use crate::common::stats::Estimate;
 use crate::consensus::Library;
 use crate::floors::Floor;
 use crate::work::{Peer, Work};

@@ -2,19 +2,18 @@
 
 mod goals;
 mod html;
-mod statistics;
 mod table;
 
 use crate::Failure;
 use crate::cli::{RunArgs, ShowArgs};
 use crate::common::hardware::{Hardware, hardware};
+use crate::common::stats::Estimate;
 use crate::consensus::Library;
 use crate::floors::Floor;
 use crate::meter::Measured;
 use crate::rounds::version;
 use crate::work::{Peer, Work};
 use serde::{Deserialize, Serialize};
-use statistics::Estimate;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::fs;

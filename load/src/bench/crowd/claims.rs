@@ -3,10 +3,10 @@
 use super::args::CrowdArgs;
 use crate::Failure;
 use crate::bench::claims::{Claimants, Until, claim_fresh_land};
-use crate::bench::stats::{median, ratio};
 use crate::bench::wait_until;
 use crate::cluster::{Cluster, Shape};
 use crate::common::grouped_rate;
+use crate::common::stats::{median, ratio};
 use crate::run::servers::{self, Server};
 use serde::Serialize;
 use std::path::PathBuf;

@@ -1,7 +1,7 @@
 //! The figures of the crowd's runs, as JSON and as a Markdown table.
 
 use super::meter::Load;
-use crate::bench::stats::{Summary, figure};
+use crate::common::stats::{Summary, figure};
 use crate::common::{grouped, grouped_rate};
 use crate::crowd::tally::{Counts, Tally};
 use serde::Serialize;

@@ -1,8 +1,8 @@
 //! The report of `bench-gateway`: medians of the runs, ratios of the pairs, and their Markdown tables.
 
 use super::workload::Workload;
-use crate::bench::stats::{Summary, median};
 use crate::common::grouped_rate;
+use crate::common::stats::{Summary, median};
 use serde::Serialize;
 use std::fmt;
 

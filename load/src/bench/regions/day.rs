@@ -1,10 +1,10 @@
 //! `bench-regions --day`: players wake up region by region, once with leaders pinned and once with leaders that follow the demand.
 
 use super::connect_from;
-use crate::bench::stats::percentile;
 use crate::cli::RegionsArgs;
 use crate::cluster::{Cluster, Shape};
 use crate::common::fresh_land::FreshLand;
+use crate::common::stats::percentile;
 use crate::{Failure, NoAnswer};
 use client::{Client, Player};
 use futures_util::future::try_join_all;

@@ -13,10 +13,10 @@ mod day;
 mod loss;
 mod topology;
 
-use crate::bench::stats::percentile;
 use crate::cli::RegionsArgs;
 use crate::cluster::{Cluster, Shape};
 use crate::common::fresh_land::FreshLand;
+use crate::common::stats::percentile;
 use crate::{Failure, WrongAnswer};
 use client::{Client, FieldRead, Options, Player, Profile, ReadOptions, WanSite};
 use futures_util::future::try_join_all;

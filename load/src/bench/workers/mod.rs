@@ -2,9 +2,9 @@
 
 mod lone_node;
 
-use crate::bench::stats::{figure, median, ratio};
 use crate::cli::WorkersArgs;
 use crate::common::fresh_land::FreshLand;
+use crate::common::stats::{figure, median, ratio};
 use crate::population::names::Names;
 use crate::{Failure, WrongAnswer};
 use host::Micros;
