@@ -8,6 +8,7 @@
 //! | `cli` | the command line |
 //! | `profile` | the TOML file that describes a run |
 //! | `population` | the simulated players: where they live, when they act, what they own (pure) |
+//! | `protocol` | the HTTP client and the WebSocket client |
 //! | `gateway_players` | players who connect over HTTP or a WebSocket |
 //! | `crowd` | players who do what the web page does |
 //! | `verify` | checks of receipts, linearizability and wallets |
@@ -33,6 +34,7 @@ mod gateway_players;
 mod population;
 mod profile;
 mod progress;
+mod protocol;
 mod report;
 mod run;
 mod run_command;

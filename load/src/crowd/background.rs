@@ -3,7 +3,7 @@
 
 use super::control::Wallet;
 use super::fetch::Fetch;
-use crate::gateway_players::socket::PING;
+use crate::protocol::socket::PING;
 use std::time::Duration;
 use tokio::time::Instant;
 

@@ -1,7 +1,7 @@
 //! The gateway's control messages, as far as the crowd reads them. `docs/protocol.md` describes them.
 
 use crate::Failure;
-use crate::gateway_players::socket::{Message, connect, encoded};
+use crate::protocol::socket::{Message, connect, encoded};
 use futures_util::{SinkExt, StreamExt};
 use serde::Deserialize;
 

@@ -1,7 +1,7 @@
 //! The fields of a player's village as the page has been sent them, and the commands that they allow.
 
 use super::control::Rules;
-use crate::gateway_players::frames::Row;
+use crate::protocol::frames::Row;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};

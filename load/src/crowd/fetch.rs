@@ -2,13 +2,11 @@
 
 use super::view::View;
 use super::{Crowd, StepError, TIMEOUT};
-use crate::gateway_players::Retry;
-use crate::gateway_players::http::{Connection, HttpRequest};
+use crate::protocol::http::{Connection, Request};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::LocalBoxFuture;
 use futures_util::stream::FuturesUnordered;
-use hyper::Method;
 use serde_json::json;
 use std::rc::Rc;
 use world::PlayerName;
@@ -54,7 +52,7 @@ impl Fetch {
         }
     }
 
-    fn request(self, Identity { number, name, token }: &Identity) -> HttpRequest<'_> {
+    fn request(self, Identity { number, name, token }: &Identity) -> Request<'_> {
         let path = match self {
             Self::Logins => "/v1/logins".to_owned(),
             Self::Register | Self::RecoveryCode => "/v1/players".to_owned(),
@@ -69,14 +67,13 @@ impl Fetch {
 
         let registers = matches!(self, Self::Register | Self::RecoveryCode);
         let is_private = matches!(self, Self::RecoveryCode | Self::Inbox | Self::Progress | Self::Trades);
-        HttpRequest {
-            method: if registers { Method::POST } else { Method::GET },
-            path,
+        Request {
+            path: path.into(),
             token: token.as_deref().filter(|_| is_private).unwrap_or_default(),
             // Only these two short answers are read.
             compressed: !matches!(self, Self::Register | Self::Wallet),
-            key: registers.then(|| format!("crowd-{self:?}-{number:020}")),
-            body: registers.then(|| json!({ "name": name.as_str() })),
+            key: registers.then(|| format!("crowd-{self:?}-{number:020}").into()),
+            body: registers.then(|| json!({ "name": name.as_str() }).to_string().into()),
         }
     }
 }
@@ -123,16 +120,13 @@ impl Fetches {
 }
 
 async fn exchange(crowd: &Crowd, who: &Identity, fetch: Fetch, idle: Option<Connection>) -> Exchanged {
-    let explain = |retry| match retry {
-        Retry::Broken => "no connection",
-        Retry::After(_) => "status 429 or 5xx",
-    };
+    let explain = |_| "no connection";
     let mut connection = match idle {
         Some(connection) => connection,
-        None => Connection::open(crowd.gateway(who.number), crowd.disconnects.subscribe()).await.map_err(explain)?,
+        None => Connection::open(crowd.gateway(who.number)).await.map_err(explain)?,
     };
 
-    let response = connection.send(fetch.request(who)).await.map_err(explain)?;
+    let response = connection.send(&fetch.request(who)).await.map_err(explain)?;
     match response.status {
         200 | 201 => Ok((response.body, connection)),
         status => Err(format!("status {status}")),

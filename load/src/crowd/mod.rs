@@ -36,7 +36,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 use tally::{Counter, Tally};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use village::{VILLAGERS, Village};
@@ -75,8 +75,6 @@ pub struct Crowd {
     arrived: Cell<u32>,
     /// Whether the players have begun to play. Until then, those who have arrived are idle.
     has_begun: Cell<bool>,
-    /// The HTTP connections end when this is dropped.
-    disconnects: watch::Sender<()>,
 }
 
 impl Crowd {
@@ -96,7 +94,6 @@ impl Crowd {
             entrance: Semaphore::new(ARRIVING),
             arrived: Cell::new(0),
             has_begun: Cell::new(false),
-            disconnects: watch::Sender::new(()),
         }))
     }
 

@@ -6,8 +6,8 @@ use super::farm::{Farm, Order};
 use super::fetch::{Fetch, Fetches, Identity};
 use super::view::View;
 use super::{Crowd, StepError, TIMEOUT};
-use crate::gateway_players::frames::{Frame, Land};
-use crate::gateway_players::socket::{Message, connect, encoded, is_control};
+use crate::protocol::frames::{Frame, Land};
+use crate::protocol::socket::{Message, connect, encoded, is_control};
 use bytes::Bytes;
 use futures_util::{SinkExt, StreamExt};
 use std::collections::BTreeMap;
@@ -170,8 +170,11 @@ impl Page {
     pub async fn command(&mut self, Order { verb, field, arguments, .. }: Order) -> Result<Answer, StepError> {
         let id = self.next_id();
         let (number, x, y) = (id.into(), field.x(), field.y());
-        self.send("command", Message::Command { id, number, floor: number, r#do: verb.word(), x, y, arguments })
-            .await?;
+        self.send(
+            "command",
+            Message::Command { id, number, floor: number, r#do: verb.word(), x, y, arguments: &arguments },
+        )
+        .await?;
 
         self.run(Instant::now() + TIMEOUT, |page| page.answer.is_some()).await?;
         let answer = self.answer.take().ok_or_else(|| timed_out("the answer to a command"))?;
@@ -286,13 +289,13 @@ impl Page {
         Ok(())
     }
 
-    fn events(&self, id: u32) -> Message {
+    fn events(&self, id: u32) -> Message<'static> {
         let wait_ms = if self.long_polls() { LONG_POLL_MS } else { 0 };
         let after = self.cursor.as_deref().unwrap_or("now").to_owned();
         Message::Events { id, after, player: self.who.name.to_string(), types: EVENT_TYPES, wait_ms }
     }
 
-    async fn send(&mut self, kind: &'static str, message: Message) -> Result<(), StepError> {
+    async fn send(&mut self, kind: &'static str, message: Message<'_>) -> Result<(), StepError> {
         self.crowd.counter.borrow_mut().note_request(kind);
         self.socket.send(encoded(&message)).await.map_err(broken)
     }

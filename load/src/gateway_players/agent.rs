@@ -1,13 +1,13 @@
 //! One player behind a gateway: its token, its connection, and its retries.
 
 use super::Gateways;
-use super::frames::Row;
-use super::http::{self, HttpRequest, Response};
 use super::json_answers::JsonAnswer;
-use super::socket::{self, Message, Reply};
+use super::session::{self, Reply};
 use crate::profile::Through;
+use crate::protocol::frames::Row;
+use crate::protocol::http::{self, Request, Response};
+use crate::protocol::socket::Message;
 use client::{Applied, Error, Job, Read, ReadOptions, Reason, Success};
-use hyper::Method;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -50,7 +50,7 @@ pub struct Agent {
     /// Its secret; a player gets one by entering the world.
     token: Option<String>,
     http: Option<http::Connection>,
-    socket: Option<socket::Connection>,
+    socket: Option<session::Connection>,
     /// Its name among clients, and the number of its last action. Both are the same in each attempt, so a command takes effect once.
     client: String,
     number: u64,
@@ -154,15 +154,7 @@ impl Agent {
 
     /// Enters the world, and gets a token.
     async fn enter(&mut self, gateways: &Gateways, name: PlayerName) -> Attempt {
-        let request = HttpRequest {
-            compressed: false,
-            method: Method::POST,
-            path: "/v1/players".to_owned(),
-            token: &gateways.operator,
-            key: None,
-            body: Some(json!({ "name": name.as_str() })),
-        };
-        let response = self.http(gateways).await?.send(request).await?;
+        let response = self.send(gateways, &Request { token: &gateways.operator, ..Request::register(name) }).await?;
         Ok(parse_response(&response).and_then(|answer| {
             self.token.clone_from(&answer.token);
             answer.to_command(gateways, name, Command::Register)
@@ -171,26 +163,25 @@ impl Agent {
 
     async fn request(&mut self, gateways: &Gateways, name: PlayerName, token: &str, job: Job) -> Attempt {
         let of_field = |field: FieldId| format!("/v1/fields/{}/{}", field.x(), field.y());
-        let (method, path, body) = match job.clone() {
+        let (path, body) = match job.clone() {
             Job::Do(_, command) => {
                 let (Some(verb), Some(field)) = (command.verb(), command.field()) else {
                     return Ok(Err(unsupported()));
                 };
-                (Method::POST, format!("{}/{verb}", of_field(field)), Some(arguments(&command, &gateways.rules)))
+                (format!("{}/{verb}", of_field(field)), Some(arguments(&command, &gateways.rules)))
             }
-            Job::Ask(Read::Field(field), options) => {
-                (Method::GET, format!("{}?{}", of_field(field), read(options)), None)
-            }
+            Job::Ask(Read::Field(field), options) => (format!("{}?{}", of_field(field), read(options)), None),
             Job::Ask(Read::View(rect), options) => {
                 let (corner, read) = (rect.corner(), read(options));
                 let (x, y, w, h) = (corner.x(), corner.y(), rect.w(), rect.h());
-                (Method::GET, format!("/v1/view?x={x}&y={y}&w={w}&h={h}&{read}"), None)
+                (format!("/v1/view?x={x}&y={y}&w={w}&h={h}&{read}"), None)
             }
             _ => return Ok(Err(unsupported())),
         };
-        let key = body.as_ref().map(|_| format!("{}-{}", self.client, self.number));
-        let response =
-            self.http(gateways).await?.send(HttpRequest { method, path, token, compressed: false, key, body }).await?;
+
+        let key = body.as_ref().map(|_| format!("{}-{}", self.client, self.number).into());
+        let body = body.map(|body| body.to_string().into());
+        let response = self.send(gateways, &Request { path: path.into(), token, compressed: false, key, body }).await?;
         Ok(parse_response(&response).and_then(|answer| match job {
             Job::Do(_, command) => answer.to_command(gateways, name, command),
             Job::Ask(Read::Field(_), _) => answer.to_look(gateways),
@@ -207,12 +198,12 @@ impl Agent {
                 let (Some(verb), Some(field)) = (command.verb(), command.field()) else {
                     return Ok(Err(unsupported()));
                 };
-                let (x, y, arguments) = (field.x(), field.y(), arguments(&command, &gateways.rules));
+                let (x, y, arguments) = (field.x(), field.y(), &arguments(&command, &gateways.rules));
                 let command = |id| Message::Command { id, number, floor: number, r#do: verb.word(), x, y, arguments };
                 socket.send(command, None).await?
             }
             Job::Ask(Read::Field(field), options) => {
-                let (x, y, read) = (field.x(), field.y(), level(options));
+                let (x, y, read) = (field.x(), field.y(), &level(options));
                 socket.send(|id| Message::Field { id, x, y, read }, None).await?
             }
             Job::Ask(Read::View(rect), options) => {
@@ -239,23 +230,37 @@ impl Agent {
         }
     }
 
+    /// Sends an HTTP request, which a storm may cut off.
+    async fn send(&mut self, gateways: &Gateways, request: &Request<'_>) -> Result<Response, Retry> {
+        let mut disconnects = self.disconnects.clone();
+        let connection = self.http(gateways).await?;
+        disconnects.mark_unchanged();
+
+        let response = tokio::select! {
+            response = connection.send(request) => response.map_err(|_| Retry::Broken)?,
+            _ = disconnects.changed() => return Err(Retry::Broken),
+        };
+        response.retry_after.map_or(Ok(response), |wait| Err(Retry::After(wait)))
+    }
+
     /// The connection for requests, made first if there is none.
     async fn http(&mut self, gateways: &Gateways) -> Result<&mut http::Connection, Retry> {
-        let open = self.http.take().filter(http::Connection::is_open);
+        let is_cut = self.disconnects.borrow_and_update().has_changed();
+        let open = self.http.take().filter(|open| !is_cut && open.is_open());
         let open = match open {
             Some(open) => open,
-            None => http::Connection::open(self.gateway(gateways), self.disconnects.clone()).await?,
+            None => http::Connection::open(self.gateway(gateways)).await.map_err(|_| Retry::Broken)?,
         };
         Ok(self.http.insert(open))
     }
 
     /// The WebSocket, made first if there is none.
-    async fn socket(&mut self, gateways: &Gateways, token: &str) -> Result<&mut socket::Connection, Retry> {
-        let open = self.socket.take().filter(socket::Connection::is_open);
+    async fn socket(&mut self, gateways: &Gateways, token: &str) -> Result<&mut session::Connection, Retry> {
+        let open = self.socket.take().filter(session::Connection::is_open);
         let open = match open {
             Some(open) => open,
             None => {
-                socket::Connection::open(self.gateway(gateways), self.disconnects.clone(), token, &self.client).await?
+                session::Connection::open(self.gateway(gateways), self.disconnects.clone(), token, &self.client).await?
             }
         };
         // A page needs no other connection while this one is open.

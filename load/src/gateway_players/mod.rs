@@ -7,17 +7,11 @@
 //! |---|---|
 //! | `agent` | one player: its token, its connection, and its retries |
 //! | `json_answers` | a gateway's JSON answers as the SDK's types |
-//! | `frames` | the frames in which a gateway sends land |
-//! | `http` | a connection for requests |
-//! | `socket` | a WebSocket |
+//! | `session` | a WebSocket's requests and its view |
 
 mod agent;
-pub mod frames;
-pub mod http;
 pub mod json_answers;
-pub mod socket;
-
-pub use agent::Retry;
+mod session;
 
 use crate::common::stats::Distribution;
 use crate::profile::{Group, Through};

@@ -1,14 +1,10 @@
 //! Lists a cluster's nodes and their processes, and fetches and parses their `/metrics`.
 
+use crate::protocol::http::{Request, fetch};
 use crate::{Failure, NoAnswer};
 use client::{Client, NodeState};
-use http_body_util::{BodyExt, Empty, Limited};
-use hyper::body::Bytes;
-use hyper::{Request, header};
-use hyper_util::rt::TokioIo;
 use paxos::NodeId;
 use std::time::{Duration, Instant};
-use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 /// A node that has not answered by then is treated as silent.
@@ -16,8 +12,6 @@ const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a node that was started again may take to answer, and the time between two polls.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// The most bytes of a page of metrics that are read.
-const MAX_PAGE_BYTES: usize = 16 << 20;
 
 /// What a node has counted and measured since it was started.
 #[derive(Clone, Copy, Debug)]
@@ -107,16 +101,8 @@ pub async fn all(servers: &[Server]) -> Vec<Option<Metrics>> {
 
 /// A node's page of metrics.
 pub async fn page(http: &str) -> Result<String, Failure> {
-    let stream = TcpStream::connect(http).await?;
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-    // The connection is closed once the answer has been read.
-    let connection = tokio::spawn(connection);
-    let request = Request::get("/metrics").header(header::HOST, http).body(Empty::<Bytes>::new())?;
-    let answer = sender.send_request(request).await?;
-    let body = Limited::new(answer.into_body(), MAX_PAGE_BYTES).collect().await;
-    connection.abort();
-    let body = body.map_err(|error| format!("/metrics of {http}: {error}"))?.to_bytes();
-    Ok(String::from_utf8(body.to_vec())?)
+    let response = fetch(http, &Request { path: "/metrics".into(), ..Request::default() }).await?;
+    Ok(String::from_utf8(response.body.into())?)
 }
 
 /// Reads the figures, and sums those that have labels.

@@ -1,7 +1,7 @@
 //! One run of one workload: a new cluster, a warm-up, and the measurement.
 
 use super::args::GatewayArgs;
-use super::http::Headers;
+use super::connection::Headers;
 use super::players::Players;
 use super::report::Run;
 use super::workload::{Length, Operation, Path, Workload};

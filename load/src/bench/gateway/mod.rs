@@ -10,16 +10,15 @@
 //! | `measure` | one run of one workload on a new cluster |
 //! | `players` | the closed loop of players with a connection each |
 //! | `script` | what a player does next |
-//! | `http`, `socket` | minimal clients, which leave the machine's CPU to the servers |
+//! | `connection` | an action through the SDK, a WebSocket or HTTP |
 //! | `report` | medians, ratios and their tables |
 
 mod args;
-mod http;
+mod connection;
 mod measure;
 mod players;
 mod report;
 mod script;
-mod socket;
 mod workload;
 
 pub use args::GatewayArgs;

@@ -1,21 +1,19 @@
 //! A closed loop of players. Each has its own token and connection, and one operation in flight.
 
-use super::http::{self, Headers};
-use super::script::{Action, CHARACTER, CROP, Script};
-use super::socket;
+use super::connection::{Answer, Arguments, Connection, Headers};
+use super::script::Script;
 use super::workload::{Length, Operation, Path};
 use crate::bench::claims::Claimants;
 use crate::common::fresh_land::FreshLand;
 use crate::common::stats::{Distribution, Summary};
 use crate::{Failure, Missed, NoAnswer};
-use client::{Client, ReadOptions, Submission};
+use client::Client;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use world::{Command, FieldId, PlayerName};
 
 /// The players who connect at a time: fewer than a listener's backlog.
 const CONNECT_BATCH: usize = 128;
@@ -23,16 +21,6 @@ const CONNECT_BATCH: usize = 128;
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// A run fails if more than one in so many operations is refused.
 const OPERATIONS_PER_REFUSAL: u64 = 1_000;
-
-/// An answer: success, or why the operation was refused.
-pub type Answer = Result<(), String>;
-
-/// The names of [`CHARACTER`] and [`CROP`], which a gateway takes instead of their numbers.
-#[derive(Clone, Debug)]
-pub struct RuleNames {
-    pub character: String,
-    pub crop: String,
-}
 
 /// The players of a run.
 #[derive(Debug)]
@@ -59,14 +47,11 @@ impl Players {
         operation: Operation,
         headers: Headers,
     ) -> Result<Self, Failure> {
-        let (rules, nodes, players) = (client.rules(), client.known_nodes(), Claimants::new(count));
-        let names = RuleNames {
-            character: rules.characters.get(usize::from(CHARACTER.0)).ok_or("the world has no character")?.name.clone(),
-            crop: rules.crops.get(usize::from(CROP.0)).ok_or("the world has no crop")?.name.clone(),
-        };
+        let (nodes, players) = (client.known_nodes(), Claimants::new(count));
+        let arguments = Rc::new(Arguments::new(&client.rules())?);
         let open = (0..count as usize)
             .zip(nodes.iter().cycle())
-            .map(|(nth, node)| Connection::open(client, &node.http, players.nth(nth), path, &names, headers));
+            .map(|(nth, node)| Connection::open(client, &node.http, players.nth(nth), path, &arguments, headers));
         let connections = stream::iter(open).buffered(CONNECT_BATCH).try_collect::<Vec<_>>();
         let connections = timeout(STALL_TIMEOUT, connections).await.map_err(|_| stalled())??;
         let scripts = Script::prepare(client, land, count, operation).await?;
@@ -161,55 +146,6 @@ impl Player {
             played.borrow_mut().note(answer, sent.elapsed());
         }
         Ok(self)
-    }
-}
-
-#[derive(Debug)]
-enum Connection {
-    Sdk(Box<(Client, client::Player)>),
-    Socket(Box<socket::Connection>),
-    Http(Box<http::Connection>),
-}
-
-impl Connection {
-    /// Registers a player at the gateway at `host`, and connects it.
-    async fn open(
-        client: &Client,
-        host: &str,
-        name: PlayerName,
-        path: Path,
-        names: &RuleNames,
-        headers: Headers,
-    ) -> Result<Self, Failure> {
-        Ok(match path {
-            Path::Sdk => {
-                let player = client.player(name.as_str())?;
-                player.submit(Command::Register).await?;
-                Self::Sdk(Box::new((client.clone(), player)))
-            }
-            Path::Socket => {
-                let registered = http::Connection::register(host, name, names, headers).await?;
-                Self::Socket(Box::new(socket::Connection::open(host, registered.token(), names).await?))
-            }
-            Path::Http => Self::Http(Box::new(http::Connection::register(host, name, names, headers).await?)),
-        })
-    }
-
-    /// Sends one operation, and waits for its answer. A broken connection is an error, because nothing should break in this benchmark.
-    async fn perform(&mut self, action: Action, field: FieldId) -> Result<Answer, Failure> {
-        let answer = match self {
-            Self::Sdk(sdk) => {
-                let (client, player) = &**sdk;
-                let done = match action.command(field) {
-                    Some(command) => player.submit(Submission::from(command).without_registration()).await.map(drop),
-                    None => client.field(field, ReadOptions::strong()).await.map(drop),
-                };
-                Ok(done.map_err(|error| error.to_string()))
-            }
-            Self::Socket(socket) => socket.perform(action, field).await,
-            Self::Http(http) => http.perform(action, field).await,
-        };
-        answer.map_err(|error| NoAnswer(format!("a player's connection failed: {error}")).into())
     }
 }
 

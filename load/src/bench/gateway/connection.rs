@@ -1,0 +1,263 @@
+//! A player's actions as calls of the SDK, WebSocket messages or HTTP requests. Only the status or the outcome of an answer is read.
+
+use super::script::{Action, CHARACTER, CROP};
+use super::workload::Path;
+use crate::protocol::http::{self, Request, Response};
+use crate::protocol::socket::{self, Control, Message, Socket, encoded, is_control};
+use crate::{Failure, NoAnswer};
+use client::{Client, ReadOptions, Submission};
+use futures_util::SinkExt;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::fmt::Write;
+use std::rc::Rc;
+use std::time::Duration;
+use tokio::time::sleep;
+use world::{Command, FieldId, PlayerName, RuleBook, Verb};
+
+/// The pause before a registration that was refused because of load is sent again.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Which of the optional headers are sent.
+#[derive(Clone, Copy, Debug)]
+pub struct Headers {
+    pub accept_encoding: bool,
+    pub idempotency_key: bool,
+}
+
+/// An answer: success, or why the operation was refused.
+pub type Answer = Result<(), String>;
+
+/// The arguments of each command, which are the same for all fields and players.
+#[derive(Debug)]
+pub struct Arguments {
+    claim: Json,
+    plant: Json,
+    none: Json,
+}
+
+#[derive(Debug)]
+struct Json {
+    value: Value,
+    text: String,
+}
+
+impl Arguments {
+    pub fn new(rules: &RuleBook) -> Result<Self, Failure> {
+        let character = rules.characters.get(usize::from(CHARACTER.0)).ok_or("the world has no character")?;
+        let crop = rules.crops.get(usize::from(CROP.0)).ok_or("the world has no crop")?;
+        let [claim, plant, none] = [json!({ "character": character.name }), json!({ "crop": crop.name }), json!({})]
+            .map(|value| Json { text: value.to_string(), value });
+        Ok(Self { claim, plant, none })
+    }
+
+    fn of(&self, action: Action) -> &Json {
+        match action {
+            Action::Claim => &self.claim,
+            Action::Plant => &self.plant,
+            Action::Harvest | Action::Read => &self.none,
+        }
+    }
+}
+
+#[derive(Debug)]
+pub enum Connection {
+    Sdk(Box<(Client, client::Player)>),
+    Socket(Box<OverSocket>),
+    Http(Box<OverHttp>),
+}
+
+impl Connection {
+    /// Registers a player at the gateway at `host`, and connects it.
+    pub async fn open(
+        client: &Client,
+        host: &str,
+        name: PlayerName,
+        path: Path,
+        arguments: &Rc<Arguments>,
+        headers: Headers,
+    ) -> Result<Self, Failure> {
+        Ok(match path {
+            Path::Sdk => {
+                let player = client.player(name.as_str())?;
+                player.submit(Command::Register).await?;
+                Self::Sdk(Box::new((client.clone(), player)))
+            }
+            Path::Socket => {
+                let registered = OverHttp::register(host, name, arguments, headers).await?;
+                let socket = socket::sign_in(host, &format!("{:032x}", registered.number), &registered.token).await?;
+                Self::Socket(Box::new(OverSocket { socket, arguments: registered.arguments, id: 0 }))
+            }
+            Path::Http => Self::Http(Box::new(OverHttp::register(host, name, arguments, headers).await?)),
+        })
+    }
+
+    /// Sends one operation, and waits for its answer. A broken connection is an error, because nothing should break in this benchmark.
+    pub async fn perform(&mut self, action: Action, field: FieldId) -> Result<Answer, Failure> {
+        let answer = match self {
+            Self::Sdk(sdk) => {
+                let (client, player) = &**sdk;
+                let done = match action.command(field) {
+                    Some(command) => player.submit(Submission::from(command).without_registration()).await.map(drop),
+                    None => client.field(field, ReadOptions::strong()).await.map(drop),
+                };
+                Ok(done.map_err(|error| error.to_string()))
+            }
+            Self::Socket(socket) => socket.perform(action, field).await,
+            Self::Http(http) => http.perform(action, field).await,
+        };
+        answer.map_err(|error| NoAnswer(format!("a player's connection failed: {error}")).into())
+    }
+}
+
+#[derive(Debug)]
+pub struct OverHttp {
+    connection: http::Connection,
+    token: String,
+    arguments: Rc<Arguments>,
+    headers: Headers,
+    /// The number in the last idempotency key.
+    number: u128,
+    /// The last request's path and key. Their buffers are reused.
+    path: String,
+    key: String,
+}
+
+impl OverHttp {
+    async fn register(
+        host: &str,
+        name: PlayerName,
+        arguments: &Rc<Arguments>,
+        headers: Headers,
+    ) -> Result<Self, Failure> {
+        #[derive(Deserialize)]
+        struct Registered {
+            token: String,
+        }
+
+        let mut connection = http::Connection::open(host).await?;
+        let Registered { token } = loop {
+            let response = connection.send(&Request::register(name)).await?;
+            match response.status {
+                201 => break serde_json::from_slice(&response.body)?,
+                429 | 503 => sleep(RETRY_INTERVAL).await,
+                _ => return Err(NoAnswer(format!("cannot register {name}: {response}")).into()),
+            }
+        };
+
+        let (arguments, number) = (arguments.clone(), u128::from(getrandom::u64()?) << 64);
+        Ok(Self { connection, token, arguments, headers, number, path: String::new(), key: String::new() })
+    }
+
+    /// The gateway answers 200 only if the operation succeeded.
+    async fn perform(&mut self, action: Action, field: FieldId) -> Result<Answer, Failure> {
+        let response = self.send(action, field, self.headers).await?;
+        Ok(if response.status == 200 { Ok(()) } else { Err(response.to_string()) })
+    }
+
+    async fn send(&mut self, action: Action, field: FieldId, headers: Headers) -> Result<Response, Failure> {
+        self.path.clear();
+        write!(self.path, "/v1/fields/{}/{}", field.x(), field.y())?;
+        self.path.extend(action.verb().map_or(["?", "read=strong"], |verb| ["/", verb.word()]));
+
+        let body = action.verb().map(|_| self.arguments.of(action).text.as_str().into());
+        let mut key = None;
+        if headers.idempotency_key && body.is_some() {
+            self.number += 1;
+            self.key.clear();
+            write!(self.key, "{:032x}", self.number)?;
+            key = Some(self.key.as_str().into());
+        }
+
+        let (path, compressed) = (self.path.as_str().into(), headers.accept_encoding);
+        Ok(self.connection.send(&Request { path, token: &self.token, compressed, key, body }).await?)
+    }
+}
+
+#[derive(Debug)]
+pub struct OverSocket {
+    socket: Socket,
+    arguments: Rc<Arguments>,
+    /// The id of the last request, which is also the number of a command.
+    id: u32,
+}
+
+impl OverSocket {
+    async fn perform(&mut self, action: Action, field: FieldId) -> Result<Answer, Failure> {
+        self.id += 1;
+        self.socket.send(encoded(&message(self.id, action, field, &self.arguments.of(action).value))).await?;
+        loop {
+            if let Some(answer) = parse(&socket::receive(&mut self.socket).await?, self.id, action)? {
+                return Ok(answer);
+            }
+        }
+    }
+}
+
+fn message(id: u32, action: Action, field: FieldId, arguments: &Value) -> Message<'_> {
+    let (number, x, y) = (id.into(), field.x(), field.y());
+    match action.verb() {
+        Some(verb) => Message::Command { id, number, floor: number, r#do: verb.word(), x, y, arguments },
+        None => Message::Field { id, x, y, read: "strong" },
+    }
+}
+
+#[derive(Debug, Deserialize)]
+struct Outcome<'a> {
+    outcome: &'a str,
+    reason: Option<&'a str>,
+}
+
+/// The answer to the request `id`; `None` if the message is something else.
+fn parse(message: &[u8], id: u32, action: Action) -> Result<Option<Answer>, Failure> {
+    if !is_control(message) {
+        return Ok(None);
+    }
+    let control: Control<'_, Outcome<'_>> = rmp_serde::from_slice(message)?;
+    let success = action.verb().map_or("ok", Verb::done);
+    Ok(match control {
+        Control { id: Some(other), .. } if other != id => None,
+        Control { problem: Some(problem), .. } => Some(Err(problem.to_string())),
+        Control { result: Some(Outcome { outcome, .. }), .. } if outcome == success => Some(Ok(())),
+        Control { result: Some(Outcome { outcome, reason }), .. } => {
+            Some(Err(format!("{outcome}: {}", reason.unwrap_or("no reason"))))
+        }
+        _ => None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// What this message means to a player whose claim has the id 7.
+    fn answer(message: &Value) -> Option<Answer> {
+        parse(&rmp_serde::to_vec_named(message).unwrap(), 7, Action::Claim).unwrap()
+    }
+
+    #[test]
+    fn only_the_verbs_own_outcome_is_a_success() {
+        let with = |result: Value| answer(&json!({ "type": "answer", "id": 7, "number": 7, "result": result }));
+        assert_eq!(with(json!({ "outcome": "claimed", "field": { "x": 1, "crop": null } })), Some(Ok(())));
+        assert_eq!(with(json!({ "outcome": "rejected", "reason": "owned" })), Some(Err("rejected: owned".to_owned())));
+        let problem = answer(&json!({ "type": "problem", "id": 7, "problem": { "title": "Busy", "detail": "wait" } }));
+        assert_eq!(problem, Some(Err("Busy: wait".to_owned())));
+    }
+
+    #[test]
+    fn frames_and_other_answers_are_skipped() {
+        assert_eq!(answer(&json!([[2, 1_000, []]])), None);
+        assert_eq!(answer(&json!({ "type": "answer", "id": 6, "result": { "outcome": "claimed" } })), None);
+    }
+
+    #[test]
+    fn a_request_has_only_the_keys_of_its_action() {
+        let (field, arguments) = (FieldId::new(5, 6).unwrap(), json!({ "crop": "lichen" }));
+        let sent = |action| serde_json::to_value(message(7, action, field, &arguments)).unwrap();
+        assert_eq!(
+            sent(Action::Plant),
+            json!({ "type": "command", "id": 7, "number": 7, "floor": 7, "do": "plant", "x": 5, "y": 6, "crop": "lichen" })
+        );
+        assert_eq!(sent(Action::Read), json!({ "type": "field", "id": 7, "x": 5, "y": 6, "read": "strong" }));
+    }
+}

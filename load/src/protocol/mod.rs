@@ -1,0 +1,12 @@
+//! The client side of a gateway's protocols. The generator shares its cores with the servers, so these clients have no tasks of their
+//! own, and decode only what their caller reads.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | `http` | an HTTP connection |
+//! | `socket` | a WebSocket and its control messages |
+//! | `frames` | the frames in which a gateway sends land |
+
+pub mod frames;
+pub mod http;
+pub mod socket;
