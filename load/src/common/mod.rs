@@ -6,12 +6,14 @@
 //! | `fresh_land` | a generator of unclaimed fields |
 //! | `log_floor` | the storage baseline: appends and syncs of the nodes' log alone |
 //! | `stats` | distributions, medians and ratios |
+//! | `html` | a report as a web page |
 //! | `hardware` | the machine that a measurement ran on |
 
 #[macro_use]
 pub mod stdout;
 pub mod fresh_land;
 pub mod hardware;
+pub mod html;
 pub mod log_floor;
 pub mod signals;
 pub mod stats;
@@ -39,22 +41,16 @@ pub fn grouped_rate(rate: f64) -> String {
     grouped(rate.round() as u64)
 }
 
-/// Escapes text for HTML.
-pub fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_grouped_and_texts_escaped() {
+    fn numbers_are_grouped() {
         assert_eq!(
             [0, 12, 999, 1_000, 123_456, 1_234_567].map(grouped),
             ["0", "12", "999", "1,000", "123,456", "1,234,567"]
         );
         assert_eq!([999.4, 1_000.0, 1_234_567.0].map(grouped_rate), ["999", "1,000", "1,234,567"]);
-        assert_eq!(escaped("a<b & c>d"), "a&lt;b &amp; c&gt;d");
     }
 }
