@@ -16,7 +16,7 @@
 //! | `run` | the event loop that drives the players against a cluster |
 //! | `progress`, `report` | the display during a run, and the reports after it |
 //! | `bench` | the benchmarks |
-//! | `cluster`, `closed_loop` | a local cluster, and a closed loop of arbitrary jobs |
+//! | `cluster`, `closed_loop`, `wait` | a local cluster, a closed loop of arbitrary jobs, and polling |
 //! | `common` | code that is shared with `race` |
 
 #![deny(clippy::print_stdout, reason = "`say!` does not panic on a closed pipe")]
@@ -39,6 +39,7 @@ mod report;
 mod run;
 mod run_command;
 mod verify;
+mod wait;
 
 use clap::Parser;
 use cli::{Cli, Verb};

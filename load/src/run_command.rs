@@ -42,7 +42,7 @@ pub async fn run(args: &RunArgs) -> Result<(), Failure> {
     };
     // A signal that comes while the cluster is being started must not leave it behind.
     let mut signals = Signals::listen()?;
-    let cluster = TargetCluster::find(args, &profile)?;
+    let mut cluster = TargetCluster::find(args, &profile)?;
     if let (TargetCluster::Own(own), true) = (&cluster, profile.groups.iter().any(|group| group.through.is_some())) {
         // All players share this machine's address, so lift the gateways' rate limit.
         for node in own.nodes() {
@@ -51,6 +51,9 @@ pub async fn run(args: &RunArgs) -> Result<(), Failure> {
         }
     }
     let (clients, token) = cluster.connect(&profile).await?;
+    if let (TargetCluster::Own(own), Some(disk)) = (&mut cluster, profile.cluster.slow_disk) {
+        signals.interruptible(run::slow_disk::install(own, &clients[0], disk)).await?;
+    }
     let mut plan = Plan { profile, seed, part, times, token, start_at: args.start_at };
     let servers = servers::servers(&clients[0]).await?;
     let command = command(args, seed);
@@ -123,16 +126,19 @@ enum TargetCluster {
 
 impl TargetCluster {
     fn find(args: &RunArgs, profile: &Profile) -> Result<Self, Failure> {
+        let has_slow_disk = profile.cluster.slow_disk.is_some();
         if let Some(path) = &args.cluster {
+            if has_slow_disk {
+                return Err(Usage("cluster.slow_disk needs a cluster of its own: leave --cluster out".into()).into());
+            }
             return Ok(Self::Running(path.clone()));
         }
         let usual = Path::new("icefarm-data/client.toml");
-        if usual.exists() && !args.own_cluster {
+        if usual.exists() && !args.own_cluster && !has_slow_disk {
             return Ok(Self::Running(usual.to_owned()));
         }
-        let LocalCluster { nodes, voters, shards, regions } = profile.cluster.clone();
-        eprintln!("     starting a cluster: {nodes} nodes, {shards} shards");
-        let shape = Shape { nodes, voters, shards, regions, ..Shape::default() };
+        let shape = Shape::from(&profile.cluster);
+        eprintln!("     starting a cluster: {} nodes, {} shards", shape.nodes, shape.shards);
         Ok(Self::Own(Box::new(Cluster::start(args.data.clone(), shape)?)))
     }
 
@@ -167,6 +173,13 @@ impl TargetCluster {
             Self::Running(_) => Ok(()),
             Self::Own(mut cluster) => Ok(cluster.shut_down()?),
         }
+    }
+}
+
+impl From<&LocalCluster> for Shape {
+    fn from(cluster: &LocalCluster) -> Self {
+        let LocalCluster { nodes, voters, shards, regions, .. } = cluster.clone();
+        Self { nodes, voters, shards, regions, ..Self::default() }
     }
 }
 

@@ -48,25 +48,8 @@ pub mod trades;
 pub mod viewers;
 pub mod workers;
 
-use crate::{Failure, NoAnswer};
+use crate::wait::wait_until;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use std::time::{Duration, Instant};
-
-/// Polls `check` until it returns true. Unlike `harness::poll`, this lets the clients on this thread run meanwhile.
-async fn wait_until(
-    condition: &str,
-    timeout: Duration,
-    mut check: impl AsyncFnMut() -> Result<bool, Failure>,
-) -> Result<(), Failure> {
-    let begin = Instant::now();
-    while !check().await? {
-        if begin.elapsed() > timeout {
-            return Err(NoAnswer(format!("timed out after {} s waiting until {condition}", timeout.as_secs())).into());
-        }
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
-    Ok(())
-}
 
 /// The usual soft limit of 1,024 files is too low for a socket per player. If this fails, the error of a connection says so later.
 fn raise_open_file_limit() {

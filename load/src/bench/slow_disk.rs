@@ -1,22 +1,18 @@
-//! Measures the latency and rate of claims while one follower's disk alternates between normal and delayed syncs.
+//! `bench-slow-disk`: plays the profile `slow-disk` without and with its delay, in turn.
 
-use crate::Failure;
-use crate::bench::claims::{self, Claimants, PLAYERS, Until};
-use crate::bench::wait_until;
 use crate::cli::SlowDiskArgs;
 use crate::cluster::{Cluster, Shape};
-use crate::common::fresh_land::FreshLand;
-use crate::common::stats::median;
+use crate::common::stats::{Summary, median};
+use crate::population::Part;
+use crate::profile::{Changes, Period, Profile, SlowDisk};
+use crate::progress::Progress;
+use crate::run::{self, Plan, servers, slow_disk};
+use crate::{Failure, NoAnswer, Usage, WrongAnswer};
 use client::Client;
-use harness::Signal;
-use paxos::NodeId;
 use serde::Serialize;
 use std::time::Duration;
 
-/// The node that gets the slow disk.
-const NODE: NodeId = NodeId(3);
-/// How long that node may take to stop, or to catch up as a follower.
-const TIMEOUT: Duration = Duration::from_secs(30);
+const PROFILE: &str = include_str!("../../profiles/slow-disk.toml");
 
 /// One round: the same load with and without the slow disk.
 #[derive(Debug, Serialize)]
@@ -38,17 +34,32 @@ struct Report {
 
 /// Measures the pairs of runs and prints the result.
 pub async fn bench(args: &SlowDiskArgs) -> Result<(), Failure> {
-    let (mut cluster, client, mut land) = Cluster::launch(args.common.data.clone(), Shape::default()).await?;
+    let (duration, in_flight) = (Some(Period::seconds(args.seconds)), Some(args.in_flight.max(1)));
+    let changes = Changes { duration, in_flight, ..Changes::default() };
+    let profile = Profile::parse("slow-disk", PROFILE)?.changed(&changes).map_err(Usage)?;
+    let node = profile.cluster.slow_disk.ok_or("the profile has no slow disk")?.node;
+
+    let (mut cluster, client, _) = Cluster::launch(args.common.data.clone(), Shape::from(&profile.cluster)).await?;
+    let part = Part { nth: 0, of: 1 };
+    let mut plan = Plan { profile, seed: 0, part, times: 1.0, token: String::new(), start_at: None };
+    let mut run = async |delay_ms| {
+        // The node is restarted for both runs, so that it leads nothing in either. A new seed gives new land.
+        let sync_delay = Period(Duration::from_millis(delay_ms));
+        slow_disk::install(&mut cluster, &client, SlowDisk { node, sync_delay }).await?;
+        plan.seed += 1;
+        Box::pin(play(&plan, &client)).await
+    };
+
     let mut rounds = Vec::new();
     for round in 1..=args.rounds {
-        // A node that has just started leads nothing; both runs begin in that state.
-        let (plain_p99_ms, plain_claims_per_s) = run(&mut cluster, &client, &mut land, 0, args).await?;
-        let (slow_p99_ms, slow_claims_per_s) = run(&mut cluster, &client, &mut land, args.delay_ms, args).await?;
+        let Summary { p99_ms: plain_p99_ms, per_s: plain_claims_per_s, .. } = run(0).await?;
+        let Summary { p99_ms: slow_p99_ms, per_s: slow_claims_per_s, .. } = run(args.delay_ms).await?;
         let ratio = slow_p99_ms / plain_p99_ms;
         eprintln!("round {round}: p99 {plain_p99_ms:.2} ms, with a slow disk {slow_p99_ms:.2} ms: {ratio:.2} times");
         rounds.push(Round { plain_p99_ms, slow_p99_ms, ratio, plain_claims_per_s, slow_claims_per_s });
     }
     cluster.finish(client).await?;
+
     let median_ratio = median(rounds.iter().map(|round| round.ratio));
     let report = Report { in_flight: args.in_flight, sync_delay_ms: args.delay_ms, rounds, median_ratio };
     if args.common.json {
@@ -59,40 +70,25 @@ pub async fn bench(args: &SlowDiskArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn run(
-    cluster: &mut Cluster,
-    client: &Client,
-    land: &mut FreshLand,
-    delay_ms: u64,
-    args: &SlowDiskArgs,
-) -> Result<(f64, f64), Failure> {
-    let pid = cluster.pid(NODE)?;
-    harness::signal(pid, Signal::TERM)?;
-    wait_until(&format!("{NODE} has stopped"), TIMEOUT, async || Ok(!harness::procfs::is_running(pid))).await?;
-    cluster.configure(NODE, Some("[storage]"), &format!("sync_delay_ms = {delay_ms}"))?;
-    let command = cluster.node_command(NODE);
-    cluster.start_node(NODE, command)?;
-    let follows = |shard: &client::ShardStatus| {
-        let caught_up = shard.replicas.get(&NODE).is_some_and(|replica| replica.applied == shard.chosen);
-        caught_up && shard.leader.is_some_and(|leader| leader != NODE)
-    };
-    wait_until(&format!("{NODE} follows the others"), TIMEOUT, async || {
-        let shards = client.shards().await?.shards;
-        Ok(!shards.is_empty() && shards.iter().all(follows))
-    })
-    .await?;
-    let time = Until::Time(Duration::from_secs(args.seconds));
-    let claimants = Claimants::new(PLAYERS);
-    let outcome = claims::claim_fresh_land(client, land, &claimants, 32, args.in_flight.max(1), time).await?;
-    Ok((outcome.latency.ms(0.99), outcome.per_s()))
+async fn play(plan: &Plan, client: &Client) -> Result<Summary, Failure> {
+    let (servers, mut progress) = (servers::after_faults(client).await?, Progress::new("slow-disk", 0, true)?);
+    progress.quiet();
+    let outcome =
+        run::play(plan, std::slice::from_ref(client), &servers, &mut progress, std::future::pending()).await?;
+
+    let results = outcome.results;
+    if results.wrong > 0 {
+        return Err(WrongAnswer(results.violations.join("; ")).into());
+    }
+    if !results.errors.is_empty() {
+        return Err(NoAnswer(format!("claims were not answered: {:?}", results.errors)).into());
+    }
+    outcome.unchecked.map_or(Ok(Summary::new(&results.all, outcome.time)), |why| Err(NoAnswer(why).into()))
 }
 
 fn print(report: &Report) {
-    say!(
-        "claims, {} in flight; each sync of {NODE}, which leads nothing, as it is and then {} ms longer",
-        report.in_flight,
-        report.sync_delay_ms
-    );
+    let Report { in_flight, sync_delay_ms, .. } = report;
+    say!("claims, {in_flight} in flight; each sync of one follower as it is, and then {sync_delay_ms} ms longer");
     say!("{:>6} {:>12} {:>12} {:>8} {:>12} {:>12}", "round", "p99 ms", "slow p99 ms", "times", "claims/s", "slow");
     for (nth, round) in report.rounds.iter().enumerate() {
         say!(

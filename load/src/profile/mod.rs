@@ -190,12 +190,23 @@ pub struct LocalCluster {
     pub shards: u32,
     /// A region file over whose regions the nodes spread, relative to the working directory.
     pub regions: Option<PathBuf>,
+    /// A follower whose syncs are delayed.
+    pub slow_disk: Option<SlowDisk>,
 }
 
 impl Default for LocalCluster {
     fn default() -> Self {
-        Self { nodes: 3, voters: 3, shards: 64, regions: None }
+        Self { nodes: 3, voters: 3, shards: 64, regions: None, slow_disk: None }
     }
+}
+
+/// A node whose every sync takes `sync_delay` longer.
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SlowDisk {
+    #[serde(deserialize_with = "values::node")]
+    pub node: NodeId,
+    pub sync_delay: Period,
 }
 
 /// A fault to inject or to repair.
@@ -352,6 +363,12 @@ impl Profile {
         within("reads.view", self.reads.view, 1, 64)?;
         within("cluster.nodes", cluster.nodes, 1, 99)?;
         within("cluster.voters", cluster.voters, 1, cluster.nodes)?;
+        if let Some(disk) = cluster.slow_disk {
+            within("cluster.slow_disk.node", disk.node.0, 1, cluster.nodes)?;
+            if cluster.voters < 3 {
+                return Err("cluster.slow_disk needs a majority without that node: write voters = 3 or more".to_owned());
+            }
+        }
         if players.regions.len() > players.connections as usize {
             let (regions, connections) = (players.regions.len(), players.connections);
             return Err(format!(

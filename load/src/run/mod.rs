@@ -13,6 +13,7 @@ pub mod server_usage;
 pub mod servers;
 mod setup;
 pub mod sla_ranks;
+pub mod slow_disk;
 mod timer;
 
 use crate::common::grouped;
