@@ -101,6 +101,10 @@ impl Connection {
         Ok(Self { host: host.to_owned(), stream, request: String::new(), response: BytesMut::new(), is_reusable: true })
     }
 
+    pub fn host(&self) -> &str {
+        &self.host
+    }
+
     /// Whether the connection takes another request. An idle connection is readable only if the server has closed it.
     pub fn is_open(&self) -> bool {
         self.is_reusable && self.stream.try_read(&mut [0]).is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)

@@ -1,7 +1,9 @@
 //! The command line of `bench-gateway`.
 
+use super::connection::Headers;
 use super::workload::{Length, Workload};
 use crate::cli::Common;
+use crate::profile::Period;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use std::path::PathBuf;
@@ -38,6 +40,15 @@ pub struct GatewayArgs {
     /// Send no Idempotency-Key over HTTP
     #[arg(long)]
     pub no_idempotency_key: bool,
+    /// Run http-farm once for this long, such as 15m: report each interval, and check retries of idempotency keys
+    #[arg(long, value_name = "TIME", conflicts_with_all = ["only", "against", "rounds", "operations", "seconds"])]
+    pub sustain: Option<Period>,
+    /// The most commands a second of --sustain
+    #[arg(long, value_name = "N", requires = "sustain", default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(100..))]
+    pub rate: u32,
+    /// The seconds of each interval of --sustain, and of its warm-up
+    #[arg(long, value_name = "S", requires = "sustain", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=600))]
+    pub interval: u64,
 }
 
 impl GatewayArgs {
@@ -49,6 +60,11 @@ impl GatewayArgs {
     /// The number of runs of each workload and program.
     pub fn rounds(&self) -> u32 {
         self.rounds.unwrap_or(if self.against.is_some() { 9 } else { 3 })
+    }
+
+    /// The optional headers of HTTP requests.
+    pub fn headers(&self) -> Headers {
+        Headers { accept_encoding: !self.no_compression, idempotency_key: !self.no_idempotency_key }
     }
 
     /// The measured time, if the command line sets one.

@@ -1,5 +1,6 @@
 //! A player's actions as calls of the SDK, WebSocket messages or HTTP requests. Only the status or the outcome of an answer is read.
 
+use super::retries::Sample;
 use super::script::{Action, CHARACTER, CROP};
 use super::workload::Path;
 use crate::protocol::http::{self, Request, Response};
@@ -12,7 +13,7 @@ use serde_json::{Value, json};
 use std::fmt::Write;
 use std::rc::Rc;
 use std::time::Duration;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use world::{Command, FieldId, PlayerName, RuleBook, Verb};
 
 /// The pause before a registration that was refused because of load is sent again.
@@ -153,6 +154,26 @@ impl OverHttp {
     async fn perform(&mut self, action: Action, field: FieldId) -> Result<Answer, Failure> {
         let response = self.send(action, field, self.headers).await?;
         Ok(if response.status == 200 { Ok(()) } else { Err(response.to_string()) })
+    }
+
+    pub fn set_headers(&mut self, headers: Headers) {
+        self.headers = headers;
+    }
+
+    /// Sends a command with a key, and keeps what a retry needs; `None` if it is refused.
+    pub async fn sample(&mut self, action: Action, field: FieldId) -> Result<Option<Sample>, Failure> {
+        let sent = Instant::now();
+        let response = self.send(action, field, Headers { accept_encoding: false, idempotency_key: true }).await?;
+        Ok((response.status == 200).then(|| Sample {
+            sent,
+            host: self.connection.host().to_owned(),
+            token: self.token.clone(),
+            key: self.key.clone(),
+            field,
+            path: self.path.clone(),
+            body: self.arguments.of(action).text.clone(),
+            answer: response.body,
+        }))
     }
 
     async fn send(&mut self, action: Action, field: FieldId, headers: Headers) -> Result<Response, Failure> {

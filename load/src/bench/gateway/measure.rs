@@ -1,7 +1,6 @@
 //! One run of one workload: a new cluster, a warm-up, and the measurement.
 
 use super::args::GatewayArgs;
-use super::connection::Headers;
 use super::players::Players;
 use super::report::Run;
 use super::workload::{Length, Operation, Path, Workload};
@@ -34,10 +33,7 @@ pub async fn run(
     program: &std::path::Path,
     data: Option<PathBuf>,
 ) -> Result<Run, Failure> {
-    let farms = matches!(workload, Workload::Players(_, Operation::Farm));
-    let world_edit = farms.then(|| (FAST_CROPS.0, FAST_CROPS.1.to_owned()));
-    let shape = Shape { world_edit, program: Some(program.to_owned()), ..Shape::default() };
-    let (cluster, client, land) = Cluster::launch(data, shape).await?;
+    let (cluster, client, land) = Cluster::launch(data, shape(workload, program)).await?;
     let meter = CpuMeter { nodes: cluster.nodes().map(|node| cluster.pid(node)).collect::<Result<_, _>>()? };
     let run = match workload {
         Workload::Players(path, operation) => {
@@ -51,6 +47,13 @@ pub async fn run(
     Ok(run)
 }
 
+/// The cluster that `workload` needs.
+pub fn shape(workload: Workload, program: &std::path::Path) -> Shape {
+    let farms = matches!(workload, Workload::Players(_, Operation::Farm));
+    let world_edit = farms.then(|| (FAST_CROPS.0, FAST_CROPS.1.to_owned()));
+    Shape { world_edit, program: Some(program.to_owned()), ..Shape::default() }
+}
+
 async fn players(
     args: &GatewayArgs,
     client: &Client,
@@ -58,8 +61,7 @@ async fn players(
     (path, operation): (Path, Operation),
     meter: &CpuMeter,
 ) -> Result<Run, Failure> {
-    let headers = Headers { accept_encoding: !args.no_compression, idempotency_key: !args.no_idempotency_key };
-    let mut players = Players::enter(client, land, args.players, path, operation, headers).await?;
+    let mut players = Players::enter(client, land, args.players, path, operation, args.headers()).await?;
     players.play(Length::Count(WARM_UP_PER_PLAYER * u64::from(args.players))).await?;
     let before = meter.read()?;
     let played = players.play(args.length(path.operations())).await?;

@@ -11,6 +11,7 @@
 //! | `players` | the closed loop of players with a connection each |
 //! | `script` | what a player does next |
 //! | `connection` | an action through the SDK, a WebSocket or HTTP |
+//! | `sustain`, `retries` | `--sustain`: one long run, and its checks of idempotency keys |
 //! | `report` | medians, ratios and their tables |
 
 mod args;
@@ -18,7 +19,9 @@ mod connection;
 mod measure;
 mod players;
 mod report;
+mod retries;
 mod script;
+mod sustain;
 mod workload;
 
 pub use args::GatewayArgs;
@@ -32,6 +35,10 @@ use tokio::task::LocalSet;
 pub async fn bench(args: &GatewayArgs) -> Result<(), Failure> {
     super::raise_open_file_limit();
     let tested = Program::open(&args.program.clone().map_or_else(crate::cluster::icefarm, Ok)?)?;
+    if let Some(time) = args.sustain {
+        return LocalSet::new().run_until(Box::pin(sustain::bench(args, tested.path(), time.0))).await;
+    }
+
     let baseline = args.against.as_deref().map(Program::open).transpose()?;
     let (rounds, mut rows) = (args.rounds(), Vec::new());
     for workload in args.workloads() {

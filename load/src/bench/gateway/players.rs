@@ -1,6 +1,7 @@
 //! A closed loop of players. Each has its own token and connection, and one operation in flight.
 
 use super::connection::{Answer, Arguments, Connection, Headers};
+use super::retries::Sample;
 use super::script::Script;
 use super::workload::{Length, Operation, Path};
 use crate::bench::claims::Claimants;
@@ -8,19 +9,20 @@ use crate::common::fresh_land::FreshLand;
 use crate::common::stats::{Distribution, Summary};
 use crate::{Failure, Missed, NoAnswer};
 use client::Client;
+use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
-use tokio::time::timeout;
+use tokio::time::{sleep_until, timeout};
 
 /// The players who connect at a time: fewer than a listener's backlog.
 const CONNECT_BATCH: usize = 128;
 /// A run fails if it makes no progress for this long. The gateway's own time-out is shorter.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// A run fails if more than one in so many operations is refused.
-const OPERATIONS_PER_REFUSAL: u64 = 1_000;
+pub const OPERATIONS_PER_REFUSAL: u64 = 1_000;
 
 /// The players of a run.
 #[derive(Debug)]
@@ -35,6 +37,8 @@ pub struct Played {
     refused: u64,
     first_refusal: Option<String>,
     begun: u64,
+    /// The most operations a second.
+    rate: Option<u32>,
 }
 
 impl Players {
@@ -62,7 +66,14 @@ impl Players {
 
     /// Plays one phase, until every operation is answered. Must run in a `LocalSet`.
     pub async fn play(&mut self, length: Length) -> Result<Played, Failure> {
-        let (played, begin) = (Rc::new(RefCell::new(Played::default())), Instant::now());
+        let played = self.play_at(None, length).await?;
+        played.check_refusals()?;
+        Ok(played)
+    }
+
+    /// Like [`Self::play`], with at most `rate` operations a second. Refusals are left to the caller.
+    pub async fn play_at(&mut self, rate: Option<u32>, length: Length) -> Result<Played, Failure> {
+        let (played, begin) = (Rc::new(RefCell::new(Played { rate, ..Played::default() })), Instant::now());
         let mut playing = JoinSet::new();
         for player in self.0.drain(..) {
             playing.spawn_local(player.play(played.clone(), begin, length));
@@ -77,9 +88,27 @@ impl Players {
                 Err(_) => {}
             }
         }
-        let played = Played { time: begin.elapsed(), ..played.take() };
-        played.check_refusals()?;
-        Ok(played)
+        Ok(Played { time: begin.elapsed(), ..played.take() })
+    }
+
+    /// Changes the headers of the players who use HTTP.
+    pub fn set_headers(&mut self, headers: Headers) {
+        for player in &mut self.0 {
+            if let Connection::Http(http) = &mut player.connection {
+                http.set_headers(headers);
+            }
+        }
+    }
+
+    /// Has `count` players send their next command over HTTP, and returns those that succeeded.
+    pub async fn sample(&mut self, count: usize) -> Result<Vec<Sample>, Failure> {
+        let samples = self.0.iter_mut().take(count).map(async |Player { connection, script }| {
+            let Connection::Http(http) = connection else { return Ok(None) };
+            let (action, field) = script.next().await;
+            http.sample(action, field).await
+        });
+        let samples = timeout(STALL_TIMEOUT, try_join_all(samples)).await.map_err(|_| stalled())??;
+        Ok(samples.into_iter().flatten().collect())
     }
 }
 
@@ -96,11 +125,20 @@ impl Played {
         self.refused
     }
 
+    pub fn first_refusal(&self) -> Option<&str> {
+        self.first_refusal.as_deref()
+    }
+
+    /// When the operation that was admitted last is due, from the beginning of the phase; `None` without a rate.
+    fn due(&self) -> Option<Duration> {
+        self.rate.map(|rate| Duration::from_secs(self.begun) / rate)
+    }
+
     /// Counts one more operation as begun, unless the phase is over.
     fn admit(&mut self, begin: Instant, length: Length) -> bool {
         let open = match length {
             Length::Count(count) => self.begun < count,
-            Length::Time(time) => begin.elapsed() < time,
+            Length::Time(time) => begin.elapsed() < time && self.due().is_none_or(|due| due < time),
         };
         self.begun += u64::from(open);
         open
@@ -140,6 +178,11 @@ struct Player {
 impl Player {
     async fn play(mut self, played: Rc<RefCell<Played>>, begin: Instant, length: Length) -> Result<Self, Failure> {
         while played.borrow_mut().admit(begin, length) {
+            let due = played.borrow().due();
+            if let Some(due) = due {
+                sleep_until((begin + due).into()).await;
+            }
+
             let (action, field) = self.script.next().await;
             let sent = Instant::now();
             let answer = self.connection.perform(action, field).await?;
