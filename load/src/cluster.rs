@@ -4,6 +4,7 @@ use crate::common::fresh_land::FreshLand;
 use crate::{Failure, NoAnswer, Usage};
 use client::{Client, NodeState, Profile};
 use harness::{Signal, Size, TempDir, procfs};
+use serde::Deserialize;
 use std::ffi::OsString;
 use std::fs;
 use std::io::ErrorKind;
@@ -16,6 +17,20 @@ use wire::NodeFigures;
 /// Rate limits that no run reaches. All players come from one address.
 const LIVE_TOML: &str = "[http]\ncommands_per_s = 1000000\nrequests_per_s = 100000000\n";
 
+/// The limit for standalone gateways to be listed after the cluster is ready.
+const GATEWAYS_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A process that serves players.
+#[derive(Clone, Debug, Deserialize)]
+pub struct Gateway {
+    /// As in its `welcome`.
+    pub name: String,
+    /// `host:port`
+    pub http: String,
+    pub region: String,
+    pub pid: u32,
+}
+
 /// A running cluster.
 #[derive(Debug)]
 pub struct Cluster {
@@ -23,6 +38,7 @@ pub struct Cluster {
     inner: harness::Cluster,
     /// The arguments of `icefarm up` that follow from the shape.
     arguments: Vec<OsString>,
+    gateways: Vec<Gateway>,
     _folder: TempDir,
 }
 
@@ -34,6 +50,8 @@ pub struct Shape {
     pub voters: u32,
     /// The number of shards, a power of two.
     pub shards: u32,
+    /// The number of standalone gateways.
+    pub gateways: u32,
     pub world: World,
     /// Whether the history service runs too.
     pub history: bool,
@@ -51,6 +69,7 @@ impl Default for Shape {
             nodes: 3,
             voters: 3,
             shards: 64,
+            gateways: 0,
             world: World::IceAge,
             history: false,
             world_edit: None,
@@ -138,13 +157,39 @@ impl Cluster {
             let file = folder.write("world.toml", shape.world.file(shape.world_edit)?)?;
             arguments.extend(["--world".into(), file.into()]);
         }
+        if shape.gateways > 0 {
+            arguments.extend(["--gateways".into(), shape.gateways.to_string().into()]);
+        }
         arguments.extend(shape.history.then(|| "--history".into()));
         arguments.extend(shape.regions.into_iter().flat_map(|file| ["--regions".into(), file.into()]));
         let (data, size) =
             (data.unwrap_or_else(|| folder.path().join("data")), Size { nodes: shape.nodes, shards: shape.shards });
-        let mut cluster = Self { inner: harness::Cluster::new(program, data, size)?, arguments, _folder: folder };
+        let inner = harness::Cluster::new(program, data, size)?;
+        let mut cluster = Self { inner, arguments, gateways: Vec::new(), _folder: folder };
+
         cluster.up()?;
+        if shape.gateways > 0 {
+            cluster.gateways = cluster.await_gateways(shape.gateways as usize)?;
+        }
         Ok(cluster)
+    }
+
+    /// The standalone gateways with which the cluster has started.
+    pub fn gateways(&self) -> &[Gateway] {
+        &self.gateways
+    }
+
+    fn await_gateways(&self, count: usize) -> Result<Vec<Gateway>, harness::Error> {
+        #[derive(Deserialize)]
+        struct Listed {
+            gateways: Vec<Gateway>,
+        }
+
+        harness::poll("all gateways are listed", GATEWAYS_TIMEOUT, || {
+            let json = self.run(&["admin", "gateways", "--json"]).map_err(|error| error.to_string())?;
+            let Listed { gateways } = serde_json::from_str(&json).map_err(|error| error.to_string())?;
+            if gateways.len() == count { Ok(gateways) } else { Err(json) }
+        })
     }
 
     /// Like [`Cluster::start`], and connects a client. Also returns a generator of the cluster's unclaimed fields.
@@ -171,11 +216,19 @@ impl Cluster {
         Ok(self.shut_down()?)
     }
 
-    /// Has the running nodes reload their limits. A player who registers before they have done so is within the default burst, or retries.
+    /// Has the nodes and gateways reload their limits. A player who registers before they have done so is within the default burst, or retries.
     pub fn raise_rate_limits(&self) -> Result<(), Failure> {
         for node in self.nodes() {
             fs::write(self.home(node).join("live.toml"), LIVE_TOML)?;
             self.signal(node, Signal::HUP)?;
+        }
+
+        // The list does not say which gateway has which directory.
+        for nth in 1..=self.gateways.len() {
+            fs::write(self.data().join(format!("g{nth}/live.toml")), LIVE_TOML)?;
+        }
+        for gateway in &self.gateways {
+            harness::signal(gateway.pid, Signal::HUP)?;
         }
         Ok(())
     }
@@ -183,12 +236,13 @@ impl Cluster {
     /// Like [`Cluster::finish`], but kills the servers: draining the gateways and writing checkpoints takes longer than a short run.
     pub async fn discard(mut self, client: Client) -> Result<(), Failure> {
         client.close().await;
-        if let Ok(history) = self.history_pid() {
-            harness::signal(history, Signal::KILL)?;
-        }
-        self.stop_nodes(&self.nodes().collect::<Vec<_>>(), Signal::KILL)?;
+
+        // A stopped supervisor neither restarts nor reaps its children, so their list stays true.
+        let supervisor = self.supervisor()?.pid();
+        harness::signal(supervisor, Signal::STOP)?;
+        let killed = kill_children(supervisor);
         self.kill_all();
-        Ok(())
+        killed
     }
 
     /// The disk space that is allocated to the cluster's files.
@@ -228,6 +282,22 @@ impl Drop for Cluster {
     fn drop(&mut self) {
         let _ = self.shut_down();
     }
+}
+
+/// The ids of the processes that `parent` has started.
+pub fn children(parent: u32) -> Result<Vec<u32>, Failure> {
+    let line = format!("\nPPid:\t{parent}\n");
+    let is_child = |pid: &u32| fs::read_to_string(format!("/proc/{pid}/status")).is_ok_and(|text| text.contains(&line));
+    let pids = fs::read_dir("/proc")?.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    Ok(pids.filter(is_child).collect())
+}
+
+fn kill_children(parent: u32) -> Result<(), Failure> {
+    let pids = children(parent)?;
+    pids.iter().try_for_each(|pid| harness::signal(*pid, Signal::KILL))?;
+    Ok(harness::poll("the servers have ended", Duration::from_mins(1), || {
+        pids.iter().find(|pid| procfs::is_running(**pid)).map_or(Ok(()), |pid| Err(format!("process {pid} runs")))
+    })?)
 }
 
 /// The sum of a counter over all nodes that are up.

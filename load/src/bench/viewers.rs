@@ -186,7 +186,13 @@ async fn open(http: String, nth: usize, (w, h): (u32, u32)) -> Result<Socket, St
     let place = u32::try_from(nth).unwrap_or(u32::MAX);
     let (free_x, free_y) = (CHUNKS * 64 - w.min(CHUNKS * 64 - 1), CHUNKS * 64 - h.min(CHUNKS * 64 - 1));
     let (dx, dy) = (place.wrapping_mul(7_919) % free_x, place.wrapping_mul(104_729) % free_y);
-    let hello = ToGateway::Hello { protocol: 1, client: format!("viewer-{nth:012}"), token: None, follows: &[] };
+    let hello = ToGateway::Hello {
+        protocol: 1,
+        client: format!("viewer-{nth:012}"),
+        token: None,
+        follows: &[],
+        resumes: false,
+    };
     let look = ToGateway::Look {
         id: 1,
         level: 0,

@@ -1,7 +1,7 @@
 //! The gateway's control messages, as far as the crowd reads them. `docs/protocol.md` describes them.
 
 use crate::Failure;
-use crate::protocol::socket::{Message, connect, encoded};
+use crate::protocol::socket::{Message, Problem, connect, encoded};
 use futures_util::{SinkExt, StreamExt};
 use serde::Deserialize;
 
@@ -29,8 +29,13 @@ impl Welcome {
     /// Connects without a token, only to be welcomed. No shard is asked for that.
     pub async fn fetch(host: &str) -> Result<Self, Failure> {
         let mut socket = connect(host).await?;
-        let hello =
-            Message::Hello { protocol: 1, client: "crowd-before-its-players".to_owned(), token: None, follows: &[] };
+        let hello = Message::Hello {
+            protocol: 1,
+            client: "crowd-before-its-players".to_owned(),
+            token: None,
+            follows: &[],
+            resumes: false,
+        };
         socket.send(encoded(&hello)).await?;
         let greeting = socket.next().await.ok_or("the gateway closed the WebSocket")??;
         Ok(rmp_serde::from_slice(&greeting.into_data())?)
@@ -46,19 +51,32 @@ pub struct Control<'a> {
     pub problem: Option<Problem>,
     /// Of `news`.
     pub pushed: Option<bool>,
+    /// Of `welcome`.
+    #[serde(default)]
+    pub node: &'a str,
+    #[serde(default)]
+    pub region: &'a str,
+    /// Of `welcome` and `bye`.
+    #[serde(default)]
+    pub nodes: Vec<Peer>,
+}
+
+/// Another gateway.
+#[derive(Debug, Deserialize)]
+pub struct Peer {
+    pub region: String,
+    pub http: String,
+    #[serde(default)]
+    pub backup: bool,
 }
 
 #[derive(Debug, Deserialize)]
 pub struct Answer {
     pub outcome: String,
     pub reason: Option<String>,
+    pub retry_after_ms: Option<u64>,
     /// The cursor after a page of events.
     pub next: Option<String>,
-}
-
-#[derive(Debug, Deserialize)]
-pub struct Problem {
-    pub title: String,
 }
 
 /// The message `me`, or the answer to `GET /v1/players/NAME`.

@@ -1,16 +1,23 @@
 //! A page's HTTP requests. They run beside its WebSocket, and reuse connections as a browser does.
 
+use super::route::Route;
 use super::view::View;
 use super::{Crowd, StepError, TIMEOUT};
-use crate::protocol::http::{Connection, Request};
+use crate::protocol::http::{Connection, Request, Response};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::LocalBoxFuture;
 use futures_util::stream::FuturesUnordered;
 use serde_json::json;
+use std::cell::RefCell;
 use std::rc::Rc;
+use std::time::Duration;
 use world::PlayerName;
 use world::grid::CHUNK;
+
+/// How often the page tries a request, and its pause unless the gateway names one.
+const TRIES: u32 = 5;
+pub const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
 /// Who sits at a page.
 #[derive(Clone, Debug)]
@@ -82,19 +89,23 @@ impl Fetch {
 type Exchanged = Result<(Bytes, Connection), String>;
 
 /// The requests of one page that have no answer yet, and its idle connections.
-#[derive(Default)]
 pub struct Fetches {
+    route: Rc<RefCell<Route>>,
     running: FuturesUnordered<LocalBoxFuture<'static, (Fetch, Exchanged)>>,
     idle: Vec<Connection>,
 }
 
 impl Fetches {
+    pub fn new(route: Rc<RefCell<Route>>) -> Self {
+        Self { route, running: FuturesUnordered::new(), idle: Vec::new() }
+    }
+
     pub fn begin(&mut self, crowd: &Rc<Crowd>, who: &Identity, fetch: Fetch) {
         crowd.counter.borrow_mut().note_request(fetch.kind());
         self.idle.retain(Connection::is_open);
-        let (crowd, who, idle) = (crowd.clone(), who.clone(), self.idle.pop());
+        let (crowd, route, who, idle) = (crowd.clone(), self.route.clone(), who.clone(), self.idle.pop());
         self.running.push(Box::pin(async move {
-            let exchanged = tokio::time::timeout(TIMEOUT, exchange(&crowd, &who, fetch, idle)).await;
+            let exchanged = tokio::time::timeout(TIMEOUT, exchange(&crowd, &route, &who, fetch, idle)).await;
             (fetch, exchanged.unwrap_or_else(|_| Err("timed out".to_owned())))
         }));
     }
@@ -119,16 +130,37 @@ impl Fetches {
     }
 }
 
-async fn exchange(crowd: &Crowd, who: &Identity, fetch: Fetch, idle: Option<Connection>) -> Exchanged {
-    let explain = |_| "no connection";
-    let mut connection = match idle {
-        Some(connection) => connection,
-        None => Connection::open(crowd.gateway(who.number)).await.map_err(explain)?,
+/// Each attempt goes to the page's current gateway, and each failed one counts as an error.
+async fn exchange(
+    crowd: &Crowd,
+    route: &RefCell<Route>,
+    who: &Identity,
+    fetch: Fetch,
+    mut idle: Option<Connection>,
+) -> Exchanged {
+    let mut attempt = async || {
+        let host = route.borrow().current().to_owned();
+        let mut connection = match idle.take() {
+            Some(connection) => connection,
+            None => Connection::open(&host).await?,
+        };
+        std::io::Result::Ok((connection.send(&fetch.request(who)).await?, connection))
     };
 
-    let response = connection.send(&fetch.request(who)).await.map_err(explain)?;
-    match response.status {
-        200 | 201 => Ok((response.body, connection)),
-        status => Err(format!("status {status}")),
+    for _ in 0..TRIES {
+        let (why, pause) = match attempt().await {
+            Ok((response, connection)) if matches!(response.status, 200 | 201) => {
+                return Ok((response.body, connection));
+            }
+            Ok((Response { status, retry_after: Some(pause), .. }, _)) => {
+                crowd.counter.borrow_mut().note_refusal(who.number);
+                (format!("status {status}"), pause)
+            }
+            Ok((response, _)) => return Err(format!("status {}", response.status)),
+            Err(_) => ("no connection".to_owned(), RETRY_PAUSE),
+        };
+        crowd.counter.borrow_mut().note_error(StepError(format!("{}: {why}", fetch.kind())));
+        tokio::time::sleep(pause).await;
     }
+    Err("given up".to_owned())
 }

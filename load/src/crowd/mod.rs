@@ -9,19 +9,26 @@
 //! | `player` | the steps: arrive, give a command, pan, zoom out, leave and return |
 //! | `farm` | a player's fields, and the commands that they allow |
 //! | `page` | an open page: its WebSocket, its view, and its answers |
+//! | `link`, `route` | how a page gets a WebSocket, and which gateway it tries when |
 //! | `background` | what a page requests by itself, with push and with polling |
 //! | `fetch` | a page's HTTP requests |
 //! | `control` | the gateway's control messages |
 //! | `view` | what fits on a screen |
 //! | `village` | where players live, and which neighbours have seen a change |
+//! | `roster` | who is at which gateway, and who has had to move |
+//! | `ledger` | the commands for each field, for an audit |
 //! | `tally` | counts and latencies |
 
 mod background;
 mod control;
 mod farm;
 mod fetch;
+pub mod ledger;
+mod link;
 mod page;
 mod player;
+pub mod roster;
+mod route;
 mod routine;
 pub mod tally;
 mod view;
@@ -29,17 +36,23 @@ mod village;
 pub mod visit;
 
 pub use routine::COMMAND_INTERVAL;
+pub use village::VILLAGERS;
 
 use crate::{Failure, NoAnswer};
 use control::Welcome;
-use std::cell::{Cell, RefCell};
+use ledger::Ledger;
+use roster::Roster;
+use routine::Arrival;
+use std::cell::{Cell, RefCell, RefMut};
+use std::ops::Range;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 use tally::{Counter, Tally};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
-use village::{VILLAGERS, Village};
+use village::Village;
 use world::{TerrainMap, WorldSeed};
 
 /// A player gives a request up after this time.
@@ -50,10 +63,10 @@ const ARRIVING: usize = 256;
 const LAST_SIGHTINGS: Duration = Duration::from_secs(2);
 
 /// Who plays, and where.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Options {
     /// `host:port` of each gateway. Neighbours use different ones.
-    pub gateways: Vec<String>,
+    pub gateways: Arc<[String]>,
     pub players: u32,
     /// Whether the pages poll even if the cluster can push.
     pub polls: bool,
@@ -71,10 +84,12 @@ pub struct Crowd {
     rules: control::Rules,
     villages: Vec<Village>,
     counter: RefCell<Counter>,
+    ledger: RefCell<Ledger>,
+    roster: RefCell<Roster>,
     entrance: Semaphore,
     arrived: Cell<u32>,
-    /// Whether the players have begun to play. Until then, those who have arrived are idle.
-    has_begun: Cell<bool>,
+    /// Whether the players follow their routines. Otherwise, those who have arrived are idle.
+    is_playing: Cell<bool>,
 }
 
 impl Crowd {
@@ -91,9 +106,11 @@ impl Crowd {
             options,
             rules,
             counter: RefCell::default(),
+            ledger: RefCell::default(),
+            roster: RefCell::default(),
             entrance: Semaphore::new(ARRIVING),
             arrived: Cell::new(0),
-            has_begun: Cell::new(false),
+            is_playing: Cell::new(false),
         }))
     }
 
@@ -101,7 +118,16 @@ impl Crowd {
     pub fn spawn(self: &Rc<Self>, is_idle: bool) -> JoinSet<()> {
         let mut tasks = JoinSet::new();
         for number in 0..self.options.players {
-            tasks.spawn_local(routine::live(self.clone(), number, is_idle));
+            tasks.spawn_local(routine::live(self.clone(), number, Arrival::Queued { is_idle }));
+        }
+        tasks
+    }
+
+    /// Like [`Self::spawn`], but only these players come, evenly over this time.
+    pub fn spawn_wave(self: &Rc<Self>, numbers: Range<u32>, within: Duration) -> JoinSet<()> {
+        let (mut tasks, count) = (JoinSet::new(), numbers.end - numbers.start);
+        for (nth, number) in (0..).zip(numbers) {
+            tasks.spawn_local(routine::live(self.clone(), number, Arrival::After(within * nth / count)));
         }
         tasks
     }
@@ -118,7 +144,26 @@ impl Crowd {
 
     /// Lets the players begin their routines.
     pub fn begin_play(&self) {
-        self.has_begun.set(true);
+        self.is_playing.set(true);
+    }
+
+    /// The players begin no further step, and keep their pages open.
+    pub fn end_play(&self) {
+        self.is_playing.set(false);
+    }
+
+    /// A copy of the record of all commands so far.
+    pub fn ledger(&self) -> Ledger {
+        self.ledger.borrow().clone()
+    }
+
+    pub fn roster(&self) -> RefMut<'_, Roster> {
+        self.roster.borrow_mut()
+    }
+
+    /// The number of errors in the current tally.
+    pub fn errors(&self) -> u64 {
+        self.counter.borrow().errors()
     }
 
     /// Returns what has happened so far, and begins a new tally.
@@ -138,9 +183,5 @@ impl Crowd {
 
     fn village(&self, player: u32) -> &Village {
         &self.villages[(player / VILLAGERS) as usize]
-    }
-
-    fn gateway(&self, player: u32) -> &str {
-        &self.options.gateways[player as usize % self.options.gateways.len()]
     }
 }

@@ -3,21 +3,20 @@
 use super::background::{Background, Chore};
 use super::control::{Answer, Control, Me};
 use super::farm::{Farm, Order};
-use super::fetch::{Fetch, Fetches, Identity};
+use super::fetch::{Fetch, Fetches, Identity, RETRY_PAUSE};
+use super::link::{Link, Loss, broken, timed_out};
 use super::view::View;
 use super::{Crowd, StepError, TIMEOUT};
 use crate::protocol::frames::{Frame, Land};
-use crate::protocol::socket::{Message, connect, encoded, is_control};
+use crate::protocol::socket::{self, Message, Problem, Socket, encoded, is_control, receive};
 use bytes::Bytes;
-use futures_util::{SinkExt, StreamExt};
+use futures_util::SinkExt;
 use std::collections::BTreeMap;
-use std::fmt::Display;
 use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
-use tokio::net::TcpStream;
-use tokio::time::{Instant, sleep_until, timeout};
-use tokio_tungstenite::{WebSocketStream, tungstenite};
+use tokio::time::{Instant, sleep_until};
+use tokio_tungstenite::tungstenite;
 
 /// The events that the page follows.
 const EVENT_TYPES: &[&str] = &[
@@ -39,14 +38,25 @@ const GLIMPSE: Duration = Duration::from_secs(2);
 /// The real time that a skipped second of polling takes. Faster polls would run into the gateway's rate limits.
 const SKIPPED_SECOND: Duration = Duration::from_millis(50);
 
+/// A command without a final answer.
+struct Pending {
+    id: u32,
+    message: tungstenite::Message,
+    /// The pause before it is sent again, if the cluster was unavailable.
+    retry_after: Option<Duration>,
+}
+
 pub struct Page {
     farm: Farm,
     crowd: Rc<Crowd>,
     who: Identity,
-    socket: WebSocketStream<TcpStream>,
+    link: Link,
+    socket: Socket,
     background: Background,
     fetches: Fetches,
-    is_welcomed: bool,
+    /// Whether the player has had a view and all answers since this socket was opened.
+    is_restored: bool,
+    pending: Option<Pending>,
     /// The id of the last message, which is also the number of a command.
     id: u32,
     /// The chores on the WebSocket that have no answer yet, by id.
@@ -70,14 +80,17 @@ pub struct Page {
 impl Page {
     /// Connects, and waits for the welcome.
     pub async fn open(crowd: &Rc<Crowd>, who: &Identity) -> Result<Self, StepError> {
+        let link = Link::new(crowd, who.number)?;
         let mut page = Self {
             farm: Farm::default(),
             crowd: crowd.clone(),
             who: who.clone(),
-            socket: dial(crowd, who).await?,
+            socket: link.connect(who.token.as_deref()).await?,
             background: Background::new(crowd.polls()),
-            fetches: Fetches::default(),
-            is_welcomed: false,
+            fetches: Fetches::new(link.route()),
+            link,
+            is_restored: false,
+            pending: None,
             id: 0,
             chores: BTreeMap::new(),
             cursor: None,
@@ -90,17 +103,16 @@ impl Page {
             awaited: None,
             fetched: Bytes::new(),
         };
-        page.greet().await?;
+        page.begin_session().await;
         Ok(page)
     }
 
     /// Goes on with a new WebSocket, as the player who has just registered.
     pub async fn sign_in(&mut self, who: &Identity) -> Result<(), StepError> {
-        self.socket = dial(&self.crowd, who).await?;
+        self.socket = self.link.connect(who.token.as_deref()).await?;
         self.who = who.clone();
         self.background = Background::new(self.crowd.polls());
-        self.chores.clear();
-        self.greet().await?;
+        self.begin_session().await;
 
         match self.view.take() {
             Some(view) => self.look(view).await,
@@ -133,7 +145,7 @@ impl Page {
 
     /// Moves the view, and waits for its blocks.
     pub async fn look(&mut self, view: View) -> Result<(), StepError> {
-        self.turn_to(view, "session").await?;
+        self.turn_to(view, "session").await;
         self.background.handle_view();
         self.expect(if view.level == 0 { "land" } else { "tiles" }, Self::has_view).await
     }
@@ -148,7 +160,7 @@ impl Page {
         }
 
         let before = self.view.take();
-        self.turn_to(block, "eventual").await?;
+        self.turn_to(block, "eventual").await;
         self.run(Instant::now() + GLIMPSE, Self::has_view).await?;
         self.view = None;
         match before {
@@ -166,17 +178,23 @@ impl Page {
         Ok(std::mem::take(&mut self.fetched))
     }
 
-    /// Sends a command, and waits for its answer.
+    /// Sends a command, and waits for its answer. It is sent again, under its number, until the cluster has decided it.
     pub async fn command(&mut self, Order { verb, field, arguments, .. }: Order) -> Result<Answer, StepError> {
         let id = self.next_id();
         let (number, x, y) = (id.into(), field.x(), field.y());
-        self.send(
-            "command",
-            Message::Command { id, number, floor: number, r#do: verb.word(), x, y, arguments: &arguments },
-        )
-        .await?;
+        let message =
+            encoded(&Message::Command { id, number, floor: number, r#do: verb.word(), x, y, arguments: &arguments });
+        let deadline = Instant::now() + TIMEOUT;
 
-        self.run(Instant::now() + TIMEOUT, |page| page.answer.is_some()).await?;
+        while self.answer.is_none() && Instant::now() < deadline {
+            self.pending = Some(Pending { id, message: message.clone(), retry_after: None });
+            self.send("command", message.clone()).await;
+            self.run(deadline, |page| page.answer.is_some() || page.retry_after().is_some()).await?;
+            if let Some(pause) = self.retry_after() {
+                self.run(deadline.min(Instant::now() + pause), |page| page.answer.is_some()).await?;
+            }
+        }
+
         let answer = self.answer.take().ok_or_else(|| timed_out("the answer to a command"))?;
         self.background.handle_outcome(&answer.outcome);
         Ok(answer)
@@ -193,7 +211,7 @@ impl Page {
     pub async fn skip(&mut self, seconds: u32) -> Result<(), StepError> {
         for _ in 0..seconds {
             self.background.skip(Duration::from_secs(1));
-            self.do_chores().await?;
+            self.do_chores().await;
             self.expect("the page's own requests", Self::is_quiet).await?;
             if self.crowd.polls() {
                 self.rest(Instant::now() + SKIPPED_SECOND).await?;
@@ -223,37 +241,48 @@ impl Page {
                     if wake == deadline {
                         return Ok(false);
                     }
-                    self.do_chores().await?;
+                    self.do_chores().await;
                 }
-                message = self.socket.next() => match message.transpose().map_err(broken)? {
-                    Some(tungstenite::Message::Binary(bytes)) if is_control(&bytes) => self.handle_control(&bytes)?,
-                    Some(tungstenite::Message::Binary(bytes)) => self.handle_frames(&bytes)?,
-                    Some(tungstenite::Message::Ping(_) | tungstenite::Message::Pong(_)) => {}
-                    _ => return Err(broken("closed by the gateway")),
-                },
+                message = receive(&mut self.socket) => {
+                    if let Some(loss) = self.handle_message(message)? {
+                        Box::pin(self.fail_over(loss)).await?;
+                    }
+                }
                 Some((fetch, body)) = self.fetches.next(), if !self.fetches.is_empty() => self.handle_fetched(fetch, body)?,
             }
         }
         Ok(true)
     }
 
-    async fn greet(&mut self) -> Result<(), StepError> {
-        let token = self.who.token.clone();
-        let follows: &[&str] = match (self.crowd.polls(), &token) {
-            (true, _) => &[],
-            (false, None) => &["cheers"],
-            (false, Some(_)) => &["me", "cheers", "news"],
-        };
-        let client = format!("crowd-{:016x}", getrandom::u64().map_err(broken)?);
-
-        self.is_welcomed = false;
-        self.send("hello", Message::Hello { protocol: 1, client, token, follows }).await?;
-        self.expect("the welcome", |page| page.is_welcomed).await?;
+    async fn begin_session(&mut self) {
+        self.chores.clear();
         self.background.handle_welcome(self.who.token.is_some());
-        self.do_chores().await
+        self.do_chores().await;
     }
 
-    async fn turn_to(&mut self, view: View, read: &str) -> Result<(), StepError> {
+    /// Goes on at another gateway, and repeats what the player may be waiting for.
+    async fn fail_over(&mut self, loss: Loss) -> Result<(), StepError> {
+        // A stopping gateway waits for this. A dead one makes it fail.
+        let _ = self.socket.close(None).await;
+        self.fetches.keep_idle(0);
+        self.socket = self.link.fail_over(self.who.token.as_deref(), loss).await?;
+        self.is_restored = false;
+        self.begin_session().await;
+
+        if let Some(view) = self.view.take() {
+            // A gateway sends nothing for a held chunk without changes, so only whole chunks show when the view is live again.
+            self.held.clear();
+            self.turn_to(view, "session").await;
+            self.background.handle_view();
+        }
+        if let Some(message) = self.pending.as_ref().map(|pending| pending.message.clone()) {
+            self.crowd.counter.borrow_mut().note_resend();
+            self.send("command", message).await;
+        }
+        Ok(())
+    }
+
+    async fn turn_to(&mut self, view: View, read: &str) {
         let View { level, x, y, w, h } = view;
         let (mut have, mut missing) = (Vec::new(), Vec::new());
         for block in view.blocks().filter(|block| !self.shows(level, *block)) {
@@ -267,10 +296,10 @@ impl Page {
         self.watches_since = shows_village.then(|| self.watches_since.unwrap_or_else(Instant::now));
         (self.view, self.missing, self.is_turning) = (Some(view), missing, true);
         let look = Message::Look { id: self.next_id(), level, x, y, w, h, read: Some(read.to_owned()), have };
-        self.send(if level == 0 { "look" } else { "look afar" }, look).await
+        self.send(if level == 0 { "look" } else { "look afar" }, encoded(&look)).await;
     }
 
-    async fn do_chores(&mut self) -> Result<(), StepError> {
+    async fn do_chores(&mut self) {
         while let Some(chore) = self.background.poll_chore() {
             let id = self.next_id();
             let (kind, message) = match (chore, self.view) {
@@ -284,9 +313,8 @@ impl Page {
                 }
             };
             self.chores.insert(id, chore);
-            self.send(kind, message).await?;
+            self.send(kind, encoded(&message)).await;
         }
-        Ok(())
     }
 
     fn events(&self, id: u32) -> Message<'static> {
@@ -295,13 +323,37 @@ impl Page {
         Message::Events { id, after, player: self.who.name.to_string(), types: EVENT_TYPES, wait_ms }
     }
 
-    async fn send(&mut self, kind: &'static str, message: Message<'_>) -> Result<(), StepError> {
+    async fn send(&mut self, kind: &'static str, message: tungstenite::Message) {
         self.crowd.counter.borrow_mut().note_request(kind);
-        self.socket.send(encoded(&message)).await.map_err(broken)
+        // The next reads find the gateway's last messages, and then the failure.
+        let _ = self.socket.send(message).await;
     }
 
-    fn handle_control(&mut self, bytes: &[u8]) -> Result<(), StepError> {
-        let Control { r#type, id, result, problem, pushed } = rmp_serde::from_slice(bytes).map_err(broken)?;
+    fn handle_message(&mut self, message: Result<Bytes, socket::Error>) -> Result<Option<Loss>, StepError> {
+        match message {
+            Ok(bytes) if is_control(&bytes) => {
+                let control: Control<'_> = rmp_serde::from_slice(&bytes).map_err(broken)?;
+                if control.r#type == "bye" {
+                    return Ok(Some(self.link.handle_bye(&control)));
+                }
+                self.handle_control(control, &bytes)?;
+            }
+            Ok(bytes) => self.handle_frames(&bytes)?,
+            Err(error) => return Ok(Some(Loss::sudden(error))),
+        }
+
+        if !self.is_restored && self.view.is_some() && self.has_view() && self.pending.is_none() {
+            self.is_restored = true;
+            self.crowd.roster().note_playing(self.who.number);
+        }
+        Ok(None)
+    }
+
+    fn handle_control(&mut self, control: Control<'_>, bytes: &[u8]) -> Result<(), StepError> {
+        let Control { r#type, id, result, problem, pushed, .. } = control;
+        if self.pending.as_ref().is_some_and(|pending| Some(pending.id) == id) {
+            return self.handle_answer(result, problem);
+        }
         if let Some(chore) = id.and_then(|id| self.chores.remove(&id)) {
             match chore {
                 Chore::Events => self.background.handle_events(problem.is_none()),
@@ -317,14 +369,36 @@ impl Page {
         }
 
         match r#type {
-            "welcome" => self.is_welcomed = true,
             "looking" => self.is_turning = false,
-            "answer" => self.answer = result,
             "me" => self.background.handle_wallet(Some(rmp_serde::from_slice::<Me>(bytes).map_err(broken)?.player)),
             "news" => self.background.handle_news(pushed == Some(true)),
             _ => {}
         }
         problem.map_or(Ok(()), |problem| Err(StepError(problem.title)))
+    }
+
+    fn handle_answer(&mut self, answer: Option<Answer>, problem: Option<Problem>) -> Result<(), StepError> {
+        if !self.crowd.roster().passes_answer(self.who.number) {
+            return Ok(());
+        }
+
+        let (why, pause_ms) = match (answer, problem) {
+            (_, Some(problem)) if matches!(problem.status, 429 | 503) => (problem.title, problem.retry_after_ms),
+            (_, Some(problem)) => return Err(StepError(problem.title)),
+            (Some(answer), None) if answer.outcome == "unavailable" => {
+                (answer.reason.unwrap_or(answer.outcome), answer.retry_after_ms)
+            }
+            (answer, None) => {
+                (self.answer, self.pending) = (answer, None);
+                return Ok(());
+            }
+        };
+
+        self.crowd.counter.borrow_mut().note_error(StepError(format!("command: {why}")));
+        if let Some(pending) = &mut self.pending {
+            pending.retry_after = Some(pause_ms.map_or(RETRY_PAUSE, Duration::from_millis));
+        }
+        Ok(())
     }
 
     fn handle_frames(&mut self, bytes: &[u8]) -> Result<(), StepError> {
@@ -379,6 +453,10 @@ impl Page {
         Ok(())
     }
 
+    fn retry_after(&self) -> Option<Duration> {
+        self.pending.as_ref()?.retry_after
+    }
+
     fn next_id(&mut self) -> u32 {
         self.id += 1;
         self.id
@@ -400,18 +478,4 @@ impl Page {
     fn is_quiet(&self) -> bool {
         self.fetches.is_empty() && self.chores.values().all(|chore| *chore == Chore::Events && self.long_polls())
     }
-}
-
-async fn dial(crowd: &Crowd, who: &Identity) -> Result<WebSocketStream<TcpStream>, StepError> {
-    // The handshake's state is large, and every player's task would keep room for it.
-    let connected = timeout(TIMEOUT, Box::pin(connect(crowd.gateway(who.number)))).await;
-    connected.map_err(|_| timed_out("a WebSocket"))?.map_err(broken)
-}
-
-fn broken(why: impl Display) -> StepError {
-    StepError(format!("WebSocket: {why}"))
-}
-
-fn timed_out(what: &str) -> StepError {
-    StepError(format!("timed out waiting for {what}"))
 }

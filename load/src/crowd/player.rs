@@ -89,11 +89,15 @@ impl Player {
         let village = self.crowd.village(self.number);
         village.announce(self.number, field, version, due);
         self.crowd.counter.borrow_mut().note_command(due);
+        self.crowd.ledger.borrow_mut().note_command(field, verb);
 
         let answer = self.page.command(order).await;
         let outcome = answer.as_ref().map_or("unanswered", |answer| &answer.outcome);
         let is_done = outcome == verb.done();
         self.crowd.counter.borrow_mut().note_outcome(due, outcome, is_done);
+        if answer.is_ok() {
+            self.crowd.ledger.borrow_mut().note_answer(field, verb, is_done);
+        }
         if is_done {
             self.page.expect("the player's own change", |page| page.farm().version(field) > version).await?;
             return self.survey(ATLAS_AGE).await;

@@ -18,14 +18,28 @@ const WATCHING: Duration = Duration::from_mins(1);
 /// How long a player looks at another place, or stays away.
 const AWAY: Duration = Duration::from_secs(2);
 
+/// How a player comes, and whether it plays.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Arrival {
+    /// It waits for its turn, so that the set-up does not overload the servers.
+    Queued { is_idle: bool },
+    /// It comes after this time, however many others do.
+    After(Duration),
+}
+
 /// Plays for ever. After an error the player opens the page again.
-pub async fn live(crowd: Rc<Crowd>, number: u32, is_idle: bool) {
+pub async fn live(crowd: Rc<Crowd>, number: u32, arrival: Arrival) {
+    if let Arrival::After(delay) = arrival {
+        sleep(delay).await;
+    }
+
     let role = match number % FARMS_ONE_IN {
-        _ if is_idle => Role::Idle,
+        _ if arrival == (Arrival::Queued { is_idle: true }) => Role::Idle,
         0 => Role::Farmer,
         _ => Role::Watcher,
     };
-    let mut routine = Routine { crowd, who: newcomer(number), role, rng: Rng::new(0, number, 0), has_arrived: false };
+    let mut routine =
+        Routine { crowd, who: newcomer(number), role, arrival, rng: Rng::new(0, number, 0), has_arrived: false };
     loop {
         if let Err(error) = routine.visit().await {
             routine.crowd.counter.borrow_mut().note_error(error);
@@ -45,6 +59,7 @@ struct Routine {
     crowd: Rc<Crowd>,
     who: Identity,
     role: Role,
+    arrival: Arrival,
     rng: Rng,
     has_arrived: bool,
 }
@@ -67,7 +82,10 @@ impl Routine {
             return Player::enter(&self.crowd, &mut self.who).await;
         }
 
-        let _turn = self.crowd.entrance.acquire().await;
+        let _turn = match self.arrival {
+            Arrival::Queued { .. } => Some(self.crowd.entrance.acquire().await),
+            Arrival::After(_) => None,
+        };
         let mut player = Player::enter(&self.crowd, &mut self.who).await?;
         player.settle().await?;
         if self.role == Role::Farmer {
@@ -83,7 +101,7 @@ impl Routine {
         let mut due = Instant::now() + COMMAND_INTERVAL.mul_f64(self.rng.unit());
         loop {
             player.page().rest(due).await?;
-            if self.crowd.has_begun.get() {
+            if self.crowd.is_playing.get() {
                 player.give(self.choose(player), due).await?;
             }
             due += COMMAND_INTERVAL;
@@ -106,7 +124,7 @@ impl Routine {
         loop {
             player.page().rest(Instant::now() + WATCHING.mul_f64(self.rng.gap())).await?;
             match self.rng.below(10) {
-                _ if !self.crowd.has_begun.get() => {}
+                _ if !self.crowd.is_playing.get() => {}
                 0 => return Ok(()),
                 1 | 2 => player.zoom_out(AWAY).await?,
                 _ => player.pan(AWAY).await?,

@@ -1,7 +1,7 @@
 //! What the crowd has sent and how long it has waited, over some time.
 
 use crate::common::stats::Distribution;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use tokio::time::Instant;
 
 /// Requests by kind: the type of a WebSocket message, or an HTTP method and route.
@@ -12,6 +12,12 @@ pub struct Tally {
     pub requests: Counts,
     pub outcomes: BTreeMap<String, u64>,
     pub errors: BTreeMap<String, u64>,
+    /// Open sockets that have ended. Each is an error too.
+    pub lost_sockets: u64,
+    /// The commands that were sent again over a new socket.
+    pub resent_commands: u64,
+    /// The players whom a gateway has told to try later.
+    pub turned_away: BTreeSet<u32>,
     /// The commands that have changed a field.
     pub changes: u64,
     /// From a command to its answer, or until it was given up.
@@ -46,6 +52,23 @@ impl Counter {
 
     pub fn has_unanswered(&self) -> bool {
         self.unanswered > 0
+    }
+
+    pub fn errors(&self) -> u64 {
+        self.tally.errors.values().sum()
+    }
+
+    pub fn note_loss(&mut self, why: super::StepError) {
+        self.tally.lost_sockets += 1;
+        self.note_error(why);
+    }
+
+    pub fn note_resend(&mut self) {
+        self.tally.resent_commands += 1;
+    }
+
+    pub fn note_refusal(&mut self, player: u32) {
+        self.tally.turned_away.insert(player);
     }
 
     pub fn note_request(&mut self, kind: &'static str) {

@@ -39,7 +39,7 @@ struct Record {
 
 /// Plays the visit, and prints its record.
 pub async fn run(args: &VisitArgs) -> Result<(), Failure> {
-    let options = Options { gateways: vec![args.gateway.clone()], players: args.player + 1, polls: args.poll };
+    let options = Options { gateways: [args.gateway.clone()].into(), players: args.player + 1, polls: args.poll };
     let crowd = Crowd::new(options).await?;
     let record = play(&crowd, args).await.map_err(|error| NoAnswer(format!("the visit has failed: {error}")))?;
     say!("{}", serde_json::to_string(&record)?);

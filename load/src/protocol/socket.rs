@@ -30,6 +30,8 @@ pub enum Message<'a> {
         token: Option<String>,
         #[serde(skip_serializing_if = "<[_]>::is_empty")]
         follows: &'static [&'static str],
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        resumes: bool,
     },
     Look {
         id: u32,
@@ -91,9 +93,18 @@ pub struct Control<'a, R> {
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Problem {
+    r#type: String,
+    pub status: u16,
+    pub reason: Option<String>,
     pub title: String,
     pub detail: String,
     pub retry_after_ms: Option<u64>,
+}
+
+impl Problem {
+    pub fn is_stopping(&self) -> bool {
+        self.r#type == "urn:icefarm:problem:stopping"
+    }
 }
 
 impl fmt::Display for Problem {
@@ -109,7 +120,7 @@ pub enum Error {
     #[error(transparent)]
     Decode(#[from] rmp_serde::decode::Error),
     #[error("the gateway refused `hello`: {0}")]
-    Refused(Problem),
+    Refused(Box<Problem>),
     #[error("closed by the gateway")]
     Closed,
 }
@@ -124,21 +135,32 @@ impl Error {
 
 /// Opens a bare WebSocket to the gateway at `host`, for messages that are mostly short.
 pub async fn connect(host: &str) -> Result<Socket, tungstenite::Error> {
+    connect_to(host, "/v1/ws").await
+}
+
+/// Like [`connect`], for any server.
+pub async fn connect_to(host: &str, path: &str) -> Result<Socket, tungstenite::Error> {
     let stream = TcpStream::connect(host).await?;
     stream.set_nodelay(true)?;
     let config = WebSocketConfig::default().read_buffer_size(READ_BYTES);
-    Ok(client_async_with_config(format!("ws://{host}/v1/ws"), stream, Some(config)).await?.0)
+    Ok(client_async_with_config(format!("ws://{host}{path}"), stream, Some(config)).await?.0)
 }
 
 /// Connects as the player with this token, and waits for the welcome. `client` numbers its commands, over all its connections.
 pub async fn sign_in(host: &str, client: &str, token: &str) -> Result<Socket, Error> {
     let mut socket = connect(host).await?;
-    let hello = Message::Hello { protocol: 1, client: client.to_owned(), token: Some(token.to_owned()), follows: &[] };
+    let hello = Message::Hello {
+        protocol: 1,
+        client: client.to_owned(),
+        token: Some(token.to_owned()),
+        follows: &[],
+        resumes: false,
+    };
     socket.send(encoded(&hello)).await?;
 
     match rmp_serde::from_slice::<Control<'_, IgnoredAny>>(&receive(&mut socket).await?)? {
         Control { r#type: "welcome", .. } => Ok(socket),
-        Control { problem, .. } => Err(Error::Refused(problem.unwrap_or_default())),
+        Control { problem, .. } => Err(Error::Refused(problem.unwrap_or_default().into())),
     }
 }
 

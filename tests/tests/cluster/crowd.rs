@@ -117,3 +117,19 @@ fn a_small_crowd_plays_in_the_ice_age() {
 fn a_small_crowd_plays_in_the_commons() {
     plays_without_errors("commons");
 }
+
+#[test]
+fn a_killed_gateways_players_move_and_their_commands_take_effect_once() {
+    let place = Cluster::prepare("crowd-kill", SMALL);
+    let size = "--players 33 --nodes 3 --shards 8 --gateways 2 --seconds 1";
+    let report = load(&format!("bench-crowd --json --kill-gateway {size} --data {}", place.data().display()));
+
+    let outage = &report["tested"]["outage"];
+    let audit = &outage["audit"];
+    for count in [&outage["moved"], &outage["resent_commands"], &audit["acknowledged"]] {
+        assert!(count.as_u64() > Some(0), "{outage}");
+    }
+    for count in [&outage["stranded"], &audit["lost"], &audit["doubled"], &audit["unanswered"]] {
+        assert_eq!(count, 0, "{outage}");
+    }
+}

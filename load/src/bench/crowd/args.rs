@@ -4,10 +4,12 @@ use crate::bench::program::Program;
 use crate::bench::soak::FAST_CROPS;
 use crate::cli::Common;
 use crate::cluster::{Shape, World};
-use clap::{Args, value_parser};
+use clap::{ArgGroup, Args, value_parser};
+use harness::Signal;
 use std::path::PathBuf;
 
 #[derive(Debug, Args)]
+#[command(group(ArgGroup::new("one_disturbance").conflicts_with_all(["claims", "idle", "against", "against_shards"])))]
 pub struct CrowdArgs {
     #[command(flatten)]
     pub common: Common,
@@ -32,6 +34,11 @@ pub struct CrowdArgs {
     /// Shards, a power of two
     #[arg(long, value_name = "N", default_value_t = 64)]
     pub shards: u32,
+    /// Standalone gateways; the players use them instead of the nodes' gateways
+    #[arg(long, value_name = "N", default_value_t = 0, conflicts_with = "claims", value_parser = value_parser!(u32).range(..=64))]
+    gateways: u32,
+    #[command(flatten)]
+    pub disturbance: Disturbance,
     /// Spread the nodes over the regions of this file, and emulate their distances
     #[arg(long, value_name = "FILE")]
     regions: Option<PathBuf>,
@@ -61,6 +68,30 @@ pub struct CrowdArgs {
     pub rounds: u32,
 }
 
+/// What happens after the measured time.
+#[derive(Debug, Args)]
+pub struct Disturbance {
+    /// Afterwards, send SIGKILL to one gateway, follow its players, and audit all commands
+    #[arg(long, group = "one_disturbance")]
+    kill_gateway: bool,
+    /// The same with SIGTERM
+    #[arg(long, group = "one_disturbance")]
+    stop_gateway: bool,
+    /// Afterwards, this many newcomers arrive, play for --seconds, and leave
+    #[arg(long, value_name = "N", group = "one_disturbance", value_parser = value_parser!(u32).range(1..=200_000))]
+    pub surge: Option<u32>,
+    /// The time within which the newcomers arrive
+    #[arg(long, value_name = "S", default_value_t = 5, requires = "surge", value_parser = value_parser!(u64).range(..=3_600))]
+    pub surge_within: u64,
+}
+
+impl Disturbance {
+    /// The signal that one gateway gets.
+    pub fn signal(&self) -> Option<Signal> {
+        self.kill_gateway.then_some(Signal::KILL).or(self.stop_gateway.then_some(Signal::TERM))
+    }
+}
+
 impl CrowdArgs {
     /// The cluster that `program` runs. For claims it is that of `bench-claims`.
     pub(super) fn shape(&self, program: &Program) -> Shape {
@@ -69,6 +100,7 @@ impl CrowdArgs {
             nodes: self.nodes.unwrap_or(if plays { 6 } else { 3 }),
             voters: 3,
             shards: self.shards,
+            gateways: self.gateways,
             world: self.world,
             history: plays,
             // Otherwise a short run would end before the first harvest, and miss the payments between shards.

@@ -1,10 +1,11 @@
-//! One run of the crowd: a new cluster, its cost while it is empty, the players' arrival, and the measurement.
+//! One run of the crowd: a new cluster, its cost while it is empty, the players' arrival, the measurement, and a disturbance.
 
 use super::args::CrowdArgs;
 use super::meter::{Load, Meter};
 use super::report::{Measured, Run};
+use super::{outage, surge};
 use crate::bench::wait_until;
-use crate::cluster::{Cluster, Shape};
+use crate::cluster::{Cluster, Gateway, Shape};
 use crate::crowd::{COMMAND_INTERVAL, Crowd, Options};
 use crate::{Failure, NoAnswer, Usage};
 use client::Client;
@@ -22,8 +23,10 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32) -> Re
     eprintln!("crowd, {role}: starting {nodes} nodes with {shards} shards");
     let (cluster, client, _) = Cluster::launch(args.data(role), shape).await?;
     cluster.raise_rate_limits()?;
-    let gateways = gateways(&client, args.players_in.as_deref()).await?;
-    let crowd = Crowd::new(Options { gateways, players, polls: args.poll }).await?;
+    let gateways = gateways(&cluster, &client, args.players_in.as_deref()).await?;
+    let hosts = gateways.iter().map(|gateway| gateway.http.clone()).collect();
+    let options = Options { gateways: hosts, players, polls: args.poll };
+    let crowd = Crowd::new(options.clone()).await?;
     history_catches_up(&client).await?;
     let meter = Meter::new(&cluster)?;
     let empty = at_rest(&meter, time / 4).await?;
@@ -47,19 +50,48 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32) -> Re
     let before = crowd.take_tally();
     let loaded = meter.over(time).await?;
     let tally = crowd.finish().await;
+    let (standalone, polls) = (cluster.gateways().len(), crowd.polls());
+    let mut run = Run::new(Measured {
+        players,
+        nodes,
+        gateways: standalone,
+        shards,
+        polls,
+        arrival,
+        time,
+        empty,
+        loaded,
+        before,
+        tally,
+    });
+
+    if let Some((signal, gateway)) = args.disturbance.signal().zip(gateways.first()) {
+        eprintln!("crowd, {role}: ending {}", gateway.name);
+        run.outage = Some(outage::run(&crowd, &client, gateway, signal).await?);
+    }
+    if let Some(newcomers) = args.disturbance.surge {
+        eprintln!("crowd, {role}: before, during and after a surge of {newcomers}");
+        run.surge = Some(surge::run(args, &crowd, options, &gateways, newcomers).await?);
+    }
 
     tasks.shutdown().await;
     cluster.discard(client).await?;
-    Ok(Run::new(Measured { players, nodes, shards, polls: crowd.polls(), arrival, time, empty, loaded, before, tally }))
+    Ok(run)
 }
 
-/// The addresses of the gateways in this region, or else of all.
-async fn gateways(client: &Client, region: Option<&str>) -> Result<Vec<String>, Failure> {
-    let entries = client.nodes().await?.into_iter().map(|node| node.entry);
-    let chosen = entries.filter(|entry| region.is_none_or(|region| entry.region.as_str() == region));
-    let gateways: Vec<_> = chosen.map(|entry| entry.http).collect();
+/// The gateways in this region, or else all: the standalone ones if the cluster has any.
+async fn gateways(cluster: &Cluster, client: &Client, region: Option<&str>) -> Result<Vec<Gateway>, Failure> {
+    let mut gateways = cluster.gateways().to_vec();
     if gateways.is_empty() {
-        return Err(Usage(format!("--players-in: no node is in {}", region.unwrap_or_default())).into());
+        for entry in client.nodes().await?.into_iter().map(|node| node.entry) {
+            let (name, region) = (entry.id.to_string(), entry.region.as_str().to_owned());
+            gateways.push(Gateway { name, region, pid: cluster.pid(entry.id)?, http: entry.http });
+        }
+    }
+
+    gateways.retain(|gateway| region.is_none_or(|region| gateway.region == region));
+    if gateways.is_empty() {
+        return Err(Usage(format!("--players-in: no gateway is in {}", region.unwrap_or_default())).into());
     }
     Ok(gateways)
 }

@@ -11,15 +11,16 @@ use std::time::{Duration, Instant};
 #[derive(Debug)]
 pub struct Meter {
     nodes: Vec<u32>,
+    gateways: Vec<u32>,
     history: u32,
 }
 
 /// The mean use of the machine over some time.
 #[derive(Debug, Serialize)]
 pub struct Load {
-    /// The nodes and the history service.
+    /// The nodes, the standalone gateways and the history service.
     pub server_cores: f64,
-    /// The same by the names of the nodes' threads, and `history`.
+    /// The same by the names of the nodes' threads, and `history` and `standalone gateways`.
     pub cores_by_thread: BTreeMap<String, f64>,
     pub generator_cores: f64,
     /// The servers' resident memory at the end. It leaves out the program's file, which they share.
@@ -36,7 +37,8 @@ struct Reading {
 impl Meter {
     pub fn new(cluster: &Cluster) -> Result<Self, Failure> {
         let nodes = cluster.nodes().map(|node| cluster.pid(node)).collect::<Result<_, _>>()?;
-        Ok(Self { nodes, history: cluster.history_pid()? })
+        let gateways = cluster.gateways().iter().map(|gateway| gateway.pid).collect();
+        Ok(Self { nodes, gateways, history: cluster.history_pid()? })
     }
 
     /// Measures from now on for this long.
@@ -50,7 +52,8 @@ impl Meter {
             // A thread that has ended takes its time with it.
             *used = (*used - first.threads.get(name).unwrap_or(&0.0)).max(0.0) / seconds;
         }
-        let memory = self.nodes.iter().chain([&self.history]).map(|pid| procfs::memory_bytes(*pid, "RssAnon"));
+        let servers = self.nodes.iter().chain(&self.gateways).chain([&self.history]);
+        let memory = servers.map(|pid| procfs::memory_bytes(*pid, "RssAnon"));
         Ok(Load {
             server_cores: (last.servers - first.servers) / seconds,
             cores_by_thread,
@@ -67,6 +70,11 @@ impl Meter {
             for (name, seconds) in procfs::thread_cpu_seconds(*pid)? {
                 *threads.entry(name).or_default() += seconds;
             }
+        }
+        for pid in &self.gateways {
+            let seconds = procfs::cpu_seconds(*pid)?;
+            servers += seconds;
+            *threads.entry("standalone gateways".to_owned()).or_default() += seconds;
         }
         Ok(Reading { servers, threads, generator: procfs::cpu_seconds(std::process::id())? })
     }

@@ -8,19 +8,26 @@
 //! | `measure` | one run of the crowd on a new cluster |
 //! | `meter` | the CPU time and the memory of the servers |
 //! | `report` | the figures of a run, and their table |
+//! | `outage` | `--kill-gateway` and `--stop-gateway` |
+//! | `surge`, `newcomers` | `--surge`, and those who come with it |
+//! | `service` | what settled players notice of these disturbances |
 //! | `claims` | `--claims`: claims through the SDK, until the estate index is complete |
 
 mod args;
 mod claims;
 mod measure;
 mod meter;
+mod newcomers;
+mod outage;
 mod report;
+mod service;
+mod surge;
 
 pub use args::CrowdArgs;
 
 use super::program::Program;
+use crate::Failure;
 use crate::cluster::{Shape, icefarm};
-use crate::{Failure, Missed};
 use report::Report;
 use tokio::task::LocalSet;
 
@@ -47,12 +54,12 @@ pub async fn bench(args: &CrowdArgs) -> Result<(), Failure> {
         None => None,
     };
 
-    let is_clean = tested.has_few_errors();
+    let verdict = tested.verdict();
     let report = Report::new(tested, baseline);
     if args.common.json {
         say!("{}", serde_json::to_string(&report)?);
     } else {
         say!("{}", report.to_string().trim_end());
     }
-    if is_clean { Ok(()) } else { Err(Missed("more than 0.1% of the crowd's requests failed".to_owned()).into()) }
+    verdict
 }

@@ -1,9 +1,12 @@
 //! The figures of the crowd's runs, as JSON and as a Markdown table.
 
 use super::meter::Load;
+use super::outage::Outage;
+use super::surge::Surge;
 use crate::common::stats::{Summary, figure};
 use crate::common::{grouped, grouped_rate};
 use crate::crowd::tally::{Counts, Tally};
+use crate::{Failure, Missed};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,6 +17,8 @@ use std::time::Duration;
 pub struct Measured {
     pub players: u32,
     pub nodes: u32,
+    /// The standalone ones.
+    pub gateways: usize,
     pub shards: u32,
     pub polls: bool,
     /// How long it took until all players had land.
@@ -31,6 +36,7 @@ pub struct Measured {
 pub struct Run {
     players: u32,
     nodes: u32,
+    gateways: usize,
     shards: u32,
     mode: &'static str,
     arrival_s: f64,
@@ -48,16 +54,20 @@ pub struct Run {
     errors_before: BTreeMap<String, u64>,
     empty: Load,
     loaded: Load,
+    pub outage: Option<Outage>,
+    pub surge: Option<Surge>,
 }
 
 impl Run {
     pub fn new(measured: Measured) -> Self {
-        let Measured { players, nodes, shards, polls, arrival, time, empty, loaded, before, tally } = measured;
+        let Measured { players, nodes, gateways, shards, polls, arrival, time, empty, loaded, before, tally } =
+            measured;
         let cores = loaded.server_cores - empty.server_cores;
         let sightings = figure(tally.neighbour.histogram().len());
         Self {
             players,
             nodes,
+            gateways,
             shards,
             mode: if polls { "poll" } else { "push" },
             arrival_s: arrival.as_secs_f64(),
@@ -73,12 +83,19 @@ impl Run {
             errors_before: before.errors,
             empty,
             loaded,
+            outage: None,
+            surge: None,
         }
     }
 
-    /// Whether at most one in a thousand requests has failed.
-    pub fn has_few_errors(&self) -> bool {
-        self.errors.values().sum::<u64>() * 1_000 <= self.requests.values().sum()
+    /// Fails if a disturbance has done harm, or if more than one in a thousand requests of the measured time have failed.
+    pub fn verdict(&self) -> Result<(), Failure> {
+        self.outage.as_ref().map_or(Ok(()), Outage::verdict)?;
+        self.surge.as_ref().map_or(Ok(()), Surge::verdict)?;
+        if self.errors.values().sum::<u64>() * 1_000 > self.requests.values().sum() {
+            return Err(Missed("more than 0.1% of the crowd's requests failed".to_owned()).into());
+        }
+        Ok(())
     }
 
     fn per_player_minute(&self, count: u64) -> String {
@@ -124,6 +141,7 @@ impl fmt::Display for Report {
         };
 
         row("cluster", |run| format!("{} nodes, {} shards", run.nodes, grouped(run.shards.into())))?;
+        row("standalone gateways", |run| run.gateways.to_string())?;
         row("players", |run| {
             format!("{} ({}), arrived in {:.0} s", grouped(run.players.into()), run.mode, run.arrival_s)
         })?;
@@ -144,6 +162,12 @@ impl fmt::Display for Report {
         row("errors", |run| list(&run.errors))?;
         row("errors before the measured time", |run| list(&run.errors_before))?;
 
+        if let Some(outage) = &self.tested.outage {
+            write!(f, "\n{outage}")?;
+        }
+        if let Some(surge) = &self.tested.surge {
+            write!(f, "\n{surge}")?;
+        }
         match self.cpu_ratio {
             Some(ratio) => writeln!(f, "\nservers' CPU for a player, tested to baseline: {ratio:.3}"),
             None if has_baseline => writeln!(f, "\nno ratio: these players cost less than the empty cluster varies"),
@@ -156,11 +180,11 @@ fn or_dash(text: Option<String>) -> String {
     text.unwrap_or_else(|| "-".to_owned())
 }
 
-fn latency(Summary { per_s, p50_ms, p99_ms }: Summary) -> String {
+pub fn latency(Summary { per_s, p50_ms, p99_ms }: Summary) -> String {
     or_dash((per_s > 0.0).then(|| format!("{p50_ms:.1} / {p99_ms:.1} ms")))
 }
 
-fn list(entries: impl IntoIterator<Item = (impl fmt::Display, impl fmt::Display)>) -> String {
+pub fn list(entries: impl IntoIterator<Item = (impl fmt::Display, impl fmt::Display)>) -> String {
     let entries: Vec<_> = entries.into_iter().map(|(name, value)| format!("{name} {value}")).collect();
     if entries.is_empty() { "none".to_owned() } else { entries.join(", ") }
 }
@@ -182,6 +206,7 @@ mod tests {
         Run::new(Measured {
             players,
             nodes: 6,
+            gateways: 0,
             shards: 64,
             polls: false,
             arrival: time,

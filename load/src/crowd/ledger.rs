@@ -1,0 +1,100 @@
+//! The commands that were given for each field, and the version that they should have left.
+
+use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet};
+use world::{ChunkId, FieldId, Verb};
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Entry {
+    acknowledged: u32,
+    unanswered: u32,
+    /// The field's version if none of the unanswered commands took effect, and if all did.
+    least: u32,
+    most: u32,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Ledger(BTreeMap<FieldId, Entry>);
+
+/// The ledger, compared with the land.
+#[derive(Debug, Default, Serialize)]
+pub struct VersionAudit {
+    pub fields: u32,
+    pub acknowledged: u32,
+    /// Commands that were given up. They may have taken effect or not.
+    pub unanswered: u32,
+    /// Acknowledged commands without a change.
+    pub lost: u32,
+    /// Changes without an acknowledgement. A command that runs twice leaves one, even if its second run is rejected.
+    pub doubled: u32,
+    pub first_mismatch: Option<String>,
+}
+
+impl Ledger {
+    pub fn note_command(&mut self, field: FieldId, verb: Verb) {
+        let entry = self.0.entry(field).or_default();
+        entry.unanswered += 1;
+        entry.most += changes(verb);
+    }
+
+    pub fn note_answer(&mut self, field: FieldId, verb: Verb, is_done: bool) {
+        let entry = self.0.entry(field).or_default();
+        entry.unanswered -= 1;
+        if is_done {
+            entry.acknowledged += 1;
+            entry.least += changes(verb);
+        } else {
+            entry.most -= changes(verb);
+        }
+    }
+
+    /// The chunks in which commands were given.
+    pub fn chunks(&self) -> BTreeSet<ChunkId> {
+        self.0.keys().map(|field| field.chunk()).collect()
+    }
+
+    /// Compares with the final `versions` of all touched fields in [`Self::chunks`].
+    pub fn audit(&self, versions: &BTreeMap<FieldId, u32>) -> VersionAudit {
+        let mut audit = VersionAudit::default();
+        for field in self.0.keys().chain(versions.keys()).collect::<BTreeSet<_>>() {
+            let Entry { acknowledged, unanswered, least, most } = self.0.get(field).copied().unwrap_or_default();
+            let version = versions.get(field).copied().unwrap_or_default();
+            let (lost, doubled) = (least.saturating_sub(version), version.saturating_sub(most));
+
+            audit.fields += 1;
+            audit.acknowledged += acknowledged;
+            audit.unanswered += unanswered;
+            audit.lost += lost;
+            audit.doubled += doubled;
+            if lost + doubled > 0 && audit.first_mismatch.is_none() {
+                audit.first_mismatch =
+                    Some(format!("{field} has version {version}, and its acknowledged commands lead to {least}"));
+            }
+        }
+        audit
+    }
+}
+
+/// How much a command raises its field's version. The crowd builds only camps, each of which also claims its field.
+fn changes(verb: Verb) -> u32 {
+    if verb == Verb::Build { 2 } else { 1 }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_unanswered_command_may_go_either_way() {
+        let (field, mut ledger) = (FieldId::new(1, 2).unwrap(), Ledger::default());
+        for is_done in [true, false] {
+            ledger.note_command(field, Verb::Plant);
+            ledger.note_answer(field, Verb::Plant, is_done);
+        }
+        ledger.note_command(field, Verb::Plant);
+
+        let audits = [0, 1, 2, 3].map(|version| ledger.audit(&BTreeMap::from([(field, version)])));
+        let verdicts = audits.map(|audit| (audit.lost, audit.doubled, audit.first_mismatch.is_some()));
+        assert_eq!(verdicts, [(1, 0, true), (0, 0, false), (0, 0, false), (0, 1, true)]);
+    }
+}
