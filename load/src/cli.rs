@@ -2,6 +2,7 @@
 
 use crate::bench::claims::PLAYERS;
 use crate::bench::crowd::CrowdArgs;
+use crate::bench::fanout::FanoutArgs;
 use crate::bench::gateway::GatewayArgs;
 use crate::crowd::visit::VisitArgs;
 use crate::profile::{MAX_PLAYERS, Period, Rate, Share};
@@ -73,6 +74,8 @@ pub enum Verb {
     Visit(VisitArgs),
     /// People who watch busy land through one node's WebSocket: memory, CPU, bytes, and how late they see changes
     BenchViewers(ViewersArgs),
+    /// A gateway's fan-out beside nats-server and nginx with Nchan: CPU for each delivery, memory for each socket, delay
+    BenchFanout(FanoutArgs),
     /// Kill the node that leads most, and see when each of its shards serves claims again
     BenchFailover(FailoverArgs),
     /// How soon a full world serves again after a clean stop, and after every node was killed

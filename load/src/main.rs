@@ -133,6 +133,7 @@ async fn run(verb: Verb) -> Result<(), Failure> {
         Verb::BenchCrowd(args) => Box::pin(bench::crowd::bench(&args)).await,
         Verb::Visit(args) => Box::pin(crowd::visit::run(&args)).await,
         Verb::BenchViewers(args) => bench::viewers::bench(&args).await,
+        Verb::BenchFanout(args) => bench::fanout::bench(&args).await,
         Verb::BenchFailover(args) => bench::failover::bench(&args).await,
         Verb::BenchRestart(args) => bench::restart::bench(&args).await,
         Verb::BenchBackup(args) => bench::backup::bench(&args).await,

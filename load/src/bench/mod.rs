@@ -9,6 +9,7 @@
 //! | `gateway` | claims, farming and reads over HTTP and WebSocket beside the SDK; two builds in turn |
 //! | `crowd` | what a player of the web page costs the servers, and how long it waits |
 //! | `viewers` | viewers that watch land through a gateway |
+//! | `fanout` | a gateway's fan-out beside nats-server and Nchan |
 //! | `growth` | what players notice while all nodes are exchanged |
 //! | `regions` | claims and reads from regions that are far apart |
 //! | `failover`, `restart`, `rebuild`, `slow_disk` | what a fault costs, and how soon the cluster recovers |
@@ -29,6 +30,7 @@ mod claims_report;
 pub mod crowd;
 pub mod events;
 pub mod failover;
+pub mod fanout;
 pub mod floors;
 pub mod gateway;
 pub mod growth;

@@ -98,6 +98,10 @@ pub fn bench(arguments: &[String]) -> Result<(), Failure> {
     let verb = match what.as_str() {
         "claims" | "scale" | "slow-disk" | "reads" | "trades" | "viewers" | "failover" | "restart" | "rebuild"
         | "backup" | "events" | "growth" | "regions" | "gateway" | "crowd" | "workers" => format!("bench-{what}"),
+        "fanout" => {
+            setup::fanout_programs()?;
+            "bench-fanout".to_owned()
+        }
         // It runs in virtual time, so it needs neither nodes nor a release build.
         "slas" => return sim(arguments),
         "soak" | "idle" | "paths" => what.clone(),

@@ -88,6 +88,17 @@ const FOR_THE_RACE: [Needed; 7] = [
     },
 ];
 
+/// The peers that `bench fanout` compares with.
+const FOR_FANOUT: [Needed; 3] = [
+    Needed { program: "/usr/sbin/nats-server", why: "a peer of the fan-out race", packages: &["nats-server"] },
+    Needed { program: "/usr/sbin/nginx", why: "Nchan runs in it", packages: &["nginx-light"] },
+    Needed {
+        program: "/usr/lib/nginx/modules/ngx_nchan_module.so",
+        why: "a peer of the fan-out race",
+        packages: &["libnginx-mod-nchan"],
+    },
+];
+
 /// The program that `race profile` samples processes with.
 const FOR_PROFILING: [Needed; 1] =
     [Needed { program: "perf", why: "stacks and system calls are seen with it", packages: &["linux-perf"] }];
@@ -159,6 +170,11 @@ fn version(text: &str) -> Option<(u32, u32)> {
 pub fn race_programs() -> Result<(), Failure> {
     install(&NEEDED)?;
     install(&FOR_THE_RACE)
+}
+
+/// Installs the peers of `bench fanout`.
+pub fn fanout_programs() -> Result<(), Failure> {
+    install(&FOR_FANOUT)
 }
 
 /// Installs the programs that `race profile` needs. (It is built together with the race, so it needs the same programs.)
