@@ -750,7 +750,21 @@ problem: ProblemDetails, } | { "type": "bye",
 /**
  * The reason.
  */
-problem: ProblemDetails, };
+problem: ProblemDetails, 
+/**
+ * Other gateways.
+ */
+nodes?: Array<OtherNode>, };
+
+/**
+ * A standalone gateway.
+ */
+export type Gateway = { name: string, http: string, region: string, pid: number, sockets: number, state: "serving" | "overloaded" | "draining", version: string, };
+
+/**
+ * The standalone gateways.
+ */
+export type Gateways = { gateways: Array<Gateway>, };
 
 /**
  * What one side gives: fields, with everything on them, and acorns.
@@ -803,7 +817,11 @@ renews?: boolean,
 /**
  * What the gateway shall push: `me`, `cheers`, `news`. It ignores other words.
  */
-follows?: Array<string>, };
+follows?: Array<string>, 
+/**
+ * Whether any gateway has welcomed this client before.
+ */
+resumes?: boolean, };
 
 /**
  * A player with land in a chunk may `tend` another player's crop there.
@@ -1061,7 +1079,11 @@ region: string,
 /**
  * Its address, like `http://10.0.0.2:8080`.
  */
-http: string, };
+http: string, 
+/**
+ * Whether it is a node's own gateway in a region that has standalone ones.
+ */
+backup?: boolean, };
 
 /**
  * The result, in the same form as the command line's JSON.
