@@ -1,5 +1,6 @@
 /** What players do with their own accounts: log in at an OpenID Connect provider, sign out everywhere, export, and delete. */
 
+import type { GatewayPool } from "./gateway-pool.ts";
 import { ApiError, type Gateways, HttpClient, playerPath, type Renewed } from "./http-client.ts";
 import type { LoginOptions, LoginStart, PlayerExport, ProblemDetails, Registered } from "./messages.ts";
 
@@ -24,7 +25,7 @@ export function firstLoginKeys(first: FirstLogin | undefined): object | undefine
 export class Accounts {
   readonly #http: HttpClient;
 
-  constructor(gateways: Gateways, fetcher?: typeof fetch, renewed?: Renewed) {
+  constructor(gateways: Gateways | GatewayPool, fetcher?: typeof fetch, renewed?: Renewed) {
     this.#http = new HttpClient(gateways, fetcher, renewed);
   }
 
@@ -115,7 +116,7 @@ export class Login {
     return this.#http.retry(async () => {
       const body = { ...this.#common, ...this.#proof, ...firstLoginKeys(first) };
       try {
-        return await this.#http.ask<Registered>("/v1/logins", { post: true, body });
+        return await this.#http.once<Registered>("/v1/logins", { post: true, body });
       } catch (error) {
         const problem: Partial<ProblemDetails> & { id_token?: string } = error instanceof ApiError ? error.problem : {};
         if (problem.id_token) this.#proof = { id_token: problem.id_token };

@@ -38,8 +38,26 @@ export class Backoff {
     this.#until = performance.now() + jittered(Math.max(asked, own));
   }
 
+  /** Resolves when the pause is over, or as soon as `signal` aborts. */
+  wait(signal?: AbortSignal): Promise<void> {
+    return sleep(this.leftMs, signal);
+  }
+
   reset(): void {
     this.#failures = 0;
     this.#until = 0;
   }
+}
+
+/** Resolves after `ms`, or as soon as `signal` aborts. */
+export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((settle) => {
+    const end = () => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", end);
+      settle();
+    };
+    const timer = setTimeout(end, signal?.aborted ? 0 : ms);
+    signal?.addEventListener("abort", end);
+  });
 }

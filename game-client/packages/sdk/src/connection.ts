@@ -3,10 +3,11 @@
  * with another one. It does not interpret the messages that it carries.
  */
 
+import { jittered } from "./backoff.ts";
 import type { CheerCount } from "./cheers.ts";
 import { type AnyFrame, type Bytes, decodeMessage, encodeMessage } from "./codec.ts";
 import { Emitter } from "./emitter.ts";
-import { urlOf } from "./http-client.ts";
+import { GatewayPool, MAX_LEARNED, urlOf } from "./gateway-pool.ts";
 import {
   type FromGateway,
   type Hello,
@@ -22,8 +23,13 @@ import { Watchdog } from "./watchdog.ts";
 export type Status =
   | { readonly state: "connecting"; readonly gateway: string }
   | { readonly state: "open"; readonly gateway: string; readonly node: string; readonly region: string }
-  /** The connection waits, and then tries again by itself. */
-  | { readonly state: "waiting"; readonly retryAtMs: number; readonly reason: string }
+  /** The connection waits, and then tries again by itself. `problem` is that of the gateway's `bye`, if it sent one. */
+  | {
+      readonly state: "waiting";
+      readonly retryAtMs: number;
+      readonly reason: string;
+      readonly problem?: ProblemDetails;
+    }
   /** The connection does not try again: the token is wrong or revoked, its player is banned, or the gateway speaks another protocol. */
   | { readonly state: "refused"; readonly problem: ProblemDetails }
   /** There is no WebSocket here. */
@@ -43,7 +49,7 @@ export interface Socket {
 
 /** How to connect. */
 export interface ConnectionOptions {
-  /** The addresses of gateways, such as `http://127.0.0.1:8080`, which are tried in turn. Gateways add the addresses of others. */
+  /** The addresses of gateways, such as `http://127.0.0.1:8080`. The first is tried first. Gateways add the addresses of others. */
   readonly gateways: readonly string[];
   /**
    * Identifies this instance: 16 to 64 letters, digits, `-` and `_`, chosen at random. Two programs that run at the same time must not have
@@ -83,7 +89,11 @@ interface Events {
 
 /** How often the connection checks its deadlines, in milliseconds. */
 const CHECK_MS = 250;
-/** The shortest and the longest wait between attempts, in milliseconds. */
+/** The clients of a gateway lose it together, so they spread their next attempts over this time, in milliseconds. */
+const JITTER_MS = 1_000;
+/** The same after silence, which has cost four seconds already: a command must move on within five. */
+const SILENCE_JITTER_MS = 500;
+/** The shortest and the longest wait between rounds, in milliseconds. */
 const FIRST_WAIT_MS = 250;
 const LONGEST_WAIT_MS = 5_000;
 /** A gateway that has not welcomed the client by then is given up, in milliseconds. */
@@ -93,18 +103,22 @@ const LASTING_MS = 5_000;
 
 /** A lasting connection to the world over sockets that come and go. */
 export class Connection extends Emitter<Events> {
+  /** The known gateways. An `Api` that is given them follows this connection. */
+  readonly pool: GatewayPool;
   readonly #client: string;
   readonly #owner: Owner | undefined;
   readonly #open: ((url: string) => Socket) | undefined;
-  readonly #gateways: string[];
-  #current = 0;
   #status: Status = { state: "closed" };
   #socket: Socket | undefined;
   #token: string | undefined;
   /** The tokens that `#token` has succeeded. */
   readonly #replaced = new Set<string | undefined>();
   #seen: () => Hello["seen"] = () => [];
-  #failures = 0;
+  /** The gateways that have failed in this round, and the number of rounds in which all have. */
+  readonly #tried = new Set<string>();
+  #rounds = 0;
+  /** Why the gateway is about to close the socket. */
+  #bye: ProblemDetails | undefined;
   #retry: ReturnType<typeof setTimeout> | undefined;
   #pulse: ReturnType<typeof setInterval> | undefined;
   #watchdog = new Watchdog();
@@ -116,10 +130,12 @@ export class Connection extends Emitter<Events> {
 
   constructor({ gateways, client, open }: ConnectionOptions, owner?: Owner) {
     super();
-    if (gateways.length === 0) throw new RangeError("a connection needs the address of at least one gateway");
+    const [first] = gateways;
+    if (first === undefined) throw new RangeError("a connection needs the address of at least one gateway");
     this.#client = client;
     this.#owner = owner;
-    this.#gateways = [...new Set(gateways.map(urlOf))];
+    this.pool = new GatewayPool(gateways);
+    this.pool.current = urlOf(first);
     const native = typeof WebSocket === "undefined" ? undefined : (url: string): Socket => new WebSocket(url);
     this.#open = open ?? native;
   }
@@ -131,7 +147,7 @@ export class Connection extends Emitter<Events> {
 
   /** The gateway that is in use, or being tried. */
   get gateway(): string {
-    return this.#gateways[this.#current] ?? "";
+    return this.pool.current ?? "";
   }
 
   /** The token in use: the one given to `start`, or its latest successor. */
@@ -152,7 +168,7 @@ export class Connection extends Emitter<Events> {
     if (token !== this.#token) this.#replaced.clear();
     this.#token = token;
     this.#seen = seen;
-    this.#failures = 0;
+    this.#resetRounds();
     this.#drop();
     this.#connect();
     if (!this.#open) {
@@ -170,9 +186,9 @@ export class Connection extends Emitter<Events> {
     return true;
   }
 
-  /** Tries at once if the connection is waiting, because the network may be back. If the connection is open, pings the gateway. */
+  /** Tries at once if the connection is waiting, unless the gateway has asked for the wait. If it is open, pings the gateway. */
   nudge(): void {
-    if (this.#status.state === "waiting") this.#connect();
+    if (this.#status.state === "waiting" && this.pool.readyInMs(this.gateway) === 0) this.#connect();
     else if (this.#status.state === "open") this.#ping();
   }
 
@@ -212,6 +228,7 @@ export class Connection extends Emitter<Events> {
     socket.onopen = () => {
       const hello: Hello = { protocol: PROTOCOL, client: this.#client, seen: this.#seen() ?? [] };
       if (this.#token !== undefined) Object.assign(hello, { token: this.#token, renews: true });
+      if (this.pool.wasWelcomed) hello.resumes = true;
       if (this.#owner?.follows) hello.follows = this.#token === undefined ? ["cheers"] : ["me", "cheers", "news"];
       socket.send(encodeMessage({ type: "hello", ...hello }));
     };
@@ -257,12 +274,15 @@ export class Connection extends Emitter<Events> {
       this.#drop();
       this.#become({ state: "refused", problem: control.problem });
       return;
+    } else if (control.type === "bye") {
+      this.#bye = control.problem;
+      this.pool.learn(control.nodes ?? []);
     }
     this.emit("control", control);
   }
 
   #welcomed(welcome: Welcome): void {
-    for (const { http } of welcome.nodes) if (!this.#gateways.includes(http)) this.#gateways.push(http);
+    this.pool.welcomed(this.gateway, welcome);
     const turn = this.#turn;
     this.#become({ state: "open", gateway: this.gateway, node: welcome.node, region: welcome.region });
     if (turn !== this.#turn) return;
@@ -277,7 +297,7 @@ export class Connection extends Emitter<Events> {
     }
 
     const verdict = this.#watchdog.check(this.#owner?.isWaiting() ?? false);
-    if (verdict === "leave") this.#lost("the gateway has fallen silent");
+    if (verdict === "leave") this.#lost("the gateway has fallen silent", SILENCE_JITTER_MS);
     else if (verdict === "ping") this.#ping();
   }
 
@@ -294,20 +314,42 @@ export class Connection extends Emitter<Events> {
     if (sent !== undefined) this.emit("latency", performance.now() - sent);
   }
 
-  /** Gives up the current gateway and tries the next one, at once if this is the first failure. */
-  #lost(reason: string): void {
-    // Otherwise, if every gateway ended the connection right after its welcome, the client would try them without a pause.
-    const lasted = this.#status.state === "open" && performance.now() - this.#openedAt > LASTING_MS;
-    if (lasted) this.#failures = 0;
+  /** Gives up the current gateway, and schedules the attempt at the next one. */
+  #lost(reason: string, jitterMs = JITTER_MS): void {
+    const { pool, gateway } = this;
+    const problem = this.#bye;
+    const wasOpen = this.#status.state === "open";
+    const lasted = wasOpen && performance.now() - this.#openedAt > LASTING_MS;
+    if (lasted) this.#resetRounds();
     this.#drop();
-    this.#current = (this.#current + 1) % this.#gateways.length;
-    const round = Math.floor(this.#failures / this.#gateways.length);
-    const longest = Math.min(LONGEST_WAIT_MS, FIRST_WAIT_MS * 2 ** round);
-    // Spread the attempts out: when a node dies, all of its players reconnect at the same time.
-    const wait = this.#failures === 0 ? 0 : longest * (0.5 + Math.random() / 2);
-    this.#failures += 1;
+
+    const isFirstFailure = this.#rounds === 0 && this.#tried.size === 0;
+    this.#tried.add(gateway);
+    pool.failed(gateway, jittered(problem?.retry_after_ms ?? 0));
+    // Each `bye` may list new gateways, so a round needs a limit of its own.
+    const endsRound = !pool.hasOther(this.#tried) || this.#tried.size > pool.configured + MAX_LEARNED;
+
+    // A gateway that stops has spread its clients out already.
+    let wait = wasOpen && !problem?.type.endsWith(":stopping") ? Math.random() * jitterMs : 0;
+    // Gateways that keep ending the connection right after their welcome get a pause within a round too.
+    if ((endsRound && !isFirstFailure) || (wasOpen && this.#rounds > 0)) {
+      const longest = Math.min(LONGEST_WAIT_MS, FIRST_WAIT_MS * 2 ** this.#rounds);
+      wait = Math.max(wait, longest * (0.5 + Math.random() / 2));
+    }
+    if (endsRound) {
+      this.#tried.clear();
+      this.#rounds += 1;
+    }
+
+    pool.current = pool.forSocket(this.#tried, wait);
+    wait = Math.max(wait, pool.readyInMs(pool.current));
     this.#retry = setTimeout(() => this.#connect(), wait);
-    this.#become({ state: "waiting", retryAtMs: Date.now() + wait, reason });
+    this.#become({ state: "waiting", retryAtMs: Date.now() + wait, reason, ...(problem && { problem }) });
+  }
+
+  #resetRounds(): void {
+    this.#tried.clear();
+    this.#rounds = 0;
   }
 
   #drop(): void {
@@ -315,6 +357,7 @@ export class Connection extends Emitter<Events> {
     clearTimeout(this.#retry);
     clearInterval(this.#pulse);
     this.#pings.clear();
+    this.#bye = undefined;
     const socket = this.#socket;
     this.#socket = undefined;
     if (!socket) return;

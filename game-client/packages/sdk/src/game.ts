@@ -235,28 +235,20 @@ export class Game extends Emitter<Events> {
     return this.#connection.status;
   }
 
-  /** The HTTP API of the gateway in use, also if that becomes another one. It sends a renewed token in place of the old one. */
+  /** The HTTP API of the gateway in use, or of another if that one fails. It sends a renewed token in place of the old one. */
   get api(): Api {
-    return new Api(
-      () => this.#connection.gateway,
-      undefined,
-      (token) => this.#connection.renewed(token),
-    );
+    return new Api(this.#connection.pool, undefined, (token) => this.#connection.renewed(token));
   }
 
   /** Logins and the player's own account, through the gateway in use, like `api`. */
   get accounts(): Accounts {
-    return new Accounts(
-      () => this.#connection.gateway,
-      undefined,
-      (token) => this.#connection.renewed(token),
-    );
+    return new Accounts(this.#connection.pool, undefined, (token) => this.#connection.renewed(token));
   }
 
   /** Events and rankings, as the game's player may read them. Following uses the game's connection, and throws once the game is closed. */
   get history(): History {
     return new History(
-      new HttpClient(() => this.#connection.gateway),
+      new HttpClient(this.#connection.pool),
       () => this.token,
       (request) => {
         this.#check([]);

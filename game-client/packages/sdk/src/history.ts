@@ -1,5 +1,6 @@
 /** What the history service keeps: the event feed, rankings, inboxes and the history of an area. */
 
+import { sleep } from "./backoff.ts";
 import type { Rect } from "./grid.ts";
 import { ApiError, type HttpClient, isUnanswered, playerPath, unsupported, withQuery } from "./http-client.ts";
 import type { EventsAnswer, RankingAnswer, ReadEvents, WorldEvent } from "./messages.ts";
@@ -74,7 +75,7 @@ export class History {
 
   /** One page, the oldest event first. It may be short or empty although `has_more` is true. */
   events(query: EventQuery = {}): Promise<EventsAnswer> {
-    return this.#get(eventsPath(query));
+    return this.#get(eventsPath(query), query.waitMs);
   }
 
   /**
@@ -139,12 +140,12 @@ export class History {
     const { after, player, types, area, limit, waitMs } = query;
     const keys = { after, player, types, area: area && [area.x, area.y, area.w, area.h], limit, wait_ms: waitMs };
     const request = Object.fromEntries(Object.entries(keys).filter(([, value]) => value !== undefined));
-    return this.#socket?.(request) ?? this.#http.ask(eventsPath(query), { token: this.#token(), signal });
+    return this.#socket?.(request) ?? this.#http.once(eventsPath(query), { token: this.#token(), signal, waitMs });
   }
 
-  async #get<T>(path: string): Promise<T> {
+  async #get<T>(path: string, waitMs?: number): Promise<T> {
     try {
-      return await this.#http.send(path, { token: this.#token() });
+      return await this.#http.send(path, { token: this.#token(), waitMs });
     } catch (error) {
       throw explained(error);
     }
@@ -173,17 +174,5 @@ export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefin
     if (signal?.aborted) abort();
     signal?.addEventListener("abort", abort);
     work.then(settle, fail).finally(() => signal?.removeEventListener("abort", abort));
-  });
-}
-
-function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((settle) => {
-    const end = () => {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", end);
-      settle();
-    };
-    const timer = setTimeout(end, signal?.aborted ? 0 : ms);
-    signal?.addEventListener("abort", end);
   });
 }

@@ -1,11 +1,15 @@
 /** Sends HTTP requests to gateways: with a time limit, with retries, and with failover. It knows no routes. */
 
 import { jsonAmount } from "./amounts.ts";
+import { baseOf, GatewayPool } from "./gateway-pool.ts";
 import type { ProblemDetails, Rejected } from "./messages.ts";
+import { watchGateway } from "./probe.ts";
 
 /** How often a command is sent again if there is no answer, and how long to wait unless the gateway says so, in milliseconds. */
 const TRIES = 5;
 const AGAIN_MS = 500;
+/** How many gateways `ask` tries, unless more are configured. Each further one would multiply an overload. */
+const GATEWAYS_ASKED = 3;
 /** A gateway that asks for a longer wait, as for too many registrations, is not waited for; in milliseconds. */
 const LONGEST_WAIT_MS = 60_000;
 /**
@@ -21,11 +25,14 @@ export class ApiError extends Error {
   readonly problem: ProblemDetails & { readonly oldest?: string };
   /** If the world's rules rejected a command: the reason, and the values that it concerns. */
   readonly rejected: Rejected | undefined;
+  /** The `X-Request-Id` of the response, if there was one. */
+  readonly requestId?: string | undefined;
 
-  constructor(problem: ProblemDetails, rejected?: Rejected) {
+  constructor(problem: ProblemDetails, rejected?: Rejected, requestId?: string) {
     super(problem.detail ?? problem.title);
     this.problem = problem;
     this.rejected = rejected;
+    this.requestId = requestId;
   }
 
   /** The last part of the problem's `type`, such as `no-such-player`; for a rejection its reason, such as `trade_ended`. */
@@ -41,11 +48,6 @@ export type Feature = "cheers" | "slas" | "events";
 export function unsupported(feature: Feature): ProblemDetails {
   const title = `The gateway does not support ${feature}: upgrade its node`;
   return { type: "urn:icefarm:problem:unsupported", title, status: 501 };
-}
-
-/** The URL of a gateway whose address was typed without `http://`, like `localhost:8080`. Other addresses stay as they are. */
-export function urlOf(gateway: string): string {
-  return /^[^/]+:\d+\/?$/.test(gateway) ? `http://${gateway}` : gateway;
 }
 
 /**
@@ -66,43 +68,71 @@ export interface Call {
   /** For the audit log, where a request has no body to carry it. */
   readonly reason?: string | undefined;
   readonly body?: object | undefined;
-  /** Ends a request of `ask` early. */
+  /** How long a long poll asks the gateway to wait. */
+  readonly waitMs?: number | undefined;
+  /** Ends a request of `ask` or `once` early. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /** Sends HTTP requests to gateways. */
 export class HttpClient {
-  readonly #gateways: readonly string[] | (() => string);
+  readonly #gateways: GatewayPool | (() => string);
   readonly #fetch: typeof fetch;
   readonly #renewed: Renewed;
-  #current = 0;
+  /** Absent if a function chooses the gateway. */
+  readonly #pool: GatewayPool | undefined;
 
   constructor(
-    gateways: Gateways,
+    gateways: Gateways | GatewayPool,
     fetcher: typeof fetch = (...request) => fetch(...request),
     renewed: Renewed = (token) => token,
   ) {
-    this.#gateways = typeof gateways === "string" ? [gateways] : gateways;
-    if (Array.isArray(gateways) && gateways.length === 0) throw new RangeError("the list of gateways is empty");
+    const chooses = typeof gateways === "function" || gateways instanceof GatewayPool;
+    this.#gateways = chooses ? gateways : new GatewayPool([gateways].flat());
+    this.#pool = this.#gateways instanceof GatewayPool ? this.#gateways : undefined;
     this.#fetch = fetcher;
     this.#renewed = renewed;
   }
 
-  /** Sends a request once. */
+  /** Sends a request once, for callers that repeat it themselves. After a failure, the next request goes elsewhere. */
+  async once<T>(path: string, call: Call = {}): Promise<T> {
+    return this.#fetchJson(path, this.#request(call), call);
+  }
+
+  /** Sends a request that is safe to repeat. If the gateway fails, it tries others, but none twice, and it never pauses. */
   async ask<T>(path: string, call: Call = {}): Promise<T> {
-    return this.#fetchJson(path, this.#request(call), call.signal);
+    const [request, pool, tried] = [this.#request(call), this.#pool, new Set<string>()];
+    let answered: ApiError | undefined;
+    let unsure = false;
+
+    for (;;) {
+      try {
+        return await this.#fetchJson(path, request, call, tried);
+      } catch (error) {
+        if (!(error instanceof ApiError) || call.signal?.aborted) throw error;
+        const { status, applied } = error.problem;
+        if (!isUnanswered(status) && status !== 429) throw error;
+
+        // A refusal says when to come back, so it is worth more than a later gateway's silence.
+        if (status !== 0) answered = error;
+        if (call.post && status !== 429) unsure ||= applied !== "no";
+        const hasOther = pool?.hasOther(tried) && tried.size < Math.max(GATEWAYS_ASKED, pool.configured);
+        if (hasOther && isGatewayFailure(error)) continue;
+        throw unsure ? withUnknownOutcome(answered ?? error) : (answered ?? error);
+      }
+    }
   }
 
   /** Sends a request that is safe to repeat, until it has an answer. */
   async send<T>(path: string, call: Call = {}): Promise<T> {
     // A gateway recognizes a retry by its token too, so a renewal must not change the request.
     const request = this.#request(call);
-    return this.retry(() => this.#fetchJson(path, request));
+    return this.retry(() => this.#fetchJson(path, request, call));
   }
 
   /** Repeats `attempt` while no gateway answers it, or one asks for patience. */
   async retry<T>(attempt: () => Promise<T>): Promise<T> {
-    const most = Math.max(TRIES, typeof this.#gateways === "function" ? 0 : this.#gateways.length);
+    const most = Math.max(TRIES, this.#pool?.configured ?? 0);
     let unsure = false;
     for (let tries = 1; ; tries += 1) {
       try {
@@ -114,9 +144,11 @@ export class HttpClient {
         if (!unanswered && problem.status !== 429) throw error;
         // Being too fast now says nothing about earlier attempts, which may have taken effect.
         if (unanswered) unsure ||= problem.applied !== "no";
-        const wait = problem.retry_after_ms ?? AGAIN_MS;
-        if (tries === most || wait > LONGEST_WAIT_MS)
-          throw unsure ? new ApiError({ ...problem, applied: "unknown" }) : error;
+        // One gateway's `retry_after_ms` does not bind the others.
+        const movesOn = isGatewayFailure(error) && this.#pool?.hasOther(new Set());
+        const asked = problem.retry_after_ms ?? AGAIN_MS;
+        const wait = movesOn ? Math.min(asked, AGAIN_MS) : asked;
+        if (tries === most || wait > LONGEST_WAIT_MS) throw unsure ? withUnknownOutcome(error) : error;
         await new Promise((settle) => setTimeout(settle, wait));
       }
     }
@@ -134,18 +166,26 @@ export class HttpClient {
     return { method: "POST", headers, body: JSON.stringify(body, jsonAmount) };
   }
 
-  async #fetchJson<T>(path: string, request: RequestInit, signal?: AbortSignal): Promise<T> {
-    const [gateways, current] = [this.#gateways, this.#current];
-    const gateway = typeof gateways === "function" ? gateways() : gateways[current % gateways.length];
-    const base = urlOf(gateway ?? "").replace(/\/$/, "");
-    // Requests that fail together move on by one gateway, not by one each.
-    const failOver = () => {
-      this.#current = Math.max(this.#current, current + 1);
-    };
+  /** One attempt, at a gateway outside `tried`, which it adds there. */
+  async #fetchJson<T>(
+    path: string,
+    request: RequestInit,
+    { signal, waitMs = 0 }: Call,
+    tried = new Set<string>(),
+  ): Promise<T> {
+    const [gateways, pool] = [this.#gateways, this.#pool];
+    const gateway = typeof gateways === "function" ? gateways() : gateways.forRequest(tried);
+    const base = baseOf(gateway);
+    tried.add(gateway);
+
     const patience = new AbortController();
-    const timer = setTimeout(() => patience.abort(new Error("it does not answer")), ANSWERED_WITHIN_MS);
+    const giveUp = () => patience.abort(new Error("it does not answer"));
+    const timer = setTimeout(giveUp, ANSWERED_WITHIN_MS);
+    // The last gateway gets the full time, since it may recover.
+    const unwatch = pool?.hasOther(tried) ? watchGateway(base, this.#fetch, waitMs, giveUp) : undefined;
     const abort = () => patience.abort();
     signal?.addEventListener("abort", abort);
+
     let response: Response;
     let body: unknown;
     try {
@@ -155,15 +195,20 @@ export class HttpClient {
         if (response.ok) throw error;
       });
     } catch (error) {
-      if (!signal?.aborted) failOver();
+      if (!signal?.aborted) pool?.failed(gateway);
       throw new ApiError(unreachable(base, error));
     } finally {
       clearTimeout(timer);
+      unwatch?.();
       signal?.removeEventListener("abort", abort);
     }
     if (response.ok) return body as T;
-    if (isUnanswered(response.status)) failOver();
-    throw refusal(body, response);
+
+    const error = refusal(body, response);
+    if (isGatewayFailure(error)) pool?.failed(gateway, error.problem.retry_after_ms);
+    // The gateway may be cut off from the cluster. A game's requests stay with its socket all the same.
+    else if (isUnanswered(response.status) && pool?.current === undefined) pool?.failed(gateway);
+    throw error;
   }
 }
 
@@ -183,18 +228,39 @@ export function isUnanswered(status: number): boolean {
   return status === 0 || status >= 500;
 }
 
+/** Whether the gateway has failed, and not the cluster behind it, so that another one may do better. */
+function isGatewayFailure({ kind, problem }: ApiError): boolean {
+  const { type, status, reason } = problem;
+  // A shard can be `overloaded` too. Only the cluster lists `missing` nodes.
+  if (!isUnanswered(status) || "missing" in problem) return false;
+
+  // The cluster always gives a reason. A gateway at its limit of connections gives none.
+  if (reason === "overloaded" || (kind === "unavailable" && reason === undefined)) return true;
+  return type === "about:blank" || ["unreachable", "starting", "stopping"].includes(kind);
+}
+
+function withUnknownOutcome({ problem, requestId }: ApiError): ApiError {
+  return new ApiError({ ...problem, applied: "unknown" }, undefined, requestId);
+}
+
 function refusal(body: unknown, response: Response): ApiError {
+  // A program's own `fetch` may return no headers.
+  const id = response.headers?.get("x-request-id") ?? undefined;
   if (typeof body === "object" && body !== null) {
-    if ("type" in body && "title" in body) return new ApiError(body as ProblemDetails);
+    if ("type" in body && "title" in body) return new ApiError(body as ProblemDetails, undefined, id);
     // Rejections are objects of the same shape as on the command line.
     if ("outcome" in body && "reason" in body) {
       const reason = String(body.reason);
       const title = reason.replaceAll("_", " ");
-      return new ApiError({ type: `urn:icefarm:rejected:${reason}`, title, status: response.status }, body as Rejected);
+      return new ApiError(
+        { type: `urn:icefarm:rejected:${reason}`, title, status: response.status },
+        body as Rejected,
+        id,
+      );
     }
   }
   const title = `the gateway answered ${response.status}`;
-  return new ApiError({ type: "about:blank", title, status: response.status });
+  return new ApiError({ type: "about:blank", title, status: response.status }, undefined, id);
 }
 
 function unreachable(base: string, error: unknown): ProblemDetails {

@@ -1,6 +1,7 @@
 /** The part of the HTTP API that a client needs besides its socket. `GET /openapi.json` describes the whole API. */
 
 import type { Amount } from "./amounts.ts";
+import type { GatewayPool } from "./gateway-pool.ts";
 import type { BlockAt, Rect } from "./grid.ts";
 import { History } from "./history.ts";
 import {
@@ -73,7 +74,7 @@ export interface NewTrade {
 export class Api {
   readonly #http: HttpClient;
 
-  constructor(base: Gateways, fetcher?: typeof fetch, renewed?: Renewed) {
+  constructor(base: Gateways | GatewayPool, fetcher?: typeof fetch, renewed?: Renewed) {
     this.#http = new HttpClient(base, fetcher, renewed);
   }
 

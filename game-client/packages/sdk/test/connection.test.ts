@@ -46,7 +46,7 @@ describe("a connection", () => {
     expect(connection.status).toMatchObject({ state: "open", node: "n1", region: "here" });
   });
 
-  it("goes on at once with the other node that it was told of when its own dies", async () => {
+  it("goes on with the other node that it was told of when its own dies", async () => {
     connection.start(undefined, () => []);
     last().welcomes();
     last().dies();
@@ -82,7 +82,7 @@ describe("a connection", () => {
       const before = sockets.length;
       for (let passed = 0; passed < ms; passed += 10) {
         if (connection.status.state === "connecting") last().welcomes();
-        if (connection.status.state === "open") last().dies();
+        if (connection.status.state === "open") last().onclose?.({ code: 1006, reason: "" });
         await vi.advanceTimersByTimeAsync(10);
       }
       return sockets.length - before;
@@ -107,8 +107,9 @@ describe("a connection", () => {
     await vi.advanceTimersByTimeAsync(3_900);
     expect(sockets).toHaveLength(1);
     await vi.advanceTimersByTimeAsync(600);
-    expect(sockets).toHaveLength(2);
     expect(sockets[0]?.closed).toBe(true);
+    await vi.advanceTimersByTimeAsync(250);
+    expect(sockets).toHaveLength(2);
     await vi.advanceTimersByTimeAsync(8_000);
     expect(sockets.length).toBeGreaterThan(2);
   });
@@ -164,7 +165,7 @@ describe("a connection", () => {
     last().welcomes();
     last().says([[0, "nonsense"]]);
     expect(connection.status).toMatchObject({ state: "waiting", reason: expect.stringContaining("list") });
-    await vi.advanceTimersByTimeAsync(0);
+    await vi.advanceTimersByTimeAsync(1_000);
     expect(sockets).toHaveLength(2);
   });
 

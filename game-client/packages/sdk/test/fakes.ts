@@ -1,9 +1,10 @@
 /** A fake gateway in the same process: it keeps what a client sends, and tests supply its messages by hand. */
 
 import { decode, encode } from "@msgpack/msgpack";
+import { vi } from "vitest";
 import type { FieldState } from "../src/codec.ts";
 import type { Socket } from "../src/connection.ts";
-import type { Rules } from "../src/messages.ts";
+import type { OtherNode, Rules } from "../src/messages.ts";
 
 export const rules: Rules = {
   name: "test",
@@ -77,6 +78,20 @@ export function owned(owner: string, more: Partial<FieldState> = {}): FieldState
 }
 
 export const gone = { type: "urn:icefarm:problem:bad-token", title: "This token is not valid here", status: 401 };
+export const stopping = { type: "urn:icefarm:problem:stopping", title: "This node is stopping", status: 503 };
+export const overloaded = {
+  type: "urn:icefarm:problem:unavailable",
+  title: "This gateway is overloaded",
+  status: 503,
+  reason: "overloaded",
+  applied: "no",
+  retry_after_ms: 8_000,
+};
+
+/** A gateway as a `welcome` or a `bye` lists it. */
+export function listed(node: string, region = "here"): OtherNode {
+  return { node, region, http: `http://${node}` };
+}
 
 export class FakeSocket implements Socket {
   binaryType = "";
@@ -120,9 +135,11 @@ export class FakeSocket implements Socket {
     });
   }
 
-  /** Ends the connection, as if the node had died. */
+  /** Ends the connection, as if the node had died. The client draws its shortest delay. */
   dies(): void {
+    const random = vi.spyOn(Math, "random").mockReturnValue(0);
     this.onclose?.({ code: 1006, reason: "" });
+    random.mockRestore();
   }
 
   of(type: string): Record<string, unknown>[] {

@@ -692,7 +692,8 @@ describe("the wallet", () => {
   let asked: ((acorns?: number) => void)[];
   beforeEach(() => {
     asked = [];
-    vi.stubGlobal("fetch", () => {
+    vi.stubGlobal("fetch", (url: string) => {
+      if (url.endsWith("/healthz")) return new Response();
       return new Promise((settle) =>
         asked.push((acorns = 1) =>
           settle(new Response(JSON.stringify({ outcome: "ok", player: { ...wallet, acorns } }))),

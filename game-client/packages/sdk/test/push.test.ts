@@ -7,7 +7,7 @@ const OLD = { features: ["cheers", "events"] };
 const NEW = { features: [...OLD.features, "follows"] };
 const VIEW = { x: 64, y: 0, w: 20, h: 10 };
 const FRESH = [[2, 0, []]];
-const BUSY = { type: "urn:icefarm:problem:overloaded", title: "Busy", status: 503 };
+const BUSY = { missing: [], type: "urn:icefarm:problem:overloaded", title: "Busy", status: 503 };
 
 let sockets: FakeSocket[];
 let game: Game;
@@ -216,6 +216,8 @@ describe("a gateway", () => {
     await vi.advanceTimersByTimeAsync(3_900);
     expect(sockets).toHaveLength(1);
     await vi.advanceTimersByTimeAsync(400);
+    expect(sockets[0]?.closed).toBe(true);
+    await vi.advanceTimersByTimeAsync(500);
     expect(sockets).toHaveLength(2);
   });
 
