@@ -6,6 +6,7 @@ import { grouped } from "../text/index.ts";
 import { byId, h } from "../ui/dom.ts";
 import { showLog } from "./audit-log.ts";
 import { drawConsistency } from "./consistency.ts";
+import { drawGateways } from "./gateways.ts";
 import { healthOf, troubles } from "./health.ts";
 import { jobTable } from "./jobs.ts";
 import { leadOrder, moveOrder, nodeOrders, rebalance, shapeOrders } from "./orders.ts";
@@ -63,14 +64,16 @@ async function look(): Promise<void> {
     if (!response.ok)
       throw new Error((body as messages.ProblemDetails).detail ?? `the gateway answered ${response.status}`);
     latest = body as Cluster;
-    const [jobs, regions, audit, vitals] = await Promise.all([
+    const [jobs, regions, audit, vitals, gateways] = await Promise.all([
       ask<messages.Jobs>("./v1/cluster/jobs"),
       ask<messages.Regions>("./v1/cluster/regions"),
-      // These two wait for every node; the rest of the page must not fail with them.
+      // These wait for every node; the rest of the page must not fail with them.
       ask<messages.Consistency>("./v1/cluster/consistency").catch(String),
       ask<messages.Vitals>("./v1/cluster/vitals").catch(String),
+      ask<messages.Gateways>("./v1/cluster/gateways", { gateways: [] }).catch(String),
     ]);
     drawConsistency(audit);
+    drawGateways(gateways);
     const warnings = drawWarnings(vitals);
     const now: Sample = { atMs: performance.now(), nodes: latest.nodes, shards: latest.shards };
     // A button that is replaced while it is pressed would not work.
@@ -106,9 +109,11 @@ function drawSignedIn(): void {
   if (signedIn()) void showLog();
 }
 
-/** What the directory answers, or why it does not. */
-async function ask<Answer>(path: string): Promise<Answer | string> {
+/** What the directory answers, or why it does not. `absent` stands in for a route that an older server lacks. */
+async function ask<Answer>(path: string, absent?: Answer): Promise<Answer | string> {
   const response = await fetch(path, { headers: authorization(), signal: AbortSignal.timeout(PATIENCE_MS) });
+  if (response.status === 404 && absent) return absent;
+
   const body: unknown = await response.json();
   if (response.ok) return body as Answer;
   const { title, detail } = body as messages.ProblemDetails;
