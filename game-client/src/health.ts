@@ -11,8 +11,8 @@ const STUCK_MS = 2_500;
 const LATE_MS = 1_500;
 /** Land that may be older than this counts as out of date, in milliseconds. */
 const OLD_MS = 3_000;
-/** If a node stops, another one takes over within this time. It would be no more than a flicker, so nobody is told; in milliseconds. */
-const BRIEF_MS = 1_000;
+/** A failover, with its jitter of up to a second, ends within this time. A banner would only flicker; in milliseconds. */
+const BRIEF_MS = 1_500;
 
 /**
  * `begins`: no land has arrived yet. `live`: the land is as shown. `old`: it may have changed since. `stuck`: it may have changed, and
@@ -29,11 +29,15 @@ export class Pulse {
   /** Since when no gateway answers. */
   #lostMs: number | undefined;
   #latencyMs: number | undefined;
+  #wasTurnedAway = false;
 
   /** `changed` is called when there is news. */
   constructor(game: Game, changed: () => void) {
     this.#game = game;
-    game.on("status", ({ state }) => {
+    game.on("status", (status) => {
+      const { state } = status;
+      if (state === "open") this.#wasTurnedAway = false;
+      else if (state === "waiting" && status.problem?.reason === "overloaded") this.#wasTurnedAway = true;
       this.#lostMs = state === "open" ? undefined : (this.#lostMs ?? performance.now());
       changed();
     });
@@ -53,10 +57,19 @@ export class Pulse {
     });
   }
 
+  /** Whether an overloaded gateway has turned the page away, and no other one has taken it within a moment. */
+  get awaitsAdmission(): boolean {
+    return this.#wasTurnedAway && this.#isLost;
+  }
+
+  get #isLost(): boolean {
+    return this.#lostMs !== undefined && performance.now() - this.#lostMs > BRIEF_MS;
+  }
+
   get health(): Health {
     if (!this.#heard) return "begins";
     const now = performance.now();
-    if (this.#lostMs !== undefined && now - this.#lostMs > BRIEF_MS) return "lost";
+    if (this.#isLost) return "lost";
     if (this.#unprovenMs !== undefined) return now - this.#unprovenMs > STUCK_MS ? "stuck" : "old";
     return (this.ageMs ?? Number.POSITIVE_INFINITY) < OLD_MS ? "live" : "old";
   }

@@ -41,7 +41,7 @@ it("a connection that another node takes over at once is not lost", () => {
   const { pulse, tell } = begin();
   tell("fresh", { receipts: [{ boundMs: 100, level: "eventual" }] });
   tell("status", { state: "waiting" });
-  vi.advanceTimersByTime(600);
+  vi.advanceTimersByTime(1_000);
   tell("status", { state: "connecting" });
   expect(pulse.health).toBe("live");
   vi.advanceTimersByTime(600);

@@ -32,6 +32,7 @@ export const de: Text = {
   nameLong: "Der Name ist zu lang. In manchen Schriften braucht ein Buchstabe so viel Platz wie zwei oder drei.",
   nameBad: "Erlaubt sind Buchstaben, Ziffern und einzelne Leerzeichen, höchstens 32 Zeichen.",
   wrongCode: (name) => `Dieser Code gehört nicht zu ${name}. Prüfe Namen und Code.`,
+  overloaded: "Gerade ist sehr viel los. Lass die Seite offen, dann kommst du automatisch hinein.",
   noAnswer: "Keine Antwort. Bitte versuch es noch einmal.",
   otherWorld: "Dein Hof liegt in einer anderen Welt. Such dir einen Namen aus, um hier anzufangen.",
   notSaved: "Dieser Browser merkt sich dich nicht. Schreib dir deinen Code auf, bevor du die Seite schließt.",

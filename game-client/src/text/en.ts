@@ -29,6 +29,7 @@ export const en = {
   nameLong: "That name is too long. In some scripts, a letter takes the room of two or three.",
   nameBad: "Use letters, digits and single spaces, 32 characters at most.",
   wrongCode: (name: string) => `That isn’t ${name}’s recovery code. Check the name and the code.`,
+  overloaded: "The world is very busy right now. Keep this page open, and you’ll get in automatically.",
   noAnswer: "No answer. Please try again.",
   otherWorld: "Your farm is in another world. Choose a name to start here.",
   notSaved: "This browser won’t remember you. Write down your recovery code before you close the page.",

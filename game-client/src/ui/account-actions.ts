@@ -1,6 +1,7 @@
 /** What few players ever do with their accounts: finish a login, sign out everywhere, download their data, and delete the account. */
 
 import { ApiError, drawId, type Login, type PendingLogin } from "@icefarm/sdk";
+import { whenAdmitted } from "../admission.ts";
 import { type Identity, keepIdentity } from "../keep.ts";
 import { text } from "../text/index.ts";
 import { codeParts, type Seat, show } from "./account.ts";
@@ -10,14 +11,14 @@ import { askName, type Entered, enteredAs, whyRefused } from "./entrance.ts";
 
 /** Enters as the player of the login from which the browser has returned. The first login asks for a name. */
 export async function finishLogin(
-  { game, dialog }: Seat,
+  { game, dialog, say }: Seat,
   pending: PendingLogin,
   returnedTo: string,
 ): Promise<Entered | undefined> {
   let login: Login | undefined;
   try {
     login = game.accounts.resumeLogin(pending, returnedTo);
-    return enteredAs(await login.finish());
+    return enteredAs(await whenAdmitted(login.finish.bind(login), () => say(text.overloaded, false)));
   } catch (error) {
     if (kindOf(error) === "not-linked") return askName(dialog, game, undefined, login);
     return askName(dialog, game, whyRefused(error, "", text.loginFailed));

@@ -49,6 +49,7 @@ export class Badge {
     const { status, underWay } = this.#game;
     if (status.state === "refused") return [text.shutOut, button(text.reload, {}, () => location.reload())];
     if (status.state === "unsupported") return [text.oldBrowser];
+    if (this.#pulse.awaitsAdmission && underWay === 0) return [text.overloaded];
     if (health === "stuck") return [text.readOnly];
     if (health !== "lost") return undefined;
     return [underWay > 0 ? text.unsaved : text.waiting, button(text.retry, {}, () => this.#game.nudge())];

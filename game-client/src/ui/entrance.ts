@@ -1,6 +1,7 @@
 /** Signing in: with a new name, with a login, or with the recovery code of a player from another device. */
 
 import { ApiError, drawId, type Game, type Login, type messages } from "@icefarm/sdk";
+import { whenAdmitted } from "../admission.ts";
 import { type Identity, keepDeparture, onIdentity } from "../keep.ts";
 import { text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
@@ -125,6 +126,12 @@ export function askName(
     );
     let entered: Entered | undefined;
     let entering: Promise<unknown> = Promise.resolve();
+    const closing = new AbortController();
+    const waits = () => {
+      problem.textContent = text.overloaded;
+      // The retries are for the name that was submitted.
+      name.readOnly = true;
+    };
     form.addEventListener("submit", async (event) => {
       event.preventDefault();
       const wanted = name.value.trim();
@@ -144,7 +151,8 @@ export function askName(
       enter.disabled = true;
       problem.textContent = "";
       try {
-        const asked = admit(game, wanted, attempt.key, recoveryCode, login);
+        const { key } = attempt;
+        const asked = whenAdmitted(() => admit(game, wanted, key, recoveryCode, login), waits, closing.signal);
         entering = asked.catch(() => undefined);
         entered = enteredAs(await asked);
         dialog.close();
@@ -157,6 +165,7 @@ export function askName(
         else name.select();
       } finally {
         enter.disabled = false;
+        name.readOnly = false;
       }
     });
     // Another name would make the browser forget the player who has just entered in another tab.
@@ -167,6 +176,7 @@ export function askName(
     // If the dialog is closed during a request, the player may still have entered the world.
     const ended = () => {
       stop();
+      closing.abort();
       void entering.then(() => settle(entered));
     };
     dialog.addEventListener("close", ended, { once: true });
