@@ -17,7 +17,11 @@ export default defineConfig({
   build: {
     target: "es2022",
     modulePreload: { polyfill: false },
-    rolldownOptions: { input: ["index.html", "console.html"] },
+    rolldownOptions: {
+      input: ["index.html", "console.html"],
+      // A lazy chunk must import no other lazy chunk, because a retry can change only its own URL (`src/lazy.ts`).
+      output: { codeSplitting: { groups: [{ name: "shared", test: /\/src\/ui\/(dom|download)\.ts$/ }] } },
+    },
   },
   worker: { format: "es" },
   server: { proxy: { "/v1": { target: process.env["ICEFARM_HTTP"] ?? "http://127.0.0.1:8080", ws: true } } },

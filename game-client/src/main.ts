@@ -28,6 +28,7 @@ import {
   readLevel,
   wasOfferedCode,
 } from "./keep.ts";
+import { loadDialogs, untilLoaded } from "./lazy.ts";
 import { type Camera, farthest, zoomed } from "./map/camera.ts";
 import { HEARTS_FROM } from "./map/hearts.ts";
 import { attach, letterOf, SEVERAL } from "./map/input.ts";
@@ -64,8 +65,6 @@ import { described, isUnknownToken, whyNothing, whyVoid } from "./words.ts";
 const LINK_MS = 250;
 /** The size of a field when the page opens, in CSS pixels. */
 const BEGIN_Z = 28;
-/** How long to wait before requesting the drawings again if they could not be loaded, in milliseconds. */
-const DRAWINGS_AGAIN_MS = 5_000;
 /** How often the page checks whether land out of view has to be read, in milliseconds. */
 const ROUND_MS = 1_000;
 
@@ -540,7 +539,8 @@ async function begin(): Promise<void> {
   if (place) map.look(place);
   const welcomed = heard("welcome");
   playAs(known);
-  void draw();
+  // The dialogs must not delay the drawings, but cannot wait for a click: the gateway may be gone by then.
+  void draw().then(() => untilLoaded(loadDialogs));
   await welcomed;
   // Whoever follows a link stays there, wherever the guide points.
   const learns = game.player === undefined ? undefined : guide.resume();
@@ -557,7 +557,7 @@ async function begin(): Promise<void> {
   }
   if (!known) play.hidden = false;
   if (login) {
-    const { finishLogin, linkLogin } = await import("./ui/account-actions.ts");
+    const { finishLogin, linkLogin } = (await untilLoaded(loadDialogs)).account;
     if (!known) await takeSeat(await finishLogin(seat, login.left.pending, login.returnedTo));
     else if (playing) await linkLogin(seat, playing, login.left.pending, login.returnedTo);
   } else if (!known) await enter(undefined);
@@ -574,12 +574,7 @@ function takeLogin(): { readonly left: Departure; readonly returnedTo: string } 
 
 /** Loads the drawings; until they have arrived, letters stand in for them. */
 async function draw(): Promise<void> {
-  try {
-    await sprites.load();
-  } catch {
-    setTimeout(() => void draw(), DRAWINGS_AGAIN_MS);
-    return;
-  }
+  await untilLoaded(() => sprites.load());
   map.repaint();
   panel.refresh();
   orders.draw();

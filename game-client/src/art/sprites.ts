@@ -1,9 +1,13 @@
 /** Drawings as pictures in the sizes that are painted. Each is rasterised once per size and then only copied. */
 
+import { lazy } from "../lazy.ts";
+
 export type Raster = CanvasImageSource;
 
 /** The number of pictures that are kept: a painter asks for hundreds of pictures per second, but in few sizes. */
 const KEPT = 400;
+
+const loadDrawings = lazy(() => import("virtual:drawings"));
 
 /** Drawings as pictures in the sizes that are painted. */
 export class Sprites {
@@ -12,7 +16,7 @@ export class Sprites {
 
   /** Loads and decodes the drawings. The page can begin without them. */
   async load(): Promise<void> {
-    const { drawings } = await import("virtual:drawings");
+    const { drawings } = await loadDrawings();
     const images = Object.entries(drawings).map(async ([name, svg]) => {
       const image = new Image();
       image.src = `data:image/svg+xml;charset=utf-8,${encodeURIComponent(svg)}`;

@@ -1,6 +1,7 @@
 /** The terrain of the land, block by block, as a worker computes it. */
 
-import { BLOCK, type BlockAt, blockKey, COARSEST } from "@icefarm/sdk";
+import { Backoff, BLOCK, type BlockAt, blockKey, COARSEST } from "@icefarm/sdk";
+import { LOAD_AGAIN_MS } from "../lazy.ts";
 import type { Rgb } from "./palette.ts";
 
 export interface GroundQuestion extends BlockAt {
@@ -28,7 +29,8 @@ export const WORLD: BlockAt = { level: COARSEST, bx: 0, by: 0 };
 
 /** The terrain of the land, block by block. */
 export class Ground {
-  readonly #worker: Worker;
+  #worker: Worker;
+  readonly #restarts = new Backoff(LOAD_AGAIN_MS);
   readonly #known = new Map<number, Uint8Array<ArrayBuffer>>();
   readonly #asked = new Set<number>();
   #wanted: readonly BlockAt[] = [];
@@ -38,8 +40,12 @@ export class Ground {
   #edition = 0;
 
   constructor(arrived: () => void) {
-    this.#worker = new Worker(new URL("./ground-worker.ts", import.meta.url), { type: "module" });
-    this.#worker.onmessage = ({ data }: MessageEvent<GroundAnswer>) => {
+    this.#worker = this.#start(arrived);
+  }
+
+  #start(arrived: () => void): Worker {
+    const worker = new Worker(new URL("./ground-worker.ts", import.meta.url), { type: "module" });
+    worker.onmessage = ({ data }: MessageEvent<GroundAnswer>) => {
       if (data.edition === this.#edition) {
         this.#asked.delete(data.key);
         this.#known.set(data.key, data.cells);
@@ -47,6 +53,18 @@ export class Ground {
       }
       this.#ask();
     };
+
+    // A worker whose script did not load has lost its questions too.
+    const restart = async () => {
+      worker.terminate();
+      this.#restarts.failed();
+      await this.#restarts.wait();
+      this.#worker = this.#start(arrived);
+      this.#asked.clear();
+      this.#ask();
+    };
+    worker.addEventListener("error", restart, { once: true });
+    return worker;
   }
 
   get seed(): bigint | undefined {

@@ -1,8 +1,11 @@
 /** Puts the neighbours on the page: settlements, the minimap, the list beside the map, and the way to the dialogs, which load later. */
 
 import "./neighbours.css";
+// The bundler would never request a lazy style sheet again after a failure.
+import "./dialogs.css";
 import type { Game } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
+import { loadDialogs } from "../lazy.ts";
 import type { WorldMap } from "../map/map.ts";
 import type { At } from "../map/marks.ts";
 import { Minimap } from "../map/minimap.ts";
@@ -42,9 +45,8 @@ export function mountNeighbours(page: Page): Neighbours {
   const { game, map } = page;
   const atlas = new Atlas(game, map);
   const failed = () => page.say(words.notLoaded, true);
-  const directory = () => import("./directory.ts");
   const timelapse = (name: string, near?: At) =>
-    void import("./timelapse.ts").then(({ showTimelapse }) => showTimelapse(setting, name, near), failed);
+    void loadDialogs().then(({ showTimelapse }) => showTimelapse(setting, name, near), failed);
   let wanted: Settlement | undefined;
   const enter = async (settlement: Settlement) => {
     wanted = settlement;
@@ -60,12 +62,12 @@ export function mountNeighbours(page: Page): Neighbours {
   map.onFrame = () => minimap.draw();
   map.signs.onSettlement = enter;
   listNearby(byId("leaders", HTMLElement), setting);
-  const open = () => void directory().then(({ showDirectory }) => showDirectory(setting), failed);
+  const open = () => void loadDialogs().then(({ showDirectory }) => showDirectory(setting), failed);
   byId("help", HTMLElement).before(
     button(words.neighbours, { id: "people", class: "quiet" }, open, icon(), h("span", {}, words.neighbours)),
   );
   return {
-    visit: (name) => void directory().then(({ visitPlayer }) => visitPlayer(setting, name), failed),
+    visit: (name) => void loadDialogs().then(({ visitPlayer }) => visitPlayer(setting, name), failed),
     timelapse,
   };
 }

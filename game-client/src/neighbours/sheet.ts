@@ -1,6 +1,5 @@
 /** The frame of the directory and of the timelapse, and what they say of failures. */
 
-import "./dialogs.css";
 import { ApiError, type History } from "@icefarm/sdk";
 import { text } from "../text/index.ts";
 import { button, h } from "../ui/dom.ts";

@@ -2,6 +2,7 @@
 
 import { ApiError, drawId, type Game } from "@icefarm/sdk";
 import { forgetPlayers, forgetTab, type Identity } from "../keep.ts";
+import { loadDialogs } from "../lazy.ts";
 import type { Career } from "../progress.ts";
 import { text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
@@ -77,8 +78,8 @@ export async function showAccount(seat: Seat, player: Identity): Promise<void> {
   const action = (label: string, does: "signOutEverywhere" | "download" | "deleteAccount") =>
     button(label, does === "deleteAccount" ? { class: "danger" } : {}, () => {
       problem.textContent = "";
-      import("./account-actions.ts")
-        .then((actions) => actions[does](seat, seat.player ?? player))
+      loadDialogs()
+        .then(({ account }) => account[does](seat, seat.player ?? player))
         .catch(() => {
           problem.textContent = text.noAnswer;
         });

@@ -1,0 +1,5 @@
+/** The code that the first picture does not need. It is one chunk, so that one request fetches it, and one retry repairs it. */
+
+export { showDirectory, visitPlayer } from "./neighbours/directory.ts";
+export { showTimelapse } from "./neighbours/timelapse.ts";
+export * as account from "./ui/account-actions.ts";
