@@ -9,6 +9,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { expect } from "@playwright/test";
+import { WebSocket } from "ws";
+import { drawId, Game, type messages } from "../packages/sdk/src/index.ts";
 
 export const PROGRAM = process.env["ICEFARM"] ?? fileURLToPath(new URL("../../target/debug/icefarm", import.meta.url));
 
@@ -17,6 +19,15 @@ export const NAMED = "farm.example";
 
 /** Arguments for the smallest cluster, which starts fastest. */
 export const ONE_NODE = ["--nodes", "1", "--voters", "1"];
+
+/** The addresses that the welcome of `gateway` lists. */
+export async function gatewaysKnownAt(gateway: string): Promise<readonly string[]> {
+  const game = new Game({ gateways: [gateway], client: drawId(), open: (url) => new WebSocket(url) });
+  game.start();
+  const { nodes } = await game.welcomed();
+  game.close();
+  return nodes.map(({ http }) => http);
+}
 
 export class Cluster {
   readonly #up: ChildProcess;
@@ -68,6 +79,11 @@ export class Cluster {
     const address = this.http[node - 1];
     if (address === undefined) throw new Error(`there is no node n${node}`);
     return address;
+  }
+
+  /** The standalone gateways that `--gateways` has started. */
+  async gateways(): Promise<readonly messages.Gateway[]> {
+    return ((await (await fetch(`${this.at(1)}/v1/cluster/gateways`)).json()) as messages.Gateways).gateways;
   }
 
   /** Kills a node as a power cut would. */

@@ -2,9 +2,7 @@
 
 import { networkInterfaces } from "node:os";
 import { expect, test } from "@playwright/test";
-import { WebSocket } from "ws";
-import { drawId, Game } from "../packages/sdk/src/index.ts";
-import { Cluster } from "./cluster.ts";
+import { Cluster, gatewaysKnownAt } from "./cluster.ts";
 import { chooseMiddle, follow, owner, press, sit } from "./seat.ts";
 
 test("when its node is killed a page goes on with another and has missed nothing", async ({ context }) => {
@@ -77,15 +75,6 @@ test("a page fails over to a node that has moved to an IPv6 address since it was
     await cluster.stop();
   }
 });
-
-/** The addresses that the welcome of `gateway` lists. */
-async function gatewaysKnownAt(gateway: string): Promise<readonly string[]> {
-  const game = new Game({ gateways: [gateway], client: drawId(), open: (url) => new WebSocket(url) });
-  game.start();
-  const { nodes } = await game.welcomed();
-  game.close();
-  return nodes.map(({ http }) => http);
-}
 
 test("what is done while nobody answers is kept and done once a node does", async ({ context }) => {
   const cluster = await Cluster.start();
