@@ -1,1 +1,0 @@
-import{a as e}from"./dom-i1feDn6r.js";var t=6e4;function n(n,r){let i=URL.createObjectURL(new Blob([`${JSON.stringify(r,null,2)}\n`],{type:`application/json`}));e(`a`,{href:i,download:`icefarm-${n.replace(/[^\p{L}\p{N}-]/gu,`_`)}.json`}).click(),setTimeout(()=>URL.revokeObjectURL(i),t)}export{n as t};
