@@ -44,7 +44,7 @@ const FILES: [(&str, &str); 17] = [
 ];
 
 /// The shells, and where each looks for completions below a `share` folder.
-const COMPLETIONS: [(&str, &str); 4] = [
+const COMPLETIONS: [(&str, &str); 3] = [
     ("bash", "bash-completion/completions/icefarm"),
     ("zsh", "zsh/site-functions/_icefarm"),
     ("fish", "fish/vendor_completions.d/icefarm.fish"),
