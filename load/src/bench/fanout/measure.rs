@@ -52,7 +52,7 @@ struct Server {
 pub async fn run(args: &FanoutArgs, contestant: Contestant, round: u32) -> Result<Run, Failure> {
     if contestant != Contestant::Icefarm {
         let mut peer = Peer::start(contestant, args.sockets).await?;
-        let server = Server { contestant, host: peer.host.clone(), pids: peer.pids()?, nodes: Vec::new() };
+        let server = Server { contestant, host: peer.host().to_owned(), pids: peer.pids()?, nodes: Vec::new() };
         return server.measure(args, async |schedule| peer.publish(schedule).await).await;
     }
 

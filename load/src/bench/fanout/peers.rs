@@ -23,8 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A running peer.
 pub struct Peer {
-    /// `host:port` of its WebSockets.
-    pub host: String,
+    host: String,
     is_nats: bool,
     process: Process,
     /// One for each group: Nchan binds a publisher's socket to a channel.
@@ -67,6 +66,11 @@ impl Peer {
             peer.readers.spawn_local(replies.count());
         }
         Ok(peer)
+    }
+
+    /// `host:port` of its WebSockets.
+    pub fn host(&self) -> &str {
+        &self.host
     }
 
     /// The server's process and its workers.

@@ -4,7 +4,7 @@ use crate::protocol::http::{Request, Response, fetch};
 use crate::{Failure, NoAnswer, WrongAnswer};
 use bytes::Bytes;
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -103,9 +103,15 @@ impl Sample {
     }
 }
 
-/// A retry must get the `first` answer, and `other` commands with its key 422.
+/// A retry must get the `first` answer, and other commands with its key 422.
 fn judge(first: &[u8], retry: &Response, others: &[Response]) -> Result<(), String> {
-    let json = |body| serde_json::from_slice::<Value>(body).ok();
+    // A retry goes through the log too, and its receipt names its own slot.
+    let json = |body| {
+        let mut answer: Map<String, Value> = serde_json::from_slice(body).ok()?;
+        answer.remove("receipt");
+        Some(answer)
+    };
+
     if retry.status != 200 || json(first).is_none_or(|first| Some(first) != json(&retry.body)) {
         return Err(format!("a retry got {retry}; the first answer was {}", String::from_utf8_lossy(first)));
     }
@@ -126,7 +132,7 @@ mod tests {
         let first = r#"{"field":{"version":2}}"#;
         let passes = |retry, other| judge(first.as_bytes(), &response(200, retry), &[response(other, "")]).is_ok();
 
-        assert!(passes(first, 422));
+        assert!(passes(r#"{"field":{"version":2},"receipt":{"slot":9}}"#, 422));
         assert!(!passes(r#"{"field":{"version":4}}"#, 422));
         assert!(!passes(first, 409));
     }
