@@ -17,6 +17,8 @@
 
 mod outcomes;
 mod quotas;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use quotas::Quotas;
 
@@ -114,7 +116,7 @@ impl RequestTable {
         if ticket.number == FIRST_REQUEST
             && let Some(outcome) = self.first_requests.get(ticket.client.0)
         {
-            return wire::codec::decode("outcome", outcome).map_or(Verdict::Forgotten, Verdict::Repeat);
+            return decode_outcome(outcome).map_or(Verdict::Forgotten, Verdict::Repeat);
         }
 
         if let Some(record) = self.clients.get(&ticket.client.0) {
@@ -129,7 +131,7 @@ impl RequestTable {
             if record.outcomes.len() >= MAX_OUTCOMES && oldest.is_some_and(|oldest| oldest >= ticket.floor) {
                 return Verdict::Full;
             }
-        } else if self.clients() >= self.capacity() {
+        } else if self.clients() >= self.capacity() && !self.knows(ticket.client) {
             return Verdict::Full;
         }
         if ticket.number < ticket.floor {
@@ -161,13 +163,15 @@ impl RequestTable {
 
         let record = self.clients.get_or_insert_with(ticket.client.0, || {
             self.by_activity.insert((now, ticket.client));
-            ClientRecord {
-                floor: RequestNo(0),
-                active: now,
-                outcomes: Outcomes::default(),
-                decided_at: BTreeMap::new(),
-                is_changed: false,
+
+            // The segment expires, but an active client may still retry its first request.
+            let mut outcomes = Outcomes::default();
+            if ticket.floor <= FIRST_REQUEST
+                && let Some(first) = self.first_requests.get(ticket.client.0).and_then(decode_outcome)
+            {
+                outcomes.insert(FIRST_REQUEST, first);
             }
+            ClientRecord { floor: RequestNo(0), active: now, outcomes, decided_at: BTreeMap::new(), is_changed: false }
         });
         if now.0 >= record.active.0 + ACTIVITY_GRAIN_MS {
             self.by_activity.remove(&(record.active, ticket.client));
@@ -289,7 +293,7 @@ impl RequestTable {
     }
 
     pub fn knows(&self, client: ClientId) -> bool {
-        self.clients.get(&client.0).is_some()
+        self.clients.get(&client.0).is_some() || self.first_requests.get(client.0).is_some()
     }
 
     pub fn clients(&self) -> usize {
@@ -301,192 +305,6 @@ impl RequestTable {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use world::{Acorns, PlayerView};
-
-    fn ticket(number: u64, floor: u64, deadline: u64) -> Ticket {
-        let (number, floor, deadline) = (RequestNo(number), RequestNo(floor), Millis(deadline));
-        Ticket { client: ClientId(1), number, floor, deadline, player: "scrat".parse().unwrap() }
-    }
-
-    pub(super) fn outcome(acorns: u64) -> Outcome {
-        let player = PlayerView { name: "scrat".parse().unwrap(), acorns: Acorns(acorns) };
-        Outcome::Registered { player, new: true }
-    }
-
-    #[test]
-    fn a_retry_gets_the_first_outcome_however_late() {
-        let mut requests = RequestTable::default();
-        let first = ticket(1, 1, 1_000);
-        assert_eq!(requests.verdict(&first, Millis(0)), Verdict::Fresh);
-        requests.record(&first, Millis(0), outcome(7));
-        assert_eq!(requests.verdict(&first, Millis(999_999)), Verdict::Repeat(outcome(7)));
-    }
-
-    #[test]
-    fn a_command_below_the_floor_is_never_applied_again() {
-        let mut requests = RequestTable::default();
-        requests.record(&ticket(1, 1, 1_000), Millis(0), outcome(7));
-        requests.record(&ticket(2, 2, 1_000), Millis(0), outcome(8));
-        assert_eq!(requests.verdict(&ticket(1, 1, 1_000), Millis(0)), Verdict::Forgotten);
-        // A number below the ticket's own floor is invalid, and is not applied either.
-        assert_eq!(requests.verdict(&ticket(2, 3, 1_000), Millis(0)), Verdict::Repeat(outcome(8)));
-        assert_eq!(RequestTable::default().verdict(&ticket(2, 3, 1_000), Millis(0)), Verdict::Forgotten);
-    }
-
-    #[test]
-    fn raising_the_floor_frees_entries_of_a_full_client() {
-        let mut requests = RequestTable::default();
-        let most = MAX_OUTCOMES as u64;
-        for number in 1..=most {
-            requests.record(&ticket(number, 1, 1_000), Millis(0), outcome(7));
-        }
-        assert_eq!(requests.verdict(&ticket(most + 1, 1, 1_000), Millis(0)), Verdict::Full);
-        assert_eq!(requests.verdict(&ticket(most + 1, 2, 1_000), Millis(0)), Verdict::Fresh);
-        requests.record(&ticket(most + 1, 2, 1_000), Millis(0), outcome(8));
-        assert_eq!(requests.verdict(&ticket(most + 2, 2, 1_000), Millis(0)), Verdict::Full);
-        assert_eq!(requests.verdict(&ticket(1, 1, 1_000), Millis(0)), Verdict::Forgotten);
-    }
-
-    #[test]
-    fn deadlines_use_log_time_and_are_bounded() {
-        let requests = RequestTable::default();
-        assert_eq!(requests.verdict(&ticket(1, 1, 500), Millis(499)), Verdict::Fresh);
-        assert_eq!(requests.verdict(&ticket(1, 1, 500), Millis(500)), Verdict::Expired);
-        assert_eq!(requests.verdict(&ticket(1, 1, MAX_DEADLINE_MS), Millis(0)), Verdict::Fresh);
-        assert_eq!(requests.verdict(&ticket(1, 1, MAX_DEADLINE_MS + 1), Millis(0)), Verdict::TooFarAhead);
-    }
-
-    #[test]
-    fn an_idle_client_is_dropped_only_after_its_commands_expire() {
-        let mut requests = RequestTable::default();
-        let late = ticket(1, 1, MAX_DEADLINE_MS);
-        requests.record(&late, Millis(0), outcome(7));
-        requests.prune(Millis(RETENTION_MS - 1));
-        assert_eq!(requests.clients(), 1);
-        requests.prune(Millis(RETENTION_MS));
-        assert_eq!(requests.clients(), 0);
-        assert_eq!(requests.verdict(&late, Millis(RETENTION_MS)), Verdict::Forgotten, "it was applied");
-    }
-
-    #[test]
-    fn an_applied_command_is_never_reported_expired_after_a_clock_jump() {
-        for applied_at in [0, MAX_DEADLINE_MS - 1] {
-            for jump in (0..2 * RETENTION_MS).step_by(1_000) {
-                let mut requests = RequestTable::default();
-                requests.record(&ticket(1, 1, MAX_DEADLINE_MS), Millis(0), outcome(6));
-                requests.record(&ticket(2, 1, MAX_DEADLINE_MS), Millis(applied_at), outcome(7));
-                let now = Millis(applied_at + jump);
-                requests.prune(now);
-                let verdict = requests.verdict(&ticket(2, 1, MAX_DEADLINE_MS), now);
-                assert!(matches!(verdict, Verdict::Repeat(_) | Verdict::Forgotten), "{now}: {verdict:?}");
-            }
-        }
-    }
-
-    #[test]
-    fn pages_restore_the_table_and_delete_dropped_clients() {
-        let mut requests = RequestTable::default();
-        requests.record(&ticket(1, 1, 1_000), Millis(0), outcome(7));
-        let pages = requests.take_changes();
-        assert_eq!(requests.take_changes(), []);
-        let mut restored = RequestTable::default();
-        for (client, page) in &pages {
-            restored.restore(*client, page.as_ref().expect("it was not forgotten")).unwrap();
-        }
-        assert_eq!(restored.verdict(&ticket(1, 1, 1_000), Millis(0)), Verdict::Repeat(outcome(7)));
-        requests.prune(Millis(RETENTION_MS));
-        assert_eq!(requests.take_changes(), [(ClientId(1), None)]);
-        assert!(restored.restore(ClientId(2), b"no page").is_err());
-    }
-
-    #[test]
-    fn a_full_table_refuses_only_new_clients() {
-        let from = |client| Ticket { client: ClientId(client), ..ticket(1, 1, 1_000) };
-        let mut requests = RequestTable::default();
-        let most = RELEASED_MAX_CLIENTS as u128;
-        for client in 1..=most {
-            requests.record(&from(client), Millis(0), outcome(7));
-        }
-        assert_eq!(requests.verdict(&from(most + 1), Millis(0)), Verdict::Full);
-        assert_eq!(requests.verdict(&ticket(2, 1, 1_000), Millis(0)), Verdict::Fresh);
-        requests.prune(Millis(RETENTION_MS));
-        let later = Ticket { deadline: Millis(RETENTION_MS + 1), ..from(most + 1) };
-        assert_eq!(requests.verdict(&later, Millis(RETENTION_MS)), Verdict::Fresh);
-    }
-
-    #[test]
-    fn idempotency_keys_hold_their_rate_beyond_the_retention() {
-        // 10,000 a second on 64 shards are 156 for each.
-        const INTERVAL_MS: u64 = 6;
-        let keyed = |key: u64, now: u64| Ticket { client: ClientId(key.into()), ..ticket(1, 1, now + 1_000) };
-        let (mut requests, mut quotas) = (RequestTable::default(), Quotas::default());
-        requests.raise(FeatureLevel::FOURTH);
-
-        for key in 0..900_000 / INTERVAL_MS {
-            let now = Millis(key * INTERVAL_MS);
-            requests.prune(now);
-            let new = keyed(key, now.0);
-            assert!(quotas.admit(now, &requests, &new) && requests.verdict(&new, now) == Verdict::Fresh, "at {now}");
-            requests.record(&new, now, outcome(key));
-
-            let oldest = key.saturating_sub(RETENTION_MS / INTERVAL_MS);
-            assert_eq!(requests.verdict(&keyed(oldest, now.0), now), Verdict::Repeat(outcome(oldest)));
-        }
-        assert!(requests.clients() < 102_000 && requests.take_changes().is_empty());
-    }
-
-    #[test]
-    fn a_merge_keeps_the_final_outcome_from_either_shard() {
-        let mut parent = RequestTable::default();
-        let errand = world::ErrandId { player: "scrat".parse().unwrap(), number: 1 };
-        let under_way = Outcome::UnderWay(errand);
-        parent.record(&ticket(1, 1, 1_000), Millis(0), under_way.clone());
-        parent.record(&ticket(2, 1, 1_000), Millis(0), under_way.clone());
-        let mut child = parent.copy();
-        let there = (placement::ShardId(9), paxos::Slot(3));
-        let ended = |number, outcome, decided_at| CommandEnded {
-            request: (ClientId(1), RequestNo(number)),
-            errand,
-            outcome,
-            decided_at,
-        };
-        child.conclude(&ended(1, outcome(7), vec![there]));
-        parent.conclude(&ended(2, outcome(8), Vec::new()));
-        child.record(&Ticket { client: ClientId(2), ..ticket(5, 1, 1_000) }, Millis(0), outcome(9));
-        parent.take_changes();
-        parent.absorb(child);
-        for (number, acorns) in [(1, 7), (2, 8)] {
-            assert_eq!(parent.verdict(&ticket(number, 1, 1_000), Millis(0)), Verdict::Repeat(outcome(acorns)));
-        }
-        assert_eq!(parent.decided_at(&ticket(1, 1, 1_000)), [there]);
-        assert_eq!((parent.clients(), parent.take_changes().len()), (2, 2));
-    }
-
-    #[test]
-    fn activity_within_the_resolution_is_not_recorded() {
-        let mut requests = RequestTable::default();
-        for (number, at) in [(1, 0), (2, ACTIVITY_GRAIN_MS - 1)] {
-            requests.record(&ticket(number, 1, ACTIVITY_GRAIN_MS), Millis(at), outcome(7));
-        }
-        requests.prune(Millis(RETENTION_MS));
-        assert_eq!(requests.clients(), 0);
-    }
-
-    #[test]
-    fn retention_counts_from_the_last_activity() {
-        let mut requests = RequestTable::default();
-        requests.record(&ticket(1, 1, 1_000), Millis(0), outcome(7));
-        // Within the resolution, so the activity is not updated.
-        requests.record(&ticket(2, 1, ACTIVITY_GRAIN_MS), Millis(ACTIVITY_GRAIN_MS - 1), outcome(8));
-        requests.prune(Millis(RETENTION_MS - 1));
-        assert_eq!(requests.clients(), 1);
-        requests.record(&ticket(3, 1, 2 * ACTIVITY_GRAIN_MS), Millis(ACTIVITY_GRAIN_MS), outcome(9));
-        requests.prune(Millis(RETENTION_MS + ACTIVITY_GRAIN_MS - 1));
-        assert_eq!(requests.clients(), 1);
-        requests.prune(Millis(RETENTION_MS + ACTIVITY_GRAIN_MS));
-        assert_eq!(requests.clients(), 0);
-    }
+fn decode_outcome(encoded: &[u8]) -> Option<Outcome> {
+    wire::codec::decode("outcome", encoded).ok()
 }
