@@ -52,6 +52,9 @@ pub(super) fn open(
         last.file.write_at(&zeros, end as u64).map_err(failed(&last.path))?;
     }
     last.file.sync().map_err(failed(&last.path))?;
+    // The scan has cached the zeros in large folios, and ext4 visits every block of a folio for each small write and sync.
+    std::iter::once(&last).chain(&found.spare).for_each(|segment| segment.file.uncache());
+
     let options = LogOptions { segment_bytes: options.segment_bytes.clamp(4 << 10, 1 << 30), ..options };
     let segments =
         Segments::new(disk, dir, identity, options.segment_bytes, last).with_found(found.sealed, found.spare);
