@@ -32,8 +32,13 @@ impl RecentChanges {
 
     /// All changes after `seen`, in order; `None` if some are no longer kept.
     pub fn after(&self, seen: Slot) -> Option<impl Iterator<Item = FieldChange>> {
-        let from = self.changes.partition_point(|(slot, _)| *slot <= seen);
-        (seen >= self.floor).then(|| self.changes.range(from..).map(|(_, change)| *change))
+        if seen < self.floor {
+            return None;
+        }
+
+        // Readers are nearly always up to date, and a binary search would miss the cache at each step.
+        let from = self.changes.iter().rposition(|(slot, _)| *slot <= seen).map_or(0, |last| last + 1);
+        Some(self.changes.range(from..).map(|(_, change)| *change))
     }
 
     /// The fields of `rect` among those.
