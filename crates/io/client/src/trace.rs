@@ -6,7 +6,7 @@ use std::pin::pin;
 use std::time::{Duration, Instant};
 
 tokio::task_local! {
-    static TRACE: RefCell<Trace>;
+    static RECORDER: RefCell<Recorder>;
 }
 
 /// The calls of one piece of work.
@@ -18,24 +18,31 @@ pub struct Trace {
     pub waited: Duration,
     /// The slowest call, if any was slow.
     pub slowest: Option<Box<Delay>>,
-    waiting: u32,
-    waiting_since: Option<Instant>,
 }
 
 impl Trace {
     /// Runs `work`. Tasks that it spawns are not traced.
     pub async fn of<T>(work: impl Future<Output = T> + Unpin) -> (T, Self) {
-        let mut scope = pin!(TRACE.scope(RefCell::default(), work));
+        let mut scope = pin!(RECORDER.scope(RefCell::default(), work));
         let output = scope.as_mut().await;
 
         // A time-out leaves calls behind.
-        let mut trace = scope.take_value().unwrap_or_default().into_inner();
-        trace.stop_clock();
-        (output, trace)
+        let mut recorder = scope.take_value().unwrap_or_default().into_inner();
+        recorder.stop_clock();
+        (output, recorder.trace)
     }
+}
 
+#[derive(Default)]
+struct Recorder {
+    trace: Trace,
+    waiting: u32,
+    waiting_since: Option<Instant>,
+}
+
+impl Recorder {
     fn stop_clock(&mut self) {
-        self.waited += self.waiting_since.take().map(|since| since.elapsed()).unwrap_or_default();
+        self.trace.waited += self.waiting_since.take().map(|since| since.elapsed()).unwrap_or_default();
     }
 }
 
@@ -46,17 +53,17 @@ pub(crate) struct Wait {
 
 impl Wait {
     pub fn begin() -> Self {
-        let is_traced = update(|trace| {
-            trace.calls += 1;
-            trace.waiting += 1;
-            trace.waiting_since.get_or_insert_with(Instant::now);
+        let is_traced = update(|recorder| {
+            recorder.trace.calls += 1;
+            recorder.waiting += 1;
+            recorder.waiting_since.get_or_insert_with(Instant::now);
         });
         Self { is_traced }
     }
 
     pub fn end(self, details: &mut Details) {
         let Some(delay) = details.delay.take().filter(|_| self.is_traced) else { return };
-        update(|trace| {
+        update(|Recorder { trace, .. }| {
             trace.slowest =
                 trace.slowest.take().into_iter().chain([delay]).max_by_key(|it| it.retrying + it.last_attempt);
         });
@@ -66,10 +73,10 @@ impl Wait {
 impl Drop for Wait {
     fn drop(&mut self) {
         if self.is_traced {
-            update(|trace| {
-                trace.waiting = trace.waiting.saturating_sub(1);
-                if trace.waiting == 0 {
-                    trace.stop_clock();
+            update(|recorder| {
+                recorder.waiting = recorder.waiting.saturating_sub(1);
+                if recorder.waiting == 0 {
+                    recorder.stop_clock();
                 }
             });
         }
@@ -77,6 +84,6 @@ impl Drop for Wait {
 }
 
 /// Changes the current trace, and returns whether there is one.
-fn update(change: impl FnOnce(&mut Trace)) -> bool {
-    TRACE.try_with(|trace| change(&mut trace.borrow_mut())).is_ok()
+fn update(change: impl FnOnce(&mut Recorder)) -> bool {
+    RECORDER.try_with(|recorder| change(&mut recorder.borrow_mut())).is_ok()
 }

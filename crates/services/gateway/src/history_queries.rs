@@ -12,7 +12,8 @@ const DEFAULT_EVENTS: u32 = 100;
 
 /// The history as `audience` may read it.
 pub fn history(app: &AppState, audience: Audience, sync: bool) -> Result<History, Problem> {
-    let history = app.fan_out_client(None)?.history().on_behalf_of(audience, app.node);
+    let client = app.fan_out_client(None)?;
+    let history = client.history().on_behalf_of(audience, app.nearby_node(&client));
     Ok(if sync { history.synced() } else { history })
 }
 

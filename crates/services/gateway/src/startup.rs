@@ -75,9 +75,16 @@ struct Controls {
     stop: watch::Sender<bool>,
     handover: watch::Sender<Option<Handover>>,
     admission: Arc<Admission>,
+    is_connected: watch::Sender<bool>,
 }
 
 impl Running {
+    /// Completes when the gateway has first reached the cluster.
+    pub fn connected(&self) -> impl Future<Output = ()> + use<> {
+        let mut is_connected = self.controls.is_connected.subscribe();
+        async move { drop(is_connected.wait_for(|it| *it).await) }
+    }
+
     /// The number of open WebSockets.
     pub fn sockets(&self) -> usize {
         self.controls.admission.sockets()
@@ -148,7 +155,12 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
 
     let (limits, sockets) = ConnectionLimits::divide(settings.files, settings.connections, settings.sockets);
     let admission = Arc::new(Admission::new(sockets, node.meters.shed.clone(), node.meters.lag.clone()));
-    let controls = Controls { stop: watch::Sender::default(), handover: watch::Sender::default(), admission };
+    let controls = Controls {
+        stop: watch::Sender::default(),
+        handover: watch::Sender::default(),
+        admission,
+        is_connected: watch::Sender::default(),
+    };
     let serve = run(listeners, settings, node, tls, cors, limits, controls.clone());
 
     let work = async move {
@@ -256,9 +268,16 @@ async fn run(
         serve(admin, service, None, settings.timeouts, limiter(ADMIN_LIMITS), shutdown()).await
     };
     let public = serve(listener, service, tls, settings.timeouts, limiter(limits), shutdown());
+    let monitor = async {
+        for link in [&app.link, &app.slow_link, &app.watch_link] {
+            link.client().await;
+        }
+        controls.is_connected.send_replace(true);
+        sample_lag(&app).await
+    };
     tokio::select! {
         served = async { tokio::try_join!(public, operators) } => served.map_err(system("accept connections"))?,
-        never = sample_lag(&app) => match never {},
+        never = monitor => match never {},
     };
 
     let _ = timeout(SOCKET_CLOSE_TIMEOUT, app.admission.all_sockets_closed()).await;
@@ -267,8 +286,6 @@ async fn run(
 
 /// Measures how late a timer and a round trip through the hub are. That covers the runtime's queues and the hub's.
 async fn sample_lag(app: &AppState) -> Infallible {
-    // The hub starts when it has a client.
-    app.hub.ping().await;
     loop {
         let (began, pause) =
             (Instant::now(), if app.admission.is_crowded() { LAG_INTERVAL } else { IDLE_LAG_INTERVAL });
@@ -282,7 +299,7 @@ async fn sample_lag(app: &AppState) -> Infallible {
 
 async fn follow_news(app: Arc<AppState>) {
     let Some(client) = app.watch_link.client().await else { return };
-    app.inboxes.clone().follow(client.history().on_behalf_of(Audience::Trusted, app.node)).await;
+    app.inboxes.clone().follow(client.history().on_behalf_of(Audience::Trusted, app.nearby_node(&client))).await;
 }
 
 /// Applies changed settings, and reloads the certificate when its files change.

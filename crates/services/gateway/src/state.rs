@@ -19,6 +19,7 @@ use crate::server::timing::SlowLog;
 use auth::{Subject, Verified};
 use axum::http::HeaderMap;
 use client::Client;
+use client::NodeEntry;
 use paxos::NodeId;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -118,6 +119,12 @@ impl AppState {
             return self.client();
         }
         self.slow_link.try_client().ok_or_else(Problem::starting)
+    }
+
+    /// The node for a request that any node can answer: the gateway's own, or else a random one, of its region if there is any.
+    pub fn nearby_node(&self, client: &Client) -> Option<NodeId> {
+        let rank = |node: &NodeEntry| (node.region == self.region, fastrand::u32(..));
+        self.node.or_else(|| client.known_nodes().into_iter().max_by_key(rank).map(|node| node.id))
     }
 
     /// Charges `from` for a request that costs as much as `cost` ordinary ones.

@@ -135,6 +135,10 @@ impl Client {
     #[doc(hidden)]
     pub async fn gateways(&self) -> Result<Vec<GatewayReport>, Error> {
         let lists = self.reports(RequestBody::Gateways(Box::new(GatewaysAsk::List)), gateway_list).await?;
+        if lists.values().all(|list| matches!(list, Err(Unanswered::Unreachable(_)))) {
+            return Err(Error::Unreachable { reason: "none lists its gateways".to_owned() });
+        }
+
         let all = lists.into_values().flatten().flatten().map(|report| (report.name.clone(), report));
         Ok(all.collect::<BTreeMap<_, _>>().into_values().collect())
     }

@@ -211,7 +211,8 @@ impl ConnectionRoutes {
 
 /// Whether the request asks to wait, so that a late answer is no sign of trouble.
 pub(crate) fn is_long_poll(uri: &Uri) -> bool {
-    uri.query().is_some_and(|query| query.contains("wait_ms="))
+    let waits = |pair: &str| pair.strip_prefix("wait_ms=").is_some_and(|ms| ms != "0");
+    uri.path() == "/v1/events" && uri.query().is_some_and(|query| query.split('&').any(waits))
 }
 
 /// Closes the connection after `response`, unless it is a WebSocket upgrade.

@@ -45,6 +45,8 @@ pub struct StandaloneGateway {
     status: watch::Sender<Status>,
     link: Link,
     heartbeats: Heartbeats,
+    /// How many nodes got the last heartbeat.
+    nodes: usize,
     /// The parts of the report that never change.
     about: GatewayReport,
     lease: AccessLease,
@@ -135,6 +137,7 @@ impl StandaloneGateway {
             status,
             link,
             heartbeats: Heartbeats::default(),
+            nodes: 0,
             about,
             lease: AccessLease::default(),
             level: FeatureLevel::FIRST,
@@ -173,7 +176,9 @@ impl StandaloneGateway {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         // A heartbeat to a node that is still being dialled would fail at once, and that node may have the latest list.
         let mut is_dialled = self.status.borrow().has_lease;
+        let connected = self.gateway.connected();
         let mut dialled = pin!(async {
+            connected.await;
             link.client().await?.try_all_nodes().await;
             Some(())
         });
@@ -213,13 +218,14 @@ impl StandaloneGateway {
             keys: self.keys.progress(),
             ..self.about.clone()
         };
-        GatewayHeartbeat { report, access: self.lease.access, roster: self.lease.roster }
+        self.lease.heartbeat(report)
     }
 
     fn broadcast(&mut self, state: GatewayState) {
         let Some(client) = self.link.try_client() else { return };
-        let heartbeat = self.heartbeat(state);
-        for node in client.known_nodes() {
+        let (heartbeat, nodes) = (self.heartbeat(state), client.known_nodes());
+        self.nodes = nodes.len();
+        for node in nodes {
             self.heartbeats.send(client.clone(), node.id, heartbeat.clone());
         }
     }
@@ -229,7 +235,7 @@ impl StandaloneGateway {
             Err(why) => self.status.send_modify(|status| status.failure = Some(format!("{node}: {why}"))),
             Ok(update) => {
                 self.level = self.level.max(update.level);
-                let changes = self.lease.renew(sent, update);
+                let changes = self.lease.renew((node, self.nodes), sent, update);
                 if !changes.records.is_empty() {
                     self.key_users.gate.enforce(changes.records);
                 }
@@ -292,7 +298,7 @@ impl StandaloneGateway {
 
         self.key_users.apply(&files, &Keyring::default());
         self.keys = KeyKeeper::start(self.key_source.clone(), files, Keyring::default(), self.key_users.clone());
-        self.lease.roster = None;
+        self.lease.forget_roster();
     }
 }
 

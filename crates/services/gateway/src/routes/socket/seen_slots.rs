@@ -1,19 +1,19 @@
 //! Tells the hub which slots a client has seen, so that its view never falls behind its own commands and reads.
 
 use crate::live::{Hub, ViewerId};
+use foldhash::HashMap;
 use paxos::Slot;
 use placement::ShardId;
-use std::collections::BTreeMap;
 
 pub struct SeenSlots {
     viewer: ViewerId,
     /// The slots so far, until the client first looks at land. Many programs never do, and so need not load the hub.
-    withheld: Option<BTreeMap<ShardId, Slot>>,
+    withheld: Option<HashMap<ShardId, Slot>>,
 }
 
 impl SeenSlots {
     pub fn new(viewer: ViewerId) -> Self {
-        Self { viewer, withheld: Some(BTreeMap::new()) }
+        Self { viewer, withheld: Some(HashMap::default()) }
     }
 
     pub async fn add(&mut self, hub: &Hub, shard: ShardId, slot: Slot) {

@@ -132,7 +132,9 @@ async fn handshake(socket: &mut Socket, app: &Arc<AppState>, viewer: ViewerId) -
         return Err(Close::refused(Problem::bad_request(what)));
     }
 
-    app.admission.admit(if resumes { Arrival::Resuming } else { Arrival::Newcomer }).map_err(Close::unavailable)?;
+    // Released clients do not send `resumes`.
+    let arrival = if resumes || !seen.is_empty() { Arrival::Resuming } else { Arrival::Newcomer };
+    app.admission.admit(arrival).map_err(Close::unavailable)?;
     // Until then, the cluster's feature level and its recoveries are not known either.
     app.auth.require_current_gate().map_err(Close::unavailable)?;
 
