@@ -6,6 +6,7 @@
 //! | `cluster`, `admission` | a test's cluster, and which clusters may run at the same time |
 //! | [`program`] | the programs under test, as child processes |
 //! | [`cli`] | the command line, used as scripts use it: exit status and JSON |
+//! | `standalone_gateway` | a process of `icefarm gateway` |
 //! | `monitoring` | a node's `/readyz`, metrics and log |
 //! | `operator` | a blocking SDK client: shard reports, and what each replica holds |
 //! | [`workload`] | many concurrent clients that claim fields, and checks of their history |

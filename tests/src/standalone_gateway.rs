@@ -1,6 +1,9 @@
 //! A process of `icefarm gateway`.
 
+use crate::Cli;
 use crate::{Api, Cluster, LONG, Program, http, until};
+use std::net::SocketAddr;
+use std::path::Path;
 
 /// A standalone gateway; killed when dropped.
 #[derive(Debug)]
@@ -14,11 +17,16 @@ pub struct StandaloneGateway {
 impl StandaloneGateway {
     /// Starts a gateway from the cluster's folder `g1`, which is created if it is missing; returns at once.
     pub fn spawn(cluster: &Cluster) -> Self {
-        let (data, http) = (cluster.data().display(), cluster.spare_address().to_string());
-        if !cluster.data().join("g1").exists() {
-            cluster.cli().json(&format!("cluster add-gateway {data} --http {http}"), 0);
+        Self::spawn_in(&cluster.cli(), cluster.data(), cluster.spare_address())
+    }
+
+    /// Like [`StandaloneGateway::spawn`], for the cluster in `folder`.
+    pub fn spawn_in(cli: &Cli, folder: &Path, address: SocketAddr) -> Self {
+        let (data, http) = (folder.display(), address.to_string());
+        if !folder.join("g1").exists() {
+            cli.json(&format!("cluster add-gateway {data} --http {http}"), 0);
         }
-        Self { process: cluster.cli().spawn(&format!("gateway --config {data}/g1/gateway.toml --http {http}")), http }
+        Self { process: cli.spawn(&format!("gateway --config {data}/g1/gateway.toml --http {http}")), http }
     }
 
     /// Like [`StandaloneGateway::spawn`], and waits until it is ready.

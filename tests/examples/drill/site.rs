@@ -1,5 +1,6 @@
-//! One cluster with its archiver and its history service. A restore creates a new site.
+//! One cluster with its archiver, its history service and a standalone gateway. A restore creates a new site.
 
+use cluster_tests::StandaloneGateway;
 use cluster_tests::{Cli, LONG, Program, Signal, Size, clock, copy, http, must, until};
 use paxos::NodeId;
 use std::collections::BTreeSet;
@@ -26,6 +27,7 @@ pub struct Site {
     damaged: Option<(NodeId, Damage)>,
     archiver: Option<Program>,
     history: Option<Program>,
+    gateway: Option<StandaloneGateway>,
     /// The keys whose rotation has begun and not finished.
     rotating: BTreeSet<String>,
 }
@@ -41,6 +43,7 @@ impl Site {
             damaged: None,
             archiver: None,
             history: None,
+            gateway: None,
             rotating: BTreeSet::new(),
             folder,
             cluster,
@@ -99,6 +102,16 @@ impl Site {
         self.start_nodes(None);
         self.start_archiver();
         self.start_history();
+        self.replace_gateway();
+    }
+
+    /// Kills the standalone gateway, and starts one from a new folder.
+    pub fn replace_gateway(&mut self) {
+        let (data, old) = (self.cluster.data(), self.gateway.take());
+        let address = old.map_or_else(|| must(self.cluster.ports().spare()), |old| must(old.http.parse()));
+        let _ = fs::remove_dir_all(data.join("g1"));
+        self.gateway = Some(StandaloneGateway::spawn_in(&self.cli, data, address));
+        self.await_ready();
     }
 
     pub fn has_archiver(&self) -> bool {
@@ -168,10 +181,11 @@ impl Site {
         self.running.retain(|node| !nodes.contains(node));
     }
 
-    /// The HTTP addresses of the undamaged nodes.
+    /// The HTTP addresses of the undamaged nodes, and then of the standalone gateway.
     pub fn gateways(&self) -> Vec<String> {
         let sound = self.running.iter().filter(|node| self.damaged.is_none_or(|(damaged, _)| damaged != **node));
-        sound.map(|node| must(self.cluster.ports().of(*node)).to_string()).collect()
+        let standalone = self.gateway.iter().map(|gateway| gateway.http.clone());
+        sound.map(|node| must(self.cluster.ports().of(*node)).to_string()).chain(standalone).collect()
     }
 
     pub fn is_well(&self) -> bool {
@@ -183,7 +197,8 @@ impl Site {
         for node in &self.running {
             must(self.cluster.check_started(*node));
         }
-        for service in self.archiver.iter_mut().chain(&mut self.history) {
+        let gateway = self.gateway.as_mut().map(|gateway| &mut gateway.process);
+        for service in self.archiver.iter_mut().chain(&mut self.history).chain(gateway) {
             must(service.check_running());
         }
     }
@@ -192,7 +207,10 @@ impl Site {
 /// Keeps the services' output beside the nodes' logs.
 impl Drop for Site {
     fn drop(&mut self) {
-        for (name, service) in [("archiver.log", &self.archiver), ("history.log", &self.history)] {
+        let gateway = self.gateway.take().map(|gateway| gateway.process);
+        for (name, service) in
+            [("archiver.log", &self.archiver), ("history.log", &self.history), ("gateway.log", &gateway)]
+        {
             if let Some(service) = service {
                 let _ = fs::write(self.folder.join(name), service.stderr());
             }

@@ -23,7 +23,7 @@ struct Procedure {
 }
 
 #[rustfmt::skip]
-static PROCEDURES: [Procedure; 19] = [
+static PROCEDURES: [Procedure; 20] = [
     Procedure { name: "back up once", weight: 2, is_possible: |_| true, run: Drill::back_up },
     Procedure { name: "prune", weight: 1, is_possible: Drill::is_backed_up, run: Drill::prune },
     Procedure { name: "lose the archive", weight: 1, is_possible: Drill::is_backed_up, run: Drill::lose_archive },
@@ -34,6 +34,7 @@ static PROCEDURES: [Procedure; 19] = [
     Procedure { name: "rotate the token key", weight: 3, is_possible: |_| true, run: |it| it.rotate(TOKEN_KEY) },
     Procedure { name: "rotate the authority", weight: 3, is_possible: |_| true, run: |it| it.rotate("authority") },
     Procedure { name: "add a node", weight: 1, is_possible: |it| it.has_ports() && it.site.running().len() < 5, run: |it| it.site.add_node() },
+    Procedure { name: "replace the gateway", weight: 2, is_possible: |it| it.site.damaged().is_none(), run: |it| it.site.replace_gateway() },
     Procedure { name: "lose a node", weight: 2, is_possible: Drill::may_lose_node, run: Drill::lose_node },
     Procedure { name: "wipe a node", weight: 2, is_possible: Drill::may_lose_node, run: Drill::wipe_node },
     Procedure { name: "split or merge", weight: 3, is_possible: |it| it.site.damaged().is_none(), run: Drill::reshape },
