@@ -1,7 +1,7 @@
 //! The gateway's control messages, as far as the crowd reads them. `docs/protocol.md` describes them.
 
 use crate::Failure;
-use crate::protocol::socket::{Message, Problem, connect, encoded};
+use crate::protocol::socket::{self, Message, connect, encoded};
 use futures_util::{SinkExt, StreamExt};
 use serde::Deserialize;
 
@@ -42,33 +42,7 @@ impl Welcome {
     }
 }
 
-/// Any control message.
-#[derive(Debug, Deserialize)]
-pub struct Control<'a> {
-    pub r#type: &'a str,
-    pub id: Option<u32>,
-    pub result: Option<Answer>,
-    pub problem: Option<Problem>,
-    /// Of `news`.
-    pub pushed: Option<bool>,
-    /// Of `welcome`.
-    #[serde(default)]
-    pub node: &'a str,
-    #[serde(default)]
-    pub region: &'a str,
-    /// Of `welcome` and `bye`.
-    #[serde(default)]
-    pub nodes: Vec<Peer>,
-}
-
-/// Another gateway.
-#[derive(Debug, Deserialize)]
-pub struct Peer {
-    pub region: String,
-    pub http: String,
-    #[serde(default)]
-    pub backup: bool,
-}
+pub type Control<'a> = socket::Control<'a, Answer>;
 
 #[derive(Debug, Deserialize)]
 pub struct Answer {

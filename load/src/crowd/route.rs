@@ -1,7 +1,7 @@
 //! Which gateway a page tries next, and when. `docs/protocol.md` has the rules.
 
-use super::control::Peer;
 use crate::population::rng::Rng;
+use crate::protocol::socket::Peer;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;

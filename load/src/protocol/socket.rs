@@ -88,6 +88,25 @@ pub struct Control<'a, R> {
     pub id: Option<u32>,
     pub result: Option<R>,
     pub problem: Option<Problem>,
+    /// Of `news`.
+    pub pushed: Option<bool>,
+    /// Of `welcome`.
+    #[serde(default)]
+    pub node: &'a str,
+    #[serde(default)]
+    pub region: &'a str,
+    /// Of `welcome` and `bye`.
+    #[serde(default)]
+    pub nodes: Vec<Peer>,
+}
+
+/// Another gateway.
+#[derive(Debug, Deserialize)]
+pub struct Peer {
+    pub region: String,
+    pub http: String,
+    #[serde(default)]
+    pub backup: bool,
 }
 
 #[derive(Debug, Default, Deserialize)]

@@ -64,7 +64,7 @@ async fn players(
     let mut players = Players::enter(client, land, args.players, path, operation, args.headers()).await?;
     players.play(Length::Count(WARM_UP_PER_PLAYER * u64::from(args.players))).await?;
     let before = meter.read()?;
-    let played = players.play(args.length(path.operations())).await?;
+    let played = players.play(args.length(path.operations(operation))).await?;
     Ok(meter.read()?.since(before).run(played.summary(), figure(played.succeeded()), played.refused()))
 }
 

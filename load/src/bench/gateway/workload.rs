@@ -13,11 +13,12 @@ pub enum Path {
 
 impl Path {
     /// The default number of measured operations: enough for a few seconds.
-    pub fn operations(self) -> u64 {
+    pub fn operations(self, operation: Operation) -> u64 {
         match self {
+            Self::Sdk if operation == Operation::Read => 1_500_000,
             Self::Sdk => 150_000,
             Self::Socket => 50_000,
-            Self::Http => 15_000,
+            Self::Http => 40_000,
         }
     }
 }
