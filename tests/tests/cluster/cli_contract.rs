@@ -269,7 +269,7 @@ fn every_verb_explains_itself_and_the_examples_in_the_help_work() {
     }
     assert!(verbs > 18, "only {verbs} verbs were found");
     // `watch` runs until it is interrupted; `processes.rs` tests it.
-    let runnable = ["up", "node", "cluster", "completions", "man", "watch", "history"];
+    let runnable = ["up", "node", "cluster", "completions", "man", "watch", "history", "gateway"];
     examples.retain(|line| !runnable.contains(&line.split_whitespace().next().unwrap_or_default()));
     // Other tests cover these: they need five nodes, several regions or a node that is down, or also run until they are interrupted.
     let elsewhere = [

@@ -17,6 +17,7 @@ fn every_verb_of_an_operator_ends_on_a_cluster_of_one_node_with_its_result_or_th
     let verbs = [
         ("status", 0),
         ("nodes", 0),
+        ("gateways", 0),
         ("shards", 0),
         ("shard 1", 0),
         ("top --rounds 1", 0),

@@ -752,19 +752,51 @@ problem: ProblemDetails, } | { "type": "bye",
  */
 problem: ProblemDetails, 
 /**
- * Other gateways.
+ * Other gateways, if the client should try one.
  */
 nodes?: Array<OtherNode>, };
 
 /**
- * A standalone gateway.
+ * A standalone gateway, as of its last heartbeat.
  */
-export type Gateway = { name: string, http: string, region: string, pid: number, sockets: number, state: "serving" | "overloaded" | "draining", version: string, };
+export type Gateway = { 
+/**
+ * Drawn at each start.
+ */
+name: string, 
+/**
+ * Its `host:port`.
+ */
+http: string, 
+/**
+ * Its region.
+ */
+region: string, 
+/**
+ * Its process id.
+ */
+pid: number, 
+/**
+ * Its open WebSockets.
+ */
+sockets: number, 
+/**
+ * `starting`, `serving`, `overloaded` or `draining`.
+ */
+state: string, 
+/**
+ * The version of its program.
+ */
+version: string, };
 
 /**
- * The standalone gateways.
+ * The gateways that run without a node.
  */
-export type Gateways = { gateways: Array<Gateway>, };
+export type Gateways = { 
+/**
+ * By region and address.
+ */
+gateways: Array<Gateway>, };
 
 /**
  * What one side gives: fields, with everything on them, and acorns.
@@ -819,7 +851,7 @@ renews?: boolean,
  */
 follows?: Array<string>, 
 /**
- * Whether any gateway has welcomed this client before.
+ * Whether any gateway has welcomed this client before. An overloaded gateway turns other clients away first.
  */
 resumes?: boolean, };
 
@@ -1069,7 +1101,7 @@ export type OrderTemplate = { crop: string, terrain: string, count: number, pays
  */
 export type OtherNode = { 
 /**
- * Its node.
+ * Its node, or its name.
  */
 node: string, 
 /**
@@ -1081,7 +1113,7 @@ region: string,
  */
 http: string, 
 /**
- * Whether it is a node's own gateway in a region that has standalone ones.
+ * Set for a node's own gateway if its region has standalone ones, which clients should prefer.
  */
 backup?: boolean, };
 
@@ -1799,7 +1831,7 @@ protocol: number,
  */
 cluster: string, 
 /**
- * The gateway's node.
+ * The gateway's node, or the name of a standalone gateway.
  */
 node: string, 
 /**
@@ -1831,7 +1863,7 @@ each?: number,
  */
 features?: Array<string>, 
 /**
- * Other gateways.
+ * A random sample of the other gateways, those of this region first.
  */
 nodes: Array<OtherNode>, };
 
