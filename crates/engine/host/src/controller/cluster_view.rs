@@ -263,7 +263,7 @@ impl ClusterView<'_> {
         let fields = |shard: &ShardId| self.shards.get(shard).map_or(0, |view| view.fields);
         let mut moving = active().count();
         let mut moved: u64 = active().map(|moving| fields(&moving.shard)).sum();
-        let begun: Vec<Move> = (plan.moves.iter().copied())
+        let mut begun: Vec<Move> = (plan.moves.iter().copied())
             .filter(|begun| !self.is_paused(begun.from, begun.reason) && !self.is_blocked_by_merge(begun))
             .filter(|begun| seen.insert(begun.shard))
             .take_while(|begun| {
@@ -272,6 +272,15 @@ impl ClusterView<'_> {
                 moving <= MIN_CONCURRENT_MOVES || moved <= MAX_MOVING_FIELDS
             })
             .collect();
+
+        // The standby of a shard with an even number of voters may be under repair. As a replacement it would leave the shard one short.
+        begun.retain(|next| {
+            let is_short = |view: &&&ShardView| view.voters.len().is_multiple_of(2) && view.standbys.contains(&next.to);
+            let short = self.shards.get(&next.shard).filter(is_short);
+            actions.extend(short.map(|view| change(view, Change::Promote(next.to))));
+            short.is_none()
+        });
+
         // A moving shard changes its leader as part of the move.
         let free =
             |next: &&Handover| !self.moves.contains_key(&next.shard) && !self.is_paused(next.from, Reason::Drained);

@@ -505,6 +505,18 @@ fn a_manual_promotion_during_a_move_removes_no_voter() {
 }
 
 #[test]
+fn a_rebalance_does_not_replace_a_voter_by_one_that_is_being_repaired() {
+    let mut world = World::new(3, 4);
+    for view in &mut world.shards {
+        (view.leader, view.voters, view.standbys) = (N1, vec![N1, N2], vec![N3]);
+    }
+    world.pass(1);
+    world.begin(Task::Rebalance);
+    world.pass(5);
+    assert_eq!((world.held(1), world.held(2)), (4, 4), "{:?}", world.changes);
+}
+
+#[test]
 fn a_drain_does_not_shrink_three_voters_to_two() {
     let mut world = World::new(3, 1);
     let view = &mut world.shards[0];
