@@ -4,10 +4,11 @@
 //! shards, which have no name here: read their fields. Ids, units, options and views such as [`FieldView`] are plain values.
 
 pub use client::{
-    AccountInfo, Applied, AuditEntry, AuditQuery, CensusRead, Client, Completions, Consistency, Error, EstateRead,
-    Event, Export, FieldRead, Following, Given, History, Job, Keyed, NodeEntry, NodeState, Options, PackedFields,
-    Player, PlayerRead, PlayerReport, Profile, ProgressReport, Read, ReadOptions, Reason, Reply, RequestOptions,
-    Service, SlaCounts, SlaResult, Submission, Submitter, Subscription, Success, Unmet, ViewRead, Watch,
+    AccountInfo, Applied, AuditEntry, AuditQuery, CensusRead, ChunkHome, Client, Completions, Consistency, Error,
+    EstateRead, Event, Export, FieldRead, Following, Given, History, Job, Keyed, NodeEntry, NodeState, Options,
+    PackedFields, Player, PlayerRead, PlayerReport, Profile, ProgressReport, Read, ReadOptions, Reason, Reply,
+    RequestOptions, Service, Site, SiteQuery, SlaCounts, SlaResult, Submission, Submitter, Subscription, Success,
+    Unmet, ViewRead, Watch,
 };
 pub use paxos::{NodeId, Slot};
 pub use placement::directory::Task;

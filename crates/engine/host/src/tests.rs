@@ -70,6 +70,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
         report: NodeReport {
             node: me,
             region: String::new(),
+            zone: String::new(),
             pid: me.0,
             quic: String::new(),
             http: String::new(),

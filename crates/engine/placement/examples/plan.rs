@@ -33,7 +33,16 @@ fn main() {
         .collect();
     let node = |id: u32| {
         let region = format!("region {}", id % 5);
-        NodeView { node: NodeId(id), region, duty: Duty::Full, up: true, back: false, lost: false, paused: false }
+        NodeView {
+            node: NodeId(id),
+            region,
+            zone: String::new(),
+            duty: Duty::Full,
+            up: true,
+            back: false,
+            lost: false,
+            paused: false,
+        }
     };
     let nodes: Vec<NodeView> = (1..=NODES).map(node).collect();
     for _ in 0..PLANS {

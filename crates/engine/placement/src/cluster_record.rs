@@ -2,9 +2,11 @@
 //!
 //! The directory owns the record from feature level 3 on, and every node keeps a copy in its roster.
 
+use crate::home_map::HomeMap;
 use crate::keyring::Keyring;
 use crate::policy::PolicyBook;
 use paxos::NodeId;
+use primitives::FeatureLevel;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -60,6 +62,9 @@ pub struct ClusterRecord {
     /// The public keys that rotations have introduced.
     #[serde(default)]
     pub keyring: Keyring,
+    /// The lasting homes; empty below feature level 4.
+    #[serde(default, skip_serializing_if = "HomeMap::is_empty")]
+    pub homes: HomeMap,
 }
 
 impl ClusterRecord {
@@ -69,7 +74,7 @@ impl ClusterRecord {
     }
 }
 
-/// The settings that apply to the whole cluster. The two parts come from different files, and change independently.
+/// The settings that apply to the whole cluster. The parts change independently.
 /// `None` means "not set" in a record, and "unchanged" in an order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterPolicy {
@@ -77,15 +82,35 @@ pub struct ClusterPolicy {
     pub book: Option<PolicyBook>,
     /// The replicas of a node that is silent for this many seconds are replaced; 0 means never. As in `live.toml`.
     pub replace_after_s: Option<u64>,
+    /// The most standbys for readers in each region. Only `admin policy apply` sets it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub read_standbys: Option<u32>,
 }
 
 impl ClusterPolicy {
     /// The default of `replace_after_s`: longer than a machine takes to restart.
     pub const REPLACE_AFTER_S: u64 = 600;
 
+    /// The most standbys for readers in each region of a world with this many `shards`: by default an eighth, and at least 16.
+    pub fn read_standby_budget(&self, shards: usize) -> usize {
+        self.read_standbys.map_or((shards / 8).max(16), |budget| budget as usize)
+    }
+
+    /// The feature level from which a directory can record this policy.
+    pub fn since(&self) -> FeatureLevel {
+        match self.read_standbys {
+            Some(_) => FeatureLevel::FOURTH,
+            None => self.book.as_ref().map_or(FeatureLevel::THIRD, PolicyBook::since),
+        }
+    }
+
     /// This policy with the parts that `change` sets.
     pub(crate) fn updated(self, change: Self) -> Self {
-        Self { book: change.book.or(self.book), replace_after_s: change.replace_after_s.or(self.replace_after_s) }
+        Self {
+            book: change.book.or(self.book),
+            replace_after_s: change.replace_after_s.or(self.replace_after_s),
+            read_standbys: change.read_standbys.or(self.read_standbys),
+        }
     }
 
     /// This policy with the parts of `files` that differ from those `adopted` last.
@@ -102,6 +127,7 @@ impl ClusterPolicy {
                 adopted.replace_after_s.as_ref(),
                 files.replace_after_s.as_ref(),
             ),
+            read_standbys: self.read_standbys,
         }
     }
 }
@@ -111,7 +137,7 @@ mod tests {
     use super::*;
 
     fn after(seconds: u64) -> ClusterPolicy {
-        ClusterPolicy { book: None, replace_after_s: Some(seconds) }
+        ClusterPolicy { replace_after_s: Some(seconds), ..ClusterPolicy::default() }
     }
 
     #[test]

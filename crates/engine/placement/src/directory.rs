@@ -22,7 +22,7 @@ use crate::homes::{Home, HomeSource};
 use crate::map::ShardId;
 use crate::merged_shards::MergedShards;
 use paxos::NodeId;
-use primitives::{Bucket, Edition, Millis};
+use primitives::{Bucket, Edition, FeatureLevel, Millis};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem;
@@ -34,7 +34,7 @@ const MAX_PAST_MOVES: usize = 1_024;
 /// How many jobs are remembered after they have ended.
 const MAX_ENDED_JOBS: usize = 64;
 
-/// A node's addresses and region.
+/// A node's addresses, region and zone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Location {
     /// `host:port` for nodes and clients.
@@ -43,6 +43,25 @@ pub struct Location {
     pub http: String,
     /// The region in which the node stands.
     pub region: String,
+    /// Its zone within the region; empty if it names none, and below feature level 4.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub zone: String,
+}
+
+impl Location {
+    /// The feature level from which this location can be sent and stored.
+    pub fn since(&self) -> FeatureLevel {
+        if self.zone.is_empty() { FeatureLevel::LEVELLED } else { FeatureLevel::FOURTH }
+    }
+}
+
+/// Says that the controller manages a node's standbys of a founding shard, and those of its children, which inherit them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct StandbyMark {
+    /// The founding shard.
+    pub founder: ShardId,
+    /// The node.
+    pub node: NodeId,
 }
 
 /// Whether a node may hold and lead shards.
@@ -86,6 +105,16 @@ pub struct Roster<R> {
 }
 
 impl<R> Roster<R> {
+    /// The feature level from which the roster, apart from its rules, can be sent and stored.
+    pub fn since(&self) -> FeatureLevel {
+        let of_record = match &self.record {
+            record if record.is_empty() => FeatureLevel::LEVELLED,
+            record if record.homes.is_empty() => record.policy.since(),
+            _ => FeatureLevel::FOURTH,
+        };
+        self.nodes.values().map(Location::since).fold(of_record, Ord::max)
+    }
+
     /// A copy without the rule book, which is not stored with the metadata.
     pub fn without_rules<S>(&self) -> Roster<S> {
         let Self { version, nodes, removed, rules: _, ended, record } = self;
@@ -129,13 +158,15 @@ pub struct Directory<R> {
     third: Level3State,
 }
 
-/// The part of the directory that only orders of feature level 3 change.
+/// The part of the directory that only orders of feature level 3 and later change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Level3State {
     record: ClusterRecord,
     /// What the files of all nodes agreed on last.
     adopted: ClusterPolicy,
     revision: u64,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    standby_marks: BTreeSet<StandbyMark>,
 }
 
 impl Level3State {
@@ -167,23 +198,20 @@ impl<R: Edition> Directory<R> {
                     self.version += 1;
                     self.nodes.entry(node).or_default().location = location;
                 }
-                Ok(None)
             }
-            Order::Begin { task, of } => self.begin(now, task, of).map(Some),
+            Order::Begin { task, of } => return self.begin(now, task, of).map(Some),
             Order::ByHand(at) => {
                 if at > self.by_hand.0 {
                     self.by_hand = (at, true);
                 }
-                Ok(None)
             }
             Order::Undrain(node) => {
                 self.change_duty(node, |_| Duty::Full)?;
                 self.cancel_jobs(|task| task.node() == Some(node), "the node was taken back into service");
-                Ok(None)
             }
             Order::Pause(job, paused) => {
                 self.running_job(job)?.paused = paused;
-                Ok(Some(job))
+                return Ok(Some(job));
             }
             Order::End(job, ending) => {
                 let task = self.running_job(job)?.task;
@@ -199,7 +227,7 @@ impl<R: Edition> Directory<R> {
                 }
                 self.running_job(job)?.ending = Some(ending);
                 self.prune_jobs();
-                Ok(Some(job))
+                return Ok(Some(job));
             }
             Order::Moves(moves) => {
                 for begun in moves {
@@ -208,17 +236,9 @@ impl<R: Edition> Directory<R> {
                     }
                     self.moves.entry(begun.shard).or_insert(begun);
                 }
-                Ok(None)
             }
             Order::Moved(ended) => {
-                for (shard, arrived) in ended {
-                    if let Some(what) = self.moves.remove(&shard) {
-                        self.past.push_back(PastMove { what, at: now, arrived });
-                    }
-                }
-                let surplus = self.past.len().saturating_sub(MAX_PAST_MOVES);
-                self.past.drain(..surplus);
-                Ok(None)
+                self.end_moves(now, ended);
             }
             Order::Homes(homes) => {
                 for (shard, region, chosen) in homes {
@@ -227,7 +247,6 @@ impl<R: Edition> Directory<R> {
                     }
                     self.homes.insert(shard, Home { region, since: now, chosen });
                 }
-                Ok(None)
             }
             Order::Rules(rules) => {
                 if self.rules.as_ref() != Some(&rules) {
@@ -235,29 +254,24 @@ impl<R: Edition> Directory<R> {
                     self.version += 1;
                     self.rules = Some(rules);
                 }
-                Ok(None)
             }
             Order::Identify(world, rules) => {
                 self.version += u64::from(self.rules.is_none());
                 self.rules.get_or_insert(rules);
                 self.change_record(|third| _ = third.record.world.get_or_insert(world));
-                Ok(None)
             }
             Order::Keys(mut keys) => {
                 keys.retain(|(node, _)| !self.removed.contains(node) && !self.third.record.keys.contains_key(node));
                 self.change_record(|third| third.record.keys.extend(keys));
-                Ok(None)
             }
             Order::Policy(policy) => {
                 self.change_record(|third| third.record.policy = mem::take(&mut third.record.policy).updated(*policy));
-                Ok(None)
             }
             Order::PolicyFiles(files) => {
                 self.change_record(|third| {
                     third.record.policy = mem::take(&mut third.record.policy).edited(&third.adopted, &files);
                     third.adopted = mem::take(&mut third.adopted).updated(*files);
                 });
-                Ok(None)
             }
             Order::Rotate(step) => {
                 let mut keyring = self.third.record.keyring.clone();
@@ -267,14 +281,33 @@ impl<R: Edition> Directory<R> {
                     third.record.keyring = keyring;
                     third.record.keys.extend(keys);
                 });
-                Ok(None)
             }
-            Order::AtRevision(revision, order) => self.apply_at(now, revision, *order),
+            Order::HomeMap(map) => self.change_record(|third| third.record.homes = *map),
+            Order::MarkStandbys(marks) => marks.into_iter().for_each(|(mark, is_set)| self.mark_standby(mark, is_set)),
+            Order::AtRevision(revision, order) => return self.apply_at(now, revision, *order),
             Order::Expel(nodes, ended) => {
                 self.ended.extend(ended.shards());
                 self.expel(&nodes);
-                Ok(None)
             }
+        }
+        Ok(None)
+    }
+
+    fn end_moves(&mut self, now: Millis, ended: Vec<(ShardId, bool)>) {
+        for (shard, arrived) in ended {
+            if let Some(what) = self.moves.remove(&shard) {
+                self.past.push_back(PastMove { what, at: now, arrived });
+            }
+        }
+        let surplus = self.past.len().saturating_sub(MAX_PAST_MOVES);
+        self.past.drain(..surplus);
+    }
+
+    fn mark_standby(&mut self, mark: StandbyMark, is_set: bool) {
+        if is_set {
+            self.third.standby_marks.insert(mark);
+        } else {
+            self.third.standby_marks.remove(&mark);
         }
     }
 
@@ -366,6 +399,11 @@ impl<R: Edition> Directory<R> {
         &self.homes
     }
 
+    /// The standbys that the controller manages.
+    pub fn standby_marks(&self) -> &BTreeSet<StandbyMark> {
+        &self.third.standby_marks
+    }
+
     /// The cluster record.
     pub fn record(&self) -> &ClusterRecord {
         &self.third.record
@@ -445,105 +483,4 @@ impl<R: Edition> Directory<R> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    type Directory = super::Directory<NoRules>;
-
-    #[derive(Clone, PartialEq)]
-    struct NoRules;
-
-    impl Edition for NoRules {
-        type Error = ();
-
-        fn check_successor(&self, _: &Self) -> Result<(), ()> {
-            Ok(())
-        }
-    }
-
-    const N4: NodeId = NodeId(4);
-    const NOW: Millis = Millis(7);
-
-    fn four_nodes() -> Directory {
-        let mut directory = Directory::default();
-        for node in (1..=4).map(NodeId) {
-            let location = Location { quic: format!("{node}:1"), ..Location::default() };
-            directory.apply(NOW, Order::List(node, location)).unwrap();
-        }
-        directory
-    }
-
-    fn begin(directory: &mut Directory, task: Task) -> JobId {
-        directory.apply(NOW, Order::Begin { task, of: 3 }).unwrap().unwrap()
-    }
-
-    #[test]
-    fn an_order_that_is_given_again_finds_the_same_job() {
-        let mut directory = four_nodes();
-        let job = begin(&mut directory, Task::Drain(N4));
-        assert_eq!(begin(&mut directory, Task::Drain(N4)), job);
-        assert_eq!(directory.nodes()[&N4].duty, Duty::Nothing);
-        directory.apply(NOW, Order::Undrain(N4)).unwrap();
-        assert_eq!(directory.nodes()[&N4].duty, Duty::Full);
-        assert_eq!(directory.jobs_under_way().count(), 0);
-        assert_eq!(directory.apply(NOW, Order::Pause(job, true)), Err(OrderError::NoSuchJob(job)));
-        assert_ne!(begin(&mut directory, Task::Drain(N4)), job, "the first job was cancelled");
-    }
-
-    #[test]
-    fn a_weaker_job_for_a_node_does_not_replace_a_stronger_one() {
-        let mut directory = four_nodes();
-        let drain = begin(&mut directory, Task::Drain(N4));
-        assert_eq!(begin(&mut directory, Task::DrainLeaders(N4)), drain);
-        let remove = begin(&mut directory, Task::Remove(N4));
-        assert_ne!(remove, drain);
-        for weaker in [Task::Drain(N4), Task::DrainLeaders(N4), Task::Replace(N4)] {
-            assert_eq!(begin(&mut directory, weaker), remove);
-        }
-        directory.apply(NOW, Order::Undrain(N4)).unwrap();
-        let drain = begin(&mut directory, Task::Drain(N4));
-        directory.apply(NOW, Order::End(drain, JobOutcome::Done)).unwrap();
-        assert_ne!(begin(&mut directory, Task::DrainLeaders(N4)), drain, "it is done at once");
-        assert_eq!(directory.nodes()[&N4].duty, Duty::Nothing);
-    }
-
-    #[test]
-    fn a_removed_node_never_comes_back() {
-        let mut directory = four_nodes();
-        let job = begin(&mut directory, Task::Remove(N4));
-        let before = directory.roster_after(0).unwrap();
-        assert!(before.nodes.contains_key(&N4) && directory.roster_after(before.version).is_none());
-        directory.apply(NOW, Order::End(job, JobOutcome::Done)).unwrap();
-        directory.apply(NOW, Order::List(N4, Location::default())).unwrap();
-        let after = directory.roster_after(before.version).expect("this is news");
-        assert!(!after.nodes.contains_key(&N4) && after.removed.contains(&N4));
-        let drain = Order::Begin { task: Task::Drain(N4), of: 0 };
-        assert_eq!(directory.apply(NOW, drain), Err(OrderError::NoSuchNode(N4)));
-    }
-
-    #[test]
-    fn manual_placement_suspends_balancing_until_a_rebalance() {
-        let mut directory = four_nodes();
-        assert!(!directory.is_balancing_suspended());
-        directory.apply(NOW, Order::ByHand(Millis(5))).unwrap();
-        assert!(directory.is_balancing_suspended());
-        begin(&mut directory, Task::Rebalance);
-        // The node that was asked repeats when that was.
-        directory.apply(NOW, Order::ByHand(Millis(5))).unwrap();
-        assert!(!directory.is_balancing_suspended());
-    }
-
-    #[test]
-    fn a_shard_moves_once_at_a_time_and_its_last_moves_are_remembered() {
-        let mut directory = four_nodes();
-        let shard = ShardId(5);
-        let to = |to| Move { shard, from: NodeId(1), to: NodeId(to), reason: Reason::Uneven };
-        directory.apply(NOW, Order::Moves(vec![to(4), to(3)])).unwrap();
-        assert_eq!(directory.moves()[&shard], to(4));
-        for _ in 0..2 {
-            directory.apply(NOW, Order::Moved(vec![(shard, true)])).unwrap();
-        }
-        let past: Vec<Move> = directory.past_of(shard).map(|past| past.what).collect();
-        assert_eq!(past, [to(4)]);
-    }
-}
+mod tests;

@@ -69,6 +69,8 @@ pub struct Homes {
     pub of: BTreeMap<ShardId, Vec<String>>,
     /// The shards that should survive the loss of a region.
     pub spread: BTreeSet<ShardId>,
+    /// The shards whose voters should be in different zones of one region.
+    pub zoned: BTreeSet<ShardId>,
     /// How far the regions are apart.
     pub distances: Distances,
     /// How many commands a second each shard takes.

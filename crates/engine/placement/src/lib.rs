@@ -8,6 +8,8 @@
 //! | [`merged_shards`] | tombstones of merged shards |
 //! | [`founding`] | a cluster's bootstrap parameters |
 //! | [`homes`] | leader placement by latency |
+//! | [`home_map`] | lasting homes, assigned by shares |
+//! | [`topology`] | the regions and zones of a set of nodes |
 //! | [`layout`] | a compact form of the shard map |
 //! | [`read_level`] | the consistency levels of reads |
 //! | [`sla`] | consistency SLAs: ranked levels with latencies and utilities |
@@ -26,6 +28,7 @@ pub mod cluster_id;
 pub mod cluster_record;
 pub mod directory;
 pub mod founding;
+pub mod home_map;
 pub mod homes;
 pub mod keyring;
 pub mod layout;
@@ -39,12 +42,14 @@ pub mod quorum_policy;
 pub mod read_level;
 pub mod region;
 pub mod sla;
+pub mod topology;
 
 pub use boot_history::{Boot, BootHistory, PeerBoots};
 pub use cluster_id::{ClusterId, ClusterIdError};
 pub use cluster_record::{ClusterPolicy, ClusterRecord, KeyId, WorldId};
 pub use directory::{Directory, JobId, Location, Order, OrderError, Roster};
 pub use founding::{Founding, FoundingMismatch};
+pub use home_map::HomeMap;
 pub use homes::Homes;
 pub use keyring::{KeyKind, Keyring, Rotation, RotationStep};
 pub use layout::Layout;
@@ -57,3 +62,4 @@ pub use quorum_policy::{FaultTolerance, QuorumPolicy};
 pub use read_level::{Level, NotALevel};
 pub use region::{RegionName, Regions};
 pub use sla::{NotAnSla, Rank, Sla};
+pub use topology::Topology;

@@ -4,9 +4,10 @@
 //! same one, so what a dry run shows is what will happen.
 //!
 //! 1. Replicas leave lost nodes, then drained ones.
-//! 2. A shard with a home ([`crate::homes`]) gets a replica there, and others nearby if that makes its decisions much faster.
+//! 2. A shard with a home ([`crate::homes`]) gets a replica there, and others nearby if that makes its decisions much faster. One that
+//!    should survive only a zone gets all its voters there, and skips the next step.
 //! 3. Voters are spread over regions: at once for shards that must survive the loss of a region, otherwise whenever nodes are evened out.
-//! 4. Nodes with more than their share give replicas to nodes with less. This never crowds a region.
+//! 4. Nodes with more than their share give replicas to nodes with less. This never crowds a region or a zone.
 //! 5. Leaders leave nodes that may not lead, move nearer to their shard's home, and are then evened out.
 //!
 //! No move puts two replicas of a shard on one node.
@@ -16,6 +17,7 @@
 
 mod leaders;
 mod replicas;
+mod zones;
 
 use crate::directory::{Duty, Move, Reason};
 use crate::homes::Homes;
@@ -41,6 +43,8 @@ pub struct NodeView {
     pub node: NodeId,
     /// Its region.
     pub region: String,
+    /// Its zone. If this is empty, the node counts as a zone of its own.
+    pub zone: String,
     /// What may be on it.
     pub duty: Duty,
     /// Whether it is up now: only then does anything move to it.
@@ -51,6 +55,13 @@ pub struct NodeView {
     pub lost: bool,
     /// Whether an operator has paused the job that empties it.
     pub paused: bool,
+}
+
+impl NodeView {
+    /// Its region and its zone.
+    pub fn place(&self) -> (&str, &str) {
+        (&self.region, &self.zone)
+    }
 }
 
 /// A shard, as its leader reports it.
@@ -171,6 +182,8 @@ impl Balancing {
 #[derive(Debug)]
 struct NodeState {
     region: usize,
+    /// The first node of its zone.
+    zone: NodeId,
     may_hold: bool,
     may_lead: bool,
     evacuation: Option<Reason>,
@@ -197,6 +210,15 @@ struct ShardState<'a> {
     homes: Vec<usize>,
     /// Whether it should survive the loss of a region.
     must_spread: bool,
+    /// The region for all its voters, if it should survive only a zone.
+    gathers_in: Option<usize>,
+}
+
+impl ShardState<'_> {
+    /// Whether the passes that place voters in several regions may move one now.
+    fn may_spread(&self) -> bool {
+        !self.busy && !self.moves && self.gathers_in.is_none()
+    }
 }
 
 /// Makes a plan. `under_way` are moves that have begun: they are taken as done, and their shards are left alone.
@@ -209,6 +231,7 @@ pub fn plan(
 ) -> Plan {
     let mut planner = Planner::new(nodes, shards, under_way, homes);
     planner.evacuate(limits.moves);
+    planner.gather(limits.moves);
     planner.place_at_home(limits.moves);
     planner.cluster_near_home(limits.moves);
     planner.spread(limits);
@@ -238,6 +261,11 @@ impl<'a> Planner<'a> {
         let rtt = regions.iter().map(|a| regions.iter().map(|b| homes.distances.between(a, b)).collect()).collect();
         let state = |node: &NodeView| NodeState {
             region: region_of(node),
+            zone: nodes
+                .iter()
+                .find(|other| !node.zone.is_empty() && other.place() == node.place())
+                .unwrap_or(node)
+                .node,
             may_hold: node.up && node.duty != Duty::Nothing,
             may_lead: node.up && node.duty == Duty::Full,
             evacuation: match node.duty {
@@ -249,6 +277,8 @@ impl<'a> Planner<'a> {
             leader_load: 0,
             effect: Effect { duty: node.duty, ..Effect::default() },
         };
+        let states: Vec<NodeState> = nodes.iter().map(state).collect();
+
         let index: BTreeMap<NodeId, usize> = nodes.iter().enumerate().map(|(at, node)| (node.node, at)).collect();
         let row = |view: &'a ShardView| {
             let moved = under_way.get(&view.shard);
@@ -259,7 +289,17 @@ impl<'a> Planner<'a> {
             let leader = *index.get(&view.leader)?;
             let (own, must_spread) = (homes.of.get(&view.shard), homes.spread.contains(&view.shard));
             let busy = homes.busy.get(&view.shard).copied().unwrap_or(0);
-            let homes = own.into_iter().flatten().filter_map(|region| find(region)).collect();
+
+            // Without a home that has nodes, the voters gather where most of them are.
+            let gathers_in = homes.zoned.contains(&view.shard).then(|| {
+                let company =
+                    |at: usize| voters.iter().filter(|other| states[**other].region == states[at].region).count();
+                let most = voters.iter().copied().max_by_key(|at| (company(*at), *at == leader)).unwrap_or(leader);
+                own.into_iter().flatten().find_map(|region| find(region)).unwrap_or(states[most].region)
+            });
+            let mut homes: Vec<usize> = own.into_iter().flatten().filter_map(|region| find(region)).collect();
+            homes.extend(gathers_in.filter(|_| homes.is_empty()));
+
             let weight = EMPTY_SHARD_WEIGHT + view.fields;
             Some(ShardState {
                 view,
@@ -272,13 +312,14 @@ impl<'a> Planner<'a> {
                 moves: false,
                 homes,
                 must_spread,
+                gathers_in,
             })
         };
         let mut planner = Self {
             nodes,
-            states: nodes.iter().map(state).collect(),
             rtt,
             rows: shards.iter().filter_map(row).collect(),
+            states,
             eligible: vec![BTreeSet::new(); regions.len()],
             moves: Vec::new(),
             handovers: Vec::new(),

@@ -9,14 +9,14 @@ mod file;
 mod review;
 
 pub use file::PolicyError;
-pub use review::least_crowding;
 
+use crate::home_map::HomeMap;
 use crate::map::ShardId;
 use crate::quorum_policy::QuorumPolicy;
 use crate::read_level::Level;
 use crate::region::RegionName;
 use crate::sla::Sla;
-use primitives::Bucket;
+use primitives::{Bucket, FeatureLevel};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -66,7 +66,12 @@ pub enum HomePolicy {
     Players,
     /// In this region.
     Region(RegionName),
+    /// In one of these regions, for good. The shards with the same shares are divided in their proportions.
+    Shares(Shares),
 }
+
+/// The relative number of homes in each region.
+pub type Shares = BTreeMap<RegionName, u32>;
 
 /// What a shard should survive.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,6 +82,19 @@ pub enum Survive {
     Node,
     /// The loss of all nodes in a region: no region has so many of the voters that the others could decide nothing.
     Region,
+    /// The loss of a zone. The voters are in different zones of the shard's home, and another region has a standby.
+    Zone,
+}
+
+impl Survive {
+    /// The word in files and in JSON.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Node => "node",
+            Self::Zone => "zone",
+            Self::Region => "region",
+        }
+    }
 }
 
 /// The placement policy of one shard.
@@ -113,8 +131,26 @@ impl Policies {
             replicas: None,
             deciding: QuorumPolicy::Majority,
         };
-        let founder = shard.begins().map_or(shard, |first| founding_shard(first, self.shards));
-        self.named.get(&founder).unwrap_or(&DEFAULT)
+        self.named.get(&self.founder(shard)).unwrap_or(&DEFAULT)
+    }
+
+    /// The founding shard from which `shard` descends.
+    pub fn founder(&self, shard: ShardId) -> ShardId {
+        shard.begins().map_or(shard, |first| founding_shard(first, self.shards))
+    }
+
+    /// The number of shards at founding.
+    pub fn founding_shards(&self) -> u32 {
+        self.shards
+    }
+
+    /// The lasting home of `shard`, if the policy names it or `map` has assigned one.
+    pub fn home_of<'a>(&'a self, shard: ShardId, map: &'a HomeMap) -> Option<&'a str> {
+        match &self.of(shard).home {
+            HomePolicy::Players => None,
+            HomePolicy::Region(region) => Some(region.as_str()),
+            HomePolicy::Shares(_) => map.assigned_to(self.founder(shard)),
+        }
     }
 }
 
@@ -145,6 +181,14 @@ impl ReadLevels {
 }
 
 impl PolicyBook {
+    /// The feature level from which a directory can record this book.
+    pub fn since(&self) -> FeatureLevel {
+        let is_new = |entry: &PolicyEntry| {
+            entry.survive == Some(Survive::Zone) || matches!(entry.home, Some(HomePolicy::Shares(_)))
+        };
+        if self.policies.iter().any(is_new) { FeatureLevel::FOURTH } else { FeatureLevel::THIRD }
+    }
+
     /// The policy of each shard, in a world that was founded with this many.
     pub fn policies(&self, shards: u32) -> Policies {
         let mut named: BTreeMap<ShardId, Policy> = BTreeMap::new();
@@ -182,7 +226,7 @@ fn covered(range: Option<(u32, u32)>, shards: u32) -> impl Iterator<Item = Shard
 }
 
 /// The shard that held `bucket` when the world was founded with this many shards.
-fn founding_shard(bucket: Bucket, shards: u32) -> ShardId {
+pub(crate) fn founding_shard(bucket: Bucket, shards: u32) -> ShardId {
     ShardId(u32::from(bucket.0) * shards.min(Bucket::COUNT) / Bucket::COUNT + 1)
 }
 

@@ -63,7 +63,7 @@ impl QuorumPolicy {
             // The write quorum must be smaller than a majority to save time, and larger than one disk to be durable.
             (2..=voters.len() / 2).contains(&quorum.fewest_to_accept())
                 && survives.nodes > 0
-                && (survive == Survive::Node || survives.needs.is_empty())
+                && (survive == Survive::Node || survive == Survive::Region && survives.needs.is_empty())
         };
         asked.filter(suffices).or_else(|| QuorumSystem::majority(nodes()).ok())
     }

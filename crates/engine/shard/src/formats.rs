@@ -21,20 +21,26 @@ const VERSIONED: [&str; 1] = ["Head"];
 
 /// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
 /// defaults, so that the first release can still read such values.
-const EXTENDED: [(&str, usize); 21] = [
+const EXTENDED: [(&str, usize); 28] = [
     ("Answer", 2),
     ("Answers", 3),
     ("Building", 4),
     ("Channel", 3),
+    ("ClusterPolicy", 2),
+    ("ClusterRecord", 5),
     ("Command::Build", 2),
     ("Command::Buy", 2),
     ("ErrandHistory", 3),
     ("LandHead", 4),
+    ("Location", 3),
+    ("NodeReport", 11),
     ("Payment", 4),
     ("PeerMessage::Errand", 3),
     ("PeerMessage::Paid", 4),
     ("PeerMessage::Pay", 3),
     ("PlotPage", 6),
+    ("PolicyReport", 7),
+    ("RegionReport", 6),
     ("Report", 3),
     ("RequestBody::Read", 4),
     ("Roster", 5),
@@ -43,6 +49,7 @@ const EXTENDED: [(&str, usize); 21] = [
     ("Surveyed", 9),
     ("TradeBook", 5),
     ("Wallet", 3),
+    ("Why", 5),
 ];
 
 /// What each feature level added.
@@ -106,7 +113,7 @@ fn lines() -> BTreeSet<String> {
         wire::peer::ShardChange, wire::Query, wire::Reply, wire::Refusal, wire::UpgradeOrder,
         placement::directory::Duty, placement::directory::Reason, placement::directory::JobOutcome,
         placement::directory::Task, placement::homes::HomeSource, placement::HomePolicy, placement::Survive, placement::QuorumPolicy,
-        wire::PolicySource, wire::PeerRefusal, wire::Order, wire::JobState, wire::DirectoryAsk, wire::DirectoryAnswer,
+        wire::ReplicaRole, wire::PolicySource, wire::PeerRefusal, wire::Order, wire::JobState, wire::DirectoryAsk, wire::DirectoryAnswer,
         wire::Durability, wire::cheers::CheerMessage, wire::audit::AuditedLevel, wire::audit::Freshness,
         placement::KeyKind, placement::RotationStep, world::AccountStatus, world::access::AccessEntry, action::Role,
         action::KeyedCommand, action::AccessChange, action::BindingId, action::OwnAction, action::Action, action::ActionOutcome,

@@ -13,6 +13,7 @@ pub use handshake::{Greeting, Hello, Welcome};
 pub use query::{MAX_FIELDS, Query, Reply};
 pub use report::{NodeFigures, NodeReport, ReplicaReport};
 
+use crate::HomesReport;
 use crate::accounts::{KeyReport, TokenAnswer, TokenAsk};
 use crate::audit::AuditReport;
 use crate::checksums::ReplicaChecksums;
@@ -131,6 +132,8 @@ pub enum RequestBody {
     Token(Box<TokenAsk>),
     /// Asks which keys the node trusts and uses.
     Keys,
+    /// Asks for the lasting homes.
+    Homes,
     /// A query of the history service, or a request of that service.
     History(Box<HistoryAsk>),
     /// Asks about clocks, keys and services.
@@ -181,6 +184,7 @@ impl RequestBody {
             | Self::Audit
             | Self::Token(_)
             | Self::Keys
+            | Self::Homes
             | Self::Vitals(_)
             | Self::Gateways(_)
             | Self::Stream(_)
@@ -271,6 +275,8 @@ pub enum AnswerBody {
     Token(Box<TokenAnswer>),
     /// Answers [`RequestBody::Keys`].
     Keys(Box<KeyReport>),
+    /// Answers [`RequestBody::Homes`].
+    Homes(Box<HomesReport>),
     /// Answers [`RequestBody::History`].
     History(Box<HistoryAnswer>),
     /// Answers [`RequestBody::Vitals`].

@@ -1,11 +1,11 @@
 //! Operators' requests to the cluster directory, and its answers.
 
-use crate::PolicyReport;
+use crate::{PolicyReport, PolicyReview};
 use paxos::NodeId;
 use placement::directory::{Move, PastMove, Task};
 use placement::homes::Home;
 use placement::planner::{Plan, ShardView};
-use placement::{ClusterPolicy, FaultTolerance, JobId, RotationStep, ShardId};
+use placement::{ClusterPolicy, FaultTolerance, JobId, RotationStep, ShardId, Survive};
 use serde::{Deserialize, Serialize};
 use world::RuleBook;
 use world::rules::NotASuccessor;
@@ -64,6 +64,8 @@ pub enum DirectoryAsk {
     /// Puts this rule book into force in every shard.
     #[serde(rename = "AdoptRuleset")]
     Adopt(Box<RuleBook>),
+    /// Asks what a policy would mean for the cluster.
+    ReviewPolicy(Box<ClusterPolicy>),
 }
 
 /// The directory's answer to a [`DirectoryAsk`].
@@ -89,6 +91,8 @@ pub enum DirectoryAnswer {
     },
     /// The policy in force.
     Policy(Box<PolicyReport>),
+    /// The review of a policy.
+    Review(PolicyReview),
 }
 
 /// A region, and what is in it.
@@ -106,6 +110,20 @@ pub struct RegionReport {
     pub round_trips: Vec<(String, u64)>,
     /// The staleness bound of its replicas in milliseconds, by the leader's region.
     pub ages: Vec<(String, u64)>,
+    /// The standbys that the controller keeps there; `None` from an earlier release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standbys: Option<StandbyUsage>,
+}
+
+/// The standbys that the controller keeps in a region.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StandbyUsage {
+    /// The copies of shards whose voters are all in another region.
+    pub remote_copies: u32,
+    /// Those that only readers need.
+    pub for_readers: u32,
+    /// The most that readers may get.
+    pub budget: u32,
 }
 
 /// A job's progress.
@@ -166,4 +184,54 @@ pub struct PlacementReport {
     pub moving: Option<Move>,
     /// Its last moves, the latest first.
     pub past: Vec<PastMove>,
+    /// Where its replicas are; `None` without a leader, and from an earlier release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub layout: Option<Box<ShardLayout>>,
+}
+
+/// Where a shard's replicas are, and what they are for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShardLayout {
+    /// What the shard should survive.
+    pub survive: Survive,
+    /// Its voters, and then its standbys.
+    pub replicas: Vec<ReplicaPlace>,
+}
+
+/// One replica of a shard.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplicaPlace {
+    /// Its node.
+    pub node: NodeId,
+    /// The node's region.
+    pub region: String,
+    /// The node's zone; empty if it names none.
+    pub zone: String,
+    /// What it is for.
+    pub role: ReplicaRole,
+}
+
+/// What a replica is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReplicaRole {
+    /// It votes.
+    Voter,
+    /// The shard can be recovered from it if its home is lost.
+    RemoteCopy,
+    /// It serves the readers of its region.
+    ReadStandby,
+    /// An operator has added it, or it is about to vote.
+    Standby,
+}
+
+impl ReplicaRole {
+    /// The label for scripts.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Voter => "voter",
+            Self::RemoteCopy => "remote_copy",
+            Self::ReadStandby => "read_standby",
+            Self::Standby => "standby",
+        }
+    }
 }

@@ -10,6 +10,7 @@ use crate::directory::{DirectoryAnswer, DirectoryAsk};
 use crate::history::{HistoryAnswer, HistoryAsk, HistoryCall, HistoryQuery, HistoryReply};
 use crate::peer::PeerMessage;
 use paxos::{Message, Value};
+use placement::directory::Move;
 use world::{EventKind, FeatureLevel};
 
 impl PeerMessage {
@@ -33,16 +34,15 @@ impl PeerMessage {
             | Self::NoPart { .. }
             | Self::Pay { .. }
             | Self::Paid { .. } => FeatureLevel::FIRST,
-            Self::Roster(roster) if !roster.record.is_empty() => FeatureLevel::THIRD,
-            Self::StatusReport(report) if report.cheers.is_some() => FeatureLevel::THIRD,
+            Self::Roster(roster) => roster.since(),
+            Self::StatusReport(report) if report.cheers.is_some() => report.location.since().max(FeatureLevel::THIRD),
+            Self::StatusReport(report) => report.location.since(),
             Self::Version(_)
             | Self::Booted(_)
             | Self::KnownBoots { .. }
             | Self::Origin { .. }
             | Self::Checksums(_)
             | Self::StatusPoll
-            | Self::StatusReport(_)
-            | Self::Roster(_)
             | Self::Change { .. } => FeatureLevel::LEVELLED,
             Self::Introduction(_) | Self::Refused(_) | Self::Health(_) | Self::Cheer(_) | Self::Access(_) => {
                 FeatureLevel::THIRD
@@ -91,7 +91,7 @@ impl RequestBody {
             Self::Change { change, .. } => change.since(),
             Self::Directory(ask) => ask.since(),
             Self::Backup(ask) => ask.since(),
-            Self::Vitals(_) | Self::Gateways(_) | Self::Stream(_) => FeatureLevel::FOURTH,
+            Self::Vitals(_) | Self::Gateways(_) | Self::Stream(_) | Self::Homes => FeatureLevel::FOURTH,
             Self::Recovery(_) | Self::Audit | Self::Token(_) | Self::Keys => FeatureLevel::THIRD,
             Self::Node | Self::Shards => FeatureLevel::FIRST,
             Self::Upgrade(_) | Self::Checksums | Self::Holdings(_) | Self::Locate(_) | Self::Gather { .. } => {
@@ -154,7 +154,10 @@ impl AnswerBody {
             Self::Directory(answer) => answer.since(),
             Self::Backup(answer) => answer.since(),
             Self::History(answer) => answer.since(),
-            Self::Vitals(_) | Self::Gateways(_) | Self::Time(_) | Self::Push(_) => FeatureLevel::FOURTH,
+            Self::Vitals(_) | Self::Gateways(_) | Self::Time(_) | Self::Push(_) | Self::Homes(_) => {
+                FeatureLevel::FOURTH
+            }
+            Self::Node(report) if !report.zone.is_empty() => FeatureLevel::FOURTH,
             Self::ReadLevels(..)
             | Self::Cheered(_)
             | Self::Audit(_)
@@ -253,7 +256,9 @@ impl DirectoryAsk {
             | Self::Regions
             | Self::Rules => FeatureLevel::LEVELLED,
             Self::AdoptKeepingMechanics(rules) => rules.since().max(FeatureLevel::LEVELLED),
-            Self::Policy | Self::ApplyPolicy { .. } | Self::Rotate(_) | Self::Adopt(_) => FeatureLevel::THIRD,
+            Self::ApplyPolicy { policy, .. } => policy.since(),
+            Self::ReviewPolicy(_) => FeatureLevel::FOURTH,
+            Self::Policy | Self::Rotate(_) | Self::Adopt(_) => FeatureLevel::THIRD,
         }
     }
 }
@@ -261,12 +266,19 @@ impl DirectoryAsk {
 impl DirectoryAnswer {
     fn since(&self) -> FeatureLevel {
         match self {
-            Self::Jobs(_) | Self::Done(_) | Self::Plan(_) | Self::Why(_) | Self::Regions(_) | Self::Rules { .. } => {
-                FeatureLevel::LEVELLED
-            }
-            Self::Policy(_) => FeatureLevel::THIRD,
+            Self::Why(why) if why.layout.is_some() => FeatureLevel::FOURTH,
+            Self::Why(why) => of_moves(why.past.iter().map(|past| &past.what).chain(&why.moving)),
+            Self::Plan(plan) => of_moves(plan.moves.iter()),
+            Self::Regions(regions) if regions.iter().any(|region| region.standbys.is_some()) => FeatureLevel::FOURTH,
+            Self::Jobs(_) | Self::Done(_) | Self::Regions(_) | Self::Rules { .. } => FeatureLevel::LEVELLED,
+            Self::Policy(report) if report.read_standbys.is_none() => report.book.since(),
+            Self::Policy(_) | Self::Review(_) => FeatureLevel::FOURTH,
         }
     }
+}
+
+fn of_moves<'a>(moves: impl Iterator<Item = &'a Move>) -> FeatureLevel {
+    moves.map(|next| next.reason.since()).fold(FeatureLevel::LEVELLED, Ord::max)
 }
 
 impl Refusal {

@@ -3,6 +3,7 @@
 //! | module | content |
 //! |---|---|
 //! | [`client`] | the client protocol |
+//! | [`homes`] | the lasting homes, for clients |
 //! | [`directory`], [`policy`], [`upgrade`], [`checksums`], [`vitals`] | operators' requests and reports |
 //! | [`gateways`] | the heartbeats of standalone gateways |
 //! | [`accounts`] | actions, their records, and requests for tokens |
@@ -35,6 +36,7 @@ mod field_rows;
 pub mod gateways;
 pub mod history;
 pub mod holdings;
+pub mod homes;
 pub mod peer;
 pub mod peer_handshake;
 pub mod policy;
@@ -56,13 +58,14 @@ pub use client::{
 };
 pub use directory::{
     Directory, DirectoryAnswer, DirectoryAsk, JobReport, JobState, Order, OrderError, PlacementReport, RegionReport,
-    Roster,
+    ReplicaPlace, ReplicaRole, Roster, ShardLayout, StandbyUsage,
 };
 pub use field_rows::{RowError, Rows};
 pub use holdings::{Holdings, LedHoldings, ShardSetDigest};
+pub use homes::HomesReport;
 pub use peer_handshake::{FileDigests, Introduction, PeerRefusal};
 pub use placement::{Level, NotALevel, NotAnSla, Rank, Sla};
-pub use policy::{PolicyReport, PolicySource, Unmet};
+pub use policy::{HomeChange, PolicyReport, PolicyReview, PolicySource, Unmet};
 pub use receipt::Receipt;
 pub use session::{NotASession, Session};
 pub use shard_location::ShardLocation;

@@ -21,6 +21,31 @@ pub struct PolicyReport {
     pub live_files: Vec<Vec<NodeId>>,
     /// The shards that do not meet the policy.
     pub unmet: Unmet,
+    /// The most standbys for readers in each region, if an operator has set it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub read_standbys: Option<u32>,
+}
+
+/// What a policy would mean for the cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PolicyReview {
+    /// The lasting homes that would change.
+    pub homes: Vec<HomeChange>,
+    /// What the operator should know.
+    pub caveats: Vec<String>,
+}
+
+/// The shards whose lasting home would change from one region to another.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HomeChange {
+    /// Their home now, if they have one.
+    pub from: Option<String>,
+    /// Their new home, if they would have one.
+    pub to: Option<String>,
+    /// Their number.
+    pub shards: u32,
+    /// The number of their owned fields.
+    pub fields: u64,
 }
 
 /// Where the policy in force comes from.
@@ -39,7 +64,8 @@ pub enum PolicySource {
 pub struct Unmet {
     /// Shards with another number of voters than the policy names; if it names none, with fewer than at founding.
     pub replicas: Vec<ShardId>,
-    /// Shards that would not survive the loss of a region, although the policy asks for that or the nodes allow a better spread.
+    /// Shards that would not survive the loss of a region, although the policy asks for that or the nodes allow a better spread. With
+    /// `survive = "zone"`: shards whose voters are not in different zones at home, or that have no copy in another region.
     pub spread: Vec<ShardId>,
     /// Shards that are led from outside the home that the policy names.
     pub home: Vec<ShardId>,

@@ -65,6 +65,13 @@ groups:
         annotations:
           summary: "{{ $value }} shards do not meet the policy: {{ $labels.requirement }}"
           runbook: "Another policy"
+      - alert: IcefarmStandbyLags
+        expr: icefarm_standby_lag_seconds > 30
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A standby on {{ $labels.instance }} may lack the last {{ $value }} s of its shard"
+          runbook: "A region is down"
       - alert: IcefarmPolicyFilesDiffer
         expr: icefarm_policy_file_differs == 1
         for: 30m

@@ -7,14 +7,14 @@ use crate::session::Session;
 use clap::Subcommand;
 use node::config::read_text;
 use paxos::NodeId;
-use placement::{ClusterPolicy, PolicyBook};
+use placement::{ClusterPolicy, PolicyBook, Survive};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::timeout;
-use wire::{DirectoryAnswer, DirectoryAsk, PolicyReport, PolicySource};
-use world::World;
+use wire::{DirectoryAnswer, DirectoryAsk, HomeChange, PolicyReport, PolicyReview, PolicySource};
 use world::rules::Difference;
+use world::{FeatureLevel, World};
 
 /// How long other verbs wait for the report. The directory may have no leader.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -31,7 +31,7 @@ pub enum PolicyVerb {
         after_help = "Example:\n  icefarm admin policy apply maps/worlds/ice-age.toml --dry-run\n\nThe file's [[reads]] and [[policies]] replace all those in force. What `admin policy show` prints is such a file."
     )]
     Apply {
-        /// A world file, or a file with only `[[reads]]`, `[[policies]]` and `replace_after_s`
+        /// A world file, or a file with only `[[reads]]`, `[[policies]]`, `replace_after_s` and `read_standbys`
         file: PathBuf,
         /// Only validate it, and show the changes
         #[arg(long)]
@@ -57,7 +57,11 @@ async fn query_report(session: &Session<'_>, action: &str) -> Result<PolicyRepor
 /// Prints the policy in force, as a file that `apply` takes.
 pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
     let report = query_report(session, "admin policy show").await?;
-    let policy = ClusterPolicy { book: Some(report.book.clone()), replace_after_s: Some(report.replace_after_s) };
+    let policy = ClusterPolicy {
+        book: Some(report.book.clone()),
+        replace_after_s: Some(report.replace_after_s),
+        read_standbys: report.read_standbys,
+    };
     if session.globals.json {
         let mut answer = summary(&report);
         answer["policy"] = as_json(&policy)?;
@@ -81,23 +85,49 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
     let next = parse(session, &name, &text, now.shards)?;
     let changes = differences(&now, &next);
     let is_fragile = next.book.iter().flat_map(|book| &book.policies).any(|entry| entry.replicas == Some(1));
+
+    // An earlier release has no homes to review, and a policy that cannot be met is refused again below.
+    let review = match session.client.directory(DirectoryAsk::ReviewPolicy(Box::new(next.clone()))).await {
+        Ok(DirectoryAnswer::Review(review)) => review,
+        Err(error @ client::Error::Unavailable { .. }) if next.since() > FeatureLevel::THIRD => {
+            return Err(session.explain(&action, &error));
+        }
+        _ => PolicyReview::default(),
+    };
     query_directory(session, &action, DirectoryAsk::ApplyPolicy { policy: Box::new(next), dry_run }).await?;
+
+    for caveat in &review.caveats {
+        stdout::note(format_args!("{name}: {caveat}"));
+    }
     if is_fragile {
         stdout::note(format_args!("{name}: with replicas = 1, one lost disk loses the land of its shards for good"));
     }
     if session.globals.json {
         let changes: Vec<Value> = changes.iter().map(diff::to_json).collect();
-        return stdout::json(&json!({ "outcome": if dry_run { "planned" } else { "changed" }, "changes": changes }));
+        let outcome = if dry_run { "planned" } else { "changed" };
+        return stdout::json(
+            &json!({ "outcome": outcome, "changes": changes, "homes": review.homes, "caveats": review.caveats }),
+        );
     }
     if changes.is_empty() {
         return stdout::text("this policy is in force already\n");
     }
     diff::print(session, &changes)?;
+    stdout::text(&review.homes.iter().map(describe_home_change).collect::<String>())?;
     stdout::text(&if dry_run {
         format!("{} would change\n", text::count(changes.len() as u64, "value"))
     } else {
         "the policy is in force; `icefarm admin status` lists the shards that do not meet it yet\n".to_owned()
     })
+}
+
+fn describe_home_change(HomeChange { from, to, shards, fields }: &HomeChange) -> String {
+    let [from, to] = [from, to].map(|home| home.as_deref().unwrap_or("none"));
+    format!(
+        "home from {from} to {to}: {} with {}\n",
+        text::count((*shards).into(), "shard"),
+        text::count(*fields, "owned field")
+    )
 }
 
 /// Reads a world file, or a file that has only a policy.
@@ -113,7 +143,7 @@ fn parse(session: &Session<'_>, name: &str, text: &str, shards: u32) -> Result<C
                 "{name}: its rules are not those in force: `icefarm admin rules apply` changes them"
             ));
         }
-        PolicyBook::parse(name, text, shards).map(|book| ClusterPolicy { book: Some(book), replace_after_s: None })
+        PolicyBook::parse(name, text, shards).map(|book| ClusterPolicy { book: Some(book), ..ClusterPolicy::default() })
     } else {
         ClusterPolicy::parse(name, text, shards)
     };
@@ -131,6 +161,11 @@ fn differences(now: &PolicyReport, next: &ClusterPolicy) -> Vec<Difference> {
     changes.extend(next.replace_after_s.filter(|next| *next != now.replace_after_s).map(|next| Difference {
         what: "replace_after_s".to_owned(),
         before: Some(now.replace_after_s.to_string()),
+        after: Some(next.to_string()),
+    }));
+    changes.extend(next.read_standbys.filter(|next| Some(*next) != now.read_standbys).map(|next| Difference {
+        what: "read_standbys".to_owned(),
+        before: now.read_standbys.map(|budget| budget.to_string()),
         after: Some(next.to_string()),
     }));
     changes
@@ -162,13 +197,18 @@ pub fn warnings(report: &PolicyReport) -> Vec<String> {
         differs("the policies in world.toml differ", &report.world_files),
         differs("replace_after_s in live.toml differs", &report.live_files),
     ];
+    let spread = if report.book.policies.iter().any(|entry| entry.survive == Some(Survive::Zone)) {
+        ("whose replicas are not in the zones and regions that `survive` asks for", "start or add nodes there")
+    } else {
+        ("that would not survive the loss of a region", "run `icefarm admin rebalance`, or add nodes in other regions")
+    };
     let advice = [
         (
             "with another number of voters than the policy asks for",
             "add nodes, or set `replicas` with `icefarm admin policy apply`",
         ),
-        ("that would not survive the loss of a region", "run `icefarm admin rebalance`, or add nodes in other regions"),
-        ("led from outside the home that the policy names", "start, add or undrain a node there"),
+        spread,
+        ("led from outside the home that the policy names", "start, add or undrain a node there, or name other homes"),
     ];
     let unmet = report.unmet.by_requirement().into_iter().zip(advice).filter(|((_, shards), _)| !shards.is_empty());
     let unmet = unmet.map(|((_, shards), (what, advice))| {

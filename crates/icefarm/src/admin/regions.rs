@@ -43,7 +43,20 @@ pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
         ages.push(std::iter::once(report.region.clone()).chain(names.clone().map(age)).collect());
     }
     let explained = "How old the land can be that is shown without asking the region from where it is led:";
-    stdout::text(&format!("{}\n{explained}\n\n{}", text::table(&rows), text::table(&ages)))
+    stdout::text(&format!("{}\n{explained}\n\n{}\n{}", text::table(&rows), text::table(&ages), standbys(&regions)))
+}
+
+fn standbys(regions: &[RegionReport]) -> String {
+    let mut rows = vec![["standbys in", "remote copies", "for readers", "budget"].map(str::to_owned).to_vec()];
+    for (region, usage) in regions.iter().filter_map(|report| Some((&report.region, report.standbys?))) {
+        rows.push(vec![
+            region.clone(),
+            usage.remote_copies.to_string(),
+            usage.for_readers.to_string(),
+            usage.budget.to_string(),
+        ]);
+    }
+    if rows.len() > 1 { text::table(&rows) } else { String::new() }
 }
 
 /// Pins a shard's leader to `region`.

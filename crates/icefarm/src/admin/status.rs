@@ -32,7 +32,7 @@ pub async fn nodes(session: &Session<'_>) -> Result<(), Failure> {
             NodeState::Up(report) => vec![
                 id,
                 "up".into(),
-                report.region.clone(),
+                text::place(&report.region, &report.zone),
                 report.pid.to_string(),
                 report.version.clone(),
                 node.level.map_or_else(|| "1".to_owned(), |level| level.to_string()),

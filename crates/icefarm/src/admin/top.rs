@@ -237,6 +237,7 @@ mod tests {
         NodeReport {
             node: NodeId(1),
             region: "local".into(),
+            zone: String::new(),
             pid,
             quic: String::new(),
             http: String::new(),

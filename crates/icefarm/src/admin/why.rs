@@ -8,12 +8,12 @@ use api_json::WhyAnswer;
 use client::{NodeState, NodeStatus, ShardStatus};
 use paxos::quorum::QuorumSpec;
 use paxos::{NodeId, QuorumSystem};
-use placement::ShardId;
 use placement::directory::Move;
 use placement::homes::HomeSource;
 use placement::planner::ShardView;
+use placement::{ShardId, Survive};
 use serde::Serialize;
-use wire::{DirectoryAnswer, DirectoryAsk, PlacementReport};
+use wire::{DirectoryAnswer, DirectoryAsk, PlacementReport, ReplicaRole, ShardLayout};
 use world::{Bucket, Millis};
 
 pub async fn run(session: &Session<'_>, shard: ShardId) -> Result<(), Failure> {
@@ -107,7 +107,7 @@ fn explain(shard: ShardId, why: PlacementReport, state: &VoterState, now: Millis
     });
     let home = why.home.map(|home| {
         let reason = match home.chosen {
-            HomeSource::Policy => "the map file says so",
+            HomeSource::Policy => "the policy says so",
             HomeSource::Operator => "an operator asked for it",
             HomeSource::Players => "most of those who write there are near",
         };
@@ -128,8 +128,35 @@ fn explain(shard: ShardId, why: PlacementReport, state: &VoterState, now: Millis
          what the nodes do"
             .to_owned()
     });
-    let now = std::iter::once(place).chain(silent).chain(unheeded).chain(survives);
+    let now = std::iter::once(place)
+        .chain(silent)
+        .chain(unheeded)
+        .chain(survives)
+        .chain(why.layout.as_deref().map(describe_layout).unwrap_or_default());
     now.chain(home).chain(moving).chain(past).chain(unexplained).collect()
+}
+
+fn describe_layout(ShardLayout { survive, replicas }: &ShardLayout) -> Vec<String> {
+    let (mut voters, mut lines) = (Vec::new(), Vec::new());
+    for replica in replicas {
+        let place = format!("{} in {}", replica.node, text::place(&replica.region, &replica.zone));
+        match replica.role {
+            ReplicaRole::Voter => voters.push(place),
+            ReplicaRole::RemoteCopy => lines.push(format!(
+                "{place} is the standby from which it can be recovered, without the last commands, if its home is lost"
+            )),
+            ReplicaRole::ReadStandby => lines.push(format!("{place} is a standby while that region reads it")),
+            ReplicaRole::Standby => lines.push(format!("{place} is a standby")),
+        }
+    }
+
+    if *survive != Survive::Node {
+        lines.insert(
+            0,
+            format!("it should survive the loss of a {}; its voters are {}", survive.word(), text::list(&voters)),
+        );
+    }
+    lines
 }
 
 /// How many more voters the shard can lose, in the worst case, and keep its quorums.
@@ -184,6 +211,7 @@ mod tests {
             home: None,
             moving: None,
             past: Vec::new(),
+            layout: None,
         }
     }
 
@@ -206,7 +234,8 @@ mod tests {
 
     #[test]
     fn a_leaderless_shard_counts_as_merged_only_if_others_cover_all_buckets() {
-        let none = PlacementReport { view: None, survives: None, home: None, moving: None, past: Vec::new() };
+        let none =
+            PlacementReport { view: None, survives: None, home: None, moving: None, past: Vec::new(), layout: None };
         let (mut whole, part) = (test_data::shard(&[1], &[], &[]), test_data::shard(&[1], &[], &[]));
         whole.buckets = (0, u16::MAX);
         let ended = |shard, shards: &[ShardStatus]| VoterState::of(ShardId(shard), &none, &[], shards).ended;

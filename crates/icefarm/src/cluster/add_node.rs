@@ -23,12 +23,15 @@ use transport::ClusterCa;
 pub struct AddNodeArgs {
     /// The cluster's files, as `icefarm cluster init` or `icefarm up` made them
     pub dir: PathBuf,
-    /// The new node's address: its IP address or host name and its QUIC port, and its HTTP port; then its region, if it has one
-    #[arg(long, value_name = "HOST:PORT,HTTP-PORT[,REGION]")]
+    /// The new node's address: its IP address or host name and its QUIC port, and its HTTP port; then perhaps its region and zone
+    #[arg(long, value_name = "HOST:PORT,HTTP-PORT[,REGION[,ZONE]]")]
     pub node: String,
     /// The region in which it stands, if `--node` does not say so [default: local]
     #[arg(long, value_name = "NAME")]
     pub region: Option<String>,
+    /// Its zone within the region, if `--node` does not say so
+    #[arg(long, value_name = "NAME")]
+    pub zone: Option<String>,
     /// A node that is lost for good, whose address the new one may take; remove it once the new one runs
     #[arg(long, value_name = "NODE")]
     pub replaces: Option<NodeId>,
@@ -48,7 +51,11 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     let id = NodeId(counted.map_or(last.0, |counted| counted.max(last.0)) + 1);
     let mut file: NodeFile =
         toml::from_str(&template.1).map_err(|error| Failure::machine(format!("{}: {error}", template.0.display())))?;
-    let address = NodeAddress { region: args.region.clone().unwrap_or(address.region), ..address };
+    let address = NodeAddress {
+        region: args.region.clone().unwrap_or(address.region),
+        zone: args.zone.clone().unwrap_or(address.zone),
+        ..address
+    };
     let homes = own_rows(dir)?;
     let is_gone = |node: NodeId| args.replaces == Some(node) || was_removed(dir, node);
     check_free(homes.iter().filter(|(node, _)| !is_gone(**node)), &address)?;
@@ -63,6 +70,12 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
         others.iter().filter(|(_, row)| row.quic == address.quic).map(|(node, _)| *node).collect();
     file.nodes = without_departed(others, file.layout.voters, |node| is_gone(node) || displaced.contains(&node));
     check_region(&file.nodes, &address, args.region.is_some() || args.node.matches(',').count() > 1)?;
+    if address.zone.is_empty() && file.nodes.iter().any(|row| row.region == address.region && !row.zone.is_empty()) {
+        stdout::note(format_args!(
+            "{id} names no zone, unlike others in {}: it counts as a zone of its own",
+            address.region
+        ));
+    }
 
     let cluster = file.cluster.parse().map_err(|error| Failure::cannot("read the cluster's id", error))?;
     let [authority, tokens] = [KeyKind::Authority, KeyKind::Tokens].map(|kind| KeyFiles::at(dir, cluster, kind));
@@ -70,7 +83,13 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     tokens.check_switched()?;
 
     wan::add(dir, &address)?;
-    let row = NodeRow { node: id.to_string(), region: address.region, quic: address.quic, http: address.http };
+    let row = NodeRow {
+        node: id.to_string(),
+        region: address.region,
+        zone: address.zone,
+        quic: address.quic,
+        http: address.http,
+    };
     file.node = id.to_string();
     file.nodes.retain(|known| known.node != row.node);
     file.nodes.push(row.clone());
@@ -134,7 +153,7 @@ pub(super) fn known_nodes(
 ) -> BTreeMap<NodeId, NodeRow> {
     let learned = learned.iter().filter_map(|NodeEntry { id, quic, http, region }| {
         let (quic, http) = (quic.parse().ok()?, http.parse().ok()?);
-        Some((*id, NodeRow { node: id.to_string(), region: region.clone(), quic, http }))
+        Some((*id, NodeRow { node: id.to_string(), region: region.clone(), zone: String::new(), quic, http }))
     });
     let named = named.iter().filter_map(|row| Some((row.node.parse().ok()?, row.clone())));
     named.chain(learned).chain(homes).collect()
@@ -203,6 +222,7 @@ mod tests {
         let row = |node: u32| NodeRow {
             node: format!("n{node}"),
             region: "local".to_owned(),
+            zone: String::new(),
             quic: format!("127.0.0.1:{node}").parse().expect("an address"),
             http: format!("127.0.0.1:{node}").parse().expect("an address"),
         };

@@ -1,11 +1,11 @@
 //! Demo players for `icefarm up --bots`.
 //!
-//! Each bot has a favourite place. It founds a camp there if the world asks for one, claims land around it, plants, tends and harvests.
+//! Each bot settles at a site of its region. It founds a camp if the world asks for one, claims land, plants, tends and harvests.
 //! Sometimes it builds, helps a neighbour, delivers an order, or sells, buys or trades a field. It pauses in between as a person would.
 //! Bots use the SDK like any other program.
 
-use client::{Client, Error, Player, ReadOptions, Reply, Submission};
-use std::collections::BTreeMap;
+use client::{Client, Error, Player, ReadOptions, Reply, SiteQuery, Submission};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,14 +17,10 @@ use world::{
 };
 use world::{EntryKind, Outcome};
 
-/// The north-west corner of the bots' area, which the tour shows.
-const VILLAGE: (u32, u32) = (30_960, 8_180);
 /// Bots avoid the fields that the tour and the help tell users to claim.
 const RESERVED: (RangeInclusive<u32>, RangeInclusive<u32>) = (30_978..=30_985, 8_187..=8_193);
-/// The width of the area in which bots choose a home.
-const SPREAD: u64 = 60;
 /// How far from home a bot looks for neighbours.
-const RADIUS: u64 = 6;
+const RADIUS: u64 = 12;
 /// Attempts to find a claimable field.
 const MAX_TRIES: usize = 16;
 /// The pause between two actions: its minimum, and its range.
@@ -39,12 +35,12 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// Runs `count` bots until the client closes or the task is aborted.
 pub async fn run(client: Client, count: usize) {
     let mut bots = JoinSet::new();
-    for number in 0..count {
+    let regions: BTreeSet<String> = client.known_nodes().into_iter().map(|node| node.region).collect();
+    for (number, region) in (0..count).zip(regions.iter().cycle()) {
         let name = format!("bot-{}", number + 1);
         match client.player(&name) {
             Ok(player) => {
-                let rules = client.rules();
-                bots.spawn(Bot::new(client.clone(), player, rules, number as u64).play());
+                bots.spawn(Bot::new(client.clone(), player, region.clone(), number as u64).play());
             }
             Err(error) => tracing::warn!(name, %error, "this bot cannot play"),
         }
@@ -56,6 +52,7 @@ struct Bot {
     client: Client,
     player: Player,
     rules: Arc<RuleBook>,
+    region: String,
     home: (u64, u64),
     /// Whether its camp is at `home`, so that it cannot move.
     has_camp: bool,
@@ -65,31 +62,22 @@ struct Bot {
 }
 
 impl Bot {
-    fn new(client: Client, player: Player, rules: Arc<RuleBook>, number: u64) -> Self {
+    fn new(client: Client, player: Player, region: String, number: u64) -> Self {
         // Each start gives a different walk; the client's clock is random enough for that.
-        let mut bot = Self {
-            rng: client.time().0 ^ (number << 32) | 1,
-            client,
-            player,
-            rules,
-            home: (0, 0),
-            has_camp: false,
-            land: BTreeMap::new(),
-        };
-        bot.choose_home();
-        bot
+        let (rng, rules) = (client.time().0 ^ (number << 32) | 1, client.rules());
+        Self { rng, client, player, rules, region, home: (0, 0), has_camp: false, land: BTreeMap::new() }
     }
 
-    /// Looks for a home on land that can be claimed.
-    fn choose_home(&mut self) {
-        for _ in 0..MAX_TRIES {
-            self.home = (
-                u64::from(VILLAGE.0) + self.random_below(SPREAD),
-                u64::from(VILLAGE.1) + self.random_below(SPREAD / 2),
-            );
-            if self.claimable(self.home).is_some() {
-                return;
-            }
+    /// Moves to a suggested site, and returns the command that takes it.
+    async fn settle(&mut self) -> Option<Command> {
+        let mut query = SiteQuery::default();
+        query.region = Some(self.region.clone());
+        let field = self.client.sites(&query).await.ok()?.into_iter().find(|site| !is_reserved(site.field))?.field;
+        self.home = (field.x().into(), field.y().into());
+
+        match &self.rules.mechanics.camps {
+            Some(camps) => Some(Command::build(field, camps.building, self.rules.building(camps.building)?.costs)),
+            None => self.choose(),
         }
     }
 
@@ -132,6 +120,10 @@ impl Bot {
                 Err(Error::Closed) => return,
                 _ => {
                     sleep(RETRY_INTERVAL).await;
+                    // The command may have taken its site.
+                    if self.land.is_empty() {
+                        self.recall_land().await;
+                    }
                 }
             }
         }
@@ -170,9 +162,9 @@ impl Bot {
 
     /// Does one thing at random, or returns the command for it.
     async fn take_turn(&mut self) -> Option<Command> {
-        if let Some(camps) = self.rules.mechanics.camps.as_ref().filter(|_| !self.has_camp) {
-            let costs = self.rules.building(camps.building)?.costs;
-            return Some(Command::build(self.claimable(self.home)?, camps.building, costs));
+        let is_settled = if self.rules.mechanics.camps.is_some() { self.has_camp } else { !self.land.is_empty() };
+        if !is_settled {
+            return self.settle().await;
         }
         match self.random_below(48) {
             0..3 => self.barter().await,
@@ -297,10 +289,6 @@ impl Bot {
             Rejection::NoCamp { field, .. } if self.is_in_home_chunk(field) => {
                 self.has_camp = false;
             }
-            // An earlier attempt, whose outcome was unknown, has founded the camp.
-            Rejection::AlreadyBuilt { building, .. } if self.rules.mechanics.camp(building).is_some() => {
-                self.has_camp = true;
-            }
             Rejection::AlreadyOwned { field, owner } if owner == self.player.name() => {
                 self.land.insert(field, None);
             }
@@ -316,8 +304,6 @@ impl Bot {
             Rejection::NothingPlanted { field } => {
                 self.land.insert(field, None);
             }
-            // There is no room for a first field, or for a camp.
-            _ if self.land.is_empty() || (self.rules.mechanics.camps.is_some() && !self.has_camp) => self.choose_home(),
             _ => {}
         }
     }

@@ -48,6 +48,8 @@ pub struct NodeAddress {
     pub quic: Address,
     pub http: Address,
     pub region: String,
+    /// Empty if it names none.
+    pub zone: String,
 }
 
 /// Reads `cluster.toml`; `None` if `dir` holds no cluster.

@@ -10,8 +10,8 @@ use node::NodeFile;
 use node::config::{FormerRow, Http, Layout, NodeRow, Storage, Threads, Timing, read_text};
 use paxos::NodeId;
 use placement::founding::interleave;
-use placement::{Founding, PolicyBook};
-use std::collections::{BTreeMap, BTreeSet};
+use placement::{Founding, PolicyBook, Topology};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -27,9 +27,9 @@ const DEFAULT_WORLD: &str = include_str!("../../../../maps/worlds/ice-age.toml")
 pub struct InitArgs {
     /// Where to put the cluster's files (must not exist, or be empty)
     pub dir: PathBuf,
-    /// A node's address: its IP address or host name and its QUIC port, its HTTP port, and its region if there are several; once for
-    /// each node
-    #[arg(long = "node", value_name = "HOST:PORT,HTTP-PORT[,REGION]", required = true)]
+    /// A node's address: its IP address or host name and its QUIC port, its HTTP port, and perhaps its region and its zone; once
+    /// for each node
+    #[arg(long = "node", value_name = "HOST:PORT,HTTP-PORT[,REGION[,ZONE]]", required = true)]
     pub nodes: Vec<String>,
     /// Voters in each shard, an odd number [default: 3, or 1 with fewer than 3 nodes]
     #[arg(long)]
@@ -114,11 +114,12 @@ pub fn new_cluster_id() -> Result<ClusterId, Failure> {
 pub fn check(plan: &Plan) -> Result<(), Failure> {
     plan.founding().map().map_err(Failure::usage)?;
     let policies = PolicyBook::parse(&plan.world.file, &plan.world.text, plan.shards).map_err(Failure::usage)?;
-    let mut regions: BTreeMap<&str, usize> = BTreeMap::new();
-    for address in &plan.addresses {
-        *regions.entry(&address.region).or_default() += 1;
+    let topology: Topology<'_> =
+        plan.addresses.iter().map(|address| (address.region.as_str(), address.zone.as_str())).collect();
+    for caveat in policies.caveats(&topology, (plan.shards, plan.voters)) {
+        stdout::note(format_args!("{}: {caveat}", plan.world.file));
     }
-    for lack in policies.obstacles(&regions, (plan.shards, plan.voters)) {
+    for lack in policies.obstacles(&topology, (plan.shards, plan.voters)) {
         // Only a warning, because more nodes may join later.
         stdout::note(format_args!("{}: [[policies]] {lack}", plan.world.file));
     }
@@ -187,6 +188,7 @@ pub fn write_files(
         .map(|(address, id)| NodeRow {
             node: id.to_string(),
             region: address.region.clone(),
+            zone: address.zone.clone(),
             quic: address.quic.clone(),
             http: address.http.clone(),
         })
@@ -298,7 +300,7 @@ pub fn run(args: &InitArgs) -> Result<(), Failure> {
 pub fn parse_node_address(text: &str) -> Result<NodeAddress, Failure> {
     let wrong = |what: &str| {
         Failure::usage(format!("--node {text}: {what}")).hint(
-            "write HOST:QUIC-PORT,HTTP-PORT[,REGION], for example 10.0.0.1:4400,8080 or n1.farm.example:4400,8080,VA",
+            "write HOST:QUIC-PORT,HTTP-PORT[,REGION[,ZONE]], for example 10.0.0.1:4400,8080 or n1.farm.example:4400,8080,VA",
         )
     };
     let mut parts = text.split(',');
@@ -310,11 +312,12 @@ pub fn parse_node_address(text: &str) -> Result<NodeAddress, Failure> {
         .parse()
         .map_err(|_| wrong("the second part is not a port"))?;
     let region = parts.next().unwrap_or("local").to_owned();
-    if parts.next().is_some() || region.is_empty() {
+    let zone = parts.next().map(str::trim);
+    if parts.next().is_some() || region.is_empty() || zone == Some("") {
         return Err(wrong("there are too many parts, or an empty one"));
     }
     let http = quic.with_port(port);
-    Ok(NodeAddress { quic, http, region })
+    Ok(NodeAddress { quic, http, region, zone: zone.unwrap_or_default().to_owned() })
 }
 
 pub fn profile_nodes(rows: &[NodeRow]) -> Result<Vec<NodeEntry>, Failure> {

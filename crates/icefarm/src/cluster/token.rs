@@ -121,7 +121,10 @@ async fn look_up(client: &Client, typed: PlayerName) -> (Option<PlayerName>, Opt
     let service = client.service();
     let (account, standing) = tokio::join!(promptly(client.account(player)), promptly(service.standing(player)));
     let generation = standing.unwrap_or_default().generation;
-    (Some(player), account.flatten().map(|account| TokenDetails { birth: account.birth, generation, holder: None }))
+    (
+        Some(player),
+        account.flatten().map(|account| TokenDetails { birth: account.birth, generation, ..TokenDetails::default() }),
+    )
 }
 
 async fn promptly<T, E>(answer: impl Future<Output = Result<T, E>>) -> Option<T> {

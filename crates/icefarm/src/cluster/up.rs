@@ -31,7 +31,7 @@ pub struct UpArgs {
     /// Number of nodes, each in its own process [default: 3, or one in each region]
     #[arg(long, value_parser = clap::value_parser!(u32).range(..=1_000))]
     pub nodes: Option<u32>,
-    /// Spread the nodes over the regions of this file, and emulate the distances between them
+    /// Spread the nodes over the regions of this file, each in a zone of its own, and emulate the distances
     #[arg(long, value_name = "FILE")]
     pub regions: Option<PathBuf>,
     /// Voters in each shard, an odd number [default: 3, or 1 with fewer than 3 nodes]
@@ -208,7 +208,13 @@ fn create(args: &UpArgs, world: init::WorldText) -> Result<ClusterFile, Failure>
     };
     let each = u32::try_from(names.len()).unwrap_or(u32::MAX);
     let nodes = args.nodes.unwrap_or(if regions.is_some() { each } else { 3 });
-    let (count, addresses) = (nodes as usize, local_addresses(nodes, (args.quic_port, args.http), &names)?);
+    let (count, mut addresses) = (nodes as usize, local_addresses(nodes, (args.quic_port, args.http), &names)?);
+    if regions.is_some() {
+        for (nth, address) in addresses.iter_mut().enumerate() {
+            address.zone = format!("{}-{}", address.region, nth / names.len() + 1);
+        }
+    }
+
     let voters = args.voters.unwrap_or_else(|| init::default_voters(count));
     let plan = Plan { addresses, voters, shards: args.shards.unwrap_or(64), world, regions };
     let founded = init::create(&args.data, &plan)?;
@@ -233,6 +239,7 @@ pub fn local_addresses(
         quic: quic.into(),
         http: http.into(),
         region: region.clone(),
+        zone: String::new(),
     };
     Ok(addresses.map(address).collect())
 }

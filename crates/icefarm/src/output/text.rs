@@ -143,6 +143,11 @@ pub fn abbreviated(shards: &[u32]) -> String {
     format!("{} and {more} others", first.join(", "))
 }
 
+/// A region, and the zone in it if there is one.
+pub fn place(region: &str, zone: &str) -> String {
+    if zone.is_empty() { region.to_owned() } else { format!("{region}/{zone}") }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

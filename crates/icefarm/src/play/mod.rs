@@ -5,6 +5,7 @@ mod command;
 mod progress;
 mod rules;
 mod show;
+mod sites;
 mod trade;
 mod watch;
 
@@ -31,6 +32,8 @@ pub enum PlayVerb {
         /// The field, as X,Y
         field: FieldId,
     },
+    /// Suggest free land beside other players that is led from your region
+    Sites(sites::SitesArgs),
     /// Show one field
     Field {
         /// The field, as X,Y
@@ -83,9 +86,11 @@ pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
         }
         PlayVerb::Rules { verb: Some(RulesVerb::Check { file }) } => return economy::run(file, globals.json),
         PlayVerb::Player { name } => name.is_none(),
-        PlayVerb::Field { .. } | PlayVerb::View { .. } | PlayVerb::Watch { .. } | PlayVerb::Rules { verb: None } => {
-            false
-        }
+        PlayVerb::Sites(_)
+        | PlayVerb::Field { .. }
+        | PlayVerb::View { .. }
+        | PlayVerb::Watch { .. }
+        | PlayVerb::Rules { verb: None } => false,
     };
     if globals.sla.is_some() {
         if !matches!(verb, PlayVerb::Field { .. } | PlayVerb::View { .. } | PlayVerb::Player { .. }) {
@@ -101,6 +106,7 @@ pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
         PlayVerb::Command(typed) => command::run(session, typed).await,
         PlayVerb::Trade(verb) => trade::run(session, verb).await,
         PlayVerb::Cheer { field } => cheer::run(session, *field).await,
+        PlayVerb::Sites(args) => sites::run(session, args).await,
         PlayVerb::Field { field } => show::field(session, *field).await,
         PlayVerb::View { corner, size } => show::view(session, *corner, *size).await,
         PlayVerb::Watch { corner, size } => watch::run(session, *corner, *size).await,

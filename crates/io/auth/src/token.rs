@@ -75,6 +75,9 @@ pub struct TokenDetails {
     pub generation: u64,
     /// The name of the operator or the standalone gateway in the audit log.
     pub holder: Option<String>,
+    /// The recovery counter at which the account was last confirmed; from feature level 4 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub confirmed: Option<u32>,
 }
 
 impl TokenDetails {

@@ -75,6 +75,7 @@ pub struct Verified {
     /// The operator's name.
     pub holder: Option<Box<str>>,
     birth: Option<Birth>,
+    confirmed: u32,
     signer: u64,
     is_former: bool,
     is_by_operator: bool,
@@ -88,7 +89,8 @@ impl Verified {
     pub fn required_account(&self, recoveries: u32) -> Option<(PlayerName, Account)> {
         let Subject::Player(player) = self.subject else { return None };
         let is_for_name = self.is_by_operator && self.birth.is_none();
-        (self.is_former || recoveries > 0 && !is_for_name).then_some((player, Account { birth: self.birth }))
+        (self.is_former || recoveries > self.confirmed && !is_for_name)
+            .then_some((player, Account { birth: self.birth }))
     }
 
     /// Who the token's holder is in the audit log.
@@ -159,6 +161,7 @@ impl TokenKeys {
             generation,
             holder,
             birth,
+            confirmed: details.confirmed.unwrap_or(0),
             signer: signer.key.fingerprint(),
             is_former,
             is_by_operator,

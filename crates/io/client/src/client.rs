@@ -13,6 +13,7 @@ use crate::pipeline::{self, Completions, Submitter};
 use crate::player::Player;
 use crate::profile::{NodeEntry, Profile};
 use crate::service::Service;
+use crate::sites::SiteFinder;
 use crate::subscriptions::{LandStream, Subscribers};
 use crate::trace::Wait;
 use client_proto::{ClientProto, Details, Success};
@@ -106,6 +107,7 @@ struct Inner {
     player: Option<PlayerName>,
     /// The players who are registered through this client (`true`), or are being registered.
     registered: Mutex<HashMap<PlayerName, bool>>,
+    site_finder: OnceLock<SiteFinder>,
 }
 
 const MAX_REGISTERED: usize = 65_536;
@@ -192,6 +194,7 @@ impl Client {
                 terrain,
                 player,
                 registered: Mutex::default(),
+                site_finder: OnceLock::new(),
             }),
         })
     }
@@ -284,6 +287,21 @@ impl Client {
     /// removed.
     pub fn known_nodes(&self) -> Vec<NodeEntry> {
         self.inner.shared.nodes.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// The known nodes: connected ones first, and among those the nearest one and its region.
+    pub(crate) fn nearest_nodes(&self) -> Vec<NodeEntry> {
+        let (mut nodes, errors) = (self.known_nodes(), self.connection_errors());
+        let near = self.inner.dialer.upgrade().and_then(|dialer| dialer.near.get().copied());
+        let region = nodes.iter().find(|node| Some(node.id) == near).map(|node| node.region.clone());
+        nodes.sort_by_key(|node| {
+            (errors.contains_key(&node.id), Some(node.id) != near, Some(&node.region) != region.as_ref())
+        });
+        nodes
+    }
+
+    pub(crate) fn site_finder(&self) -> &SiteFinder {
+        self.inner.site_finder.get_or_init(SiteFinder::default)
     }
 
     /// What this client has seen and written so far. Reads at the level *session* show at least that, both here and in

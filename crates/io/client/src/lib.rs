@@ -24,6 +24,7 @@ mod profile;
 mod profile_file;
 mod service;
 mod session_check;
+mod sites;
 mod status;
 mod subscriptions;
 mod trace;
@@ -43,6 +44,7 @@ pub use pipeline::{Completion, Completions, Job, Submitter};
 pub use player::{Following, Player, PlayerReport, ProgressReport, Reply, Submission};
 pub use profile::{NodeEntry, Profile, ProfileError};
 pub use service::{AccountInfo, AuditEntry, AuditQuery, Export, Keyed, Service};
+pub use sites::{ChunkHome, Site, SiteQuery};
 pub use status::{NodeState, NodeStatus, ShardStatus, Shards};
 #[doc(hidden)]
 pub use subscriptions::{LandStream, StreamClock};

@@ -13,6 +13,10 @@ use utoipa::ToSchema;
 pub struct Node {
     node: String,
     region: String,
+    /// Its zone, if it is up and names one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    zone: Option<String>,
     /// Its process id.
     pid: Option<u32>,
     /// `up` or `down`.
@@ -78,6 +82,7 @@ impl From<&NodeStatus> for Node {
             NodeState::Up(report) => Self {
                 node: entry.id.to_string(),
                 region: report.region.clone(),
+                zone: Some(report.zone.clone()).filter(|zone| !zone.is_empty()),
                 pid: Some(report.pid),
                 state: "up",
                 leads: report.leads,
@@ -103,6 +108,7 @@ impl From<&NodeStatus> for Node {
             NodeState::Down(why) => Self {
                 node: entry.id.to_string(),
                 region: entry.region.clone(),
+                zone: None,
                 pid: None,
                 state: "down",
                 leads: 0,

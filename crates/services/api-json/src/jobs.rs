@@ -178,6 +178,35 @@ pub struct WhyAnswer {
     moving: Option<ReplicaMove>,
     /// Its last moves, the latest first.
     past: Vec<Moved>,
+    /// The loss that it should survive: `node`, `zone` or `region`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    survive: Option<&'static str>,
+    /// Its voters, and then its standbys.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    replicas: Option<Vec<ReplicaPlace>>,
+}
+
+/// Where a replica is, and what it is for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct ReplicaPlace {
+    node: String,
+    region: String,
+    zone: Option<String>,
+    /// `voter`, `remote_copy`, `read_standby` or `standby`.
+    role: &'static str,
+}
+
+impl From<&wire::ReplicaPlace> for ReplicaPlace {
+    fn from(wire::ReplicaPlace { node, region, zone, role }: &wire::ReplicaPlace) -> Self {
+        Self {
+            node: node.to_string(),
+            region: region.clone(),
+            zone: (!zone.is_empty()).then(|| zone.clone()),
+            role: role.word(),
+        }
+    }
 }
 
 impl WhyAnswer {
@@ -196,6 +225,8 @@ impl WhyAnswer {
             home: why.home.as_ref().map(|home| home.region.clone()),
             moving: why.moving.as_ref().map(ReplicaMove::from),
             past: past.collect(),
+            survive: why.layout.as_ref().map(|layout| layout.survive.word()),
+            replicas: why.layout.as_ref().map(|layout| layout.replicas.iter().map(ReplicaPlace::from).collect()),
         }
     }
 }

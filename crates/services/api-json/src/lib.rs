@@ -23,6 +23,7 @@ mod refusal;
 mod regions;
 mod rules;
 mod schemas;
+mod sites;
 #[cfg(test)]
 mod tests;
 mod tiles;
@@ -45,6 +46,7 @@ pub use receipt::Receipt;
 pub use refusal::{Refusal, Rejected};
 pub use regions::Regions;
 pub use rules::{Rules, RulesAnswer, building_name, character_name, crop_name};
+pub use sites::{HomeAnswer, SitesAnswer, site_terrain};
 pub use tiles::{TilesAnswer, tile_row};
 pub use trade::{Coordinates, Goods, TradeAnswer, TradesAnswer};
 pub use vitals::{Vitals, Warning};

@@ -4,7 +4,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use wire::RegionReport;
+use wire::{RegionReport, StandbyUsage};
 
 /// The regions of a cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema, TS)]
@@ -28,6 +28,21 @@ pub struct Region {
     rtt_ms: BTreeMap<String, f64>,
     /// The staleness bound of its replicas, in milliseconds, by the region of the shard's leader.
     age_ms: BTreeMap<String, u32>,
+    /// The standbys that the cluster keeps there by itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    standbys: Option<RegionStandbys>,
+}
+
+/// The standbys in a region.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct RegionStandbys {
+    /// The copies of shards whose voters are all in another region.
+    remote_copies: u32,
+    /// Those that only readers need.
+    for_readers: u32,
+    /// The most that readers may get.
+    budget: u32,
 }
 
 impl From<&[RegionReport]> for Regions {
@@ -37,6 +52,11 @@ impl From<&[RegionReport]> for Regions {
             nodes: report.nodes.iter().map(ToString::to_string).collect(),
             leads: report.leads,
             homes: report.homes,
+            standbys: report.standbys.map(|StandbyUsage { remote_copies, for_readers, budget }| RegionStandbys {
+                remote_copies,
+                for_readers,
+                budget,
+            }),
             age_ms: report.ages.iter().map(|(led, ms)| (led.clone(), u32::try_from(*ms).unwrap_or(u32::MAX))).collect(),
             rtt_ms: report.round_trips.iter().map(|(to, micros)| (to.clone(), to_millis(*micros))).collect(),
         };

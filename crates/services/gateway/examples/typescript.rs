@@ -80,6 +80,8 @@ fn main() {
     declarations.visit::<api_json::Regions>();
     declarations.visit::<api_json::Vitals>();
     declarations.visit::<api_json::Gateways>();
+    declarations.visit::<api_json::SitesAnswer>();
+    declarations.visit::<api_json::HomeAnswer>();
     declarations.visit::<api_json::Consistency>();
     declarations.visit::<api_json::ProgressAnswer>();
     println!(

@@ -39,6 +39,7 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
         | RequestBody::Gather { .. }
         | RequestBody::Holdings(_)
         | RequestBody::Locate(_)
+        | RequestBody::Homes
         | RequestBody::Token(_) => Ok(()),
         RequestBody::Vitals(ask) if matches!(**ask, VitalsAsk::Retire(_)) => operator_only(subject, "retire a service"),
         RequestBody::Vitals(ask) if matches!(**ask, VitalsAsk::Heartbeat(..)) && *subject != Subject::Archiver => {
@@ -64,6 +65,7 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
             | DirectoryAsk::Regions
             | DirectoryAsk::Rules
             | DirectoryAsk::Policy
+            | DirectoryAsk::ReviewPolicy(_)
             | DirectoryAsk::ApplyPolicy { dry_run: true, .. },
         ) => match subject {
             Subject::LocalOperator | Subject::Gateway(_) | Subject::Observer | Subject::Archiver => Ok(()),

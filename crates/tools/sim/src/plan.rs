@@ -1,5 +1,7 @@
 //! The parameters of a run: drawn from a seed, or set by a scenario.
 
+mod regions;
+
 use crate::clock::{Clock, MS, Micros, SECOND, Time};
 use crate::disk::DiskSpeed;
 use crate::fault::{self, Fault};
@@ -13,8 +15,7 @@ use archive::Schedule;
 use client_proto::Options;
 use host::Workers;
 use paxos::NodeId;
-use placement::policy::PolicyEntry;
-use placement::{Founding, PolicyBook, QuorumPolicy};
+use placement::{Founding, QuorumPolicy};
 use std::sync::Arc;
 use std::time::Duration;
 use world::RuleBook;
@@ -42,6 +43,8 @@ pub struct Plan {
     pub min_commands: u64,
     /// Over how many regions the machines are spread.
     pub regions: u32,
+    /// Whether machines have zones, and the policy asks for `survive = "zone"` with homes in every region.
+    pub zones: bool,
     /// The quorum system of each shard.
     pub deciding: QuorumPolicy,
     /// The one-way latency between any two machines.
@@ -204,6 +207,8 @@ const FEED_EVERY: u64 = 5;
 const BACKUPS_EVERY: u64 = 3;
 /// One seed in this many loses a majority of its nodes.
 const DISASTER_EVERY: u64 = 13;
+/// One seed in this many has zones and lasting homes.
+const ZONES_EVERY: u64 = 31;
 /// One seed in this many has a large cluster.
 const LARGE_EVERY: u64 = 1_000;
 /// No clock drifts by more than this.
@@ -220,8 +225,11 @@ impl Plan {
     pub fn of_seed(seed: u64) -> Self {
         let mut random = Random::new(seed ^ 0x1ce_a6e0);
         let large = seed % LARGE_EVERY == LARGE_EVERY - 1;
+        let zones = !large && seed % ZONES_EVERY == ZONES_EVERY - 1;
         let (nodes, voters, shards) = if large {
             (5, *random.pick(&[3, 5]), *random.pick(&[128, 256]))
+        } else if zones {
+            (*random.pick(&[7, 9]), 3, 4)
         } else {
             let nodes = *random.pick(&[3, 3, 3, 3, 4, 5]);
             (nodes, if nodes == 5 { *random.pick(&[3, 5]) } else { 3 }, *random.pick(&[1, 2, 2, 4]))
@@ -236,6 +244,9 @@ impl Plan {
             }
         }
         plan.regions = if wan { 3 } else { 1 };
+        if zones {
+            plan = plan.with_zones();
+        }
         // Derived from the seed, because another draw would change every existing seed's run.
         plan.deciding = match seed % 8 {
             2 | 5 => QuorumPolicy::Any(2),
@@ -322,11 +333,14 @@ impl Plan {
         plan
     }
 
-    /// Replaces the faults: most nodes are cut off from the others while busy players go on, and are then lost.
+    /// Replaces the faults: most nodes, or a region with zones, are cut off while busy players go on, and are then lost.
     fn with_disaster(mut self, random: &mut Random) -> Self {
         let mut lost: Vec<NodeId> = self.node_ids().collect();
         for _ in 0..random.between(1, (u64::from(self.nodes) - 1) / 2) {
             lost.remove(random.index(lost.len()));
+        }
+        if self.zones {
+            lost = self.nodes_in(&self.region_of(lost[0]));
         }
         let cut_at = Time(8 * SECOND + random.duration(8 * SECOND));
         let longest_cut = *random.pick(&[20 * MS, 300 * MS, 4 * SECOND]);
@@ -366,12 +380,6 @@ impl Plan {
     /// The layout that every node's config file has at first.
     pub fn founding(&self) -> Founding {
         Founding { seed: SEED, shards: self.shards, voters: self.voters, nodes: self.node_ids().collect() }
-    }
-
-    /// The policies in a world file that asks for this many `replicas`.
-    pub fn policies(&self, replicas: Option<usize>) -> PolicyBook {
-        let entry = PolicyEntry { replicas, quorum: Some(self.deciding), ..PolicyEntry::default() };
-        PolicyBook { reads: Vec::new(), policies: vec![entry] }
     }
 
     /// Adds an order to split or merge shards every two seconds.
@@ -424,6 +432,7 @@ impl Plan {
             act_until: Time::ZERO,
             min_commands: 0,
             regions: 1,
+            zones: false,
             deciding: QuorumPolicy::Majority,
             latency: (0..count).map(|a| (0..count).map(|b| Micros(if a == b { 20 } else { 300 })).collect()).collect(),
             jitter: Micros(100),

@@ -266,6 +266,7 @@ impl Player {
                 | RequestBody::Vitals(_)
                 | RequestBody::Gateways(_)
                 | RequestBody::Keys
+                | RequestBody::Homes
                 | RequestBody::Stream(_)
                 | RequestBody::Locate(_) => {}
             }

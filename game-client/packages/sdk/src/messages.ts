@@ -869,6 +869,19 @@ tending: number,
 pays: number, };
 
 /**
+ * Where a chunk is at home.
+ */
+export type HomeAnswer = { 
+/**
+ * The region; `null` if the policy gives the chunk no lasting home.
+ */
+region: string | null, 
+/**
+ * The round trip from the gateway's region to there; `null` without a home, and while the home is unreachable.
+ */
+rtt_ms: number | null, };
+
+/**
  * A change that the cluster carries out by itself.
  */
 export type Job = { id: number, 
@@ -1064,6 +1077,10 @@ export type Newcomer = { name: string, acorns: number, };
  * A node.
  */
 export type Node = { node: string, region: string, 
+/**
+ * Its zone, if it is up and names one.
+ */
+zone?: string, 
 /**
  * Its process id.
  */
@@ -1424,7 +1441,28 @@ rtt_ms: { [key in string]: number },
 /**
  * The staleness bound of its replicas, in milliseconds, by the region of the shard's leader.
  */
-age_ms: { [key in string]: number }, };
+age_ms: { [key in string]: number }, 
+/**
+ * The standbys that the cluster keeps there by itself.
+ */
+standbys?: RegionStandbys, };
+
+/**
+ * The standbys in a region.
+ */
+export type RegionStandbys = { 
+/**
+ * The copies of shards whose voters are all in another region.
+ */
+remote_copies: number, 
+/**
+ * Those that only readers need.
+ */
+for_readers: number, 
+/**
+ * The most that readers may get.
+ */
+budget: number, };
 
 /**
  * The regions of a cluster.
@@ -1545,6 +1583,15 @@ receipt?: Receipt, };
 export type ReplicaMove = { shard: number, from: string, to: string, reason: string, };
 
 /**
+ * Where a replica is, and what it is for.
+ */
+export type ReplicaPlace = { node: string, region: string, zone: string | null, 
+/**
+ * `voter`, `remote_copy`, `read_standby` or `standby`.
+ */
+role: string, };
+
+/**
  * `[offset, version, owner, character, crop, structures, price]`
  */
 export type Row = [number, number, number | null, number | null, CropCell | null, Array<number>, bigint | null];
@@ -1586,6 +1633,28 @@ applied: { [node: string]: number },
  * How many of its fields have an owner.
  */
 fields: number, };
+
+/**
+ * The middle of a free plot, for a camp or a first field.
+ */
+export type Site = { x: number, y: number, 
+/**
+ * The home of its chunk; without one, the region of the shard's leader.
+ */
+region: string, terrain: string, 
+/**
+ * How many players have land in its chunk.
+ */
+neighbours: number, };
+
+/**
+ * Where a player could settle.
+ */
+export type SitesAnswer = { 
+/**
+ * Up to three sites, the best first. None is reserved.
+ */
+sites: Array<Site>, };
 
 /**
  * A distribution of milliseconds.
@@ -1859,11 +1928,11 @@ rules: Rules,
  */
 each?: number, 
 /**
- * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `follows`. Gateways without any leave it out.
+ * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `follows`. Early gateways leave it out.
  */
 features?: Array<string>, 
 /**
- * A random sample of the other gateways, those of this region first.
+ * A random sample of the other gateways, those of this region first. It has some of every region.
  */
 nodes: Array<OtherNode>, };
 
@@ -1890,7 +1959,15 @@ moving: ReplicaMove | null,
 /**
  * Its last moves, the latest first.
  */
-past: Array<Moved>, };
+past: Array<Moved>, 
+/**
+ * The loss that it should survive: `node`, `zone` or `region`.
+ */
+survive?: string, 
+/**
+ * Its voters, and then its standbys.
+ */
+replicas?: Array<ReplicaPlace>, };
 
 /**
  * One change of the world.

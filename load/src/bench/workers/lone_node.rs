@@ -129,6 +129,7 @@ fn config(world: World, shards: u32, workers: Option<Arc<dyn Workers>>) -> Resul
         report: NodeReport {
             node: ME,
             region,
+            zone: String::new(),
             pid: 0,
             quic,
             http,

@@ -138,6 +138,7 @@ impl ClientProto {
             | AnswerBody::Token(_)
             | AnswerBody::History(_)
             | AnswerBody::Keys(_)
+            | AnswerBody::Homes(_)
             | AnswerBody::Vitals(_)
             | AnswerBody::Gateways(_)
             | AnswerBody::Push(_)

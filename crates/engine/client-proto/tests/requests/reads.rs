@@ -270,6 +270,7 @@ fn reports_are_asked_for_once() {
     let report = NodeReport {
         node: N1,
         region: "local".into(),
+        zone: String::new(),
         pid: 7,
         quic: String::new(),
         http: String::new(),

@@ -55,6 +55,7 @@ impl Limit {
             | RequestBody::Vitals(_)
             | RequestBody::Gateways(_)
             | RequestBody::Keys
+            | RequestBody::Homes
             | RequestBody::Backup(_)
             | RequestBody::Recovery(_)
             | RequestBody::Upgrade(_) => Self::Operator,

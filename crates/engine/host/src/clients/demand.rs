@@ -51,6 +51,7 @@ impl Demand {
                 | RequestBody::Gateways(_)
                 | RequestBody::Stream(_)
                 | RequestBody::Keys
+                | RequestBody::Homes
                 | RequestBody::Locate(_) => continue,
             };
             match leads(shard) {

@@ -37,6 +37,7 @@ impl Router<'_> {
             | RequestBody::Gateways(_)
             | RequestBody::Stream(_)
             | RequestBody::Keys
+            | RequestBody::Homes
             | RequestBody::Holdings(_)
             | RequestBody::Locate(_)
             | RequestBody::Backup(_)

@@ -9,6 +9,7 @@
 //! | `founding`, `bootstrap` | agreement on how the cluster was founded; when this node may vote in first configurations |
 //! | `upgrade` | the nodes' programs, and the cluster's feature level |
 //! | `policy_files` | whether the nodes' files agree on the policy |
+//! | `regions` | the distance to other regions, and the lag of the replicas there |
 //! | `health`, `service` | the health reports of peers; which shards would choose a write now |
 //! | `checksum_audit` | whether replicas hold the same state |
 
@@ -20,6 +21,7 @@ mod handshake;
 mod health;
 mod incarnations;
 mod policy_files;
+mod regions;
 mod rollback;
 mod service;
 mod upgrade;
@@ -93,7 +95,12 @@ impl Cluster {
             me,
             boot,
             key: config.key,
-            location: Location { quic: about.quic.clone(), http: about.http.clone(), region: about.region.clone() },
+            location: Location {
+                quic: about.quic.clone(),
+                http: about.http.clone(),
+                region: about.region.clone(),
+                zone: about.zone.clone(),
+            },
             new_world: config.former_world.unwrap_or(WorldId(random_seed)),
             // The disk does not store the roster's rules. A lower version makes the controller send the roster again.
             roster: Roster { version: config.roster.version.saturating_sub(1), ..config.roster.clone() },

@@ -1,10 +1,11 @@
 //! The cluster as of the last status poll, and the steps of moves and jobs that follow from it.
 
 use super::Action;
+use super::standbys::Readers;
 use paxos::NodeId;
 use placement::directory::{Duty, Job, JobOutcome, Move, Reason, Task};
 use placement::planner::{Balancing, Handover, Limits, NodeView, Plan, ShardView, plan};
-use placement::{Homes, JobId, ShardId};
+use placement::{Homes, JobId, Policies, ShardId};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::ShardChange;
@@ -25,6 +26,7 @@ pub(super) struct ClusterView<'a> {
     pub(super) directory: &'a Directory,
     /// The moves in progress. The directory may still list some that have ended.
     pub(super) moves: BTreeMap<ShardId, Move>,
+    /// The nodes, by id.
     pub(super) nodes: Vec<NodeView>,
     pub(super) shards: BTreeMap<ShardId, &'a ShardView>,
     /// Whether every shard's leader has reported.
@@ -32,13 +34,17 @@ pub(super) struct ClusterView<'a> {
     /// Whether the directory lists every node that has reported.
     pub(super) lists_all: bool,
     pub(super) homes: Homes,
+    pub(super) policies: &'a Policies,
+    pub(super) readers: &'a Readers,
+    /// The most standbys for readers in each region.
+    pub(super) read_standby_budget: usize,
     /// How many replicas each node has, and how many shards it leads; computed on first use.
     pub(super) loads: OnceCell<BTreeMap<NodeId, (u32, u32)>>,
 }
 
 impl ClusterView<'_> {
     pub(super) fn node(&self, node: NodeId) -> Option<&NodeView> {
-        self.nodes.iter().find(|view| view.node == node)
+        self.nodes.get(self.nodes.binary_search_by_key(&node, |view| view.node).ok()?)
     }
 
     pub(super) fn is_up(&self, node: NodeId) -> bool {
@@ -68,7 +74,7 @@ impl ClusterView<'_> {
         paused.any(|(_, job)| match reason {
             Reason::Uneven => job.task == Task::Rebalance,
             Reason::Drained | Reason::Lost => job.task.node() == Some(from),
-            Reason::Asked | Reason::Home | Reason::Crowded => false,
+            Reason::Asked | Reason::Home | Reason::Crowded | Reason::Zones => false,
         })
     }
 
@@ -113,7 +119,8 @@ impl ClusterView<'_> {
             let is_in_the_way = self.is_paused(from, reason) && view.voters.iter().any(needs_replacing);
             // If an operator has promoted `to` meanwhile, the shard keeps both voters when the move was optional. It also keeps both when
             // only two of three would remain, which tolerate no failure; another node may then replace `from`.
-            let is_optional = matches!(reason, Reason::Uneven | Reason::Home | Reason::Crowded) || is_needless;
+            let is_optional =
+                matches!(reason, Reason::Uneven | Reason::Home | Reason::Crowded | Reason::Zones) || is_needless;
             let is_needed = reason != Reason::Asked && view.voters.len() == 3;
             let keeps_both = old && new && view.voters.len() > 2 && (is_optional || is_needed);
             let is_unwanted = !new && (self.must_be_empty(to) || is_needless || is_in_the_way);
@@ -185,7 +192,7 @@ impl ClusterView<'_> {
     }
 
     /// Whether `node` has been silent for so long that its replicas are replaced.
-    fn is_lost(&self, node: NodeId) -> bool {
+    pub(super) fn is_lost(&self, node: NodeId) -> bool {
         self.node(node).is_some_and(|view| view.lost)
     }
 

@@ -1,42 +1,67 @@
-//! Whether the shards meet the policy, and whether the cluster could meet a new one.
+//! Whether the shards meet the policy, and whether the cluster could meet a new one, or do without a node.
 
 use super::ClusterView;
-use paxos::NodeId;
-use placement::directory::Duty;
+use placement::directory::{Duty, Task};
 use placement::homes::HomeSource;
-use placement::policy::least_crowding;
-use placement::{ClusterPolicy, HomePolicy, Policies, Survive};
-use std::collections::BTreeMap;
-use wire::Unmet;
+use placement::planner::{NodeView, ShardView};
+use placement::{ClusterPolicy, HomePolicy, Survive, Topology};
+use wire::{PolicyReview, Unmet};
+
+/// The topology of those `nodes` that may hold replicas.
+pub(super) fn in_service<'a>(nodes: impl IntoIterator<Item = &'a NodeView>) -> Topology<'a> {
+    nodes.into_iter().filter(|node| node.duty != Duty::Nothing).map(NodeView::place).collect()
+}
 
 impl ClusterView<'_> {
-    /// The shards that do not meet `policies`, in a world whose shards were founded with this many `voters`.
-    pub(super) fn unmet(&self, policies: &Policies, voters: usize) -> Unmet {
-        let regions: BTreeMap<NodeId, &str> = self.nodes.iter().map(|view| (view.node, view.region.as_str())).collect();
-        let (in_service, mut unmet) = (self.in_service(), Unmet::default());
+    /// The shards that do not meet the policy, in a world whose shards were founded with this many `voters`.
+    pub(super) fn unmet(&self, voters: usize) -> Unmet {
+        let (cluster, mut unmet) = (in_service(&self.nodes), Unmet::default());
         for (&shard, view) in &self.shards {
-            let (policy, count) = (policies.of(shard), view.voters.len());
+            let (policy, count) = (self.policies.of(shard), view.voters.len());
             if policy.replicas.map_or(count < voters, |replicas| count != replicas) {
                 unmet.replicas.push(shard);
             }
-            let crowd = |voter| view.voters.iter().filter(|other| regions.get(other) == regions.get(voter)).count();
-            let most = view.voters.iter().map(crowd).max().unwrap_or(0);
-            let could_spread = || least_crowding(&in_service, count).is_some_and(|least| least < most);
-            // The directory of a new cluster does not list every node yet.
-            let are_placed = view.voters.iter().all(|voter| regions.contains_key(voter));
-            if are_placed && 2 * most >= count && (policy.survive == Survive::Region || could_spread()) {
+            if !self.is_spread(view, &cluster) {
                 unmet.spread.push(shard);
             }
+
             let is_overruled =
                 self.directory.homes().get(&shard).is_some_and(|home| home.chosen == HomeSource::Operator);
-            if let HomePolicy::Region(home) = &policy.home
-                && regions.get(&view.leader).is_some_and(|region| *region != home.as_str())
-                && !is_overruled
-            {
+            let home = self.policies.home_of(shard, &self.directory.record().homes);
+            let is_away = self.region(view.leader).is_some_and(|region| Some(region) != home);
+            if policy.home != HomePolicy::Players && is_away && !is_overruled {
                 unmet.home.push(shard);
             }
         }
         unmet
+    }
+
+    /// Whether a shard's replicas are where `survive` wants them, or else as far apart as the `cluster` allows.
+    fn is_spread(&self, view: &ShardView, cluster: &Topology<'_>) -> bool {
+        let (voters, count) = (self.topology_of(view), view.voters.len());
+        // The directory of a new cluster does not list every node yet.
+        if voters.nodes() < count {
+            return true;
+        }
+
+        if self.homes.zoned.contains(&view.shard) {
+            let home = self.homes.of.get(&view.shard).and_then(|homes| homes.first());
+            let is_at_home = |home: &str| voters.nodes_in(home) >= cluster.room_in(home, count);
+            let lacks_copy =
+                cluster.regions().len() > 1 && self.gathered_in(view).is_some() && self.remote_copy(view).is_none();
+            return voters.survives_zone(count)
+                && home.map_or_else(|| voters.regions().any(is_at_home), |home| is_at_home(home))
+                && !lacks_copy;
+        }
+
+        let could_spread =
+            || cluster.least_crowding(count).is_some_and(|least| Some(least) < voters.least_crowding(count));
+        voters.survives_region(count) || !self.homes.spread.contains(&view.shard) && !could_spread()
+    }
+
+    /// The regions and zones of a shard's voters.
+    fn topology_of(&self, view: &ShardView) -> Topology<'_> {
+        view.voters.iter().filter_map(|voter| self.node(*voter)).map(NodeView::place).collect()
     }
 
     /// Refuses a policy that is malformed, or that the nodes in service cannot meet. `founded` has the numbers of shards and voters at
@@ -44,7 +69,7 @@ impl ClusterView<'_> {
     pub(super) fn admit(&self, policy: &ClusterPolicy, founded: (u32, usize)) -> Result<(), String> {
         // Any client may have built the value, so it passes through the checks of a file.
         ClusterPolicy::parse("the policy", &policy.to_string(), founded.0).map_err(|error| error.problem)?;
-        let obstacles = policy.book.iter().flat_map(|book| book.obstacles(&self.in_service(), founded));
+        let obstacles = policy.book.iter().flat_map(|book| book.obstacles(&in_service(&self.nodes), founded));
         let obstacles: Vec<String> = obstacles.collect();
         if obstacles.is_empty() {
             return Ok(());
@@ -52,12 +77,43 @@ impl ClusterView<'_> {
         Err(format!("[[policies]] {}: add nodes first, or change the policy", obstacles.join("; and ")))
     }
 
-    /// How many nodes of each region may hold replicas.
-    fn in_service(&self) -> BTreeMap<&str, usize> {
-        let mut regions = BTreeMap::new();
-        for view in self.nodes.iter().filter(|view| view.duty != Duty::Nothing) {
-            *regions.entry(view.region.as_str()).or_default() += 1;
+    /// What an admitted policy would mean for this cluster.
+    pub(super) fn review(&self, policy: &ClusterPolicy, founded: (u32, usize)) -> PolicyReview {
+        let Some(book) = &policy.book else { return PolicyReview::default() };
+        let mut caveats = book.caveats(&in_service(&self.nodes), founded);
+        if !self.is_complete && book.policies.iter().any(|entry| entry.home.is_some()) {
+            caveats.push(
+                "some shards have no leader: their land is not counted, and no shares change until all have one"
+                    .to_owned(),
+            );
         }
-        regions
+        PolicyReview { homes: self.home_changes(&book.policies(founded.0)), caveats }
+    }
+
+    /// Refuses a task after which some shard could no longer meet the policy.
+    pub(super) fn allow(&self, task: Task) -> Result<(), String> {
+        let (Task::Drain(leaves) | Task::Remove(leaves)) = task else { return Ok(()) };
+        let rest = in_service(self.nodes.iter().filter(|view| view.node != leaves && view.up));
+        for (shard, view) in &self.shards {
+            let voters = view.voters.len();
+            let domain = match self.policies.of(*shard).survive {
+                Survive::Region if !rest.survives_region(voters) => "region",
+                Survive::Zone if !rest.survives_zone(voters) => "zone",
+                Survive::Node | Survive::Region | Survive::Zone => continue,
+            };
+            return Err(format!(
+                "shard {shard} is to survive the loss of a {domain}, and without {leaves} there would be too few nodes in other \
+                 {domain}s for its {voters} voters: add a node first"
+            ));
+        }
+
+        // The policy may be so new that the shards do not have their voters yet.
+        let left = rest.nodes();
+        match self.shards.keys().filter_map(|shard| self.policies.of(*shard).replicas).max() {
+            Some(replicas) if replicas == left + 1 => Err(format!(
+                "the policy asks for {replicas} replicas of a shard, and without {leaves} there would be {left} nodes: add a node first"
+            )),
+            _ => Ok(()),
+        }
     }
 }

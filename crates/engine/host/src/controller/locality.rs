@@ -1,19 +1,22 @@
-//! Placement by region: tracks where requests come from, and derives each shard's home, standbys, voters and quorums from that and from the
-//! policy.
+//! Placement by region: tracks where requests come from, and derives each shard's home, voters and quorums from that and from the policy.
 
+use super::compliance::in_service;
+use super::standbys::Readers;
 use super::{Action, ClusterView, change};
 use crate::clock::{Micros, Mono};
 use paxos::NodeId;
-use placement::directory::{Duty, Task};
+use placement::directory::{Duty, HOME};
 use placement::homes::{Distances, HomeSource, better_home};
 use placement::planner::{NodeView, ShardView};
-use placement::{FaultTolerance, HomePolicy, Homes, Policies, Policy, QuorumPolicy, ShardId, Survive};
+use placement::{HomePolicy, Homes, Policies, Policy, QuorumPolicy, ShardId, Survive};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::{ShardChange, ShardLoad, StatusReport};
-use wire::{Change, Directory, RegionReport};
+use wire::{Change, Directory};
 
-/// The most shards that get a new home, standby, voter or quorum system in one plan.
+/// The most shards that get a new voter or quorum system in one plan, or follow their players.
 const MAX_CHANGES_PER_PLAN: usize = 16;
+/// The most homes from the policy that one order records.
+const MAX_POLICY_HOMES: usize = 1_024;
 /// A home that follows the players stays for at least this long.
 const MIN_HOME_TENURE: Micros = Micros::from_secs(10);
 /// Fewer recent requests than this do not show where the players are.
@@ -50,7 +53,7 @@ pub(super) struct Locality {
     /// Requests that only the leader can answer.
     leader_requests: Weights,
     /// Reads that any replica can answer.
-    reads: Weights,
+    readers: Readers,
     busy: BTreeMap<ShardId, CommandRate>,
     /// The region of each node, even of one that is gone: clients may still be near it.
     regions: BTreeMap<NodeId, String>,
@@ -65,8 +68,16 @@ pub(super) struct Locality {
 }
 
 impl Locality {
+    pub fn new(policies: Policies) -> Self {
+        Self { policies, ..Self::default() }
+    }
+
     pub fn policies(&self) -> &Policies {
         &self.policies
+    }
+
+    pub fn readers(&self) -> &Readers {
+        &self.readers
     }
 
     pub fn set_policy(&mut self, policies: Policies) {
@@ -74,7 +85,7 @@ impl Locality {
         self.checked.clear();
     }
 
-    pub fn handle_report(&mut self, node: NodeId, report: &mut StatusReport) {
+    pub fn handle_report(&mut self, now: Mono, node: NodeId, report: &mut StatusReport) {
         let region = &report.location.region;
         self.regions.insert(node, region.clone());
         for (to, micros) in &report.round_trips {
@@ -86,10 +97,12 @@ impl Locality {
         for ShardLoad { shard, near, decisions, looks } in std::mem::take(&mut report.demand) {
             // The region of `near` is known from its first report on.
             let Some(from) = self.regions.get(&near) else { continue };
-            let counts = [(&mut self.leader_requests, decisions), (&mut self.reads, looks)];
-            for (weights, count) in counts.into_iter().filter(|(_, count)| *count > 0) {
-                *weights.entry(shard).or_default().entry(from.clone()).or_default() +=
-                    u64::from(count) * REQUEST_WEIGHT;
+            if decisions > 0 {
+                *self.leader_requests.entry(shard).or_default().entry(from.clone()).or_default() +=
+                    u64::from(decisions) * REQUEST_WEIGHT;
+            }
+            if looks > 0 {
+                self.readers.count(now, shard, from, looks);
             }
         }
     }
@@ -115,31 +128,50 @@ impl Locality {
     /// Called once per plan, about every second, with the homes that it has chosen.
     pub fn decay(&mut self, now: Mono, chosen: &[(ShardId, String, HomeSource)]) {
         self.home_chosen_at.extend(chosen.iter().map(|(shard, ..)| (*shard, now)));
-        for weights in [&mut self.leader_requests, &mut self.reads] {
-            weights.retain(|_, from| {
-                from.retain(|_, weight| {
-                    *weight -= weight.div_ceil(DECAY_DIVISOR);
-                    *weight > 0
-                });
-                !from.is_empty()
+        self.readers.decay(now);
+        self.leader_requests.retain(|_, from| {
+            from.retain(|_, weight| {
+                *weight -= weight.div_ceil(DECAY_DIVISOR);
+                *weight > 0
             });
-        }
+            !from.is_empty()
+        });
     }
 
     /// The planner's input about regions and load.
-    pub fn homes(&self, directory: &Directory, shards: impl Iterator<Item = ShardId>) -> Homes {
-        let failover = |shard: &ShardId| self.policies.of(*shard).failover.iter();
-        let homes = directory.homes().iter();
-        let of = homes.map(|(shard, home)| {
-            let others = failover(shard).map(ToString::to_string).filter(|region| *region != home.region);
-            (*shard, std::iter::once(home.region.clone()).chain(others).collect())
-        });
-        Homes {
-            of: of.collect(),
-            spread: shards.filter(|shard| self.policies.of(*shard).survive == Survive::Region).collect(),
-            distances: self.distances.clone(),
-            busy: self.busy.iter().map(|(shard, busy)| (*shard, busy.rate / 1_000)).collect(),
+    pub fn homes(&self, directory: &Directory, nodes: &[NodeView], shards: &BTreeMap<ShardId, &ShardView>) -> Homes {
+        let busy = self.busy.iter().map(|(shard, busy)| (*shard, busy.rate / 1_000)).collect();
+        let mut homes = Homes { distances: self.distances.clone(), busy, ..Homes::default() };
+
+        // A lasting home counts before the directory lists it for the shard, so the replicas of a new child stay where they are.
+        let lasting = |shard: ShardId| self.policies.home_of(shard, &directory.record().homes);
+        for &shard in shards.keys().chain(directory.homes().keys().filter(|shard| !shards.contains_key(shard))) {
+            let home = match directory.homes().get(&shard) {
+                Some(home) if home.chosen == HomeSource::Operator => Some(home.region.as_str()),
+                listed => lasting(shard).or(listed.map(|home| home.region.as_str())),
+            };
+            let Some(home) = home else { continue };
+            let others =
+                self.policies.of(shard).failover.iter().map(ToString::to_string).filter(|region| region != home);
+            homes.of.insert(shard, std::iter::once(home.to_owned()).chain(others).collect());
         }
+
+        for (&shard, view) in shards {
+            let policy = self.policies.of(shard);
+            let holds_directory = view.buckets.0 == HOME;
+            match policy.survive {
+                Survive::Region => _ = homes.spread.insert(shard),
+                // A voter that is being repaired must not change the decision.
+                Survive::Zone if holds_directory && in_service(nodes).survives_region(view.voters.len() | 1) => {
+                    homes.spread.insert(shard);
+                }
+                Survive::Zone if policy.home == HomePolicy::Players || lasting(shard).is_some() => {
+                    homes.zoned.insert(shard);
+                }
+                Survive::Zone | Survive::Node => {}
+            }
+        }
+        homes
     }
 
     /// The staleness bounds of the replicas in `region`, by the region of their leaders.
@@ -155,18 +187,21 @@ impl Locality {
             cluster.nodes.iter().map(|view| (view.node, view.region.as_str())).collect();
         let homes = cluster.directory.homes();
         let by_policy = cluster.shards.keys().filter_map(|shard| {
-            let HomePolicy::Region(region) = &self.policies.of(*shard).home else { return None };
-            let is_new = homes
-                .get(shard)
-                .is_none_or(|home| home.chosen != HomeSource::Operator && home.region != region.as_str());
-            (is_new && open.contains(region.as_str())).then(|| (*shard, region.to_string(), HomeSource::Policy))
+            let region = self.policies.home_of(*shard, &cluster.directory.record().homes)?;
+            let is_new = homes.get(shard).is_none_or(|home| match home.chosen {
+                HomeSource::Operator => false,
+                HomeSource::Players => true,
+                HomeSource::Policy => home.region != region,
+            });
+            (is_new && open.contains(region)).then(|| (*shard, region.to_owned(), HomeSource::Policy))
         });
         let followed = self.leader_requests.iter().filter_map(|(shard, from)| {
             let view = cluster.shards.get(shard)?;
             let is_free = self.policies.of(*shard).home == HomePolicy::Players
                 && homes.get(shard).is_none_or(|home| home.chosen != HomeSource::Operator)
                 && self.home_chosen_at.get(shard).is_none_or(|at| now.since(*at) >= MIN_HOME_TENURE)
-                && !cluster.moves.contains_key(shard);
+                && !cluster.moves.contains_key(shard)
+                && !cluster.homes.zoned.contains(shard);
             if !is_free || from.values().sum::<u64>() < MIN_REQUESTS * REQUEST_WEIGHT {
                 return None;
             }
@@ -178,24 +213,7 @@ impl Locality {
             let home = better_home(&players, (&voters, view.waits_for()), present, &open, &self.distances)?;
             Some((*shard, home, HomeSource::Players))
         });
-        by_policy.chain(followed).take(MAX_CHANGES_PER_PLAN).collect()
-    }
-
-    /// Adds a standby in each region that reads a shard and has no replica of it.
-    pub fn add_read_standbys(&self, cluster: &ClusterView<'_>) -> Vec<Action> {
-        let wanted = self.reads.iter().filter_map(|(shard, from)| {
-            let view = cluster.shards.get(shard).filter(|_| !cluster.moves.contains_key(shard))?;
-            let has = |region: &str| {
-                view.voters.iter().chain(&view.standbys).any(|node| cluster.region(*node) == Some(region))
-            };
-            let region =
-                from.iter().find(|(region, weight)| **weight >= MIN_REQUESTS * REQUEST_WEIGHT && !has(region))?.0;
-            let open = |listed: &&NodeView| listed.region == *region && listed.up && listed.duty != Duty::Nothing;
-            let node =
-                cluster.nodes.iter().filter(open).min_by_key(|listed| (cluster.held(listed.node), listed.node))?.node;
-            Some(change(view, Change::Add(node)))
-        });
-        wanted.take(MAX_CHANGES_PER_PLAN).collect()
+        by_policy.take(MAX_POLICY_HOMES).chain(followed.take(MAX_CHANGES_PER_PLAN)).collect()
     }
 
     /// How many voters a shard should have if the policy asks for `replicas`. With too few nodes it is the highest possible odd number: one
@@ -286,55 +304,27 @@ impl Locality {
         self.cursor = self.cursor.wrapping_add(MAX_CHANGES_PER_PLAN);
     }
 
-    /// Promotes or adds a standby in the region with the fewest voters.
+    /// Promotes or adds a standby where a voter suits best.
     fn next_voter(cluster: &ClusterView<'_>, view: &ShardView) -> Option<Change> {
         let open =
             |listed: &&NodeView| listed.up && listed.duty != Duty::Nothing && !view.voters.contains(&listed.node);
         let rank = |listed: &&NodeView| {
             let stands_by = view.standbys.contains(&listed.node);
-            (cluster.voters_in(view, &listed.region), !stands_by, cluster.held(listed.node), listed.node)
+            (cluster.crowding(view, listed), !stands_by, cluster.held(listed.node), listed.node)
         };
         let best = cluster.nodes.iter().filter(open).min_by_key(rank)?.node;
         Some(if view.standbys.contains(&best) { Change::Promote(best) } else { Change::Add(best) })
     }
 
-    /// The voter to remove: never the leader; preferably one that is down, then a drained one, then one in the most crowded region.
+    /// The voter to remove: never the leader; preferably one that is down, then a drained one, then the worst placed.
     fn least_needed(cluster: &ClusterView<'_>, view: &ShardView) -> Option<NodeId> {
         let others = view.voters.iter().copied().filter(|voter| *voter != view.leader);
         others.max_by_key(|&voter| {
             let listed = cluster.node(voter);
             let duty = listed.filter(|listed| listed.up).map(|listed| listed.duty);
             let is_gone = duty.is_none_or(|duty| duty == Duty::Nothing);
-            (duty.is_none(), is_gone, cluster.region(voter).map(|region| cluster.voters_in(view, region)), voter)
+            (duty.is_none(), is_gone, listed.map(|listed| cluster.crowding(view, listed)), voter)
         })
-    }
-
-    /// Refuses a task after which some shard could no longer meet the policy.
-    pub fn allow(&self, task: Task, cluster: &ClusterView<'_>) -> Result<(), String> {
-        let (Task::Drain(leaves) | Task::Remove(leaves)) = task else { return Ok(()) };
-        let mut open: BTreeMap<&str, usize> = BTreeMap::new();
-        for view in cluster.nodes.iter().filter(|view| view.node != leaves && view.up && view.duty != Duty::Nothing) {
-            *open.entry(&view.region).or_default() += 1;
-        }
-        for (shard, view) in
-            cluster.shards.iter().filter(|(shard, _)| self.policies.of(**shard).survive == Survive::Region)
-        {
-            let (voters, most) = (view.voters.len(), (view.voters.len() - 1) / 2);
-            if open.values().map(|nodes| *nodes.min(&most)).sum::<usize>() < voters {
-                return Err(format!(
-                    "shard {shard} is to survive the loss of a region, and without {leaves} there would be too few nodes in other \
-                     regions for its {voters} voters: add a node first"
-                ));
-            }
-        }
-        // The policy may be so new that the shards do not have their voters yet.
-        let left: usize = open.values().sum();
-        match cluster.shards.keys().filter_map(|shard| self.policies.of(*shard).replicas).max() {
-            Some(replicas) if replicas == left + 1 => Err(format!(
-                "the policy asks for {replicas} replicas of a shard, and without {leaves} there would be {left} nodes: add a node first"
-            )),
-            _ => Ok(()),
-        }
     }
 }
 
@@ -344,18 +334,19 @@ impl ClusterView<'_> {
     }
 
     /// The voters of a shard, each with its region.
-    fn placed(&self, view: &ShardView) -> Vec<(NodeId, &str)> {
+    pub(super) fn placed(&self, view: &ShardView) -> Vec<(NodeId, &str)> {
         view.voters.iter().map(|voter| (*voter, self.region(*voter).unwrap_or_default())).collect()
     }
 
-    /// The failures that the quorums of a shard tolerate.
-    pub(super) fn survival(&self, view: &ShardView) -> Option<FaultTolerance> {
-        view.quorum().map(|quorum| FaultTolerance::of(&quorum, &self.placed(view)))
-    }
-
-    /// How many voters of a shard are in `region`.
-    fn voters_in(&self, view: &ShardView, region: &str) -> usize {
-        view.voters.iter().filter(|voter| self.region(**voter) == Some(region)).count()
+    /// How badly `node` suits a voter of the shard: it is far from the leader of a zoned shard, or shares its region with other voters.
+    fn crowding(&self, view: &ShardView, node: &NodeView) -> (usize, usize) {
+        let others = || view.voters.iter().filter(|voter| **voter != node.node).filter_map(|voter| self.node(*voter));
+        let in_zone = others().filter(|other| !node.zone.is_empty() && other.place() == node.place()).count();
+        if self.homes.zoned.contains(&view.shard) {
+            (usize::from(self.region(view.leader) != Some(&node.region)), in_zone)
+        } else {
+            (others().filter(|other| other.region == node.region).count(), in_zone)
+        }
     }
 
     /// The home that an operator gives a shard: the region of `node`.
@@ -367,25 +358,5 @@ impl ClusterView<'_> {
             return Err(format!("there is no node {node}: `icefarm admin nodes` lists them"));
         };
         Ok((shard, view.region.clone(), HomeSource::Operator))
-    }
-
-    /// A report on every region. `ages` gives the staleness bounds of a region's replicas.
-    pub(super) fn regions(&self, ages: impl Fn(&str) -> Vec<(String, u64)>) -> Vec<RegionReport> {
-        let names: BTreeSet<&str> = self.nodes.iter().map(|view| view.region.as_str()).collect();
-        let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
-        let homes = || self.homes.of.values().filter_map(|homes| homes.first());
-        let report = |region: &str| {
-            let there = self.nodes.iter().filter(|view| view.region == region);
-            let nodes: Vec<NodeId> = there.map(|view| view.node).collect();
-            RegionReport {
-                region: region.to_owned(),
-                leads: count(self.shards.values().filter(|view| nodes.contains(&view.leader)).count()),
-                homes: count(homes().filter(|home| *home == region).count()),
-                round_trips: self.homes.distances.from(region).map(|(to, micros)| (to.to_owned(), micros)).collect(),
-                ages: ages(region),
-                nodes,
-            }
-        };
-        names.into_iter().map(report).collect()
     }
 }

@@ -9,7 +9,7 @@
 //! * A replica moves in three steps: the new node becomes a standby, catches up, and takes the old one's vote. If the old one leads, it
 //!   hands over first, so that no claim waits for an election.
 //! * A shard's leader follows its players, unless the policy or an operator places it. Such changes are rate-limited.
-//! * A shard that is read from another region gets a standby there.
+//! * A shard that is read from another region gets a standby there, within that region's budget.
 //! * Replicas, quorums and regions converge on the policy, one step at a time.
 //! * Paused jobs make no progress, and manual placements stay until an operator requests a rebalance.
 //!
@@ -20,18 +20,23 @@
 //! |---|---|
 //! | `status_report` | a node's answer to a status poll |
 //! | `cluster_view` | the cluster as of the last poll, and the moves and jobs that follow from it |
-//! | `locality` | where the players are: homes, standbys, voters and quorums by region |
+//! | `locality` | where the players are: homes, voters and quorums by region |
+//! | `lasting_homes` | the homes that the policy assigns |
+//! | `standbys` | remote copies, and standbys for readers |
 //! | `split_merge` | the steps of splits and merges |
 //! | `compliance` | which shards meet the policy |
 //! | `record` | the world's id, the nodes' keys and the policy in the directory |
-//! | `requests` | operators' requests |
+//! | `requests`, `reports` | operators' requests, and the reports on shards and regions |
 
 mod cluster_view;
 mod compliance;
+mod lasting_homes;
 mod locality;
 mod record;
+mod reports;
 mod requests;
 mod split_merge;
+mod standbys;
 mod status_report;
 
 pub(crate) use requests::Reply;
@@ -46,9 +51,10 @@ use locality::Locality;
 use paxos::NodeId;
 use placement::directory::Duty;
 use placement::planner::{NodeView, ShardView};
-use placement::{ClusterPolicy, ShardId};
+use placement::{ClusterPolicy, PolicyBook, ShardId};
 use primitives::{FeatureLevel, Millis};
 use shard::state::State;
+use standbys::Needless;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::{ShardChange, StatusReport};
@@ -88,12 +94,25 @@ pub(crate) enum Action {
     SendRoster(NodeId, Box<Roster>),
 }
 
+impl Action {
+    /// The shards whose members this is about to change.
+    fn shards(&self) -> Vec<ShardId> {
+        match self {
+            Self::Change { shard, .. } => vec![*shard],
+            Self::Order(Order::Moves(moves)) => moves.iter().map(|next| next.shard).collect(),
+            Self::Order(_) | Self::SendRoster(..) => Vec::new(),
+        }
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct Controller {
     me: NodeId,
     /// The numbers of shards and voters at founding.
     founded: (u32, usize),
     policy: ClusterPolicy,
+    /// The feature level of the directory's shard.
+    level: FeatureLevel,
     /// When the shards were last checked against the policy, and those that did not meet it.
     unmet: (Mono, Unmet),
     /// What each node has reported, except for the shards that it leads, and when.
@@ -101,6 +120,7 @@ pub(crate) struct Controller {
     /// Each shard as its leader last reported it, and when. The entry bridges a change of leader, during which no node reports it.
     shards: BTreeMap<ShardId, (Mono, ShardView)>,
     locality: Locality,
+    needless: Needless,
     /// The log time of the newest home that a plan has taken into account.
     homes_at: Millis,
     silent_since: BTreeMap<NodeId, Mono>,
@@ -132,7 +152,9 @@ impl Controller {
             founded,
             policy: ClusterPolicy::default(),
             unmet: (Mono(0), Unmet::default()),
-            locality: Locality::default(),
+            level: FeatureLevel::NEWEST,
+            locality: Locality::new(PolicyBook::default().policies(founded.0)),
+            needless: Needless::default(),
             homes_at: Millis(0),
             reports: BTreeMap::new(),
             shards: BTreeMap::new(),
@@ -153,8 +175,7 @@ impl Controller {
 
     pub fn set_policy(&mut self, policy: ClusterPolicy) {
         if policy.book != self.policy.book {
-            self.locality
-                .set_policy(policy.book.as_ref().map(|book| book.policies(self.founded.0)).unwrap_or_default());
+            self.locality.set_policy(policy.book.clone().unwrap_or_default().policies(self.founded.0));
             self.idle_until = Mono(0);
         }
         self.policy = policy;
@@ -167,7 +188,7 @@ impl Controller {
 
     /// The shards that do not meet the policy now.
     pub fn check_policy(&self, now: Mono, directory: &Directory) -> Unmet {
-        self.view(now, directory).unmet(self.locality.policies(), self.founded.1)
+        self.view(now, directory).unmet(self.founded.1)
     }
 
     /// The replicas of a node that is silent for this long are replaced.
@@ -222,7 +243,7 @@ impl Controller {
                 self.shards.insert(view.shard, (now, view));
             }
         }
-        self.locality.handle_report(node, &mut report);
+        self.locality.handle_report(now, node, &mut report);
         self.reports.insert(node, (now, report));
         self.awaited.remove(&node) && self.awaited.is_empty()
     }
@@ -230,6 +251,7 @@ impl Controller {
     /// Takes the next steps, and completes the cluster record. `state` is that of the directory's shard.
     pub fn reconcile(&mut self, now: Mono, cluster: &Cluster, state: &State) -> Vec<Action> {
         self.set_policy(record::policy_in_force(now, cluster, state));
+        self.level = state.level();
         let mut actions = self.step(now, state.directory());
         actions.extend(record::missing_orders(now, cluster, state).into_iter().map(Action::Order));
         actions
@@ -268,24 +290,32 @@ impl Controller {
         actions.extend(cluster.end_jobs(|node| self.reports.get(&node).map_or(is_new, holds_data)));
         let homes = self.locality.choose_homes(now, &cluster);
         actions.extend((!homes.is_empty()).then(|| Action::Order(Order::Homes(homes.clone()))));
-        actions.extend(self.locality.add_read_standbys(&cluster));
         actions.extend(self.locality.fit_voters(&cluster, self.founded.1));
         let is_silent = |node| self.silent_since.get(&node).is_some_and(|since| now.since(*since) > REPORT_TTL);
         let is_down = |node| is_silent(node) || directory.was_removed(node);
         let (fits, checked) = self.locality.fit_quorums(&cluster, (is_stable, self.policy.book.is_some()), is_down);
         actions.extend(fits);
         let is_due = cluster.shards.len() <= SMALL_CLUSTER_SHARDS || now >= self.unmet.0.plus(IDLE_PLAN_INTERVAL);
-        let unmet = is_due.then(|| cluster.unmet(self.locality.policies(), self.founded.1));
+        let unmet = is_due.then(|| cluster.unmet(self.founded.1));
         let homes_at = directory.homes().values().map(|home| home.since).max().unwrap_or_default();
+        let mut idle_until = self.idle_until;
         if directory.is_busy() || now >= self.idle_until || homes_at > self.homes_at {
             let begun = cluster.begin_moves(is_stable);
-            self.homes_at = homes_at;
             // Plan again as soon as the cluster is stable.
             let pause_end =
                 if is_stable { now.plus(IDLE_PLAN_INTERVAL) } else { self.stable_since.plus(STABLE_PERIOD) };
-            self.idle_until = if begun.is_empty() { pause_end } else { now };
+            idle_until = if begun.is_empty() { pause_end } else { now };
             actions.extend(begun);
         }
+
+        if self.level >= FeatureLevel::FOURTH {
+            let (steps, needless) =
+                cluster.fit_standbys(now, &self.needless, &actions.iter().flat_map(Action::shards).collect());
+            actions.extend(steps.into_iter().chain(cluster.fit_home_map().map(Action::Order)));
+            self.needless = needless;
+        }
+
+        (self.homes_at, self.idle_until) = (homes_at, idle_until);
         self.planned_at = now;
         if let Some(unmet) = unmet {
             self.unmet = (now, unmet);
@@ -344,6 +374,7 @@ impl Controller {
         let node = |(&node, listed): (&NodeId, &placement::directory::NodeRecord)| NodeView {
             node,
             region: listed.location.region.clone(),
+            zone: listed.location.zone.clone(),
             duty: listed.duty,
             up: self.up.contains(&node),
             back: self.recovered.contains_key(&node),
@@ -356,19 +387,35 @@ impl Controller {
         let stray = |node| NodeView {
             node,
             region: String::new(),
+            zone: String::new(),
             duty: Duty::Nothing,
             up: false,
             back: false,
             lost: true,
             paused: false,
         };
-        let nodes = directory.nodes().iter().map(node).chain(strays.into_iter().map(stray)).collect();
+        let mut nodes: Vec<NodeView> =
+            directory.nodes().iter().map(node).chain(strays.into_iter().map(stray)).collect();
+        nodes.sort_by_key(|view| view.node);
+
         let is_complete = split_merge::spans_all_buckets(self.shards.values().map(|(_, view)| view.buckets));
         let shards = self.shards.iter().map(|(&shard, (_, view))| (shard, view)).collect();
-        let homes = self.locality.homes(directory, self.shards.keys().copied());
+        let homes = self.locality.homes(directory, &nodes, &shards);
         let lists_all = self.up.iter().all(|node| directory.nodes().contains_key(node));
         let (moves, loads) = (directory.moves().clone(), OnceCell::new());
-        ClusterView { directory, moves, nodes, shards, is_complete, lists_all, homes, loads }
+        ClusterView {
+            directory,
+            moves,
+            nodes,
+            shards,
+            is_complete,
+            lists_all,
+            homes,
+            loads,
+            policies: self.locality.policies(),
+            readers: self.locality.readers(),
+            read_standby_budget: self.policy.read_standby_budget(self.shards.len().max(self.founded.0 as usize)),
+        }
     }
 }
 

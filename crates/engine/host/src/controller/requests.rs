@@ -10,7 +10,7 @@ use placement::{ShardId, ShardMap};
 use primitives::FeatureLevel;
 use shard::game::{RuleBook, check_rules_version};
 use shard::state::State;
-use wire::{Directory, DirectoryAnswer, DirectoryAsk, Order, PlacementReport, PolicyReport, Refusal, Unmet};
+use wire::{Directory, DirectoryAnswer, DirectoryAsk, Order, PolicyReport, Refusal, Unmet};
 
 /// Within this time, a new controller has a report from every shard that has a leader.
 const WARM_UP_PERIOD: Micros = Micros::from_secs(5);
@@ -48,8 +48,16 @@ impl Controller {
         if matches!(ask, DirectoryAsk::ApplyPolicy { .. } | DirectoryAsk::Rotate(_) | DirectoryAsk::Adopt(_))
             && state.level() < ask.since()
         {
-            let reason = "the cluster stores its policy, its keys and optional mechanics from feature level 3 on: run `icefarm admin upgrade finalize` first";
-            return Err(too_early(ask.since(), reason));
+            let what = if ask.since() > FeatureLevel::THIRD {
+                "zones, shares and budgets"
+            } else {
+                "its policy, its keys and optional mechanics"
+            };
+            let reason = format!(
+                "the cluster stores {what} from feature level {} on: run `icefarm admin upgrade finalize` first",
+                ask.since()
+            );
+            return Err(too_early(ask.since(), &reason));
         }
         let (directory, ask) = (state.directory(), resolve_range_task(map, ask).map_err(cannot)?);
         let ask = with_mechanics_in_force(state, ask);
@@ -70,7 +78,11 @@ impl Controller {
     pub(super) fn is_early(&self, now: Mono, directory: &Directory, ask: &DirectoryAsk) -> bool {
         let concerns_shards = matches!(
             ask,
-            DirectoryAsk::Begin(_) | DirectoryAsk::Move(..) | DirectoryAsk::Home(..) | DirectoryAsk::ApplyPolicy { .. }
+            DirectoryAsk::Begin(_)
+                | DirectoryAsk::Move(..)
+                | DirectoryAsk::Home(..)
+                | DirectoryAsk::ApplyPolicy { .. }
+                | DirectoryAsk::ReviewPolicy(_)
         );
         let is_new = self.first_poll.is_none_or(|since| now.since(since) < WARM_UP_PERIOD);
         let is_listed =
@@ -98,7 +110,7 @@ impl Controller {
                 DirectoryAnswer::Done(Some(done.ok_or_else(|| format!("{node} has left the cluster already"))?))
             }
             DirectoryAsk::Begin(task) => {
-                self.locality.allow(task, &cluster)?;
+                cluster.allow(task)?;
                 return Ok(Reply::Propose(Order::Begin { task, of: cluster.size(task)? }));
             }
             DirectoryAsk::Undrain(node) => return Ok(Reply::Propose(Order::Undrain(node))),
@@ -119,13 +131,7 @@ impl Controller {
             {
                 return Err(format!("there is no shard {shard}"));
             }
-            DirectoryAsk::Why(shard) => DirectoryAnswer::Why(PlacementReport {
-                survives: cluster.shards.get(&shard).and_then(|view| cluster.survival(view)),
-                view: cluster.shards.get(&shard).map(|view| (*view).clone()),
-                home: directory.homes().get(&shard).cloned(),
-                moving: directory.moves().get(&shard).copied(),
-                past: directory.past_of(shard).copied().collect(),
-            }),
+            DirectoryAsk::Why(shard) => DirectoryAnswer::Why(cluster.why(shard)),
             DirectoryAsk::Regions => DirectoryAnswer::Regions(cluster.regions(|region| self.locality.ages(region))),
             DirectoryAsk::Rules => cluster.rules(shards),
             DirectoryAsk::ApplyPolicy { policy, dry_run } => {
@@ -134,6 +140,10 @@ impl Controller {
                     return Ok(Reply::Propose(Order::Policy(policy)));
                 }
                 DirectoryAnswer::Done(None)
+            }
+            DirectoryAsk::ReviewPolicy(policy) => {
+                cluster.admit(&policy, self.founded)?;
+                DirectoryAnswer::Review(cluster.review(&policy, self.founded))
             }
             DirectoryAsk::Rotate(step) => return Ok(Reply::Propose(Order::Rotate(step))),
             DirectoryAsk::Policy => DirectoryAnswer::Policy(Box::new(policy_report(self.check_policy(now, directory)))),

@@ -92,12 +92,20 @@ impl ClusterView<'_> {
     /// merge waits instead, provided that the child has not frozen.
     pub(super) fn is_blocked_by_merge(&self, next: &Move) -> bool {
         let must_go = matches!(next.reason, Reason::Lost | Reason::Drained);
-        self.directory.jobs_under_way().any(|(_, job)| {
-            let Task::Merge(child) = job.task else { return false };
-            let ends = self.shards.get(&child);
+        self.merges_of(next.shard).any(|child| !must_go || child.is_none_or(|child| child.frozen))
+    }
+
+    pub(super) fn is_merging(&self, shard: ShardId) -> bool {
+        self.merges_of(shard).next().is_some()
+    }
+
+    /// For each merge in which `shard` takes part, the child if it has a leader.
+    fn merges_of(&self, shard: ShardId) -> impl Iterator<Item = Option<&ShardView>> {
+        self.directory.jobs_under_way().filter_map(move |(_, job)| {
+            let Task::Merge(child) = job.task else { return None };
+            let ends = self.shards.get(&child).copied();
             let parent = ends.and_then(|child| self.left_neighbour(child));
-            let concerns = child == next.shard || parent.is_some_and(|parent| parent.shard == next.shard);
-            concerns && (!must_go || ends.is_none_or(|child| child.frozen))
+            (child == shard || parent.is_some_and(|parent| parent.shard == shard)).then_some(ends)
         })
     }
 }

@@ -38,19 +38,22 @@ pub(crate) fn status_report(
             ended: state.ended().shards().filter(|ended| !cluster.roster().ended.has(*ended)).collect(),
         }
     };
-    let other_region =
-        |node| Some(&cluster.roster().nodes.get(&node)?.region).filter(|region| **region != cluster.location().region);
     let round_trips = cluster
         .roster()
         .nodes
         .keys()
-        .filter_map(|&node| Some((other_region(node)?, cluster.detector().round_trip(node)?.0)));
+        .filter_map(|&node| Some((cluster.other_region(node)?, cluster.detector().round_trip(node)?.0)));
     let ages = replicas.iter().take(STALENESS_SAMPLE).filter_map(|(shard, replica)| {
-        let region = other_region(replica.leader()?)?;
+        let region = cluster.other_region(replica.leader()?)?;
         Some((region, now.since(leadership.freshness().proven(shard, replica.applied())?) / MS))
     });
+
+    let mut location = cluster.location().clone();
+    if location.since() > cluster.upgrade().cluster() {
+        location.zone.clear();
+    }
     StatusReport {
-        location: cluster.location().clone(),
+        location,
         roster: cluster.roster().version,
         replicas: u32::try_from(replicas.len()).unwrap_or(u32::MAX),
         leads: replicas.among(leadership.leads()).map(view).collect(),

@@ -1,6 +1,7 @@
 //! The controller alone, with synthetic status reports.
 
 mod split_merge;
+mod zones;
 
 use super::*;
 use crate::tests::{N1, N2, N3, SECOND};
@@ -27,6 +28,10 @@ struct World {
     rtt: BTreeMap<(&'static str, &'static str), u64>,
     /// How often a second each region writes to every shard.
     writes: Vec<(u32, u32)>,
+    /// The weak reads in each poll.
+    reads: Vec<ShardLoad>,
+    /// The zones of the nodes that name one.
+    zones: BTreeMap<u32, String>,
 }
 
 /// A new controller that replaces nodes after a minute, with this policy for shard 1.
@@ -36,6 +41,7 @@ fn controller(policy: Option<PolicyEntry>) -> Controller {
     controller.set_policy(ClusterPolicy {
         book: Some(PolicyBook { reads: Vec::new(), policies }),
         replace_after_s: Some(60),
+        read_standbys: None,
     });
     controller
 }
@@ -72,6 +78,8 @@ impl World {
             regions: vec![""],
             rtt: BTreeMap::new(),
             writes: Vec::new(),
+            reads: Vec::new(),
+            zones: BTreeMap::new(),
         };
         world.pass(2);
         world
@@ -111,7 +119,8 @@ impl World {
                 let node = NodeId(node);
                 let holds = |view: &&ShardView| view.voters.contains(&node) || view.standbys.contains(&node);
                 let region = self.region(node).to_owned();
-                let location = Location { quic: format!("{node}:1"), region, ..Location::default() };
+                let zone = self.zones.get(&node.0).cloned().unwrap_or_default();
+                let location = Location { quic: format!("{node}:1"), region, zone, ..Location::default() };
                 let report = StatusReport {
                     location,
                     roster: u64::MAX,
@@ -173,7 +182,8 @@ impl World {
             decisions: writes / 4,
             looks: 0,
         };
-        led.flat_map(|view| self.writes.iter().map(move |writes| load(view.shard, writes))).collect()
+        let reads = self.reads.iter().copied().filter(|load| load.near == node);
+        led.flat_map(|view| self.writes.iter().map(move |writes| load(view.shard, writes))).chain(reads).collect()
     }
 
     fn held(&self, node: u32) -> usize {

@@ -116,6 +116,7 @@ impl Host {
                 return Some(AnswerBody::History(Box::new(HistoryAnswer::Reply(reply))));
             }
             RequestBody::Vitals(_) => return Some(AnswerBody::Vitals(Box::new(self.vitals(now)))),
+            RequestBody::Homes => return Some(AnswerBody::Homes(Box::new(self.cluster.homes_report()))),
             RequestBody::Node => return Some(AnswerBody::Node(Box::new(self.node_report()))),
             RequestBody::Shards => return Some(AnswerBody::Shards(self.replica_reports(now.mono))),
             RequestBody::Checksums => {

@@ -39,6 +39,10 @@ pub struct NodeStatus {
     pub leases: usize,
     /// How many of the replicas have no vote.
     pub standbys: usize,
+    /// The worst staleness bound among those.
+    pub standby_lag: Micros,
+    /// The chosen slots of the shards led here that their replicas in other regions lack.
+    pub remote_lag: u64,
     /// Undecided cheers that depend on this disk.
     pub held_cheers: usize,
     /// The clients' subscriptions.
@@ -388,6 +392,9 @@ impl Host {
             others.any(|member| !self.cluster.detector().is_reachable(now.mono, member))
                 || !self.cluster.stale_members(replica.paxos().configuration()).is_empty()
         };
+        let standbys = self.replicas.iter().filter(|(_, replica)| stands_by(replica));
+        let proofs =
+            standbys.filter_map(|(shard, replica)| self.leadership.freshness().proven(shard, replica.applied()));
         let file_groups = self.cluster.policy_files().groups();
         NodeStatus {
             replicas: self.replicas.len(),
@@ -401,6 +408,12 @@ impl Host {
             degraded: self.replicas.iter().filter(|(_, replica)| is_degraded(replica)).count(),
             leases: shards.iter().filter(|shard| shard.lease > Micros::ZERO).count(),
             standbys: self.replicas.iter().filter(|(_, replica)| stands_by(replica)).count(),
+            standby_lag: proofs.min().map_or(Micros::ZERO, |proven| now.mono.since(proven)),
+            remote_lag: self
+                .replicas
+                .among(self.leadership.leads())
+                .map(|(_, replica)| self.cluster.remote_lag(replica.paxos()))
+                .sum(),
             held_cheers: self.held_cheers(),
             streams: self.clients.streams().status(),
             estate_reports: self

@@ -2,7 +2,7 @@
 
 use crate::map::ShardId;
 use paxos::NodeId;
-use primitives::{Bucket, Millis};
+use primitives::{Bucket, FeatureLevel, Millis};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -123,6 +123,20 @@ pub enum Reason {
     Home,
     /// Too many of the shard's replicas were in one region.
     Crowded,
+    /// The shard's voters should be in different zones of its home.
+    Zones,
+}
+
+impl Reason {
+    /// The feature level with which this was introduced.
+    pub fn since(self) -> FeatureLevel {
+        match self {
+            Self::Drained | Self::Lost | Self::Uneven | Self::Asked | Self::Home | Self::Crowded => {
+                FeatureLevel::LEVELLED
+            }
+            Self::Zones => FeatureLevel::FOURTH,
+        }
+    }
 }
 
 impl fmt::Display for Reason {
@@ -134,6 +148,7 @@ impl fmt::Display for Reason {
             Self::Asked => "an operator asked for it",
             Self::Home => "the shard's leader should be in that region",
             Self::Crowded => "too many of its replicas were in one region",
+            Self::Zones => "its voters should be in different zones of its home",
         })
     }
 }

@@ -1,7 +1,8 @@
 //! The commands of the directory's state machine.
 
-use super::{JobId, JobOutcome, Location, Move, Task};
+use super::{JobId, JobOutcome, Location, Move, StandbyMark, Task};
 use crate::cluster_record::{ClusterPolicy, KeyId, WorldId};
+use crate::home_map::HomeMap;
 use crate::homes::HomeSource;
 use crate::keyring::{OtherRotation, RotationStep};
 use crate::map::ShardId;
@@ -52,29 +53,30 @@ pub enum Order<R> {
     Expel(Vec<NodeId>, MergedShards),
     /// Takes a step of a key rotation.
     Rotate(Box<RotationStep>),
+    /// Replaces the lasting homes.
+    HomeMap(Box<HomeMap>),
+    /// Sets or clears these marks.
+    MarkStandbys(Vec<(StandbyMark, bool)>),
 }
 
 impl<R: primitives::Edition> Order<R> {
     /// The feature level with which the order was introduced.
     pub fn since(&self) -> FeatureLevel {
         match self {
-            Self::List(..)
-            | Self::Begin { .. }
+            Self::List(_, location) => location.since(),
+            Self::Moves(moves) => moves.iter().map(|next| next.reason.since()).fold(FeatureLevel::LEVELLED, Ord::max),
+            Self::Policy(policy) | Self::PolicyFiles(policy) => policy.since(),
+            Self::AtRevision(_, order) => order.since().max(FeatureLevel::THIRD),
+            Self::HomeMap(_) | Self::MarkStandbys(_) => FeatureLevel::FOURTH,
+            Self::Begin { .. }
             | Self::ByHand(_)
             | Self::Undrain(_)
             | Self::Pause(..)
             | Self::End(..)
-            | Self::Moves(_)
             | Self::Moved(_)
             | Self::Homes(_) => FeatureLevel::LEVELLED,
             Self::Rules(rules) => rules.since().max(FeatureLevel::LEVELLED),
-            Self::Identify(..)
-            | Self::Keys(_)
-            | Self::Policy(_)
-            | Self::PolicyFiles(_)
-            | Self::AtRevision(..)
-            | Self::Rotate(_)
-            | Self::Expel(..) => FeatureLevel::THIRD,
+            Self::Identify(..) | Self::Keys(_) | Self::Rotate(_) | Self::Expel(..) => FeatureLevel::THIRD,
         }
     }
 }

@@ -11,17 +11,27 @@ impl Planner<'_> {
         row.voters.iter().filter(|&&at| at != except && self.states[at].region == region).count()
     }
 
-    /// The best node for the replica of `row` that leaves `from`: in the region with the fewest of the shard's other voters, and with the
-    /// least load.
-    fn target(&self, row: &ShardState<'_>, from: usize) -> Option<usize> {
-        let lightest = |(region, eligible): (usize, &BTreeSet<(u64, usize)>)| {
-            let (replica_load, at) = eligible.iter().find(|(_, at)| !row.voters.contains(at))?;
-            Some((self.voters_in(row, region, from), *replica_load, *at))
+    /// The best node for the replica of `row` that leaves `from`: in the region and the zone with the fewest of the shard's other voters,
+    /// and with the least load. A shard that gathers prefers its home, and then the nearest region.
+    pub(super) fn target(&self, row: &ShardState<'_>, from: usize) -> Option<usize> {
+        let in_zone = |at: &usize| self.voters_in_zone(row, *at, from);
+        let best_of = |region: &BTreeSet<(u64, usize)>| {
+            let free = || region.iter().map(|(_, at)| *at).filter(|at| !row.voters.contains(at));
+            free().find(|at| in_zone(at) == 0).or_else(|| free().min_by_key(in_zone))
         };
-        self.eligible.iter().enumerate().filter_map(lightest).min().map(|(.., at)| at)
+
+        let candidates = self.eligible.iter().filter_map(best_of);
+        match row.gathers_in {
+            Some(home) => {
+                candidates.min_by_key(|&at| (self.misfit(row, at, from), self.rtt[home][self.states[at].region]))
+            }
+            None => candidates.min_by_key(|&at| {
+                (self.voters_in(row, self.states[at].region, from), in_zone(&at), self.states[at].replica_load, at)
+            }),
+        }
     }
 
-    fn relocate(&mut self, row: usize, from: usize, to: usize, reason: Reason) {
+    pub(super) fn relocate(&mut self, row: usize, from: usize, to: usize, reason: Reason) {
         let (weight, shard) = (self.rows[row].weight, self.rows[row].view.shard);
         for (at, arrives) in [(from, false), (to, true)] {
             let state = &mut self.states[at];
@@ -71,7 +81,7 @@ impl Planner<'_> {
                 return;
             }
             let shard = &self.rows[row];
-            let Some(home) = shard.homes.first().copied().filter(|_| !shard.busy && !shard.moves) else { continue };
+            let Some(home) = shard.homes.first().copied().filter(|_| shard.may_spread()) else { continue };
             let distance = |at: usize| self.rtt[home][self.states[at].region];
             let decides = |mut ways: Vec<u64>| {
                 ways.sort_unstable();
@@ -100,7 +110,7 @@ impl Planner<'_> {
             }
             let shard = &self.rows[row];
             let is_due = shard.must_spread || limits.evens != Balancing::Nothing;
-            if !is_due || shard.busy || shard.moves {
+            if !is_due || !shard.may_spread() {
                 continue;
             }
             let voters_in = |at: &usize| self.voters_in(shard, self.states[*at].region, usize::MAX);
@@ -125,7 +135,7 @@ impl Planner<'_> {
                 .homes
                 .first()
                 .copied()
-                .filter(|home| !shard.busy && !shard.moves && self.voters_in(shard, *home, usize::MAX) == 0)
+                .filter(|home| shard.may_spread() && self.voters_in(shard, *home, usize::MAX) == 0)
             else {
                 continue;
             };
@@ -194,7 +204,8 @@ impl Planner<'_> {
             }
             let Some(to) = self.target(shard, from) else { continue };
             let (here, there) = (&self.states[from], &self.states[to]);
-            let crowded = self.voters_in(shard, there.region, from) > self.voters_in(shard, here.region, from);
+            let crowded = self.voters_in(shard, there.region, from) > self.voters_in(shard, here.region, from)
+                || self.voters_in_zone(shard, to, from) > self.voters_in_zone(shard, from, from);
             // Use round-trip times, as `cluster_near_home` does, or each pass would undo the other.
             let leaves_home =
                 shard.homes.first().is_some_and(|home| self.rtt[*home][there.region] > self.rtt[*home][here.region]);

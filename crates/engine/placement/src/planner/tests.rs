@@ -5,6 +5,7 @@ fn nodes(count: u32, regions: &[&str]) -> Vec<NodeView> {
     let node = |id: u32| NodeView {
         node: NodeId(id),
         region: regions[(id as usize - 1) % regions.len()].to_owned(),
+        zone: String::new(),
         duty: Duty::Full,
         up: true,
         back: false,

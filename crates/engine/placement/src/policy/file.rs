@@ -1,12 +1,13 @@
 //! Reads and writes policies as TOML.
 
-use super::{HomePolicy, MAX_REPLICAS, PolicyBook, PolicyEntry, ReadEntry, Survive};
+use super::{HomePolicy, MAX_REPLICAS, PolicyBook, PolicyEntry, ReadEntry, Shares, Survive};
 use crate::cluster_record::ClusterPolicy;
 use crate::quorum_policy::QuorumPolicy;
-use crate::region::{BadRegionName, RegionName};
+use crate::region::{BadRegionName, MAX_REGIONS, RegionName};
 use crate::sla::Sla;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 use toml::Spanned;
@@ -34,7 +35,7 @@ struct WorldFile {
     #[serde(default)]
     reads: Vec<Spanned<RawRead>>,
     #[serde(default)]
-    policies: Vec<RawPolicy>,
+    policies: Vec<Spanned<RawPolicy>>,
 }
 
 /// A file that has nothing but a policy.
@@ -42,10 +43,11 @@ struct WorldFile {
 #[serde(deny_unknown_fields)]
 struct PolicyFile {
     replace_after_s: Option<Spanned<u64>>,
+    read_standbys: Option<u32>,
     #[serde(default)]
     reads: Vec<Spanned<RawRead>>,
     #[serde(default)]
-    policies: Vec<RawPolicy>,
+    policies: Vec<Spanned<RawPolicy>>,
 }
 
 #[derive(Deserialize)]
@@ -61,6 +63,7 @@ struct RawRead {
 struct RawPolicy {
     shards: Option<Spanned<(u32, u32)>>,
     home: Option<Spanned<String>>,
+    homes: Option<BTreeMap<Spanned<String>, u32>>,
     failover: Option<Vec<Spanned<String>>>,
     survive: Option<Survive>,
     replicas: Option<Spanned<usize>>,
@@ -80,14 +83,14 @@ impl ClusterPolicy {
     /// Reads a file that has only a policy, in the form that [`fmt::Display`] writes.
     pub fn parse(name: &str, text: &str, shards: u32) -> Result<Self, PolicyError> {
         let source = Source { name, text, shards };
-        let PolicyFile { replace_after_s, reads, policies } = source.parse()?;
+        let PolicyFile { replace_after_s, read_standbys, reads, policies } = source.parse()?;
         if let Some(seconds) = replace_after_s.as_ref().filter(|seconds| *seconds.get_ref() > MAX_REPLACE_AFTER_S) {
             let problem =
                 format!("replace_after_s = {}: write 1 to {MAX_REPLACE_AFTER_S}, or 0 for never", seconds.get_ref());
             return Err(source.error(seconds.span().start, problem));
         }
         let book = source.book(&reads, &policies)?;
-        Ok(Self { book: Some(book), replace_after_s: replace_after_s.map(Spanned::into_inner) })
+        Ok(Self { book: Some(book), replace_after_s: replace_after_s.map(Spanned::into_inner), read_standbys })
     }
 }
 
@@ -103,7 +106,7 @@ impl Source<'_> {
             .map_err(|error| self.error(error.span().unwrap_or_default().start, error.message().trim().to_owned()))
     }
 
-    fn book(&self, reads: &[Spanned<RawRead>], policies: &[RawPolicy]) -> Result<PolicyBook, PolicyError> {
+    fn book(&self, reads: &[Spanned<RawRead>], policies: &[Spanned<RawPolicy>]) -> Result<PolicyBook, PolicyError> {
         Ok(PolicyBook {
             reads: reads.iter().map(|raw| self.read(raw)).collect::<Result<_, _>>()?,
             policies: policies.iter().map(|raw| self.policy(raw)).collect::<Result<_, _>>()?,
@@ -123,12 +126,17 @@ impl Source<'_> {
         text.get_ref().parse().map_err(|error: T::Err| self.error(text.span().start, error.to_string()))
     }
 
-    fn policy(&self, raw: &RawPolicy) -> Result<PolicyEntry, PolicyError> {
-        let RawPolicy { shards, home, failover, survive, replicas, quorum } = raw;
+    fn policy(&self, raw: &Spanned<RawPolicy>) -> Result<PolicyEntry, PolicyError> {
+        let RawPolicy { shards, home, homes, failover, survive, replicas, quorum } = raw.get_ref();
+        if let (Some(home), Some(_)) = (home, homes) {
+            return Err(self.error(home.span().start, "write either `home` or `homes`".to_owned()));
+        }
+
         let home = home.as_ref().map(|home| match home.get_ref().as_str() {
             FOLLOW => Ok(HomePolicy::Players),
             _ => self.region(home, &format!("; or write '{FOLLOW}'")).map(HomePolicy::Region),
         });
+        let home = home.or_else(|| Some(self.shares(homes.as_ref()?, raw.span().start).map(HomePolicy::Shares)));
         let failover = failover.as_ref().map(|regions| regions.iter().map(|region| self.region(region, "")).collect());
         if let Some(count) =
             replicas.as_ref().filter(|count| *count.get_ref() % 2 == 0 || *count.get_ref() > MAX_REPLICAS)
@@ -148,6 +156,20 @@ impl Source<'_> {
             replicas: replicas.as_ref().map(|count| *count.get_ref()),
             quorum: quorum.as_ref().map(|quorum| *quorum.get_ref()),
         })
+    }
+
+    /// A region whose share is 0 is left out, so it need not have nodes.
+    fn shares(&self, homes: &BTreeMap<Spanned<String>, u32>, entry: usize) -> Result<Shares, PolicyError> {
+        let positive = homes.iter().filter(|(_, share)| **share > 0);
+        let shares: Shares =
+            positive.map(|(region, share)| Ok((self.region(region, "")?, *share))).collect::<Result<_, _>>()?;
+        if !(1..=MAX_REGIONS).contains(&shares.len()) {
+            let at = homes.keys().next().map_or(entry, |region| region.span().start);
+            return Err(
+                self.error(at, format!("homes: give 1 to {MAX_REGIONS} regions a share, as in {{ VA = 2, IR = 1 }}"))
+            );
+        }
+        Ok(shares)
     }
 
     fn region(&self, name: &Spanned<String>, or: &str) -> Result<RegionName, PolicyError> {
@@ -177,6 +199,9 @@ impl fmt::Display for ClusterPolicy {
         if let Some(seconds) = self.replace_after_s {
             writeln!(f, "replace_after_s = {seconds}")?;
         }
+        if let Some(budget) = self.read_standbys {
+            writeln!(f, "read_standbys = {budget}")?;
+        }
         self.book.as_ref().map_or(Ok(()), |book| book.fmt(f))
     }
 }
@@ -192,7 +217,7 @@ impl fmt::Display for PolicyBook {
         for PolicyEntry { shards, home, failover, survive, replicas, quorum } in &self.policies {
             let keys = [
                 ("shards", range(*shards)),
-                ("home", home.as_ref().map(home_value)),
+                (if let Some(HomePolicy::Shares(_)) = home { "homes" } else { "home" }, home.as_ref().map(home_value)),
                 ("failover", failover.as_deref().map(failover_value)),
                 ("survive", survive.map(survive_value)),
                 ("replicas", replicas.map(|count| count.to_string())),
@@ -214,6 +239,10 @@ pub(super) fn home_value(home: &HomePolicy) -> String {
     match home {
         HomePolicy::Players => format!("\"{FOLLOW}\""),
         HomePolicy::Region(region) => format!("\"{region}\""),
+        HomePolicy::Shares(shares) => {
+            let shares: Vec<String> = shares.iter().map(|(region, share)| format!("{region} = {share}")).collect();
+            format!("{{ {} }}", shares.join(", "))
+        }
     }
 }
 
@@ -223,10 +252,7 @@ pub(super) fn failover_value(regions: &[RegionName]) -> String {
 }
 
 pub(super) fn survive_value(survive: Survive) -> String {
-    match survive {
-        Survive::Node => "\"node\"".to_owned(),
-        Survive::Region => "\"region\"".to_owned(),
-    }
+    format!("\"{}\"", survive.word())
 }
 
 pub(super) fn quorum_value(quorum: QuorumPolicy) -> String {

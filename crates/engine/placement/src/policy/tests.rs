@@ -1,6 +1,7 @@
 //! Policies as files, by shard, and under review.
 
 use super::*;
+use crate::Topology;
 use crate::cluster_record::ClusterPolicy;
 
 fn book(text: &str) -> Result<PolicyBook, String> {
@@ -89,12 +90,34 @@ fn a_policy_that_is_shown_can_be_applied_again() {
 
 #[test]
 fn a_review_names_what_the_cluster_lacks() {
-    let regions = BTreeMap::from([("A", 3), ("B", 1)]);
+    let regions = Topology::from_iter([("A", "1"), ("A", "1"), ("A", "2"), ("B", "")]);
     let obstacles = |text| Vec::from_iter(book(text).unwrap().obstacles(&regions, (4, 3))).join("; ");
     assert_eq!(obstacles("[[policies]]\nhome = 'A'\nreplicas = 3\n"), "");
     assert_eq!(obstacles("[[policies]]\nreplicas = 5\n"), "ask for 5 replicas of a shard, and there are 4 nodes");
     assert_eq!(obstacles("[[policies]]\nfailover = ['C']\n"), "name C, and no node is in that region");
     assert!(obstacles("[[policies]]\nsurvive = 'region'\n").ends_with("would hold 2 of a shard's 3 voters"));
+    assert!(obstacles("[[policies]]\nsurvive = 'zone'\nhomes = { A = 1, B = 1 }").contains("B has too few zones"));
+
+    let two_zones = "[[policies]]\nsurvive = 'zone'\nhomes = { A = 1, C = 0 }";
+    assert_eq!(obstacles(two_zones), "");
+    let caveats = book(two_zones).unwrap().caveats(&regions, (4, 3)).join("\n");
+    for expected in ["wallets and logins", "A has too few zones", "1 of the nodes name no `zone`", "too few regions"] {
+        assert!(caveats.contains(expected), "{caveats}");
+    }
+}
+
+#[test]
+fn shares_are_read_in_every_form_of_a_table_and_shown_again() {
+    for homes in ["homes = { VA = 2, IR = 1 }", "homes.VA = 2\nhomes.IR = 1", "[policies.homes]\nVA = 2\nIR = 1"] {
+        let shown = book(&format!("[[policies]]\nsurvive = 'zone'\n{homes}")).unwrap().to_string();
+        assert_eq!(shown, "\n[[policies]]\nhomes = { IR = 1, VA = 2 }\nsurvive = \"zone\"\n");
+    }
+    for (homes, expected) in
+        [("homes = { VA = 0 }", ":2: homes: give 1 to"), ("homes.VA = 1\nhome = 'VA'", ":3: write either")]
+    {
+        let error = book(&format!("[[policies]]\n{homes}")).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
 }
 
 #[test]

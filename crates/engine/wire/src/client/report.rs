@@ -29,6 +29,9 @@ pub struct NodeReport {
     pub hears: Vec<NodeId>,
     /// Its counters and measurements.
     pub figures: NodeFigures,
+    /// Its zone; empty if it names none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub zone: String,
 }
 
 /// What a node counts and measures. Counters start at zero when the node starts.

@@ -1,7 +1,8 @@
 //! Answers for the clients of earlier feature levels.
 
 use crate::history::{HistoryAnswer, HistoryQuery, HistoryReply};
-use crate::{Answer, AnswerBody, CheerCounts, Refusal};
+use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, NodeReport, Refusal};
+use placement::directory::{Move, Reason};
 use world::{EventKind, FeatureLevel};
 
 impl Answer {
@@ -29,6 +30,11 @@ impl Answer {
                 remove_later_events(&mut answer, level);
                 AnswerBody::History(answer)
             }
+            AnswerBody::Node(report) => AnswerBody::Node(Box::new(NodeReport { zone: String::new(), ..*report })),
+            AnswerBody::Directory(mut answer) => {
+                remove_zones(&mut answer);
+                AnswerBody::Directory(answer)
+            }
             body => body,
         };
 
@@ -38,6 +44,28 @@ impl Answer {
             return Self::new(self.id, AnswerBody::Refused(Refusal::Invalid { reason }));
         }
         Self { id: self.id, body, cheers: if level >= FeatureLevel::THIRD { self.cheers } else { CheerCounts::NONE } }
+    }
+}
+
+/// A policy with zones or shares stays unreadable: applying a simplified copy again would move every shard.
+fn remove_zones(answer: &mut DirectoryAnswer) {
+    let rename = |next: &mut Move| {
+        if next.reason == Reason::Zones {
+            next.reason = Reason::Home;
+        }
+    };
+    match answer {
+        DirectoryAnswer::Why(why) => {
+            why.layout = None;
+            why.past.iter_mut().map(|past| &mut past.what).chain(&mut why.moving).for_each(rename);
+        }
+        DirectoryAnswer::Plan(plan) => plan.moves.iter_mut().for_each(rename),
+        DirectoryAnswer::Regions(regions) => regions.iter_mut().for_each(|region| region.standbys = None),
+        DirectoryAnswer::Policy(report) => report.read_standbys = None,
+        DirectoryAnswer::Jobs(_)
+        | DirectoryAnswer::Done(_)
+        | DirectoryAnswer::Rules { .. }
+        | DirectoryAnswer::Review(_) => {}
     }
 }
 

@@ -99,7 +99,9 @@ async fn load_archive(target: &Target, args: &RecoverArgs) -> Result<(Archived, 
 }
 
 async fn confirm() -> Result<(), Failure> {
-    stdout::note("\nType `recover` to go on, or anything else to stop:");
+    stdout::note(
+        "\nThe lost nodes must be stopped: a region that is only cut off goes on acknowledging commands, which would be lost.\nType `recover` to go on, or anything else to stop:",
+    );
     // The connections must stay alive meanwhile.
     let typed = tokio::task::spawn_blocking(|| std::io::stdin().lines().next()?.ok()).await;
     if typed.ok().flatten().is_some_and(|line| line.trim() == "recover") {

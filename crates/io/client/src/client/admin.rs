@@ -191,7 +191,7 @@ impl Client {
         Err(Unanswered::Unreachable(why))
     }
 
-    fn connection_errors(&self) -> BTreeMap<NodeId, String> {
+    pub(super) fn connection_errors(&self) -> BTreeMap<NodeId, String> {
         self.inner.shared.connection_errors.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }

@@ -282,6 +282,7 @@ impl World {
             | RequestBody::Vitals(_)
             | RequestBody::Gateways(_)
             | RequestBody::Keys
+            | RequestBody::Homes
             | RequestBody::Stream(_) => {
                 unreachable!("nodes that do not know it are not asked")
             }
@@ -374,6 +375,7 @@ fn node_report(node: NodeId) -> NodeReport {
     NodeReport {
         node,
         region: "local".into(),
+        zone: String::new(),
         pid: 1,
         quic: String::new(),
         http: String::new(),

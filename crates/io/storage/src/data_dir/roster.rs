@@ -12,20 +12,29 @@
 //!
 //! Format 2, from feature level 3 on, also has the cluster record: `world ID`, `key n1 ID` for each node, `recoveries N`,
 //! `rotation KIND NUMBER NEW OLD n1=ID ...` (`-` for a key that was dropped), `replace_after_s N`, and `policies` followed by the policies as TOML.
+//!
+//! Format 3, from feature level 4 on, adds `zone n1 NAME`, `read_standbys N` and the lasting homes: `home REGION` for each region, `homes`
+//! with each founding shard's position among those lines, and `pin FIRST LAST REGION`.
 
 use super::text_file::TextFile;
+use placement::home_map::{HomeMap, Pin};
 use placement::{ClusterRecord, KeyKind, Location, PolicyBook, Roster, Rotation, ShardId};
-use primitives::Bucket;
+use primitives::{Bucket, FeatureLevel};
 use std::fmt::Write as _;
 
 impl TextFile for Roster<()> {
     fn render(&self) -> String {
-        let format = if self.record.is_empty() { 1 } else { 2 };
+        let format = match self.since() {
+            FeatureLevel::LEVELLED => 1,
+            FeatureLevel::THIRD => 2,
+            _ => 3,
+        };
         let mut text = format!("icefarm roster {format}\nversion {}\n", self.version);
-        for (node, Location { quic, http, region }) in &self.nodes {
-            // A region's name may have spaces, so it comes last; it is one line whatever somebody has typed.
-            let region = region.replace(char::is_control, " ");
-            let _ = writeln!(text, "{node} {quic} {http} {region}");
+        for (node, Location { quic, http, region, zone }) in &self.nodes {
+            let _ = writeln!(text, "{node} {quic} {http} {}", one_line(region));
+            if !zone.is_empty() {
+                let _ = writeln!(text, "zone {node} {}", one_line(zone));
+            }
         }
         let removed: Vec<String> = self.removed.iter().map(ToString::to_string).collect();
         let _ = writeln!(text, "removed {}", removed.join(" "));
@@ -33,7 +42,7 @@ impl TextFile for Roster<()> {
             let ended: Vec<String> = self.ended.shards().map(|shard| shard.to_string()).collect();
             let _ = writeln!(text, "ended {}", ended.join(" "));
         }
-        let ClusterRecord { world, keys, policy, recoveries, keyring } = &self.record;
+        let ClusterRecord { world, keys, policy, recoveries, keyring, homes } = &self.record;
         if let Some(world) = world {
             let _ = writeln!(text, "world {world}");
         }
@@ -53,6 +62,10 @@ impl TextFile for Roster<()> {
         if let Some(seconds) = policy.replace_after_s {
             let _ = writeln!(text, "replace_after_s {seconds}");
         }
+        if let Some(budget) = policy.read_standbys {
+            let _ = writeln!(text, "read_standbys {budget}");
+        }
+        render_homes(homes, &mut text);
         if let Some(book) = &policy.book {
             let _ = write!(text, "policies\n{book}");
         }
@@ -60,7 +73,7 @@ impl TextFile for Roster<()> {
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let text = text.strip_prefix("icefarm roster 1\n").or_else(|| text.strip_prefix("icefarm roster 2\n"))?;
+        let text = text.strip_prefix("icefarm roster ")?.strip_prefix(['1', '2', '3'])?.strip_prefix('\n')?;
         let (text, policies) =
             text.split_once("\npolicies\n").map_or((text, None), |(text, policies)| (text, Some(policies)));
         let mut lines = text.lines();
@@ -68,43 +81,58 @@ impl TextFile for Roster<()> {
         roster.record.policy.book =
             policies.map(|text| PolicyBook::parse("ROSTER", text, Bucket::COUNT)).transpose().ok()?;
         for line in lines {
-            if let Some(world) = line.strip_prefix("world ") {
-                roster.record.world = Some(world.parse().ok()?);
-                continue;
-            }
-            if let Some((node, key)) = line.strip_prefix("key ").and_then(|rest| rest.split_once(' ')) {
-                roster.record.keys.insert(node.parse().ok()?, key.parse().ok()?);
-                continue;
-            }
-            if let Some(rotation) = line.strip_prefix("rotation ") {
-                roster.record.keyring.0.extend([parse_rotation(rotation)?]);
-                continue;
-            }
-            if let Some(count) = line.strip_prefix("recoveries ") {
-                roster.record.recoveries = count.parse().ok()?;
-                continue;
-            }
-            if let Some(seconds) = line.strip_prefix("replace_after_s ") {
-                roster.record.policy.replace_after_s = Some(seconds.parse().ok()?);
-                continue;
-            }
-            if let Some(removed) = line.strip_prefix("removed ") {
-                let removed = removed.split_whitespace().map(|node| node.parse().ok());
-                roster.removed = removed.collect::<Option<_>>()?;
-                continue;
-            }
-            if let Some(ended) = line.strip_prefix("ended ") {
-                let ended = ended.split_whitespace().map(|shard| shard.parse().ok().map(ShardId));
-                roster.ended = ended.collect::<Option<_>>()?;
-                continue;
-            }
-            let mut parts = line.splitn(4, ' ');
-            let node = parts.next()?.parse().ok()?;
-            let (quic, http, region) = (parts.next()?.to_owned(), parts.next()?.to_owned(), parts.next()?.to_owned());
-            roster.nodes.insert(node, Location { quic, http, region });
+            parse_line(line, &mut roster)?;
         }
         Some(roster)
     }
+}
+
+/// A name may have spaces, so it ends its line, whatever somebody has typed.
+fn one_line(name: &str) -> String {
+    name.replace(char::is_control, " ")
+}
+
+fn render_homes(HomeMap { regions, assigned, pins }: &HomeMap, text: &mut String) {
+    for region in regions {
+        let _ = writeln!(text, "home {region}");
+    }
+    if !assigned.is_empty() {
+        let positions: Vec<String> = assigned.iter().map(ToString::to_string).collect();
+        let _ = writeln!(text, "homes {}", positions.join(" "));
+    }
+    for Pin { buckets: (first, last), region } in pins {
+        let _ = writeln!(text, "pin {} {} {}", first.0, last.0, one_line(region));
+    }
+}
+
+fn parse_line(line: &str, roster: &mut Roster<()>) -> Option<()> {
+    let (keyword, rest) = line.split_once(' ')?;
+    let (record, words, mut parts) = (&mut roster.record, rest.split_whitespace(), rest.splitn(3, ' '));
+    match keyword {
+        "world" => record.world = Some(rest.parse().ok()?),
+        "key" => _ = record.keys.insert(parts.next()?.parse().ok()?, parts.next()?.parse().ok()?),
+        "rotation" => record.keyring.0.extend([parse_rotation(rest)?]),
+        "recoveries" => record.recoveries = rest.parse().ok()?,
+        "replace_after_s" => record.policy.replace_after_s = Some(rest.parse().ok()?),
+        "read_standbys" => record.policy.read_standbys = Some(rest.parse().ok()?),
+        "removed" => roster.removed = words.map(|node| node.parse().ok()).collect::<Option<_>>()?,
+        "ended" => roster.ended = words.map(|shard| shard.parse().ok().map(ShardId)).collect::<Option<_>>()?,
+        "home" => record.homes.regions.push(rest.to_owned()),
+        "homes" => record.homes.assigned = words.map(|position| position.parse().ok()).collect::<Option<_>>()?,
+        "pin" => {
+            let buckets = (Bucket(parts.next()?.parse().ok()?), Bucket(parts.next()?.parse().ok()?));
+            record.homes.pins.push(Pin { buckets, region: parts.next()?.to_owned() });
+        }
+        "zone" => {
+            let (node, zone) = rest.split_once(' ')?;
+            zone.clone_into(&mut roster.nodes.get_mut(&node.parse().ok()?)?.zone);
+        }
+        node => {
+            let (quic, http, region) = (parts.next()?.to_owned(), parts.next()?.to_owned(), parts.next()?.to_owned());
+            roster.nodes.insert(node.parse().ok()?, Location { quic, http, region, zone: String::new() });
+        }
+    }
+    Some(())
 }
 
 fn parse_rotation(line: &str) -> Option<(KeyKind, Rotation)> {
@@ -128,6 +156,7 @@ mod tests {
             quic: format!("{at}:4400"),
             http: format!("{at}:8080"),
             region: region.to_owned(),
+            zone: region.replace("VA", ""),
         };
         let nodes = [(NodeId(1), location("10.0.0.1", "VA")), (NodeId(5), location("n5.example", "West Wing"))];
         let (removed, ended) = ([NodeId(2), NodeId(3)].into(), [70_000, 106_497].map(ShardId).into_iter().collect());
@@ -146,7 +175,12 @@ mod tests {
             let record = ClusterRecord {
                 world: Some(placement::WorldId(7)),
                 keys: [(paxos::NodeId(1), placement::KeyId(u64::MAX))].into(),
-                policy: placement::ClusterPolicy { book, replace_after_s: Some(0) },
+                policy: placement::ClusterPolicy { book, replace_after_s: Some(0), read_standbys: Some(4) },
+                homes: HomeMap {
+                    regions: vec!["VA".to_owned()],
+                    assigned: vec![1, 0],
+                    pins: vec![Pin { buckets: (Bucket(0), Bucket(7)), region: "West Wing".to_owned() }],
+                },
                 recoveries: 2,
                 keyring: placement::Keyring([(placement::KeyKind::Authority, rotation.clone())].into()),
             };

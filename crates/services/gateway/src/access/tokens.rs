@@ -67,10 +67,9 @@ impl Authenticator {
         Ok(Some((self.verify(text)?, signed)))
     }
 
-    /// Whether a rotation will void `token`, and this node can sign its successor.
-    pub fn can_renew(&self, token: &Verified) -> bool {
-        self.gate.is_retiring(token)
-            && self.gate.keys().current.players == self.secrets.borrow().players.signing.public()
+    /// Whether this gateway signs with the current key.
+    pub fn can_renew(&self) -> bool {
+        self.gate.keys().current.players == self.secrets.borrow().players.signing.public()
     }
 
     /// The code that a player writes down in order to play on another device.
@@ -84,8 +83,13 @@ impl Authenticator {
         self.gate.keys().clusters().any(|cluster| key.recovers(cluster, holder, code))
     }
 
-    pub fn issue(&self, (player, Account { birth }, generation): Holder, expires: Option<Millis>) -> SignedToken {
-        let details = TokenDetails { birth, generation, holder: None };
+    pub fn issue(
+        &self,
+        (player, Account { birth }, generation): Holder,
+        expires: Option<Millis>,
+        confirmed: Option<u32>,
+    ) -> SignedToken {
+        let details = TokenDetails { birth, generation, holder: None, confirmed };
         let token = Token { expires, details, ..Token::new(self.cluster, Subject::Player(player), now()) };
         self.secrets.borrow().players.signing.issue(&token)
     }

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use wire::Receipt;
 use wire::accounts::Issued;
 use world::action::AccessChange;
-use world::{Account, Command, Millis, Outcome, PlayerName, PlayerView, Standing};
+use world::{Account, Command, FeatureLevel, Millis, Outcome, PlayerName, PlayerView, Standing};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// After this time, this node's copy of the access list serves. Logins thereby go on while the list's shard is unavailable.
@@ -49,10 +49,14 @@ pub async fn account_after_write(app: &AppState, player: PlayerName) -> Result<A
 
 /// Signs credentials for a caller whose own credential is valid until `limit`.
 pub fn sign(app: &AppState, holder: Holder, wallet: (PlayerView, Receipt), new: bool, limit: Option<Millis>) -> Issued {
+    let token = app.auth.issue(holder, expiry(app, limit), None).to_hex();
+    Issued::new(wallet, new, token, limit.is_none().then(|| app.auth.recovery_code(holder)))
+}
+
+fn expiry(app: &AppState, limit: Option<Millis>) -> Option<Millis> {
     let lifetime = app.settings.borrow().accounts.token_lifetime;
     let usual = lifetime.map(|lifetime| now().plus(u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX)));
-    let token = app.auth.issue(holder, usual.into_iter().chain(limit).min()).to_hex();
-    Issued::new(wallet, new, token, limit.is_none().then(|| app.auth.recovery_code(holder)))
+    usual.into_iter().chain(limit).min()
 }
 
 /// Like [`sign`], and reads the wallet.
@@ -61,15 +65,37 @@ pub async fn issue(app: &AppState, holder: Holder, new: bool, limit: Option<Mill
     Ok(sign(app, holder, (wallet.ok_or(TokenError::Deleted(holder.0))?, receipt), new, limit))
 }
 
+/// Whether a rotation will void `token`, or a successor would no longer need the account's shard, which may be in another region.
+pub fn is_renewal_due(app: &AppState, token: &Verified) -> bool {
+    let is_unconfirmed = confirmable(app).is_some_and(|recoveries| token.required_account(recoveries).is_some());
+    (is_unconfirmed || app.auth.gate.is_retiring(token)) && app.auth.can_renew()
+}
+
+/// The recovery counter, if a token may name it. While it is odd, accounts can still be lost.
+fn confirmable(app: &AppState) -> Option<u32> {
+    let recoveries = *app.births.recoveries().borrow();
+    (recoveries.is_multiple_of(2) && *app.level.borrow() >= FeatureLevel::FOURTH).then_some(recoveries)
+}
+
 /// A successor of a player's `token`. An operator's token may be for a player who has yet to register.
 pub async fn renew(app: &AppState, player: PlayerName, token: &Verified) -> Result<Issued, Problem> {
+    // The counter is read first, so that a recovery during the renewal voids the confirmation.
+    let confirmed = confirmable(app).filter(|recoveries| *recoveries > 0);
+    app.check_birth(token).await?;
+
     let (client, standing) = (app.client()?, standing(app, player).await?);
     // This node may have accepted the token only because its copy of the access list lags.
     TokenError::check_standing(player, token.generation, standing)?;
     let registered = client.player(player.as_str())?.submit(Command::Register).await?;
     let holder = (player, account_after_write(app, player).await?, token.generation);
     let Outcome::Registered { player, new } = registered.outcome else { return Err(Problem::unexpected_answer()) };
-    Ok(sign(app, holder, (player, registered.receipt), new, token.expires))
+    let successor = app.auth.issue(holder, expiry(app, token.expires), confirmed).to_hex();
+    Ok(Issued::new(
+        (player, registered.receipt),
+        new,
+        successor,
+        token.expires.is_none().then(|| app.auth.recovery_code(holder)),
+    ))
 }
 
 /// Checks that the holder of `token` owns the account for good, as one must to change its credentials or to delete it.

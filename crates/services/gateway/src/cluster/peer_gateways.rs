@@ -14,11 +14,20 @@ use wire::gateways::{GatewayReport, GatewayState, HEARTBEAT_INTERVAL};
 
 /// How often the nodes are asked for their addresses.
 const NODES_INTERVAL: Duration = Duration::from_mins(1);
-/// The most gateways that a client is told of each [tier](Tiers), so that a welcome does not grow with the cluster.
-const SAMPLE_SIZES: [usize; 4] = [8, 2, 4, 2];
+/// The most gateways that a client is told of this region's first tier, and of each other, so that a welcome does not grow with the nodes.
+const OWN_SAMPLE: usize = 8;
+const OTHER_SAMPLE: usize = 2;
 
-/// The gateways by preference: this region's, its backups, other regions', and their backups.
-type Tiers = [Vec<OtherNode>; 4];
+/// A group of equally good gateways. Better tiers compare as less.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Tier {
+    is_abroad: bool,
+    is_backup: bool,
+    /// Each region has its own tiers, so that a page can find the nearest.
+    region: String,
+}
+
+type Tiers = BTreeMap<Tier, Vec<OtherNode>>;
 
 /// The known gateways. Clones share them.
 #[derive(Clone, Debug)]
@@ -56,12 +65,23 @@ impl PeerGateways {
 
     /// Each client gets another order. So even those of earlier releases, which try the first entry, spread over the survivors.
     pub fn sample(&self) -> Vec<OtherNode> {
-        let sample = |(tier, size): (&Vec<OtherNode>, usize)| {
-            let mut chosen: Vec<OtherNode> = fastrand::choose_multiple(tier, size).into_iter().cloned().collect();
-            fastrand::shuffle(&mut chosen);
-            chosen
+        let sample = |(tier, gateways): (&Tier, &Vec<OtherNode>)| {
+            let size = match (tier.is_abroad, tier.is_backup) {
+                (false, false) => OWN_SAMPLE,
+                (true, true) => 1,
+                _ => OTHER_SAMPLE,
+            };
+            let rank = (tier.is_abroad, tier.is_backup);
+            fastrand::choose_multiple(gateways, size)
+                .into_iter()
+                .map(|gateway| (rank, gateway.clone()))
+                .collect::<Vec<_>>()
         };
-        self.0.borrow().iter().zip(SAMPLE_SIZES).flat_map(sample).collect()
+
+        let mut chosen: Vec<_> = self.0.borrow().iter().flat_map(sample).collect();
+        fastrand::shuffle(&mut chosen);
+        chosen.sort_by_key(|(rank, _)| *rank);
+        chosen.into_iter().map(|(_, gateway)| gateway).collect()
     }
 }
 
@@ -132,7 +152,9 @@ impl Known {
 
         let mut tiers = Tiers::default();
         for peer in of_standalone.chain(of_nodes).filter(|peer| peer.node != self.name) {
-            tiers[2 * usize::from(peer.region != self.region) + usize::from(peer.backup)].push(peer);
+            let tier =
+                Tier { is_abroad: peer.region != self.region, is_backup: peer.backup, region: peer.region.clone() };
+            tiers.entry(tier).or_default().push(peer);
         }
         tiers
     }
@@ -172,14 +194,16 @@ mod tests {
             level: None,
         }));
         assert_eq!(
-            known.tiers().concat().iter().map(|other| &other.http).collect::<Vec<_>>(),
+            known.tiers().values().flatten().map(|other| &other.http).collect::<Vec<_>>(),
             ["https://n2.example:80"]
         );
     }
 
     #[test]
     fn clients_get_bounded_samples_that_begin_with_any_standalone_gateway_of_the_region() {
-        let mut known = known((1..=100).map(|id| (id, if id > 50 { "VA" } else { "TO" }, "node.example:80")));
+        let mut known = known(
+            (1..=100).map(|id| (id, if id > 50 { "VA" } else { ["TO", "IR"][usize::from(id < 3)] }, "node.example:80")),
+        );
         let report = |name: &str, state| GatewayReport {
             name: name.into(),
             http: "g.example:80".into(),
@@ -195,5 +219,6 @@ mod tests {
         assert_eq!(Vec::from_iter(first), ["a", "b", "c"]);
         let kinds: Vec<_> = peers.sample().into_iter().map(|peer| (peer.region == "VA", peer.backup)).collect();
         assert_eq!(kinds, [&[(true, false); 3][..], &[(true, true); 2], &[(false, false); 4]].concat());
+        assert_eq!(peers.sample().iter().filter(|peer| peer.region == "IR").count(), 2, "a small region is listed too");
     }
 }

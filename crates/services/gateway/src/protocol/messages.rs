@@ -15,7 +15,7 @@ pub const MAX_SEEN: usize = 128;
 /// The shard number in a receipt that covers many shards.
 pub const ALL_SHARDS: u32 = u32::MAX;
 /// The additions to the protocol that this gateway supports.
-pub const FEATURES: [&str; 3] = ["cheers", "slas", "events"];
+pub const FEATURES: [&str; 4] = ["cheers", "slas", "events", "sites"];
 /// The addition that needs feature level 4: [`Hello::follows`].
 pub const FOLLOWS: &str = "follows";
 
@@ -333,10 +333,10 @@ pub struct Welcome {
     /// How many fields an `each` may name. Gateways that know no such message leave it out.
     #[ts(optional, as = "Option<u32>")]
     pub each: u32,
-    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `follows`. Gateways without any leave it out.
+    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `follows`. Early gateways leave it out.
     #[ts(optional, as = "Option<Vec<String>>")]
     pub features: Vec<&'static str>,
-    /// A random sample of the other gateways, those of this region first.
+    /// A random sample of the other gateways, those of this region first. It has some of every region.
     pub nodes: Vec<OtherNode>,
 }
 

@@ -44,6 +44,8 @@ pub struct NodeConfig {
     pub cluster: ClusterId,
     /// The node's region.
     pub region: String,
+    /// The node's zone; empty if it names none.
+    pub zone: String,
     /// The advertised address for peers and clients.
     pub quic: Address,
     /// The advertised HTTP address.
@@ -198,6 +200,7 @@ impl NodeConfig {
             node,
             cluster,
             region: own.region.clone(),
+            zone: own.zone.trim().to_owned(),
             quic: own.quic.clone(),
             http: own.http.clone(),
             listen: own.quic.listen(),

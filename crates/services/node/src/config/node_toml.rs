@@ -276,6 +276,9 @@ pub struct NodeRow {
     pub node: String,
     /// The node's region.
     pub region: String,
+    /// The node's zone within its region. Only a node's own row counts.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub zone: String,
     /// The address for peers and clients (UDP).
     pub quic: Address,
     /// The address for HTTP (TCP).

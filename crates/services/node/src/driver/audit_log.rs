@@ -36,7 +36,8 @@ pub(super) fn applied(order: &Order, job: Option<JobId>) {
                 info!(%shard, region, "an operator moves a shard's home");
             }
         }
-        Order::List(..) | Order::ByHand(_) | Order::Moved(_) | Order::Keys(_) => {}
+        Order::HomeMap(map) => info!(regions = ?map.regions, "lasting homes assigned"),
+        Order::MarkStandbys(_) | Order::List(..) | Order::ByHand(_) | Order::Moved(_) | Order::Keys(_) => {}
     }
 }
 
@@ -66,6 +67,7 @@ pub(super) fn requested(request: &RequestBody) {
         | RequestBody::Vitals(_)
         | RequestBody::Gateways(_)
         | RequestBody::Keys
+        | RequestBody::Homes
         | RequestBody::Stream(_)
         | RequestBody::Upgrade(_)
         | RequestBody::Directory(_)

@@ -171,6 +171,7 @@ impl Node {
         let about = NodeReport {
             node: config.node,
             region: config.region.clone(),
+            zone: config.zone.clone(),
             pid: std::process::id(),
             quic: quic_addr.to_string(),
             http: http_addr.to_string(),

@@ -76,6 +76,7 @@ fn describe(request: &RequestBody) -> Option<(&'static str, String)> {
         | RequestBody::Vitals(_)
         | RequestBody::Gateways(_)
         | RequestBody::Keys
+        | RequestBody::Homes
         | RequestBody::Stream(_) => None,
     }
 }
@@ -106,6 +107,7 @@ fn describe_order(ask: &DirectoryAsk) -> Option<(&'static str, String)> {
         | DirectoryAsk::Why(_)
         | DirectoryAsk::Regions
         | DirectoryAsk::Rules
+        | DirectoryAsk::ReviewPolicy(_)
         | DirectoryAsk::Policy => return None,
         // A new request is audited unless it is listed as a read.
         other => ("directory", format!("{other:?}")),

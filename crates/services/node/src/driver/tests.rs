@@ -61,7 +61,13 @@ impl NodeDir {
             storage: Storage { segment_mib: 1, ..Storage::default() },
             http: Http::default(),
             threads: Threads::default(),
-            nodes: vec![NodeRow { node: N1.to_string(), region: "VA".to_owned(), quic: here(), http: here() }],
+            nodes: vec![NodeRow {
+                node: N1.to_string(),
+                region: "VA".to_owned(),
+                zone: String::new(),
+                quic: here(),
+                http: here(),
+            }],
         };
         let path = self.0.join("node.toml");
         fs::write(&path, file.render()).expect("room");

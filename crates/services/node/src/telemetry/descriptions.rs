@@ -82,6 +82,8 @@ pub fn describe() {
         "icefarm_audit_false_receipts_total",
         "Answers older than their receipts allow: must always be 0"
     );
+    describe_gauge!("icefarm_standby_lag_seconds", "The worst staleness bound among this node's standbys");
+    describe_gauge!("icefarm_remote_lag_slots", "Chosen slots of the shards led here that other regions lack");
     describe_gauge!("icefarm_held_cheers", "Cheers in this node's outbox that their shards have not decided yet");
     describe_histogram!("icefarm_turn_seconds", Unit::Seconds, "Duration of a turn, without waiting");
     describe_histogram!("icefarm_log_sync_seconds", Unit::Seconds, "Duration of a sync of the log");

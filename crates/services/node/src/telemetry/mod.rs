@@ -220,6 +220,7 @@ impl Telemetry {
             | AnswerBody::Token(_)
             | AnswerBody::History(_)
             | AnswerBody::Keys(_)
+            | AnswerBody::Homes(_)
             | AnswerBody::Vitals(_)
             | AnswerBody::Gateways(_)
             | AnswerBody::Push(_)

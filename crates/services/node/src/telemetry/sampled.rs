@@ -31,6 +31,8 @@ pub(super) fn set_host(status: &NodeStatus, clients: usize) {
     set("icefarm_leases_held", status.leases);
     set("icefarm_held_cheers", status.held_cheers);
     set("icefarm_standbys", status.standbys);
+    gauge!("icefarm_standby_lag_seconds").set(float(status.standby_lag.0) / 1e6);
+    gauge!("icefarm_remote_lag_slots").set(float(status.remote_lag));
     set("icefarm_watchers", sum(|shard| shard.watchers));
     set("icefarm_subscribed_topics", status.streams.topics);
     counter!("icefarm_subscriptions_total").absolute(status.streams.subscribed);

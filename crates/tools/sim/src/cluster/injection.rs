@@ -130,7 +130,7 @@ impl Cluster {
             7 if (roll / 64).is_multiple_of(5) => {
                 let book =
                     if (roll / 512).is_multiple_of(2) { self.plan.policies(None) } else { PolicyBook::default() };
-                let policy = Box::new(ClusterPolicy { book: Some(book), replace_after_s: None });
+                let policy = Box::new(ClusterPolicy { book: Some(book), ..ClusterPolicy::default() });
                 DirectoryAsk::ApplyPolicy { policy, dry_run: false }
             }
             7 if (roll / 1_024).is_multiple_of(2) => {

@@ -122,7 +122,7 @@ impl Machine {
             estate_interval: plan.estate_index.then_some(shard::ESTATE_INTERVAL),
             workers: plan.workers.clone(),
             random_seed: random.bits(),
-            report: about(self.id, plan.regions),
+            report: about(self.id, plan),
             upgrade,
         };
         let applied = shards.iter().map(|shard| (shard.info.shard, shard.recovered.applied)).collect();
@@ -154,10 +154,11 @@ impl Metadata {
     }
 }
 
-fn about(node: NodeId, regions: u32) -> NodeReport {
+fn about(node: NodeId, plan: &Plan) -> NodeReport {
     NodeReport {
         node,
-        region: format!("region {}", node.0 % regions),
+        region: plan.region_of(node),
+        zone: plan.zone_of(node),
         pid: node.0,
         quic: String::new(),
         http: String::new(),

@@ -43,6 +43,7 @@ impl Oracle {
             | AnswerBody::Token(_)
             | AnswerBody::History(_)
             | AnswerBody::Keys(_)
+            | AnswerBody::Homes(_)
             | AnswerBody::Vitals(_)
             | AnswerBody::Gateways(_)
             | AnswerBody::Push(_)

@@ -35,3 +35,4 @@ mod subscriptions;
 mod trades;
 mod upgrades;
 mod wan;
+mod zones;

@@ -94,7 +94,7 @@ fn simultaneous_drains_of_all_nodes_leave_enough_in_service() {
 fn a_drain_races_with_a_policy_that_needs_the_node_and_only_the_first_is_applied() {
     let mut cluster = recorded(5, Sabotage::None);
     let policy =
-        Box::new(ClusterPolicy { book: Some(Plan::quiet(7, 5, 3, 1).policies(Some(5))), replace_after_s: None });
+        Box::new(ClusterPolicy { book: Some(Plan::quiet(7, 5, 3, 1).policies(Some(5))), ..ClusterPolicy::default() });
     cluster.ask_directory(DirectoryAsk::Begin(Task::Drain(N5)));
     for _retry in 0..2 {
         cluster.ask_directory(DirectoryAsk::ApplyPolicy { policy: policy.clone(), dry_run: false });

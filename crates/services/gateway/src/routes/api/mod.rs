@@ -8,6 +8,7 @@
 //! | `logins` | external identities, and signing out everywhere |
 //! | `keyed`, `moderation`, `service_auth` | keyed commands; accounts and the audit log; their callers |
 //! | `fields`, `view`, `tiles` | reading one field, a rectangle, or a zoomed-out block |
+//! | `sites` | where to settle, and where a chunk is at home |
 //! | `commands` | two routes for each verb |
 //! | `cheers` | cheering a field, and the cheers in a rectangle |
 //! | `trades` | offers between players |
@@ -34,6 +35,7 @@ mod progress;
 mod responses;
 mod service_auth;
 mod session;
+mod sites;
 mod tiles;
 mod trades;
 mod view;
@@ -87,6 +89,8 @@ pub fn routes(app: Arc<AppState>) -> Router {
         .route("/v1/tokens/revoke", post(moderation::revoke_token))
         .route("/v1/audit", get(moderation::audit))
         .route("/v1/fields/{x}/{y}", get(fields::field))
+        .route("/v1/fields/{x}/{y}/home", get(sites::home))
+        .route("/v1/sites", get(sites::sites))
         .route("/v1/view", get(view::view))
         .route("/v1/tiles/{level}/{bx}/{by}", get(tiles::tiles))
         .route("/v1/fields/{x}/{y}/cheer", post(cheers::cheer))

@@ -2,7 +2,7 @@
 
 use super::commands::{self, Verbs};
 use super::{
-    admin, cheers, fields, history, keyed, logins, me, moderation, players, progress, tiles, trades, view, world,
+    admin, cheers, fields, history, keyed, logins, me, moderation, players, progress, sites, tiles, trades, view, world,
 };
 use axum::http::header;
 use axum::response::IntoResponse;
@@ -36,7 +36,7 @@ use utoipa::{Modify, OpenApi};
         (name = "operators", description = "Draining, removing and evening out nodes"),
     ),
     paths(
-        players::enter, players::player, players::land, me::me, me::chunks, tiles::tiles,
+        players::enter, players::player, players::land, me::me, me::chunks, tiles::tiles, sites::sites, sites::home,
         fields::field, commands::submit, commands::submit_each, view::view, world::rules, world::cluster,
         admin::list, admin::begin, admin::pause, admin::resume, admin::plan, admin::undrain, admin::why, admin::lead, admin::regions,
         admin::place, admin::consistency, admin::vitals, admin::gateways,

@@ -1,4 +1,4 @@
-//! The token of a WebSocket session: it is checked again when the gate changes or it expires, and renewed during a key rotation.
+//! The token of a WebSocket session: it is checked again when the gate changes or it expires, and renewed when that is due.
 
 use super::events::{Event, Events};
 use crate::access::tokens::now;
@@ -51,7 +51,7 @@ impl Credential {
     /// Checks the token, begins its renewal if that is due, and waits for the next reason to check it.
     pub fn check(&mut self, mut gate_version: watch::Receiver<u64>, events: &Events) -> Result<(), Problem> {
         self.app.auth.recheck(&self.token)?;
-        if self.may_renew && self.app.auth.can_renew(&self.token) {
+        if self.may_renew && credentials::is_renewal_due(&self.app, &self.token) {
             self.may_renew = false;
             let (app, player, token) = (self.app.clone(), self.player, self.token.clone());
             events.add(renew(app, player, token).map(|issued| Event::Renewed(Box::new(issued))));

@@ -1,0 +1,32 @@
+//! What this node knows about the other regions: their distance, and how far their copies of its shards lag.
+
+use super::Cluster;
+use paxos::NodeId;
+use std::collections::BTreeMap;
+use wire::HomesReport;
+
+impl Cluster {
+    pub fn homes_report(&self) -> HomesReport {
+        let region = self.location().region.clone();
+        let mut round_trips = BTreeMap::from([(region.clone(), 0)]);
+        for &node in self.detector().reachable() {
+            if let Some((region, time)) = self.other_region(node).zip(self.detector().round_trip(node)) {
+                let least = round_trips.entry(region.clone()).or_insert(time.0);
+                *least = time.0.min(*least);
+            }
+        }
+        HomesReport { map: self.roster().record.homes.clone(), region, round_trips }
+    }
+
+    /// The region of `node`, unless it is this node's.
+    pub fn other_region(&self, node: NodeId) -> Option<&String> {
+        Some(&self.roster().nodes.get(&node)?.region).filter(|region| **region != self.location().region)
+    }
+
+    /// How many of the chosen slots of `leader` no other region is known to have; 0 if the shard has no replica in one.
+    pub fn remote_lag(&self, leader: &paxos::Replica) -> u64 {
+        let abroad = leader.configuration().members().filter(|node| self.other_region(*node).is_some());
+        let lag = |node| leader.lag(node).map_or(leader.chosen().0, |lag| lag.saturating_sub(leader.in_flight()));
+        abroad.map(lag).min().unwrap_or(0)
+    }
+}

@@ -1,0 +1,58 @@
+//! Keeps the directory's map of lasting homes in line with the policy, and tells what another policy would change in it.
+
+use super::ClusterView;
+use placement::home_map::{Founder, Pin};
+use placement::homes::HomeSource;
+use placement::{HomeMap, Policies, ShardId};
+use std::collections::BTreeMap;
+use wire::{HomeChange, Order};
+
+impl ClusterView<'_> {
+    /// The order that updates the map. It waits for every shard's report, because the emptiest shards should be those that move.
+    pub(super) fn fit_home_map(&self) -> Option<Order> {
+        if !self.is_complete || !self.lists_all {
+            return None;
+        }
+
+        let recorded = &self.directory.record().homes;
+        let mut map = recorded.reassigned(self.policies, &self.founders());
+        if !map.is_empty() {
+            let pinned = self.directory.homes().iter().filter(|(_, home)| home.chosen == HomeSource::Operator);
+            let pins = pinned.filter_map(|(shard, home)| {
+                Some(Pin { buckets: self.shards.get(shard)?.buckets, region: home.region.clone() })
+            });
+            map.pins = pins.collect();
+        }
+        (map != *recorded).then(|| Order::HomeMap(Box::new(map)))
+    }
+
+    /// The homes that `policies` would change, by pair of regions.
+    pub(super) fn home_changes(&self, policies: &Policies) -> Vec<HomeChange> {
+        let before = &self.directory.record().homes;
+        let after = before.reassigned(policies, &self.founders());
+        let home = |map: &HomeMap, shard: ShardId| map.assigned_to(policies.founder(shard)).map(str::to_owned);
+
+        let mut changes = BTreeMap::new();
+        for view in self.shards.values() {
+            let (from, to) = (home(before, view.shard), home(&after, view.shard));
+            if from != to {
+                let change =
+                    changes.entry((from.clone(), to.clone())).or_insert(HomeChange { from, to, shards: 0, fields: 0 });
+                change.shards += 1;
+                change.fields += view.fields;
+            }
+        }
+        changes.into_values().collect()
+    }
+
+    fn founders(&self) -> Vec<Founder<'_>> {
+        let mut founders = vec![Founder::default(); self.policies.founding_shards() as usize];
+        for view in self.shards.values() {
+            if let Some(founder) = founders.get_mut(self.policies.founder(view.shard).0 as usize - 1) {
+                founder.fields += view.fields;
+                founder.led_from = founder.led_from.or_else(|| self.region(view.leader));
+            }
+        }
+        founders
+    }
+}

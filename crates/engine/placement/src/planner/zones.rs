@@ -1,0 +1,54 @@
+//! The planner's pass for `survive = "zone"`: it gathers a shard's voters at home, in different zones.
+//!
+//! Survival comes before latency. If the home has too few zones, a voter stays in the nearest other region.
+
+use super::{Planner, ShardState};
+use crate::directory::Reason;
+
+/// How badly a node suits a voter.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Misfit {
+    /// The other voters in its zone, if losing that zone would cost the majority.
+    crowding: usize,
+    is_abroad: bool,
+}
+
+impl Planner<'_> {
+    /// How many voters of `row` other than `except` are in the zone of `at`.
+    pub(super) fn voters_in_zone(&self, row: &ShardState<'_>, at: usize, except: usize) -> usize {
+        row.voters.iter().filter(|&&voter| voter != except && self.states[voter].zone == self.states[at].zone).count()
+    }
+
+    /// Rates `at` as the place of the voter that is on `from` now.
+    pub(super) fn misfit(&self, row: &ShardState<'_>, at: usize, from: usize) -> Misfit {
+        let others = self.voters_in_zone(row, at, from);
+        Misfit {
+            crowding: if 2 * (others + 1) >= row.voters.len() { others } else { 0 },
+            is_abroad: row.gathers_in != Some(self.states[at].region),
+        }
+    }
+
+    pub(super) fn gather(&mut self, most: usize) {
+        for row in 0..self.rows.len() {
+            let shard = &self.rows[row];
+            if shard.gathers_in.is_none() || shard.busy || shard.moves {
+                continue;
+            }
+            while self.moves.len() < most
+                && let Some((from, to)) = self.next_gathering_move(&self.rows[row])
+            {
+                self.relocate(row, from, to, Reason::Zones);
+            }
+        }
+    }
+
+    /// Moves the worst placed voter that has a better place. Among equals, one that is down goes first, and then the most distant.
+    fn next_gathering_move(&self, row: &ShardState<'_>) -> Option<(usize, usize)> {
+        let improve = |&from: &usize| {
+            let now = Some(self.misfit(row, from, from)).filter(|now| *now > Misfit::default())?;
+            let to = self.target(row, from).filter(|to| self.misfit(row, *to, from) < now)?;
+            Some((now, !self.nodes[from].up, self.distance_from_home(row, from), from != row.leader, from, to))
+        };
+        row.voters.iter().filter_map(improve).max().map(|(.., from, to)| (from, to))
+    }
+}

@@ -1,0 +1,144 @@
+//! Sites: free land beside other players, in a chunk that is led nearby.
+//!
+//! Hashing gives neighbouring chunks different homes, so a newcomer is sent to the right chunk. All clients walk the same sequence of
+//! chunks, and need no shared state for it: the land itself says how far the others have come.
+//!
+//! | module | content |
+//! |---|---|
+//! | `homes` | the client's copy of the lasting homes |
+//! | `towns` | the sequence of chunks |
+//! | `plots` | where a farm fits within one |
+//! | `frontier` | the towns that take newcomers now, and the choice among them |
+//! | `search` | which towns to read for one request |
+
+mod frontier;
+mod homes;
+mod plots;
+mod search;
+#[cfg(test)]
+mod tests;
+mod towns;
+
+pub use homes::ChunkHome;
+
+use crate::{Applied, Client, Error, ReadOptions, Reason, ViewRead};
+use frontier::Frontier;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use homes::HomesCache;
+use plots::PlotRules;
+use quick_cache::sync::Cache;
+use search::{LandReader, Search};
+use std::convert::Infallible;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use tokio::time::Instant;
+use towns::{HomeFilter, Towns};
+use world::{Bucket, ChunkId, FieldId, Rect, Terrain};
+
+/// The most different queries whose progress a client remembers.
+const MAX_FRONTIERS: usize = 256;
+/// A town whose shard takes longer is passed over.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Which sites are wanted. By default: those where the newcomers of the client's region settle.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SiteQuery {
+    /// The terrain of the site; by default any on which a crop grows.
+    pub terrain: Option<Terrain>,
+    /// Where the search begins.
+    pub near: Option<FieldId>,
+    /// The player's region; by default that of the nearest node. If no shard is at home there, the nearest home counts.
+    pub region: Option<String>,
+}
+
+/// The middle of a free plot, where a player can found a camp or claim a first field. It is not reserved.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Site {
+    /// The field.
+    pub field: FieldId,
+    /// Its terrain.
+    pub terrain: Terrain,
+    /// The home of its chunk; without one, the region of the shard's leader.
+    pub region: String,
+    /// How many players have land in its chunk.
+    pub neighbours: u32,
+}
+
+/// What determines a sequence of towns, apart from the map of homes.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct FrontierKey {
+    anchor: ChunkId,
+    terrain: Option<Terrain>,
+    home: HomeFilter,
+    rules: u32,
+}
+
+/// A client's memory of homes and towns.
+#[derive(Debug)]
+pub(crate) struct SiteFinder {
+    homes: HomesCache,
+    frontiers: Cache<FrontierKey, Arc<Mutex<Frontier>>>,
+}
+
+impl Default for SiteFinder {
+    fn default() -> Self {
+        Self { homes: HomesCache::default(), frontiers: Cache::new(MAX_FRONTIERS) }
+    }
+}
+
+impl Client {
+    /// Suggests up to three sites, the best first; none if no such land was found. If another player is first, try the next, or ask again.
+    pub async fn sites(&self, query: &SiteQuery) -> Result<Vec<Site>, Error> {
+        if let Some(terrain) = query.terrain.filter(|terrain| !terrain.claimable()) {
+            return Err(Error::Invalid {
+                reason: format!("nobody can claim {terrain}: choose ice, snow, tundra or pine"),
+            });
+        }
+
+        let (homes, rules) = (self.homes().await?, self.rules());
+        let anchor = query.near.unwrap_or_else(towns::first_village);
+        let key = FrontierKey {
+            anchor: anchor.chunk(),
+            terrain: query.terrain,
+            home: HomeFilter::nearest(&homes, query.region.as_deref()),
+            rules: rules.version,
+        };
+        let Ok(frontier) = self.site_finder().frontiers.get_or_insert_with(&key, || {
+            let plots = PlotRules::new(&rules, key.terrain);
+            let towns = Towns::new(self.seed(), plots, homes.clone(), key.home.clone(), key.anchor);
+            Ok::<_, Infallible>(Arc::new(Mutex::new(Frontier::new(towns, fastrand::Rng::new()))))
+        });
+        let found = Search { frontier: &frontier, land: self, anchor }.run().await?;
+
+        let nodes = self.known_nodes();
+        let site = |choice: frontier::Choice| {
+            let leader = || nodes.iter().find(|node| Some(node.id) == choice.leader).map(|node| node.region.as_str());
+            let home = homes.map.of(Bucket::of_chunk(self.seed(), choice.field.chunk()));
+            Site {
+                field: choice.field,
+                terrain: self.terrain().at(choice.field),
+                region: home.or_else(leader).filter(|region| !region.is_empty()).unwrap_or(&homes.region).to_owned(),
+                neighbours: u32::try_from(choice.neighbours).unwrap_or(u32::MAX),
+            }
+        };
+        Ok(found.into_iter().map(site).collect())
+    }
+}
+
+impl LandReader for Client {
+    fn now(&self) -> Instant {
+        Instant::now()
+    }
+
+    fn read(&self, chunk: ChunkId, options: ReadOptions) -> BoxFuture<'_, Result<ViewRead, Error>> {
+        let read = tokio::time::timeout(READ_TIMEOUT, self.view(Rect::of_chunk(chunk), options));
+        read.map(|read| read.unwrap_or_else(|_| Err(unavailable(Reason::Timeout)))).boxed()
+    }
+}
+
+fn unavailable(reason: Reason) -> Error {
+    Error::Unavailable { applied: Applied::No, reason, missing: Vec::new(), retry_after_ms: 1_000, unmet: None }
+}

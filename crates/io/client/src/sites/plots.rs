@@ -1,0 +1,91 @@
+//! Plots: the squares of a chunk in which a farm can begin. They lie on a lattice, so two suggestions are either equal or compatible.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use world::grid::CHUNK;
+use world::rules::TerrainSet;
+use world::{BuildingId, ChunkId, FieldId, FieldView, RuleBook, Terrain, TerrainMap};
+
+/// The free fields on each side of a plot's middle, in a world without camps.
+const OPEN_RADIUS: u32 = 4;
+/// A town is full with this many players, unless the rules limit its camps.
+const OPEN_CAPACITY: usize = 16;
+/// The smallest radius of a plot, whatever a camp reserves.
+const MIN_RADIUS: u32 = 3;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct PlotRules {
+    radius: u32,
+    capacity: usize,
+    camp: Option<BuildingId>,
+    /// The terrains that the middle of a plot may have.
+    soil: TerrainSet,
+    /// A town has at least one part in this many of the lattice's plots.
+    min_part: usize,
+}
+
+/// The state of a town.
+#[derive(Clone, Debug)]
+pub(super) struct Occupancy {
+    /// One field of each player there.
+    pub settlers: Vec<FieldId>,
+    pub free: Vec<FieldId>,
+    /// How many more players it takes.
+    pub room: usize,
+}
+
+impl PlotRules {
+    pub fn new(rules: &RuleBook, terrain: Option<Terrain>) -> Self {
+        let camps = rules.mechanics.camps.as_ref();
+        let fertile = || rules.crops.iter().flat_map(|crop| crop.grows_on.iter()).collect();
+        Self {
+            radius: camps.map_or(OPEN_RADIUS, |camps| u32::from(camps.reserves).clamp(MIN_RADIUS, CHUNK / 2 - 1)),
+            capacity: camps.map_or(OPEN_CAPACITY, |camps| camps.per_chunk.into()),
+            camp: camps.map(|camps| camps.building),
+            soil: terrain.map_or_else(fertile, |terrain| [terrain].into_iter().collect()),
+            min_part: if terrain.is_some() { 16 } else { 3 },
+        }
+    }
+
+    /// The middles of the plots that the terrain allows; `None` if they are too few for a town.
+    pub fn lay_out(&self, terrain: &TerrainMap, chunk: ChunkId) -> Option<Arc<[FieldId]>> {
+        let has_soil = |field: &FieldId| self.soil.contains(terrain.at(*field));
+        // Terrain is costly to compute, and a scan may cross an ocean.
+        lattice(chunk, CHUNK / 2).find(has_soil)?;
+
+        let is_dry = |middle: &FieldId| {
+            let around = |middle: u32| middle - self.radius.min(OPEN_RADIUS)..=middle + self.radius.min(OPEN_RADIUS);
+            around(middle.y()).all(|y| {
+                around(middle.x()).all(|x| FieldId::new(x, y).is_ok_and(|field| terrain.at(field).claimable()))
+            })
+        };
+        let all = || lattice(chunk, 2 * self.radius + 2);
+        let plots: Arc<[FieldId]> = all().filter(has_soil).filter(is_dry).collect();
+        (plots.len() * self.min_part >= all().count()).then_some(plots)
+    }
+
+    /// Which `plots` are free among the `fields` of their chunk.
+    pub fn occupancy(&self, plots: &[FieldId], fields: &[FieldView]) -> Occupancy {
+        let (mut owners, mut settlers, mut free) = (BTreeSet::new(), Vec::new(), plots.to_vec());
+        for view in fields.iter().filter(|view| view.owner.is_some()) {
+            settlers.extend(owners.insert(view.owner).then_some(view.field));
+
+            // The reserves of two camps must not overlap.
+            let is_camp = self.camp.is_some_and(|camp| view.structures.contains(&camp));
+            let clearance = if is_camp { 2 * self.radius } else { self.radius };
+            free.retain(|plot| distance(*plot, view.field) > clearance);
+        }
+        Occupancy { room: self.capacity.saturating_sub(settlers.len()).min(free.len()), settlers, free }
+    }
+}
+
+/// The middles of the squares with this `side` that fit into a chunk.
+fn lattice(chunk: ChunkId, side: u32) -> impl Iterator<Item = FieldId> {
+    let along =
+        move |chunk: u32| (0..CHUNK / side).map(move |nth| chunk * CHUNK + CHUNK % side / 2 + nth * side + side / 2);
+    along(chunk.cy()).flat_map(move |y| along(chunk.cx()).flat_map(move |x| FieldId::new(x, y)))
+}
+
+pub(super) fn distance(one: FieldId, other: FieldId) -> u32 {
+    one.x().abs_diff(other.x()).max(one.y().abs_diff(other.y()))
+}

@@ -1,0 +1,96 @@
+//! The reads of one request for sites. It reads a few open towns; if all are full, it first finds the end of the settled land.
+
+use super::frontier::{Choice, Frontier, Survey};
+use super::towns::{Town, Towns};
+use crate::{Error, ReadOptions, ViewRead};
+use futures_util::future::{BoxFuture, join_all};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use tokio::time::Instant;
+use world::{ChunkId, FieldId};
+
+/// The most samples of towns for one request.
+const MAX_ROUNDS: usize = 5;
+
+/// The land and the clock, which tests replace.
+pub(super) trait LandReader: Sync {
+    fn now(&self) -> Instant;
+
+    /// The owned fields of a chunk.
+    fn read(&self, chunk: ChunkId, options: ReadOptions) -> BoxFuture<'_, Result<ViewRead, Error>>;
+}
+
+pub(super) struct Search<'a> {
+    pub frontier: &'a Mutex<Frontier>,
+    pub land: &'a dyn LandReader,
+    /// Plots near this field are preferred.
+    pub anchor: FieldId,
+}
+
+impl Search<'_> {
+    pub async fn run(&self) -> Result<Vec<Choice>, Error> {
+        self.lock().note_request(self.land.now());
+        let (towns, mut failure) = (self.lock().towns(), None);
+
+        for _ in 0..MAX_ROUNDS {
+            // A strong read also shows that the town's shard takes commands.
+            let sample = self.lock().sample(self.land.now());
+            let reads = join_all(sample.iter().map(|town| self.survey(&towns, town, ReadOptions::strong()))).await;
+
+            let mut surveys = Vec::new();
+            for (town, read) in sample.iter().zip(reads) {
+                match read {
+                    Ok(survey) => {
+                        self.lock().observe(self.land.now(), &survey);
+                        surveys.extend((survey.occupancy.room > 0).then_some(survey));
+                    }
+                    Err(error) => {
+                        self.lock().close(town);
+                        failure = Some(error);
+                    }
+                }
+            }
+            if !surveys.is_empty() || sample.is_empty() {
+                return Ok(self.lock().choose(self.land.now(), surveys, self.anchor));
+            }
+
+            let start = self.lock().start();
+            let end = self.end_of_full(&towns, start).await;
+            self.lock().skip_to(end);
+        }
+        failure.map_or(Ok(Vec::new()), Err)
+    }
+
+    /// The position after the full towns from `start` on. Towns fill roughly in order, so an exponential search finds it.
+    async fn end_of_full(&self, towns: &Towns, start: u64) -> u64 {
+        let (mut low, mut high) = (start, start);
+        while let Some(full) = self.full_town_from(towns, high).await {
+            (low, high) = (full + 1, full + 1 + (full - start));
+        }
+
+        while low < high {
+            let middle = low.midpoint(high);
+            match self.full_town_from(towns, middle).await {
+                Some(full) => low = full + 1,
+                None => high = middle,
+            }
+        }
+        low
+    }
+
+    /// The position of the first town from `index` on, if that town is known to be full.
+    async fn full_town_from(&self, towns: &Towns, index: u64) -> Option<u64> {
+        let town = towns.first_from(index)?;
+        let survey = self.survey(towns, &town, ReadOptions::eventual()).await.ok()?;
+        (survey.occupancy.room == 0).then_some(town.index)
+    }
+
+    async fn survey(&self, towns: &Towns, town: &Town, options: ReadOptions) -> Result<Survey, Error> {
+        let view = self.land.read(town.chunk, options).await?;
+        let occupancy = towns.plots.occupancy(&town.plots, &view.fields);
+        Ok(Survey { town: town.clone(), occupancy, node: view.receipts.first().map(|receipt| receipt.node) })
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Frontier> {
+        self.frontier.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,164 @@
+//! Newcomers and gateways in virtual time, on land that keeps the rules of camps.
+
+use super::plots::distance;
+use super::*;
+use placement::HomeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use wire::HomesReport;
+use world::{FieldView, World};
+
+struct Commons {
+    world: World,
+    now: Mutex<Instant>,
+    camps: Mutex<BTreeMap<ChunkId, Vec<FieldView>>>,
+    reads: AtomicUsize,
+    unavailable: Option<ChunkId>,
+}
+
+impl LandReader for Commons {
+    fn now(&self) -> Instant {
+        *self.now.lock().unwrap()
+    }
+
+    fn read(&self, chunk: ChunkId, _: ReadOptions) -> BoxFuture<'_, Result<ViewRead, Error>> {
+        self.reads.fetch_add(1, Ordering::Relaxed);
+        let fields = self.camps.lock().unwrap().get(&chunk).cloned().unwrap_or_default();
+        let view = (self.unavailable != Some(chunk)).then(|| ViewRead { fields, ..ViewRead::default() });
+        std::future::ready(view.ok_or_else(|| unavailable(Reason::NoQuorum))).boxed()
+    }
+}
+
+/// Eight shards in two regions, seen from a third.
+fn homes() -> HomesReport {
+    HomesReport {
+        map: HomeMap { regions: vec!["IR".into(), "VA".into()], assigned: [2, 1].repeat(4), pins: Vec::new() },
+        region: "TO".into(),
+        round_trips: [("TO".into(), 0), ("VA".into(), 200), ("IR".into(), 280)].into(),
+    }
+}
+
+impl Commons {
+    fn new() -> Self {
+        let world = World::parse("commons", include_str!("../../../../../maps/worlds/commons.toml")).unwrap();
+        Self {
+            world,
+            now: Mutex::new(Instant::now()),
+            camps: Mutex::default(),
+            reads: AtomicUsize::new(0),
+            unavailable: None,
+        }
+    }
+
+    fn gateway(&self, number: u64, terrain: Option<Terrain>) -> Mutex<Frontier> {
+        let (plots, filter) = (PlotRules::new(&self.world.rules, terrain), HomeFilter::nearest(&homes(), None));
+        let towns = Towns::new(self.world.seed, plots, Arc::new(homes()), filter, towns::first_village().chunk());
+        Mutex::new(Frontier::new(towns, fastrand::Rng::with_seed(number)))
+    }
+
+    async fn ask(&self, frontier: &Mutex<Frontier>) -> FieldId {
+        Search { frontier, land: self, anchor: towns::first_village() }.run().await.unwrap()[0].field
+    }
+
+    fn found_camp(&self, field: FieldId) -> bool {
+        let (rules, mut camps) = (self.world.rules.mechanics.camps.as_ref().unwrap(), self.camps.lock().unwrap());
+        let town = camps.entry(field.chunk()).or_default();
+        let is_clear = town.iter().all(|camp| distance(camp.field, field) > 2 * u32::from(rules.reserves));
+        let fits = is_clear && town.len() < rules.per_chunk.into();
+
+        let owner = format!("settler-{}", town.len()).parse().ok();
+        town.extend(fits.then(|| FieldView {
+            field,
+            terrain: Terrain::Snow,
+            owner,
+            character: None,
+            crop: None,
+            structures: vec![rules.building],
+            price: None,
+            version: 1,
+        }));
+        fits
+    }
+
+    /// In each round, `per_round` newcomers get a site before any of them builds. Returns how many have failed three times.
+    async fn settle(&self, gateways: &[Mutex<Frontier>], newcomers: usize, per_round: usize, round: Duration) -> usize {
+        let (mut arriving, mut waiting, mut failed) = ((0..newcomers).map(|player| (player, 1)), Vec::new(), 0);
+        while arriving.len() + waiting.len() > 0 {
+            let mut attempts = Vec::new();
+            for (player, tries) in waiting.drain(..).chain(arriving.by_ref().take(per_round)) {
+                attempts.push((player, tries, self.ask(&gateways[player % gateways.len()]).await));
+            }
+            *self.now.lock().unwrap() += round;
+
+            for (player, tries, _) in attempts.into_iter().filter(|(.., field)| !self.found_camp(*field)) {
+                failed += usize::from(tries == 3);
+                waiting.extend((tries < 3).then_some((player, tries + 1)));
+            }
+        }
+        failed
+    }
+
+    fn town_sizes(&self) -> Vec<usize> {
+        self.camps.lock().unwrap().values().map(Vec::len).collect()
+    }
+}
+
+#[tokio::test]
+async fn a_launch_settles_beside_neighbours_at_home_and_a_new_gateway_finds_its_end() {
+    let commons = Commons::new();
+    let gateways: Vec<_> = (0..9).map(|number| commons.gateway(number, None)).collect();
+    let failed = commons.settle(&gateways, 10_000, 84, Duration::from_millis(500)).await;
+    let alone = commons.town_sizes().into_iter().filter(|size| *size == 1).count();
+    assert!(failed + alone < 100, "{failed} failed, and {alone} are alone");
+
+    let founder = |chunk: &ChunkId| homes().map.founder(Bucket::of_chunk(commons.world.seed, *chunk)).0;
+    let shards: BTreeSet<u32> = commons.camps.lock().unwrap().keys().map(founder).collect();
+    assert_eq!(shards, [3, 5, 7].into(), "Virginia's shards, without the directory's");
+
+    commons.reads.store(0, Ordering::Relaxed);
+    assert!(commons.found_camp(commons.ask(&commons.gateway(9, None)).await));
+    assert!(commons.reads.into_inner() < 30);
+}
+
+#[tokio::test]
+async fn a_quiet_world_has_one_village() {
+    let commons = Commons::new();
+    let gateways = [0, 1, 2].map(|number| commons.gateway(number, None));
+    assert_eq!(commons.settle(&gateways, 16, 1, Duration::from_secs(20)).await, 0);
+    assert_eq!(commons.town_sizes(), [16]);
+}
+
+#[tokio::test]
+async fn a_town_whose_shard_is_down_is_passed_over() {
+    let mut commons = Commons::new();
+    let gateway = commons.gateway(0, None);
+    commons.unavailable = Some(commons.ask(&gateway).await.chunk());
+    assert_ne!(Some(commons.ask(&gateway).await.chunk()), commons.unavailable);
+}
+
+#[tokio::test]
+async fn every_terrain_is_found_whatever_the_seed() {
+    let mut commons = Commons::new();
+    for (number, landscape) in (1..=8).zip([world::Landscape::Hills, world::Landscape::Continents].repeat(4)) {
+        commons.world.seed = world::WorldSeed::new(landscape, number).unwrap();
+        for terrain in Terrain::ALL.into_iter().filter(|terrain| terrain.claimable()) {
+            let site = commons.ask(&commons.gateway(0, Some(terrain))).await;
+            assert_eq!(world::TerrainMap::new(commons.world.seed).at(site), terrain);
+        }
+    }
+}
+
+#[test]
+fn a_region_gets_its_own_shards_or_the_nearest_that_are_reachable() {
+    let (mut homes, home) = (homes(), |region: &str| HomeFilter::Home(Some(region.to_owned())));
+    assert_eq!([Some("IR"), None].map(|region| HomeFilter::nearest(&homes, region)), [home("IR"), home("VA")]);
+    homes.round_trips.remove("VA");
+    assert_eq!(HomeFilter::nearest(&homes, Some("VA")), home("IR"));
+    assert_eq!(HomeFilter::nearest(&HomesReport::default(), None), HomeFilter::Any);
+}
+
+#[test]
+fn the_spiral_visits_each_chunk_once() {
+    let visited: BTreeSet<_> = (0..49).filter_map(|index| towns::spiral(ChunkId::new(1, 3).unwrap(), index)).collect();
+    assert_eq!(visited, (0..5).flat_map(|x| (0..7).map(move |y| ChunkId::new(x, y).unwrap())).collect());
+}

@@ -1,0 +1,50 @@
+//! Where a plan's machines are, and the policy that places shards on them.
+
+use super::Plan;
+use crate::clock::MS;
+use crate::network::index;
+use paxos::NodeId;
+use placement::policy::PolicyEntry;
+use placement::{HomePolicy, PolicyBook, Survive};
+
+impl Plan {
+    /// Spreads the machines over the zones of three regions, at least 40 ms apart.
+    #[must_use]
+    pub fn with_zones(mut self) -> Self {
+        (self.regions, self.zones) = (3, true);
+        let nodes: Vec<NodeId> = self.node_ids().collect();
+        for &from in &nodes {
+            for &to in &nodes {
+                let is_local = self.region_of(from) == self.region_of(to);
+                let one_way = &mut self.latency[index(from)][index(to)];
+                *one_way = if is_local { MS.min(*one_way) } else { (20 * MS).max(*one_way) };
+            }
+        }
+        self
+    }
+
+    /// Machines take turns in the regions.
+    pub fn region_of(&self, node: NodeId) -> String {
+        format!("r{}", node.0 % self.regions)
+    }
+
+    /// The machines of a region take turns in three zones.
+    pub fn zone_of(&self, node: NodeId) -> String {
+        if self.zones { format!("z{}", node.0 / self.regions % 3) } else { String::new() }
+    }
+
+    /// The machines in `region`.
+    pub fn nodes_in(&self, region: &str) -> Vec<NodeId> {
+        self.node_ids().filter(|node| self.region_of(*node) == region).collect()
+    }
+
+    /// The policies in a world file that asks for this many `replicas`.
+    pub fn policies(&self, replicas: Option<usize>) -> PolicyBook {
+        let mut entry = PolicyEntry { replicas, quorum: Some(self.deciding), ..PolicyEntry::default() };
+        if self.zones {
+            let shares = self.node_ids().filter_map(|node| Some((self.region_of(node).parse().ok()?, 1))).collect();
+            (entry.home, entry.survive) = (Some(HomePolicy::Shares(shares)), Some(Survive::Zone));
+        }
+        PolicyBook { reads: Vec::new(), policies: vec![entry] }
+    }
+}
