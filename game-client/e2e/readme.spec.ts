@@ -24,6 +24,7 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   "shop.mjs": /^true\nshop unban settled\nshop ban chargeback\nshop grant starter pack\n/,
   "history.mjs": /^ellie claimed 30982,8190\n1 ellie 2\ntraded by sid\n$/,
   "account.mjs": /^active\n$/,
+  "settle.mjs": /^settled on pine\nno lasting home\n$/,
 };
 
 test("every example of the SDK's README does what it says", async () => {

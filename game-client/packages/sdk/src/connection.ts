@@ -17,6 +17,7 @@ import {
   type ToGateway,
   type Welcome,
 } from "./messages.ts";
+import { RegionSelector } from "./region-selector.ts";
 import { Watchdog } from "./watchdog.ts";
 
 /** The state of the connection. */
@@ -58,6 +59,8 @@ export interface ConnectionOptions {
   readonly client: string;
   /** Opens a socket; by default the browser's. */
   readonly open?: (url: string) => Socket;
+  /** Moves to the region with the shortest round trip, and returns there after a failover. Off by default. */
+  readonly nearestRegion?: boolean;
 }
 
 /** The successor of a token whose key is being rotated. Store it: the old token stops working when the rotation ends. */
@@ -108,6 +111,9 @@ export class Connection extends Emitter<Events> {
   readonly #client: string;
   readonly #owner: Owner | undefined;
   readonly #open: ((url: string) => Socket) | undefined;
+  readonly #selector: RegionSelector | undefined;
+  /** The working gateway that the connection has left for a nearer one, until that one welcomes it. */
+  #movedFrom: string | undefined;
   #status: Status = { state: "closed" };
   #socket: Socket | undefined;
   #token: string | undefined;
@@ -128,7 +134,7 @@ export class Connection extends Emitter<Events> {
   /** Counts attempts, because a listener for the status may close the connection, or start it again, while the status is being emitted. */
   #turn = 0;
 
-  constructor({ gateways, client, open }: ConnectionOptions, owner?: Owner) {
+  constructor({ gateways, client, open, nearestRegion }: ConnectionOptions, owner?: Owner) {
     super();
     const [first] = gateways;
     if (first === undefined) throw new RangeError("a connection needs the address of at least one gateway");
@@ -138,6 +144,7 @@ export class Connection extends Emitter<Events> {
     this.pool.current = urlOf(first);
     const native = typeof WebSocket === "undefined" ? undefined : (url: string): Socket => new WebSocket(url);
     this.#open = open ?? native;
+    this.#selector = nearestRegion ? new RegionSelector(this.pool, (gateway) => this.#move(gateway)) : undefined;
   }
 
   /** The state of the connection. */
@@ -178,6 +185,11 @@ export class Connection extends Emitter<Events> {
     }
   }
 
+  /** Resolves when no first move to the nearest region is being considered or made. */
+  async located(): Promise<void> {
+    await this.#selector?.located;
+  }
+
   /** Sends a message, if the connection is open; returns whether it was. */
   send(message: ToGateway): boolean {
     if (this.#status.state !== "open" || !this.#socket) return false;
@@ -200,7 +212,16 @@ export class Connection extends Emitter<Events> {
 
   #become(status: Status): void {
     this.#status = status;
+    if (status.state === "closed" || status.state === "refused") this.#selector?.stop();
     this.emit("status", status);
+  }
+
+  /** To the owner a move is a reconnect: unanswered commands are sent again under their numbers. */
+  #move(gateway: string): void {
+    this.#movedFrom = this.gateway;
+    this.pool.current = gateway;
+    this.#drop();
+    this.#connect();
   }
 
   #connect(): void {
@@ -270,7 +291,7 @@ export class Connection extends Emitter<Events> {
       this.#replaced.add(this.#token);
       this.#token = control.token;
       this.emit("renewed", { token: control.token, recoveryCode: control.recovery_code });
-    } else if (control.type === "bye" && isRefusal(control.problem, this.#status)) {
+    } else if (control.type === "bye" && !this.#movedFrom && isRefusal(control.problem, this.#status)) {
       this.#drop();
       this.#become({ state: "refused", problem: control.problem });
       return;
@@ -283,6 +304,9 @@ export class Connection extends Emitter<Events> {
 
   #welcomed(welcome: Welcome): void {
     this.pool.welcomed(this.gateway, welcome);
+    this.#movedFrom = undefined;
+    this.#selector?.welcomed(this.gateway, welcome.region);
+
     const turn = this.#turn;
     this.#become({ state: "open", gateway: this.gateway, node: welcome.node, region: welcome.region });
     if (turn !== this.#turn) return;
@@ -326,6 +350,15 @@ export class Connection extends Emitter<Events> {
     const isFirstFailure = this.#rounds === 0 && this.#tried.size === 0;
     this.#tried.add(gateway);
     pool.failed(gateway, jittered(problem?.retry_after_ms ?? 0));
+
+    // A move that fails must not cost the client the gateway that worked.
+    if (this.#movedFrom) {
+      pool.current = this.#movedFrom;
+      this.#movedFrom = undefined;
+      this.#connect();
+      return;
+    }
+
     // Each `bye` may list new gateways, so a round needs a limit of its own.
     const endsRound = !pool.hasOther(this.#tried) || this.#tried.size > pool.configured + MAX_LEARNED;
 

@@ -26,7 +26,7 @@ import {
   type Rect,
 } from "./grid.ts";
 import { History } from "./history.ts";
-import { Api, ApiError, type Feature } from "./http.ts";
+import { Api, ApiError, type Feature, type SiteQuery, unsupported } from "./http.ts";
 import { HttpClient } from "./http-client.ts";
 import { Land } from "./land.ts";
 import { type Chunks, type Me, OwnState } from "./me.ts";
@@ -38,6 +38,7 @@ import {
   type EventsAnswer,
   type FieldAnswer,
   type FromGateway,
+  type HomeAnswer,
   type Look,
   MAX_BLOCKS,
   MAX_EACH,
@@ -47,6 +48,7 @@ import {
   type ProblemDetails,
   type Pushed,
   type Rules,
+  type SitesAnswer,
   type Welcome,
 } from "./messages.ts";
 import { type NewsOptions, Notices } from "./news.ts";
@@ -218,6 +220,11 @@ export class Game extends Emitter<Events> {
     });
   }
 
+  /** After a welcome, with `nearestRegion`: resolves when the game has moved there, or has decided to stay. */
+  located(): Promise<void> {
+    return this.#connection.located();
+  }
+
   /** Closes the game. Commands without an answer are settled; for those that were sent the outcome is unknown. */
   close(): void {
     clearTimeout(this.#lookAgain);
@@ -312,7 +319,7 @@ export class Game extends Emitter<Events> {
   }
 
   /** Whether the gateway that last welcomed the client has a feature. */
-  supports(feature: Feature | "follows"): boolean {
+  supports(feature: Feature | "follows" | "sites"): boolean {
     return this.#welcome?.features?.includes(feature) ?? false;
   }
 
@@ -394,6 +401,24 @@ export class Game extends Emitter<Events> {
   /** Where any player has land, and the name in its registered letter case. Unlike `api.chunks`, it works at every feature level. */
   chunksOf(name: string): Promise<Chunks & { readonly name: string }> {
     return this.supports("follows") ? this.api.chunks(name) : chunksByScan(this.api, name);
+  }
+
+  /** Like `api.sites`, once the game is `located`. */
+  async sites(query?: SiteQuery, signal?: AbortSignal): Promise<SitesAnswer["sites"]> {
+    return (await this.#sitesApi()).sites(query, signal);
+  }
+
+  /** Like `api.home`, once the game is `located`. */
+  async home(x: number, y: number): Promise<HomeAnswer> {
+    this.#check([{ x, y }]);
+    return (await this.#sitesApi()).home(x, y);
+  }
+
+  async #sitesApi(): Promise<Api> {
+    if (!this.#welcome) await this.welcomed();
+    await this.located();
+    if (!this.supports("sites")) throw new ApiError(unsupported("sites"));
+    return this.api;
   }
 
   /** A field as it should be shown, including the predicted results of unanswered commands. */

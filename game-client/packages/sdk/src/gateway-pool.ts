@@ -36,9 +36,10 @@ export class GatewayPool {
   readonly configured: number;
   /** The gateway that the socket uses or tries, if there is a socket. */
   current: string | undefined;
+  /** The region that the tiers prefer. */
+  region: string | undefined;
   /** By base URL. Of the learned ones, the most recently listed is last. */
   readonly #entries = new Map<string, Entry>();
-  #region: string | undefined;
   #wasWelcomed = false;
   #lastRequested: Entry | undefined;
 
@@ -53,9 +54,22 @@ export class GatewayPool {
     return this.#wasWelcomed;
   }
 
-  /** The first welcome fixes the client's region. */
+  get otherRegions(): string[] {
+    return [...new Set(this.#where(({ region }) => region !== this.region).flatMap(({ region }) => region ?? []))];
+  }
+
+  /** The gateways of a region that may be asked now, in random order, with the backups last. */
+  inRegion(region: string): string[] {
+    return this.#ready(new Set(), 0)
+      .filter((entry) => entry.region === region)
+      .map(({ address, isBackup }) => ({ address, rank: Math.random() + (isBackup ? 1 : 0) }))
+      .sort((one, other) => one.rank - other.rank)
+      .map(({ address }) => address);
+  }
+
+  /** The first welcome sets the client's region. */
   welcomed(address: string, { region, nodes }: Pick<Welcome, "region" | "nodes">): void {
-    if (!this.#wasWelcomed) this.#region = region;
+    if (!this.#wasWelcomed) this.region = region;
     this.#wasWelcomed = true;
 
     Object.assign(this.#add(address), { region, readyAt: 0, avoidUntil: 0 });
@@ -65,12 +79,12 @@ export class GatewayPool {
   /** Adds the gateways that another one has listed. */
   learn(nodes: readonly OtherNode[]): void {
     // A newcomer who is turned away should stay near too, and lists begin with the sender's region.
-    this.#region ??= nodes[0]?.region;
+    this.region ??= nodes[0]?.region;
     for (const { http, region, backup } of nodes) Object.assign(this.#add(http), { region, isBackup: backup });
 
     // Older gateways list every node, so one list may exceed the cap. Of such a list the near ones stay.
     const listed = new Set(nodes.map(({ http }) => baseOf(http)));
-    const worth = (entry: Entry) => (listed.has(baseOf(entry.address)) ? 2 : 0) + Number(entry.region === this.#region);
+    const worth = (entry: Entry) => (listed.has(baseOf(entry.address)) ? 2 : 0) + Number(entry.region === this.region);
     const learned = this.#where(({ isConfigured, address }) => !isConfigured && address !== this.current);
     learned.sort((one, other) => worth(one) - worth(other));
     for (const { address } of learned.slice(0, -MAX_LEARNED)) this.#entries.delete(baseOf(address));
@@ -143,7 +157,7 @@ export class GatewayPool {
 
   #tier({ region, isBackup }: Entry): number {
     if (region === undefined) return TIER.unknown;
-    if (region !== this.#region) return TIER.far;
+    if (region !== this.region) return TIER.far;
     return isBackup ? TIER.backup : TIER.near;
   }
 }

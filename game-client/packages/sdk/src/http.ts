@@ -1,6 +1,7 @@
 /** The part of the HTTP API that a client needs besides its socket. `GET /openapi.json` describes the whole API. */
 
 import type { Amount } from "./amounts.ts";
+import type { Place } from "./commands.ts";
 import type { GatewayPool } from "./gateway-pool.ts";
 import type { BlockAt, Rect } from "./grid.ts";
 import { History } from "./history.ts";
@@ -12,6 +13,7 @@ import {
   playerPath,
   type Renewed,
   unsupported,
+  withQuery,
 } from "./http-client.ts";
 import type {
   Cheered,
@@ -22,12 +24,15 @@ import type {
   Field,
   FieldAnswer,
   Goods,
+  HomeAnswer,
   Me,
   Player,
   PlayerAnswer,
   ProgressAnswer,
   Receipt,
   Registered,
+  Site,
+  SitesAnswer,
   TilesAnswer,
   Trade,
   TradeAnswer,
@@ -35,6 +40,7 @@ import type {
 } from "./messages.ts";
 import { drawId } from "./random.ts";
 import { type Ranked, type ReadOptions, ranked, readKeys } from "./sla.ts";
+import type { Terrain } from "./terrain.ts";
 
 export { ApiError, type Feature, unsupported };
 
@@ -70,6 +76,14 @@ export interface NewTrade {
   readonly for_ms?: number;
 }
 
+/** Which sites are wanted. */
+export interface SiteQuery {
+  /** By default any on which a crop grows. */
+  readonly terrain?: Terrain | undefined;
+  /** The field around which to search; by default where other newcomers settle. */
+  readonly near?: Place | undefined;
+}
+
 /** The HTTP API of the gateway at `base`, such as `http://127.0.0.1:8080`. */
 export class Api {
   readonly #http: HttpClient;
@@ -100,6 +114,17 @@ export class Api {
   /** The owned land of a block of level 1 to 7. */
   tiles({ level, bx, by }: BlockAt, signal?: AbortSignal): Promise<TilesAnswer> {
     return this.#http.ask(`/v1/tiles/${level}/${bx}/${by}`, { signal });
+  }
+
+  /** Up to three free plots beside other players, at home in the gateway's region; the best first. None is reserved. */
+  async sites({ terrain, near }: SiteQuery = {}, signal?: AbortSignal): Promise<Site[]> {
+    const path = withQuery("/v1/sites", { terrain, near: near && `${near.x},${near.y}` });
+    return (await this.#http.ask<SitesAnswer>(path, { signal }).catch(without("sites"))).sites;
+  }
+
+  /** The region in which the chunk of a field is at home, and the round trip from the gateway to there. */
+  home(x: number, y: number): Promise<HomeAnswer> {
+    return this.#http.ask<HomeAnswer>(`/v1/fields/${x}/${y}/home`).catch(without("sites"));
   }
 
   /** A player's wallet. It is exact, and asks every shard: prefer `me`. */
@@ -147,12 +172,12 @@ export class Api {
 
   /** Cheers a field as the token's player. A repeat changes nothing. */
   cheer(token: string, x: number, y: number): Promise<Cheered> {
-    return this.#command<Cheered>(`/v1/fields/${x}/${y}/cheer`, token).catch(withoutCheers);
+    return this.#command<Cheered>(`/v1/fields/${x}/${y}/cheer`, token).catch(without("cheers"));
   }
 
   /** The fields of a rectangle that have cheers. The rectangle has at most 65,536 fields. */
   readCheers({ x, y, w, h }: Rect): Promise<CheersAnswer> {
-    return this.#http.ask<CheersAnswer>(`/v1/cheers?x=${x}&y=${y}&w=${w}&h=${h}`).catch(withoutCheers);
+    return this.#http.ask<CheersAnswer>(`/v1/cheers?x=${x}&y=${y}&w=${w}&h=${h}`).catch(without("cheers"));
   }
 
   /** The trades of the token's player: those that stand, and the last ones that have ended. */
@@ -220,7 +245,10 @@ export class Api {
   }
 }
 
-/** Explains the answer of a gateway that has no routes for cheers. */
-function withoutCheers(error: unknown): never {
-  throw error instanceof ApiError && error.kind === "no-such-path" ? new ApiError(unsupported("cheers")) : error;
+/** Explains the answer of a gateway that has no routes for a feature. It may take `home` for a verb, which needs a POST. */
+function without(feature: Feature | "sites"): (error: unknown) => never {
+  return (error) => {
+    const isMissing = error instanceof ApiError && (error.kind === "no-such-path" || error.problem.status === 405);
+    throw isMissing ? new ApiError(unsupported(feature)) : error;
+  };
 }

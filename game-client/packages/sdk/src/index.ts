@@ -30,6 +30,7 @@ export {
   type Order,
   type Progress,
   type Proof,
+  type SiteQuery,
   type ViewAnswer,
 } from "./http.ts";
 export type { Gateways } from "./http-client.ts";
