@@ -26,8 +26,8 @@ function pixel(page: Page, x: number, y: number): Promise<number[]> {
 
 const LEVELS = ["strong", "bounded", "session", "eventual"];
 const VOID = [11, 26, 43, 255];
-/** The levels at which a newcomer's page looks, from the whole world to single fields. */
-const ZOOMED_IN = "7, 4, 1, 0";
+/** A newcomer's page asks for sites, and then looks at level 0. */
+const DIRECT = "sites, 0";
 
 test("the last field of the world is as near as the first", async ({ context }) => {
   for (const [nth, corner] of [999_999, 0].entries()) {
@@ -165,7 +165,7 @@ test("one plays as well where the world has a name and no TLS, as in a house's o
   await expect(page.locator("#guide")).toContainText("2 of 3");
 });
 
-test("newcomers begin where there is life, found with four looks and no wait in vain", ALONE, async ({ browser }) => {
+test("newcomers begin where there is life, found with one request and no wait in vain", ALONE, async ({ browser }) => {
   const took: number[] = [];
   const looks: string[] = [];
   for (let nth = 0; nth < 3; nth += 1) {
@@ -175,6 +175,7 @@ test("newcomers begin where there is life, found with four looks and no wait in 
     page.on("request", (request) => {
       const level = /\/v1\/tiles\/(\d)\//.exec(request.url())?.[1];
       if (level) levels.push(level);
+      if (request.url().includes("/v1/sites")) levels.push("sites");
     });
     page.on("websocket", (socket) =>
       socket.on("framesent", ({ payload }) => {
@@ -185,17 +186,17 @@ test("newcomers begin where there is life, found with four looks and no wait in 
     await page.goto(cluster.at(1));
     await page.waitForFunction(() => performance.getEntriesByName("first-land").length > 0);
     took.push(await page.evaluate(() => performance.getEntriesByName("first-land")[0]?.startTime ?? 0));
-    // The page zooms in from the whole world. If an answer is late, it begins anywhere, and has looked fewer times.
-    const look = levels.slice(0, 4).join(", ");
+    // Only if the site has no neighbours does the page search the world for players.
+    const look = levels.slice(0, 2).join(", ");
     looks.push(look);
-    if (look === ZOOMED_IN) {
+    if (look === DIRECT) {
       await page.getByRole("button", { name: "Just look around" }).click();
       await expect(page.locator("#leaders")).toContainText("bot-");
     }
     await context.close();
   }
   // That may happen once, if the machine hesitates.
-  expect(looks.filter((look) => look !== ZOOMED_IN).length, looks.join("; ")).toBeLessThanOrEqual(1);
+  expect(looks.filter((look) => look !== DIRECT).length, looks.join("; ")).toBeLessThanOrEqual(1);
   // How long this takes depends on the machine, above all on how fast it paints.
   console.info(`first land after ${took.map(Math.round).join(", ")} ms`);
 });

@@ -115,10 +115,13 @@ export class Away {
   }
 
   #remember(): void {
-    const { game, holdings } = this.#farm;
+    const { game, estate, holdings } = this.#farm;
     const { player } = game;
     // Without a connection the player sees nothing happen. Without a token the player has signed out, and nothing may stay.
     if (player === undefined || !game.token || this.#told !== this.#whose || game.status.state !== "open") return;
+    // While the player's shard is away, the memory is the only list of the land, and must not shrink.
+    if (!game.me && (!estate.isOverdue || holdings.chunks.length < estate.chunks.length)) return;
+
     const remembered = (chunk: Holding) => memoryOf(chunk, player, (x, y) => game.cheers(x, y));
     keepMemory(this.#whose, { atMs: game.now(), chunks: holdings.chunks.slice(0, CHUNKS).map(remembered) });
   }

@@ -3,3 +3,6 @@
 export { showDirectory, visitPlayer } from "./neighbours/directory.ts";
 export { showTimelapse } from "./neighbours/timelapse.ts";
 export * as account from "./ui/account-actions.ts";
+export { showHelp } from "./ui/help.ts";
+export { showMyLand } from "./ui/my-land.ts";
+export { siteNear, whereIs } from "./where.ts";

@@ -11,10 +11,14 @@ import {
   type messages,
   stateOf,
 } from "@icefarm/sdk";
+import { memory } from "./keep.ts";
 import type { At } from "./map/marks.ts";
+import { within } from "./within.ts";
 
 /** How long the page waits for the list of the player's land, whose shard may have no leader; in milliseconds. */
 const PATIENCE_MS = 10_000;
+/** The same if the browser remembers the land, and how long a chunk out of view may take; in milliseconds. */
+const BRIEF_MS = 2_000;
 /** The number of chunks whose fields are compared before one is chosen. */
 const LOOKED_AT = 8;
 
@@ -26,6 +30,8 @@ export class Estate {
   readonly #changed: () => void;
   #chunks: readonly messages.EstateChunk[] = [];
   #fields: number | undefined;
+  /** Stands in for a list that has not come in time: the land of the last visit, and what was counted since. */
+  #fallback: { readonly whose: string; chunks: readonly messages.EstateChunk[] } | undefined;
   /** The chunks in view in which the player has given commands. They are counted here, because the server's list lags behind. */
   readonly #counted = new Map<string, messages.EstateChunk>();
   #soon: ReturnType<typeof setTimeout> | undefined;
@@ -53,6 +59,15 @@ export class Estate {
     return this.#fields;
   }
 
+  /** Whether the player's shard has not answered in time, and still has not. */
+  get isOverdue(): boolean {
+    return this.#fallback !== undefined;
+  }
+
+  get #whose(): string {
+    return `${this.#game.cluster}:${this.#game.player}`;
+  }
+
   /** The chunks in which the player owns land. */
   get chunks(): readonly messages.EstateChunk[] {
     return this.#chunks;
@@ -71,7 +86,8 @@ export class Estate {
     const known = fields.map(([offset, state]) => ({ ...cellOf({ bx, by }, offset), state }));
     // Land out of view may have changed since, by another page of the player, for instance.
     const isOld = this.#game.shown(x, y).seen !== "now";
-    const read = isOld && (await this.#game.api.view({ x, y, w: BLOCK, h: BLOCK }).catch(() => undefined));
+    const read =
+      isOld && (await within(BRIEF_MS, this.#game.api.view({ x, y, w: BLOCK, h: BLOCK })).catch(() => undefined));
     const all = read ? read.map((field) => ({ x: field.x, y: field.y, state: stateOf(field, rules) })) : known;
     return all.filter(({ state }) => state.owner === player);
   }
@@ -101,16 +117,19 @@ export class Estate {
 
   /** Waits until the player's chunks are known, but not for ever. */
   async known(): Promise<void> {
-    if (this.#game.player === undefined || this.#game.me) return;
-    await new Promise<void>((settle) => {
-      const end = () => {
-        clearTimeout(timer);
-        off();
-        settle();
-      };
-      const timer = setTimeout(end, PATIENCE_MS);
-      const off = this.#game.on("me", end);
+    if (this.#game.player === undefined || this.#game.me || this.#fallback) return;
+    const whose = this.#whose;
+    const chunks = memory(whose)?.chunks.map(({ x, y, own }) => ({ x, y, fields: own.length })) ?? [];
+
+    let off = () => {};
+    const arrived = new Promise((settle) => {
+      off = this.#game.on("me", settle);
     });
+    await within(chunks.length > 0 ? BRIEF_MS : PATIENCE_MS, arrived);
+    off();
+
+    this.#fallback ??= { whose, chunks };
+    this.#list();
   }
 
   #count(bx: number, by: number): void {
@@ -129,8 +148,9 @@ export class Estate {
     clearTimeout(this.#soon);
     this.#soon = undefined;
     const { me } = this.#game;
-    const listed = me ? estateOf(me) : [];
-    const unlisted = (me?.player.fields ?? 0) - total(listed);
+    if (me || this.#fallback?.whose !== this.#whose) this.#fallback = undefined;
+    const listed = me ? estateOf(me) : (this.#fallback?.chunks ?? []);
+    const unlisted = me ? me.player.fields - total(listed) : 0;
 
     const chunks = new Map(listed.map((chunk) => [named(chunk), chunk]));
     for (const [name, chunk] of this.#counted) {
@@ -140,7 +160,8 @@ export class Estate {
     }
 
     this.#chunks = [...chunks.values()].filter(({ fields }) => fields > 0);
-    this.#fields = me && total(this.#chunks) + Math.max(0, unlisted);
+    if (this.#fallback) this.#fallback.chunks = this.#chunks;
+    this.#fields = me || listed.length > 0 ? total(this.#chunks) + Math.max(0, unlisted) : undefined;
     this.#changed();
   }
 }

@@ -44,7 +44,8 @@ export function cornerOf({ x, y }: At): At {
   return { x: x - (x % BLOCK), y: y - (y % BLOCK) };
 }
 
-function keyOf(at: At): number {
+/** Identifies the chunk that a field is in. */
+export function keyOf(at: At): number {
   const { x, y } = cornerOf(at);
   return fieldKey(x, y);
 }

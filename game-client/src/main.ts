@@ -35,10 +35,12 @@ import { attach, letterOf, SEVERAL } from "./map/input.ts";
 import { WorldMap } from "./map/map.ts";
 import type { At, Patch } from "./map/marks.ts";
 import { mountNeighbours } from "./neighbours/mount.ts";
+import { words } from "./neighbours/words.ts";
 import { News } from "./news.ts";
 import { Career } from "./progress.ts";
 import { watchSales } from "./sales.ts";
-import { livingLand } from "./start-location.ts";
+import { Sites } from "./sites.ts";
+import { type Start, startLocation } from "./start-location.ts";
 import { grouped, text, write } from "./text/index.ts";
 import { setTheme } from "./text/theme.ts";
 import { leave, type Seat, showAccount, showBan, showCode, showCodeOnce } from "./ui/account.ts";
@@ -47,8 +49,6 @@ import { button, byId } from "./ui/dom.ts";
 import { askName, type Entered, loginOptions } from "./ui/entrance.ts";
 import { returnFocus } from "./ui/focus.ts";
 import { askSure, Guide } from "./ui/guide.ts";
-import { showHelp } from "./ui/help.ts";
-import { showMyLand } from "./ui/my-land.ts";
 import { Notices } from "./ui/notices.ts";
 import { Orders } from "./ui/orders.ts";
 import { Panel } from "./ui/panel.ts";
@@ -58,7 +58,6 @@ import { Sight } from "./ui/reveal.ts";
 import { Several } from "./ui/several.ts";
 import { Toasts } from "./ui/toasts.ts";
 import { Trades } from "./ui/trades.ts";
-import { whereIs } from "./where.ts";
 import { described, isUnknownToken, whyNothing, whyVoid } from "./words.ts";
 
 /** How far the link in the address bar lags behind the view, in milliseconds. */
@@ -71,7 +70,7 @@ const ROUND_MS = 1_000;
 write(document);
 /** The address that this page was loaded from: a proxy may serve it under a path of its own. */
 const home = new URL("./", location.href).href.replace(/\/$/, "");
-const game = new Game({ gateways: [home], client: drawId() });
+const game = new Game({ gateways: [home], client: drawId(), nearestRegion: true });
 // This listener is the first, because all others speak in the world's words.
 for (const event of ["welcome", "rules"] as const) {
   game.on(event, () => {
@@ -102,6 +101,7 @@ const estate = new Estate(game, () => {
   map.marks.homes = estate.chunks.map(({ x, y }) => ({ x: x + BLOCK / 2, y: y + BLOCK / 2 }));
   purse.draw();
 });
+const sites = new Sites(game);
 const holdings = new Holdings(game, () => estate.chunks);
 const giving = new Giving(game, holdings, map.marks, toasts);
 const farm: Farm = { game, estate, holdings, giving, notices, say: toast };
@@ -114,15 +114,18 @@ const orders = new Orders(byId("orders", HTMLElement), game, sprites, career, { 
 const purse = new Purse(byId("purse", HTMLElement), game, career, {
   home: () => void estate.next().then(visit),
   hasLand: () => estate.chunks.length > 0,
-  fields: () => estate.fields ?? 0,
+  fields: () => estate.fields,
+  isOverdue: () => estate.isOverdue,
   ripe: () => holdings.ripe.length,
   mayHarvest: () => possible() && !harvest.isBusy,
   harvestAll,
   myLand: () =>
-    showMyLand(seat, farm, career.progress, {
-      goTo: (chunk) => void estate.fieldIn(chunk).then((at) => visit(at ?? chunk)),
-      harvestAll,
-    }),
+    withDialogs(({ showMyLand }) =>
+      showMyLand(seat, farm, career.progress, {
+        goTo: (chunk) => void estate.fieldIn(chunk).then((at) => visit(at ?? chunk)),
+        harvestAll,
+      }),
+    ),
   orders: () => orders.open(),
   playElsewhere: () => void playElsewhere(),
   account: openAccount,
@@ -154,6 +157,8 @@ const panel = new Panel(byId("panel", HTMLElement), game, sprites, {
   progress: () => career.progress,
   mayTend: (at, state) => care.mayTend(at, state),
   showWhere,
+  showSite,
+  farHome: (at) => sites.farHome(at),
   timelapse: (owner, at) => void neighbours.timelapse(owner, at),
 });
 const several = new Several(byId("several", HTMLElement), game, sprites, {
@@ -166,8 +171,10 @@ const several = new Several(byId("several", HTMLElement), game, sprites, {
   fields: () => estate.fields,
   progress: () => career.progress,
   mayTend: (at, state) => care.mayTend(at, state),
+  showSite,
+  farHome: (at) => sites.farHome(at),
 });
-const guide = new Guide(byId("guide", HTMLElement), game, (at, before) => {
+const guide = new Guide(byId("guide", HTMLElement), game, sites, (at, before) => {
   map.marks.hint = at;
   // If the player has chosen another field in the meantime, keep it.
   const chosen = map.marks.cursor;
@@ -225,8 +232,22 @@ function harvestAll(): void {
   purse.draw();
 }
 
+/** Runs code that is loaded after the first picture. */
+function withDialogs(use: (dialogs: Awaited<ReturnType<typeof loadDialogs>>) => unknown): void {
+  void loadDialogs().then(use, () => toast(words.notLoaded, true));
+}
+
 function showWhere(terrains: readonly string[]): void {
-  void whereIs(farm, fieldAt(map.camera), terrains).then(visit);
+  withDialogs(({ whereIs }) => whereIs(farm, sites, fieldAt(map.camera), terrains).then(visitSite));
+}
+
+function showSite(near: At): void {
+  withDialogs(({ siteNear }) => siteNear(farm, sites, near).then(visitSite));
+}
+
+function visitSite(site: At | undefined): void {
+  visit(site);
+  if (site) guide.follow(site);
 }
 
 function openAccount(): void {
@@ -267,6 +288,7 @@ function chooseSeveral(patch: Patch | undefined, done = true): void {
 }
 
 function choose(at: At | undefined, act: boolean): void {
+  sites.expire();
   map.marks.patch = undefined;
   several.show(undefined);
   map.marks.cursor = at;
@@ -341,6 +363,10 @@ game.on("settled", ({ deed, done }) => {
 setInterval(() => {
   if (!document.hidden && game.status.state === "open") void holdings.round(lastUse());
 }, ROUND_MS);
+sites.on("home", () => {
+  panel.refresh();
+  several.refresh();
+});
 career.on("changed", () => panel.refresh());
 news.on("land", (events) => {
   // A sale in view has been told already.
@@ -490,8 +516,7 @@ async function takeSeat(entered: Entered | undefined): Promise<void> {
     return;
   }
   // Neighbours may have arrived while the player was choosing a name.
-  if (map.camera === begun) await lookAtLife();
-  guide.start(fieldAt(map.camera));
+  guide.start(map.camera === begun ? await lookAtLife() : { ...fieldAt(map.camera), isSite: false });
 }
 
 /** Waits for the game's next event of this kind. */
@@ -517,16 +542,17 @@ severalToggle.addEventListener("click", () => {
 });
 byId("help", HTMLButtonElement).addEventListener("click", () => {
   const own = [button(text.otherDevice, {}, () => void playElsewhere()), button(text.account, {}, openAccount)];
-  showHelp(seat, playing ? own : []);
+  withDialogs(({ showHelp }) => showHelp(seat, playing ? own : []));
 });
 
 /** Where the page began by itself, unless that was on the player's own land. */
 let begun: Camera | undefined;
 
-async function lookAtLife(): Promise<void> {
-  const { x, y } = await livingLand(game);
-  map.look({ x: x + 0.5, y: y + 0.5, z: BEGIN_Z });
+async function lookAtLife(): Promise<Start> {
+  const start = await startLocation(game, sites);
+  map.look({ x: start.x + 0.5, y: start.y + 0.5, z: BEGIN_Z });
   begun = map.camera;
+  return start;
 }
 
 /** Begins at the place in the link, on the player's own land, or in a lively place. */
@@ -547,8 +573,9 @@ async function begin(): Promise<void> {
   map.marks.hint = learns;
   if (learns) away.begin();
   else void away.tell();
+  const listed = estate.known();
   if (!place) {
-    await estate.known();
+    await listed;
     const own = learns ?? (await estate.next());
     if (own) {
       map.look({ x: own.x + 0.5, y: own.y + 0.5, z: BEGIN_Z });

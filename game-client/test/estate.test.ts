@@ -26,7 +26,11 @@ beforeEach(() => {
       return me;
     },
     on: (event: string, listener: (event: unknown) => void) => {
-      listeners[event] = listener;
+      const earlier = listeners[event];
+      listeners[event] = (value) => {
+        earlier?.(value);
+        listener(value);
+      };
       return () => {};
     },
     api: {
@@ -38,6 +42,7 @@ beforeEach(() => {
 });
 afterEach(() => {
   vi.useRealTimers();
+  vi.unstubAllGlobals();
 });
 
 /** Pushes a list with one field in each of these columns of chunks. */
@@ -85,10 +90,27 @@ it("the wait for the list ends when it comes, or after ten seconds", async () =>
   expect(ended).not.toHaveBeenCalled();
   await vi.advanceTimersByTimeAsync(1);
 
+  push([]);
+  me = undefined;
   void estate.known().then(ended);
   push([]);
   await vi.advanceTimersByTimeAsync(0);
   expect(ended).toHaveBeenCalledTimes(2);
+});
+
+it("the land of the last visit stands in until the list comes", async () => {
+  vi.stubGlobal("localStorage", { getItem: () => JSON.stringify({ atMs: 0, chunks: [{ x: 128, y: 0, own: [[0]] }] }) });
+  void estate.known();
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect([estate.isOverdue, estate.chunks]).toEqual([true, chunk(128)]);
+
+  claim();
+  seen = "before";
+  listeners["welcome"]?.();
+  expect(estate.fields).toBe(2);
+
+  push([1]);
+  expect([estate.isOverdue, estate.chunks]).toEqual([false, chunk(64)]);
 });
 
 it.each([

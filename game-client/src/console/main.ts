@@ -4,13 +4,11 @@ import type { messages } from "@icefarm/sdk";
 import { keepReadLevel, readLevel } from "../keep.ts";
 import { grouped } from "../text/index.ts";
 import { byId, h } from "../ui/dom.ts";
-import { showLog } from "./audit-log.ts";
 import { drawConsistency } from "./consistency.ts";
 import { drawGateways } from "./gateways.ts";
 import { healthOf, troubles } from "./health.ts";
 import { jobTable } from "./jobs.ts";
 import { leadOrder, moveOrder, nodeOrders, rebalance, shapeOrders } from "./orders.ts";
-import { watchSearch } from "./players.ts";
 import { type NodeNow, rates, type Sample, shardRates } from "./rates.ts";
 import { regionTable } from "./regions.ts";
 import { authorization, signedIn, signIn, signOut } from "./sign-in.ts";
@@ -42,6 +40,8 @@ const dialog = byId("ask", HTMLDialogElement);
 let before: Sample | undefined;
 let chosen: number | undefined;
 let latest: Cluster | undefined;
+/** The latest explanation of a chosen shard. */
+let explained: messages.WhyThere | undefined;
 
 async function look(): Promise<void> {
   try {
@@ -71,6 +71,7 @@ async function look(): Promise<void> {
       ask<messages.Consistency>("./v1/cluster/consistency").catch(String),
       ask<messages.Vitals>("./v1/cluster/vitals").catch(String),
       ask<messages.Gateways>("./v1/cluster/gateways", { gateways: [] }).catch(String),
+      explain(),
     ]);
     drawConsistency(audit);
     drawGateways(gateways);
@@ -103,10 +104,29 @@ async function look(): Promise<void> {
   setTimeout(() => void look(), EVERY_MS);
 }
 
+/** Reads why the chosen shard is where it is. Without an answer, its card shows what the nodes report. */
+async function explain(): Promise<void> {
+  const shard = chosen;
+  if (shard === undefined) return;
+
+  const why = await ask<messages.WhyThere>(`./v1/cluster/shards/${shard}/why`).catch(String);
+  if (shard === chosen) explained = typeof why === "string" ? undefined : why;
+}
+
 /** Shows the parts that need a token, if there is one. */
 function drawSignedIn(): void {
-  signOutButton.hidden = byId("accounts", HTMLElement).hidden = !signedIn();
-  if (signedIn()) void showLog();
+  const accounts = byId("accounts", HTMLElement);
+  signOutButton.hidden = !signedIn();
+  accounts.hidden = true;
+  if (!signedIn()) return;
+
+  const failed = h("p", { class: "problem" }, "The players and the audit log could not be loaded. Reload the page.");
+  void import("./accounts.ts")
+    .then(
+      ({ showLog }) => void showLog(),
+      () => accounts.replaceChildren(failed),
+    )
+    .then(() => accounts.toggleAttribute("hidden", !signedIn()));
 }
 
 /** What the directory answers, or why it does not. `absent` stands in for a route that an older server lacks. */
@@ -147,6 +167,7 @@ function drawNodes({ nodes, missing }: Cluster, now: Sample): void {
     const rate = rates(before, now, node.node);
     const figures = h("dl", {});
     const figure = (name: string, value: string) => figures.append(h("dt", {}, name), h("dd", {}, value));
+    if (node.zone) figure("Zone", node.zone);
     if (node.state === "up") {
       figure("Commands", rate ? `${grouped(Math.round(rate.commands))}/s` : "…");
       figure("Reads", rate ? `${grouped(Math.round(rate.reads))}/s` : "…");
@@ -225,8 +246,13 @@ function drawShards({ nodes, shards }: Cluster, load: ReadonlyMap<number, number
       `shard ${shard.shard}, ${shard.leader === null ? "no leader" : `led by ${shard.leader}`}, ${health}`,
     );
     const pick = () => {
+      // Each update focuses the chosen tile again.
+      if (chosen === shard.shard) return;
       chosen = shard.shard;
-      if (latest) drawChosen(latest, load);
+
+      const redraw = () => latest && drawChosen(latest, load);
+      redraw();
+      void explain().then(() => document.querySelector("button:active") ?? keepingFocus(redraw));
     };
     tile.addEventListener("click", pick);
     tile.addEventListener("focus", pick);
@@ -255,6 +281,8 @@ function drawChosen({ nodes, shards }: Cluster, load: ReadonlyMap<number, number
     );
     return;
   }
+  const why = explained?.shard === shard.shard ? explained : undefined;
+  const survive = why?.survive ? ` · should survive the loss of a ${why.survive}` : "";
   const busy = load.get(shard.shard);
   const rows = [
     ...shard.voters.map((node) => [node, "voter"] as const),
@@ -268,13 +296,18 @@ function drawChosen({ nodes, shards }: Cluster, load: ReadonlyMap<number, number
       {},
       `buckets ${shard.buckets[0]} to ${shard.buckets[1]} · ${grouped(shard.fields)} fields owned · ballot ${shard.ballot} · ${grouped(shard.chosen)} slots chosen${busy === undefined ? "" : `, ${grouped(Math.round(busy))}/s`}`,
     ),
+    h("p", {}, why ? `home: ${why.home ?? "none"}${survive}` : "home: ?"),
     h(
       "table",
       {},
       h(
         "thead",
         {},
-        h("tr", {}, ...["Replica", "Is", "Applied", "Lacks", ""].map((name) => h("th", { scope: "col" }, name))),
+        h(
+          "tr",
+          {},
+          ...["Replica", "Region", "Zone", "Is", "Applied", "Lacks", ""].map((name) => h("th", { scope: "col" }, name)),
+        ),
       ),
       h(
         "tbody",
@@ -282,11 +315,15 @@ function drawChosen({ nodes, shards }: Cluster, load: ReadonlyMap<number, number
         ...rows.map(([node, role]) => {
           const applied = shard.applied[node];
           const lacks = applied === undefined ? "does not answer" : grouped(Math.max(0, shard.chosen - applied));
-          const is = node === shard.leader ? "leader" : role;
+          const replica = why?.replicas?.find((replica) => replica.node === node);
+          const place = replica ?? nodes.find((other) => other.node === node);
+          const is = node === shard.leader ? "leader" : (replica?.role.replace("_", " ") ?? role);
           return h(
             "tr",
             {},
             h("td", {}, node),
+            h("td", {}, place?.region ?? "?"),
+            h("td", {}, place?.zone ?? "–"),
             h("td", {}, is),
             h("td", {}, applied === undefined ? "?" : grouped(applied)),
             h("td", {}, lacks),
@@ -320,6 +357,5 @@ signInButton.addEventListener("click", () => {
   });
 });
 signOutButton.addEventListener("click", signOut);
-watchSearch();
 drawSignedIn();
 void look();

@@ -7,8 +7,10 @@ import { h } from "../ui/dom.ts";
 export function regionTable({ regions }: messages.Regions): HTMLElement | undefined {
   if (regions.length < 2) return undefined;
   const names = regions.map(({ region }) => region);
-  const head = ["Region", "Leads", "Home of", ...names].map((name) => h("th", { scope: "col" }, name));
-  const rows = regions.map(({ region, leads, homes, rtt_ms }) => {
+  const head = ["Region", "Leads", "Home of", "Remote copies", "Standbys for readers", ...names].map((name) =>
+    h("th", { scope: "col" }, name),
+  );
+  const rows = regions.map(({ region, leads, homes, standbys, rtt_ms }) => {
     const far = names.map((name) => {
       const ms = rtt_ms[name];
       return h("td", {}, name === region ? "–" : ms === undefined ? "?" : `${Math.round(ms)} ms`);
@@ -19,6 +21,8 @@ export function regionTable({ regions }: messages.Regions): HTMLElement | undefi
       h("th", { scope: "row" }, region),
       h("td", {}, String(leads)),
       h("td", {}, String(homes)),
+      h("td", {}, String(standbys?.remote_copies ?? "?")),
+      h("td", {}, standbys ? `${standbys.for_readers} of ${standbys.budget}` : "?"),
       ...far,
     );
   });

@@ -172,6 +172,12 @@ export const de: Text = {
   ownGround: (ground) => `Dieses Feld von dir liegt auf ${ground}.`,
   nearest: (ground) => `Hier ist freies Land auf ${ground}.`,
   noneNear: (ground) => `${ground} war in der Nähe nicht zu finden.`,
+  noSite: "Gerade war kein freies Land zu finden. Versuch es gleich noch einmal.",
+  homeFar: (region, ms) =>
+    `Dieses Land ist in der Region ${region} zu Hause. Jede Aktion dauert hier etwa ${ms} ms länger.`,
+  homeUnreachable: (region) => `Dieses Land ist in der Region ${region} zu Hause, die gerade nicht erreichbar ist.`,
+  nearerLand: "Land in meiner Nähe zeigen",
+  walletLate: "Dein Guthaben ist gerade nicht erreichbar. Du kannst weiter säen und ernten.",
   level: (level) => `Stufe ${level}`,
   toLevel: (points, level) => `Verdiene noch ${acorns(points)}, um Stufe ${level} zu erreichen.`,
   topLevel: "Du hast die höchste Stufe erreicht.",

@@ -179,6 +179,12 @@ export const en = {
   ownGround: (ground: string) => `This field of yours is on ${ground}.`,
   nearest: (ground: string) => `Here is free land on ${ground}.`,
   noneNear: (ground: string) => `No ${ground} was found near here.`,
+  noSite: "No free land could be found just now. Try again in a moment.",
+  homeFar: (region: string, ms: string) =>
+    `This land is at home in region ${region}. Every action here takes about ${ms} ms longer.`,
+  homeUnreachable: (region: string) => `This land is at home in region ${region}, which can’t be reached right now.`,
+  nearerLand: "Show land nearer to me",
+  walletLate: "Your wallet can’t be reached right now. You can go on farming.",
   level: (level: number) => `Level ${level}`,
   toLevel: (points: string, level: number) => `Earn ${acorns(points)} more to reach level ${level}.`,
   topLevel: "You’ve reached the highest level.",

@@ -149,6 +149,7 @@ export function askName(
       }
       if (attempt?.name !== wanted) attempt = { name: wanted, key: drawId() };
       enter.disabled = true;
+      enter.textContent = text.saving;
       problem.textContent = "";
       try {
         const { key } = attempt;
@@ -165,6 +166,7 @@ export function askName(
         else name.select();
       } finally {
         enter.disabled = false;
+        enter.textContent = text.start;
         name.readOnly = false;
       }
     });

@@ -1,10 +1,12 @@
 /** The first minute: guides a new player through a first claim or camp, planting and harvest, and points at what to press. */
 
-import { BLOCK, claimable, type Game, GRID, offsetOf, onGrid, TERRAINS } from "@icefarm/sdk";
+import { BLOCK, type Game, TERRAINS } from "@icefarm/sdk";
+import { allows, freeNear } from "../free-field.ts";
 import { fastestHint } from "../hints.ts";
 import { keepLesson, lesson } from "../keep.ts";
 import type { At } from "../map/marks.ts";
-import { campSiteNear } from "../start-location.ts";
+import type { Sites } from "../sites.ts";
+import type { Start } from "../start-location.ts";
 import { text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
 import { isPressed } from "./press.ts";
@@ -36,44 +38,6 @@ export function askSure(
   });
 }
 
-/** Whether nobody else has land next to a place, so that there is room for a farm. */
-function isRoomy(game: Game, { x, y }: At): boolean {
-  for (let nth = 0; nth < 25; nth += 1) {
-    const owner = game.shown(x - 2 + (nth % 5), y - 2 + Math.floor(nth / 5)).state?.owner ?? null;
-    if (owner !== null && owner !== game.player) return false;
-  }
-  return true;
-}
-
-/**
- * The nearest field to a place that can be claimed and is known to be free, if possible with room around it. It searches no further than
- * about a screen.
- */
-export function freeNear(game: Game, { x, y }: At): At | undefined {
-  const { terrain } = game;
-  if (!terrain) return undefined;
-  if (game.rules?.camps) return campSiteNear(game, { x, y });
-  let narrow: At | undefined;
-  for (let ring = 0; ring < 48; ring += 1) {
-    for (let along = -ring; along <= ring; along += 1) {
-      for (const [dx, dy] of [
-        [along, -ring],
-        [along, ring],
-        [-ring, along],
-        [ring, along],
-      ] as const) {
-        const at = { x: Math.min(GRID - 1, Math.max(0, x + dx)), y: Math.min(GRID - 1, Math.max(0, y + dy)) };
-        const { state, seen } = game.shown(at.x, at.y);
-        if (!state && seen === "never") continue;
-        if (!onGrid(at.x, at.y) || !claimable(terrain.at(at.x, at.y)) || (state?.owner ?? null) !== null) continue;
-        if (isRoomy(game, at)) return at;
-        narrow ??= at;
-      }
-    }
-  }
-  return narrow;
-}
-
 /** The steps of the first minute. */
 const STEPS = ["claim", "plant", "harvest"] as const;
 
@@ -81,16 +45,26 @@ const STEPS = ["claim", "plant", "harvest"] as const;
 export class Guide {
   readonly #root: HTMLElement;
   readonly #game: Game;
+  readonly #sites: Sites;
   readonly #point: (at: At | undefined, before: At | undefined) => void;
   #step = STEPS.length as number;
   #at: At | undefined;
   /** The guide points at a field near here, as soon as it finds one. */
   #near: At | undefined;
+  /** Whether the gateway chose the place. A player who chose it stays there, as long as it has room. */
+  #followsSites = false;
+  #isAsking = false;
 
   /** `point` is called when the guide points at another field than `before`, or at none. */
-  constructor(root: HTMLElement, game: Game, point: (at: At | undefined, before: At | undefined) => void) {
+  constructor(
+    root: HTMLElement,
+    game: Game,
+    sites: Sites,
+    point: (at: At | undefined, before: At | undefined) => void,
+  ) {
     this.#root = root;
     this.#game = game;
+    this.#sites = sites;
     this.#point = point;
     game.on("land", ({ block, offsets }) => {
       const at = this.#at;
@@ -98,20 +72,21 @@ export class Guide {
       if (!step || block.level > 0) return;
       if (!at) {
         // Land that was unknown has arrived.
-        if (this.#near && offsets === undefined) this.#pointAt(freeNear(game, this.#near));
+        if (this.#near && offsets === undefined) void this.#lookAround(this.#near);
         return;
       }
       if (Math.floor(at.x / BLOCK) !== block.bx || Math.floor(at.y / BLOCK) !== block.by) return;
-      if (offsets !== undefined && !offsets.includes(offsetOf(at.x, at.y))) return;
       const { state, pending, seen } = game.shown(at.x, at.y);
       if (pending || seen === "never") return;
       const owner = state?.owner ?? null;
       if (owner === game.player) this.#own(at);
-      if (owner === game.player || (owner === null && step === "claim")) return;
+      // A new camp nearby takes the place too.
+      const isOpen = owner === null && step === "claim" && allows(game.room(at.x, at.y), at);
+      if (owner === game.player || isOpen) return;
       // Another player was faster, or the player has sold the field or given it up, so look for another one.
       this.#step = 0;
       this.#draw();
-      this.#pointAt(freeNear(game, at));
+      void this.#lookAround(at);
     });
     game.on("settled", ({ deed, done, x, y }) => {
       const step = STEPS[this.#step];
@@ -122,7 +97,7 @@ export class Guide {
       else if (done && deed.do === step) {
         this.#step += 1;
         this.#pointAt(this.#step < STEPS.length ? { x, y } : undefined);
-      } else if (!done && gains) this.#pointAt(freeNear(this.#game, { x, y }));
+      } else if (!done && gains && step === "claim") void this.#lookAround({ x, y });
       this.#draw();
     });
   }
@@ -133,6 +108,26 @@ export class Guide {
     this.#step = STEPS.indexOf(this.#game.shown(at.x, at.y).state?.crop ? "harvest" : "plant");
     this.#pointAt(at);
     this.#draw();
+  }
+
+  /** Points at a free field around a place. */
+  async #lookAround(near: At): Promise<void> {
+    if (this.#isAsking) return;
+    const game = this.#game;
+    this.#near = near;
+    if (!this.#followsSites) {
+      const free = freeNear(game, near);
+      if (free || game.shown(near.x, near.y).seen === "never") return this.#pointAt(free);
+    }
+
+    this.#isAsking = true;
+    const sites = await this.#sites.find({ near });
+    this.#isAsking = false;
+    if (STEPS[this.#step] !== "claim") return;
+
+    // The view may be ahead of the answer.
+    const site = sites?.find((at) => !game.shown(at.x, at.y).state?.owner && allows(game.room(at.x, at.y), at));
+    this.#pointAt(site ? { x: site.x, y: site.y } : freeNear(game, near));
   }
 
   #pointAt(at: At | undefined): void {
@@ -152,13 +147,20 @@ export class Guide {
     return kept.at;
   }
 
-  /** Starts at a free field near a place. */
-  start(near: At): void {
+  /** Starts at a site, or at a free field near another place. */
+  start({ isSite, ...at }: Start): void {
     this.#step = 0;
-    this.#near = near;
+    this.#followsSites = isSite;
     this.#at = undefined;
     this.#draw();
-    this.#pointAt(freeNear(this.#game, near));
+
+    if (isSite && !this.#game.shown(at.x, at.y).state?.owner) this.#pointAt(at);
+    else void this.#lookAround(at);
+  }
+
+  /** The player has asked for another site. If the first field is still to be taken, the guide points there. */
+  follow(site: At): void {
+    if (STEPS[this.#step] === "claim") this.start({ ...site, isSite: true });
   }
 
   /** Ends the first steps. */

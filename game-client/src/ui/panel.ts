@@ -28,12 +28,14 @@ import { character, keepCharacter } from "../keep.ts";
 import type { At } from "../map/marks.ts";
 import { words } from "../neighbours/words.ts";
 import { isOrdered } from "../progress.ts";
+import type { FarHome } from "../sites.ts";
 import { grouped, named, span, text } from "../text/index.ts";
 import { aboutBuilding, effects, thriving } from "../words.ts";
 import { amountInput, readAmount } from "./amount.ts";
 import { Bid } from "./bid.ts";
 import { button, form, h, picture } from "./dom.ts";
 import { factsOf, heart, type Meter } from "./facts.ts";
+import { farHomeNote } from "./far-home.ts";
 import { focusIn, nameOf, refocus } from "./focus.ts";
 import { isPressed, pressOnce } from "./press.ts";
 
@@ -56,6 +58,9 @@ export interface Wishes {
   mayTend(at: At, state: FieldState): boolean;
   /** Goes to the nearest land on one of these terrains. */
   showWhere(terrains: readonly string[]): void;
+  farHome(at: At): FarHome | undefined;
+  /** Goes to a site around a field. */
+  showSite(near: At): void;
   timelapse(owner: string, at: At): void;
 }
 
@@ -198,6 +203,7 @@ export class Panel {
         this.#wishes.progress(),
         this.#game.site(at.x, at.y),
         mayTend,
+        this.#farHome(at, terrain.at(at.x, at.y)),
         room && [room, room.toClaim(offset), room.toFound(offset)],
       ],
       (_, value: unknown) => (typeof value === "bigint" ? String(value) : value),
@@ -213,6 +219,13 @@ export class Panel {
     }
   }
 
+  /** The home matters to a player who could claim or buy the field. */
+  #farHome(at: At, terrain: number): FarHome | undefined {
+    const [{ player }, { state }] = [this.#game, this.#game.shown(at.x, at.y)];
+    const isOffered = state?.owner ? state.owner !== player && state.price !== null : claimable(terrain);
+    return player !== undefined && isOffered ? this.#wishes.farHome(at) : undefined;
+  }
+
   #build(at: At, terrain: number, rules: messages.Rules, ripe: boolean): void {
     const held = heldIn(this.#root);
     const isSame = same(at, this.#builtAt);
@@ -222,6 +235,7 @@ export class Panel {
     const { facts, meter } = factsOf(this.#game, this.#sprites, rules, at, terrain);
     this.#meter = meter;
     const owner = this.#game.shown(at.x, at.y).state?.owner;
+    const far = this.#farHome(at, terrain);
     this.#root.replaceChildren(
       h(
         "header",
@@ -230,6 +244,7 @@ export class Panel {
         button(text.close, { class: "quiet close" }, () => this.#wishes.closed(), "×"),
       ),
       facts,
+      far ? farHomeNote(far, () => this.#wishes.showSite(at)) : "",
       h("div", { class: "actions", tabindex: "-1" }, ...(claimable(terrain) ? this.#actions(at, rules, ripe) : [])),
       owner ? button(words.timelapse, { class: "quiet more" }, () => this.#wishes.timelapse(owner, at)) : "",
     );
@@ -271,7 +286,8 @@ export class Panel {
     if (!camp || !progress) return [note(text.campRule)];
     const costs = progress.next_camp_costs;
     if (costs === null) return [note(`${text.campRule} ${text.refused.too_many_camps}`)];
-    if (room.toFound(offsetOf(at.x, at.y))) return [note(text.noRoomForCamp)];
+    if (room.toFound(offsetOf(at.x, at.y)))
+      return [note(text.noRoomForCamp), button(text.showWhere, {}, () => this.#wishes.showSite(at))];
     const price = costs === 0 ? text.forFree : text.price(grouped(costs));
     const about = h("span", {}, text.found, h("small", {}, price));
     const deed = { do: "build", building: camp.name } as const;

@@ -5,7 +5,7 @@ import { type Career, isReady } from "../progress.ts";
 import { grouped, text } from "../text/index.ts";
 import { button, chip, h } from "./dom.ts";
 
-/** Shown until the player's wallet is known. */
+/** Stands in until the player's wallet is known. */
 const NOTHING = { acorns: 0, pending: 0 };
 
 /** What the purse needs from the page. */
@@ -13,7 +13,9 @@ export interface Errands {
   /** Goes to the next piece of the player's land. */
   home(): void;
   hasLand(): boolean;
-  fields(): number;
+  fields(): number | undefined;
+  /** Whether the wallet should have arrived by now. */
+  isOverdue(): boolean;
   /** How many of the player's fields are ripe. */
   ripe(): number;
   /** Whether a harvest can begin now. */
@@ -42,6 +44,7 @@ export class Purse {
   readonly #acorns = h("b", {});
   readonly #currency = h("span", {});
   readonly #pending = h("small", {});
+  readonly #overdue = h("small", { class: "overdue" });
   readonly #fields = h("b", {});
   readonly #unit = h("span", {});
   readonly #rank = h("span", {});
@@ -67,6 +70,7 @@ export class Purse {
         h("span", { class: "figure" }, this.#fields, this.#unit),
         this.#pending,
       ),
+      this.#overdue,
       h("div", { class: "ways" }, this.#harvest, this.#jump, this.#land, this.#orders),
       button(text.otherDevice, { class: "quiet leave" }, () => errands.playElsewhere()),
       button(text.account, { class: "quiet leave" }, () => errands.account()),
@@ -91,11 +95,13 @@ export class Purse {
     const fields = this.#errands.fields();
     put(this.#name, player);
     this.#name.title = player;
-    put(this.#acorns, grouped(acorns));
+    put(this.#acorns, this.wallet ? grouped(acorns) : "…");
     put(this.#currency, ` ${text.currency(acorns)}`);
+    this.#overdue.hidden = !this.#errands.isOverdue();
+    put(this.#overdue, this.#overdue.hidden ? "" : text.walletLate);
     put(this.#pending, pending > 0 ? text.pending(grouped(pending)) : "");
-    put(this.#fields, grouped(fields));
-    put(this.#unit, ` ${text.fields(fields)}`);
+    put(this.#fields, fields === undefined ? "…" : grouped(fields));
+    put(this.#unit, ` ${text.fields(fields ?? 0)}`);
     const ripe = this.#errands.ripe();
     put(this.#harvest, text.harvestAll(grouped(ripe)));
     this.#harvest.hidden = ripe === 0;

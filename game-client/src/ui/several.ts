@@ -24,8 +24,10 @@ import { cornerOf } from "../holdings.ts";
 import { character } from "../keep.ts";
 import type { Patch } from "../map/marks.ts";
 import { isOrdered } from "../progress.ts";
+import type { FarHome } from "../sites.ts";
 import { grouped, named, span, text } from "../text/index.ts";
 import { button, h, picture } from "./dom.ts";
+import { farHomeNote } from "./far-home.ts";
 import { focusIn, refocus } from "./focus.ts";
 import { isPressed, pressOnce } from "./press.ts";
 
@@ -46,6 +48,9 @@ export interface Wishes {
   /** How many fields the player has, if that is known. */
   fields(): number | undefined;
   progress(): Progress | undefined;
+  farHome(at: Place): FarHome | undefined;
+  /** Goes to a site around a field. */
+  showSite(near: Place): void;
   mayTend(at: Place, state: FieldState): boolean;
 }
 
@@ -97,9 +102,11 @@ export class Several {
     const fields = this.#fields(this.#patch);
     const { open, notes } = this.#claimable(this.#patch, fields, rules);
     const actions = player === undefined ? [] : this.#actions(fields, open, player, rules);
+    const farField = open.find((at) => this.#wishes.farHome(at));
+    const far = farField && this.#wishes.farHome(farField);
     // Rebuild the panel only if something is different, so that a button that the player is about to press stays in place.
     const labels = actions.map(({ label, places, tag }) => [label, places.length, tag]);
-    const shape = JSON.stringify([this.#patch, labels, notes, this.#wishes.possible(), this.#sprites.loaded]);
+    const shape = JSON.stringify([this.#patch, labels, notes, far, this.#wishes.possible(), this.#sprites.loaded]);
     if (shape === this.#shape || isPressed(this.#root, () => this.refresh())) return;
     this.#shape = shape;
     const buttons = actions.map(({ label, places, deed, shows, tag }) =>
@@ -128,6 +135,7 @@ export class Several {
         h("h2", {}, text.several(grouped(fields.length))),
         button(text.close, { class: "quiet close" }, () => this.#wishes.closed(), "×"),
       ),
+      far ? farHomeNote(far, () => this.#wishes.showSite(farField)) : "",
       buttons.length > 0
         ? h("div", { class: "actions list", role: "group", tabindex: "-1" }, ...buttons)
         : h("p", { class: "aside" }, text.nothingHere),

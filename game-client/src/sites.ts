@@ -1,0 +1,66 @@
+/** Asks the gateway where to settle, and which land is at home far away. Without an answer the page goes on without advice. */
+
+import { Emitter, type Game, type messages, type SiteQuery } from "@icefarm/sdk";
+import { keyOf } from "./holdings.ts";
+import type { At } from "./map/marks.ts";
+
+/** How long a player waits for sites, in milliseconds. */
+const TIMEOUT_MS = 5_000;
+/** A home that is older is read again when the player next chooses a field, in milliseconds. */
+const STALE_MS = 10_000;
+
+/** The home of a chunk in another region. */
+export interface FarHome {
+  readonly region: string;
+  /** `null` while the region is unreachable. */
+  readonly rttMs: number | null;
+  /** False if the gateway's own suggestions are in that region too. */
+  readonly hasNearer: boolean;
+}
+
+export class Sites extends Emitter<{ home: undefined }> {
+  readonly #game: Game;
+  readonly #homes = new Map<number, { readonly askedAt: number; answer?: messages.HomeAnswer }>();
+  #suggestedRegion: string | undefined;
+
+  constructor(game: Game) {
+    super();
+    this.#game = game;
+    // Distances are those of the gateway.
+    game.on("welcome", () => {
+      this.#homes.clear();
+      this.#suggestedRegion = undefined;
+    });
+  }
+
+  /** The sites, the best first; `undefined` without an answer. */
+  async find(query: SiteQuery = {}): Promise<messages.Site[] | undefined> {
+    await this.#game.located();
+    const sites = await this.#game.sites(query, AbortSignal.timeout(TIMEOUT_MS)).catch(() => undefined);
+    this.#suggestedRegion = sites?.[0]?.region ?? this.#suggestedRegion;
+    return sites;
+  }
+
+  /** The home of a field, if it is known to be far. The first call for a chunk asks, and the event `home` follows. */
+  farHome(at: At): FarHome | undefined {
+    const known = this.#homes.get(keyOf(at));
+    if (!known) void this.#read(at);
+
+    const { region, rtt_ms: rttMs = 0 } = known?.answer ?? {};
+    if (!region || rttMs === 0) return undefined;
+    return { region, rttMs, hasNearer: rttMs === null || region !== this.#suggestedRegion };
+  }
+
+  /** Forgets stale homes. Only the player's actions call this, so an open panel never polls. */
+  expire(): void {
+    for (const [key, { askedAt }] of this.#homes) if (performance.now() - askedAt > STALE_MS) this.#homes.delete(key);
+  }
+
+  async #read(at: At): Promise<void> {
+    const entry = { askedAt: performance.now() };
+    this.#homes.set(keyOf(at), entry);
+
+    Object.assign(entry, { answer: await this.#game.home(at.x, at.y).catch(() => undefined) });
+    this.emit("home", undefined);
+  }
+}
