@@ -12,7 +12,7 @@ import { Giving, type Job } from "./commands.ts";
 import { Estate } from "./estate.ts";
 import { type Farm, Harvest } from "./harvest.ts";
 import { Pulse } from "./health.ts";
-import { Holdings } from "./holdings.ts";
+import { Holdings, keyOf } from "./holdings.ts";
 import {
   type Departure,
   departure,
@@ -158,7 +158,11 @@ const panel = new Panel(byId("panel", HTMLElement), game, sprites, {
   mayTend: (at, state) => care.mayTend(at, state),
   showWhere,
   showSite,
-  farHome: (at) => sites.farHome(at),
+  farHome: (at) => {
+    // A returning player's field is chosen before its chunk has arrived, and only looks free.
+    const mayBeOwn = game.shown(at.x, at.y).seen === "never" && estate.chunks.some((own) => keyOf(own) === keyOf(at));
+    return mayBeOwn ? undefined : sites.farHome(at);
+  },
   timelapse: (owner, at) => void neighbours.timelapse(owner, at),
 });
 const several = new Several(byId("several", HTMLElement), game, sprites, {
