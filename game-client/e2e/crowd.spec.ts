@@ -60,7 +60,10 @@ class Traffic {
     page.on("request", (request) => {
       const { pathname } = new URL(request.url());
       if (!pathname.startsWith("/v1/")) return;
-      const route = pathname.replace(/^\/v1\/players\/[^/]+/, "/v1/players/NAME").replace(/(\/\d+)+$/, "");
+      const route = pathname
+        .replace(/^\/v1\/players\/[^/]+/, "/v1/players/NAME")
+        .replace(/\d+\/\d+\/home$/, "X/Y/home")
+        .replace(/(\/\d+)+$/, "");
       this.#count(`${request.method()} ${route}`);
       this.#fetching.add(request);
     });
@@ -195,6 +198,10 @@ async function pageVisit(page: Page, offered: Spot): Promise<Visit["steps"]> {
 function tolerance(step: string, kind: string): number {
   // These follow timers and notices, so one may fall into another step.
   if (kind === "ping" || kind === "events") return 1;
+  // A home is read again once it is ten seconds old, and the page's steps take longer than the crowd's.
+  if (kind === "GET /v1/fields/X/Y/home" && (step === "sell" || step === "buy")) return 1;
+  // Sites are drawn at random, so the screen around the second one may or may not touch other chunks.
+  if (step === "arrive" && kind === "look") return 1;
   // The page reads a region again only if its count has changed. The crowd takes that for granted.
   return step === "zoom out" && kind === "GET /v1/tiles" ? 1 : 0;
 }

@@ -4,6 +4,8 @@ use crate::bench::claims::PLAYERS;
 use crate::bench::crowd::CrowdArgs;
 use crate::bench::fanout::FanoutArgs;
 use crate::bench::gateway::GatewayArgs;
+use crate::bench::regions::PlayersArgs;
+use crate::bench::sites::SitesArgs;
 use crate::crowd::visit::VisitArgs;
 use crate::profile::{MAX_PLAYERS, Period, Rate, Share};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -90,6 +92,8 @@ pub enum Verb {
     BenchGrowth(GrowthArgs),
     /// Players in every region of an emulated network: claims and reads, beside what the distances allow
     BenchRegions(RegionsArgs),
+    /// Newcomers settle at suggested sites: their tries, their neighbours, and their towns
+    BenchSites(SitesArgs),
     /// Claim, plant, harvest and abandon the same land over and over: do disk and memory level off?
     Soak(SoakArgs),
     /// Fill a world and show the memory it takes
@@ -442,8 +446,8 @@ pub struct RegionsArgs {
     /// Voters in each shard
     #[arg(long, default_value_t = 5)]
     pub voters: u32,
-    /// Shards, a power of two
-    #[arg(long, default_value_t = 16)]
+    /// Shards, a power of two; 64 with --at-once
+    #[arg(long, default_value_t = 16, default_value_if("at_once", "true", "64"))]
     pub shards: u32,
     /// How often each player claims a field and looks at it
     #[arg(long, default_value_t = 40)]
@@ -455,6 +459,8 @@ pub struct RegionsArgs {
     /// Cut this region off instead, and heal it
     #[arg(long, value_name = "REGION")]
     pub lose: Option<String>,
+    #[command(flatten)]
+    pub players: PlayersArgs,
 }
 
 #[derive(Debug, Args)]

@@ -179,6 +179,16 @@ impl Cluster {
         &self.gateways
     }
 
+    /// The gateways inside the nodes.
+    pub async fn node_gateways(&self, client: &Client) -> Result<Vec<Gateway>, Failure> {
+        let mut gateways = Vec::new();
+        for entry in client.nodes().await?.into_iter().map(|node| node.entry) {
+            let (name, region) = (entry.id.to_string(), entry.region.as_str().to_owned());
+            gateways.push(Gateway { name, region, pid: self.pid(entry.id)?, http: entry.http });
+        }
+        Ok(gateways)
+    }
+
     fn await_gateways(&self, count: usize) -> Result<Vec<Gateway>, harness::Error> {
         #[derive(Deserialize)]
         struct Listed {

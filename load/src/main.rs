@@ -106,6 +106,7 @@ fn main() -> ExitCode {
 
 fn failed(failure: &Failure) -> ExitCode {
     let unavailable = failure.is::<NoAnswer>()
+        || failure.is::<crowd::StepError>()
         || failure.is::<client::Error>()
         || failure.is::<client::ConnectError>()
         || matches!(failure.downcast_ref(), Some(harness::Error::TimedOut { .. } | harness::Error::EndedEarly { .. }));
@@ -141,6 +142,7 @@ async fn run(verb: Verb) -> Result<(), Failure> {
         Verb::BenchRebuild(args) => bench::rebuild::bench(&args).await,
         Verb::BenchGrowth(args) => bench::growth::bench(&args).await,
         Verb::BenchRegions(args) => bench::regions::bench(&args).await,
+        Verb::BenchSites(args) => Box::pin(bench::sites::bench(&args)).await,
         Verb::Soak(args) => bench::soak::run(&args).await,
         Verb::Fill(args) => bench::memory::fill(&args).await,
         Verb::Idle(args) => bench::memory::idle(&args).await,

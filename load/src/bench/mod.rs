@@ -12,6 +12,7 @@
 //! | `fanout` | a gateway's fan-out beside nats-server and Nchan |
 //! | `growth` | what players notice while all nodes are exchanged |
 //! | `regions` | claims and reads from regions that are far apart |
+//! | `sites` | how newcomers settle at suggested sites |
 //! | `failover`, `restart`, `rebuild`, `slow_disk` | what a fault costs, and how soon the cluster recovers |
 //! | `backup` | the cost of a continuous backup; time and memory of a restore |
 //! | `events` | the delay of events, and the cost of the history service and its queries |
@@ -21,6 +22,7 @@
 //! | `paths` | the hot pure paths alone: nanoseconds, and instructions for CI |
 //! | `floors` | baselines that no system can beat on this machine |
 //! | `open_loop` | (claims at a fixed rate, as background load) |
+//! | `deployment` | (nine nodes for players in three regions) |
 //! | `program` | (a build of `icefarm`, which may have to be unpacked) |
 //! | `claims_report` | (the report of `claims`) |
 
@@ -28,6 +30,7 @@ pub mod backup;
 pub mod claims;
 mod claims_report;
 pub mod crowd;
+mod deployment;
 pub mod events;
 pub mod failover;
 pub mod fanout;
@@ -44,6 +47,7 @@ pub mod rebuild;
 pub mod regions;
 pub mod restart;
 pub mod scale;
+pub mod sites;
 pub mod slow_disk;
 pub mod soak;
 pub mod trades;

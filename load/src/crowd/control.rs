@@ -49,6 +49,8 @@ pub struct Answer {
     pub outcome: String,
     pub reason: Option<String>,
     pub retry_after_ms: Option<u64>,
+    /// What a harvest has yielded.
+    pub acorns: Option<u64>,
     /// The cursor after a page of events.
     pub next: Option<String>,
 }

@@ -12,6 +12,8 @@ const CHARACTER: &str = "mammoth";
 const CROP: &str = "lichen";
 /// The price of a field. One harvest pays for it.
 const PRICE: u64 = 1;
+/// What a fence costs in both shipped worlds.
+pub const FENCE_COST: u64 = 10;
 /// A farm stops growing at this size.
 const MOST_FIELDS: usize = 32;
 /// A shard's clock may be a little behind this one.
@@ -26,11 +28,19 @@ pub struct Order {
     pub arguments: Value,
 }
 
+impl Order {
+    /// How much it raises the field's version. A camp also claims its field.
+    pub fn changes(&self) -> u32 {
+        if self.verb == Verb::Build && self.version == 0 { 2 } else { 1 }
+    }
+}
+
 #[derive(Debug)]
 struct Known {
     version: u32,
     is_own: bool,
     is_offered: bool,
+    is_built_on: bool,
     /// When its crop is ripe, in Unix milliseconds.
     ripe_ms: Option<u64>,
 }
@@ -44,9 +54,14 @@ impl Farm {
     pub fn learn(&mut self, row: &Row, player: PlayerName) {
         if row.version > self.version(row.field) {
             let (is_own, ripe_ms) = (row.owner == Some(player), row.crop.map(|(_, _, ripe)| ripe));
-            self.fields
-                .insert(row.field, Known { version: row.version, is_own, is_offered: row.price.is_some(), ripe_ms });
+            let (is_offered, is_built_on) = (row.price.is_some(), !row.structures.is_empty());
+            self.fields.insert(row.field, Known { version: row.version, is_own, is_offered, is_built_on, ripe_ms });
         }
+    }
+
+    /// Forgets the fields of all other chunks.
+    pub fn keep(&mut self, chunk: (u32, u32)) {
+        self.fields.retain(|field, _| (field.chunk().cx(), field.chunk().cy()) == chunk);
     }
 
     /// A field's version; 0 if it never had an owner.
@@ -72,6 +87,11 @@ impl Farm {
     pub fn plant(&self) -> Option<Order> {
         let (field, _) = self.kept().find(|(_, known)| known.ripe_ms.is_none())?;
         Some(self.order(Verb::Plant, field, json!({ "crop": CROP })))
+    }
+
+    pub fn fence(&self) -> Option<Order> {
+        let (field, _) = self.kept().find(|(_, known)| !known.is_built_on)?;
+        Some(self.order(Verb::Build, field, json!({ "building": "fence" })))
     }
 
     /// The harvest of the crop that ripens first, and how long it must wait.

@@ -4,6 +4,7 @@ use super::route::Route;
 use super::view::View;
 use super::{Crowd, StepError, TIMEOUT};
 use crate::protocol::http::{Connection, Request, Response};
+use crate::protocol::sites;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::LocalBoxFuture;
@@ -26,12 +27,17 @@ pub struct Identity {
     pub name: PlayerName,
     /// `None` until the player has registered.
     pub token: Option<String>,
+    /// The middle of the player's plot, once one is chosen. Until the player has a field, another may take it.
+    pub home: (u32, u32),
 }
 
 /// An HTTP request of the page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fetch {
     Logins,
+    Sites,
+    /// Where the chunk of a field is at home.
+    Home((u32, u32)),
     Register,
     /// Asks whether the recovery code can be shown again later.
     RecoveryCode,
@@ -48,6 +54,8 @@ impl Fetch {
     fn kind(self) -> &'static str {
         match self {
             Self::Logins => "GET /v1/logins",
+            Self::Sites => "GET /v1/sites",
+            Self::Home(_) => "GET /v1/fields/X/Y/home",
             Self::Register | Self::RecoveryCode => "POST /v1/players",
             Self::Tiles(_) => "GET /v1/tiles",
             Self::Fields(_) => "GET /v1/view",
@@ -59,9 +67,11 @@ impl Fetch {
         }
     }
 
-    fn request(self, Identity { number, name, token }: &Identity) -> Request<'_> {
+    fn request(self, Identity { number, name, token, .. }: &Identity) -> Request<'_> {
         let path = match self {
             Self::Logins => "/v1/logins".to_owned(),
+            Self::Sites => sites::PATH.to_owned(),
+            Self::Home((x, y)) => format!("/v1/fields/{x}/{y}/home"),
             Self::Register | Self::RecoveryCode => "/v1/players".to_owned(),
             Self::Tiles(View { level, x, y, .. }) => format!("/v1/tiles/{level}/{}/{}", x / CHUNK, y / CHUNK),
             Self::Fields(View { x, y, w, h, .. }) => format!("/v1/view?x={x}&y={y}&w={w}&h={h}"),
@@ -77,8 +87,8 @@ impl Fetch {
         Request {
             path: path.into(),
             token: token.as_deref().filter(|_| is_private).unwrap_or_default(),
-            // Only these two short answers are read.
-            compressed: !matches!(self, Self::Register | Self::Wallet),
+            // Only these short answers are read.
+            compressed: !matches!(self, Self::Register | Self::Sites | Self::Wallet),
             key: registers.then(|| format!("crowd-{self:?}-{number:020}").into()),
             body: registers.then(|| json!({ "name": name.as_str() }).to_string().into()),
         }
@@ -142,7 +152,7 @@ async fn exchange(
         let host = route.borrow().current().to_owned();
         let mut connection = match idle.take() {
             Some(connection) => connection,
-            None => Connection::open(&host).await?,
+            None => Connection::open(crowd.options.network.address(who.number, &host)).await?,
         };
         std::io::Result::Ok((connection.send(&fetch.request(who)).await?, connection))
     };

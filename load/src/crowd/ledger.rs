@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
-use world::{ChunkId, FieldId, Verb};
+use world::{ChunkId, FieldId};
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Entry {
@@ -31,20 +31,21 @@ pub struct VersionAudit {
 }
 
 impl Ledger {
-    pub fn note_command(&mut self, field: FieldId, verb: Verb) {
+    /// Notes a command that would raise the field's version by `changes`.
+    pub fn note_command(&mut self, field: FieldId, changes: u32) {
         let entry = self.0.entry(field).or_default();
         entry.unanswered += 1;
-        entry.most += changes(verb);
+        entry.most += changes;
     }
 
-    pub fn note_answer(&mut self, field: FieldId, verb: Verb, is_done: bool) {
+    pub fn note_answer(&mut self, field: FieldId, changes: u32, is_done: bool) {
         let entry = self.0.entry(field).or_default();
         entry.unanswered -= 1;
         if is_done {
             entry.acknowledged += 1;
-            entry.least += changes(verb);
+            entry.least += changes;
         } else {
-            entry.most -= changes(verb);
+            entry.most -= changes;
         }
     }
 
@@ -75,11 +76,6 @@ impl Ledger {
     }
 }
 
-/// How much a command raises its field's version. The crowd builds only camps, each of which also claims its field.
-fn changes(verb: Verb) -> u32 {
-    if verb == Verb::Build { 2 } else { 1 }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -88,10 +84,10 @@ mod tests {
     fn only_an_unanswered_command_may_go_either_way() {
         let (field, mut ledger) = (FieldId::new(1, 2).unwrap(), Ledger::default());
         for is_done in [true, false] {
-            ledger.note_command(field, Verb::Plant);
-            ledger.note_answer(field, Verb::Plant, is_done);
+            ledger.note_command(field, 1);
+            ledger.note_answer(field, 1, is_done);
         }
-        ledger.note_command(field, Verb::Plant);
+        ledger.note_command(field, 1);
 
         let audits = [0, 1, 2, 3].map(|version| ledger.audit(&BTreeMap::from([(field, version)])));
         let verdicts = audits.map(|audit| (audit.lost, audit.doubled, audit.first_mismatch.is_some()));

@@ -80,7 +80,7 @@ impl Link {
 
     async fn attempt(&self, token: Option<&str>) -> Result<Socket, StepError> {
         let host = self.route.borrow().current().to_owned();
-        let connected = connect(&host).await;
+        let connected = connect(self.crowd.options.network.address(self.player, &host)).await;
         // A browser does not show the page a refused handshake's `Retry-After`.
         if matches!(connected, Err(tungstenite::Error::Http(_))) {
             self.crowd.counter.borrow_mut().note_refusal(self.player);

@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `routine` | when a player of the benchmark does what |
 //! | `visit` | `visit`: each step once, for tests |
+//! | `settler`, `onlooker` | who farms and who looks in the benchmarks of regions |
 //! | `player` | the steps: arrive, give a command, pan, zoom out, leave and return |
 //! | `farm` | a player's fields, and the commands that they allow |
 //! | `page` | an open page: its WebSocket, its view, and its answers |
@@ -25,34 +26,39 @@ mod farm;
 mod fetch;
 pub mod ledger;
 mod link;
+pub mod onlooker;
 mod page;
 mod player;
 pub mod roster;
 mod route;
 mod routine;
+pub mod settler;
 pub mod tally;
 mod view;
 mod village;
 pub mod visit;
 
 pub use routine::COMMAND_INTERVAL;
-pub use village::VILLAGERS;
+pub use village::{Layout, VILLAGERS};
 
+use crate::protocol::network::Network;
 use crate::{Failure, NoAnswer};
 use control::Welcome;
 use ledger::Ledger;
 use roster::Roster;
 use routine::Arrival;
-use std::cell::{Cell, RefCell, RefMut};
+use std::cell::{Cell, OnceCell, RefCell, RefMut};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
-use tally::{Counter, Tally};
+use tally::{Counter, Tally, Wait};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use village::Village;
+use world::grid::CHUNK;
 use world::{TerrainMap, WorldSeed};
 
 /// A player gives a request up after this time.
@@ -63,26 +69,33 @@ const ARRIVING: usize = 256;
 const LAST_SIGHTINGS: Duration = Duration::from_secs(2);
 
 /// Who plays, and where.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Options {
     /// `host:port` of each gateway. Neighbours use different ones.
     pub gateways: Arc<[String]>,
     pub players: u32,
     /// Whether the pages poll even if the cluster can push.
     pub polls: bool,
+    /// A cluster that suggests no sites gets the fixed layout.
+    pub layout: Layout,
+    pub network: Arc<Network>,
 }
 
 /// Why a step has failed. Equal texts are counted together, so they name no player and no field.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-struct StepError(String);
+pub struct StepError(String);
 
 /// What all players share.
 #[derive(Debug)]
 pub struct Crowd {
     options: Options,
     rules: control::Rules,
-    villages: Vec<Village>,
+    /// Each player's home in the fixed layout; otherwise empty.
+    fixed_homes: Vec<(u32, u32)>,
+    /// The home of the first player who has settled.
+    first_home: OnceCell<(u32, u32)>,
+    villages: RefCell<BTreeMap<(u32, u32), Rc<Village>>>,
     counter: RefCell<Counter>,
     ledger: RefCell<Ledger>,
     roster: RefCell<Roster>,
@@ -93,16 +106,25 @@ pub struct Crowd {
 }
 
 impl Crowd {
-    /// Asks a gateway about the world, and lays out the villages.
+    /// Asks a gateway about the world and its features.
     pub async fn new(mut options: Options) -> Result<Rc<Self>, Failure> {
         let host = options.gateways.first().ok_or("a crowd needs a gateway")?;
         let welcome = timeout(TIMEOUT, Welcome::fetch(host)).await.unwrap_or_else(|late| Err(late.into()));
         let Welcome { seed, rules, features } =
             welcome.map_err(|error| NoAnswer(format!("no welcome from {host}: {error}")))?;
         options.polls |= !features.iter().any(|feature| feature == "follows");
+        if !features.iter().any(|feature| feature == "sites") {
+            options.layout = Layout::Fixed;
+        }
 
+        let fixed_homes = match options.layout {
+            Layout::Sites => Vec::new(),
+            Layout::Fixed => village::lay_out(&TerrainMap::new(WorldSeed(seed)), options.players)?,
+        };
         Ok(Rc::new(Self {
-            villages: village::lay_out(&TerrainMap::new(WorldSeed(seed)), options.players)?,
+            fixed_homes,
+            first_home: OnceCell::new(),
+            villages: RefCell::default(),
             options,
             rules,
             counter: RefCell::default(),
@@ -135,6 +157,10 @@ impl Crowd {
     /// Whether the pages poll.
     pub fn polls(&self) -> bool {
         self.options.polls
+    }
+
+    pub fn layout(&self) -> Layout {
+        self.options.layout
     }
 
     /// The number of players who have got their land.
@@ -181,7 +207,13 @@ impl Crowd {
         self.take_tally()
     }
 
-    fn village(&self, player: u32) -> &Village {
-        &self.villages[(player / VILLAGERS) as usize]
+    /// The village that has this field.
+    fn village(&self, (x, y): (u32, u32)) -> Rc<Village> {
+        let chunk = (x / CHUNK, y / CHUNK);
+        self.villages.borrow_mut().entry(chunk).or_insert_with(|| Rc::new(Village::new(chunk))).clone()
+    }
+
+    fn note_wait(&self, player: u32, what: Wait, due: Instant) {
+        self.counter.borrow_mut().note_wait(what, self.options.network.region(player), due);
     }
 }

@@ -5,7 +5,9 @@ use super::control::{Answer, Control, Me};
 use super::farm::{Farm, Order};
 use super::fetch::{Fetch, Fetches, Identity, RETRY_PAUSE};
 use super::link::{Link, Loss, broken, timed_out};
+use super::tally::Wait;
 use super::view::View;
+use super::village::Village;
 use super::{Crowd, StepError, TIMEOUT};
 use crate::protocol::frames::{Frame, Land};
 use crate::protocol::socket::{self, Message, Problem, Socket, encoded, is_control, receive};
@@ -69,6 +71,8 @@ pub struct Page {
     is_turning: bool,
     /// The shard and the slot up to which each chunk is known.
     held: BTreeMap<(u32, u32), (u32, u64)>,
+    /// `None` until the player has land. Till then the farm learns all chunks, because any may become the player's.
+    village: Option<Rc<Village>>,
     /// Since when the player's village is in view.
     watches_since: Option<Instant>,
     /// The answers that the player waits for.
@@ -98,6 +102,7 @@ impl Page {
             missing: Vec::new(),
             is_turning: false,
             held: BTreeMap::new(),
+            village: None,
             watches_since: None,
             answer: None,
             awaited: None,
@@ -122,6 +127,18 @@ impl Page {
 
     pub fn farm(&self) -> &Farm {
         &self.farm
+    }
+
+    /// The player has land in this village, which is in view.
+    pub fn move_in(&mut self, village: Rc<Village>) {
+        village.admit(self.who.number);
+        self.farm.keep(village.chunk);
+        (self.village, self.watches_since) = (Some(village), Some(Instant::now()));
+    }
+
+    /// The acorns that the page shows.
+    pub fn acorns(&self) -> Option<u64> {
+        self.background.wallet().map(|wallet| wallet.acorns)
     }
 
     /// The time by the page's clock, which [`Self::skip`] puts forward.
@@ -150,6 +167,13 @@ impl Page {
         self.expect(if view.level == 0 { "land" } else { "tiles" }, Self::has_view).await
     }
 
+    /// Moves the view, and waits only for the player's own land: the chunks beside it may be out of reach.
+    pub async fn look_at_farm(&mut self, view: View) -> Result<(), StepError> {
+        self.turn_to(view, "session").await;
+        self.background.handle_view();
+        self.expect("the player's land", |page| page.farm.size() > 0).await
+    }
+
     /// Reads one block, unless it is in view: over HTTP if the cluster offers that, or else by looking away for a moment.
     pub async fn glimpse(&mut self, block: View) -> Result<(), StepError> {
         if block.blocks().all(|at| self.shows(block.level, at)) {
@@ -176,6 +200,11 @@ impl Page {
         // The request's own time-out comes first, and names it.
         self.run(Instant::now() + 2 * TIMEOUT, |page| page.awaited.is_none()).await?;
         Ok(std::mem::take(&mut self.fetched))
+    }
+
+    /// Sends a request over HTTP that the player does not wait for.
+    pub fn prefetch(&mut self, fetch: Fetch) {
+        self.fetches.begin(&self.crowd, &self.who, fetch);
     }
 
     /// Sends a command, and waits for its answer. It is sent again, under its number, until the cluster has decided it.
@@ -292,7 +321,7 @@ impl Page {
             }
         }
 
-        let shows_village = view.shows(0, self.crowd.village(self.who.number).chunk);
+        let shows_village = self.village.as_ref().is_some_and(|village| view.shows(0, village.chunk));
         self.watches_since = shows_village.then(|| self.watches_since.unwrap_or_else(Instant::now));
         (self.view, self.missing, self.is_turning) = (Some(view), missing, true);
         let look = Message::Look { id: self.next_id(), level, x, y, w, h, read: Some(read.to_owned()), have };
@@ -420,7 +449,12 @@ impl Page {
 
     fn handle_land(&mut self, Land { block, receipt, rows, .. }: &Land) {
         self.held.extend(receipt.map(|receipt| (*block, (receipt.shard.0, receipt.slot.0))));
-        let village = self.crowd.village(self.who.number);
+        let Some(village) = &self.village else {
+            for row in rows {
+                self.farm.learn(row, self.who.name);
+            }
+            return;
+        };
         if *block != village.chunk {
             return;
         }
@@ -431,6 +465,7 @@ impl Page {
                 // A change from before the player looked this way was not late.
                 if self.watches_since.is_some_and(|since| since <= due) {
                     self.crowd.counter.borrow_mut().note_sighting(due);
+                    self.crowd.note_wait(self.who.number, Wait::Neighbour, due);
                 }
             });
         }

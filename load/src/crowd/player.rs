@@ -3,10 +3,13 @@
 use super::farm::{Farm, Order};
 use super::fetch::{Fetch, Identity};
 use super::page::Page;
+use super::tally::Wait;
 use super::view::{DISTRICT_LEVEL, View, WORLD_LEVEL};
-use super::{Crowd, StepError};
+use super::village::plot;
+use super::{Crowd, Layout, StepError};
 use crate::gateway_players::json_answers::JsonAnswer;
 use crate::population::names::Names;
+use crate::protocol::sites;
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -16,6 +19,8 @@ use world::grid::CHUNK;
 /// The age at which a page that is in use reads its list of settlements again: while it shows fields, and from afar.
 const ATLAS_AGE: Duration = Duration::from_mins(5);
 const ATLAS_AGE_AFAR: Duration = Duration::from_secs(15);
+/// The age at which the page reads the home of a chunk again.
+const HOME_AGE: Duration = Duration::from_secs(10);
 
 /// A player at an open page. Dropping it closes the page.
 pub struct Player {
@@ -26,27 +31,48 @@ pub struct Player {
     home: (u32, u32),
     /// When the page last read its list of settlements.
     surveyed: Option<Instant>,
+    /// When it last read the home of the player's chunk.
+    home_read: Option<Instant>,
     /// Whether the page has found the settlement's largest farm, at which it puts up a sign.
     has_sign: bool,
 }
 
 /// The player with this number, before the first visit.
 pub fn newcomer(number: u32) -> Identity {
-    Identity { number, name: Names::new(0, 0).of(number), token: None }
+    Identity { number, name: Names::new(0, 0).of(number), token: None, home: (0, 0) }
 }
 
 impl Player {
     /// Opens the page, and ends up looking at the player's plot. A newcomer registers, and `who` gets the token.
     pub async fn enter(crowd: &Rc<Crowd>, who: &mut Identity) -> Result<Self, StepError> {
-        let (page, number) = (Page::open(crowd, who).await?, who.number);
-        let home = crowd.village(number).home(number);
-        let mut player = Self { page, crowd: crowd.clone(), number, home, surveyed: None, has_sign: false };
+        let mut player = Self::open(crowd, who).await?;
         if who.token.is_none() {
             player.register(who).await?;
         } else {
             player.come_back().await?;
         }
         Ok(player)
+    }
+
+    /// Connects with the token, and looks at the player's land. Unlike [`Self::enter`], this needs no other shard.
+    pub async fn resume(crowd: &Rc<Crowd>, who: &Identity) -> Result<Self, StepError> {
+        let mut player = Self { surveyed: Some(Instant::now()), ..Self::open(crowd, who).await? };
+        player.page.look_at_farm(View::near(who.home)).await?;
+        player.move_in();
+        Ok(player)
+    }
+
+    async fn open(crowd: &Rc<Crowd>, who: &Identity) -> Result<Self, StepError> {
+        let page = Page::open(crowd, who).await?;
+        Ok(Self {
+            page,
+            crowd: crowd.clone(),
+            number: who.number,
+            home: who.home,
+            surveyed: None,
+            home_read: None,
+            has_sign: false,
+        })
     }
 
     pub fn page(&mut self) -> &mut Page {
@@ -57,22 +83,39 @@ impl Player {
         self.page.farm()
     }
 
-    /// Follows the page's guide: takes a field, and plants it.
-    pub async fn settle(&mut self) -> Result<(), StepError> {
-        if self.page.farm().size() == 0 {
-            self.give(self.expansion(), Instant::now()).await?;
+    /// Follows the page's guide: takes a field, and plants it. If another player is first, it asks for another site.
+    pub async fn settle(&mut self, who: &mut Identity) -> Result<(), StepError> {
+        for _ in 0..sites::MAX_TRIES {
+            if self.farm().size() == 0 {
+                self.give(self.farm().expand(plot(self.home).take(1), &self.crowd.rules), Instant::now()).await?;
+            }
+            if self.farm().size() > 0 {
+                self.move_in();
+                return self.give(self.farm().plant(), Instant::now()).await.map(drop);
+            }
+
+            self.find_land(who).await?;
+            self.page.look(View::near(self.home)).await?;
         }
-        self.give(self.page.farm().plant(), Instant::now()).await
+        Err(StepError("every site was taken".to_owned()))
     }
 
     /// Claims another field, and offers one to the neighbours.
     pub async fn sell(&mut self) -> Result<(), StepError> {
         self.give(self.expansion(), Instant::now()).await?;
-        self.give(self.offer(), Instant::now()).await
+        self.give(self.offer(), Instant::now()).await.map(drop)
+    }
+
+    /// Chooses a field to claim or buy. The page then finds out whether it is at home far away.
+    pub fn choose_field(&mut self) {
+        if self.crowd.layout() == Layout::Sites && self.home_read.is_none_or(|at| self.page.now() - at > HOME_AGE) {
+            self.home_read = Some(self.page.now());
+            self.page.prefetch(Fetch::Home(self.home));
+        }
     }
 
     pub fn expansion(&self) -> Option<Order> {
-        self.page.farm().expand(self.crowd.village(self.number).plot(self.number), &self.crowd.rules)
+        self.page.farm().expand(plot(self.home), &self.crowd.rules)
     }
 
     pub fn offer(&self) -> Option<Order> {
@@ -84,30 +127,35 @@ impl Player {
     }
 
     /// Gives the command, if there is one, and waits until the player's own view has the change. Latencies count from `due`.
-    pub async fn give(&mut self, order: Option<Order>, due: Instant) -> Result<(), StepError> {
-        let Some(order @ Order { verb, field, version, .. }) = order else { return Ok(()) };
-        let village = self.crowd.village(self.number);
+    /// Returns the acorns that it has yielded.
+    pub async fn give(&mut self, order: Option<Order>, due: Instant) -> Result<u64, StepError> {
+        let Some(order @ Order { verb, field, version, .. }) = order else { return Ok(0) };
+        let (village, changes) = (self.crowd.village(self.home), order.changes());
         village.announce(self.number, field, version, due);
         self.crowd.counter.borrow_mut().note_command(due);
-        self.crowd.ledger.borrow_mut().note_command(field, verb);
+        self.crowd.ledger.borrow_mut().note_command(field, changes);
 
         let answer = self.page.command(order).await;
         let outcome = answer.as_ref().map_or("unanswered", |answer| &answer.outcome);
         let is_done = outcome == verb.done();
-        self.crowd.counter.borrow_mut().note_outcome(due, outcome, is_done);
+        self.crowd.counter.borrow_mut().note_outcome(due, outcome, is_done.then(|| village.neighbours(self.number)));
         if answer.is_ok() {
-            self.crowd.ledger.borrow_mut().note_answer(field, verb, is_done);
+            self.crowd.ledger.borrow_mut().note_answer(field, changes, is_done);
         }
         if is_done {
+            let wait = if matches!(verb, Verb::Build | Verb::Buy) { Wait::Paid } else { Wait::Farming };
+            self.crowd.note_wait(self.number, wait, due);
             self.page.expect("the player's own change", |page| page.farm().version(field) > version).await?;
-            return self.survey(ATLAS_AGE).await;
+            self.survey(ATLAS_AGE).await?;
+            return Ok(answer?.acorns.unwrap_or(0));
         }
 
         village.retract(field, due);
         let answer = answer?;
         match answer.reason.as_deref().unwrap_or_default() {
             // A neighbour was faster.
-            "field_changed" | "not_for_sale" if verb == Verb::Buy => Ok(()),
+            "field_changed" | "not_for_sale" if verb == Verb::Buy => Ok(0),
+            reason if self.farm().size() == 0 && sites::is_taken(reason) => Ok(0),
             reason => Err(StepError(format!("{}: {} {reason}", verb.word(), answer.outcome))),
         }
     }
@@ -126,7 +174,7 @@ impl Player {
         self.survey(ATLAS_AGE_AFAR).await?;
         if !std::mem::replace(&mut self.has_sign, true) {
             // All villages together are one settlement, so every page looks at the same farm.
-            self.glimpse(&[1, 0], self.crowd.village(0).home(0)).await?;
+            self.glimpse(&[1, 0], *self.crowd.first_home.get().unwrap_or(&self.home)).await?;
         }
         self.page.rest(Instant::now() + stay).await?;
 
@@ -137,7 +185,7 @@ impl Player {
 
     async fn register(&mut self, who: &mut Identity) -> Result<(), StepError> {
         self.page.fetch(Fetch::Logins).await?;
-        self.find_land().await?;
+        self.find_land(who).await?;
         self.page.look(View::near(self.home)).await?;
         self.survey(ATLAS_AGE).await?;
 
@@ -151,7 +199,13 @@ impl Player {
         self.page.learn_estate().await?;
 
         // The page searches again, because neighbours may have arrived while the player chose a name.
-        self.find_land().await
+        let shown = View::near(self.home);
+        self.find_land(who).await?;
+        self.choose_field();
+        if !shown.blocks().eq(View::near(self.home).blocks()) {
+            self.page.look(View::near(self.home)).await?;
+        }
+        Ok(())
     }
 
     async fn come_back(&mut self) -> Result<(), StepError> {
@@ -162,12 +216,29 @@ impl Player {
         }
         self.page.fetch(Fetch::Inbox).await?;
         self.page.look(View::near(self.home)).await?;
+        if self.farm().size() > 0 {
+            self.move_in();
+        }
         self.survey(ATLAS_AGE).await
     }
 
-    /// Zooms in from the whole world as the page does, but towards the player's own village instead of the liveliest.
-    async fn find_land(&mut self) -> Result<(), StepError> {
-        self.glimpse(&[WORLD_LEVEL, DISTRICT_LEVEL, 1, 0], self.home).await
+    fn move_in(&mut self) {
+        self.crowd.first_home.get_or_init(|| self.home);
+        self.page.move_in(self.crowd.village(self.home));
+    }
+
+    /// Chooses a home. Without sites, the page zooms in from the whole world; here towards the player's village, not the liveliest.
+    async fn find_land(&mut self, who: &mut Identity) -> Result<(), StepError> {
+        if let Some(&home) = self.crowd.fixed_homes.get(self.number as usize) {
+            (self.home, who.home) = (home, home);
+            return self.glimpse(&[WORLD_LEVEL, DISTRICT_LEVEL, 1, 0], home).await;
+        }
+
+        let site = sites::best(&self.page.fetch(Fetch::Sites).await?);
+        self.home =
+            site.map(|site| (site.x(), site.y())).ok_or_else(|| StepError("no site is suggested".to_owned()))?;
+        who.home = self.home;
+        Ok(())
     }
 
     /// Reads the list of settlements, unless it is younger than `age`.

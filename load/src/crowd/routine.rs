@@ -8,6 +8,7 @@ use crate::population::rng::Rng;
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
+use world::Verb;
 
 /// The time between two commands of a farmer.
 pub const COMMAND_INTERVAL: Duration = Duration::from_secs(5);
@@ -87,7 +88,7 @@ impl Routine {
             Arrival::After(_) => None,
         };
         let mut player = Player::enter(&self.crowd, &mut self.who).await?;
-        player.settle().await?;
+        player.settle(&mut self.who).await?;
         if self.role == Role::Farmer {
             player.sell().await?;
         }
@@ -102,7 +103,11 @@ impl Routine {
         loop {
             player.page().rest(due).await?;
             if self.crowd.is_playing.get() {
-                player.give(self.choose(player), due).await?;
+                let order = self.choose(player);
+                if order.as_ref().is_some_and(|order| matches!(order.verb, Verb::Claim | Verb::Buy)) {
+                    player.choose_field();
+                }
+                player.give(order, due).await?;
             }
             due += COMMAND_INTERVAL;
         }

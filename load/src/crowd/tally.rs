@@ -1,11 +1,32 @@
 //! What the crowd has sent and how long it has waited, over some time.
 
 use crate::common::stats::Distribution;
+use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 use tokio::time::Instant;
 
 /// Requests by kind: the type of a WebSocket message, or an HTTP method and route.
 pub type Counts = BTreeMap<&'static str, u64>;
+
+/// What a player waits for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Wait {
+    /// The answer to a command that needs no wallet, and to one that does.
+    Farming,
+    Paid,
+    /// A harvest's acorns.
+    Wallet,
+    /// A neighbour's change, from its command.
+    Neighbour,
+    /// Land that is led in the player's region: at a gateway that watches it, and at another one of the region.
+    Look,
+    LookOtherGateway,
+    /// The same for land that is led in another region.
+    LookAbroad,
+    LookAbroadOtherGateway,
+}
 
 #[derive(Debug, Default)]
 pub struct Tally {
@@ -20,10 +41,20 @@ pub struct Tally {
     pub turned_away: BTreeSet<u32>,
     /// The commands that have changed a field.
     pub changes: u64,
+    /// The sum over these of the other players who live in the chunk.
+    pub audience: u64,
     /// From a command to its answer, or until it was given up.
     pub answer: Distribution,
     /// From a command to the screen of each other player who watches its chunk.
     pub neighbour: Distribution,
+    /// By the region of the player who waits; empty without regions.
+    pub waits: BTreeMap<(Wait, String), Distribution>,
+}
+
+impl Tally {
+    pub fn note_wait(&mut self, what: Wait, region: &str, time: Duration) {
+        self.waits.entry((what, region.to_owned())).or_default().note(time);
+    }
 }
 
 /// Counts from its creation until it is closed. A command belongs to the tally in which it was due, and its latencies count from then.
@@ -85,10 +116,12 @@ impl Counter {
         self.unanswered += u64::from(self.covers(due));
     }
 
-    pub fn note_outcome(&mut self, due: Instant, outcome: &str, is_change: bool) {
+    /// `audience` is `None` unless the command has changed its field.
+    pub fn note_outcome(&mut self, due: Instant, outcome: &str, audience: Option<u64>) {
         if self.covers(due) {
             self.unanswered = self.unanswered.saturating_sub(1);
-            self.tally.changes += u64::from(is_change);
+            self.tally.changes += u64::from(audience.is_some());
+            self.tally.audience += audience.unwrap_or(0);
             self.tally.answer.note(due.elapsed());
             *self.tally.outcomes.entry(outcome.to_owned()).or_default() += 1;
         }
@@ -97,6 +130,12 @@ impl Counter {
     pub fn note_sighting(&mut self, due: Instant) {
         if self.covers(due) {
             self.tally.neighbour.note(due.elapsed());
+        }
+    }
+
+    pub fn note_wait(&mut self, what: Wait, region: &str, due: Instant) {
+        if !region.is_empty() && self.covers(due) {
+            self.tally.note_wait(what, region, due.elapsed());
         }
     }
 

@@ -39,7 +39,12 @@ struct Record {
 
 /// Plays the visit, and prints its record.
 pub async fn run(args: &VisitArgs) -> Result<(), Failure> {
-    let options = Options { gateways: [args.gateway.clone()].into(), players: args.player + 1, polls: args.poll };
+    let options = Options {
+        gateways: [args.gateway.clone()].into(),
+        players: args.player + 1,
+        polls: args.poll,
+        ..Options::default()
+    };
     let crowd = Crowd::new(options).await?;
     let record = play(&crowd, args).await.map_err(|error| NoAnswer(format!("the visit has failed: {error}")))?;
     say!("{}", serde_json::to_string(&record)?);
@@ -47,7 +52,7 @@ pub async fn run(args: &VisitArgs) -> Result<(), Failure> {
 }
 
 async fn play(crowd: &Rc<Crowd>, args: &VisitArgs) -> Result<Record, StepError> {
-    let mut record = Record { home: crowd.village(args.player).home(args.player), ..Record::default() };
+    let mut record = Record::default();
     let mut end_step = async |step, player: &mut Player| {
         // What the page sends a moment later still belongs to the step.
         player.page().skip(1).await?;
@@ -63,7 +68,7 @@ async fn play(crowd: &Rc<Crowd>, args: &VisitArgs) -> Result<Record, StepError> 
     let mut player = Player::enter(crowd, &mut who).await?;
     end_step("arrive", &mut player).await?;
 
-    player.settle().await?;
+    player.settle(&mut who).await?;
     let (harvest, wait) = player.farm().harvest().ok_or_else(|| StepError("the plot is taken".to_owned()))?;
     player.page().rest(Instant::now() + wait).await?;
     player.give(Some(harvest), Instant::now()).await?;
@@ -85,5 +90,5 @@ async fn play(crowd: &Rc<Crowd>, args: &VisitArgs) -> Result<Record, StepError> 
     end_step("pan", &mut player).await?;
     player.zoom_out(Duration::ZERO).await?;
     end_step("zoom out", &mut player).await?;
-    Ok(record)
+    Ok(Record { home: who.home, ..record })
 }

@@ -19,7 +19,8 @@ pub struct JsonAnswer {
     pub retry_after_ms: u64,
     /// The secret of a player who has entered the world.
     pub token: Option<String>,
-    reason: String,
+    /// Why a command was rejected.
+    pub reason: String,
     message: String,
     /// Who has entered the world, or whom a rejection is about.
     player: Value,

@@ -19,7 +19,7 @@ pub struct Row {
     character: Option<u8>,
     /// The crop, and when it was planted and is ripe.
     pub crop: Option<(u8, u64, u64)>,
-    structures: Vec<u8>,
+    pub structures: Vec<u8>,
     /// The price, if the field is for sale.
     pub price: Option<u64>,
 }

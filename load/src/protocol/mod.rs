@@ -6,7 +6,11 @@
 //! | `http` | an HTTP connection |
 //! | `socket` | a WebSocket and its control messages |
 //! | `frames` | the frames in which a gateway sends land |
+//! | `sites` | the sites that it suggests |
+//! | `network` | relays that delay connections by the player's distance |
 
 pub mod frames;
 pub mod http;
+pub mod network;
+pub mod sites;
 pub mod socket;

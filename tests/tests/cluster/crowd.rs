@@ -92,11 +92,11 @@ fn the_overview_is_counted_for_each_block_and_not_for_each_viewer() {
     assert_eq!(counts_reach(2 * replicas), 2 * replicas);
 }
 
-fn plays_without_errors(world: &str) {
+fn plays_without_errors(flags: &str) -> Value {
     // The benchmark starts its own nodes. This gives it a turn on the machine, and a directory that is kept if the test fails.
     let place = Cluster::prepare("crowd-bench", SMALL);
     let data = place.data().display();
-    let report = load(&format!("bench-crowd --json --world {world} --players 55 --shards 8 --seconds 3 --data {data}"));
+    let report = load(&format!("bench-crowd --json {flags} --players 55 --shards 8 --seconds 3 --data {data}"));
 
     let run = &report["tested"];
     assert_eq!(
@@ -105,17 +105,31 @@ fn plays_without_errors(world: &str) {
         "{run}"
     );
     assert!(run["answer"]["per_s"].as_f64() > Some(0.0), "{run}");
-    assert!(run["viewers_per_change"].as_f64().is_some_and(|viewers| (8.0..=10.0).contains(&viewers)), "{run}");
+    let figure = |key: &str| run[key].as_f64().unwrap_or_default();
+    assert!((0.8..=1.0).contains(&(figure("viewers_per_change") / figure("neighbours_per_change"))), "{run}");
+    run.clone()
 }
 
 #[test]
 fn a_small_crowd_plays_in_the_ice_age() {
-    plays_without_errors("ice-age");
+    let run = plays_without_errors("--world ice-age --layout fixed");
+    assert_eq!(run["neighbours_per_change"], 10.0, "{run}");
 }
 
 #[test]
 fn a_small_crowd_plays_in_the_commons() {
-    plays_without_errors("commons");
+    assert_eq!(plays_without_errors("--world commons")["layout"], "sites");
+}
+
+#[test]
+fn players_farm_through_a_cut_and_get_their_acorns_after_it() {
+    let place = Cluster::prepare_exclusive("crowd-cut", SMALL);
+    let size = "--players 4 --shards 8 --seconds 1";
+    let report = load(&format!("bench-regions --json --cut TO {size} --data {}", place.data().display()));
+
+    for count in [&report["wallets_abroad"], &report["reconnected"]["commands"], &report["outstanding"]] {
+        assert!(count.as_u64() > Some(0), "{report}");
+    }
 }
 
 #[test]

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `cluster` | founds a cluster; starts, signals, stops and reconfigures its nodes |
 //! | `process` | a child process and its captured output |
-//! | [`procfs`] | the state, CPU time and memory of processes |
+//! | [`procfs`] | the state, CPU time, memory and ports of processes |
 //! | `ports`, `temp_dir` | ports and directories that concurrent clusters do not share |
 
 mod cluster;

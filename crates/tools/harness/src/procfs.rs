@@ -1,4 +1,4 @@
-//! The state, CPU time and memory of processes, read from `/proc`.
+//! The state, CPU time, memory and ports of processes, read from `/proc`.
 
 use crate::{Error, read};
 use std::collections::BTreeMap;
@@ -53,6 +53,23 @@ pub fn memory_bytes(pid: u32, key: &str) -> Result<u64, Error> {
     let path = PathBuf::from(format!("/proc/{pid}/status"));
     let kib = read(&path)?.lines().find_map(|line| line.strip_prefix(key)?.split_whitespace().nth(1)?.parse().ok());
     kib.map(|kib: u64| kib << 10).ok_or(Error::Malformed { path, expected: key.to_owned() })
+}
+
+/// The local ports of a process's UDP sockets.
+pub fn udp_ports(pid: u32) -> Result<Vec<u16>, Error> {
+    let files = fs::read_dir(format!("/proc/{pid}/fd")).map_err(Error::io(format!("list the files of {pid}")))?;
+    let open: Vec<PathBuf> = files.flatten().flat_map(|file| fs::read_link(file.path())).collect();
+
+    // A kernel without IPv6 has no second table.
+    let table = |name| read(Path::new(&format!("/proc/{pid}/net/{name}")));
+    let sockets = table("udp")? + &table("udp6").unwrap_or_default();
+    let port = |line: &str| {
+        let mut columns = line.split_whitespace();
+        let (address, inode) = (columns.nth(1)?, columns.nth(7)?);
+        let port = u16::from_str_radix(address.split_once(':')?.1, 16).ok()?;
+        open.contains(&format!("socket:[{inode}]").into()).then_some(port)
+    };
+    Ok(sockets.lines().filter_map(port).collect())
 }
 
 /// The busy and the total CPU seconds of this machine since it booted.

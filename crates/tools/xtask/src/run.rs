@@ -97,7 +97,9 @@ pub fn bench(arguments: &[String]) -> Result<(), Failure> {
     };
     let verb = match what.as_str() {
         "claims" | "scale" | "slow-disk" | "reads" | "trades" | "viewers" | "failover" | "restart" | "rebuild"
-        | "backup" | "events" | "growth" | "regions" | "gateway" | "crowd" | "workers" => format!("bench-{what}"),
+        | "backup" | "events" | "growth" | "regions" | "sites" | "gateway" | "crowd" | "workers" => {
+            format!("bench-{what}")
+        }
         "fanout" => {
             setup::fanout_programs()?;
             "bench-fanout".to_owned()

@@ -4,6 +4,7 @@ use crate::bench::program::Program;
 use crate::bench::soak::FAST_CROPS;
 use crate::cli::Common;
 use crate::cluster::{Shape, World};
+use crate::crowd::Layout;
 use clap::{ArgGroup, Args, value_parser};
 use harness::Signal;
 use std::path::PathBuf;
@@ -25,6 +26,9 @@ pub struct CrowdArgs {
     /// Poll like the page of version 0.3, even if the cluster can push
     #[arg(long)]
     pub poll: bool,
+    /// Where the players settle; if either program suggests no sites, both crowds get the fixed layout
+    #[arg(long, value_enum, default_value = "sites", conflicts_with = "claims")]
+    pub layout: Layout,
     /// The world
     #[arg(long, value_enum, default_value = "ice-age")]
     world: World,
@@ -41,7 +45,7 @@ pub struct CrowdArgs {
     pub disturbance: Disturbance,
     /// Spread the nodes over the regions of this file, and emulate their distances
     #[arg(long, value_name = "FILE")]
-    regions: Option<PathBuf>,
+    pub regions: Option<PathBuf>,
     /// The players use only the gateways of this region [default: all gateways]
     #[arg(long, value_name = "REGION", requires = "regions")]
     pub players_in: Option<String>,

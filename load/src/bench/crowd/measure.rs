@@ -6,9 +6,11 @@ use super::report::{Measured, Run};
 use super::{outage, surge};
 use crate::bench::wait_until;
 use crate::cluster::{Cluster, Gateway, Shape};
-use crate::crowd::{COMMAND_INTERVAL, Crowd, Options};
+use crate::crowd::{COMMAND_INTERVAL, Crowd, Layout, Options};
+use crate::protocol::network::Network;
 use crate::{Failure, NoAnswer, Usage};
 use client::Client;
+use placement::Regions;
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
@@ -18,14 +20,15 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 const EMPTY_WINDOWS: u32 = 5;
 
 /// Starts a cluster, lets the crowd play on it, and stops it.
-pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32) -> Result<Run, Failure> {
+pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layout: Layout) -> Result<Run, Failure> {
     let (nodes, shards, time) = (shape.nodes, shape.shards, Duration::from_secs(args.seconds));
     eprintln!("crowd, {role}: starting {nodes} nodes with {shards} shards");
     let (cluster, client, _) = Cluster::launch(args.data(role), shape).await?;
     cluster.raise_rate_limits()?;
     let gateways = gateways(&cluster, &client, args.players_in.as_deref()).await?;
     let hosts = gateways.iter().map(|gateway| gateway.http.clone()).collect();
-    let options = Options { gateways: hosts, players, polls: args.poll };
+    let network = network(args, &cluster, &client, &gateways).await?.into();
+    let options = Options { gateways: hosts, players, polls: args.poll, layout, network };
     let crowd = Crowd::new(options.clone()).await?;
     history_catches_up(&client).await?;
     let meter = Meter::new(&cluster)?;
@@ -57,6 +60,7 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32) -> Re
         gateways: standalone,
         shards,
         polls,
+        layout: crowd.layout(),
         arrival,
         time,
         empty,
@@ -83,10 +87,7 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32) -> Re
 async fn gateways(cluster: &Cluster, client: &Client, region: Option<&str>) -> Result<Vec<Gateway>, Failure> {
     let mut gateways = cluster.gateways().to_vec();
     if gateways.is_empty() {
-        for entry in client.nodes().await?.into_iter().map(|node| node.entry) {
-            let (name, region) = (entry.id.to_string(), entry.region.as_str().to_owned());
-            gateways.push(Gateway { name, region, pid: cluster.pid(entry.id)?, http: entry.http });
-        }
+        gateways = cluster.node_gateways(client).await?;
     }
 
     gateways.retain(|gateway| region.is_none_or(|region| gateway.region == region));
@@ -94,6 +95,14 @@ async fn gateways(cluster: &Cluster, client: &Client, region: Option<&str>) -> R
         return Err(Usage(format!("--players-in: no gateway is in {}", region.unwrap_or_default())).into());
     }
     Ok(gateways)
+}
+
+/// Each player is in the region of its first gateway, which is one of `used`, and may fail over to any other.
+async fn network(args: &CrowdArgs, cluster: &Cluster, client: &Client, used: &[Gateway]) -> Result<Network, Failure> {
+    let Some(file) = &args.regions else { return Ok(Network::default()) };
+    let regions = Regions::parse(&file.display().to_string(), &std::fs::read_to_string(file)?)?;
+    let places = used.iter().map(|gateway| gateway.region.parse()).collect::<Result<_, _>>()?;
+    Network::new(&regions, places, &[cluster.gateways(), &cluster.node_gateways(client).await?].concat()).await
 }
 
 async fn history_catches_up(client: &Client) -> Result<(), Failure> {

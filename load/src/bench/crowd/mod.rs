@@ -24,6 +24,7 @@ mod service;
 mod surge;
 
 pub use args::CrowdArgs;
+pub(super) use report::list;
 
 use super::program::Program;
 use crate::Failure;
@@ -45,14 +46,16 @@ pub async fn bench(args: &CrowdArgs) -> Result<(), Failure> {
         return claims::bench(args, &tested, baseline.as_ref()).await;
     }
 
-    let run = async |role, shape, players| {
-        LocalSet::new().run_until(Box::pin(measure::run(args, role, shape, players))).await
+    let run = async |role, shape, players, layout| {
+        LocalSet::new().run_until(Box::pin(measure::run(args, role, shape, players, layout))).await
     };
-    let tested = run("tested", tested, args.players).await?;
+    // The baseline comes first, because the tested crowd must settle as that one could.
     let baseline = match baseline {
-        Some(shape) => Some(run("baseline", shape, args.against_players.unwrap_or(args.players)).await?),
+        Some(shape) => Some(run("baseline", shape, args.against_players.unwrap_or(args.players), args.layout).await?),
         None => None,
     };
+    let layout = baseline.as_ref().map_or(args.layout, |baseline| baseline.layout);
+    let tested = run("tested", tested, args.players, layout).await?;
 
     let verdict = tested.verdict();
     let report = Report::new(tested, baseline);

@@ -5,6 +5,7 @@ use super::outage::Outage;
 use super::surge::Surge;
 use crate::common::stats::{Summary, figure};
 use crate::common::{grouped, grouped_rate};
+use crate::crowd::Layout;
 use crate::crowd::tally::{Counts, Tally};
 use crate::{Failure, Missed};
 use serde::Serialize;
@@ -21,6 +22,7 @@ pub struct Measured {
     pub gateways: usize,
     pub shards: u32,
     pub polls: bool,
+    pub layout: Layout,
     /// How long it took until all players had land.
     pub arrival: Duration,
     pub time: Duration,
@@ -39,6 +41,7 @@ pub struct Run {
     gateways: usize,
     shards: u32,
     mode: &'static str,
+    pub layout: Layout,
     arrival_s: f64,
     seconds: f64,
     /// `None` if the players' cost is lost in the noise of the empty cluster.
@@ -47,6 +50,8 @@ pub struct Run {
     answer: Summary,
     neighbour: Summary,
     viewers_per_change: Option<f64>,
+    /// The other players who live in the chunk of a change.
+    neighbours_per_change: Option<f64>,
     requests: Counts,
     /// The outcomes of the commands.
     outcomes: BTreeMap<String, u64>,
@@ -60,7 +65,7 @@ pub struct Run {
 
 impl Run {
     pub fn new(measured: Measured) -> Self {
-        let Measured { players, nodes, gateways, shards, polls, arrival, time, empty, loaded, before, tally } =
+        let Measured { players, nodes, gateways, shards, polls, layout, arrival, time, empty, loaded, before, tally } =
             measured;
         let cores = loaded.server_cores - empty.server_cores;
         let sightings = figure(tally.neighbour.histogram().len());
@@ -70,6 +75,7 @@ impl Run {
             gateways,
             shards,
             mode: if polls { "poll" } else { "push" },
+            layout,
             arrival_s: arrival.as_secs_f64(),
             seconds: time.as_secs_f64(),
             players_per_core: (cores > 0.0).then(|| f64::from(players) / cores),
@@ -77,6 +83,7 @@ impl Run {
             answer: Summary::new(&tally.answer, time),
             neighbour: Summary::new(&tally.neighbour, time),
             viewers_per_change: (tally.changes > 0).then(|| sightings / figure(tally.changes)),
+            neighbours_per_change: (tally.changes > 0).then(|| figure(tally.audience) / figure(tally.changes)),
             requests: tally.requests,
             outcomes: tally.outcomes,
             errors: tally.errors,
@@ -145,11 +152,13 @@ impl fmt::Display for Report {
         row("players", |run| {
             format!("{} ({}), arrived in {:.0} s", grouped(run.players.into()), run.mode, run.arrival_s)
         })?;
+        row("layout", |run| run.layout.name().to_owned())?;
         row("players for each server core", |run| or_dash(run.players_per_core.map(grouped_rate)))?;
         row("memory for each player", |run| format!("{:.1} kB", run.bytes_per_player / 1e3))?;
         row("command to answer, p50 / p99", |run| latency(run.answer))?;
         row("command to a neighbour's screen, p50 / p99", |run| latency(run.neighbour))?;
         row("others who see a change", |run| or_dash(run.viewers_per_change.map(|viewers| format!("{viewers:.1}"))))?;
+        row("others who live in its chunk", |run| or_dash(run.neighbours_per_change.map(|all| format!("{all:.1}"))))?;
         row("commands a second", |run| grouped_rate(run.answer.per_s))?;
         row("their outcomes", |run| list(&run.outcomes))?;
         row("requests of a player in a minute", |run| run.per_player_minute(run.requests.values().sum()))?;
@@ -209,6 +218,7 @@ mod tests {
             gateways: 0,
             shards: 64,
             polls: false,
+            layout: Layout::Sites,
             arrival: time,
             time,
             empty,

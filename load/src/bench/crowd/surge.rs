@@ -48,7 +48,7 @@ pub async fn run(
     newcomers: u32,
 ) -> Result<Surge, Failure> {
     let (time, within) = (Duration::from_secs(args.seconds), Duration::from_secs(args.disturbance.surge_within));
-    // Newcomers found their own villages, so the settled players' work stays the same.
+    // In the fixed layout, newcomers found their own villages, so the settled players' work stays the same.
     let first_probe = options.players.next_multiple_of(VILLAGERS);
     let first = first_probe + 2 * PROBES;
     let probes = Crowd::new(Options { players: first, ..options.clone() }).await?;

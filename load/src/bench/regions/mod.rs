@@ -5,13 +5,17 @@
 //! | `topology` | the regions of nodes and replicas, and the lower bounds on latency |
 //! | `day` | players wake up region by region |
 //! | `loss` | a region is cut off and comes back |
+//! | `players` | all regions play at once, through gateways |
 //!
 //! A claim cannot be faster than a round trip to the shard's leader plus one from there to the nearest majority of the voters. A read that
 //! any replica may answer cannot be faster than a round trip to the nearest one.
 
 mod day;
 mod loss;
+mod players;
 mod topology;
+
+pub use players::PlayersArgs;
 
 use crate::cli::RegionsArgs;
 use crate::cluster::{Cluster, Shape};
@@ -130,6 +134,13 @@ async fn visitors(cluster: &Cluster, regions: &Regions, near: &Client) -> Result
 
 /// Measures what the arguments ask for.
 pub async fn bench(args: &RegionsArgs) -> Result<(), Failure> {
+    if args.players.at_once {
+        return Box::pin(players::at_once::bench(args)).await;
+    }
+    if let Some(region) = &args.players.cut {
+        return Box::pin(players::cut::bench(args, region)).await;
+    }
+
     if let Some(file) = &args.regions {
         return measure(args, file.clone()).await;
     }

@@ -1,0 +1,110 @@
+//! Nine nodes for players in the regions of `maps/regions/three.toml`.
+
+use super::wait_until;
+use crate::Failure;
+use crate::cluster::{Cluster, Gateway, Shape};
+use crate::protocol::network::Network;
+use client::Client;
+use harness::TempDir;
+use placement::Regions;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+const REGIONS: &str = include_str!("../../../maps/regions/three.toml");
+const HOMES: &str = "[[policies]]\nhomes = { IR = 1, TO = 1, VA = 1 }\n";
+const NODES: u32 = 9;
+const POLICY_TIMEOUT: Duration = Duration::from_mins(3);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, clap::ValueEnum)]
+#[serde(rename_all = "snake_case")]
+pub enum Variant {
+    /// Three nodes in each region, with homes and survive = "zone"
+    Zone,
+    /// The same with survive = "region"
+    Region,
+    /// The same without a policy, and with the program of --against
+    Baseline,
+    /// All nodes in Virginia
+    Virginia,
+}
+
+impl Variant {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Zone => "zone",
+            Self::Region => "region",
+            Self::Baseline => "baseline",
+            Self::Virginia => "virginia",
+        }
+    }
+}
+
+pub struct Deployment {
+    pub cluster: Cluster,
+    /// It is in no region, so nothing delays it or cuts it off.
+    pub client: Client,
+    /// The nodes' gateways. They take turns in the regions as the players do, unless all are in Virginia.
+    pub gateways: Vec<Gateway>,
+    pub network: Arc<Network>,
+}
+
+pub fn regions() -> Result<Regions, Failure> {
+    Ok(Regions::parse("three.toml", REGIONS)?)
+}
+
+impl Deployment {
+    /// Starts the nodes, and waits until the variant's policy is met.
+    pub async fn start(variant: Variant, data: Option<PathBuf>, shape: Shape) -> Result<Self, Failure> {
+        eprintln!("{}: starting {NODES} nodes with {} shards", variant.name(), shape.shards);
+        let folder = TempDir::new("deployment")?;
+        let file = (variant != Variant::Virginia).then(|| folder.write("three.toml", REGIONS)).transpose()?;
+        let (cluster, client, _) = Cluster::launch(data, Shape { nodes: NODES, regions: file, ..shape }).await?;
+        cluster.raise_rate_limits()?;
+
+        let mut gateways = cluster.node_gateways(&client).await?;
+        match variant {
+            Variant::Zone | Variant::Region => {
+                let policy = folder.write("policy.toml", format!("{HOMES}survive = '{}'\n", variant.name()))?;
+                cluster.run(&["admin", "policy", "apply", &policy.to_string_lossy()])?;
+                wait_until("the policy is met", POLICY_TIMEOUT, async || meets_policy(&cluster).await).await?;
+            }
+            Variant::Virginia => gateways.iter_mut().for_each(|gateway| "VA".clone_into(&mut gateway.region)),
+            Variant::Baseline => {}
+        }
+
+        let regions = regions()?;
+        let places = regions.iter().map(|(name, _)| name.clone()).collect();
+        let network = Arc::new(Network::new(&regions, places, &gateways).await?);
+        Ok(Self { cluster, client, gateways, network })
+    }
+
+    /// The region of a node.
+    pub fn region_of(&self, node: paxos::NodeId) -> Result<&str, Failure> {
+        let gateway = self.gateways.iter().find(|gateway| gateway.name == node.to_string());
+        Ok(&gateway.ok_or_else(|| format!("{node} is in no region"))?.region)
+    }
+
+    /// The region in which a field's shard is led now.
+    pub async fn leading_region(&self, field: world::FieldId) -> Result<&str, Failure> {
+        self.region_of(self.client.field(field, client::ReadOptions::strong()).await?.receipt.node)
+    }
+
+    pub async fn discard(self) -> Result<(), Failure> {
+        self.cluster.discard(self.client).await
+    }
+}
+
+async fn meets_policy(cluster: &Cluster) -> Result<bool, Failure> {
+    #[derive(Deserialize)]
+    struct Shown {
+        unmet: BTreeMap<String, Vec<serde::de::IgnoredAny>>,
+    }
+
+    // Each call starts a process, which competes with the moves.
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    let Shown { unmet } = serde_json::from_str(&cluster.run(&["admin", "policy", "show", "--json"])?)?;
+    Ok(unmet.values().all(Vec::is_empty))
+}

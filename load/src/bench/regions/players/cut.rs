@@ -1,0 +1,153 @@
+//! `--cut`: all players go on farming while a region is cut off, and every acorn arrives after the heal.
+
+use super::stage::Stage;
+use crate::bench::deployment::{Variant, regions};
+use crate::bench::program::Program;
+use crate::cli::RegionsArgs;
+use crate::crowd::StepError;
+use crate::crowd::settler::{Round, Settler};
+use crate::crowd::tally::{Tally, Wait};
+use crate::verify::check_wallets;
+use crate::{Failure, Missed, Usage, WrongAnswer};
+use client::ReadOptions;
+use futures_util::future::{join_all, try_join_all};
+use serde::Serialize;
+use std::fmt;
+use std::time::{Duration, Instant};
+
+/// The answered commands of the region's players.
+#[derive(Debug, Serialize)]
+struct Farmed {
+    commands: u64,
+    p50_ms: f64,
+    p99_ms: f64,
+}
+
+#[derive(Debug, Default)]
+struct Wallets {
+    /// The region's players whose wallets are led in another.
+    abroad: u32,
+    /// The acorns of all players that were harvested, and have not arrived.
+    outstanding: u64,
+}
+
+/// Cuts `region` off, and heals it.
+pub async fn bench(args: &RegionsArgs, region: &str) -> Result<(), Failure> {
+    if !regions()?.iter().any(|(name, _)| name.as_str() == region) {
+        return Err(Usage(format!("--cut: there is no region {region}: choose IR, TO or VA")).into());
+    }
+    let variant = match args.players.only[..] {
+        [] => Variant::Zone,
+        [variant] if variant != Variant::Virginia => variant,
+        _ => return Err(Usage("--cut takes one variant: zone, region or baseline".to_owned()).into()),
+    };
+
+    let against = args.players.against.as_deref().map(Program::open).transpose()?;
+    let stage = Stage::start(args, variant, against.as_ref()).await?;
+    let played = play(args, &stage, region).await;
+    stage.deployment.discard().await?;
+    played
+}
+
+async fn play(args: &RegionsArgs, stage: &Stage, region: &str) -> Result<(), Failure> {
+    let tell = |line: String| if args.common.json { eprintln!("{line}") } else { say!("{line}") };
+    let (cluster, players) = (&stage.deployment.cluster, args.players.players);
+    let total = |settlers: &[Settler]| settlers.iter().map(|settler| settler.balance).sum::<u64>();
+    let mut settlers = stage.settle().await?;
+    let (abroad, before) = (wallets(stage, &settlers, region).await?.abroad, total(&settlers));
+    tell(format!(
+        "{players} players have settled in each region; {abroad} of those in {region} have their wallet elsewhere"
+    ));
+
+    // `wan cut` stops only QUIC, so a page could otherwise fail over to the other side.
+    stage.deployment.network.confine_players();
+    cluster.run(&["wan", "cut", region])?;
+    let (cut, time) = (Instant::now(), Duration::from_secs(args.players.seconds));
+    tell(format!("{region} is cut off"));
+    stage.crowd.take_tally();
+    all_farm(&mut settlers, region, async |settler| {
+        while cut.elapsed() < time {
+            settler.play(Round::Land).await?;
+        }
+        Ok(())
+    })
+    .await?;
+    let stayed = Farmed::new(stage.crowd.take_tally(), region);
+    tell(format!("  all its players claim, plant and harvest for {} s: {stayed}", cut.elapsed().as_secs()));
+
+    all_farm(&mut settlers, region, async |settler| {
+        if settler.region() == region && settler.who.number % 2 == 0 {
+            settler.reconnect(&stage.spare).await?;
+        }
+        settler.play(Round::Land).await
+    })
+    .await?;
+    let reconnected = Farmed::new(stage.spare.take_tally(), region);
+    tell(format!("  half of them take their token to another gateway, see their land, and go on: {reconnected}"));
+    let (outstanding, harvested) = (wallets(stage, &settlers, region).await?.outstanding, total(&settlers) - before);
+    tell(format!(
+        "  the other regions farm too; {outstanding} of all {harvested} harvested acorns wait to cross the cut"
+    ));
+
+    cluster.run(&["wan", "heal"])?;
+    let (cut_s, healed) = (cut.elapsed().as_secs_f64(), Instant::now());
+    tell(format!("{region} is back after {cut_s:.0} s"));
+    let shown = try_join_all(settlers.iter_mut().map(Settler::see_balance)).await;
+    let arrived_s = healed.elapsed().as_secs_f64();
+    for Settler { who, balance, .. } in &settlers {
+        check_wallets(&stage.deployment.client, &[who.name], *balance).await?.map_err(|wrong| WrongAnswer(wrong.0))?;
+    }
+    shown?;
+    tell(format!("  {arrived_s:.1} s later, all {} wallets and pages have every acorn, and none twice", stage.players));
+
+    if args.common.json {
+        let report = serde_json::json!({
+            "cut": region, "cut_s": cut_s, "players": stage.players, "wallets_abroad": abroad, "stayed": stayed,
+            "reconnected": reconnected, "harvested": harvested, "outstanding": outstanding, "arrived_s": arrived_s,
+        });
+        say!("{report}");
+    }
+    Ok(())
+}
+
+/// Fails unless every player gets through its `work`.
+async fn all_farm(
+    settlers: &mut [Settler],
+    region: &str,
+    work: impl AsyncFn(&mut Settler) -> Result<(), StepError>,
+) -> Result<(), Missed> {
+    let results = join_all(settlers.iter_mut().map(|settler| work(settler))).await;
+    let failed =
+        || settlers.iter().zip(&results).filter_map(|(settler, result)| Some((settler, result.as_ref().err()?)));
+    let Some((_, error)) = failed().next() else { return Ok(()) };
+
+    let inside = failed().filter(|(settler, _)| settler.region() == region).count();
+    Err(Missed(format!(
+        "{inside} players in {region} and {} elsewhere cannot farm: {error}",
+        failed().count() - inside
+    )))
+}
+
+async fn wallets(stage: &Stage, settlers: &[Settler], region: &str) -> Result<Wallets, Failure> {
+    let mut wallets = Wallets::default();
+    for settler in settlers {
+        let player = stage.deployment.client.player(settler.who.name.as_str())?;
+        let (wallet, receipt) = player.wallet(ReadOptions::strong()).await?;
+        wallets.abroad += u32::from(settler.region() == region && stage.deployment.region_of(receipt.node)? != region);
+        wallets.outstanding += settler.balance.saturating_sub(wallet.map_or(0, |wallet| wallet.acorns.0));
+    }
+    Ok(wallets)
+}
+
+impl Farmed {
+    fn new(mut tally: Tally, region: &str) -> Self {
+        let times = tally.waits.remove(&(Wait::Farming, region.to_owned())).unwrap_or_default();
+        Self { commands: times.histogram().len(), p50_ms: times.ms(0.5), p99_ms: times.ms(0.99) }
+    }
+}
+
+impl fmt::Display for Farmed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} commands, p50 {:.1} ms, p99 {:.1} ms", self.commands, self.p50_ms, self.p99_ms)
+    }
+}
