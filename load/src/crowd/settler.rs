@@ -21,9 +21,8 @@ pub enum Round {
 }
 
 pub struct Settler {
-    pub who: Identity,
-    /// What the wallet must hold, by the answers so far.
-    pub balance: u64,
+    who: Identity,
+    balance: u64,
     player: Player,
     crowd: Rc<Crowd>,
     /// The mean pause before a command.
@@ -45,6 +44,15 @@ impl Settler {
             pace,
             rng: Rng::new(0, number, 2),
         })
+    }
+
+    pub fn who(&self) -> &Identity {
+        &self.who
+    }
+
+    /// What the wallet must hold, by the answers so far.
+    pub fn balance(&self) -> u64 {
+        self.balance
     }
 
     pub fn region(&self) -> &str {

@@ -3,7 +3,6 @@
 use crate::common::stats::Distribution;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 use tokio::time::Instant;
 
 /// Requests by kind: the type of a WebSocket message, or an HTTP method and route.
@@ -49,12 +48,6 @@ pub struct Tally {
     pub neighbour: Distribution,
     /// By the region of the player who waits; empty without regions.
     pub waits: BTreeMap<(Wait, String), Distribution>,
-}
-
-impl Tally {
-    pub fn note_wait(&mut self, what: Wait, region: &str, time: Duration) {
-        self.waits.entry((what, region.to_owned())).or_default().note(time);
-    }
 }
 
 /// Counts from its creation until it is closed. A command belongs to the tally in which it was due, and its latencies count from then.
@@ -135,7 +128,7 @@ impl Counter {
 
     pub fn note_wait(&mut self, what: Wait, region: &str, due: Instant) {
         if !region.is_empty() && self.covers(due) {
-            self.tally.note_wait(what, region, due.elapsed());
+            self.tally.waits.entry((what, region.to_owned())).or_default().note(due.elapsed());
         }
     }
 

@@ -48,7 +48,7 @@ async fn measure(stage: &Stage, variant: Variant, time: Duration) -> Result<Run,
 
     eprintln!("{}: {} players settle and farm", variant.name(), stage.players);
     let mut settlers = stage.settle().await?;
-    let homes = settlers.iter().flat_map(|settler| FieldId::new(settler.who.home.0, settler.who.home.1));
+    let homes = settlers.iter().flat_map(|settler| FieldId::new(settler.who().home.0, settler.who().home.1));
     let towns: Vec<_> = homes.map(|home| (home.chunk(), home)).collect::<BTreeMap<_, _>>().into_values().collect();
 
     let observe = async {
@@ -112,7 +112,7 @@ async fn look_around(stage: &Stage, towns: &[FieldId], time: Duration, tally: &m
     };
 
     for (what, region, waited) in waits.into_iter().flatten() {
-        tally.note_wait(what, region, waited);
+        tally.waits.entry((what, region.to_owned())).or_default().note(waited);
     }
     Ok(())
 }

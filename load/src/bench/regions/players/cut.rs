@@ -52,7 +52,7 @@ pub async fn bench(args: &RegionsArgs, region: &str) -> Result<(), Failure> {
 async fn play(args: &RegionsArgs, stage: &Stage, region: &str) -> Result<(), Failure> {
     let tell = |line: String| if args.common.json { eprintln!("{line}") } else { say!("{line}") };
     let (cluster, players) = (&stage.deployment.cluster, args.players.players);
-    let total = |settlers: &[Settler]| settlers.iter().map(|settler| settler.balance).sum::<u64>();
+    let total = |settlers: &[Settler]| settlers.iter().map(Settler::balance).sum::<u64>();
     let mut settlers = stage.settle().await?;
     let (abroad, before) = (wallets(stage, &settlers, region).await?.abroad, total(&settlers));
     tell(format!(
@@ -76,7 +76,7 @@ async fn play(args: &RegionsArgs, stage: &Stage, region: &str) -> Result<(), Fai
     tell(format!("  all its players claim, plant and harvest for {} s: {stayed}", cut.elapsed().as_secs()));
 
     all_farm(&mut settlers, region, async |settler| {
-        if settler.region() == region && settler.who.number % 2 == 0 {
+        if settler.region() == region && settler.who().number % 2 == 0 {
             settler.reconnect(&stage.spare).await?;
         }
         settler.play(Round::Land).await
@@ -94,8 +94,10 @@ async fn play(args: &RegionsArgs, stage: &Stage, region: &str) -> Result<(), Fai
     tell(format!("{region} is back after {cut_s:.0} s"));
     let shown = try_join_all(settlers.iter_mut().map(Settler::see_balance)).await;
     let arrived_s = healed.elapsed().as_secs_f64();
-    for Settler { who, balance, .. } in &settlers {
-        check_wallets(&stage.deployment.client, &[who.name], *balance).await?.map_err(|wrong| WrongAnswer(wrong.0))?;
+    for settler in &settlers {
+        check_wallets(&stage.deployment.client, &[settler.who().name], settler.balance())
+            .await?
+            .map_err(|wrong| WrongAnswer(wrong.0))?;
     }
     shown?;
     tell(format!("  {arrived_s:.1} s later, all {} wallets and pages have every acorn, and none twice", stage.players));
@@ -131,10 +133,10 @@ async fn all_farm(
 async fn wallets(stage: &Stage, settlers: &[Settler], region: &str) -> Result<Wallets, Failure> {
     let mut wallets = Wallets::default();
     for settler in settlers {
-        let player = stage.deployment.client.player(settler.who.name.as_str())?;
+        let player = stage.deployment.client.player(settler.who().name.as_str())?;
         let (wallet, receipt) = player.wallet(ReadOptions::strong()).await?;
         wallets.abroad += u32::from(settler.region() == region && stage.deployment.region_of(receipt.node)? != region);
-        wallets.outstanding += settler.balance.saturating_sub(wallet.map_or(0, |wallet| wallet.acorns.0));
+        wallets.outstanding += settler.balance().saturating_sub(wallet.map_or(0, |wallet| wallet.acorns.0));
     }
     Ok(wallets)
 }
