@@ -47,6 +47,8 @@ const MAX_UNANSWERED_PROBES: u32 = 8;
 const NEAR_MARGIN_US: u64 = 1_000;
 /// A node that takes longer than this, in microseconds, is in another region.
 const REMOTE_LATENCY_US: u64 = 5_000;
+/// The same for a handshake, which includes cryptography.
+const REMOTE_HANDSHAKE: Duration = Duration::from_millis(20);
 /// How old a measured latency may get before a read may be sent to measure it again.
 const LATENCY_MAX_AGE: Duration = Duration::from_millis(100);
 /// A clock that is ahead of the others by more than this does not determine the deadlines.
@@ -178,6 +180,13 @@ impl Nodes {
         }
     }
 
+    /// A node without a measurement is tried first, which must not send a player's read to another continent.
+    pub fn note_handshake(&mut self, node: NodeId, round_trip: Duration) {
+        if round_trip >= REMOTE_HANDSHAKE {
+            self.measured(node, round_trip);
+        }
+    }
+
     /// The smoothed latency of `node`, if it is responsive and was measured.
     pub fn latency(&self, node: NodeId) -> Option<Duration> {
         self.known.get(&node).filter(|node| node.is_responsive())?.latency.map(Duration::from_micros)
@@ -280,6 +289,16 @@ mod tests {
             nodes.measured(NodeId(node), Duration::from_millis(took));
         }
         assert_eq!((nearest(&nodes, None), back(&nodes)), (Some(NodeId(2)), Some(NodeId(3))));
+    }
+
+    #[test]
+    fn the_first_read_avoids_a_node_whose_handshake_was_slow() {
+        let (mut nodes, all) = (Nodes::default(), [NodeId(1), NodeId(2)]);
+        for (node, ms) in all.into_iter().zip([200, 3]) {
+            nodes.welcomed(Now(0), node, Millis(0), FeatureLevel::NEWEST);
+            nodes.note_handshake(node, Duration::from_millis(ms));
+        }
+        assert_eq!(nodes.nearest(&all.into_iter(), None), Some(NodeId(2)));
     }
 
     #[test]

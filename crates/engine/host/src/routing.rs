@@ -24,12 +24,30 @@ pub(crate) struct RoutingTable {
     known: BTreeMap<ShardId, (u64, bool)>,
     /// For each shard led here, the nodes that have not acknowledged the announcement.
     unannounced: BTreeMap<ShardId, BTreeSet<NodeId>>,
+    changes: ChangeLog,
+}
+
+/// Numbers the changes of members, and keeps the latest of each shard, by its first bucket.
+#[derive(Debug, Default)]
+struct ChangeLog {
+    by_number: BTreeMap<u64, Bucket>,
+    by_bucket: BTreeMap<Bucket, u64>,
+}
+
+impl ChangeLog {
+    fn push(&mut self, first: Bucket) {
+        let number = self.by_number.last_key_value().map_or(1, |(last, _)| last + 1);
+        self.by_number.insert(number, first);
+        if let Some(earlier) = self.by_bucket.insert(first, number) {
+            self.by_number.remove(&earlier);
+        }
+    }
 }
 
 impl RoutingTable {
     pub fn new(map: ShardMap) -> Self {
-        let (reads, standbys, known, unannounced) = Default::default();
-        Self { map, reads, read_levels: PolicyBook::default().read_levels(1), standbys, known, unannounced }
+        let (reads, standbys, known, unannounced, changes) = Default::default();
+        Self { map, reads, read_levels: PolicyBook::default().read_levels(1), standbys, known, unannounced, changes }
     }
 
     pub fn map(&self) -> &ShardMap {
@@ -91,7 +109,10 @@ impl RoutingTable {
 
     /// Records the members of `shard`, unless a later configuration is known.
     pub fn set_members(&mut self, shard: ShardId, configuration: &Configuration) {
-        if self.map.get(shard).is_some_and(|known| known.configuration <= configuration.number) {
+        if let Some(known) = self.map.get(shard).filter(|known| known.configuration <= configuration.number) {
+            if known.configuration < configuration.number || !self.standbys(shard).iter().eq(&configuration.standbys) {
+                self.changes.push(known.first);
+            }
             if configuration.standbys.is_empty() {
                 self.standbys.remove(&shard);
             } else {
@@ -99,6 +120,11 @@ impl RoutingTable {
             }
         }
         self.map.set_members(shard, configuration.number, configuration.quorum.voters());
+    }
+
+    /// The first bucket of each shard whose members have changed after change `number`, with the number of that change.
+    pub fn changes_after(&self, number: u64) -> impl Iterator<Item = (u64, Bucket)> {
+        self.changes.by_number.range(number + 1..).map(|(number, first)| (*number, *first))
     }
 
     pub fn standbys(&self, shard: ShardId) -> &[NodeId] {

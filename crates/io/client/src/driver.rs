@@ -197,6 +197,7 @@ impl Driver {
                     match self.proto.handle_welcome(now, self.nodes[link].id, &welcome) {
                         Ok(()) => {
                             let id = |link: usize| self.nodes[link].id;
+                            self.proto.note_round_trip(id(link), sender.round_trip());
                             let known = (0..tried.len()).filter(|&other| other == link || tried[other].is_some());
                             let known = known.map(id).collect();
                             let connection_errors = tried.iter().enumerate();
@@ -303,6 +304,7 @@ impl Driver {
                     return;
                 }
                 tracing::debug!(%node, "connected");
+                self.proto.note_round_trip(node, sender.round_trip());
                 self.refusal = None;
                 self.senders[link] = Some(sender);
                 self.set_connection_error(link, None);

@@ -286,6 +286,11 @@ pub struct ClientSender {
 }
 
 impl ClientSender {
+    /// QUIC's estimate of the round-trip time.
+    pub fn round_trip(&self) -> Duration {
+        self.guard.link.connection.rtt()
+    }
+
     /// Queues a frame. Never waits.
     pub fn send(&self, frame: Bytes) -> Result<(), ClientSendError> {
         let len = frame.len();

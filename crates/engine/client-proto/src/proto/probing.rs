@@ -27,6 +27,11 @@ pub(super) struct Probes {
 }
 
 impl ClientProto {
+    /// Takes the round-trip time of a connection that `node` has just welcomed.
+    pub fn note_round_trip(&mut self, node: NodeId, time: Duration) {
+        self.nodes.note_handshake(node, time);
+    }
+
     /// Notes that `node` has sent something.
     pub(super) fn hear(&mut self, node: NodeId) {
         if self.nodes.heard(self.now, node) {

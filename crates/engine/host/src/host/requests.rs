@@ -189,6 +189,11 @@ impl Host {
         ShardLocation { nodes, row: Some(row), removed: Vec::new(), standbys, rules: None, ended }
     }
 
+    /// The shards whose members have changed after change `number`, each with the number of its change. The first change is 1.
+    pub fn moved_after(&self, number: u64) -> impl Iterator<Item = (u64, ShardLocation)> {
+        self.routing.changes_after(number).map(|(number, first)| (number, self.locate(first)))
+    }
+
     /// What `player` holds in all shards that this node leads under a lease.
     fn led_holdings(&self, now: Mono, player: &PlayerName) -> LedHoldings {
         let mut found = LedHoldings::default();

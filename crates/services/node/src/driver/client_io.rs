@@ -25,6 +25,7 @@ impl Node {
                 let greeting = greet(wire::Welcome { nodes, ..self.host.welcome(now, reads) });
                 self.send_to_client(conn, greeting);
                 self.push_read_levels(&[conn]);
+                self.offer_locations(conn);
             }
             Received::CheckAccount(account, session) => {
                 let check = self.tap.check_account(account);

@@ -29,6 +29,7 @@ use auth::Gate;
 use gateway::NodeTap;
 use host::{Host, Mono};
 use shard::ConnId;
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -88,6 +89,8 @@ pub struct Node {
     announced_time: host::Now,
     /// Authenticated clients that wait until the host may welcome them.
     pending_welcomes: Vec<ConnId>,
+    /// For each gateway nearby, the last change of members that it was sent.
+    pushed_locations: BTreeMap<ConnId, u64>,
     /// The players whose accounts the gateway is checking. Its queue bounds their number.
     account_checks: JoinSet<(ConnId, Result<Session, gateway::Unconfirmed>)>,
     /// The requests for tokens that the gateway is answering.
@@ -237,6 +240,7 @@ impl Node {
             self.readiness_at = now.mono.plus(micros(READINESS_INTERVAL));
             self.ready.update(now.mono, &self.host, &self.data, self.key_problem());
             self.announce_time(now);
+            self.push_locations();
             self.transport.note_cluster_level(self.host.cluster_level());
             self.check_refusals()?;
         }

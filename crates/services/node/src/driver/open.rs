@@ -25,6 +25,7 @@ use host::{BootRecords, Host, HostConfig, Mono, RecoveredShard, UpgradeConfig};
 use paxos::{NodeId, Recovered};
 use placement::Membership;
 use shard::Genesis;
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -306,6 +307,7 @@ impl Node {
             bad_frames: 0,
             upkeep_at: Mono(0),
             pending_welcomes: Vec::new(),
+            pushed_locations: BTreeMap::new(),
             account_checks: tokio::task::JoinSet::new(),
             drain: config.public.drain,
             handover: config.public.handover.unwrap_or(DEFAULT_HANDOVER),

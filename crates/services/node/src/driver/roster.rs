@@ -1,7 +1,9 @@
 //! Applies changes of the roster, the list of the cluster's nodes: updates the transport's peers, and notifies the clients.
+//! Gateways also learn where shards move.
 
 use super::Node;
 use crate::error::NodeError;
+use auth::Subject;
 use paxos::NodeId;
 use shard::ConnId;
 use wire::{Answer, AnswerBody, Roster, ShardLocation};
@@ -10,6 +12,8 @@ use world::rules::Mechanics;
 
 /// A client can ask any of these nodes for the others.
 const MAX_ADVERTISED_NODES: usize = 64;
+/// The most locations that a gateway gets at a time.
+const MAX_PUSHED_LOCATIONS: usize = 256;
 
 impl Node {
     /// Admits the roster's nodes as peers, and disconnects the removed ones.
@@ -62,6 +66,33 @@ impl Node {
                 self.answer_all(conn, &answer);
             }
         }
+    }
+
+    /// Begins to push locations to `conn`, if it is a gateway near this node.
+    pub(super) fn offer_locations(&mut self, conn: ConnId) {
+        let is_gateway =
+            self.clients.session(conn).is_some_and(|session| matches!(session.token.subject, Subject::Gateway(_)));
+        if is_gateway
+            && self.clients.near(conn).is_none_or(|near| near == self.data.node)
+            && self.clients.level(conn) >= FeatureLevel::FOURTH
+        {
+            self.pushed_locations.insert(conn, 0);
+        }
+    }
+
+    /// Tells gateways where shards have moved. Otherwise a player would wait for a former replica, which may be far away or cut off.
+    pub(super) fn push_locations(&mut self) {
+        let mut cursors = std::mem::take(&mut self.pushed_locations);
+        cursors.retain(|conn, _| self.clients.session(*conn).is_some());
+        for (conn, cursor) in &mut cursors {
+            let mut answers = Vec::new();
+            for (number, location) in self.host.moved_after(*cursor).take(MAX_PUSHED_LOCATIONS) {
+                answers.push(Answer::new(0, AnswerBody::Located(Box::new(location))));
+                *cursor = number;
+            }
+            self.answer_all(*conn, &answers);
+        }
+        self.pushed_locations = cursors;
     }
 
     /// Sends the roster to the clients. A client may not need the new nodes yet, but all nodes that it knows may leave.
