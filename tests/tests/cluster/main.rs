@@ -12,7 +12,7 @@
 //! | `processes` | starting and stopping `icefarm up` and its nodes |
 //! | `slow_clients`, `invalid_frames` | clients that misbehave, and invalid input from the network |
 //! | `node_failures`, `trades` | claims and trades while nodes are killed or paused |
-//! | `partitions`, `regions` | links that are cut, and emulated distances |
+//! | `partitions`, `regions`, `zones` | links that are cut, emulated distances, and a region that is lost |
 //! | `consistency` | cheers, SLAs and the audit, in a region that is cut off |
 //! | `damaged_disks`, `full_disks`, `restored_copies`, `repair` | damaged, full and restored data directories |
 //! | `backups`, `lost_majority` | backup, restore, and recovery without a majority |
@@ -61,3 +61,4 @@ mod stale_offers;
 mod trades;
 mod uproot;
 mod worlds;
+mod zones;

@@ -12,7 +12,7 @@ const DEFAULT_SEEDS: u64 = 100;
 
 /// Simulate whole clusters under faults, and check their safety and liveness.
 ///
-/// Each seed is one cluster of 3 to 5 nodes with its own mix of crashes, partitions, pauses, slow disks, skewed clocks and network faults,
+/// Each seed is one cluster of 3 to 9 nodes with its own mix of crashes, partitions, pauses, slow disks, skewed clocks and network faults,
 /// and with clients that claim, farm and read, for at least 30 simulated seconds. The same seeds give the same digest on every machine and
 /// any number of threads.
 #[derive(Debug, Parser)]

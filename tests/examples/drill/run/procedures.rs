@@ -23,7 +23,7 @@ struct Procedure {
 }
 
 #[rustfmt::skip]
-static PROCEDURES: [Procedure; 20] = [
+static PROCEDURES: [Procedure; 21] = [
     Procedure { name: "back up once", weight: 2, is_possible: |_| true, run: Drill::back_up },
     Procedure { name: "prune", weight: 1, is_possible: Drill::is_backed_up, run: Drill::prune },
     Procedure { name: "lose the archive", weight: 1, is_possible: Drill::is_backed_up, run: Drill::lose_archive },
@@ -38,6 +38,7 @@ static PROCEDURES: [Procedure; 20] = [
     Procedure { name: "lose a node", weight: 2, is_possible: Drill::may_lose_node, run: Drill::lose_node },
     Procedure { name: "wipe a node", weight: 2, is_possible: Drill::may_lose_node, run: Drill::wipe_node },
     Procedure { name: "split or merge", weight: 3, is_possible: |it| it.site.damaged().is_none(), run: Drill::reshape },
+    Procedure { name: "apply a policy", weight: 3, is_possible: |it| it.site.damaged().is_none(), run: Drill::apply_policy },
     Procedure { name: "ban", weight: 1, is_possible: Drill::has_spare_player, run: Drill::ban },
     Procedure { name: "delete", weight: 2, is_possible: Drill::has_spare_player, run: Drill::delete },
     Procedure { name: "kill the history service", weight: 1, is_possible: |it| it.site.has_history(), run: |it| it.site.kill_history() },
@@ -81,6 +82,15 @@ impl Drill {
         self.run_interrupted("admin backup create archive");
         self.site.set_clock(None);
         self.site.start_archiver();
+    }
+
+    /// Lasting homes then have to come through the other procedures.
+    fn apply_policy(&mut self) {
+        let survive = self.dice.pick(["zone", "zone", "node"]);
+        let policy = format!("[[policies]]\nhomes = {{ local = 1 }}\nsurvive = '{survive}'");
+        must(fs::write(self.site.folder().join("policy.toml"), policy));
+        self.run_interrupted("admin policy apply policy.toml");
+        self.run("sites");
     }
 
     fn prune(&mut self) {

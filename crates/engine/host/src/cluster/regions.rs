@@ -23,10 +23,11 @@ impl Cluster {
         Some(&self.roster().nodes.get(&node)?.region).filter(|region| **region != self.location().region)
     }
 
-    /// How many of the chosen slots of `leader` no other region is known to have; 0 if the shard has no replica in one.
+    /// How many of the chosen slots of `leader` no other region is known to have; 0 if there is no other region.
     pub fn remote_lag(&self, leader: &paxos::Replica) -> u64 {
         let abroad = leader.configuration().members().filter(|node| self.other_region(*node).is_some());
         let lag = |node| leader.lag(node).map_or(leader.chosen().0, |lag| lag.saturating_sub(leader.in_flight()));
-        abroad.map(lag).min().unwrap_or(0)
+        let without_copy = || self.peers().iter().find_map(|node| self.other_region(*node)).map(|_| leader.chosen().0);
+        abroad.map(lag).min().or_else(without_copy).unwrap_or(0)
     }
 }

@@ -69,7 +69,7 @@ impl ClusterView<'_> {
     }
 
     /// Whether an operator has paused the job that this move belongs to.
-    fn is_paused(&self, from: NodeId, reason: Reason) -> bool {
+    pub(super) fn is_paused(&self, from: NodeId, reason: Reason) -> bool {
         let mut paused = self.directory.jobs_under_way().filter(|(_, job)| job.paused);
         paused.any(|(_, job)| match reason {
             Reason::Uneven => job.task == Task::Rebalance,
@@ -202,7 +202,9 @@ impl ClusterView<'_> {
         let goes = |node: &NodeId| empties(*node) && !self.is_paused(*node, Reason::Drained);
         let is_active = |moving: &Move| !self.is_paused(moving.from, moving.reason);
         let still = self.shards.values().filter(|view| !self.moves.get(&view.shard).is_some_and(is_active));
-        let leaving = still.filter_map(|view| Some((view, view.standbys.iter().copied().find(goes)?)));
+        let leaving = still.filter_map(|view| {
+            Some((view, view.standbys.iter().copied().filter(goes).find(|node| !self.outlasts_drain(view, *node))?))
+        });
         leaving.map(|(view, node)| change(view, Change::Remove(node))).collect()
     }
 
@@ -272,6 +274,7 @@ impl ClusterView<'_> {
         let mut moved: u64 = active().map(|moving| fields(&moving.shard)).sum();
         let mut begun: Vec<Move> = (plan.moves.iter().copied())
             .filter(|begun| !self.is_paused(begun.from, begun.reason) && !self.is_blocked_by_merge(begun))
+            .filter(|begun| begun.reason != Reason::Zones || !self.awaits_home(begun.shard))
             .filter(|begun| seen.insert(begun.shard))
             .take_while(|begun| {
                 moving += 1;

@@ -47,8 +47,9 @@ impl ClusterView<'_> {
         if self.homes.zoned.contains(&view.shard) {
             let home = self.homes.of.get(&view.shard).and_then(|homes| homes.first());
             let is_at_home = |home: &str| voters.nodes_in(home) >= cluster.room_in(home, count);
-            let lacks_copy =
-                cluster.regions().len() > 1 && self.gathered_in(view).is_some() && self.remote_copy(view).is_none();
+            let lacks_copy = cluster.regions().len() > 1
+                && self.gathered_in(view).is_some()
+                && self.remote_copy(view).is_none_or(|copy| !self.is_up(copy));
             return voters.survives_zone(count)
                 && home.map_or_else(|| voters.regions().any(is_at_home), |home| is_at_home(home))
                 && !lacks_copy;

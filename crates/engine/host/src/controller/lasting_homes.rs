@@ -3,7 +3,7 @@
 use super::ClusterView;
 use placement::home_map::{Founder, Pin};
 use placement::homes::HomeSource;
-use placement::{HomeMap, Policies, ShardId};
+use placement::{HomeMap, HomePolicy, Policies, ShardId};
 use std::collections::BTreeMap;
 use wire::{HomeChange, Order};
 
@@ -24,6 +24,12 @@ impl ClusterView<'_> {
             map.pins = pins.collect();
         }
         (map != *recorded).then(|| Order::HomeMap(Box::new(map)))
+    }
+
+    /// Whether the map has yet to assign the home that the policy promises `shard`.
+    pub(super) fn awaits_home(&self, shard: ShardId) -> bool {
+        self.policies.of(shard).home != HomePolicy::Players
+            && self.policies.home_of(shard, &self.directory.record().homes).is_none()
     }
 
     /// The homes that `policies` would change, by pair of regions.

@@ -165,10 +165,8 @@ impl Locality {
                 Survive::Zone if holds_directory && in_service(nodes).survives_region(view.voters.len() | 1) => {
                     homes.spread.insert(shard);
                 }
-                Survive::Zone if policy.home == HomePolicy::Players || lasting(shard).is_some() => {
-                    homes.zoned.insert(shard);
-                }
-                Survive::Zone | Survive::Node => {}
+                Survive::Zone => _ = homes.zoned.insert(shard),
+                Survive::Node => {}
             }
         }
         homes

@@ -83,6 +83,7 @@ impl Controller {
                 | DirectoryAsk::Home(..)
                 | DirectoryAsk::ApplyPolicy { .. }
                 | DirectoryAsk::ReviewPolicy(_)
+                | DirectoryAsk::Policy
         );
         let is_new = self.first_poll.is_none_or(|since| now.since(since) < WARM_UP_PERIOD);
         let is_listed =

@@ -8,6 +8,7 @@ use placement::directory::{Job, Move, Reason, Task};
 use placement::planner::ShardView;
 use placement::{JobId, ShardId};
 use primitives::Bucket;
+use std::collections::BTreeSet;
 use wire::Change;
 use wire::peer::ShardChange;
 
@@ -88,24 +89,27 @@ impl ClusterView<'_> {
         self.directory.has_ended(child) || self.shards.values().any(|view| view.ended.contains(&child))
     }
 
+    /// The shards that take part in a merge which is not paused.
+    pub(super) fn merging(&self) -> BTreeSet<ShardId> {
+        let mut merging = BTreeSet::new();
+        for (_, job) in self.directory.jobs_under_way().filter(|(_, job)| !job.paused) {
+            let Task::Merge(child) = job.task else { continue };
+            let parent = self.shards.get(&child).and_then(|child| self.left_neighbour(child));
+            merging.extend(parent.map(|parent| parent.shard).into_iter().chain([child]));
+        }
+        merging
+    }
+
     /// Whether a move must wait for a merge. The replicas of both shards stay in place, unless their node is lost or drained; then the
     /// merge waits instead, provided that the child has not frozen.
     pub(super) fn is_blocked_by_merge(&self, next: &Move) -> bool {
         let must_go = matches!(next.reason, Reason::Lost | Reason::Drained);
-        self.merges_of(next.shard).any(|child| !must_go || child.is_none_or(|child| child.frozen))
-    }
-
-    pub(super) fn is_merging(&self, shard: ShardId) -> bool {
-        self.merges_of(shard).next().is_some()
-    }
-
-    /// For each merge in which `shard` takes part, the child if it has a leader.
-    fn merges_of(&self, shard: ShardId) -> impl Iterator<Item = Option<&ShardView>> {
-        self.directory.jobs_under_way().filter_map(move |(_, job)| {
-            let Task::Merge(child) = job.task else { return None };
-            let ends = self.shards.get(&child).copied();
+        self.directory.jobs_under_way().any(|(_, job)| {
+            let Task::Merge(child) = job.task else { return false };
+            let ends = self.shards.get(&child);
             let parent = ends.and_then(|child| self.left_neighbour(child));
-            (child == shard || parent.is_some_and(|parent| parent.shard == shard)).then_some(ends)
+            let concerns = child == next.shard || parent.is_some_and(|parent| parent.shard == next.shard);
+            concerns && (!must_go || ends.is_none_or(|child| child.frozen))
         })
     }
 }

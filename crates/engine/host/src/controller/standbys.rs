@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::{Change, Order};
 
 /// The most standbys that one plan adds, and the most that it removes.
-const MAX_CHANGES_PER_PLAN: usize = 64;
+const MAX_CHANGES_PER_PLAN: usize = 256;
 /// The initial weight of a read. Weights decay by one part in `DECAY_DIVISOR` per plan.
 const READ_WEIGHT: u64 = 64;
 const DECAY_DIVISOR: u64 = 32;
@@ -88,8 +88,10 @@ impl ClusterView<'_> {
         busy: &BTreeSet<ShardId>,
     ) -> (Vec<Action>, Needless) {
         let Gaps { mut missing, surplus } = self.gaps();
-        let is_free =
-            |shard: ShardId| !busy.contains(&shard) && !self.moves.contains_key(&shard) && !self.is_merging(shard);
+        let merging = self.merging();
+        let is_moving =
+            |shard| self.moves.get(&shard).is_some_and(|moving| !self.is_paused(moving.from, moving.reason));
+        let is_free = |shard: ShardId| !busy.contains(&shard) && !is_moving(shard) && !merging.contains(&shard);
         missing.retain(|(view, _)| is_free(view.shard));
 
         let (mut actions, mut marks) = (Vec::new(), Vec::new());
@@ -109,7 +111,11 @@ impl ClusterView<'_> {
             view.standbys.iter().for_each(|node| _ = unused.remove(&self.mark(view, *node)));
         }
 
-        let surplus = surplus.into_iter().filter(|(shard, _)| is_free(*shard));
+        // With an even number of voters, a standby may be under repair.
+        let is_whole = |shard| {
+            !self.moves.contains_key(&shard) && self.shards.get(&shard).is_some_and(|view| view.voters.len() % 2 == 1)
+        };
+        let surplus = surplus.into_iter().filter(|(shard, _)| is_free(*shard) && is_whole(*shard));
         let needless =
             Needless { standbys: dated(surplus, &before.standbys, now), marks: dated(unused, &before.marks, now) };
         let remove = |(shard, node)| Some(change(self.shards.get(&shard)?, Change::Remove(node)));
@@ -128,7 +134,10 @@ impl ClusterView<'_> {
             if let Some(home) = self.gathered_in(view).filter(|_| self.remote_copy(view).is_none()) {
                 let others = open.iter().copied().filter(|region| *region != home);
                 let nearest = others.min_by_key(|region| self.homes.distances.between(home, region));
-                gaps.missing.extend(nearest.map(|region| (*view, region)));
+                if let Some(region) = nearest {
+                    gaps.missing.push((view, region));
+                    continue;
+                }
             }
 
             let for_readers: Vec<NodeId> = self.read_standbys(view).collect();
@@ -136,7 +145,7 @@ impl ClusterView<'_> {
             for (region, weight) in self.readers.of(view.shard) {
                 let there =
                     || view.voters.iter().chain(&view.standbys).filter(|node| self.region(**node) == Some(region));
-                let standby = there().next().copied();
+                let standby = there().copied().find(|node| !self.must_be_empty(*node));
                 if there().all(|node| for_readers.contains(node))
                     && (standby.is_some() || weight >= MIN_READS * READ_WEIGHT)
                 {
@@ -187,24 +196,33 @@ impl ClusterView<'_> {
             .map(|node| (node.node, node.region.as_str()))
     }
 
-    /// The region that has all voters of a shard which should survive only a zone.
+    /// The region that has all voters of a shard which should survive a zone, or has yet to spread over regions.
     pub(super) fn gathered_in(&self, view: &ShardView) -> Option<&str> {
-        let home = self.homes.zoned.contains(&view.shard).then(|| self.region(view.leader))??;
+        let needs_copy = self.homes.zoned.contains(&view.shard) || self.homes.spread.contains(&view.shard);
+        let home = needs_copy.then(|| self.region(view.leader))??;
         view.voters.iter().all(|voter| self.region(*voter) == Some(home)).then_some(home)
     }
 
-    /// The standby from which a gathered shard can be recovered. One without readers comes first: it is there for no other reason, and
-    /// must not yield to a new one that is still catching up.
+    /// The standby from which a gathered shard can be recovered: the nearest that is up.
     pub(super) fn remote_copy(&self, view: &ShardView) -> Option<NodeId> {
         let home = self.gathered_in(view)?;
         let stays =
             |node: &NodeId| self.region(*node) != Some(home) && !self.must_be_empty(*node) && !self.is_lost(*node);
-        let is_read = |node| self.readers.of(view.shard).any(|(region, _)| self.region(node) == Some(region));
+        let distance = |node| self.region(node).map(|region| self.homes.distances.between(home, region));
         view.standbys
             .iter()
             .copied()
             .filter(stays)
-            .min_by_key(|node| (!self.is_up(*node), self.is_marked(view, *node), is_read(*node)))
+            .min_by_key(|node| (!self.is_up(*node), distance(*node), !self.is_marked(view, *node)))
+    }
+
+    /// Whether the standby on a drained `node` stays for the grace period, in which a new remote copy catches up.
+    pub(super) fn outlasts_drain(&self, view: &ShardView, node: NodeId) -> bool {
+        self.is_up(node)
+            && self.is_marked(view, node)
+            && self.gathered_in(view).is_some()
+            && view.voters.len() % 2 == 1
+            && !self.moves.contains_key(&view.shard)
     }
 
     /// The standbys of a shard that count towards their regions' budgets.

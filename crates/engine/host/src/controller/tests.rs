@@ -372,6 +372,7 @@ fn a_new_controller_defers_requests_until_every_shard_has_reported() {
     assert!(!early(&world, &drain));
     world.controller = controller(None);
     assert!(early(&world, &drain) && !early(&world, &jobs));
+    assert!(early(&world, &DirectoryAsk::Policy), "without reports, every policy would seem to be met");
     world.controller.begin_poll(world.now, [].into_iter());
     world.now = world.now.plus(4 * SECOND);
     assert!(early(&world, &drain));

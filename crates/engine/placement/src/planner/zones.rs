@@ -4,6 +4,7 @@
 
 use super::{Planner, ShardState};
 use crate::directory::Reason;
+use crate::homes::MIN_GAIN_US;
 
 /// How badly a node suits a voter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,9 +45,13 @@ impl Planner<'_> {
 
     /// Moves the worst placed voter that has a better place. Among equals, one that is down goes first, and then the most distant.
     fn next_gathering_move(&self, row: &ShardState<'_>) -> Option<(usize, usize)> {
+        let home = row.gathers_in?;
         let improve = |&from: &usize| {
             let now = Some(self.misfit(row, from, from)).filter(|now| *now > Misfit::default())?;
-            let to = self.target(row, from).filter(|to| self.misfit(row, *to, from) < now)?;
+            let distance = |at: usize| self.rtt[home][self.states[at].region];
+            let is_nearer = |to: usize| distance(from) >= distance(to) + MIN_GAIN_US.max(distance(from) / 5);
+            let to =
+                self.target(row, from).filter(|to| (self.misfit(row, *to, from), !is_nearer(*to)) < (now, true))?;
             Some((now, !self.nodes[from].up, self.distance_from_home(row, from), from != row.leader, from, to))
         };
         row.voters.iter().filter_map(improve).max().map(|(.., from, to)| (from, to))

@@ -13,7 +13,11 @@ use world::FieldId;
 /// How many towns one request compares, and how many sites it gets.
 const SAMPLE: usize = 3;
 /// One town is open for this many recent arrivals.
-const ARRIVALS_PER_TOWN: usize = 8;
+const ARRIVALS_PER_TOWN: usize = 6;
+/// Up to this many recent arrivals share one town.
+const QUIET_ARRIVALS: usize = 12;
+/// Newcomers from other gateways may be about to take this many of a town's last plots.
+const CONTESTED_ROOM: usize = 4;
 const MAX_OPEN: usize = 512;
 /// How long a request counts as an arrival. It is brief, so that a script which asks and never settles scatters nobody.
 const REQUEST_WINDOW: Duration = Duration::from_secs(2);
@@ -23,7 +27,9 @@ const SETTLER_WINDOW: Duration = Duration::from_secs(10);
 const HOLD: Duration = Duration::from_secs(30);
 /// A plot is drawn from this many of the best: while one town is open, and otherwise.
 const QUIET_DRAW: usize = 4;
-const BUSY_DRAW: usize = 20;
+const BUSY_DRAW: usize = 32;
+/// A town whose read has failed is passed over for this long.
+const SUSPENSION: Duration = Duration::from_secs(10);
 /// In quiet times the search starts over this often, and finds land that has become free.
 const RESTART_INTERVAL: Duration = Duration::from_mins(1);
 
@@ -51,6 +57,7 @@ struct OpenTown {
     settlers: Option<usize>,
     /// When each plot was last suggested first.
     suggested: BTreeMap<FieldId, Instant>,
+    suspended_until: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -86,20 +93,27 @@ impl Frontier {
 
     /// How many towns should be open.
     fn width(&self, now: Instant) -> usize {
-        let arrivals = self.requests.within(now, REQUEST_WINDOW).max(self.settlers.within(now, SETTLER_WINDOW));
-        (arrivals / ARRIVALS_PER_TOWN).max(1)
+        let (requests, settlers) =
+            (self.requests.within(now, REQUEST_WINDOW), self.settlers.within(now, SETTLER_WINDOW));
+        // A rush shows in requests first, and this gateway sees only a part of them.
+        if requests.max(settlers) <= QUIET_ARRIVALS { 1 } else { settlers.max(2 * requests) / ARRIVALS_PER_TOWN }
     }
 
     /// A few random towns among those that should be open.
     pub fn sample(&mut self, now: Instant) -> Vec<Town> {
         let width = self.width(now);
-        for _ in 0..width.saturating_sub(self.open.len()).min(SAMPLE) {
+        let is_usable = |open: &&OpenTown| open.suspended_until.is_none_or(|until| until <= now);
+        let lacking = width.saturating_sub(self.open.values().filter(is_usable).count());
+        for _ in 0..lacking.min(SAMPLE).min(MAX_OPEN - self.open.len()) {
             let Some(town) = self.towns.first_from(self.next) else { break };
             self.next = town.index + 1;
-            self.open.insert(town.index, OpenTown { town, settlers: None, suggested: BTreeMap::new() });
+            self.open.insert(
+                town.index,
+                OpenTown { town, settlers: None, suggested: BTreeMap::new(), suspended_until: None },
+            );
         }
 
-        let mut sample = self.random.choose_multiple(self.open.values().take(width), SAMPLE);
+        let mut sample = self.random.choose_multiple(self.open.values().filter(is_usable).take(width), SAMPLE);
         self.random.shuffle(&mut sample);
         sample.into_iter().map(|open| open.town.clone()).collect()
     }
@@ -111,12 +125,14 @@ impl Frontier {
         open.settlers = open.settlers.max(Some(count));
 
         if occupancy.room == 0 {
-            self.close(town);
+            self.open.remove(&town.index);
         }
     }
 
-    pub fn close(&mut self, town: &Town) {
-        self.open.remove(&town.index);
+    pub fn suspend(&mut self, now: Instant, town: &Town) {
+        if let Some(open) = self.open.get_mut(&town.index) {
+            open.suspended_until = Some(now + SUSPENSION);
+        }
     }
 
     /// The first position that may have room.
@@ -141,7 +157,8 @@ impl Frontier {
                 .filter(|plot| self.was_suggested(&survey.town, **plot, now, REQUEST_WINDOW))
                 .count();
             let company = survey.occupancy.settlers.len() + expected;
-            (expected >= survey.occupancy.room, company == 0, company > 1)
+            let room = survey.occupancy.room.saturating_sub(expected);
+            (room == 0, room <= CONTESTED_ROOM, company == 0, company > 1)
         });
 
         let drawn: Vec<Vec<FieldId>> = surveys.iter().map(|survey| self.draw(now, survey, anchor)).collect();

@@ -36,6 +36,7 @@ impl Search<'_> {
             let sample = self.lock().sample(self.land.now());
             let reads = join_all(sample.iter().map(|town| self.survey(&towns, town, ReadOptions::strong()))).await;
 
+            let is_any_read = reads.iter().any(Result::is_ok);
             let mut surveys = Vec::new();
             for (town, read) in sample.iter().zip(reads) {
                 match read {
@@ -44,18 +45,20 @@ impl Search<'_> {
                         surveys.extend((survey.occupancy.room > 0).then_some(survey));
                     }
                     Err(error) => {
-                        self.lock().close(town);
+                        self.lock().suspend(self.land.now(), town);
                         failure = Some(error);
                     }
                 }
             }
-            if !surveys.is_empty() || sample.is_empty() {
+            if !surveys.is_empty() {
                 return Ok(self.lock().choose(self.land.now(), surveys, self.anchor));
             }
 
-            let start = self.lock().start();
-            let end = self.end_of_full(&towns, start).await;
-            self.lock().skip_to(end);
+            if is_any_read {
+                let start = self.lock().start();
+                let end = self.end_of_full(&towns, start).await;
+                self.lock().skip_to(end);
+            }
         }
         failure.map_or(Ok(Vec::new()), Err)
     }

@@ -107,7 +107,7 @@ impl Commons {
 async fn a_launch_settles_beside_neighbours_at_home_and_a_new_gateway_finds_its_end() {
     let commons = Commons::new();
     let gateways: Vec<_> = (0..9).map(|number| commons.gateway(number, None)).collect();
-    let failed = commons.settle(&gateways, 10_000, 84, Duration::from_millis(500)).await;
+    let failed = commons.settle(&gateways, 10_000, 167, Duration::from_secs(1)).await;
     let alone = commons.town_sizes().into_iter().filter(|size| *size == 1).count();
     assert!(failed + alone < 100, "{failed} failed, and {alone} are alone");
 
@@ -134,6 +134,10 @@ async fn a_town_whose_shard_is_down_is_passed_over() {
     let gateway = commons.gateway(0, None);
     commons.unavailable = Some(commons.ask(&gateway).await.chunk());
     assert_ne!(Some(commons.ask(&gateway).await.chunk()), commons.unavailable);
+
+    let village = commons.unavailable.take();
+    *commons.now.lock().unwrap() += Duration::from_secs(10);
+    assert_eq!(Some(commons.ask(&gateway).await.chunk()), village);
 }
 
 #[tokio::test]

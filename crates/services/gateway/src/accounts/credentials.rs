@@ -48,21 +48,30 @@ pub async fn account_after_write(app: &AppState, player: PlayerName) -> Result<A
 }
 
 /// Signs credentials for a caller whose own credential is valid until `limit`.
-pub fn sign(app: &AppState, holder: Holder, wallet: (PlayerView, Receipt), new: bool, limit: Option<Millis>) -> Issued {
-    let token = app.auth.issue(holder, expiry(app, limit), None).to_hex();
+pub async fn sign(
+    app: &AppState,
+    holder: Holder,
+    wallet: (PlayerView, Receipt),
+    new: bool,
+    limit: Option<Millis>,
+) -> Issued {
+    let lifetime = app.settings.borrow().accounts.token_lifetime;
+    let usual = lifetime.map(|lifetime| now().plus(u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX)));
+    let token = app.auth.issue(holder, usual.into_iter().chain(limit).min(), confirm(app, holder).await).to_hex();
     Issued::new(wallet, new, token, limit.is_none().then(|| app.auth.recovery_code(holder)))
 }
 
-fn expiry(app: &AppState, limit: Option<Millis>) -> Option<Millis> {
-    let lifetime = app.settings.borrow().accounts.token_lifetime;
-    let usual = lifetime.map(|lifetime| now().plus(u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX)));
-    usual.into_iter().chain(limit).min()
+/// In a recovered world: the recovery counter, if the account exists as of that count. The counter is read first, so that a recovery in
+/// between voids the confirmation.
+async fn confirm(app: &AppState, (player, account, _): Holder) -> Option<u32> {
+    let recoveries = confirmable(app).filter(|recoveries| *recoveries > 0)?;
+    app.births.check((player, account)).await.ok().map(|()| recoveries)
 }
 
 /// Like [`sign`], and reads the wallet.
 pub async fn issue(app: &AppState, holder: Holder, new: bool, limit: Option<Millis>) -> Result<Issued, Problem> {
     let (wallet, receipt) = app.client()?.player(holder.0.as_str())?.wallet(ReadOptions::strong()).await?;
-    Ok(sign(app, holder, (wallet.ok_or(TokenError::Deleted(holder.0))?, receipt), new, limit))
+    Ok(sign(app, holder, (wallet.ok_or(TokenError::Deleted(holder.0))?, receipt), new, limit).await)
 }
 
 /// Whether a rotation will void `token`, or a successor would no longer need the account's shard, which may be in another region.
@@ -79,23 +88,18 @@ fn confirmable(app: &AppState) -> Option<u32> {
 
 /// A successor of a player's `token`. An operator's token may be for a player who has yet to register.
 pub async fn renew(app: &AppState, player: PlayerName, token: &Verified) -> Result<Issued, Problem> {
-    // The counter is read first, so that a recovery during the renewal voids the confirmation.
-    let confirmed = confirmable(app).filter(|recoveries| *recoveries > 0);
-    app.check_birth(token).await?;
-
     let (client, standing) = (app.client()?, standing(app, player).await?);
     // This node may have accepted the token only because its copy of the access list lags.
     TokenError::check_standing(player, token.generation, standing)?;
     let registered = client.player(player.as_str())?.submit(Command::Register).await?;
     let holder = (player, account_after_write(app, player).await?, token.generation);
     let Outcome::Registered { player, new } = registered.outcome else { return Err(Problem::unexpected_answer()) };
-    let successor = app.auth.issue(holder, expiry(app, token.expires), confirmed).to_hex();
-    Ok(Issued::new(
-        (player, registered.receipt),
-        new,
-        successor,
-        token.expires.is_none().then(|| app.auth.recovery_code(holder)),
-    ))
+
+    // A recovery meanwhile may have given the name to somebody else.
+    if token.required_account(*app.births.recoveries().borrow()).is_some_and(|(_, account)| account != holder.1) {
+        return Err(TokenError::Deleted(holder.0).into());
+    }
+    Ok(sign(app, holder, (player, registered.receipt), new, token.expires).await)
 }
 
 /// Checks that the holder of `token` owns the account for good, as one must to change its credentials or to delete it.

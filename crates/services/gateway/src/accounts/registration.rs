@@ -58,5 +58,5 @@ pub async fn register(
     }
     TokenError::check_standing(name, standing.generation, standing)?;
     let holder = (name, credentials::account_after_write(app, name).await?, standing.generation);
-    Ok(Ok(credentials::sign(app, holder, (wallet, registered.receipt), true, limit)))
+    Ok(Ok(credentials::sign(app, holder, (wallet, registered.receipt), true, limit).await))
 }

@@ -141,3 +141,14 @@ fn standbys_for_readers_keep_to_the_budget_and_leave_while_those_of_operators_st
     assert_eq!(world.standbys_in_tokyo(), [8]);
     assert_eq!(world.controller.unmet(), &Unmet::default(), "the remote copies stay");
 }
+
+#[test]
+fn a_drain_never_leaves_a_shard_without_its_remote_copy() {
+    let mut world = World::zoned(12, 4, ZONED);
+    let job = world.begin(Task::Drain(world.shards[1].standbys[0]));
+    for _ in 0..45 {
+        world.pass(1);
+        assert!(world.shards[1..].iter().all(|view| !view.standbys.is_empty()));
+    }
+    assert_eq!(world.job(job).state, JobState::Done);
+}
