@@ -153,7 +153,17 @@ impl Host {
         let is_here = self.replicas.get(frozen).is_some_and(|replica| replica.state().frozen().is_some());
         let Some(replica) = self.replicas.get(shard).filter(|_| !is_here) else { return };
         let is_source = |node: &NodeId| *node != self.cluster.me() && self.cluster.is_reachable(now, *node);
-        let sources: Vec<NodeId> = replica.paxos().configuration().members().filter(is_source).collect();
+        let latest = replica.paxos().configuration();
+        let mut sources: Vec<NodeId> = match replica.state().configuration() {
+            Some(at_merge) => at_merge.quorum.voters().to_vec(),
+            None if latest.number > 0 => self.cluster.founding().nodes.clone(),
+            None => Vec::new(),
+        };
+
+        // A voter that was removed after the merge may be the only one that has stored it.
+        sources.retain(|node| !latest.contains(*node));
+        sources.extend(latest.members());
+        sources.retain(is_source);
         if let Some(&source) = sources.get(self.schedule.rounds() % sources.len().max(1)) {
             self.snapshots.fetch(shard, source);
         }

@@ -384,7 +384,16 @@ impl Cluster {
         let delivery = self.interceptor.on_answers(node, number, &answers);
         match self.network.delays(&mut self.random, delivery, node, home) {
             [None, _] => self.lose_connection(number, node, conn),
-            [Some(delay), _] => self.queue.schedule(self.now.plus(delay), Event::Answers(number, node, conn, answers)),
+            [Some(delay), _] => {
+                // A QUIC stream keeps its order. Here a push that overtakes another is a fault, which restarts the client's subscriptions.
+                let mut at = self.now.plus(delay);
+                if self.repaired_at().is_some()
+                    && answers.iter().any(|answer| matches!(answer.body, AnswerBody::Push(_)))
+                {
+                    at = self.connections.order_push(conn, at);
+                }
+                self.queue.schedule(at, Event::Answers(number, node, conn, answers));
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 //! The table of open connections between clients and nodes.
 
+use crate::clock::{Micros, Time};
 use crate::oracle::PlayerNo;
 use paxos::NodeId;
 use shard::ConnId;
@@ -19,6 +20,8 @@ struct Connection {
     node: NodeId,
     /// Whether the node's process has ended, which the client notices later.
     ended: bool,
+    /// When the last push arrives.
+    last_push: Time,
 }
 
 impl Connections {
@@ -26,7 +29,7 @@ impl Connections {
     pub fn open(&mut self, player: PlayerNo, node: NodeId) -> ConnId {
         self.opened += 1;
         let conn = ConnId(self.opened);
-        self.all.insert(conn, Connection { player, node, ended: false });
+        self.all.insert(conn, Connection { player, node, ended: false, last_push: Time::ZERO });
         conn
     }
 
@@ -48,6 +51,13 @@ impl Connections {
             (*conn, connection.player)
         };
         of_process.map(end).collect()
+    }
+
+    /// When a push that is due `at` arrives, if it may not overtake the one before.
+    pub fn order_push(&mut self, conn: ConnId, at: Time) -> Time {
+        let Some(connection) = self.all.get_mut(&conn) else { return at };
+        connection.last_push = at.max(connection.last_push.plus(Micros(1)));
+        connection.last_push
     }
 
     /// Removes a broken connection.

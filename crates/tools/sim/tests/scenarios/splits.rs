@@ -250,3 +250,11 @@ fn a_client_that_cannot_reach_the_parents_leader_finds_the_child() {
     let field = field_of(&cluster, child, 1);
     must_claim(&mut cluster, 1, field);
 }
+
+#[test]
+fn a_merge_is_fetched_from_the_removed_voter_that_alone_has_stored_it() {
+    // n1 is a standby without the child. It replaces n3 right after the merge, and n2 crashes before it has stored the merge.
+    let report = sim::run::run(Plan::of_seed(380_030_298).with_splits(), true);
+    assert_eq!(report.failure, None);
+    assert!(report.lines.iter().any(|line| line.contains("n3 -> ") && line.contains("s2 part of 6")));
+}

@@ -150,3 +150,8 @@ fn without_leases_a_subscription_has_no_bound_and_stays_at_its_replica() {
     cluster.run_for(20 * SECOND);
     assert_eq!((cluster.mirror(1, topic).proven, cluster.stats().pushed), (None, 1));
 }
+
+#[test]
+fn a_first_state_of_many_pushes_arrives_over_a_link_with_much_jitter() {
+    assert_eq!(sim::run::run(Plan::of_seed(380_070_209).with_splits(), false).failure, None);
+}
