@@ -23,7 +23,7 @@ use std::{
 const MAX_BYTES: u64 = 14_000_000;
 
 /// Files that are included unchanged: the path in the workspace, and the path in the archive.
-const FILES: [(&str, &str); 17] = [
+const FILES: [(&str, &str); 20] = [
     ("crates/icefarm/package/README.md", "README.md"),
     ("crates/icefarm/package/Containerfile", "Containerfile"),
     ("crates/icefarm/package/icefarm@.service", "icefarm@.service"),
@@ -36,10 +36,13 @@ const FILES: [(&str, &str); 17] = [
     ("docs/protocol.md", "docs/protocol.md"),
     ("docs/reference", "docs/reference"),
     ("docs/operations.md", "docs/operations.md"),
+    ("docs/gateways.md", "docs/gateways.md"),
+    ("docs/regions.md", "docs/regions.md"),
     ("docs/runbook.md", "docs/runbook.md"),
     ("docs/upgrading.md", "docs/upgrading.md"),
     ("LICENSE", "LICENSE"),
     ("maps/worlds", "share/icefarm/worlds"),
+    ("maps/policies", "share/icefarm/policies"),
     ("maps/regions", "share/icefarm/regions"),
 ];
 
