@@ -41,7 +41,7 @@ pub struct Founder<'a> {
 impl HomeMap {
     /// Whether no bucket has a lasting home.
     pub fn is_empty(&self) -> bool {
-        self.assigned.is_empty()
+        *self == Self::default()
     }
 
     /// The home of `bucket`.
