@@ -86,6 +86,8 @@ pub enum Verb {
     BenchBackup(BackupArgs),
     /// How late events arrive, and what the history service and its queries cost
     BenchEvents(EventsArgs),
+    /// The rounds of the history service and the archiver in five regions, with few and many shards
+    BenchRounds(RoundsArgs),
     /// Move a large replica to another node under load
     BenchRebuild(RebuildArgs),
     /// Exchange all nodes under load: three join, and the first three leave
@@ -407,6 +409,40 @@ pub struct EventsArgs {
     /// For how long the delay is measured
     #[arg(long, default_value_t = 40)]
     pub seconds: u64,
+    /// Where the service keeps the history [default: both, or file if no database server is installed]
+    #[arg(long)]
+    pub store: Option<Stores>,
+    /// Claims that are made while the service is stopped [default: half of --players]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub backlog: Option<u32>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Stores {
+    File,
+    Postgres,
+    Both,
+}
+
+#[derive(Debug, Args)]
+pub struct RoundsArgs {
+    #[command(flatten)]
+    pub common: Common,
+    /// Number of shards, a power of two
+    #[arg(long, value_name = "N", default_value_t = 1_024)]
+    pub shards: u32,
+    /// The shards of the baseline
+    #[arg(long, value_name = "N", default_value_t = 64)]
+    pub against_shards: u32,
+    /// Claims a second, each in a random shard
+    #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(10..))]
+    pub rate: u32,
+    /// Rounds of each service; the median counts
+    #[arg(long, value_name = "N", default_value_t = 21, value_parser = clap::value_parser!(u16).range(1..))]
+    pub rounds: u16,
+    /// The `icefarm` of nodes and services, or an .xz file of it [default: this build]
+    #[arg(long, value_name = "PROGRAM")]
+    pub program: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]

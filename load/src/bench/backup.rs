@@ -77,7 +77,7 @@ async fn follow(rounds: u32) -> Result<Following, Failure> {
 }
 
 /// When each complete point's round began and ended, in milliseconds.
-fn points(archiver: &Process) -> Vec<(u64, u64)> {
+pub fn points(archiver: &Process) -> Vec<(u64, u64)> {
     let times = |line: &str| {
         let point = serde_json::from_str::<Value>(line).ok()?["point"].take();
         point["silent"].as_array()?.is_empty().then_some((point["began_ms"].as_u64()?, point["ended_ms"].as_u64()?))

@@ -16,6 +16,7 @@
 //! | `failover`, `restart`, `rebuild`, `slow_disk` | what a fault costs, and how soon the cluster recovers |
 //! | `backup` | the cost of a continuous backup; time and memory of a restore |
 //! | `events` | the delay of events, and the cost of the history service and its queries |
+//! | `rounds` | the rounds of the history service and the archiver in five regions, with few and many shards |
 //! | `soak`, `memory` | whether disk and memory level off, and where |
 //! | `partitions` | three ways to distribute chunks over shards (no cluster is started) |
 //! | `workers` | one node in this process, with one worker and with several |
@@ -23,6 +24,7 @@
 //! | `floors` | baselines that no system can beat on this machine |
 //! | `open_loop` | (claims at a fixed rate, as background load) |
 //! | `deployment` | (nine nodes for players in three regions) |
+//! | `follower` | (a process of the history service or the archiver) |
 //! | `program` | (a build of `icefarm`, which may have to be unpacked) |
 //! | `claims_report` | (the report of `claims`) |
 
@@ -35,6 +37,7 @@ pub mod events;
 pub mod failover;
 pub mod fanout;
 pub mod floors;
+mod follower;
 pub mod gateway;
 pub mod growth;
 pub mod memory;
@@ -46,6 +49,7 @@ pub mod reads;
 pub mod rebuild;
 pub mod regions;
 pub mod restart;
+pub mod rounds;
 pub mod scale;
 pub mod sites;
 pub mod slow_disk;

@@ -1,0 +1,67 @@
+//! Times each kind of query.
+
+use super::store::Store;
+use crate::bench::claims::Claimants;
+use crate::common::stats::{Distribution, figure};
+use crate::{Failure, WrongAnswer};
+use client::Client;
+use harness::{Process, procfs};
+use serde::Serialize;
+use std::time::Instant;
+use wire::history::{Board, EventFilter, PageStart, Period};
+use world::Rect;
+
+/// How often each query is timed.
+const QUERIES: usize = 300;
+
+/// The median round trips through a node, in milliseconds, and the size of the service.
+#[derive(Debug, Serialize)]
+pub struct Queries {
+    pub players: u64,
+    pub top_ms: f64,
+    pub around_ms: f64,
+    pub player_ms: f64,
+    pub inbox_ms: f64,
+    pub area_ms: f64,
+    pub resident_mb: f64,
+    /// The feed's file, or its tables.
+    pub file_mb: f64,
+}
+
+/// Each of `players` has claimed one field.
+pub async fn measure(client: &Client, store: &Store, service: &Process, players: u32) -> Result<Queries, Failure> {
+    let (history, claimants) = (client.history(), Claimants::new(players));
+    // The players have claimed in this order, so the sample covers the feed evenly.
+    let player = |nth: usize| claimants.nth(nth * players as usize / QUERIES);
+    let of_player = async |nth| {
+        let page = history.events(EventFilter::default().player(player(nth)), PageStart::Latest, 10).await?;
+        if page.events.is_empty() {
+            return Err(WrongAnswer(format!("the feed lacks the claim of {}", player(nth))).into());
+        }
+        Ok::<_, Failure>(())
+    };
+
+    let oldest = history.events(EventFilter::default(), PageStart::Oldest, 1).await?.events;
+    let area = Rect::new(oldest.first().and_then(|it| it.event.field).ok_or("the feed has no claim")?, 64, 32)?;
+
+    Ok(Queries {
+        resident_mb: figure(procfs::memory_bytes(service.pid(), "VmRSS")?) / 1e6,
+        file_mb: figure(store.feed_bytes()?) / 1e6,
+        players: history.top(Board::Land, Period::AllTime, 1).await?.players,
+        top_ms: median_ms(async |_| history.top(Board::Land, Period::AllTime, 10).await).await?,
+        around_ms: median_ms(async |nth| history.around(player(nth), Board::Land, Period::ThisWeek, 10).await).await?,
+        player_ms: median_ms(of_player).await?,
+        inbox_ms: median_ms(async |nth| history.inbox(player(nth), None, 10).await).await?,
+        area_ms: median_ms(async |_| history.area(area, None, 10).await).await?,
+    })
+}
+
+async fn median_ms<T, E: Into<Failure>>(query: impl AsyncFn(usize) -> Result<T, E>) -> Result<f64, Failure> {
+    let mut times = Distribution::of_times();
+    for nth in 0..QUERIES {
+        let begun = Instant::now();
+        query(nth).await.map_err(Into::into)?;
+        times.note(begun.elapsed());
+    }
+    Ok(times.ms(0.5))
+}
