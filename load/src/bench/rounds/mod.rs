@@ -21,6 +21,10 @@ use timing::{REGION, Service};
 const SERVICES: [Service; 2] = [Service::History, Service::Archiver];
 const PLAYERS: u32 = 10_000;
 const IN_FLIGHT: usize = 4_096;
+/// These give the first load some land in nearly every shard.
+const FIRST_CLAIMS: Until = Until::Count(4_096);
+/// A burst in all shards at once would overload five nodes on a small machine.
+const FIRST_IN_FLIGHT: usize = 128;
 /// Each claim is in another chunk, and so in a random shard.
 const PER_CHUNK: u32 = 1;
 /// The first rounds are left out, while the load and the congestion windows grow.
@@ -87,7 +91,7 @@ async fn measure(args: &RoundsArgs, program: &Path, shards: u32) -> Result<Vec<R
     let (cluster, client, mut land) = Cluster::launch(data, shape).await?;
 
     let claimants = Claimants::new(PLAYERS);
-    claim_fresh_land(&client, &mut land, &claimants, PER_CHUNK, IN_FLIGHT, Until::Count(PLAYERS.into())).await?;
+    claim_fresh_land(&client, &mut land, &claimants, PER_CHUNK, FIRST_IN_FLIGHT, FIRST_CLAIMS).await?;
 
     let mut rows = Vec::new();
     for service in SERVICES {
