@@ -9,8 +9,8 @@ use sim::oracle::PlayerNo;
 use sim::player::Operation;
 use sim::releases::Releases;
 use std::collections::BTreeMap;
-use wire::DirectoryAsk;
 use wire::peer::PeerMessage;
+use wire::{Change, DirectoryAsk};
 use world::{FeatureLevel, FieldId, Rect};
 
 #[test]
@@ -253,8 +253,25 @@ fn a_client_that_cannot_reach_the_parents_leader_finds_the_child() {
 
 #[test]
 fn a_merge_is_fetched_from_the_removed_voter_that_alone_has_stored_it() {
-    // n1 is a standby without the child. It replaces n3 right after the merge, and n2 crashes before it has stored the merge.
-    let report = sim::run::run(Plan::of_seed(380_030_298).with_splits(), true);
-    assert_eq!(report.failure, None);
-    assert!(report.lines.iter().any(|line| line.contains("n3 -> ") && line.contains("s2 part of 6")));
+    let mut cluster = managed_cluster_of(quiet(7, 3, 1, 1));
+    let child = split(&mut cluster, SHARD);
+    let voter = voters(&cluster, SHARD)[0];
+    let standby =
+        [N1, N2, N3].into_iter().find(|node| cluster.paxos(*node, child).is_none() && *node != voter).unwrap();
+    add(&mut cluster, standby);
+    cluster.run_for(SECOND);
+
+    // The standby has no replica of the child, so it cannot apply the merge, and may not fetch it yet.
+    let is_pull = |message: &PeerMessage| matches!(message, PeerMessage::Pull { shard: SHARD, .. });
+    cluster.interceptor().frames(move |_, _, frame| drop_if(frame.messages.iter().any(is_pull)));
+    merge(&mut cluster, child);
+    cluster.ask_for(voter, SHARD, Change::Replace { old: voter, new: standby });
+    let is_alone = |cluster: &Cluster| replica(cluster, standby).paxos().configuration().members().eq([standby]);
+    assert!(cluster.run_until(5 * SECOND, is_alone));
+    cluster.run_for(10 * SECOND);
+    assert!(!replica(&cluster, standby).state().ended().has(child));
+
+    cluster.interceptor().clear();
+    assert!(cluster.run_until(10 * SECOND, |cluster| replica(cluster, standby).state().ended().has(child)));
+    recover_and_check(&mut cluster);
 }
