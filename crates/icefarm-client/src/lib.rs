@@ -17,7 +17,7 @@ pub use crate::released::reads::{
 };
 pub use crate::released::reports::{NodeState, NodeStatus, ShardStatus, Shards};
 pub use crate::released::rules::{RuleBook, Ruleset};
-pub use crate::released::services::{History, Service, Subscription};
+pub use crate::released::services::{History, Period, Service, Subscription};
 pub use crate::released::world;
 pub use ::client::{
     AccountInfo, Applied, AuditEntry, AuditQuery, ConnectError, Consistency, Export, Given, Keyed, NodeEntry, Options,
@@ -31,7 +31,7 @@ pub use ::placement::ShardId;
 pub use ::wire::accounts::Issued;
 pub use ::wire::history::{
     Board, Cursor, EventFilter, EventId, EventPage, FeedEvent, HistoryFailure, NotABoard, NotACursor, PageStart,
-    Period, Ranking, RankingEntry,
+    Ranking, RankingEntry,
 };
 pub use ::wire::{
     Change, CheerCounts, Cheered, ClientId, Durability, Holdings, Level, NotAnSla, Rank, Receipt, RequestNo, Session,

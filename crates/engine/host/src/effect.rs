@@ -155,6 +155,8 @@ pub enum Reader {
     Peer(NodeId),
     /// An archiver, or the operator's recovery.
     Client(Origin),
+    /// An archiver's request for many shards.
+    Batch(Origin),
 }
 
 /// A read of the log.

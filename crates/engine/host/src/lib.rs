@@ -24,6 +24,7 @@
 //! | `replicas` | the node's replicas, and when each is stepped |
 //! | `routing` | the shard map as this node knows it |
 //! | `disk`, `snapshots` | log writes, checkpoints and chunk memory; checkpoints in transit between nodes |
+//! | `batch_reads` | an archiver's reads of many shards in one request |
 //! | `installer` | checkpoints that an operator's recovery sends |
 //! | `cluster` | what nodes know of each other: liveness, identity, founding, upgrades and health |
 //! | `leadership` | elections, leases and proofs of freshness |
@@ -37,6 +38,7 @@
 #![cfg_attr(not(test), warn(clippy::wildcard_enum_match_arm))]
 
 mod access;
+mod batch_reads;
 mod cheers;
 mod clients;
 mod clock;

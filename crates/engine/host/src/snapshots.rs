@@ -71,7 +71,7 @@ impl From<Reader> for Receiver {
     fn from(reader: Reader) -> Self {
         match reader {
             Reader::Peer(node) => Self::Peer(node),
-            Reader::Client(origin) => Self::Client(origin.conn),
+            Reader::Client(origin) | Reader::Batch(origin) => Self::Client(origin.conn),
         }
     }
 }
@@ -305,7 +305,12 @@ impl Snapshots {
         self.reading = self.reading.saturating_sub(1);
         let key = (read.shard, read.to.into());
         // An archiver goes through all shards, and needs no time to catch up.
-        if matches!(read.to, Reader::Client(_)) && found.is_none_or(|part| part.last) {
+        let has_ended = match read.to {
+            Reader::Peer(_) => false,
+            Reader::Client(_) => found.is_none_or(|part| part.last),
+            Reader::Batch(_) => true,
+        };
+        if has_ended {
             self.served.remove(&key);
             if self.served_of(read.shard).next().is_none() {
                 self.effects.push(Effect::ReleaseSnapshot(read.shard));

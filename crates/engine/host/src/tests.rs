@@ -252,7 +252,7 @@ impl Nodes {
             let log = self.logs.get(&(node, read.shard));
             let values = log.into_iter().flat_map(|log| log.range(read.after.next()..=read.through));
             let values = values.map(|(_, value)| value.clone()).collect();
-            self.host(node).handle_log_read(read, values);
+            self.host(node).handle_log_read(now, read, values);
             busy = true;
         }
         let host = self.host(node);

@@ -123,6 +123,7 @@ fn lines() -> BTreeSet<String> {
         history::HistoryFailure, history::HistoryReply, history::HistoryAsk, history::HistoryAnswer,
         wire::vitals::Service, wire::vitals::VitalsAsk, wire::stream::Topic, wire::stream::Update, world::land::Backfill,
         wire::gateways::GatewayState, wire::gateways::KeyStep, wire::gateways::GatewaysAsk, wire::gateways::GatewaysAnswer,
+        wire::backup::ShardRead, wire::backup::ShardData,
         wire::BackupAsk, wire::BackupAnswer, wire::RecoveryAsk, wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
         wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>, primitives::AccessKey, world::PageKey,
         world::land::PhaseFormat, world::land::IntentFormat, world::land::PageFormats,

@@ -50,6 +50,66 @@ pub enum BackupAsk {
     Boots,
     /// Asks whether the archiver with this id renews its hold.
     Hold(u64),
+    /// Reads of many shards. The answer has the results of the first few, up to about [`BATCH_BYTES`], and at least one.
+    Batch(Vec<ShardRead>),
+}
+
+/// The size at which a node ends its answer to a [`BackupAsk::Batch`].
+pub const BATCH_BYTES: usize = 2 << 20;
+/// The most reads in a batch. They fit into a request's frame.
+pub const MAX_BATCH_READS: usize = 4_096;
+
+/// One read in a [`BackupAsk::Batch`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ShardRead {
+    /// Like [`BackupAsk::Log`]: the shard, `after` and `through`.
+    Log(ShardId, Slot, Slot),
+    /// A checkpoint that includes this slot, if it fits into one part.
+    Checkpoint(ShardId, Slot),
+}
+
+impl ShardRead {
+    /// The shard.
+    pub fn shard(self) -> ShardId {
+        let (Self::Log(shard, ..) | Self::Checkpoint(shard, _)) = self;
+        shard
+    }
+}
+
+impl From<ShardRead> for BackupAsk {
+    fn from(read: ShardRead) -> Self {
+        match read {
+            ShardRead::Log(shard, after, through) => Self::Log { shard, after, through },
+            ShardRead::Checkpoint(shard, at_least) => Self::Part { shard, resume: None, at_least },
+        }
+    }
+}
+
+/// The result of a [`ShardRead`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ShardData {
+    /// The node does not have it, or not yet.
+    Missing,
+    /// Chosen values.
+    Log(Vec<Value>),
+    /// A whole checkpoint.
+    Checkpoint(SnapshotPart),
+    /// The checkpoint has several parts.
+    TooLarge,
+}
+
+impl ShardData {
+    /// About its size in a frame.
+    pub fn bytes(&self) -> usize {
+        const OVERHEAD: usize = 16;
+        match self {
+            Self::Missing | Self::TooLarge => OVERHEAD,
+            Self::Log(values) => values.iter().map(|value| value.len() + OVERHEAD).sum(),
+            Self::Checkpoint(part) => {
+                part.head.len() + part.pages.iter().map(|(key, page)| key.len() + page.len() + OVERHEAD).sum::<usize>()
+            }
+        }
+    }
 }
 
 /// How far an archiver has got. The node retains later slots until its log exceeds its budget.
@@ -93,6 +153,8 @@ pub enum BackupAnswer {
     Boots(Vec<Boot>),
     /// A number that changes with each renewal; `None` if the archiver has no hold.
     Hold(Option<u64>),
+    /// The results of the first reads of a batch, in their order.
+    Batch(Vec<ShardData>),
 }
 
 impl From<BackupAnswer> for AnswerBody {

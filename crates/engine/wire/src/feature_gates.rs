@@ -7,7 +7,7 @@ use crate::accounts::{RecordQuery, RecordReply};
 use crate::backup::{BackupAnswer, BackupAsk};
 use crate::client::{AnswerBody, Change, Query, Refusal, Reply, RequestBody};
 use crate::directory::{DirectoryAnswer, DirectoryAsk};
-use crate::history::{HistoryAnswer, HistoryAsk, HistoryCall, HistoryQuery, HistoryReply};
+use crate::history::{HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, Period};
 use crate::peer::PeerMessage;
 use paxos::{Message, Value};
 use placement::directory::Move;
@@ -175,6 +175,7 @@ impl HistoryAsk {
         match self {
             Self::Call(call) => call.since(),
             Self::Poll(_) => FeatureLevel::THIRD,
+            Self::StandbyPoll(_) => FeatureLevel::FOURTH,
             Self::Reply(_, reply) => reply.since(),
         }
     }
@@ -190,11 +191,12 @@ impl HistoryAnswer {
 }
 
 impl HistoryCall {
-    fn since(&self) -> FeatureLevel {
+    /// The feature level that a service needs to decode the call.
+    pub fn since(&self) -> FeatureLevel {
         match &self.query {
             HistoryQuery::Events(query) => of_events(query.filter.kinds.iter().copied()),
-            HistoryQuery::Ranking(_) => FeatureLevel::THIRD,
-            HistoryQuery::News(_) => FeatureLevel::FOURTH,
+            HistoryQuery::Ranking(query) if query.period != Period::LastWeek => FeatureLevel::THIRD,
+            HistoryQuery::Ranking(_) | HistoryQuery::News(_) => FeatureLevel::FOURTH,
         }
     }
 }
@@ -203,8 +205,8 @@ impl HistoryReply {
     fn since(&self) -> FeatureLevel {
         match self {
             Self::Events(page) => of_events(page.events.iter().map(|it| it.event.kind)),
+            Self::News(_) | Self::Failed(HistoryFailure::Database) => FeatureLevel::FOURTH,
             Self::Ranking(_) | Self::Failed(_) => FeatureLevel::THIRD,
-            Self::News(_) => FeatureLevel::FOURTH,
         }
     }
 }
@@ -223,7 +225,7 @@ impl BackupAsk {
             | Self::Part { .. }
             | Self::Members
             | Self::Accepted { .. } => FeatureLevel::THIRD,
-            Self::Boots | Self::Hold(_) => FeatureLevel::FOURTH,
+            Self::Boots | Self::Hold(_) | Self::Batch(_) => FeatureLevel::FOURTH,
         }
     }
 }
@@ -234,7 +236,7 @@ impl BackupAnswer {
             Self::Survey(_) | Self::Log(_) | Self::Part(_) | Self::Members { .. } | Self::Accepted(_) => {
                 FeatureLevel::THIRD
             }
-            Self::Boots(_) | Self::Hold(_) => FeatureLevel::FOURTH,
+            Self::Boots(_) | Self::Hold(_) | Self::Batch(_) => FeatureLevel::FOURTH,
         }
     }
 }

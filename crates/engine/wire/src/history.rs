@@ -219,11 +219,28 @@ impl FromStr for Board {
 
 /// The time that a ranking covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum Period {
     /// Since the feed began.
     AllTime,
     /// Since Monday, 00:00 UTC.
     ThisWeek,
+    /// The week before that.
+    LastWeek,
+}
+
+impl Period {
+    /// All periods.
+    pub const ALL: &[Self] = &[Self::AllTime, Self::ThisWeek, Self::LastWeek];
+
+    /// The word in HTTP and JSON.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::AllTime => "all",
+            Self::ThisWeek => "week",
+            Self::LastWeek => "last_week",
+        }
+    }
 }
 
 /// A request for a part of a ranking.
@@ -360,6 +377,9 @@ pub enum HistoryFailure {
     /// The cursor is not one of this feed. The oldest event that is kept follows this position.
     #[error("this cursor belongs to another feed, as after a restore: the oldest event of this one follows {0}")]
     OtherFeed(Cursor),
+    /// The service cannot read its database.
+    #[error("the history service cannot use its database: `icefarm admin status` has the cause")]
+    Database,
 }
 
 /// A request about the history.
@@ -371,6 +391,8 @@ pub enum HistoryAsk {
     Poll(u64),
     /// The service replies to the call with this number.
     Reply(u64, HistoryReply),
+    /// Like `Poll`, from a process that does not follow the cluster itself, and so gets no call with `sync`.
+    StandbyPoll(u64),
 }
 
 /// The answer to a [`HistoryAsk`].

@@ -1,7 +1,7 @@
 //! The calls of a studio's server, and the queries of the history.
 
 use super::actions::{AccessChange, Action, ActionOutcome, KeyedCommand};
-use super::convert::{self, forward};
+use super::convert::{self, forward, mirror};
 use super::errors::{ActionError, Error, HistoryError};
 use auth::SignedToken;
 use client::{AccountInfo, AuditEntry, AuditQuery, Export, Keyed};
@@ -9,7 +9,7 @@ use paxos::NodeId;
 use wire::Receipt;
 use wire::accounts::Issued;
 use wire::history::{
-    Audience, Board, Cursor, EventFilter, EventPage, EventQuery, FeedEvent, PageStart, Period, Ranking, RankingQuery,
+    Audience, Board, Cursor, EventFilter, EventPage, EventQuery, FeedEvent, PageStart, Ranking, RankingQuery,
 };
 use world::action::{Actor, Binding, BindingId, Link};
 use world::{Account, AccountStatus, Acorns, FieldId, PlayerName, Rect, Standing, TokenId};
@@ -77,6 +77,14 @@ impl Service {
     }
 }
 
+mirror! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+    pub enum Period <-> wire::history::Period {
+        AllTime,
+        ThisWeek,
+    }
+}
+
 /// Wraps [`client::History`].
 #[derive(Clone, Debug)]
 pub struct History(pub(super) client::History);
@@ -87,10 +95,22 @@ impl History {
         async fn end(&self) -> Result<Cursor, HistoryError>;
         async fn inbox(&self, player: PlayerName, before: Option<Cursor>, limit: u32) -> Result<EventPage, HistoryError>;
         async fn area(&self, area: Rect, before: Option<Cursor>, limit: u32) -> Result<EventPage, HistoryError>;
-        async fn top(&self, board: Board, period: Period, limit: u32) -> Result<Ranking, HistoryError>;
-        async fn around(&self, player: PlayerName, board: Board, period: Period, limit: u32) -> Result<Ranking, HistoryError>;
         async fn ranking(&self, query: RankingQuery) -> Result<Ranking, HistoryError>;
         async fn page(&self, query: EventQuery) -> Result<EventPage, HistoryError>;
+    }
+
+    pub async fn top(&self, board: Board, period: Period, limit: u32) -> Result<Ranking, HistoryError> {
+        convert::result(self.0.top(board, period.into(), limit).await)
+    }
+
+    pub async fn around(
+        &self,
+        player: PlayerName,
+        board: Board,
+        period: Period,
+        limit: u32,
+    ) -> Result<Ranking, HistoryError> {
+        convert::result(self.0.around(player, board, period.into(), limit).await)
     }
 
     #[must_use]

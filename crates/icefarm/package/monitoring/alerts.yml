@@ -158,7 +158,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "The history service is down or behind: events, rankings and webhooks wait"
+          summary: "The history service is down, behind or without its database: events, rankings and webhooks wait"
           runbook: "The history service is down"
       - alert: IcefarmWebhookFailing
         expr: max(icefarm_webhooks_failing) > 0

@@ -2,17 +2,24 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `publishing` | the thread that follows the cluster, and its progress |
+//! | `webhook_file`, `directory` | `webhooks.toml`; the files in `--data` |
+//! | `shared` | what the service's tasks share: the feed, and how far it has got |
+//! | `publishing` | the thread that follows the cluster |
 //! | `queries` | polling the nodes for clients' queries, and answering them |
-//! | `webhook_file`, `delivery`, `webhooks` | `webhooks.toml`; a signed request; cursors and retries |
+//! | `delivery`, `webhooks` | a signed request; cursors and retries |
+//! | `election`, `database` | standing by, and holding the lease; connecting, the import, and storing `webhooks.toml` |
 //! | `service` | `icefarm history` |
 //! | `reading` | `icefarm events` and `icefarm ranking` |
 
+mod database;
 mod delivery;
+mod directory;
+mod election;
 mod publishing;
 mod queries;
 mod reading;
 mod service;
+mod shared;
 mod webhook_file;
 mod webhooks;
 

@@ -1,20 +1,16 @@
 //! The thread that follows the cluster and appends to the feed. Applying slots blocks, so queries and webhooks run on another thread.
 
-use crate::output::{Exit, Failure};
-use crate::session::{ClusterNodes, Heartbeat};
-use archive::{Followed, Horizon, Nodes, Replay};
+use super::shared::{SharedFeed, blocking};
+use crate::session::ClusterNodes;
+use archive::{Followed, Horizon, Nodes, Replay, Workers, WorldStore};
 use client::Client;
-use history::{Feed, Publisher, Retention, Step};
-use paxos::{Incarnation, NodeId};
-use placement::ClusterId;
-use std::path::{Path, PathBuf};
+use history::{Error, Publisher, PublisherConfig, Retention, Step};
+use std::convert::Infallible;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use storage::{FilePages, Identity};
-use tokio::sync::{Notify, oneshot, watch};
-use tokio::task::JoinHandle;
+use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout_at};
-use wire::history::Cursor;
 
 /// The interval of rounds. A query that waits for the feed to catch up starts one at once.
 const ROUND_INTERVAL: Duration = Duration::from_millis(500);
@@ -23,96 +19,80 @@ const MIN_PAUSE: Duration = Duration::from_millis(25);
 /// Without a query, rounds with strong reads are this far apart for each shard, so that their cost does not grow with the cluster.
 const CONFIRMATION_SPACING: Duration = Duration::from_millis(4);
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(30);
-/// The chunks that the service keeps in memory, and the cache of their store.
+/// The chunks that the service keeps in memory.
 const MEMORY_BYTES: usize = 512 << 20;
-const CACHE_BYTES: usize = 16 << 20;
 
-/// The feed, and how far it has got.
-pub struct SharedFeed {
-    pub feed: Feed,
-    pub heartbeat: Heartbeat,
-    /// The position after the latest event.
-    end: watch::Sender<Cursor>,
-    /// The feed has everything that was acknowledged before this time.
-    synced: watch::Sender<Option<Instant>>,
-    round_wanted: Notify,
-}
-
-impl SharedFeed {
-    pub fn new(feed: Feed) -> Self {
-        Self {
-            end: watch::Sender::new(feed.end()),
-            synced: watch::Sender::new(None),
-            round_wanted: Notify::new(),
-            heartbeat: Heartbeat::default(),
-            feed,
-        }
-    }
-
-    /// Completes when the feed has an event after `cursor`.
-    pub async fn grown_beyond(&self, cursor: Cursor) {
-        // `self` holds the sender.
-        let _ = self.end.subscribe().wait_for(|end| *end != cursor && self.feed.end() != cursor).await;
-    }
-
-    /// Completes when the feed has everything that was acknowledged before this call.
-    pub async fn caught_up(&self) {
-        let (asked, mut synced) = (Instant::now(), self.synced.subscribe());
-        while *synced.borrow_and_update() < Some(asked) {
-            self.round_wanted.notify_one();
-            let _ = synced.changed().await;
-        }
-    }
-}
-
+#[derive(Clone)]
 pub struct Settings {
-    pub data: PathBuf,
-    pub cluster: ClusterId,
     pub retention: Retention,
     /// Whether the nodes knew of a history service before this one started.
     pub has_predecessor: bool,
+    pub workers: Option<Arc<dyn Workers>>,
 }
 
-/// Starts the thread. It ends after a failure that a retry cannot mend, or when the returned sender is dropped.
-pub fn start(
+/// Publishes until `until` completes, or an error occurs that the next round cannot mend. The thread has ended when this returns.
+pub async fn run<T>(
+    client: &Client,
+    shared: &Arc<SharedFeed>,
+    settings: &Settings,
+    until: impl Future<Output = T>,
+) -> Result<T, Error> {
+    let (stop, stopped) = oneshot::channel();
+    let mut thread = pin!(run_thread(client.clone(), shared.clone(), settings.clone(), stopped));
+    let result = tokio::select! {
+        Some(error) = &mut thread => return Err(error),
+        result = until => result,
+    };
+
+    drop(stop);
+    thread.await.map_or(Ok(result), Err)
+}
+
+async fn run_thread(
     client: Client,
     shared: Arc<SharedFeed>,
     settings: Settings,
-) -> (oneshot::Sender<()>, JoinHandle<Result<(), Failure>>) {
-    let (stop, stopped) = oneshot::channel();
+    stopped: oneshot::Receiver<()>,
+) -> Option<Error> {
     let run = async move || {
         tokio::select! {
-            error = publish(&client, &shared, &settings) => Err(failure(&settings.data, &error)),
-            _ = stopped => Ok(()),
+            Err(error) = publish(&client, &shared, &settings) => Some(error),
+            _ = stopped => None,
         }
     };
     let handle = tokio::runtime::Handle::current();
-    (stop, tokio::task::spawn_blocking(move || handle.block_on(run())))
+    blocking(move || handle.block_on(run())).await
 }
 
-async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> history::Error {
-    let (nodes, path) =
-        (ClusterNodes::connect(client).await.of_service(&shared.heartbeat), settings.data.join("world.redb"));
-    let identity = Identity { cluster: settings.cluster, node: NodeId(0), incarnation: Incarnation(0) };
-    let world = |pages| Replay::new(Box::new(pages), MEMORY_BYTES);
-    let new_world = || {
-        // If the file stays, `create` reports it.
-        let _ = std::fs::remove_file(&path);
-        Ok(world(FilePages::create(&path, identity, CACHE_BYTES)?))
-    };
-    // The cluster has the world, so an unusable copy costs only a gap.
-    let stored = shared.feed.has_base().then(|| FilePages::open(&path, identity, CACHE_BYTES));
-    let stored = stored
-        .and_then(|pages| pages.inspect_err(|error| tracing::warn!(%error, "the copy of the world is unusable")).ok());
-    let timing = (settings.retention, CHECKPOINT_INTERVAL);
-    let mut publisher =
-        match Publisher::new((&nodes, &shared.feed), (stored.map(world), &new_world), settings.cluster, timing) {
-            Ok(publisher) => publisher,
-            Err(error) => return error,
-        };
-    if settings.has_predecessor {
-        publisher.note_predecessor();
+fn stored_world(shared: &SharedFeed) -> Option<Box<dyn WorldStore>> {
+    match &shared.database {
+        _ if !shared.feed.has_base() => None,
+        Some(database) => Some(database.world()),
+        None => Some(Box::new(shared.directory.open_world()?)),
     }
+}
+
+fn empty_world(shared: &SharedFeed) -> Result<Box<dyn WorldStore>, archive::Error> {
+    Ok(match &shared.database {
+        Some(database) => database.empty_world()?,
+        None => Box::new(shared.directory.empty_world()?),
+    })
+}
+
+async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> Result<Infallible, Error> {
+    let nodes = ClusterNodes::connect(client).await.of_service(&shared.heartbeat);
+    let replay = |store| Replay::new(store, MEMORY_BYTES);
+    let config = PublisherConfig {
+        cluster: shared.directory.cluster,
+        retention: settings.retention,
+        checkpoint_interval: CHECKPOINT_INTERVAL,
+        has_predecessor: settings.has_predecessor,
+        workers: settings.workers.as_deref(),
+        new_world: &|| empty_world(shared).map(replay),
+    };
+    let mut publisher = Publisher::new(&nodes, &shared.feed, stored_world(shared).map(replay), config)?;
+    // A lower retention frees a full disk, on which no round would succeed.
+    publisher.maintain()?;
 
     let (mut logged, mut next_confirmation) = (String::new(), Instant::now());
     loop {
@@ -136,7 +116,7 @@ async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> h
                 format!("no node has the next slot of shard {shard}; the feed will have a gap")
             }
             Err(error) if error.is_transient() => format!("{error}; retrying"),
-            Err(error) => return error,
+            Err(error) => return Err(error),
         };
         if is_complete {
             shared.heartbeat.note_progress(ROUND_INTERVAL);
@@ -147,26 +127,18 @@ async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> h
             tracing::info!("{state}");
             logged = state;
         }
-        shared.end.send_if_modified(|end| std::mem::replace(end, shared.feed.end()) != *end);
+
+        shared.announce();
         // The clock is read first, so the result errs on the early side.
         let (now, elapsed) = (Instant::now(), nodes.elapsed());
         shared
             .synced
             .send_replace(publisher.synced().and_then(|synced| now.checked_sub(elapsed.saturating_sub(synced))));
 
+        publisher.maintain()?;
         sleep(MIN_PAUSE).await;
         if timeout_at((began + ROUND_INTERVAL).into(), shared.round_wanted.notified()).await.is_ok() {
             next_confirmation = began;
         }
-    }
-}
-
-/// The failure for an error of the history at `path`.
-pub fn failure(path: &Path, error: &history::Error) -> Failure {
-    let message = format!("{}: {error}", path.display());
-    match error {
-        history::Error::OtherCluster => Failure::usage(message).hint("name another directory with --data"),
-        history::Error::Follow(archive::Error::NotAllowed(reason)) => Failure::new(Exit::NotAllowed, reason),
-        _ => Failure::machine(message),
     }
 }

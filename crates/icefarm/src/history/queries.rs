@@ -1,8 +1,9 @@
 //! Polls every node for its clients' queries, and answers them from the feed. Each node bounds the number of its queries.
 
-use super::publishing::SharedFeed;
+use super::shared::{Role, SharedFeed};
 use crate::output::Failure;
-use client::Client;
+use client::{Client, Unanswered};
+use history::DatabaseFault;
 use paxos::NodeId;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -47,14 +48,29 @@ async fn poll(client: Client, node: NodeId, shared: Arc<SharedFeed>) -> Failure 
     loop {
         while calls.try_join_next().is_some() {}
         let since = refused_since.take().unwrap_or_else(Instant::now);
-        match ask(&client, node, HistoryAsk::Poll(shared.feed.id())).await {
+        // A process without the database takes synced calls too, so that their callers learn of that.
+        let poll = if *shared.role.borrow() == Role::Standby { HistoryAsk::StandbyPoll } else { HistoryAsk::Poll };
+        let feed = *shared.id.borrow();
+        let answer = ask(&client, node, poll(feed)).await;
+        if !matches!(answer, Err(Unanswered::Unreachable(_))) {
+            shared.heard.send_replace(std::time::Instant::now());
+        }
+
+        match answer.ok() {
             Some(AnswerBody::History(answer)) => {
                 let HistoryAnswer::Calls(new) = *answer else { continue };
                 for (number, call) in new {
                     let (client, shared, window) = (client.clone(), shared.clone(), window.clone());
                     calls.spawn(async move {
                         let (reply, _permit) = reply(&shared, &window, call).await;
-                        ask(&client, node, HistoryAsk::Reply(number, reply)).await
+                        if ask(&client, node, HistoryAsk::Reply(number, reply)).await == Err(Unanswered::TooOld) {
+                            let _ = ask(
+                                &client,
+                                node,
+                                HistoryAsk::Reply(number, HistoryReply::Failed(HistoryFailure::Busy)),
+                            )
+                            .await;
+                        }
                     });
                 }
                 continue;
@@ -70,24 +86,31 @@ async fn poll(client: Client, node: NodeId, shared: Arc<SharedFeed>) -> Failure 
     }
 }
 
-async fn ask(client: &Client, node: NodeId, ask: HistoryAsk) -> Option<AnswerBody> {
-    client.ask_node(node, RequestBody::History(Box::new(ask)), REQUEST_TIMEOUT).await.ok()
+async fn ask(client: &Client, node: NodeId, ask: HistoryAsk) -> Result<AnswerBody, Unanswered> {
+    client.ask_node(node, RequestBody::History(Box::new(ask)), REQUEST_TIMEOUT).await
 }
 
-/// The reply, and its place in the window. A call that waits holds no place.
+/// The reply, and its permit. Long polls hold no permit while they wait.
 async fn reply<'a>(
-    shared: &SharedFeed,
+    shared: &Arc<SharedFeed>,
     window: &'a Semaphore,
     mut call: HistoryCall,
 ) -> (HistoryReply, Option<SemaphorePermit<'a>>) {
-    let deadline = Instant::now() + call.wait();
-    if call.sync && timeout(SYNC_TIMEOUT, shared.caught_up()).await.is_err() {
-        return (HistoryReply::Failed(HistoryFailure::Behind), None);
+    let (deadline, expiry) = (Instant::now() + call.wait(), Instant::now() + call.timeout());
+    if call.sync
+        && let Err(failure) = catch_up(shared).await
+    {
+        return (HistoryReply::Failed(failure), None);
     }
+
+    let mut is_first = true;
     loop {
-        let permit = window.acquire().await.ok();
-        let may_wait = Instant::now() < deadline;
-        let end = match (read(shared, &call), &mut call.query) {
+        // Behind a slow store, calls that the node has given up must not pile up.
+        let Ok(permit) = timeout_at(expiry, window.acquire()).await.map(Result::ok) else {
+            return (HistoryReply::Failed(HistoryFailure::Busy), None);
+        };
+        let (may_wait, asked, refreshes) = (Instant::now() < deadline, call.clone(), std::mem::take(&mut is_first));
+        let end = match (shared.access(move |shared| read(shared, &asked, refreshes)).await, &mut call.query) {
             (HistoryReply::Events(page), HistoryQuery::Events(query))
                 if page.events.is_empty() && !page.has_more && may_wait =>
             {
@@ -104,16 +127,37 @@ async fn reply<'a>(
     }
 }
 
-fn read(shared: &SharedFeed, call: &HistoryCall) -> HistoryReply {
-    let result = match &call.query {
-        HistoryQuery::News(after) => Ok(shared.feed.news(*after).map(HistoryReply::News)),
-        HistoryQuery::Ranking(query) => {
-            Ok(shared.feed.ranking(*query, shared.heartbeat.now()).map(HistoryReply::Ranking))
+async fn catch_up(shared: &SharedFeed) -> Result<(), HistoryFailure> {
+    let mut role = shared.role.subscribe();
+    tokio::select! {
+        caught_up = timeout(SYNC_TIMEOUT, shared.caught_up()) => caught_up.map_err(|_| HistoryFailure::Behind),
+        _ = role.wait_for(|role| matches!(role, Role::Failing(_))) => Err(HistoryFailure::Database),
+    }
+}
+
+/// The first read of a call `refreshes`, because its caller may have seen later events at another process.
+fn read(shared: &SharedFeed, call: &HistoryCall, refreshes: bool) -> HistoryReply {
+    // Another process can then answer in time. A full database can still be read.
+    if *shared.role.borrow() == Role::Failing(DatabaseFault::Unavailable) {
+        return HistoryReply::Failed(HistoryFailure::Database);
+    }
+
+    let SharedFeed { feed, heartbeat, .. } = shared;
+    let result = if refreshes { feed.refresh() } else { Ok(()) }.and_then(|()| match &call.query {
+        HistoryQuery::News(after) => Ok(feed.news(*after).map(HistoryReply::News)),
+        HistoryQuery::Ranking(query) => Ok(feed.ranking(*query, heartbeat.now()).map(HistoryReply::Ranking)),
+        HistoryQuery::Events(query) => feed.page(query, call.audience).map(|page| page.map(HistoryReply::Events)),
+    });
+
+    match result {
+        Ok(reply) => reply.unwrap_or_else(HistoryReply::Failed),
+        Err(history::Error::Database(error)) => {
+            heartbeat.note_failure(&error.to_string());
+            HistoryReply::Failed(HistoryFailure::Database)
         }
-        HistoryQuery::Events(query) => {
-            shared.feed.page(query, call.audience).map(|page| page.map(HistoryReply::Events))
+        Err(error) => {
+            tracing::error!(%error, "cannot read the feed");
+            HistoryReply::Failed(HistoryFailure::Busy)
         }
-    };
-    let result = result.inspect_err(|error| tracing::error!(%error, "cannot read the feed"));
-    result.unwrap_or(Err(HistoryFailure::Busy)).unwrap_or_else(HistoryReply::Failed)
+    }
 }

@@ -54,6 +54,9 @@ pub struct RankingArgs {
     /// Count only since Monday, 00:00 UTC
     #[arg(long)]
     week: bool,
+    /// Count only the week that has ended
+    #[arg(long, conflicts_with = "week")]
+    last_week: bool,
     /// Show this player's neighbours in the ranking, instead of the top
     #[arg(long, value_name = "NAME")]
     around: Option<PlayerName>,
@@ -117,7 +120,11 @@ async fn print(
 }
 
 pub async fn ranking(session: &Session<'_>, args: &RankingArgs) -> Result<(), Failure> {
-    let period = if args.week { Period::ThisWeek } else { Period::AllTime };
+    let period = match (args.week, args.last_week) {
+        (true, _) => Period::ThisWeek,
+        (_, true) => Period::LastWeek,
+        _ => Period::AllTime,
+    };
     let query =
         RankingQuery { board: args.board, period, around: resolve(session, args.around).await, limit: args.limit };
     let history = connect(session).await.synced();

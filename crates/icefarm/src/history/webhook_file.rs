@@ -90,14 +90,19 @@ pub fn removed_tag(tag: &str) -> Option<String> {
 
 /// The webhooks in the file; none if there is no file.
 pub fn read(path: &Path) -> Result<Vec<Webhook>, Failure> {
-    match std::fs::read_to_string(path) {
-        Ok(text) => parse(&text).map_err(|why| Failure::usage(format!("{}: {why}", path.display()))),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
-        Err(error) => Err(Failure::io("read", path, &error)),
-    }
+    Ok(read_with_text(path)?.map(|(_, hooks)| hooks).unwrap_or_default())
 }
 
-fn parse(text: &str) -> Result<Vec<Webhook>, String> {
+pub fn read_with_text(path: &Path) -> Result<Option<(String, Vec<Webhook>)>, Failure> {
+    let text = match std::fs::read_to_string(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        read => read.map_err(|error| Failure::io("read", path, &error))?,
+    };
+    let hooks = parse(&text).map_err(|why| Failure::usage(format!("{}: {why}", path.display())))?;
+    Ok(Some((text, hooks)))
+}
+
+pub fn parse(text: &str) -> Result<Vec<Webhook>, String> {
     // The parser's own message quotes the line, which may hold a secret.
     let explain = |error: toml::de::Error| {
         let before = text.get(..error.span().unwrap_or_default().start).unwrap_or_default();

@@ -1,22 +1,25 @@
 //! Runs one sender for each entry of `webhooks.toml`. A sender delivers its events at least once, and in order.
 
 use super::delivery::{self, Message, Undelivered};
-use super::publishing::SharedFeed;
+use super::shared::SharedFeed;
 use super::webhook_file::{self, Start, Webhook};
+use crate::output::Failure;
 use client::Client;
-use history::Consumer;
+use history::{Consumer, DatabaseFault};
 use serde_json::json;
+use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep};
-use wire::history::{Audience, Cursor, EventFilter, EventId, EventQuery, FeedEvent, HistoryFailure, PageStart};
+use wire::history::{
+    Audience, Cursor, EventFilter, EventId, EventPage, EventQuery, FeedEvent, HistoryFailure, PageStart,
+};
 use world::{EventKind, WorldEvent};
 
 /// How often `webhooks.toml` is read.
-const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
+pub const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a failed delivery doubles from the first to the longest.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_mins(5);
@@ -24,13 +27,9 @@ const LONGEST_PAUSE: Duration = Duration::from_mins(5);
 const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 const PAGE_EVENTS: u32 = 32;
 
-/// Runs the webhooks of the file at `path`, beginning with `hooks`, until the feed fails.
-pub async fn serve(
-    client: &Client,
-    shared: &Arc<SharedFeed>,
-    path: &Path,
-    mut hooks: Vec<Webhook>,
-) -> Result<Infallible, history::Error> {
+/// Runs the webhooks until the feed fails.
+pub async fn serve(client: &Client, shared: &Arc<SharedFeed>) -> Result<Infallible, history::Error> {
+    let mut hooks = changed(shared, None).await;
     let (mut senders, mut running) = (JoinSet::new(), Vec::<(Webhook, AbortHandle)>::new());
     loop {
         // An entry that has not changed keeps its sender, and so the pause that its receiver has asked for.
@@ -48,7 +47,7 @@ pub async fn serve(
         hooks = loop {
             tokio::select! {
                 Some(ended) = senders.join_next() => ended.unwrap_or(Ok(()))?,
-                changed = changed(path, &hooks) => break changed,
+                changed = changed(shared, Some(&hooks)) => break changed,
             }
         };
         tracing::info!(webhooks = hooks.len(), "webhooks.toml has changed");
@@ -56,23 +55,31 @@ pub async fn serve(
 }
 
 /// Waits until the file has other webhooks than `known`.
-async fn changed(path: &Path, known: &[Webhook]) -> Vec<Webhook> {
+async fn changed(shared: &Arc<SharedFeed>, known: Option<&[Webhook]>) -> Vec<Webhook> {
     let mut reported = None;
     loop {
-        sleep(RELOAD_INTERVAL).await;
-        match webhook_file::read(path) {
-            Ok(hooks) if hooks != known => return hooks,
+        match shared.access(configured).await {
+            Ok(hooks) if Some(&hooks[..]) != known => return hooks,
             Err(error) if reported.replace(error.clone()).as_ref() != Some(&error) => {
                 tracing::error!("{error}; the webhooks stay as they were");
             }
             Ok(_) | Err(_) => {}
         }
+        sleep(RELOAD_INTERVAL).await;
+    }
+}
+
+/// Until the database has got the file, this process's own applies.
+fn configured(shared: &SharedFeed) -> Result<Vec<Webhook>, Failure> {
+    match shared.database.as_ref().map_or(Ok(None), |database| database.webhooks()).map_err(Failure::machine)? {
+        Some(text) => webhook_file::parse(&text).map_err(Failure::usage),
+        None => webhook_file::read(&shared.directory.webhooks_file()),
     }
 }
 
 /// Keeps the cursors of entries that are gone, but only for their own receivers.
 async fn mark_removed(shared: &Arc<SharedFeed>, hooks: &[Webhook]) -> Result<(), history::Error> {
-    for (name, saved) in shared.feed.consumers()? {
+    for (name, saved) in consumers(shared).await? {
         if let Some(tag) = webhook_file::removed_tag(&saved.tag).filter(|_| hooks.iter().all(|hook| hook.name != name))
         {
             save(shared, name, Consumer { tag, ..saved }).await?;
@@ -82,8 +89,11 @@ async fn mark_removed(shared: &Arc<SharedFeed>, hooks: &[Webhook]) -> Result<(),
 }
 
 async fn save(shared: &Arc<SharedFeed>, name: String, consumer: Consumer) -> Result<(), history::Error> {
-    let shared = shared.clone();
-    tokio::task::spawn_blocking(move || shared.feed.save_consumer(&name, &consumer)).await.unwrap_or(Ok(()))
+    shared.access(move |shared| shared.feed.store().save_consumer(&name, &consumer)).await
+}
+
+async fn consumers(shared: &Arc<SharedFeed>) -> Result<BTreeMap<String, Consumer>, history::Error> {
+    shared.access(|shared| shared.feed.store().consumers()).await
 }
 
 /// Ends if the webhook cannot go on. The feed and the other webhooks do.
@@ -113,10 +123,11 @@ struct Sender<'a> {
 impl Sender<'_> {
     async fn run_until_gone(mut self) -> Result<(), history::Error> {
         let feed = &self.shared.feed;
-        let saved = feed.consumers()?.remove(&self.hook.name).filter(|saved| self.hook.continues(&saved.tag));
+        let saved =
+            consumers(self.shared).await?.remove(&self.hook.name).filter(|saved| self.hook.continues(&saved.tag));
         let (mut cursor, mut events) = match saved {
-            Some(saved) => (saved.cursor, Vec::new()),
-            None => self.beginning()?,
+            Some(saved) => (feed.cursor(saved.position), Vec::new()),
+            None => self.beginning().await?,
         };
         // Without a saved cursor, the next sender announces the gap again.
         if events.is_empty() {
@@ -137,7 +148,6 @@ impl Sender<'_> {
             if is_idle || self.saved.is_none_or(|(_, at)| at.elapsed() >= SAVE_INTERVAL) {
                 self.save(cursor).await?;
             }
-            tokio::task::yield_now().await;
 
             let query = EventQuery {
                 filter: self.hook.filter.clone(),
@@ -145,19 +155,24 @@ impl Sender<'_> {
                 limit: PAGE_EVENTS,
                 wait_ms: 0,
             };
-            (events, next) = match feed.page(&query, Audience::Trusted)? {
+            (events, next) = match self.page(query).await? {
                 Ok(page) => (page.events, page.next),
                 Err(HistoryFailure::Expired(oldest)) => (vec![self.gap(oldest)], oldest),
-                Err(_) => (vec![self.gap(feed.end())], feed.end()),
+                // The database has gone back in time. The next term goes on from the cursor that the database has.
+                Err(HistoryFailure::OtherFeed(_)) if self.shared.database.is_some() => {
+                    return Err(DatabaseFault::Fenced.because("the feed lacks a webhook's cursor").into());
+                }
+                Err(HistoryFailure::OtherFeed(_)) => (vec![self.gap(feed.end())], feed.end()),
+                Err(_) => (Vec::new(), cursor),
             };
         }
     }
 
     /// Where a webhook without a cursor begins, and what it is told first.
-    fn beginning(&self) -> Result<(Cursor, Vec<FeedEvent>), history::Error> {
+    async fn beginning(&self) -> Result<(Cursor, Vec<FeedEvent>), history::Error> {
         let (feed, end) = (&self.shared.feed, self.shared.feed.end());
         let query = EventQuery { filter: EventFilter::default(), start: PageStart::Oldest, limit: 1, wait_ms: 0 };
-        let oldest = feed.page(&query, Audience::Trusted)?.ok().and_then(|mut page| page.events.pop());
+        let oldest = self.page(query).await?.ok().and_then(|mut page| page.events.pop());
 
         Ok(match oldest.filter(|oldest| oldest.cursor.position <= end.position) {
             Some(oldest) if self.hook.start == Start::Oldest => (feed.cursor(oldest.cursor.position - 1), Vec::new()),
@@ -167,9 +182,14 @@ impl Sender<'_> {
         })
     }
 
+    async fn page(&self, query: EventQuery) -> Result<Result<EventPage, HistoryFailure>, history::Error> {
+        self.shared.access(move |shared| shared.feed.page(&query, Audience::Trusted)).await
+    }
+
     async fn save(&mut self, cursor: Cursor) -> Result<(), history::Error> {
         if self.saved.is_none_or(|(saved, _)| saved != cursor) {
-            save(self.shared, self.hook.name.clone(), Consumer { cursor, tag: self.hook.tag() }).await?;
+            save(self.shared, self.hook.name.clone(), Consumer { position: cursor.position, tag: self.hook.tag() })
+                .await?;
             self.saved = Some((cursor, Instant::now()));
         }
         Ok(())
@@ -179,7 +199,10 @@ impl Sender<'_> {
     async fn deliver(&mut self, event: &FeedEvent, cursor: Cursor) -> Result<bool, history::Error> {
         let (message, hook, heartbeat) = (self.message(event), self.hook, &self.shared.heartbeat);
         let mut pause = FIRST_PAUSE;
-        while let Err(undelivered) = delivery::post(&self.http, hook, &message, heartbeat.now()).await {
+        loop {
+            self.shared.exclusive().await;
+            let Err(undelivered) = delivery::post(&self.http, hook, &message, heartbeat.now()).await else { break };
+
             if self.saved.is_some() {
                 self.save(cursor).await?;
             }

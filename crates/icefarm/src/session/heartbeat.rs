@@ -75,6 +75,19 @@ impl Heartbeat {
         self.lock().current_until = None;
     }
 
+    /// A setback that is also logged, once for as long as it lasts.
+    pub fn note_failure(&self, why: &str) {
+        if self.lock().obstacle != Some(shortened(why)) {
+            tracing::error!("{why}; retrying");
+        }
+        self.note_setback(why);
+    }
+
+    /// This process no longer sends the webhooks.
+    pub fn clear_webhooks(&self) {
+        self.lock().failing_webhooks.clear();
+    }
+
     /// Sets why the webhook `name` fails; `None` if it does not.
     pub fn set_webhook(&self, name: &str, failure: Option<&str>) {
         match failure {
@@ -83,7 +96,13 @@ impl Heartbeat {
         };
     }
 
-    fn report(&self) -> ServiceReport {
+    /// Whether the service has noted any progress or obstacle yet.
+    pub fn has_report(&self) -> bool {
+        let state = self.lock();
+        state.current_until.is_some() || state.obstacle.is_some()
+    }
+
+    pub fn report(&self) -> ServiceReport {
         let state = self.lock();
         let why = || state.obstacle.clone().unwrap_or_else(|| "it is catching up".to_owned());
         let stalled = (state.current_until < Some(Instant::now())).then(why);

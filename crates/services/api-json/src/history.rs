@@ -5,7 +5,7 @@ use crate::{Field, crop_name, schemas};
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use wire::history::{EventPage, FeedEvent, Period, Ranking, RankingQuery};
+use wire::history::{EventPage, FeedEvent, Ranking, RankingQuery};
 use world::RuleBook;
 
 /// The version of [`Event`].
@@ -126,7 +126,7 @@ pub struct RankingAnswer {
     outcome: &'static str,
     /// `land`, `harvest` or `cheers`.
     board: &'static str,
-    /// `all` or `week`.
+    /// `all`, `week` or `last_week`.
     period: &'static str,
     /// The best first. There are none around a player who has no score.
     entries: Vec<RankingEntry>,
@@ -159,7 +159,7 @@ impl RankingAnswer {
         Self {
             outcome: "ok",
             board: query.board.word(),
-            period: if query.period == Period::ThisWeek { "week" } else { "all" },
+            period: query.period.word(),
             entries: ranking.entries.iter().map(entry).collect(),
             players: ranking.players,
             cursor: ranking.cursor.to_string(),

@@ -8,16 +8,15 @@ use crate::layout::{Layer, PackId, ShardBase, Source};
 use crate::lineage::Lineage;
 use crate::nodes::{Nodes, retry};
 use crate::packs::{PackReader, PackWriter};
+use crate::prefetch::Prefetcher;
 use crate::replay::Replay;
 use crate::store::Store;
 use crate::survey::{ClusterSurvey, tell_all};
-use paxos::NodeId;
 use placement::ShardId;
 use shard::state::HighestCauses;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::BackupAsk;
-use wire::backup::ReplicaSurvey;
 use wire::peer::SnapshotPart;
 use world::Bucket;
 
@@ -68,17 +67,18 @@ async fn upload_shards(
     mut previous: BTreeMap<ShardId, Vec<Layer>>,
     packs: &mut Packs<'_>,
 ) -> Result<UploadedBase, Error> {
-    let mut survey = Some(survey);
+    let (mut prefetcher, mut survey) = (Prefetcher::new(&survey), Some(survey));
     tell_all(nodes, BackupAsk::Checkpoint).await;
     let (mut shards, mut skeleton, mut next) = (Vec::new(), Replay::skeleton(), Some(FIRST_SHARD));
     while let Some(shard) = next {
         let mut layers = previous.remove(&shard).unwrap_or_default();
+        let mut prefetched = prefetcher.take(nodes, shard).await;
         let attempt = async || {
             let known = match survey.take() {
                 Some(known) => known,
                 None => ClusterSurvey::continuing(nodes, source.world, &mut lineage).await?,
             };
-            let uploaded = from_any_replica(nodes, (&known, shard), &mut layers, packs).await?;
+            let uploaded = from_any_replica(nodes, (&known, shard), prefetched.take(), &mut layers, packs).await?;
             survey = Some(known);
             Ok(uploaded)
         };
@@ -100,16 +100,18 @@ async fn upload_shards(
 async fn from_any_replica(
     nodes: &dyn Nodes,
     (survey, shard): (&ClusterSurvey, ShardId),
+    mut prefetched: Option<SnapshotPart>,
     previous: &mut Vec<Layer>,
     packs: &mut Packs<'_>,
 ) -> Result<(ShardBase, SnapshotPart), Error> {
     let mut failure = Error::Unavailable(format!("no replica of shard {shard} answers{}", survey.reasons()));
     for replica in survey.replicas(shard) {
-        let mut result = from_replica(nodes, replica, previous, packs).await;
+        let reader = CheckpointReader::new(replica).or_prefetched(prefetched.take());
+        let mut result = from_replica(nodes, reader, previous, packs).await;
         if result.as_ref().is_err_and(Error::is_damage) {
             // A new base must not build on a damaged pack.
             previous.clear();
-            result = from_replica(nodes, replica, previous, packs).await;
+            result = from_replica(nodes, CheckpointReader::new(replica), previous, packs).await;
         }
         match result {
             Err(error @ Error::Unavailable(_)) => failure = error,
@@ -122,11 +124,11 @@ async fn from_any_replica(
 /// Also returns the checkpoint's outline: its head and its causes.
 async fn from_replica(
     nodes: &dyn Nodes,
-    replica: &(NodeId, ReplicaSurvey),
+    mut reader: CheckpointReader,
     previous: &[Layer],
     packs: &mut Packs<'_>,
 ) -> Result<(ShardBase, SnapshotPart), Error> {
-    let (mut reader, mut writer) = (CheckpointReader::new(replica), LayerWriter::new(previous));
+    let mut writer = LayerWriter::new(previous);
     let mut outline: Option<SnapshotPart> = None;
     while let Some(mut part) = reader.next(nodes).await? {
         let pages = std::mem::take(&mut part.pages);

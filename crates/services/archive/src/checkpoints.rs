@@ -27,18 +27,24 @@ pub(crate) struct CheckpointReader {
     shard: ShardId,
     at_least: Slot,
     resume: Option<(Slot, bytes::Bytes)>,
+    prefetched: Option<SnapshotPart>,
     is_done: bool,
 }
 
 impl CheckpointReader {
     /// Reads a checkpoint with everything that the replica had applied when it was surveyed.
     pub fn new(&(node, replica): &(NodeId, ReplicaSurvey)) -> Self {
-        Self { node, shard: replica.shard, at_least: replica.applied, resume: None, is_done: false }
+        Self { node, shard: replica.shard, at_least: replica.applied, resume: None, prefetched: None, is_done: false }
+    }
+
+    /// Returns this checkpoint instead, if there is one.
+    pub fn or_prefetched(self, prefetched: Option<SnapshotPart>) -> Self {
+        Self { is_done: prefetched.is_some(), prefetched, ..self }
     }
 
     pub async fn next(&mut self, nodes: &dyn Nodes) -> Result<Option<SnapshotPart>, Error> {
         if self.is_done {
-            return Ok(None);
+            return Ok(self.prefetched.take());
         }
         let Self { node, shard, at_least, .. } = *self;
         let request = RequestBody::Backup(Box::new(BackupAsk::Part { shard, resume: self.resume.clone(), at_least }));

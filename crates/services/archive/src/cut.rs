@@ -6,6 +6,7 @@
 use crate::error::Error;
 use crate::layout::Run;
 use crate::lineage::Lineage;
+use crate::logs::{Lack, LogFetcher};
 use crate::nodes::{Nodes, QUICK};
 use crate::replay::Replay;
 use crate::survey::ClusterSurvey;
@@ -16,9 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::backup::ReplicaSurvey;
 use wire::{AnswerBody, Level, Query, RequestBody};
 
-/// Each fetch returns up to 256 KiB, and a node disconnects a client for which 16 MiB are waiting.
-pub(crate) const CONCURRENT_FETCHES: usize = 32;
-const CONCURRENT_CONFIRMATIONS: usize = 1_024;
+/// Half of the requests that a client may have in flight.
+const CONCURRENT_CONFIRMATIONS: usize = 8_192;
 /// A split or a merge during a round costs another pass.
 const MAX_PASSES: usize = 4;
 
@@ -87,8 +87,8 @@ impl Round {
         self.raise(source, freeze);
     }
 
-    pub fn lacks(&self, shard: ShardId, slot: Slot) -> Option<Slot> {
-        self.targets.get(&shard).copied().filter(|target| *target > slot)
+    pub fn lacks(&self, shard: ShardId, after: Slot) -> Option<Lack> {
+        self.targets.get(&shard).filter(|target| **target > after).map(|&through| Lack { shard, after, through })
     }
 
     /// Confirms the shards that are not confirmed yet. Returns all shards that it has tried.
@@ -122,27 +122,20 @@ impl Round {
         world: &mut Replay,
         sink: &mut impl AsyncFnMut(Run) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let mut stuck = BTreeSet::new();
+        let mut logs = LogFetcher::new(nodes, survey);
         loop {
             for (shard, slot) in world.shards().flat_map(|(.., state)| state.causes().iter()) {
                 self.raise(shard, slot);
             }
             self.merging.retain(|_, source| world.get(*source).is_some_and(|source| source.state.frozen().is_none()));
-            let can_go_on = |(shard, _): &(ShardId, Slot)| !stuck.contains(shard) && !self.merging.contains_key(shard);
-            let wanted = unfrozen(world)
-                .filter(can_go_on)
-                .filter_map(|(shard, slot)| Some((shard, slot, self.lacks(shard, slot)?)));
-            let wanted: Vec<(ShardId, Slot, Slot)> = wanted.collect();
+            let can_go_on = |(shard, _): &(ShardId, Slot)| !logs.is_stuck(*shard) && !self.merging.contains_key(shard);
+            let wanted: Vec<Lack> =
+                unfrozen(world).filter(can_go_on).filter_map(|(shard, slot)| self.lacks(shard, slot)).collect();
             if wanted.is_empty() {
                 return Ok(());
             }
-            let fetch =
-                async |(shard, after, through)| (shard, after, survey.fetch(nodes, shard, after, through).await);
-            let mut fetched = stream::iter(wanted).map(fetch).buffer_unordered(CONCURRENT_FETCHES);
-            while let Some((shard, after, mut values)) = fetched.next().await {
-                if values.is_empty() {
-                    stuck.insert(shard);
-                }
+
+            for Run { shard, after, mut values } in logs.fetch(wanted).await {
                 values.truncate(self.apply(world, shard, &values)?);
                 if !values.is_empty() {
                     sink(Run { shard, after, values }).await?;

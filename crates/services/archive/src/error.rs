@@ -66,6 +66,9 @@ pub enum Error {
     /// The local page store has failed.
     #[error(transparent)]
     Pages(#[from] PagesError),
+    /// The database that holds the world's checkpoints has failed.
+    #[error(transparent)]
+    Database(Box<dyn std::error::Error + Send + Sync>),
     /// The data is intact, but is no valid world.
     #[error("the world is inconsistent: {0}")]
     Inconsistent(String),

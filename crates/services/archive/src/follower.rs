@@ -1,22 +1,26 @@
 //! Follows a running cluster with a whole world, and reports the events of each slot, causes first.
 //!
-//! A round fetches the same slots as an archiver's. Among the batches whose causes are applied, the one with the lowest log time goes
-//! first, and then the lowest shard.
+//! A round fetches the same slots as an archiver's. The workers decode and apply them shard by shard, and the events are reported in the
+//! sequencer's order.
 
 use crate::checkpoints::{CheckpointReader, FIRST_SHARD, head_state, right_neighbour};
-use crate::cut::{CONCURRENT_FETCHES, Round, unfrozen};
+use crate::cut::Round;
 use crate::error::Error;
 use crate::layout::Source;
 use crate::lineage::Lineage;
+use crate::logs::LogFetcher;
 use crate::nodes::Nodes;
-use crate::replay::Replay;
+use crate::prefetch::Prefetcher;
+use crate::replay::{Replay, apply_in_memory};
+use crate::sequencer::{Entry, Sequencer};
 use crate::survey::{self, ClusterSurvey, tell_all};
-use futures_util::stream::{self, StreamExt};
-use paxos::{Slot, Value};
+use futures_util::future::join;
+use host::{Job, Workers};
+use paxos::Slot;
 use placement::{ClusterId, ShardId};
+use shard::Restored;
 use shard::game::Game;
-use shard::{Batch, Item};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeMap;
 use wire::BackupAsk;
 use wire::backup::Retention;
 use wire::history::{HOLD_ID, HOLD_MS};
@@ -81,12 +85,14 @@ pub struct Follower {
     source: Source,
     world: Replay,
     lineage: Lineage,
-    /// Each shard's slot in the last checkpoint. The nodes must retain what follows.
-    checkpointed: Vec<(ShardId, Slot)>,
+    /// Each shard's slot in its last checkpoint.
+    checkpointed: BTreeMap<ShardId, Slot>,
+    /// The same when the previous pass over the shards began, and when this one did. The nodes retain what follows the first, because a
+    /// database may lose its latest commits in a failover.
+    earlier: [BTreeMap<ShardId, Slot>; 2],
+    /// Checkpoints go round the shards, and continue after this one.
+    last_checkpointed: ShardId,
 }
-
-/// The fetched values of each shard that wait for their turn.
-type Queues = BTreeMap<ShardId, VecDeque<(Value, Option<Batch>)>>;
 
 impl Follower {
     /// The world that `cluster` serves.
@@ -97,7 +103,9 @@ impl Follower {
     /// Goes on from the checkpoints in the store of `world`.
     pub fn open(source: Source, mut world: Replay, lineage: Lineage) -> Result<Self, Error> {
         world.open_all()?;
-        Ok(Self { source, checkpointed: positions(&world), world, lineage })
+        let checkpointed: BTreeMap<_, _> = world.shards().filter_map(|(shard, ..)| position(&world, shard)).collect();
+        let earlier = [checkpointed.clone(), checkpointed.clone()];
+        Ok(Self { source, world, lineage, checkpointed, earlier, last_checkpointed: ShardId(0) })
     }
 
     /// Fills the empty `world` with a current checkpoint of each shard.
@@ -106,10 +114,12 @@ impl Follower {
         let mut lineage = Lineage::default();
         let survey = ClusterSurvey::continuing(nodes, source.world, &mut lineage).await?;
         tell_all(nodes, BackupAsk::Checkpoint).await;
-        let mut next = Some(FIRST_SHARD);
+
+        let (mut prefetcher, mut next) = (Prefetcher::new(&survey), Some(FIRST_SHARD));
         while let Some(shard) = next {
             let no_replica = || Error::Unavailable(format!("no replica of shard {shard} answers{}", survey.reasons()));
-            let mut reader = CheckpointReader::new(survey.replicas(shard).first().ok_or_else(no_replica)?);
+            let reader = CheckpointReader::new(survey.replicas(shard).first().ok_or_else(no_replica)?);
+            let mut reader = reader.or_prefetched(prefetcher.take(nodes, shard).await);
             while let Some(part) = reader.next(nodes).await? {
                 next = right_neighbour(&head_state(&part)?, source.founding_shards);
                 world.write(part)?;
@@ -139,10 +149,20 @@ impl Follower {
         self.world
     }
 
-    /// Stores the world, so that the nodes can drop their logs up to here. The events so far must be durable.
-    pub fn checkpoint(&mut self) -> Result<(), Error> {
-        self.world.checkpoint()?;
-        self.checkpointed = positions(&self.world);
+    /// Stores the next `count` shards, so that the nodes can drop their logs up to here. The events so far must be durable.
+    pub fn checkpoint(&mut self, count: usize) -> Result<(), Error> {
+        let mut shards: Vec<ShardId> = self.world.shards().map(|(shard, ..)| shard).collect();
+        let done = shards.partition_point(|shard| *shard <= self.last_checkpointed);
+        shards.rotate_left(done);
+        shards.truncate(count);
+        self.world.checkpoint_shards(&shards)?;
+
+        if shards.contains(&FIRST_SHARD) {
+            self.earlier = [std::mem::take(&mut self.earlier[1]), self.checkpointed.clone()];
+        }
+        self.checkpointed.retain(|shard, _| self.world.get(*shard).is_some());
+        self.checkpointed.extend(shards.iter().filter_map(|shard| position(&self.world, *shard)));
+        self.last_checkpointed = shards.pop().unwrap_or(self.last_checkpointed);
         Ok(())
     }
 
@@ -151,44 +171,40 @@ impl Follower {
         &mut self,
         nodes: &dyn Nodes,
         horizon: Horizon,
+        workers: Option<&dyn Workers>,
         sink: &mut S,
     ) -> Result<Followed, S::Error> {
         let survey = ClusterSurvey::continuing(nodes, self.source.world, &mut self.lineage).await?;
         survey.check_any()?;
         sink.set_lineage(&self.lineage);
 
-        let (mut round, mut queues, mut stuck) = (Round::default(), Queues::new(), BTreeSet::new());
+        let mut round = Round::default();
         match horizon {
-            Horizon::Acknowledged => _ = round.confirm(nodes, &survey, &self.world).await,
+            Horizon::Acknowledged => {
+                join(round.confirm(nodes, &survey, &self.world), self.renew_hold(nodes, &survey)).await;
+            }
             Horizon::Reported => round.trust(&survey, &self.world),
         }
 
+        let (mut logs, mut sequencer, mut is_blocked) = (LogFetcher::new(nodes, &survey), Sequencer::default(), false);
         loop {
-            let has_applied = self.drain((&mut round, &mut queues, &stuck), sink)?;
-            let is_empty = |shard: &ShardId| !stuck.contains(shard) && queues.get(shard).is_none_or(VecDeque::is_empty);
-            let empty = unfrozen(&self.world).filter(|(shard, _)| is_empty(shard));
-            let wanted: Vec<_> =
-                empty.filter_map(|(shard, slot)| Some((shard, slot, round.lacks(shard, slot)?))).collect();
-            if wanted.is_empty() && !has_applied {
+            let wanted = sequencer.wanted(&self.world, &round, &logs);
+            if !wanted.is_empty() {
+                let runs = logs.fetch(wanted).await;
+                let bytes = runs.iter().flat_map(|run| &run.values).map(paxos::Value::len).sum();
+                for entries in parallel_map(workers, bytes, runs, Entry::decode_all) {
+                    entries?.into_iter().for_each(|entry| sequencer.push(entry));
+                }
+                is_blocked = false;
+            } else if is_blocked {
                 break;
-            }
-            let survey = &survey;
-            let fetch = async |(shard, after, through)| (shard, survey.fetch(nodes, shard, after, through).await);
-            let mut fetched = stream::iter(wanted).map(fetch).buffer_unordered(CONCURRENT_FETCHES);
-            while let Some((shard, values)) = fetched.next().await {
-                stuck.extend(values.is_empty().then_some(shard));
-                let decode = |value| self.world.decode(shard, &value).map(|batch| (value, batch));
-                queues.insert(shard, values.into_iter().map(decode).collect::<Result<_, _>>()?);
+            } else {
+                let sequence = sequencer.next_sequence(&self.world, &mut round, &logs);
+                is_blocked = sequence.is_empty();
+                self.apply(sequence, workers, sink)?;
             }
         }
         sink.flush()?;
-
-        if horizon == Horizon::Acknowledged {
-            let retained = survey.nodes().values().flat_map(|survey| &survey.merged).map(|(shard, ..)| *shard);
-            // A merge is stored at once, so the log of a merged shard is never needed again.
-            let merged = retained.filter(|shard| self.world.ended().has(*shard)).map(|shard| (shard, Slot(u64::MAX)));
-            hold(nodes, self.checkpointed.iter().copied().chain(merged).collect()).await;
-        }
 
         let incomplete = round.incomplete(&self.world);
         let gap = incomplete.iter().find(|shard| round.has_gap(**shard, &survey, &self.world));
@@ -199,90 +215,79 @@ impl Follower {
         })
     }
 
-    /// Applies queued values until none can go next, or until a shard needs another fetch. Returns whether it has applied any.
-    fn drain<S: EventSink>(
-        &mut self,
-        (round, queues, stuck): (&mut Round, &mut Queues, &BTreeSet<ShardId>),
-        sink: &mut S,
-    ) -> Result<bool, S::Error> {
-        let head = |queues: &Queues, shard: ShardId| {
-            let (_, batch) = queues.get(&shard)?.front()?;
-            Some((batch.as_ref().map_or(Millis(0), |batch| batch.time), shard))
-        };
-        let mut ready: BTreeSet<(Millis, ShardId)> = queues.keys().filter_map(|shard| head(queues, *shard)).collect();
-        let (mut blocked_by, mut has_applied) = (BTreeMap::<ShardId, Vec<(Millis, ShardId)>>::new(), false);
-        while let Some((time, shard)) = ready.pop_first() {
-            let Some(queue) = queues.get_mut(&shard) else { continue };
-            let batch = queue.front().and_then(|(_, batch)| batch.as_ref());
-            if let Some(blocker) = batch.and_then(|batch| self.blocker(round, shard, batch)) {
-                blocked_by.entry(blocker).or_default().push((time, shard));
-                continue;
-            }
-            let Some((value, batch)) = queue.pop_front() else { continue };
-            self.apply((shard, &value, batch.as_ref()), sink)?;
-            has_applied = true;
-            ready.extend(blocked_by.remove(&shard).into_iter().flatten());
-            // Nothing changes in a frozen shard.
-            let Some(slot) = self.world.get(shard).filter(|it| it.state.frozen().is_none()).map(|it| it.slot) else {
-                queues.remove(&shard);
-                continue;
-            };
-            match head(queues, shard) {
-                Some(next) => _ = ready.insert(next),
-                None if round.lacks(shard, slot).is_some() && !stuck.contains(&shard) => break,
-                None => {}
-            }
-        }
-        Ok(has_applied)
-    }
-
-    /// A shard that must go on before `batch` can be applied in `shard`. The round will fetch what is missing.
-    fn blocker(&self, round: &mut Round, shard: ShardId, batch: &Batch) -> Option<ShardId> {
-        let is_applied = |(of, slot): &(ShardId, Slot)| {
-            self.world.ended().has(*of)
-                || self.world.get(*of).is_some_and(|it| it.slot >= *slot || it.state.frozen().is_some())
-        };
-        let causes =
-            batch.items.iter().filter_map(|item| if let Item::Causes(causes) = item { Some(causes) } else { None });
-        let mut blocker = None;
-        for (of, slot) in causes.flat_map(|causes| causes.iter().copied()).filter(|cause| !is_applied(cause)) {
-            round.raise(of, slot);
-            blocker = Some(of);
-        }
-        if let Some(awaited) = self.world.awaited_merge(shard, batch) {
-            round.await_merge(shard, awaited);
-            blocker = Some(awaited.0);
-        }
-        blocker
+    async fn renew_hold(&self, nodes: &dyn Nodes, survey: &ClusterSurvey) {
+        let retained = survey.nodes().values().flat_map(|survey| &survey.merged).map(|(shard, ..)| *shard);
+        let [held, _] = &self.earlier;
+        let merged = retained.filter(|shard| self.world.ended().has(*shard) && !held.contains_key(shard));
+        hold(nodes, held.clone().into_iter().chain(merged.map(|shard| (shard, Slot(u64::MAX)))).collect()).await;
     }
 
     fn apply<S: EventSink>(
         &mut self,
-        (shard, value, batch): (ShardId, &Value, Option<&Batch>),
+        sequence: Vec<Entry>,
+        workers: Option<&dyn Workers>,
         sink: &mut S,
     ) -> Result<(), S::Error> {
-        if let Some(game) = self.world.get_mut(shard)?.state.game_mut() {
-            game.land_mut().record_events();
+        let Some(&Entry { shard: last, changes_range, .. }) = sequence.last() else { return Ok(()) };
+        self.world.load_chunks_of(sequence.iter().filter_map(|entry| Some((entry.shard, entry.batch.as_ref()?))))?;
+
+        let (mut by_shard, mut bytes) = (BTreeMap::<ShardId, Vec<(usize, Entry)>>::new(), 0);
+        for (place, entry) in sequence.into_iter().enumerate() {
+            self.world.count_log(entry.shard, entry.value.len());
+            bytes += entry.value.len();
+            by_shard.entry(entry.shard).or_default().push((place, entry));
         }
-        let due = self.world.apply_in_memory(shard, value, batch)?;
-        let applied = self.world.get_mut(shard)?;
-        let mut events = applied.state.game_mut().map(Game::land_mut).map(world::Land::take_events).unwrap_or_default();
-        // Every shard adopts new rules.
-        events.retain(|event| event.kind != EventKind::RulesChanged || shard == FIRST_SHARD);
-        let (time, level) = (applied.state.log_time(), applied.state.level());
-        sink.push(AppliedSlot { shard, slot: applied.slot, time, level }, events)?;
-        if due.is_some() || self.world.is_checkpoint_due() {
+        let jobs =
+            self.world.lend().filter_map(|(shard, restored)| Some((restored, by_shard.remove(shard)?))).collect();
+        let applied = parallel_map(workers, bytes, jobs, |(restored, entries): (&mut Restored, Vec<_>)| {
+            entries.into_iter().map(|(place, entry)| (place, record(restored, &entry))).collect::<Vec<_>>()
+        });
+
+        let mut applied: Vec<_> = applied.into_iter().flatten().collect();
+        applied.sort_unstable_by_key(|(place, _)| *place);
+        applied.into_iter().try_for_each(|(_, (slot, events))| sink.push(slot, events))?;
+
+        if changes_range || self.world.is_checkpoint_due() {
             sink.flush()?;
         }
-        Ok(self.world.finish_slot(shard, due)?)
+        Ok(self.world.finish_slot(last)?)
     }
 }
 
-fn positions(world: &Replay) -> Vec<(ShardId, Slot)> {
-    world
-        .shards()
-        .map(|(shard, slot, state)| (shard, if state.frozen().is_some() { Slot(u64::MAX) } else { slot }))
-        .collect()
+/// Applies the shard's next slot, and returns its events.
+fn record(restored: &mut Restored, Entry { shard, value, batch, .. }: &Entry) -> (AppliedSlot, Vec<WorldEvent>) {
+    if let Some(game) = restored.state.game_mut() {
+        game.land_mut().record_events();
+    }
+    apply_in_memory(restored, value, batch.as_ref());
+
+    let Restored { slot, state } = restored;
+    let mut events = state.game_mut().map(Game::land_mut).map(world::Land::take_events).unwrap_or_default();
+    // Every shard adopts new rules.
+    events.retain(|event| event.kind != EventKind::RulesChanged || *shard == FIRST_SHARD);
+    (AppliedSlot { shard: *shard, slot: *slot, time: state.log_time(), level: state.level() }, events)
+}
+
+/// Maps `items`, which cover this many `bytes` of log, and keeps their order.
+fn parallel_map<T: Send, R: Send>(
+    workers: Option<&dyn Workers>,
+    bytes: usize,
+    items: Vec<T>,
+    map: fn(T) -> R,
+) -> Vec<R> {
+    let Some(workers) = workers.filter(|workers| bytes >= workers.min_bytes()) else {
+        return items.into_iter().map(map).collect();
+    };
+
+    let mut results: Vec<Option<R>> = items.iter().map(|_| None).collect();
+    let jobs = items.into_iter().zip(&mut results);
+    workers.run(jobs.map(|(item, result)| Box::new(move || *result = Some(map(item))) as Job<'_>).collect());
+    results.into_iter().flatten().collect()
+}
+
+/// The last slot of the shard's log that the world does not need.
+fn position(world: &Replay, shard: ShardId) -> Option<(ShardId, Slot)> {
+    world.get(shard).map(|it| (shard, if it.state.frozen().is_some() { Slot(u64::MAX) } else { it.slot }))
 }
 
 async fn hold(nodes: &dyn Nodes, archived: Vec<(ShardId, Slot)>) {

@@ -14,10 +14,11 @@
 //! | `envelope`, `layout` | the format: the version and checksum of every file; records, packs and their paths |
 //! | `chain`, `inventory`, `catalog`, `prune` | appending and reading records; missing files; finding generations and points; deleting old ones |
 //! | `packs`, `layers` | the files with checkpoint pages; a shard's pages as layers of changes |
-//! | `replay`, `audit` | a world outside any node; the check of its owners and acorns |
-//! | `nodes`, `lineage`, `survey`, `checkpoints`, `cut` | requests to a cluster; its rollbacks; what its nodes hold; fetching checkpoints, and a consistent cut |
+//! | `world_store`, `replay`, `audit` | a store of checkpoints; a world outside any node; the check of its owners and acorns |
+//! | `nodes`, `lineage`, `survey` | requests to a cluster; its rollbacks; what its nodes hold |
+//! | `checkpoints`, `prefetch`, `logs`, `cut` | fetching one checkpoint, many small ones, logs, and a consistent cut |
 //! | `base`, `archiver` | uploading a base; the rounds of a backup |
-//! | `follower` | a whole world that follows a cluster, for the history service |
+//! | `sequencer`, `follower` | the order of all shards' slots; a whole world that follows a cluster, for the history service |
 //! | `restore`, `later_access`, `founding` | replaying an archive; the bans that follow its point; turning the result into a new cluster |
 //! | `recovery` | recovery without a majority |
 //!
@@ -42,14 +43,18 @@ mod later_access;
 mod layers;
 mod layout;
 mod lineage;
+mod logs;
 mod nodes;
 mod packs;
+mod prefetch;
 mod prune;
 pub mod recovery;
 mod replay;
 mod restore;
+mod sequencer;
 mod store;
 mod survey;
+mod world_store;
 
 pub use archiver::{Archiver, Progress, Schedule};
 pub use audit::{Audit, audit};
@@ -57,6 +62,7 @@ pub use catalog::{Catalog, Generation};
 pub use error::Error;
 pub use follower::{AppliedSlot, EventSink, Followed, Follower, Horizon};
 pub use founding::NewCluster;
+pub use host::Workers;
 pub use later_access::{LaterAccess, Skipped, apply_later_access};
 pub use layout::{MARKER, Point, Source};
 pub use lineage::Lineage;
@@ -65,3 +71,4 @@ pub use prune::{Pruned, prune};
 pub use replay::Replay;
 pub use restore::{check_files, restore};
 pub use store::{MemoryStore, Store, StoreError};
+pub use world_store::{WorldStore, copy_world};

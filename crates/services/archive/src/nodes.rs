@@ -4,6 +4,7 @@ use crate::error::Error;
 use futures_util::future::LocalBoxFuture;
 use paxos::NodeId;
 use std::time::Duration;
+use wire::backup::{MAX_BATCH_READS, ShardData, ShardRead};
 use wire::{AnswerBody, BackupAnswer, BackupAsk, Refusal, RequestBody};
 use world::Millis;
 
@@ -70,6 +71,19 @@ pub(crate) async fn read(
     match ask(nodes, node, RequestBody::Backup(Box::new(request)), timeout).await? {
         AnswerBody::Backup(answer) => Ok(*answer),
         other => Err(unexpected(node, &other)),
+    }
+}
+
+/// The results of the first few of `reads`.
+pub(crate) async fn read_batch(
+    nodes: &dyn Nodes,
+    node: NodeId,
+    mut reads: Vec<ShardRead>,
+) -> Result<Vec<ShardData>, Error> {
+    reads.truncate(MAX_BATCH_READS);
+    match read(nodes, node, BackupAsk::Batch(reads), SLOW).await? {
+        BackupAnswer::Batch(results) => Ok(results),
+        other => Err(unexpected(node, &other.into())),
     }
 }
 

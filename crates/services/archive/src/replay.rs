@@ -2,35 +2,38 @@
 //! a batch needs them, as in a node.
 
 use crate::error::Error;
+use crate::world_store::{WorldStore, delta_of};
 use bytes::Bytes;
 use paxos::{Configuration, Slot, Value};
-use placement::{Membership, MergedShards, ShardId};
+use placement::{MergedShards, ShardId};
 use shard::game::Game;
 use shard::state::{RangeOperation, State};
 use shard::{Batch, CheckpointDelta, FrozenShard, Item, RangeChange, Restored, StoredCheckpoint};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::{self, Display};
-use storage::{MemoryPages, Pages};
+use storage::MemoryPages;
 use wire::peer::SnapshotPart;
 use world::land::WorldPart;
-use world::{Bucket, ChunkId, FieldId, FieldView, Land, PageKey};
+use world::{Bucket, ChunkId, FieldId, FieldView, Land};
 
 /// Pages are committed in transactions of about this size.
 const COMMIT_BYTES: usize = 16 << 20;
 /// Changed pages are written after this much log, so that their chunks can be evicted.
 const CHECKPOINT_BYTES: usize = 64 << 20;
-/// The size of a part that is read back.
-const PART_BYTES: usize = 2 << 20;
+/// A world is opened in this many reads, which bounds both the round trips to a database and the pages in transit.
+const READS_PER_WORLD: usize = 64;
+/// The most chunks that are read from the store at a time.
+const CHUNKS_PER_READ: usize = 1_024;
 
 /// The shards of a world, each at its own slot. Together they cover every bucket once.
 pub struct Replay {
-    pages: Box<dyn Pages>,
+    pages: Box<dyn WorldStore>,
     shards: BTreeMap<ShardId, Restored>,
     ended: MergedShards,
     /// The memory budget for chunks; `None` if only ranges and causes are tracked, and the game is left out.
     memory_bytes: Option<usize>,
-    /// The shards that have changed since their last delta, and the bytes of log that changed them.
-    changed: BTreeSet<ShardId>,
+    /// The shards that have changed since their last delta, each with the bytes of log that changed it; and the sum of those.
+    changed: BTreeMap<ShardId, usize>,
     log_bytes: usize,
     uncommitted: Vec<storage::CheckpointDelta>,
     uncommitted_bytes: usize,
@@ -48,7 +51,7 @@ pub(crate) fn inconsistent(shard: ShardId, what: impl Display) -> Error {
 
 impl Replay {
     /// An empty world in the empty store `pages`, which keeps about `memory_bytes` of chunks in memory.
-    pub fn new(pages: Box<dyn Pages>, memory_bytes: usize) -> Self {
+    pub fn new(pages: Box<dyn WorldStore>, memory_bytes: usize) -> Self {
         let (shards, ended, changed, uncommitted) = Default::default();
         Self {
             pages,
@@ -107,7 +110,7 @@ impl Replay {
 
     /// A shard, for changes that no log item makes.
     pub(crate) fn get_mut(&mut self, shard: ShardId) -> Result<&mut Restored, Error> {
-        self.changed.insert(shard);
+        self.changed.entry(shard).or_default();
         self.shards.get_mut(&shard).ok_or_else(|| inconsistent(shard, "it does not exist"))
     }
 
@@ -124,81 +127,86 @@ impl Replay {
     }
 
     pub(crate) fn states_mut(&mut self) -> impl Iterator<Item = (ShardId, &mut State)> {
-        self.changed.extend(self.shards.keys());
+        for shard in self.shards.keys() {
+            self.changed.entry(*shard).or_default();
+        }
         self.shards.iter_mut().map(|(shard, restored)| (*shard, &mut restored.state))
     }
 
     /// Adds pages to the checkpoint of a shard that is not open yet.
-    pub(crate) fn write(&mut self, SnapshotPart { shard, slot, head, pages, .. }: SnapshotPart) -> Result<(), Error> {
-        let pages = pages.into_iter().map(|(key, page)| (key, Some(page))).collect();
-        self.queue(storage::CheckpointDelta { shard, slot, head, pages })
+    pub(crate) fn write(&mut self, part: SnapshotPart) -> Result<(), Error> {
+        self.queue(delta_of(part))
     }
 
     /// Restores every shard that the store has a checkpoint of.
     pub(crate) fn open_all(&mut self) -> Result<(), Error> {
-        self.pages.shards()?.into_iter().try_for_each(|(shard, _)| self.open(shard))
+        let shards = self.pages.shards()?;
+        shards.chunks(shards.len() / READS_PER_WORLD + 1).try_for_each(|some| self.open_some(some))
     }
 
     /// The store, without what is not written yet.
-    pub fn into_pages(self) -> Box<dyn Pages> {
+    pub fn into_pages(self) -> Box<dyn WorldStore> {
         self.pages
     }
 
     /// Restores the state of a shard whose pages are all written.
     pub(crate) fn open(&mut self, shard: ShardId) -> Result<(), Error> {
+        self.open_some(&[shard])
+    }
+
+    fn open_some(&mut self, shards: &[ShardId]) -> Result<(), Error> {
         self.commit()?;
-        let found =
-            self.pages.load(shard, PageKey::needed)?.ok_or_else(|| inconsistent(shard, "it has no checkpoint"))?;
-        let stored =
-            StoredCheckpoint { slot: found.slot, head: found.head, pages: found.pages, chunks: found.prefixes };
-        let restored = Restored::new(&stored).map_err(|error| inconsistent(shard, error))?;
-        self.ended.extend(restored.state.ended().shards());
-        self.shards.insert(shard, restored);
+        for (&shard, found) in shards.iter().zip(self.pages.load(shards)?) {
+            let found = found.ok_or_else(|| inconsistent(shard, "it has no checkpoint"))?;
+            let stored =
+                StoredCheckpoint { slot: found.slot, head: found.head, pages: found.pages, chunks: found.prefixes };
+            let restored = Restored::new(&stored).map_err(|error| inconsistent(shard, error))?;
+            self.ended.extend(restored.state.ended().shards());
+            self.shards.insert(shard, restored);
+        }
         Ok(())
     }
 
     /// Applies the value of the shard's next slot. If it merges in a shard that is not frozen here yet, nothing is applied, and that shard
     /// is returned with the slot of its freeze.
     pub(crate) fn apply(&mut self, shard: ShardId, value: &Value) -> Result<Option<(ShardId, Slot)>, Error> {
-        let mut batch = self.decode(shard, value)?;
+        let mut batch = decode(shard, self.get_mut(shard)?.slot, value)?;
         if let Some(batch) = batch.as_mut().filter(|_| self.memory_bytes.is_none()) {
             batch.items.retain(|item| item.input().is_none() && !matches!(item, Item::Order(_)));
         }
         if let Some(awaited) = batch.as_ref().and_then(|batch| self.awaited_merge(shard, batch)) {
             return Ok(Some(awaited));
         }
-        let due = self.apply_in_memory(shard, value, batch.as_ref())?;
-        self.finish_slot(shard, due).map(|()| None)
+
+        self.load_chunks_of(batch.iter().map(|batch| (shard, batch)))?;
+        self.count_log(shard, value.len());
+        apply_in_memory(self.get_mut(shard)?, value, batch.as_ref());
+        self.finish_slot(shard).map(|()| None)
     }
 
-    /// The batch in a value of `shard`, if it has one.
-    pub(crate) fn decode(&self, shard: ShardId, value: &Value) -> Result<Option<Batch>, Error> {
-        let Value::Command(bytes) = value else { return Ok(None) };
-        let after = self.get(shard).map_or(Slot::ZERO, |it| it.slot);
-        Batch::decode(bytes).map(Some).map_err(|error| inconsistent(shard, format_args!("after slot {after}: {error}")))
-    }
-
-    /// The first half of [`Replay::apply`], which writes nothing to the store. `batch` is that of `value`.
-    pub(crate) fn apply_in_memory(
+    /// Loads the chunks that the batches need. They stay in memory until their shard's next checkpoint.
+    pub(crate) fn load_chunks_of<'a>(
         &mut self,
-        shard: ShardId,
-        value: &Value,
-        batch: Option<&Batch>,
-    ) -> Result<Option<RangeOperation>, Error> {
-        let slot = self.get_mut(shard)?.slot.next();
-        if let Value::Reconfigure(next) = value {
-            self.get_mut(shard)?.state.configure(slot, next.clone());
+        batches: impl Iterator<Item = (ShardId, &'a Batch)>,
+    ) -> Result<(), Error> {
+        let mut missing = Vec::new();
+        for (shard, batch) in batches {
+            missing.extend(self.get_mut(shard)?.state.missing(batch).into_iter().map(|chunk| (shard, chunk)));
         }
-        if let Some(batch) = batch {
-            for chunk in self.get_mut(shard)?.state.missing(batch) {
-                self.load_chunk(shard, chunk)?;
-            }
-            self.get_mut(shard)?.state.apply(slot, batch);
-            self.log_bytes += value.len();
-        }
-        let applied = self.get_mut(shard)?;
-        applied.slot = slot;
-        Ok(applied.state.take_due())
+        missing.sort_unstable();
+        missing.dedup();
+        missing.chunks(CHUNKS_PER_READ).try_for_each(|wanted| self.load_chunks(wanted))
+    }
+
+    /// Marks the shard as changed by this much log.
+    pub(crate) fn count_log(&mut self, shard: ShardId, bytes: usize) {
+        *self.changed.entry(shard).or_default() += bytes;
+        self.log_bytes += bytes;
+    }
+
+    /// All shards, for [`apply_in_memory`]. The caller [counts](Replay::count_log) what it applies.
+    pub(crate) fn lend(&mut self) -> impl Iterator<Item = (&ShardId, &mut Restored)> {
+        self.shards.iter_mut()
     }
 
     /// Whether [`Replay::finish_slot`] will write a checkpoint.
@@ -206,10 +214,10 @@ impl Replay {
         self.log_bytes >= CHECKPOINT_BYTES
     }
 
-    /// The second half of [`Replay::apply`]: the split, freeze or merge that is `due`, and a checkpoint if there is enough log.
-    pub(crate) fn finish_slot(&mut self, shard: ShardId, due: Option<RangeOperation>) -> Result<(), Error> {
+    /// The second half of [`Replay::apply`]: the split, freeze or merge that is due, and a checkpoint if there is enough log.
+    pub(crate) fn finish_slot(&mut self, shard: ShardId) -> Result<(), Error> {
         let slot = self.get_mut(shard)?.slot;
-        match due {
+        match self.get_mut(shard)?.state.take_due() {
             None => {}
             Some(RangeOperation::Freeze) => self.get_mut(shard)?.state.freeze(slot),
             Some(RangeOperation::Split(first, configuration)) => _ = self.split(shard, slot, first, *configuration)?,
@@ -230,8 +238,17 @@ impl Replay {
 
     /// Brings a chunk into memory, unless it is there.
     pub(crate) fn load_chunk(&mut self, shard: ShardId, chunk: ChunkId) -> Result<(), Error> {
-        let page = self.pages.page(shard, &PageKey::Chunk(chunk).to_bytes())?;
-        self.get_mut(shard)?.state.load_chunk(chunk, page.as_deref()).map_err(|error| inconsistent(shard, error))
+        self.load_chunks(&[(shard, chunk)])
+    }
+
+    fn load_chunks(&mut self, wanted: &[(ShardId, ChunkId)]) -> Result<(), Error> {
+        for (&(shard, chunk), page) in wanted.iter().zip(self.pages.chunks(wanted)?) {
+            self.get_mut(shard)?
+                .state
+                .load_chunk(chunk, page.as_deref())
+                .map_err(|error| inconsistent(shard, error))?;
+        }
+        Ok(())
     }
 
     /// Splits off the buckets from `first` on. Returns the child.
@@ -253,7 +270,7 @@ impl Replay {
         let slot = self.get_mut(shard)?.slot;
         let child = self.split(shard, slot, first, members)?;
         self.shards.remove(&child);
-        Ok(self.pages.set_memberships(&[(child, Membership::Left(0))])?)
+        self.pages.remove(child)
     }
 
     /// Merges `right` into `left`, without a log item.
@@ -273,7 +290,7 @@ impl Replay {
         self.commit()?;
         let Restored { slot: last, mut state } =
             self.shards.remove(&source).ok_or_else(|| inconsistent(source, "it does not exist"))?;
-        self.changed.remove(&source);
+        self.log_bytes -= self.changed.remove(&source).unwrap_or(0);
         self.ended.add(source);
         let frozen = FrozenShard { shard: source, delta: state.take_delta(last), state };
         let mut delta = self.get_mut(shard)?.state.absorb(slot, frozen);
@@ -285,16 +302,28 @@ impl Replay {
 
     /// Writes all changes to the store, and evicts the chunks that exceed the budget.
     pub(crate) fn checkpoint(&mut self) -> Result<(), Error> {
-        self.log_bytes = 0;
-        for shard in std::mem::take(&mut self.changed) {
-            if let Some(Restored { slot, state }) = self.shards.get_mut(&shard) {
-                let delta = stored(shard, state.take_delta(*slot));
+        let all: Vec<ShardId> = self.shards.keys().copied().collect();
+        self.checkpoint_shards(&all)
+    }
+
+    /// Like [`Replay::checkpoint`], for some shards.
+    pub(crate) fn checkpoint_shards(&mut self, shards: &[ShardId]) -> Result<(), Error> {
+        for shard in shards {
+            if let (Some(bytes), Some(Restored { slot, state })) =
+                (self.changed.remove(shard), self.shards.get_mut(shard))
+            {
+                let delta = stored(*shard, state.take_delta(*slot));
+                self.log_bytes -= bytes;
                 self.queue(delta)?;
             }
         }
         self.commit()?;
+
         let share = self.memory_bytes.unwrap_or(0) / self.shards.len().max(1);
-        for game in self.shards.values_mut().filter_map(|restored| restored.state.game_mut()) {
+        for shard in shards {
+            let Some(game) = self.shards.get_mut(shard).and_then(|restored| restored.state.game_mut()) else {
+                continue;
+            };
             // The first sweep only clears the chunks' reference bits.
             for _ in 0..2 * game.land().resident().count().div_ceil(1_024) {
                 game.evict_cold(game.chunk_bytes().saturating_sub(share));
@@ -310,14 +339,9 @@ impl Replay {
         before: Option<&SnapshotPart>,
     ) -> Result<Option<SnapshotPart>, Error> {
         if before.is_some_and(|part| part.last) {
-            self.pages.unpin(shard);
             return Ok(None);
         }
-        let after: Option<Bytes> = before.and_then(|part| Some(part.pages.last()?.0.clone()));
-        let found =
-            storage::next_part(&mut *self.pages, shard, before.map(|part| part.slot), after.as_deref(), PART_BYTES)?;
-        let (slot, part) = found.ok_or_else(|| inconsistent(shard, "it has no checkpoint"))?;
-        Ok(Some(SnapshotPart { shard, slot, after, head: part.head, pages: part.pages, last: part.last }))
+        self.pages.part(shard, before)?.map(Some).ok_or_else(|| inconsistent(shard, "it has no checkpoint"))
     }
 
     fn queue(&mut self, delta: storage::CheckpointDelta) -> Result<(), Error> {
@@ -330,7 +354,24 @@ impl Replay {
     fn commit(&mut self) -> Result<(), Error> {
         self.uncommitted_bytes = 0;
         let deltas = std::mem::take(&mut self.uncommitted);
-        if deltas.is_empty() { Ok(()) } else { Ok(self.pages.commit(&deltas)?) }
+        if deltas.is_empty() { Ok(()) } else { self.pages.commit(&deltas) }
+    }
+}
+
+/// The batch in a value that follows slot `after`, if it has one.
+pub(crate) fn decode(shard: ShardId, after: Slot, value: &Value) -> Result<Option<Batch>, Error> {
+    let Value::Command(bytes) = value else { return Ok(None) };
+    Batch::decode(bytes).map(Some).map_err(|error| inconsistent(shard, format_args!("after slot {after}: {error}")))
+}
+
+/// The first half of [`Replay::apply`], which touches nothing but the shard. `batch` is that of `value`, and its chunks are loaded.
+pub(crate) fn apply_in_memory(Restored { slot, state }: &mut Restored, value: &Value, batch: Option<&Batch>) {
+    *slot = slot.next();
+    if let Value::Reconfigure(next) = value {
+        state.configure(*slot, next.clone());
+    }
+    if let Some(batch) = batch {
+        state.apply(*slot, batch);
     }
 }
 

@@ -79,8 +79,10 @@ impl ClusterSurvey {
         for replicas in all.replicas.values_mut() {
             replicas.sort_by_key(|(_, replica)| Reverse((replica.chosen, replica.applied, replica.leads)));
         }
-        for logs in all.logs.values_mut() {
-            logs.sort_by_key(|(.., last)| Reverse(*last));
+        for (shard, logs) in &mut all.logs {
+            // The leader is the first to have the slots that were chosen since the survey.
+            let leader = all.replicas.get(shard).into_iter().flatten().find(|(_, it)| it.leads).map(|(node, _)| *node);
+            logs.sort_by_key(|(node, _, last)| (Some(*node) != leader, Reverse(*last)));
         }
         Ok(all)
     }
@@ -163,7 +165,7 @@ impl ClusterSurvey {
 
     /// The highest slot of `shard` that any node knows to be chosen.
     pub fn chosen(&self, shard: ShardId) -> Slot {
-        self.logs.get(&shard).and_then(|logs| logs.first()).map_or(Slot::ZERO, |(.., last)| *last)
+        self.logs.get(&shard).into_iter().flatten().map(|(.., last)| *last).max().unwrap_or_default()
     }
 
     /// Whether every node that is past slot `after` has truncated the next one.
@@ -172,11 +174,21 @@ impl ClusterSurvey {
         self.chosen(shard) > after && !logs.any(|(_, first, last)| first.prev() <= after && after < *last)
     }
 
+    /// The nodes that may have the slot after `after`, the likeliest first.
+    pub fn log_holders(&self, shard: ShardId, after: Slot) -> impl Iterator<Item = NodeId> {
+        self.logs
+            .get(&shard)
+            .into_iter()
+            .flatten()
+            .filter(move |(_, first, _)| first.prev() <= after)
+            .map(|(node, ..)| *node)
+    }
+
     /// Fetches chosen values that follow slot `after`, at most up to `through`; none if no node has them.
     pub async fn fetch(&self, nodes: &dyn Nodes, shard: ShardId, after: Slot, through: Slot) -> Vec<Value> {
-        for (node, ..) in self.logs.get(&shard).into_iter().flatten().filter(|(_, first, _)| first.prev() <= after) {
+        for node in self.log_holders(shard, after) {
             if let Ok(BackupAnswer::Log(values)) =
-                nodes::read(nodes, *node, BackupAsk::Log { shard, after, through }, SLOW).await
+                nodes::read(nodes, node, BackupAsk::Log { shard, after, through }, SLOW).await
                 && !values.is_empty()
             {
                 return values;

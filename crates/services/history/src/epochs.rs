@@ -1,41 +1,30 @@
-//! Gives cursors their ids. Each start of the service begins an *epoch* with a random id, and a cursor names the epoch that stored the
-//! event before it. An older copy of the file reuses positions, but in another epoch, so it refuses the cursors that it has forgotten.
+//! Gives cursors their ids. Each writer begins an *epoch* with a random id, and a cursor names the epoch that stored the event before it.
+//! A store that has gone back in time reuses positions, but in another epoch, so it refuses the cursors that it has forgotten.
 
-use crate::error::Error;
-use crate::schema::{EPOCHS, Head};
-use redb::{ReadTransaction, ReadableTable, WriteTransaction};
 use std::collections::BTreeMap;
+use std::ops::Range;
 use wire::history::Cursor;
-use world::FeatureLevel;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Epochs {
     /// The id of the first epoch, which is that of the feed.
-    first: u64,
-    later: BTreeMap<u64, u64>,
+    pub first: u64,
+    /// The id of each later epoch, by the position of its first event.
+    pub later: BTreeMap<u64, u64>,
 }
 
 impl Epochs {
-    /// Begins an epoch at the end of the feed, and forgets those whose events have expired.
-    pub fn begin(transaction: &WriteTransaction, head: &Head, random: u64) -> Result<(), Error> {
-        // Until then the service may go back to version 0.3.0, which knows only the first id.
-        if head.level < FeatureLevel::FOURTH {
-            return Ok(());
-        }
-
-        let mut table = transaction.open_table(EPOCHS)?;
-        let last = table.last()?.map_or(head.id, |(_, id)| id.value());
+    /// Begins an epoch after the events that are `kept`, and forgets those whose events have expired.
+    pub fn begin(&mut self, kept: Range<u64>, random: u64) {
         // Ids ascend, so that cursors still sort by position.
-        table.insert(head.next, last.wrapping_add(1 + (random & u64::from(u32::MAX))))?;
+        self.later.insert(kept.end, self.last().wrapping_add(1 + (random & u64::from(u32::MAX))));
 
-        let oldest = table.range(..head.first)?.next_back().transpose()?.map_or(0, |(start, _)| start.value());
-        Ok(table.retain_in(..oldest, |_, _| false)?)
+        let oldest = self.later.range(..kept.start).next_back().map_or(0, |(start, _)| *start);
+        self.later = self.later.split_off(&oldest);
     }
 
-    pub fn load(transaction: &ReadTransaction, head: &Head) -> Result<Self, Error> {
-        let table = transaction.open_table(EPOCHS)?;
-        let later = table.iter()?.map(|entry| entry.map(|(start, id)| (start.value(), id.value())));
-        Ok(Self { first: head.id, later: later.collect::<Result<_, _>>()? })
+    pub fn last(&self) -> u64 {
+        self.later.last_key_value().map_or(self.first, |(_, id)| *id)
     }
 
     pub fn cursor(&self, position: u64) -> Cursor {

@@ -1,99 +1,98 @@
-//! The feed's database. One thread appends, and any number read.
+//! A feed: its store, and what a process keeps of it in memory. One thread writes, and any number read.
 
 use crate::epochs::Epochs;
 use crate::error::Error;
+use crate::file::FileStore;
 use crate::news::RecentNews;
-use crate::rankings::{Rankings, week_of};
 use crate::retention::{self, Retention};
-use crate::schema::{
-    CONSUMER_TAGS, CONSUMERS, EPOCHS, EVENTS, FORMAT, FORMAT_KEY, HEAD_KEY, Head, INDEX, LINEAGE_KEY, META, RANKINGS,
-    Row, SEGMENT, Term,
-};
-use redb::backends::InMemoryBackend;
-use redb::{Database, ReadableDatabase, ReadableTable, WriteTransaction};
+use crate::scoring::week_of;
+use crate::store::{self, Ages, Commit, Head, Loaded, Rankings, Row, Segment, Store, StoredRow, Tip};
+use placement::ClusterId;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
-use wire::codec;
 use wire::history::{Cursor, HistoryFailure, News, Ranking, RankingQuery};
-use world::{Millis, PlayerName};
+use world::{FeatureLevel, Millis, PlayerName};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-const CACHE_BYTES: usize = 64 << 20;
-/// The rankings are stored after this many events, which bounds the time of a start.
-const RANKINGS_INTERVAL: u64 = 1 << 20;
-/// The most events that one call drops, which bounds the pause of the feed.
-const MAX_PRUNED: u64 = 32_768;
+/// The rankings are stored whole after this many events, or as many as they have scores, or after this many commits. That bounds the
+/// time of a start.
+const RANKINGS_EVENTS: u64 = 1 << 20;
+const RANKINGS_COMMITS: u32 = 16_384;
 
 /// The events of one world, and the rankings that follow from them.
 #[derive(Debug)]
 pub struct Feed {
-    pub(crate) database: Database,
+    store: Arc<dyn Store>,
     state: RwLock<State>,
+    /// Held from a change of the store until `state` shows it.
+    updating: Mutex<()>,
 }
 
 #[derive(Debug)]
-struct State {
-    head: Head,
+pub(crate) struct State {
+    pub head: Head,
     /// As of `head.next`.
-    rankings: Rankings,
+    pub rankings: Rankings,
+    pub epochs: Arc<Epochs>,
+    pub ages: Ages,
+    /// The index of the events that the store has not indexed.
+    pub last_segment: Option<Segment>,
     news: RecentNews,
-    epochs: Arc<Epochs>,
-    /// How long the service has run before this start.
+    /// How long the service has run before this state was loaded.
     ran_before: Duration,
+    /// The appends since `head.ranked`.
+    commits: u32,
 }
 
 impl Feed {
-    /// Opens the file, or creates a feed in it. `on_repair` gets the progress, from 0 to 1, of reading a whole file that version 0.3.0
-    /// has not closed.
+    /// Opens the file for writing, or creates a feed in it. `on_repair` gets the progress, from 0 to 1, of reading a whole file that version
+    /// 0.3.0 has not closed.
     pub fn open(path: &Path, random: u64, on_repair: fn(f64)) -> Result<Self, Error> {
-        let mut builder = Database::builder();
-        if path.exists() {
-            builder.set_repair_callback(move |repair| on_repair(repair.progress()));
+        let feed = Self::new(Arc::new(FileStore::open(path, random, on_repair)?))?;
+        // Until then the service may go back to version 0.3.0, which knows only the first epoch.
+        if feed.head().level >= FeatureLevel::FOURTH {
+            feed.begin_epoch(random)?;
         }
-        Self::load(builder.set_cache_size(CACHE_BYTES).create(path)?, random)
+        Ok(feed)
     }
 
     /// An empty feed in memory.
     pub fn in_memory(id: u64) -> Result<Self, Error> {
-        Self::load(Database::builder().create_with_backend(InMemoryBackend::new())?, id)
+        Self::new(Arc::new(FileStore::in_memory(id)?))
+    }
+
+    /// Loads the feed in `store`. To write, [begin an epoch](Feed::begin_epoch).
+    pub fn new(store: Arc<dyn Store>) -> Result<Self, Error> {
+        Ok(Self { state: RwLock::new(State::load(&*store)?), store, updating: Mutex::new(()) })
     }
 
     /// Forgets what is only in memory, as a crash does.
     pub fn reload(&self) -> Result<(), Error> {
-        *self.write() = State::load(&self.database)?;
-        Ok(())
+        self.replace_state(&self.lock())
     }
 
-    fn load(database: Database, random: u64) -> Result<Self, Error> {
-        let transaction = begin_write(&database)?;
-        {
-            let mut meta = transaction.open_table(META)?;
-            let format = meta.get(FORMAT_KEY)?.map(|bytes| codec::decode("format", bytes.value())).transpose()?;
-            match format {
-                Some(FORMAT) => Epochs::begin(&transaction, &read_head(&meta)?, random)?,
-                Some(other) => return Err(Error::LaterFormat(other)),
-                None => {
-                    meta.insert(FORMAT_KEY, &*codec::encode(&FORMAT))?;
-                    meta.insert(HEAD_KEY, &*codec::encode(&Head { id: random, ..Head::default() }))?;
-                }
-            }
-            transaction.open_table(RANKINGS)?;
-            transaction.open_table(EVENTS)?;
-            transaction.open_table(INDEX)?;
-            transaction.open_table(CONSUMERS)?;
-            transaction.open_table(CONSUMER_TAGS)?;
-            transaction.open_table(EPOCHS)?;
-            retention::ensure_marks(&transaction, &read_head(&meta)?)?;
+    /// Catches up with whatever another process has committed, and notices a store that has gone back in time.
+    pub fn refresh(&self) -> Result<(), Error> {
+        let known = self.read().tip();
+        if self.store.tip()?.is_none_or(|tip| tip == known) {
+            return Ok(());
         }
-        transaction.commit()?;
-        Ok(Self { state: RwLock::new(State::load(&database)?), database })
+
+        self.catch_up(&self.lock(), false)
+    }
+
+    /// The store.
+    pub fn store(&self) -> &dyn Store {
+        &*self.store
     }
 
     /// The position after the latest event.
     pub fn end(&self) -> Cursor {
-        self.cursor(self.kept().end)
+        let state = self.read();
+        state.epochs.cursor(state.head.next)
     }
 
     /// A random number that identifies the feed and its copies.
@@ -106,12 +105,8 @@ impl Feed {
         self.read().epochs.cursor(position)
     }
 
-    pub(crate) fn epochs(&self) -> Arc<Epochs> {
-        self.read().epochs.clone()
-    }
-
     /// The positions of the events that are kept.
-    pub(crate) fn kept(&self) -> Range<u64> {
+    pub fn kept(&self) -> Range<u64> {
         let head = &self.read().head;
         head.first..head.next
     }
@@ -121,7 +116,14 @@ impl Feed {
         self.read().head.has_base
     }
 
-    pub(crate) fn head(&self) -> Head {
+    /// Fails if the feed is that of another cluster.
+    pub fn check_cluster(&self, cluster: ClusterId) -> Result<(), Error> {
+        let is_other = self.read().head.source.is_some_and(|source| source.cluster != cluster);
+        if is_other { Err(Error::OtherCluster) } else { Ok(()) }
+    }
+
+    /// The head.
+    pub fn head(&self) -> Head {
         self.read().head.clone()
     }
 
@@ -142,97 +144,142 @@ impl Feed {
         Ok(News { players: known.and_then(|after| news.since(after.position)), next: epochs.cursor(head.next) })
     }
 
+    /// Makes this process the writer. No other may write any more. After a failed write, call it again.
+    pub fn begin_epoch(&self, random: u64) -> Result<(), Error> {
+        let updating = self.lock();
+        self.catch_up(&updating, true)?;
+
+        let (head, mut epochs) = (self.head(), Epochs::clone(&self.read().epochs));
+        epochs.begin(head.first..head.next, random);
+        self.store.commit(&Commit { epochs: Some(&epochs.later), ..Commit::of(&head) })?;
+
+        self.write().epochs = Arc::new(epochs);
+        Ok(())
+    }
+
     /// Stores `rows` and the changes to `head` atomically, and then shows them to readers.
-    pub(crate) fn append(&self, mut head: Head, rows: &[Row]) -> Result<(), Error> {
-        let transaction = begin_write(&self.database)?;
-        insert(&transaction, &mut head, rows)?;
-        commit(transaction, &head)?;
-        let mut state = self.write();
-        for (position, row) in (state.head.next..).zip(rows) {
-            state.news.push(position, &row.event);
-            state.rankings.count(&row.event, row.ranking_time());
-        }
-        let is_due = head.next - head.ranked >= RANKINGS_INTERVAL;
-        state.head = head;
-        drop(state);
-        if is_due { self.store_rankings() } else { Ok(()) }
+    pub fn append(&self, head: Head, rows: &[Row]) -> Result<(), Error> {
+        let updating = self.lock();
+        self.commit(&updating, head, rows, false)?;
+
+        let is_due = self.read().are_rankings_due();
+        if is_due { self.commit(&updating, self.head(), &[], true) } else { Ok(()) }
     }
 
     /// Like [`Feed::append`], for a new base, which has these owners and hides these players.
-    pub(crate) fn rebase(
+    pub fn rebase(
         &self,
-        mut head: Head,
+        head: Head,
         gap: &[Row],
         (owners, hidden): (impl Iterator<Item = (PlayerName, u64)>, BTreeSet<PlayerName>),
     ) -> Result<(), Error> {
-        let (transaction, mut state) = (begin_write(&self.database)?, self.write());
-        state.rankings.rebase(owners, hidden);
-        insert(&transaction, &mut head, gap)?;
-        head.ranked = head.next;
-        transaction.open_table(RANKINGS)?.insert((), &*codec::encode(&state.rankings))?;
-        commit(transaction, &head)?;
-        state.news = RecentNews::new(head.next);
-        state.head = head;
-        Ok(())
+        let updating = self.lock();
+        self.write().revise().rebase(owners, hidden);
+        let revision = self.read().head.revision;
+        self.commit(&updating, Head { revision, ..head }, gap, true)
     }
 
-    fn store_rankings(&self) -> Result<(), Error> {
-        let (head, transaction) = (self.head(), begin_write(&self.database)?);
-        let (head, bytes) = (Head { ranked: head.next, ..head }, codec::encode(&self.read().rankings));
-        transaction.open_table(RANKINGS)?.insert((), &*bytes)?;
-        commit(transaction, &head)?;
-        self.write().head = head;
-        Ok(())
-    }
-
-    /// Makes the week of `now` that of the weekly rankings. After a jump of the clock, it counts the week's events again.
-    pub(crate) fn follow_week(&self, now: Millis) -> Result<(), Error> {
-        let (week, counted) = (week_of(now), self.read().rankings.week());
-        if week == counted {
+    /// Makes the week of `now` the current one.
+    pub fn follow_week(&self, now: Millis) -> Result<(), Error> {
+        if week_of(now) == self.read().rankings.week {
             return Ok(());
         }
 
-        let (mut recount, mut has_begun) = (Rankings::of_week(week), false);
-        if week != counted + 1 {
-            for entry in self.database.begin_read()?.open_table(EVENTS)?.range(self.kept())? {
-                let row: Row = codec::decode("event", entry?.1.value())?;
-                // Rows with a later date were stored under the wrong clock.
-                has_begun |= week_of(row.stored) == week;
-                if has_begun {
-                    recount.count(&row.event, row.ranking_time().min(now));
+        let updating = self.lock();
+        self.write().revise().enter_week(week_of(now));
+        self.commit(&updating, self.head(), &[], true)
+    }
+
+    /// Drops the events that exceed `limits`. `uptime` is the time since this process became the writer.
+    pub fn prune(&self, limits: Retention, uptime: Duration) -> Result<(), Error> {
+        let (updating, kept) = (self.lock(), self.kept());
+        let running = self.read().ran_before + uptime;
+        let first = limits.first_kept(&self.read().ages, &kept, running);
+        let mark = limits.due_mark(&self.read().ages, &kept, running);
+
+        if first > self.read().head.ranked {
+            self.commit(&updating, self.head(), &[], true)?;
+        }
+        if first > kept.start || mark.is_some() {
+            let head = Head { first, ..self.head() };
+            self.store.commit(&Commit { marks: mark.as_slice(), ..Commit::of(&head) })?;
+            self.write().head = head;
+        }
+        if let Some((time, end)) = mark {
+            let ages = &mut self.write().ages;
+            ages.retain(|_, end| *end > first);
+            ages.insert(time, end);
+        }
+
+        drop(updating);
+        self.store.reclaim(first)
+    }
+
+    /// With `stores_rankings`, the rows must not change any score.
+    fn commit(
+        &self,
+        _updating: &MutexGuard<'_, ()>,
+        mut head: Head,
+        rows: &[Row],
+        stores_rankings: bool,
+    ) -> Result<(), Error> {
+        let state = self.read();
+        let segments = state.last_segment.as_ref().map(|last| last.completed_by(head.next, rows)).unwrap_or_default();
+        head.next += rows.len() as u64;
+        head.ranked = if stores_rankings { head.next } else { head.ranked };
+        let rankings = stores_rankings.then_some(&state.rankings);
+        self.store.commit(&Commit { rows, segments: &segments, rankings, ..Commit::of(&head) })?;
+        drop(state);
+
+        let mut state = self.write();
+        for row in rows {
+            state.push(row);
+        }
+        (state.head, state.commits) = (head, if stores_rankings { 0 } else { state.commits + 1 });
+        Ok(())
+    }
+
+    /// Reads the events that others have appended, or else everything. Only a writer needs the whole head to be current.
+    fn catch_up(&self, updating: &MutexGuard<'_, ()>, will_write: bool) -> Result<(), Error> {
+        let Some(tip) = self.store.tip()? else { return Ok(()) };
+        let is_new_epoch = tip.epoch != self.read().tip().epoch;
+        let loaded = (will_write || is_new_epoch).then(|| self.store.load(false)).transpose()?;
+        let continues = loaded.is_none_or(|loaded| self.write().adopt(loaded));
+
+        let known = self.read().tip();
+        if !continues || !tip.extends(known) || tip.first > known.next {
+            return self.replace_state(updating);
+        }
+        store::scan(&*self.store, known.next..tip.next, &mut |rows| {
+            let are_valid = self.store.tip()?.is_some_and(|now| now.extends(tip));
+            let mut state = self.write();
+            for StoredRow { position, row, .. } in &rows {
+                if are_valid && *position == state.head.next {
+                    state.push(row);
                 }
             }
+            Ok(())
+        })?;
+
+        if self.kept().end != tip.next {
+            return self.replace_state(updating);
         }
-        self.write().rankings.replace_week(recount);
-        self.store_rankings()
+        self.write().head.first = tip.first;
+        Ok(())
     }
 
-    /// Drops some of the events that exceed `limits`. `uptime` is the time since the feed was opened.
-    pub(crate) fn prune(&self, limits: Retention, uptime: Duration) -> Result<(), Error> {
-        let kept = self.kept();
-        let (running, snapshot) = (self.read().ran_before + uptime, self.database.begin_read()?);
-        if !kept.is_empty() && running >= retention::last_mark(&snapshot)? + limits.mark_interval() {
-            let transaction = begin_write(&self.database)?;
-            retention::mark(&transaction, &kept, running)?;
-            transaction.commit()?;
-        }
-
-        let first = limits.first_kept(&snapshot, &kept, running)?.min(kept.start + MAX_PRUNED);
-        if first == kept.start {
-            return Ok(());
-        }
-        if first > self.head().ranked {
-            self.store_rankings()?;
-        }
-        let (head, transaction) = (Head { first, ..self.head() }, begin_write(&self.database)?);
-        transaction.open_table(EVENTS)?.retain_in(..first, |_, _| false)?;
-        transaction.open_table(INDEX)?.retain_in(..Term::Gap.key(first / SEGMENT * SEGMENT), |_, ()| false)?;
-        // Readers must learn that the events have expired before these vanish.
-        self.write().head = head.clone();
-        commit(transaction, &head)
+    fn replace_state(&self, _updating: &MutexGuard<'_, ()>) -> Result<(), Error> {
+        let loaded = State::load(&*self.store)?;
+        // Readers need not wait while the old state is freed.
+        let _old = std::mem::replace(&mut *self.write(), loaded);
+        Ok(())
     }
 
-    fn read(&self) -> RwLockReadGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, ()> {
+        self.updating.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn read(&self) -> RwLockReadGuard<'_, State> {
         self.state.read().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -242,56 +289,71 @@ impl Feed {
 }
 
 impl State {
-    /// Reads the stored rankings, and counts the events after them.
-    fn load(database: &Database) -> Result<Self, Error> {
-        let transaction = database.begin_read()?;
-        let head = read_head(&transaction.open_table(META)?)?;
-        let stored = transaction.open_table(RANKINGS)?.get(())?;
-        let mut rankings: Rankings =
-            stored.map(|bytes| codec::decode("rankings", bytes.value())).transpose()?.unwrap_or_default();
+    /// Reads the store, and the latest events as far as it has not counted or indexed them.
+    fn load(store: &dyn Store) -> Result<Self, Error> {
+        let Loaded { head, mut rankings, counted, epochs, ages, indexes_segments } = store.load(true)?;
         rankings.restore_order();
-        for entry in transaction.open_table(EVENTS)?.range(head.ranked..)? {
-            let row: Row = codec::decode("event", entry?.1.value())?;
-            rankings.count(&row.event, row.ranking_time());
+
+        let mut last_segment = indexes_segments.then(Segment::default);
+        let indexed = if indexes_segments { Segment::start_of(head.next).max(head.first) } else { head.next };
+        store::scan(store, counted.min(indexed)..head.next, &mut |rows| {
+            for StoredRow { position, row, .. } in &rows {
+                if *position >= counted {
+                    rankings.count(row);
+                }
+                if let Some(segment) = &mut last_segment {
+                    segment.push(*position, row);
+                }
+            }
+            Ok(())
+        })?;
+
+        let (epochs, ran_before) = (Arc::new(Epochs { first: head.id, later: epochs }), retention::last_mark(&ages));
+        Ok(Self {
+            news: RecentNews::new(head.next),
+            head,
+            rankings,
+            epochs,
+            ages,
+            last_segment,
+            ran_before,
+            commits: 0,
+        })
+    }
+
+    pub fn tip(&self) -> Tip {
+        Tip { epoch: self.epochs.last(), revision: self.head.revision, first: self.head.first, next: self.head.next }
+    }
+
+    /// The rankings, for a change that no event causes. Other processes will load them again, and so will this one if its commit fails.
+    fn revise(&mut self) -> &mut Rankings {
+        self.head.revision = xxh3_64_with_seed(&self.head.revision.to_le_bytes(), self.epochs.last());
+        &mut self.rankings
+    }
+
+    /// Takes all but the events and the rankings from `loaded`, if that continues what this state has counted.
+    fn adopt(&mut self, Loaded { head, epochs, ages, .. }: Loaded) -> bool {
+        let (epochs, Tip { revision, first, next, .. }) = (Epochs { first: head.id, later: epochs }, self.tip());
+        let continues = head.revision == revision && epochs.cursor(next) == self.epochs.cursor(next);
+        if continues {
+            (self.head, self.epochs) = (Head { first, next, ..head }, Arc::new(epochs));
+            (self.ran_before, self.ages) = (retention::last_mark(&ages), ages);
         }
-
-        let (epochs, ran_before) = (Epochs::load(&transaction, &head)?, retention::last_mark(&transaction)?);
-        Ok(Self { news: RecentNews::new(head.next), head, rankings, epochs: Arc::new(epochs), ran_before })
+        continues
     }
-}
 
-/// Every commit saves the allocator's state. Otherwise the start after a crash would read the whole file.
-pub(crate) fn begin_write(database: &Database) -> Result<WriteTransaction, Error> {
-    let mut transaction = database.begin_write()?;
-    transaction.set_quick_repair(true);
-    Ok(transaction)
-}
-
-fn read_head(meta: &impl ReadableTable<&'static str, &'static [u8]>) -> Result<Head, Error> {
-    let head = codec::decode("head", meta.get(HEAD_KEY)?.as_ref().map_or(&[][..], |bytes| bytes.value()))?;
-    let lineage = meta.get(LINEAGE_KEY)?.map(|bytes| codec::decode("lineage", bytes.value())).transpose()?;
-    let (lineage, level) = lineage.unwrap_or_default();
-    Ok(Head { lineage, level, ..head })
-}
-
-fn insert(transaction: &WriteTransaction, head: &mut Head, rows: &[Row]) -> Result<(), Error> {
-    let (mut events, mut keys, mut buffer) = (transaction.open_table(EVENTS)?, Vec::new(), Vec::new());
-    for row in rows {
-        codec::encode_into(row, &mut buffer);
-        events.insert(head.next, buffer.as_slice())?;
-        keys.extend(Term::of(&row.event).map(|term| term.key(head.next)));
-        head.next += 1;
+    /// Takes the next event, which is stored.
+    fn push(&mut self, row: &Row) {
+        self.news.push(self.head.next, &row.event);
+        self.rankings.count(row);
+        if let Some(segment) = &mut self.last_segment {
+            segment.push(self.head.next, row);
+        }
+        self.head.next += 1;
     }
-    keys.sort_unstable();
-    let mut index = transaction.open_table(INDEX)?;
-    for key in keys {
-        index.insert(key, ())?;
-    }
-    Ok(())
-}
 
-fn commit(transaction: WriteTransaction, head: &Head) -> Result<(), Error> {
-    transaction.open_table(META)?.insert(HEAD_KEY, &*codec::encode(head))?;
-    transaction.open_table(META)?.insert(LINEAGE_KEY, &*codec::encode(&(&head.lineage, head.level)))?;
-    Ok(transaction.commit()?)
+    fn are_rankings_due(&self) -> bool {
+        let scores: usize = self.rankings.scores().map(|(.., scores)| scores.len()).sum();
+        self.head.next - self.head.ranked >= RANKINGS_EVENTS.max(scores as u64) || self.commits >= RANKINGS_COMMITS
+    }
 }

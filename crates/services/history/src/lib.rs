@@ -7,12 +7,13 @@
 //! | module | content |
 //! |---|---|
 //! | `error` | errors |
-//! | `rankings` | scores, and their order |
-//! | `schema` | the tables of the database, and the keys of its index |
+//! | `row`, `terms` | a stored event; what events are looked up by |
+//! | `scoring`, `rankings` | what an event counts for; scores, and their order |
 //! | `epochs`, `retention` | the ids in cursors; which events have expired |
-//! | `news` | the players that the latest events name |
-//! | `feed` | appending events and dropping old ones |
-//! | `pages`, `consumers` | reading a page of events; saved cursors |
+//! | `segment`, `news` | the index of the latest events, and the players that they name |
+//! | [`store`], `file` | what a store must do; the default store |
+//! | `feed` | appending events, dropping old ones, and following another process that does |
+//! | `pages`, `export` | reading a page of events; copying a feed to another store |
 //! | `publisher` | the rounds that follow the cluster |
 //!
 //! # Invariants
@@ -21,21 +22,24 @@
 //! * The stored world is never ahead of the stored events. After a crash, slots are applied again, and their events are skipped.
 //! * The rankings are a function of the events and of the last base.
 
-mod consumers;
 mod epochs;
 mod error;
+mod export;
 mod feed;
+mod file;
 mod news;
 mod pages;
 mod publisher;
 mod rankings;
 mod retention;
-mod schema;
-#[cfg(test)]
-mod tests;
+mod row;
+mod scoring;
+mod segment;
+pub mod store;
+mod terms;
 
-pub use consumers::Consumer;
-pub use error::Error;
+pub use error::{DatabaseError, DatabaseFault, Error};
 pub use feed::Feed;
-pub use publisher::{Publisher, Step};
+pub use publisher::{Publisher, PublisherConfig, Step};
 pub use retention::Retention;
+pub use store::Consumer;

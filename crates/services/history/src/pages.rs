@@ -1,12 +1,11 @@
 //! Reads a page of events. A query's work is bounded, so a rare filter yields an empty page with a cursor that has moved.
 
+use crate::epochs::Epochs;
 use crate::error::Error;
 use crate::feed::Feed;
-use crate::schema::{EVENTS, INDEX, Row, SEGMENT, Term};
-use redb::{ReadOnlyTable, ReadableDatabase};
+use crate::store::{Found, Lookup, MAX_FOUND, Row, Segment, StoredRow, Term};
 use std::ops::Range;
-use wire::codec;
-use wire::history::{Audience, EventFilter, EventPage, EventQuery, FeedEvent, HistoryFailure, MAX_EVENTS, PageStart};
+use wire::history::{Audience, EventPage, EventQuery, FeedEvent, HistoryFailure, MAX_EVENTS, PageStart};
 use world::WorldEvent;
 
 /// The most events that a query decodes, and index entries and ranges that it visits.
@@ -17,20 +16,8 @@ const MAX_UNTRUSTED_WORK: usize = 1_024;
 const MAX_BYTES: usize = 128 << 10;
 /// What an event adds to a page beside its row.
 const EVENT_OVERHEAD: usize = 16;
-/// The most positions that are taken from the index at a time.
-const BATCH: usize = 128;
-
-/// The terms under which all matching events are indexed; `None` if every event must be read.
-fn terms(filter: &EventFilter) -> Option<Vec<Term>> {
-    let mut terms: Vec<Term> = match (filter.inbox, filter.player, filter.area) {
-        (Some(player), ..) => vec![Term::Inbox(player)],
-        (_, Some(player), _) => vec![Term::Player(player)],
-        (.., Some(area)) => area.chunks().map(Term::Chunk).collect(),
-        (None, None, None) => return None,
-    };
-    terms.push(Term::Gap);
-    Some(terms)
-}
+/// How often a page is read if the feed changes under it.
+const ATTEMPTS: usize = 3;
 
 /// The event as `audience` may see it, if at all.
 fn redacted(mut event: WorldEvent, audience: Audience) -> Option<WorldEvent> {
@@ -46,104 +33,163 @@ fn redacted(mut event: WorldEvent, audience: Audience) -> Option<WorldEvent> {
     may_read.then_some(event)
 }
 
-/// The positions that a query has yet to look at.
-struct Scan {
+/// A page that is being read.
+struct Scan<'a> {
+    feed: &'a Feed,
+    epochs: &'a Epochs,
+    query: &'a EventQuery,
+    audience: Audience,
+    /// The positions that it has yet to look at.
     left: Range<u64>,
-    is_backwards: bool,
+    events: Vec<FeedEvent>,
+    bytes: usize,
     work: usize,
+    has_read_store: bool,
 }
 
-impl Scan {
-    /// Marks everything up to `position` as seen.
-    fn pass(&mut self, position: u64) {
-        if self.is_backwards { self.left.end = position } else { self.left.start = position + 1 }
+impl Scan<'_> {
+    fn run(&mut self) -> Result<(), Error> {
+        let (terms, limit) = (Term::of_filter(&self.query.filter), self.query.limit.clamp(1, MAX_EVENTS) as usize);
+        let max_work = if self.audience == Audience::Trusted { MAX_WORK } else { MAX_UNTRUSTED_WORK };
+
+        while !self.left.is_empty() && self.work < max_work {
+            let (mut candidates, covered) = self.candidates(terms.as_deref())?;
+            while !candidates.is_empty() {
+                // Usually every candidate matches. The more do not, the more are read at a time.
+                let count = (limit - self.events.len()).max(self.work / 4).min(candidates.len());
+                for row in self.read(candidates.drain(..count).collect())? {
+                    self.consider(row);
+                    if self.events.len() == limit || self.bytes >= MAX_BYTES {
+                        return Ok(());
+                    }
+                }
+            }
+            self.pass(covered);
+        }
+        Ok(())
     }
 
-    /// The next candidates in order, and the last position that they cover. `left` must not be empty.
-    fn candidates(
-        &mut self,
-        index: &ReadOnlyTable<u128, ()>,
-        terms: Option<&[Term]>,
-    ) -> Result<(Vec<u64>, u64), Error> {
-        let (start, last) = (self.left.start, self.left.end - 1);
-        let (low, high) = if self.is_backwards {
-            (start.max(last / SEGMENT * SEGMENT), last)
+    /// The next candidates in order, and the last position that they cover.
+    fn candidates(&mut self, terms: Option<&[Term]>) -> Result<(Vec<u64>, u64), Error> {
+        let is_backwards = self.query.start.is_backwards();
+        let (searched, mut positions, most) = if let Some(terms) = terms {
+            let Found { searched, positions, probes } =
+                self.find(Lookup { terms, positions: self.left.clone(), is_backwards })?;
+            self.work += probes + positions.len() / 8;
+            (searched, positions, MAX_FOUND)
         } else {
-            (start, last.min(start | (SEGMENT - 1)))
+            let (all, most) = (self.left.clone(), MAX_UNTRUSTED_WORK);
+            (all.clone(), if is_backwards { all.rev().take(most).collect() } else { all.take(most).collect() }, most)
         };
-        let mut found: Vec<u64> = match terms {
-            None if self.is_backwards => (low..=high).rev().take(BATCH).collect(),
-            None => (low..=high).take(BATCH).collect(),
-            Some(_) => Vec::new(),
-        };
-        for term in terms.into_iter().flatten() {
-            let mut entries = index.range(term.key(low)..=term.key(high))?;
-            let next = || if self.is_backwards { entries.next_back() } else { entries.next() };
-            for entry in std::iter::from_fn(next).take(BATCH) {
-                found.push(Term::position(entry?.0.value()));
+
+        positions.sort_unstable();
+        positions.dedup();
+        if is_backwards {
+            positions.reverse();
+        }
+        positions.truncate(most);
+        let covered =
+            positions.get(most - 1).copied().unwrap_or(if is_backwards { searched.start } else { searched.end - 1 });
+        Ok((positions, covered))
+    }
+
+    /// Searches the last segment or the store, whichever comes first.
+    fn find(&mut self, mut lookup: Lookup<'_>) -> Result<Found, Error> {
+        let state = self.feed.read();
+        if let Some(segment) = &state.last_segment {
+            let (unindexed, nearest) = (Segment::start_of(state.head.next), lookup.first_segments(Segment::EVENTS, 1));
+            if nearest.start >= unindexed {
+                return Ok(segment.find(&Lookup { positions: nearest, ..lookup }));
             }
+            lookup.positions.end = lookup.positions.end.min(unindexed);
         }
-        self.work += terms.map_or(0, |terms| terms.len() + found.len() / 8);
-        found.sort_unstable();
-        found.dedup();
-        if self.is_backwards {
-            found.reverse();
+        drop(state);
+
+        self.has_read_store = true;
+        self.feed.store().find(&lookup)
+    }
+
+    /// The events, in the page's direction.
+    fn read(&mut self, mut positions: Vec<u64>) -> Result<Vec<StoredRow>, Error> {
+        (self.has_read_store, self.work) = (true, self.work + positions.len());
+        positions.sort_unstable();
+
+        let mut rows = self.feed.store().rows(&positions)?;
+        if self.query.start.is_backwards() {
+            rows.reverse();
         }
-        found.truncate(BATCH);
-        let covered = found.get(BATCH - 1).copied().unwrap_or(if self.is_backwards { low } else { high });
-        Ok((found, covered))
+        Ok(rows)
+    }
+
+    fn consider(&mut self, StoredRow { position, row: Row { id, time, event, .. }, bytes }: StoredRow) {
+        self.pass(position);
+        if let Some(event) = redacted(event, self.audience).filter(|event| self.query.filter.matches(event)) {
+            self.events.push(FeedEvent { id, cursor: self.epochs.cursor(position + 1), time, event });
+            self.bytes += bytes + EVENT_OVERHEAD;
+        }
+    }
+
+    /// Marks everything up to `position` as seen.
+    fn pass(&mut self, position: u64) {
+        if self.query.start.is_backwards() { self.left.end = position } else { self.left.start = position + 1 }
+    }
+}
+
+/// The positions that a page from `start` can have.
+fn positions(start: PageStart, kept: Range<u64>, epochs: &Epochs) -> Result<Range<u64>, HistoryFailure> {
+    match start {
+        PageStart::After(cursor) | PageStart::Before(cursor)
+            if !epochs.has_issued(cursor, kept.start) || cursor.position > kept.end =>
+        {
+            Err(HistoryFailure::OtherFeed(epochs.cursor(kept.start)))
+        }
+        PageStart::After(cursor) if cursor.position < kept.start => {
+            Err(HistoryFailure::Expired(epochs.cursor(kept.start)))
+        }
+        PageStart::After(cursor) => Ok(cursor.position..kept.end),
+        PageStart::Before(cursor) => Ok(kept.start..cursor.position),
+        PageStart::Oldest | PageStart::Latest => Ok(kept),
+        PageStart::Now => Ok(kept.end..kept.end),
     }
 }
 
 impl Feed {
-    /// The page that `query` asks for. It does not wait.
+    /// The page that `query` asks for. It does not wait. [Refresh](Feed::refresh) first if the cursor may be from another process.
     pub fn page(&self, query: &EventQuery, audience: Audience) -> Result<Result<EventPage, HistoryFailure>, Error> {
-        // The snapshot comes second, so it has every event below `kept.end`.
-        let (epochs, kept, transaction) = (self.epochs(), self.kept(), self.database.begin_read()?);
-        let at = |position| epochs.cursor(position);
-        let left = match query.start {
-            PageStart::After(cursor) | PageStart::Before(cursor)
-                if !epochs.has_issued(cursor, kept.start) || cursor.position > kept.end =>
-            {
-                return Ok(Err(HistoryFailure::OtherFeed(at(kept.start))));
+        let is_backwards = query.start.is_backwards();
+        for _ in 0..ATTEMPTS {
+            let state = self.read();
+            let (before, epochs) = (state.tip(), state.epochs.clone());
+            drop(state);
+            let left = match positions(query.start, before.first..before.next, &epochs) {
+                Ok(left) => left,
+                Err(failure) => return Ok(Err(failure)),
+            };
+
+            let (start, events) = (left.start, Vec::new());
+            let mut scan = Scan {
+                feed: self,
+                epochs: &epochs,
+                query,
+                audience,
+                left,
+                events,
+                bytes: 0,
+                work: 0,
+                has_read_store: false,
+            };
+            scan.run()?;
+
+            // The reads share no snapshot. Meanwhile events may have expired, or the store may have gone back in time.
+            if scan.has_read_store {
+                self.refresh()?;
             }
-            PageStart::After(cursor) if cursor.position < kept.start => {
-                return Ok(Err(HistoryFailure::Expired(at(kept.start))));
+            let after = self.read().tip();
+            if after.extends(before) && (is_backwards || after.first <= start) {
+                let next = epochs.cursor(if is_backwards { scan.left.end } else { scan.left.start });
+                return Ok(Ok(EventPage { events: scan.events, next, has_more: !scan.left.is_empty() }));
             }
-            PageStart::After(cursor) => cursor.position..kept.end,
-            PageStart::Before(cursor) => kept.start..cursor.position,
-            PageStart::Oldest | PageStart::Latest => kept.clone(),
-            PageStart::Now => kept.end..kept.end,
-        };
-        let (rows, index, terms) =
-            (transaction.open_table(EVENTS)?, transaction.open_table(INDEX)?, terms(&query.filter));
-        let (first, limit) = (left.start, query.limit.clamp(1, MAX_EVENTS) as usize);
-        let mut scan = Scan { left, is_backwards: query.start.is_backwards(), work: 0 };
-        let (mut events, mut bytes) = (Vec::new(), 0);
-        let max_work = if audience == Audience::Trusted { MAX_WORK } else { MAX_UNTRUSTED_WORK };
-        'page: while !scan.left.is_empty() && scan.work < max_work {
-            let (candidates, covered) = scan.candidates(&index, terms.as_deref())?;
-            for position in candidates {
-                scan.pass(position);
-                scan.work += 1;
-                let Some(stored) = rows.get(position)? else { continue };
-                let Row { id, time, event, .. } = codec::decode("event", stored.value())?;
-                if let Some(event) = redacted(event, audience).filter(|event| query.filter.matches(event)) {
-                    events.push(FeedEvent { id, cursor: at(position + 1), time, event });
-                    bytes += stored.value().len() + EVENT_OVERHEAD;
-                }
-                if events.len() == limit || bytes >= MAX_BYTES {
-                    break 'page;
-                }
-            }
-            scan.pass(covered);
         }
-        // The snapshot may lack events that have expired since `kept` was read.
-        let oldest = self.kept().start;
-        if matches!(query.start, PageStart::After(_)) && first < oldest {
-            return Ok(Err(HistoryFailure::Expired(at(oldest))));
-        }
-        let next = at(if scan.is_backwards { scan.left.end } else { scan.left.start });
-        Ok(Ok(EventPage { events, next, has_more: !scan.left.is_empty() }))
+        Ok(Err(HistoryFailure::Busy))
     }
 }

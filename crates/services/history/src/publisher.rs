@@ -3,8 +3,8 @@
 use crate::error::Error;
 use crate::feed::Feed;
 use crate::retention::Retention;
-use crate::schema::{Head, Row};
-use archive::{AppliedSlot, EventSink, Followed, Follower, Horizon, Lineage, Nodes, Replay};
+use crate::store::{Head, Row};
+use archive::{AppliedSlot, EventSink, Followed, Follower, Horizon, Lineage, Nodes, Replay, Workers};
 use placement::{ClusterId, SKIPPED_SLOTS, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -27,17 +27,30 @@ pub enum Step {
     Round(Followed),
 }
 
+/// What a [`Publisher`] works with.
+#[derive(Clone, Copy)]
+pub struct PublisherConfig<'a> {
+    /// The cluster.
+    pub cluster: ClusterId,
+    /// How long events are kept.
+    pub retention: Retention,
+    /// The time between two checkpoints of a shard.
+    pub checkpoint_interval: Duration,
+    /// Whether the cluster has had a history service. If the feed is new, that service's consumers have missed events.
+    pub has_predecessor: bool,
+    /// Further threads for the replay.
+    pub workers: Option<&'a dyn Workers>,
+    /// Replaces the world's store by an empty one.
+    pub new_world: &'a dyn Fn() -> Result<Replay, archive::Error>,
+}
+
 /// The writer of a feed.
 pub struct Publisher<'a> {
     nodes: &'a dyn Nodes,
     feed: &'a Feed,
-    cluster: ClusterId,
-    retention: Retention,
-    /// Replaces the world's store by an empty one.
-    new_world: &'a dyn Fn() -> Result<Replay, archive::Error>,
+    config: PublisherConfig<'a>,
     follower: Option<Follower>,
-    has_predecessor: bool,
-    checkpoint_interval: Duration,
+    /// The shards have had their turns for a checkpoint up to this time.
     checkpointed: Duration,
     gap_since: Option<Duration>,
     synced: Option<Duration>,
@@ -46,43 +59,25 @@ pub struct Publisher<'a> {
 }
 
 impl<'a> Publisher<'a> {
-    /// A publisher for the world of `cluster`. `stored` has the world's store if the feed [has a base](Feed::has_base).
+    /// `stored` has the world's store if the feed [has a base](Feed::has_base).
     pub fn new(
-        (nodes, feed): (&'a dyn Nodes, &'a Feed),
-        (stored, new_world): (Option<Replay>, &'a dyn Fn() -> Result<Replay, archive::Error>),
-        cluster: ClusterId,
-        (retention, checkpoint_interval): (Retention, Duration),
+        nodes: &'a dyn Nodes,
+        feed: &'a Feed,
+        stored: Option<Replay>,
+        config: PublisherConfig<'a>,
     ) -> Result<Self, Error> {
+        feed.check_cluster(config.cluster)?;
+
         let head = feed.head();
-        if head.source.is_some_and(|source| source.cluster != cluster) {
-            return Err(Error::OtherCluster);
-        }
         let follower = head
             .source
             .zip(stored)
             .filter(|_| head.has_base)
             .map(|(source, world)| Follower::open(source, world, head.lineage));
-        let (follower, checkpointed) = (follower.transpose()?, nodes.elapsed());
-        let (gap_since, synced, unsettled) = Default::default();
-        Ok(Self {
-            nodes,
-            feed,
-            cluster,
-            retention,
-            new_world,
-            follower,
-            has_predecessor: false,
-            checkpoint_interval,
-            checkpointed,
-            gap_since,
-            synced,
-            unsettled,
-        })
-    }
-
-    /// Notes that the cluster has had a history service. If the feed is new, that service's consumers have missed events.
-    pub fn note_predecessor(&mut self) {
-        self.has_predecessor = true;
+        // An operator empties a store of checkpoints that is damaged.
+        let follower = follower.transpose()?.filter(|follower| follower.world().shards().next().is_some());
+        let checkpointed = nodes.elapsed();
+        Ok(Self { nodes, feed, config, follower, checkpointed, gap_since: None, synced: None, unsettled: None })
     }
 
     /// The feed has everything that was acknowledged before this time of [`Nodes::elapsed`].
@@ -107,15 +102,16 @@ impl<'a> Publisher<'a> {
         self.feed.follow_week(self.nodes.now())?;
 
         let began = self.nodes.elapsed();
+        let (head, crops) = (self.feed.head(), crop_names(follower.world()));
         let mut sink = Sink {
             feed: self.feed,
-            head: self.feed.head(),
-            cluster: self.cluster,
+            is_head_changed: crops != head.crops,
+            head: Head { crops, ..head },
+            cluster: self.config.cluster,
             nodes: self.nodes,
             rows: Vec::new(),
-            has_new_boot: false,
         };
-        let followed = match follower.round(self.nodes, horizon, &mut sink).await {
+        let followed = match follower.round(self.nodes, horizon, self.config.workers, &mut sink).await {
             Err(error @ Error::Follow(archive::Error::RolledBack)) => {
                 // The published slots will be decided again, and differently.
                 self.follower = None;
@@ -125,11 +121,6 @@ impl<'a> Publisher<'a> {
             followed => followed?,
         };
 
-        if began >= self.checkpointed + self.checkpoint_interval {
-            follower.checkpoint()?;
-            self.checkpointed = began;
-        }
-        self.feed.prune(self.retention, self.nodes.elapsed())?;
         let gap_since = self.gap_since.take().unwrap_or(began);
         match followed {
             Followed::Complete if horizon == Horizon::Acknowledged => {
@@ -145,6 +136,19 @@ impl<'a> Publisher<'a> {
         Ok(Step::Round(followed))
     }
 
+    /// The work between two steps, for which no event has to wait: checkpoints and retention. Each call stores only a few shards.
+    pub fn maintain(&mut self) -> Result<(), Error> {
+        let (Some(follower), now) = (&mut self.follower, self.nodes.elapsed()) else { return Ok(()) };
+
+        let shards = u32::try_from(follower.world().shards().count()).unwrap_or(u32::MAX).max(1);
+        let (turn, waited) = (self.config.checkpoint_interval / shards, now.saturating_sub(self.checkpointed));
+        let due = (1..=shards).take_while(|count| turn * *count <= waited).last().unwrap_or(0);
+        follower.checkpoint(due as usize)?;
+        self.checkpointed = if due == shards { now } else { self.checkpointed + turn * due };
+
+        self.feed.prune(self.config.retention, now)
+    }
+
     fn note_complete(&mut self, began: Duration, open: BTreeSet<ErrandId>) {
         if open.is_empty() {
             (self.synced, self.unsettled) = (Some(began), None);
@@ -157,11 +161,11 @@ impl<'a> Publisher<'a> {
     }
 
     async fn rebase(&mut self) -> Result<(), Error> {
-        let (source, head) = (Follower::source(self.nodes, self.cluster).await?, self.feed.head());
+        let (source, head) = (Follower::source(self.nodes, self.config.cluster).await?, self.feed.head());
         if head.has_base {
             self.feed.append(Head { has_base: false, ..head.clone() }, &[])?;
         }
-        let follower = Follower::fetch_base(self.nodes, source, (self.new_world)()?).await?;
+        let follower = Follower::fetch_base(self.nodes, source, (self.config.new_world)()?).await?;
         let world = follower.world();
         // Otherwise the base would lack changes of land that the rankings will not count again.
         let is_published = |shard: &ShardId| {
@@ -179,7 +183,7 @@ impl<'a> Publisher<'a> {
         let id = EventId(xxh3_128(&[self.feed.cursor(head.next + 1).feed, head.next].map(u64::to_le_bytes).concat()));
         // The consumers of a restored world know events that it has lost.
         let is_restored = world.shards().any(|(_, slot, _)| slot.0 >= SKIPPED_SLOTS);
-        let gap = (head.source.is_some() || self.has_predecessor || is_restored).then(|| Row {
+        let gap = (head.source.is_some() || self.config.has_predecessor || is_restored).then(|| Row {
             id,
             time: now,
             stored: now,
@@ -204,6 +208,11 @@ impl<'a> Publisher<'a> {
     }
 }
 
+fn crop_names(world: &Replay) -> Vec<String> {
+    let game = world.shards().find_map(|(.., state)| state.game());
+    game.iter().flat_map(|game| &game.rules().crops).map(|crop| crop.name.clone()).collect()
+}
+
 fn open_trades(world: &Replay) -> BTreeSet<ErrandId> {
     world
         .lands()
@@ -219,14 +228,14 @@ struct Sink<'a> {
     cluster: ClusterId,
     nodes: &'a dyn Nodes,
     rows: Vec<Row>,
-    has_new_boot: bool,
+    is_head_changed: bool,
 }
 
 impl EventSink for Sink<'_> {
     type Error = Error;
 
     fn set_lineage(&mut self, lineage: &Lineage) {
-        self.has_new_boot |= !self.head.lineage.has_same_boots(lineage);
+        self.is_head_changed |= !self.head.lineage.has_same_boots(lineage);
         self.head.lineage.clone_from(lineage);
     }
 
@@ -247,7 +256,7 @@ impl EventSink for Sink<'_> {
     }
 
     fn flush(&mut self) -> Result<(), Error> {
-        if std::mem::take(&mut self.has_new_boot) || !self.rows.is_empty() {
+        if std::mem::take(&mut self.is_head_changed) || !self.rows.is_empty() {
             self.feed.append(std::mem::take(&mut self.head), &std::mem::take(&mut self.rows))?;
             self.head = self.feed.head();
         }

@@ -1,32 +1,29 @@
 //! The rankings: each player's scores, in an order-statistic tree for each board and period.
 
+use crate::row::Row;
+use crate::scoring::{Points, week_of};
 use indexset::BTreeSet as RankedSet;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::history::{Board, MAX_ENTRIES, Period, RankingEntry, RankingQuery};
-use world::{EventKind, Millis, PlayerName, WorldEvent};
-
-const DAY_MS: u64 = 86_400_000;
-
-/// Counts weeks that begin on Monday. The Unix epoch was a Thursday.
-pub(crate) fn week_of(time: Millis) -> u64 {
-    (time.0 / DAY_MS + 3) / 7
-}
+use world::{EventKind, Millis, PlayerName};
 
 /// All rankings.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Rankings {
-    all_time: Boards,
-    /// The current week, and its boards.
-    week: u64,
-    weekly: Boards,
+#[derive(Debug, Default)]
+pub struct Rankings {
+    pub(crate) all_time: Boards,
+    /// The current week and the one before. After a jump of the clock, also the two that it has left.
+    pub(crate) weeks: BTreeMap<u64, Boards>,
+    /// The current week, counted from the one of the Unix epoch.
+    pub week: u64,
     /// Banned and deleted players, who are in no order.
-    hidden: BTreeSet<PlayerName>,
+    pub hidden: BTreeSet<PlayerName>,
 }
 
+/// This type is stored data.
 #[derive(Debug, Default, Serialize, Deserialize)]
-struct Boards([Table; Board::ALL.len()]);
+pub(crate) struct Boards([Table; Board::ALL.len()]);
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -52,13 +49,16 @@ impl Table {
     }
 
     fn add(&mut self, player: PlayerName, amount: i64, is_hidden: bool) {
-        self.hide(player);
         let score = self.scores.entry(player).or_default();
+        if *score > 0 {
+            self.order.remove(&(Reverse(*score), Some(player)));
+        }
+
         *score = score.saturating_add(amount);
         if *score == 0 {
             self.scores.remove(&player);
-        } else if !is_hidden {
-            self.show(player);
+        } else if *score > 0 && !is_hidden {
+            self.order.insert((Reverse(*score), Some(player)));
         }
     }
 
@@ -81,26 +81,21 @@ impl Table {
 }
 
 impl Rankings {
-    /// Empty rankings.
-    pub fn of_week(week: u64) -> Self {
-        Self { week, ..Self::default() }
+    /// The scores of each board in each week. The week `None` is all time.
+    pub fn scores(&self) -> impl Iterator<Item = (Option<u64>, Board, &BTreeMap<PlayerName, i64>)> {
+        let periods = self.weeks.iter().map(|(week, boards)| (Some(*week), boards)).chain([(None, &self.all_time)]);
+        periods.flat_map(|(week, boards)| Board::ALL.map(|board| (week, board, &boards.0[board as usize].scores)))
     }
 
-    pub fn week(&self) -> u64 {
-        self.week
-    }
-
-    /// Takes the weekly boards of `other`.
-    pub fn replace_week(&mut self, other: Self) {
-        (self.week, self.weekly) = (other.week, other.weekly);
-        for table in &mut self.weekly.0 {
-            self.hidden.iter().for_each(|player| table.hide(*player));
-        }
+    /// For a store that loads the rankings: adds to a score.
+    pub fn restore(&mut self, week: Option<u64>, Points { board, player, amount }: Points) {
+        let boards = week.map_or(&mut self.all_time, |week| self.weeks.entry(week).or_default());
+        boards.0[board as usize].add(player, amount, true);
     }
 
     /// Builds the orders, which are not stored.
-    pub fn restore_order(&mut self) {
-        for table in self.all_time.0.iter_mut().chain(&mut self.weekly.0) {
+    pub(crate) fn restore_order(&mut self) {
+        for table in self.weeks.values_mut().chain([&mut self.all_time]).flat_map(|boards| &mut boards.0) {
             let shown = table.scores.iter().filter(|(player, score)| **score > 0 && !self.hidden.contains(player));
             let mut keys: Vec<_> = shown.map(|(player, score)| (Reverse(*score), Some(*player))).collect();
             keys.sort_unstable();
@@ -108,8 +103,29 @@ impl Rankings {
         }
     }
 
+    /// Makes `week` the current one, and drops the weeks that no query can ask for.
+    pub(crate) fn enter_week(&mut self, week: u64) {
+        let left = std::mem::replace(&mut self.week, week);
+        let is_jump = left.abs_diff(week) > 1;
+
+        // The clock was ahead, and is right again: what was scored meanwhile belongs to this week.
+        if is_jump && week < left && self.weeks.range(week.saturating_sub(1)..=week).next().is_some() {
+            for later in self.weeks.split_off(&(week + 1)).into_values() {
+                for (table, later) in self.weeks.entry(week).or_default().0.iter_mut().zip(later.0) {
+                    for (player, score) in later.scores {
+                        table.add(player, score, self.hidden.contains(&player));
+                    }
+                }
+            }
+        }
+
+        // A clock that has jumped may be wrong, and return.
+        self.weeks.retain(|kept, _| kept.abs_diff(week) <= 1 || is_jump && kept.abs_diff(left) <= 1);
+        self.weeks.entry(week).or_default();
+    }
+
     /// Replaces what a base shows: everybody's land, and who is banned or deleted.
-    pub fn rebase(&mut self, owners: impl Iterator<Item = (PlayerName, u64)>, hidden: BTreeSet<PlayerName>) {
+    pub(crate) fn rebase(&mut self, owners: impl Iterator<Item = (PlayerName, u64)>, hidden: BTreeSet<PlayerName>) {
         let land = &mut self.all_time.0[Board::Land as usize].scores;
         land.clear();
         for (player, fields) in owners {
@@ -119,60 +135,46 @@ impl Rankings {
         self.restore_order();
     }
 
-    /// Counts an event that has happened at `time`.
-    pub fn count(&mut self, event: &WorldEvent, time: Millis) {
-        if week_of(time) > self.week {
-            (self.week, self.weekly) = (week_of(time), Boards::default());
+    /// Counts an event.
+    pub(crate) fn count(&mut self, row: &Row) {
+        for Points { board, player, amount } in row.points() {
+            let is_hidden = self.hidden.contains(&player);
+            for boards in [&mut self.all_time, self.weeks.entry(row.week()).or_default()] {
+                boards.0[board as usize].add(player, amount, is_hidden);
+            }
         }
-        let Some(player) = event.player else { return };
-        let mut add = |board, player, amount| self.add((board, week_of(time)), player, amount);
-        match (event.kind, event.other) {
-            (EventKind::Claimed, _) => add(Board::Land, player, 1),
-            (EventKind::Abandoned | EventKind::Taken | EventKind::Released | EventKind::Lapsed, _) => {
-                add(Board::Land, player, -1);
-            }
-            (EventKind::Bought | EventKind::Transferred, Some(other)) => {
-                add(Board::Land, player, 1);
-                add(Board::Land, other, -1);
-            }
-            (EventKind::Harvested, _) => {
-                add(Board::Harvest, player, event.acorns.map_or(0, |acorns| acorns.0.cast_signed()));
-            }
-            (EventKind::Cheered, Some(owner)) if owner != player => add(Board::Cheers, owner, 1),
-            (EventKind::Banned | EventKind::Deleted, _) => {
-                self.hidden.insert(player);
-                self.tables().for_each(|table| table.hide(player));
-            }
-            (EventKind::Unbanned, _) => {
-                self.hidden.remove(&player);
-                self.tables().for_each(|table| table.show(player));
-            }
-            _ => {}
+
+        let Some((player, is_hidden)) = row.hides() else { return };
+        if is_hidden {
+            self.hidden.insert(player);
+            self.tables().for_each(|table| table.hide(player));
+        } else {
+            self.hidden.remove(&player);
+            self.tables().for_each(|table| table.show(player));
         }
-        if event.kind == EventKind::Deleted {
-            self.tables().for_each(|table| _ = table.scores.remove(&player));
+        if row.event.kind == EventKind::Deleted {
+            self.erase(player);
         }
+    }
+
+    /// Drops the scores of a hidden player.
+    pub fn erase(&mut self, player: PlayerName) {
+        self.tables().for_each(|table| _ = table.scores.remove(&player));
     }
 
     fn tables(&mut self) -> impl Iterator<Item = &mut Table> {
-        self.all_time.0.iter_mut().chain(&mut self.weekly.0)
-    }
-
-    fn add(&mut self, (board, week): (Board, u64), player: PlayerName, amount: i64) {
-        let is_hidden = self.hidden.contains(&player);
-        self.all_time.0[board as usize].add(player, amount, is_hidden);
-        if week == self.week {
-            self.weekly.0[board as usize].add(player, amount, is_hidden);
-        }
+        self.weeks.values_mut().chain([&mut self.all_time]).flat_map(|boards| &mut boards.0)
     }
 
     /// The entries that `query` asks for, and the number of players in that ranking.
-    pub fn page(&self, query: RankingQuery, now: Millis) -> (Vec<RankingEntry>, u64) {
+    pub(crate) fn page(&self, query: RankingQuery, now: Millis) -> (Vec<RankingEntry>, u64) {
         let boards = match query.period {
-            Period::AllTime => &self.all_time,
-            Period::ThisWeek if self.week >= week_of(now) => &self.weekly,
-            Period::ThisWeek => return (Vec::new(), 0),
+            Period::ThisWeek => self.weeks.get(&week_of(now)),
+            Period::LastWeek => self.weeks.get(&week_of(now).wrapping_sub(1)),
+            _ => Some(&self.all_time),
         };
+        let Some(boards) = boards else { return (Vec::new(), 0) };
+
         let table = &boards.0[query.board as usize];
         (table.page(query.around, query.limit.min(MAX_ENTRIES) as usize), table.order.len() as u64)
     }

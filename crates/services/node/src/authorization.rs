@@ -77,8 +77,11 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
         }
         RequestBody::History(ask) => match (&mut **ask, subject) {
             (HistoryAsk::Call(call), _) => read_history(token, call),
-            (HistoryAsk::Poll(_) | HistoryAsk::Reply(..), Subject::LocalOperator | Subject::Archiver) => Ok(()),
-            (HistoryAsk::Poll(_) | HistoryAsk::Reply(..), _) => {
+            (
+                HistoryAsk::Poll(_) | HistoryAsk::StandbyPoll(_) | HistoryAsk::Reply(..),
+                Subject::LocalOperator | Subject::Archiver,
+            ) => Ok(()),
+            (HistoryAsk::Poll(_) | HistoryAsk::StandbyPoll(_) | HistoryAsk::Reply(..), _) => {
                 Err("this token may not serve the history: `icefarm cluster token --backup` makes one that may"
                     .to_owned())
             }

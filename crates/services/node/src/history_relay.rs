@@ -1,14 +1,16 @@
 //! Passes clients' queries to the history service, and its replies back.
 //!
-//! The service is a client that keeps a poll open. The relay holds each call until its reply or its deadline, and never delays a turn.
+//! Each process of the service is a client that keeps a poll open. The relay holds each call until its reply or its deadline, passes it to
+//! another process if the first fails, and never delays a turn.
 
 use crate::clock::micros;
 use host::Mono;
 use shard::ConnId;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
-use wire::history::{Audience, HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryReply};
+use wire::history::{Audience, HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply};
 use wire::{Answer, AnswerBody, Refusal};
+use world::FeatureLevel;
 
 /// The most calls that wait.
 const MAX_CALLS: usize = 4_096;
@@ -16,29 +18,44 @@ const MAX_CALLS: usize = 4_096;
 const MAX_UNTRUSTED_CALLS: usize = 3_072;
 /// The most calls that wait for one connection, unless it is a gateway's.
 const MAX_CALLS_PER_CLIENT: usize = 64;
-/// A service that has not polled for this long is gone.
-const SERVICE_TIMEOUT: Duration = Duration::from_secs(3);
+/// A process that has not polled for this long is gone.
+const PROCESS_TIMEOUT: Duration = Duration::from_secs(3);
+/// A process polls again at once. If it has not for this long, the others get its calls too.
+const SUSPECT_AFTER: Duration = Duration::from_millis(900);
 
 #[derive(Debug, Default)]
 pub struct HistoryRelay {
-    service: Option<Service>,
+    /// The feed that the processes serve.
+    feed: u64,
+    processes: BTreeMap<ConnId, Process>,
     /// The calls without a reply, by number.
     waiting: BTreeMap<u64, Waiting>,
     /// How many of them each connection has.
     counts: HashMap<ConnId, usize>,
-    /// Those that the service has yet to get.
-    unsent: Vec<(u64, HistoryCall)>,
+    /// Those that a process has yet to get.
+    unsent: BTreeSet<u64>,
+    /// Whether an open poll may be able to take one of those.
+    has_changed: bool,
     next_number: u64,
     answers: BTreeMap<ConnId, Vec<Answer>>,
 }
 
+/// The client that has sent a request.
+#[derive(Clone, Copy, Debug)]
+pub struct Sender {
+    pub conn: ConnId,
+    pub is_gateway: bool,
+    pub level: FeatureLevel,
+}
+
 #[derive(Debug)]
-struct Service {
-    conn: ConnId,
-    feed: u64,
-    polled: Mono,
+struct Process {
+    level: FeatureLevel,
+    is_standby: bool,
     /// The id of its open poll.
     poll: Option<u64>,
+    /// When that poll began, or the last one ended.
+    since: Mono,
 }
 
 #[derive(Debug)]
@@ -46,105 +63,159 @@ struct Waiting {
     conn: ConnId,
     id: u64,
     deadline: Mono,
+    call: HistoryCall,
+    /// The processes that have got it, the latest last.
+    sent_to: Vec<ConnId>,
+}
+
+impl Waiting {
+    fn suits(&self, conn: ConnId, process: &Process) -> bool {
+        level_needed(&self.call) <= process.level
+            && !(self.call.sync && process.is_standby)
+            && !self.sent_to.contains(&conn)
+    }
 }
 
 impl HistoryRelay {
     /// Handles an authorized request.
-    pub fn request(&mut self, now: Mono, (conn, is_gateway): (ConnId, bool), id: u64, ask: HistoryAsk) {
+    pub fn request(&mut self, now: Mono, sender: Sender, id: u64, ask: HistoryAsk) {
+        self.has_changed = true;
         match ask {
-            HistoryAsk::Call(call) => self.call(now, (conn, is_gateway), id, call),
-            HistoryAsk::Poll(feed) => self.poll(now, conn, id, feed),
-            HistoryAsk::Reply(number, reply) => {
-                if self.service.as_ref().is_some_and(|service| service.conn == conn) {
-                    self.finish(number, reply);
+            HistoryAsk::Call(call) => self.call(now, sender, id, call),
+            HistoryAsk::Poll(feed) | HistoryAsk::StandbyPoll(feed) => {
+                let is_standby = matches!(ask, HistoryAsk::StandbyPoll(_));
+                if self.feed == feed || self.processes.is_empty() {
+                    self.feed = feed;
+                    self.end_poll(now, sender.conn, Vec::new());
+                    self.processes
+                        .insert(sender.conn, Process { level: sender.level, is_standby, poll: Some(id), since: now });
+                } else {
+                    // Callers would otherwise get cursors of two feeds in turn.
+                    let reason =
+                        "another history service, with another directory or database, serves this cluster".to_owned();
+                    let refusal = Answer::new(id, AnswerBody::Refused(Refusal::Invalid { reason }));
+                    self.answers.entry(sender.conn).or_default().push(refusal);
                 }
-                self.answer(conn, id, HistoryAnswer::Calls(Vec::new()));
+            }
+            HistoryAsk::Reply(number, reply) => {
+                self.reply(sender.conn, number, reply);
+                self.answer(sender.conn, id, HistoryAnswer::Calls(Vec::new()));
             }
         }
     }
 
-    /// The connection of the service.
-    pub fn service(&self) -> Option<ConnId> {
-        self.service.as_ref().map(|service| service.conn)
-    }
-
-    /// Answers a call that the service could not decode.
-    pub fn refuse(&mut self, conn: ConnId, id: u64) {
-        self.answer(conn, id, HistoryAnswer::Reply(HistoryReply::Failed(HistoryFailure::NoService)));
-    }
-
-    /// Forgets the service if `conn` was its connection.
+    /// Forgets the process if `conn` was the connection of one.
     pub fn disconnected(&mut self, conn: ConnId) {
-        if self.service.as_ref().is_some_and(|service| service.conn == conn) {
-            self.drop_service();
+        if self.processes.remove(&conn).is_none() {
+            return;
+        }
+
+        self.resend_calls_of(conn);
+        while self.processes.is_empty()
+            && let Some(&number) = self.waiting.keys().next()
+        {
+            self.finish(number, HistoryReply::Failed(HistoryFailure::NoService));
         }
     }
 
-    /// Ends the open poll, and the calls whose deadline has passed. Call it every second.
+    /// Ends the open polls, and the calls whose deadline has passed. Call it every second.
     pub fn sweep(&mut self, now: Mono) {
-        if self.service.as_ref().is_some_and(|it| it.poll.is_none() && now.since(it.polled) > micros(SERVICE_TIMEOUT)) {
-            self.drop_service();
+        let silence = |(conn, it): (&ConnId, &Process)| (*conn, it.poll.is_none().then(|| now.since(it.since)));
+        for (conn, silence) in self.processes.iter().map(silence).collect::<Vec<_>>() {
+            match silence {
+                Some(silence) if silence > micros(PROCESS_TIMEOUT) => self.disconnected(conn),
+                Some(silence) if silence > micros(SUSPECT_AFTER) => self.resend_calls_of(conn),
+                _ => self.end_poll(now, conn, Vec::new()),
+            }
         }
-        let late: Vec<u64> =
-            self.waiting.iter().filter(|(_, it)| it.deadline <= now).map(|(number, _)| *number).collect();
-        for number in late {
-            self.finish(number, HistoryReply::Failed(HistoryFailure::Busy));
+
+        let late = self.waiting.iter().filter(|(_, it)| it.deadline <= now).map(|(number, it)| (*number, it.call.sync));
+        for (number, is_sync) in late.collect::<Vec<_>>() {
+            self.finish(
+                number,
+                HistoryReply::Failed(if is_sync { HistoryFailure::Behind } else { HistoryFailure::Busy }),
+            );
         }
-        self.end_poll();
     }
 
     /// The answers to send, by connection.
-    pub fn take_answers(&mut self) -> BTreeMap<ConnId, Vec<Answer>> {
-        if !self.unsent.is_empty() {
-            self.end_poll();
+    pub fn take_answers(&mut self, now: Mono) -> BTreeMap<ConnId, Vec<Answer>> {
+        if std::mem::take(&mut self.has_changed) {
+            self.dispatch(now);
         }
         std::mem::take(&mut self.answers)
     }
 
-    fn call(&mut self, now: Mono, (conn, is_gateway): (ConnId, bool), id: u64, call: HistoryCall) {
+    fn call(&mut self, now: Mono, Sender { conn, is_gateway, .. }: Sender, id: u64, call: HistoryCall) {
         let room = if call.audience == Audience::Trusted { MAX_CALLS } else { MAX_UNTRUSTED_CALLS };
         let is_greedy = !is_gateway && self.counts.get(&conn).is_some_and(|count| *count >= MAX_CALLS_PER_CLIENT);
-        if self.service.is_none() || is_greedy || self.waiting.len() >= room {
-            let failure = if self.service.is_none() { HistoryFailure::NoService } else { HistoryFailure::Busy };
+        let has_service = self.processes.values().any(|process| process.level >= level_needed(&call));
+        if !has_service || is_greedy || self.waiting.len() >= room {
+            let failure = if has_service { HistoryFailure::Busy } else { HistoryFailure::NoService };
             return self.answer(conn, id, HistoryAnswer::Reply(HistoryReply::Failed(failure)));
         }
+
         self.next_number += 1;
-        self.waiting.insert(self.next_number, Waiting { conn, id, deadline: now.plus(micros(call.timeout())) });
+        let deadline = now.plus(micros(call.timeout()));
+        self.waiting.insert(self.next_number, Waiting { conn, id, deadline, call, sent_to: Vec::new() });
         *self.counts.entry(conn).or_default() += 1;
-        self.unsent.push((self.next_number, call));
+        self.unsent.insert(self.next_number);
     }
 
-    fn poll(&mut self, now: Mono, conn: ConnId, id: u64, feed: u64) {
-        match &self.service {
-            // Callers would otherwise get cursors of two feeds in turn.
-            Some(service) if service.feed != feed => {
-                let reason = "another history service, with another directory, serves this cluster".to_owned();
-                let refusal = Answer::new(id, AnswerBody::Refused(Refusal::Invalid { reason }));
-                return self.answers.entry(conn).or_default().push(refusal);
-            }
-            // The service has restarted, and has lost its calls.
-            Some(service) if service.conn != conn => self.drop_service(),
-            _ => self.end_poll(),
+    fn reply(&mut self, from: ConnId, number: u64, reply: HistoryReply) {
+        let Some(waiting) = self.waiting.get(&number).filter(|waiting| waiting.sent_to.contains(&from)) else { return };
+
+        // Another process may still reach the database.
+        let has_other = || self.processes.iter().any(|(conn, process)| waiting.suits(*conn, process));
+        if reply == HistoryReply::Failed(HistoryFailure::Database) && has_other() {
+            self.unsent.insert(number);
+        } else {
+            self.finish(number, reply);
         }
-        self.service = Some(Service { conn, feed, polled: now, poll: Some(id) });
     }
 
-    fn end_poll(&mut self) {
-        let Some((conn, id)) = self.service.as_mut().and_then(|it| Some((it.conn, it.poll.take()?))) else { return };
-        let calls = std::mem::take(&mut self.unsent);
-        self.answer(conn, id, HistoryAnswer::Calls(calls));
+    /// Gives the unsent calls to the open polls. The oldest poll goes first, so the processes take turns.
+    fn dispatch(&mut self, now: Mono) {
+        let open = self.processes.iter().filter(|(_, it)| it.poll.is_some()).map(|(conn, it)| (it.since, *conn));
+        for (_, conn) in open.collect::<BTreeSet<_>>() {
+            let (process, mut calls) = (&self.processes[&conn], Vec::new());
+            self.unsent.retain(|number| {
+                let Some(waiting) = self.waiting.get_mut(number).filter(|it| it.suits(conn, process)) else {
+                    return true;
+                };
+                calls.push((*number, waiting.call.clone()));
+                waiting.sent_to.push(conn);
+                // A second process must not wait beyond the deadline.
+                if let HistoryQuery::Events(query) = &mut waiting.call.query {
+                    query.wait_ms = 0;
+                }
+                false
+            });
+
+            if !calls.is_empty() {
+                self.end_poll(now, conn, calls);
+            }
+        }
     }
 
-    fn drop_service(&mut self) {
-        self.service = None;
-        self.unsent.clear();
-        while let Some(&number) = self.waiting.keys().next() {
-            self.finish(number, HistoryReply::Failed(HistoryFailure::NoService));
+    fn resend_calls_of(&mut self, conn: ConnId) {
+        self.unsent
+            .extend(self.waiting.iter().filter(|(_, it)| it.sent_to.last() == Some(&conn)).map(|(number, _)| *number));
+        self.has_changed = true;
+    }
+
+    fn end_poll(&mut self, now: Mono, conn: ConnId, calls: Vec<(u64, HistoryCall)>) {
+        if let Some(process) = self.processes.get_mut(&conn)
+            && let Some(id) = process.poll.take()
+        {
+            process.since = now;
+            self.answer(conn, id, HistoryAnswer::Calls(calls));
         }
     }
 
     fn finish(&mut self, number: u64, reply: HistoryReply) {
         let Some(Waiting { conn, id, .. }) = self.waiting.remove(&number) else { return };
+        self.unsent.remove(&number);
         match self.counts.get_mut(&conn) {
             Some(count @ 2..) => *count -= 1,
             _ => _ = self.counts.remove(&conn),
@@ -157,17 +228,38 @@ impl HistoryRelay {
     }
 }
 
+/// A filter of later events is adapted for an older service.
+fn level_needed(call: &HistoryCall) -> FeatureLevel {
+    if matches!(call.query, HistoryQuery::Events(_)) { FeatureLevel::THIRD } else { call.since() }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use wire::history::{Board, HistoryQuery, Period, RankingQuery};
+    use wire::history::{Board, Period, RankingQuery};
 
-    const SERVICE: (ConnId, bool) = (ConnId(1), false);
-    const PLAYER: (ConnId, bool) = (ConnId(2), false);
+    const SERVICE: Sender = Sender { conn: ConnId(1), is_gateway: false, level: FeatureLevel::FOURTH };
+    const PLAYER: Sender = Sender { conn: ConnId(2), ..SERVICE };
+    const STANDBY: Sender = Sender { conn: ConnId(3), ..SERVICE };
 
     fn call() -> HistoryAsk {
-        let query = RankingQuery { board: Board::Land, period: Period::AllTime, around: None, limit: 1 };
-        HistoryAsk::Call(HistoryCall { query: HistoryQuery::Ranking(query), audience: Audience::Public, sync: false })
+        ranking(Period::AllTime, false)
+    }
+
+    fn ranking(period: Period, sync: bool) -> HistoryAsk {
+        let query = RankingQuery { board: Board::Land, period, around: None, limit: 1 };
+        HistoryAsk::Call(HistoryCall { query: HistoryQuery::Ranking(query), audience: Audience::Public, sync })
+    }
+
+    /// The connections that get a call.
+    fn called(relay: &mut HistoryRelay) -> Vec<ConnId> {
+        let has_call = |answer: &Answer| matches!(&answer.body, AnswerBody::History(it) if matches!(&**it, HistoryAnswer::Calls(calls) if !calls.is_empty()));
+        relay
+            .take_answers(at(0))
+            .into_iter()
+            .filter(|(_, answers)| answers.iter().any(has_call))
+            .map(|(conn, _)| conn)
+            .collect()
     }
 
     fn at(seconds: u64) -> Mono {
@@ -182,7 +274,7 @@ mod tests {
             },
             other => panic!("{other:?}"),
         };
-        relay.take_answers().remove(&PLAYER.0).unwrap_or_default().into_iter().map(failure).collect()
+        relay.take_answers(at(0)).remove(&PLAYER.conn).unwrap_or_default().into_iter().map(failure).collect()
     }
 
     #[test]
@@ -200,15 +292,56 @@ mod tests {
 
     #[test]
     fn only_the_polling_service_replies_and_a_second_feed_is_refused() {
-        let (mut relay, other) = (HistoryRelay::default(), (ConnId(3), false));
+        let (mut relay, other) = (HistoryRelay::default(), STANDBY);
         let reply = |failure| HistoryAsk::Reply(1, HistoryReply::Failed(failure));
         relay.request(at(0), SERVICE, 1, HistoryAsk::Poll(7));
         relay.request(at(0), other, 1, HistoryAsk::Poll(8));
-        assert!(matches!(relay.take_answers()[&other.0][0].body, AnswerBody::Refused(_)));
+        assert!(matches!(relay.take_answers(at(0))[&other.conn][0].body, AnswerBody::Refused(_)));
         relay.request(at(0), PLAYER, 1, call());
+        assert_eq!(called(&mut relay), [SERVICE.conn]);
         relay.request(at(0), other, 2, reply(HistoryFailure::Busy));
         relay.request(at(0), SERVICE, 2, reply(HistoryFailure::Behind));
         assert_eq!(failures(&mut relay), [HistoryFailure::Behind]);
+    }
+
+    #[test]
+    fn a_call_moves_on_from_a_process_that_is_silent_or_has_lost_the_database() {
+        let no_database = || HistoryAsk::Reply(1, HistoryReply::Failed(HistoryFailure::Database));
+        for is_silent in [true, false] {
+            let mut relay = HistoryRelay::default();
+            relay.request(at(0), SERVICE, 1, HistoryAsk::Poll(7));
+            relay.request(at(0), STANDBY, 1, HistoryAsk::StandbyPoll(7));
+            relay.request(at(0), PLAYER, 1, call());
+            assert_eq!(called(&mut relay), [SERVICE.conn]);
+
+            if is_silent {
+                relay.sweep(at(1));
+            } else {
+                relay.request(at(1), SERVICE, 2, no_database());
+            }
+            relay.request(at(1), STANDBY, 2, HistoryAsk::StandbyPoll(7));
+            assert_eq!(called(&mut relay), [STANDBY.conn]);
+            relay.request(at(1), STANDBY, 3, no_database());
+            assert_eq!(failures(&mut relay), [HistoryFailure::Database]);
+        }
+    }
+
+    #[test]
+    fn a_synced_call_waits_until_a_standby_has_taken_over() {
+        let mut relay = HistoryRelay::default();
+        relay.request(at(0), STANDBY, 1, HistoryAsk::StandbyPoll(7));
+        relay.request(at(0), PLAYER, 1, ranking(Period::AllTime, true));
+        assert_eq!(called(&mut relay), []);
+        relay.request(at(1), STANDBY, 2, HistoryAsk::Poll(7));
+        assert_eq!(called(&mut relay), [STANDBY.conn]);
+    }
+
+    #[test]
+    fn an_older_service_gets_no_call_that_it_cannot_decode() {
+        let mut relay = HistoryRelay::default();
+        relay.request(at(0), Sender { level: FeatureLevel::THIRD, ..SERVICE }, 1, HistoryAsk::Poll(7));
+        relay.request(at(0), PLAYER, 1, ranking(Period::LastWeek, false));
+        assert_eq!(failures(&mut relay), [HistoryFailure::NoService]);
     }
 
     #[test]

@@ -15,6 +15,8 @@ use tokio::sync::mpsc;
 const MAX_JOBS: usize = 4_096;
 /// The size of one catch-up message.
 const MAX_READ_BYTES: usize = 256 << 10;
+/// Each slot is a system call, and counts as at least this many bytes.
+const MIN_READ_COST: usize = 1 << 10;
 /// The maximum number of queued catch-up reads.
 const MAX_READS: usize = 1_024;
 /// A due compaction runs once the thread has been idle for this long.
@@ -139,7 +141,7 @@ struct Worker<L> {
     waiting: VecDeque<(u64, Vec<LogRecord>)>,
     /// The last write that was appended but could not be synced for lack of space.
     unsynced: Option<u64>,
-    /// Queued catch-up reads. One is served per pass, so that no write waits behind many.
+    /// Queued catch-up reads.
     reads: VecDeque<LogRead>,
     /// Whether old segments may have become droppable, or may need to be reported.
     compaction_due: bool,
@@ -196,10 +198,7 @@ impl<L: Log> Worker<L> {
                 // In a slot that a waiting write will overwrite, the log may still hold a value that was not chosen.
                 self.reads.clear();
             }
-            if let Some(read) = self.reads.pop_front() {
-                let values = self.log.read(read.shard, read.after.next(), MAX_READ_BYTES)?;
-                self.report(LogDone::Read(read, values));
-            }
+            self.serve_reads()?;
             if reclaim {
                 self.reclaim()?;
             } else if self.compaction_due && self.log.stats().bytes > self.slack() {
@@ -243,6 +242,19 @@ impl<L: Log> Worker<L> {
                 std::thread::sleep(self.config.sync_delay);
             }
             self.report(LogDone::Written(id, self.log.stats(), begin.elapsed()));
+        }
+        Ok(())
+    }
+
+    /// Serves about as much as one full read, so that no write waits behind many.
+    fn serve_reads(&mut self) -> Result<(), LogError> {
+        let mut bytes = 0;
+        while bytes < MAX_READ_BYTES / 2
+            && let Some(read) = self.reads.pop_front()
+        {
+            let values = self.log.read(read.shard, read.after.next(), MAX_READ_BYTES)?;
+            bytes += values.iter().map(|value| value.len().max(MIN_READ_COST)).sum::<usize>();
+            self.report(LogDone::Read(read, values));
         }
         Ok(())
     }

@@ -53,7 +53,7 @@ export type Board = "land" | "harvest" | "cheers";
 /** A part of a ranking. */
 export interface RankingQuery extends Pick<EventQuery, "sync"> {
   /** `all` by default. A week begins on Monday, 00:00 UTC. */
-  readonly period?: "all" | "week" | undefined;
+  readonly period?: "all" | "week" | "last_week" | undefined;
   /** 1 to 100; 10 by default. */
   readonly limit?: number | undefined;
 }

@@ -1308,7 +1308,7 @@ export type RankingAnswer = { outcome: "ok",
  */
 board: string, 
 /**
- * `all` or `week`.
+ * `all`, `week` or `last_week`.
  */
 period: string, 
 /**

@@ -1,6 +1,7 @@
 //! Answers the requests of archivers, and carries out the steps of a recovery without a majority.
 
 use super::Host;
+use crate::batch_reads::BatchStep;
 use crate::clock::Mono;
 use crate::controller::led_directory;
 use crate::effect::{Effect, LogRead, PartRead, Reader};
@@ -9,7 +10,7 @@ use paxos::{Accepted, NodeId, Slot};
 use placement::ShardId;
 use primitives::FeatureLevel;
 use shard::{Origin, Replica};
-use wire::backup::{Fragment, ReplicaSurvey, Retention, ShardMembers, Survey};
+use wire::backup::{Fragment, ReplicaSurvey, Retention, ShardData, ShardMembers, ShardRead, Survey};
 use wire::{AnswerBody, BackupAnswer, BackupAsk, Order, RecoveryAsk, Refusal};
 
 /// About how many bytes of accepted values one answer holds.
@@ -36,26 +37,15 @@ impl Host {
                 self.checkpoint_all();
                 AnswerBody::Changed
             }
-            BackupAsk::Log { shard, after, through } => {
-                let held = self
-                    .chosen_in_log(shard)
-                    .filter(|(first, last)| first.prev() <= after && after < through.min(*last));
-                let Some((_, last)) = held else { return Some(BackupAnswer::Log(Vec::new()).into()) };
-                self.outbox.emit(Effect::ReadLog(LogRead { shard, to, after, through: through.min(last) }));
-                return None;
-            }
+            BackupAsk::Log { shard, after, through } => return self.read_log(LogRead { shard, to, after, through }),
             BackupAsk::Part { shard, resume, at_least } => {
                 let (slot, after) = resume.unzip();
-                let read = PartRead { shard, to, slot, after };
-                match self.replicas.get(shard).map(Replica::checkpointed) {
-                    Some(applied) if applied < at_least => {
-                        self.disk.request_checkpoints([shard]);
-                        AnswerBody::Refused(Refusal::Behind { applied })
-                    }
-                    Some(_) if self.snapshots.is_busy(now, &read) => AnswerBody::Refused(BUSY),
-                    Some(_) if self.snapshots.serve(now, read) => return None,
-                    Some(_) | None => BackupAnswer::Part(None).into(),
-                }
+                return self.read_part(now, PartRead { shard, to, slot, after }, at_least);
+            }
+            BackupAsk::Batch(reads) => {
+                self.batch_reads.begin(origin, reads);
+                self.advance_batch(now, origin);
+                return None;
             }
             BackupAsk::Boots => BackupAnswer::Boots(self.cluster.rollback().history().boots().to_vec()).into(),
             BackupAsk::Hold(archiver) => {
@@ -64,6 +54,51 @@ impl Host {
             BackupAsk::Members => self.shard_members().into(),
             BackupAsk::Accepted { shard, after } => BackupAnswer::Accepted(self.accepted(shard, after)).into(),
         })
+    }
+
+    /// Begins the reads that the batch has room for, or answers it.
+    pub(super) fn advance_batch(&mut self, now: Mono, origin: Origin) {
+        let to = Reader::Batch(origin);
+        while let Some(step) = self.batch_reads.next_step(origin) {
+            let read = match step {
+                BatchStep::Read(read) => read,
+                BatchStep::Answer(results) => return self.clients.answer(origin, BackupAnswer::Batch(results).into()),
+            };
+
+            let refusal = match read {
+                ShardRead::Log(shard, after, through) => self.read_log(LogRead { shard, to, after, through }),
+                ShardRead::Checkpoint(shard, at_least) => {
+                    self.read_part(now, PartRead { shard, to, slot: None, after: None }, at_least)
+                }
+            };
+            if refusal.is_some() {
+                self.batch_reads.complete(origin, read.shard(), ShardData::Missing);
+            }
+        }
+    }
+
+    /// Begins the read, or returns the answer if there is nothing to read.
+    fn read_log(&mut self, read: LogRead) -> Option<AnswerBody> {
+        let LogRead { shard, after, through, .. } = read;
+        let held =
+            self.chosen_in_log(shard).filter(|(first, last)| first.prev() <= after && after < through.min(*last));
+        let Some((_, last)) = held else { return Some(BackupAnswer::Log(Vec::new()).into()) };
+
+        self.outbox.emit(Effect::ReadLog(LogRead { through: through.min(last), ..read }));
+        None
+    }
+
+    /// Begins the read, or returns the answer that refuses it.
+    fn read_part(&mut self, now: Mono, read: PartRead, at_least: Slot) -> Option<AnswerBody> {
+        match self.replicas.get(read.shard).map(Replica::checkpointed) {
+            Some(applied) if applied < at_least => {
+                self.disk.request_checkpoints([read.shard]);
+                Some(AnswerBody::Refused(Refusal::Behind { applied }))
+            }
+            Some(_) if self.snapshots.is_busy(now, &read) => Some(AnswerBody::Refused(BUSY)),
+            Some(_) if self.snapshots.serve(now, read) => None,
+            Some(_) | None => Some(BackupAnswer::Part(None).into()),
+        }
     }
 
     /// Returns the answer, unless it waits for the disk or for the directory.

@@ -10,6 +10,7 @@ use shard::Restored;
 use shard::game::PageError;
 use std::collections::BTreeMap;
 use wire::BackupAnswer;
+use wire::backup::ShardData;
 use wire::peer::{PeerMessage, SnapshotPart};
 
 impl Host {
@@ -28,16 +29,23 @@ impl Host {
     }
 
     /// The result of a [`LogRead`].
-    pub fn handle_log_read(&mut self, LogRead { shard, to, after, through }: LogRead, mut values: Vec<Value>) {
+    pub fn handle_log_read(
+        &mut self,
+        now: Now,
+        LogRead { shard, to, after, through }: LogRead,
+        mut values: Vec<Value>,
+    ) {
+        values.truncate(usize::try_from(through.0.saturating_sub(after.0)).unwrap_or(usize::MAX));
         match to {
             Reader::Peer(node) => {
                 if let Some(replica) = self.replicas.touch(shard) {
                     replica.handle_log_read(node, after, through, values);
                 }
             }
-            Reader::Client(origin) => {
-                values.truncate(usize::try_from(through.0 - after.0).unwrap_or(usize::MAX));
-                self.clients.answer(origin, BackupAnswer::Log(values).into());
+            Reader::Client(origin) => self.clients.answer(origin, BackupAnswer::Log(values).into()),
+            Reader::Batch(origin) => {
+                self.batch_reads.complete(origin, shard, ShardData::Log(values));
+                self.advance_batch(now.mono, origin);
             }
         }
     }
@@ -76,6 +84,12 @@ impl Host {
                 self.outbox.send(node, PeerMessage::NoPart { shard: read.shard, slot: read.slot });
             }
             (Reader::Client(origin), found) => self.clients.answer(origin, BackupAnswer::Part(found).into()),
+            (Reader::Batch(origin), found) => {
+                let whole =
+                    |part: SnapshotPart| if part.last { ShardData::Checkpoint(part) } else { ShardData::TooLarge };
+                self.batch_reads.complete(origin, read.shard, found.map_or(ShardData::Missing, whole));
+                self.advance_batch(now.mono, origin);
+            }
         }
     }
 

@@ -27,6 +27,7 @@ mod turn;
 pub use status::{NodeStatus, PeerStatus, ReplicaStatus};
 
 use crate::access::AccessCopy;
+use crate::batch_reads::BatchReads;
 use crate::cheers::Cheers;
 use crate::clients::Clients;
 use crate::clients::sampler::Sampler;
@@ -60,6 +61,7 @@ pub struct Host {
     routing: RoutingTable,
     disk: Disk,
     snapshots: Snapshots,
+    batch_reads: BatchReads,
     installer: Installer,
     cluster: Cluster,
     leadership: Leadership,
@@ -91,6 +93,7 @@ impl Host {
             schedule: Schedule::new(config.probe_interval, config.turn_fields),
             disk: Disk::new(&config),
             snapshots: Snapshots::new(staged, config.snapshot_rate, config.snapshot_retention),
+            batch_reads: BatchReads::default(),
             installer: Installer::default(),
             cluster: Cluster::new(now.mono, &config, &replicas),
             leadership: Leadership::new(now.mono, &config),

@@ -159,6 +159,7 @@ impl Host {
     /// A client's connection has closed.
     pub fn handle_disconnected(&mut self, conn: ConnId) {
         self.clients.streams_mut().close(conn);
+        self.batch_reads.close(conn);
     }
 
     fn node_report(&self) -> NodeReport {

@@ -1,6 +1,6 @@
 //! Answers for the clients of earlier feature levels.
 
-use crate::history::{HistoryAnswer, HistoryQuery, HistoryReply};
+use crate::history::{HistoryAnswer, HistoryFailure, HistoryQuery, HistoryReply};
 use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, NodeReport, Refusal};
 use placement::directory::{Move, Reason};
 use world::{EventKind, FeatureLevel};
@@ -27,7 +27,7 @@ impl Answer {
                 AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: 50 })
             }
             AnswerBody::History(mut answer) => {
-                remove_later_events(&mut answer, level);
+                adapt_history(&mut answer, level);
                 AnswerBody::History(answer)
             }
             AnswerBody::Node(report) => AnswerBody::Node(Box::new(NodeReport { zone: String::new(), ..*report })),
@@ -69,10 +69,13 @@ fn remove_zones(answer: &mut DirectoryAnswer) {
     }
 }
 
-fn remove_later_events(answer: &mut HistoryAnswer, level: FeatureLevel) {
+fn adapt_history(answer: &mut HistoryAnswer, level: FeatureLevel) {
     match answer {
         // The page keeps its `next`, so the client's cursor advances past them.
         HistoryAnswer::Reply(HistoryReply::Events(page)) => page.events.retain(|it| it.event.kind.since() <= level),
+        HistoryAnswer::Reply(HistoryReply::Failed(failure @ HistoryFailure::Database)) => {
+            *failure = HistoryFailure::Busy;
+        }
         HistoryAnswer::Reply(HistoryReply::Ranking(_) | HistoryReply::News(_) | HistoryReply::Failed(_)) => {}
         HistoryAnswer::Calls(calls) => {
             for (_, call) in calls {

@@ -93,6 +93,7 @@ pub fn failure(target: &Target, error: &Error) -> Failure {
         | Error::RolledBack
         | Error::Refused(_)
         | Error::Pages(_)
+        | Error::Database(_)
         | Error::Inconsistent(_) => cluster_failure(error),
     }
 }

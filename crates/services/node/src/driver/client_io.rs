@@ -2,9 +2,10 @@
 
 use super::{Node, audit_log};
 use crate::client_sessions::{Received, greet};
+use crate::history_relay::Sender;
 use auth::Subject;
 use shard::ConnId;
-use wire::history::{HistoryAsk, HistoryQuery};
+use wire::history::HistoryAsk;
 use wire::vitals::{Service, ServiceReport};
 use wire::{Answer, AnswerBody, Refusal, Request, RequestBody, codec};
 use world::FeatureLevel;
@@ -120,16 +121,9 @@ impl Node {
             if matches!(*ask, HistoryAsk::Poll(_)) && self.clients.level(conn) < FeatureLevel::FOURTH {
                 self.services.heartbeat(now, conn, Service::History, ServiceReport::default());
             }
-            let is_service_older =
-                self.history.service().is_some_and(|it| self.clients.level(it) < FeatureLevel::FOURTH);
-            if is_service_older
-                && matches!(&*ask, HistoryAsk::Call(call) if matches!(call.query, HistoryQuery::News(_)))
-            {
-                self.history.refuse(conn, id);
-                continue;
-            }
 
-            self.history.request(now, (conn, matches!(session.token.subject, Subject::Gateway(_))), id, *ask);
+            let is_gateway = matches!(session.token.subject, Subject::Gateway(_));
+            self.history.request(now, Sender { conn, is_gateway, level: self.clients.level(conn) }, id, *ask);
         }
     }
 

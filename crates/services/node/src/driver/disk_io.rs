@@ -38,7 +38,7 @@ impl Node {
                 self.host.handle_log_reached(stats.reached);
                 self.host.handle_written(id);
             }
-            LogDone::Read(read, values) => self.host.handle_log_read(read, values),
+            LogDone::Read(read, values) => self.host.handle_log_read(clock::now(), read, values),
             LogDone::Laggards(shards, pressed) => {
                 for (shard, through) in shards {
                     self.host.handle_laggard(shard, through, pressed);

@@ -251,7 +251,7 @@ impl Node {
             self.gateways.sweep(now.mono);
             self.services.merge(self.host.gossip_services(self.services.counts()));
         }
-        for (conn, answers) in self.history.take_answers() {
+        for (conn, answers) in self.history.take_answers(now.mono) {
             self.answer_all(conn, &answers);
         }
         if now.mono >= self.upkeep_at {

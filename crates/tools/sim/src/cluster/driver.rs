@@ -159,7 +159,7 @@ impl Cluster {
             }
             Ok(Completion::Read(read, values)) => {
                 self.stats.log_reads += 1;
-                host.handle_log_read(read, values);
+                host.handle_log_read(now, read, values);
             }
             Ok(Completion::Checkpointed(shard, slot)) => {
                 self.stats.checkpoints += 1;

@@ -8,15 +8,16 @@ use crate::plan::FeedPlan;
 use crate::random::Random;
 use crate::stats::Stats;
 use crate::tools::Environment;
-use archive::{Horizon, Nodes, Replay};
+use archive::{Horizon, Nodes, Replay, Workers};
 use futures_util::future::{Either, select};
-use history::{Error, Feed, Publisher, Retention, Step};
+use history::{Error, Feed, Publisher, PublisherConfig, Retention, Step};
 use paxos::Slot;
 use placement::ShardId;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 use wire::history::{
     Audience, Board, EventFilter, EventQuery, FeedEvent, MAX_ENTRIES, MAX_EVENTS, PageStart, Period, RankingQuery,
@@ -31,6 +32,7 @@ const KEEP_ALL: Retention = Retention { age: Duration::from_hours(24 * 365), eve
 pub(super) struct FeedService {
     feed: Feed,
     environment: Rc<Environment>,
+    workers: Option<Arc<dyn Workers>>,
     /// Whether the service is still killed.
     pub has_faults: Cell<bool>,
     /// The fields that players have touched. The event loop keeps them current, so that a base can record them.
@@ -60,9 +62,15 @@ impl FeedService {
     ) -> Result<std::convert::Infallible, Error> {
         let (new_world, mut stored) = (|| Ok(scratch(memory_bytes)), None);
         loop {
-            let ends = (&*self.environment as &dyn Nodes, &self.feed);
-            let mut publisher =
-                Publisher::new(ends, (stored, &new_world), CLUSTER, (KEEP_ALL, plan.checkpoint_interval))?;
+            let config = PublisherConfig {
+                cluster: CLUSTER,
+                retention: KEEP_ALL,
+                checkpoint_interval: plan.checkpoint_interval,
+                has_predecessor: false,
+                workers: self.workers.as_deref(),
+                new_world: &new_world,
+            };
+            let mut publisher = Publisher::new(&*self.environment, &self.feed, stored, config)?;
             let lifetime = plan.max_lifetime.map(|most| random.duration(most));
             let killed = async {
                 self.environment.pause(lifetime.unwrap_or(Micros::MAX)).await;
@@ -91,6 +99,8 @@ impl FeedService {
                 .await
                 .map(Some)
                 .or_else(|error| if error.is_transient() { Ok(None) } else { Err(error) })?;
+            publisher.maintain()?;
+
             let after = self.consumed.borrow().last().map_or(PageStart::Oldest, |event| PageStart::After(event.cursor));
             self.consumed.borrow_mut().extend(self.read(after)?);
             if let Some(world) = publisher.world() {
@@ -139,6 +149,7 @@ impl Cluster {
         let service = FeedService {
             feed,
             environment,
+            workers: self.plan.workers.clone(),
             has_faults: Cell::new(true),
             touched,
             base,

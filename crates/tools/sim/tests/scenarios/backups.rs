@@ -158,9 +158,7 @@ fn the_tail_of_a_merged_shard_is_retained_until_it_is_archived() {
     let parent = shard_of(&cluster, fields[0]);
     let child = split(&mut cluster, parent);
     await_point(&mut cluster);
-    cluster
-        .interceptor()
-        .calls(|_, body| drop_if(matches!(body, RequestBody::Backup(ask) if matches!(**ask, BackupAsk::Log { .. }))));
+    cluster.interceptor().calls(|_, body| drop_if(is_log_read(body)));
     let in_child = field_of(&cluster, child, 1);
     must_claim(&mut cluster, 1, in_child);
     merge(&mut cluster, child);
@@ -254,9 +252,7 @@ fn no_base_is_begun_while_a_shard_has_no_replica() {
     let mut cluster = managed_cluster_of(Plan::quiet(7, 3, 1, 4));
     cluster.crash(N3);
     cluster.interceptor().calls(|_, body| {
-        assert!(
-            !matches!(body, RequestBody::Backup(ask) if matches!(**ask, BackupAsk::Checkpoint | BackupAsk::Part { .. }))
-        );
+        assert!(!is_part(body) && !matches!(body, RequestBody::Backup(ask) if **ask == BackupAsk::Checkpoint));
         Delivery::Normal
     });
     cluster.start_backups(BackupPlan::default());

@@ -2,15 +2,22 @@
 
 use crate::harness::*;
 use placement::ShardId;
+use sim::plan::BackupPlan;
 use sim::plan::FeedPlan;
-use sim::player::Operation;
+use sim::player::{Operation, TradeAction};
+use std::cell::Cell;
+use std::rc::Rc;
 use std::time::Duration;
 use wire::AnswerBody;
+use wire::history::FeedEvent;
 use wire::peer::PeerMessage;
-use world::{Acorns, Command, EventKind};
+use world::{Acorns, Command, EventKind, TradeId};
 
-fn followed(sabotage: Sabotage, max_lifetime: Option<sim::clock::Micros>) -> Cluster {
-    let mut cluster = managed_cluster_of(Plan { players: 2, sabotage, ..Plan::quiet(7, 3, 3, 4) });
+fn followed(sabotage: Sabotage, max_lifetime: Option<Micros>) -> Cluster {
+    follow(managed_cluster_of(Plan { players: 2, sabotage, ..Plan::quiet(7, 3, 3, 4) }), max_lifetime)
+}
+
+fn follow(mut cluster: Cluster, max_lifetime: Option<Micros>) -> Cluster {
     cluster.start_feed(FeedPlan {
         checkpoint_interval: Duration::from_secs(5),
         max_lifetime,
@@ -106,4 +113,69 @@ fn a_lost_event_and_a_repeated_one_are_detected() {
         cluster.run_to_end();
         assert_eq!(cluster.oracle().violation().map(|violation| violation.property), Some("feed"), "{sabotage:?}");
     }
+}
+
+/// The feed of a service that fetches a trade, and the merge of two of its shards, in one round.
+fn trade_during_a_merge(threads: usize) -> Vec<FeedEvent> {
+    let workers = pool::start(threads.try_into().expect("not zero"), 0).expect("threads start");
+    let mut cluster = follow(managed_cluster_of(Plan { players: 2, workers, ..Plan::quiet(7, 3, 3, 4) }), None);
+    let parent = (1..=4)
+        .map(ShardId)
+        .find(|shard| [0, 1].iter().all(|player| wallet_of(&cluster, *player) != *shard))
+        .expect("there are four");
+    let child = split(&mut cluster, parent);
+    let fields = [parent, child].map(|shard| field_of(&cluster, shard, 0));
+    catch_up(&mut cluster);
+
+    cluster.interceptor().calls(|_, _| Delivery::Drop);
+    for (player, field) in fields.into_iter().enumerate() {
+        must_claim(&mut cluster, player, field);
+    }
+    let (offer, id) = (
+        TradeAction::Offer(name(&cluster, 1), (Some(fields[0]), 0), (Some(fields[1]), 0)),
+        TradeId { by: name(&cluster, 0), number: 1 },
+    );
+    must_do(&mut cluster, 0, Operation::Trade(offer));
+    let accept = begin(&mut cluster, 1, Operation::Trade(TradeAction::Accept(id, Some(fields[0]), Some(fields[1]))));
+    merge(&mut cluster, child);
+    result(&mut cluster, 1, accept, 20).expect("the trade ends");
+    cluster.run_for(3 * SECOND);
+    must_do(&mut cluster, 0, Operation::Command(Command::Abandon { field: fields[1] }));
+    cluster.interceptor().clear();
+
+    catch_up(&mut cluster);
+    let events = cluster.consumed_events();
+    recover_and_check(&mut cluster);
+    events
+}
+
+#[test]
+fn a_trade_is_replayed_on_three_threads_causes_first_while_two_of_its_shards_merge() {
+    let events = trade_during_a_merge(3);
+    let kinds: Vec<&str> = events.iter().skip(2).map(|it| it.event.kind.word()).collect();
+    assert_eq!(kinds, ["claimed", "claimed", "trade_offered", "traded", "transferred", "transferred", "abandoned"]);
+    assert_eq!(events, trade_during_a_merge(1));
+}
+
+#[test]
+fn a_round_asks_each_node_once_however_many_shards_have_changed() {
+    let mut cluster = follow(managed_cluster_of(Plan { players: 2, ..Plan::quiet(7, 3, 3, 32) }), None);
+    cluster.start_backups(BackupPlan::default());
+    await_point(&mut cluster);
+    cluster.interceptor().calls(|_, _| Delivery::Drop);
+    for shard in (1..=32).map(ShardId) {
+        let field = field_of(&cluster, shard, 0);
+        must_claim(&mut cluster, 0, field);
+    }
+    cluster.run_for(5 * SECOND);
+
+    let requests = Rc::new(Cell::new(0));
+    let counter = requests.clone();
+    cluster.interceptor().calls(move |_, body| {
+        counter.update(|count| count + usize::from(is_log_read(body)));
+        Delivery::Normal
+    });
+    assert_eq!(count(&mut cluster, EventKind::Claimed), 32);
+    await_point(&mut cluster);
+    assert_eq!(requests.get(), 2 * 3, "the feed and the archiver ask three nodes");
 }

@@ -8,7 +8,9 @@ use sim::oracle::PlayerNo;
 use sim::player::{Operation, Player};
 use sim::releases::Releases;
 use sim::test_world::{SEED, bucket_of};
+use wire::backup::ShardRead;
 use wire::peer::{Frame, PeerMessage};
+use wire::{BackupAsk, RequestBody};
 use wire::{Change, DirectoryAsk};
 use world::{Bucket, CharacterId, Command, Deed, FeatureLevel, FieldId, Outcome, PlayerName};
 
@@ -352,4 +354,23 @@ pub fn paxos_of(frame: &Frame) -> impl Iterator<Item = &paxos::Message> {
         PeerMessage::Paxos { message, .. } => Some(message),
         _ => None,
     })
+}
+
+/// Whether the request reads a log, alone or in a batch.
+pub fn is_log_read(body: &RequestBody) -> bool {
+    matches!(first_ask(body), Some(BackupAsk::Log { .. }))
+}
+
+/// Whether the request reads a checkpoint, alone or in a batch.
+pub fn is_part(body: &RequestBody) -> bool {
+    matches!(first_ask(body), Some(BackupAsk::Part { .. }))
+}
+
+fn first_ask(body: &RequestBody) -> Option<BackupAsk> {
+    let RequestBody::Backup(ask) = body else { return None };
+    if let BackupAsk::Batch(reads) = &**ask {
+        reads.first().copied().map(ShardRead::into)
+    } else {
+        Some((**ask).clone())
+    }
 }

@@ -8,11 +8,7 @@ use sim::disk::DiskSpeed;
 use sim::plan::BackupPlan;
 use sim::player::Player;
 use std::time::Duration;
-use wire::{BackupAsk, DirectoryAsk, RequestBody};
-
-fn is_part(body: &RequestBody) -> bool {
-    matches!(body, RequestBody::Backup(ask) if matches!(**ask, BackupAsk::Part { .. }))
-}
+use wire::DirectoryAsk;
 
 /// Like [`recover_and_check`], but the interceptor stays. Returns how long the recovery took.
 fn time_to_recover(cluster: &mut Cluster) -> Micros {

@@ -23,7 +23,7 @@ use std::{
 const MAX_BYTES: u64 = 14_000_000;
 
 /// Files that are included unchanged: the path in the workspace, and the path in the archive.
-const FILES: [(&str, &str); 20] = [
+const FILES: [(&str, &str); 21] = [
     ("crates/icefarm/package/README.md", "README.md"),
     ("crates/icefarm/package/Containerfile", "Containerfile"),
     ("crates/icefarm/package/icefarm@.service", "icefarm@.service"),
@@ -32,6 +32,7 @@ const FILES: [(&str, &str); 20] = [
     ("crates/icefarm/package/icefarm-history.service", "icefarm-history.service"),
     ("crates/icefarm/package/monitoring", "share/icefarm/monitoring"),
     ("docs/consistency.md", "docs/consistency.md"),
+    ("docs/database.md", "docs/database.md"),
     ("docs/events.md", "docs/events.md"),
     ("docs/protocol.md", "docs/protocol.md"),
     ("docs/reference", "docs/reference"),

@@ -42,8 +42,9 @@ pub const LAYERS: &[Layer] = &[
     layer("lab", Pure, "paxos placement"),
     layer("storage", Io, "primitives paxos placement"),
     layer("pool", Io, "host"),
-    layer("archive", Deterministic, "world paxos placement wire shard storage"),
+    layer("archive", Deterministic, "world paxos placement wire shard host storage"),
     layer("history", Deterministic, "world paxos placement wire archive"),
+    layer("history-postgres", Io, "world paxos placement wire storage archive history"),
     layer("transport", Io, "primitives paxos placement"),
     layer("auth", Io, "primitives paxos placement transport"),
     layer("client", Io, "world paxos placement wire client-proto transport auth"),
@@ -59,7 +60,7 @@ pub const LAYERS: &[Layer] = &[
     layer(
         "icefarm",
         Io,
-        "world paxos placement wire storage archive history transport auth client names api-json gateway node lab",
+        "world paxos placement wire storage pool archive history history-postgres transport auth client names api-json gateway node lab",
     ),
     layer(
         "sim",
@@ -76,7 +77,7 @@ pub const LAYERS: &[Layer] = &[
     layer(
         "cluster-tests",
         Io,
-        "world paxos placement wire checker storage transport auth client-proto client icefarm-client harness",
+        "world paxos placement wire checker storage archive history history-postgres transport auth client-proto client icefarm-client harness",
     ),
     layer("xtask", Io, ""),
 ];

@@ -110,8 +110,8 @@ pub struct AreaParams {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct RankingParams {
-    /// `all`, which is the default, or `week`: since Monday, 00:00 UTC.
-    #[param(pattern = "^(all|week)$")]
+    /// `all`, which is the default; `week`, since Monday, 00:00 UTC; or `last_week`.
+    #[param(pattern = "^(all|week|last_week)$")]
     period: Option<String>,
     /// The player in the middle of the page. By default, the page begins at the top.
     #[param(min_length = 1, max_length = 32)]
@@ -205,11 +205,8 @@ pub async fn ranking(
     PathParam(board): PathParam,
     QueryParams(given): QueryParams<RankingParams>,
 ) -> Result<Response, Problem> {
-    let period = match given.period.as_deref() {
-        None | Some("all") => Period::AllTime,
-        Some("week") => Period::ThisWeek,
-        Some(_) => return Err(Problem::bad_request("`period` must be `all` or `week`")),
-    };
+    let period = Period::ALL.iter().find(|period| period.word() == given.period.as_deref().unwrap_or("all"));
+    let period = *period.ok_or_else(|| Problem::bad_request("`period` must be `all`, `week` or `last_week`"))?;
     let query = RankingQuery {
         board: board.parse().map_err(Problem::bad_request)?,
         period,

@@ -1,0 +1,114 @@
+//! The files in `--data`.
+
+use crate::output::{Exit, Failure};
+use history::{DatabaseFault, Error, Feed};
+use paxos::{Incarnation, NodeId};
+use placement::ClusterId;
+use std::io::ErrorKind;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+use storage::{FilePages, Identity, PagesError};
+
+const FEED: &str = "events.redb";
+const WORLD: &str = "world.redb";
+const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(50);
+const WORLD_CACHE_BYTES: usize = 16 << 20;
+
+#[derive(Clone, Debug)]
+pub struct Directory {
+    pub path: PathBuf,
+    pub cluster: ClusterId,
+}
+
+impl Directory {
+    pub fn create(path: &Path, cluster: ClusterId) -> Result<Self, Failure> {
+        // The directory holds all players' events, and the webhooks' secrets.
+        let created = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path);
+        created.map(|()| Self { path: path.to_owned(), cluster }).map_err(|error| Failure::io("create", path, &error))
+    }
+
+    pub fn webhooks_file(&self) -> PathBuf {
+        self.path.join("webhooks.toml")
+    }
+
+    pub fn has_feed(&self) -> bool {
+        self.path.join(FEED).exists()
+    }
+
+    /// Opens or creates the feed.
+    pub async fn open_feed(&self) -> Result<Feed, Failure> {
+        if !self.has_feed() && self.imported(FEED).exists() {
+            let message = format!("{}: its feed has moved to a database", self.path.display());
+            return Err(Failure::usage(message).hint("name the database with --database"));
+        }
+
+        let (path, began, id) = (self.path.join(FEED), Instant::now(), random());
+        loop {
+            match Feed::open(&path, id, |done| tracing::info!("checking the feed after a crash: {:.0} %", done * 100.0))
+            {
+                Err(error) if error.is_in_use() && began.elapsed() < node::LOCK_TIMEOUT => {
+                    tokio::time::sleep(LOCK_RETRY_INTERVAL).await;
+                }
+                Err(error) if error.is_in_use() => {
+                    return Err(Failure::machine(format!(
+                        "{} is in use by another `icefarm history`",
+                        self.path.display()
+                    )));
+                }
+                opened => return opened.map_err(|error| failure(Some(&path), &error)),
+            }
+        }
+    }
+
+    /// The cluster has the world, so an unusable copy costs only a gap.
+    pub fn open_world(&self) -> Option<FilePages> {
+        let opened = FilePages::open(&self.path.join(WORLD), self.identity(), WORLD_CACHE_BYTES);
+        opened.inspect_err(|error| tracing::warn!(%error, "the copy of the world is unusable")).ok()
+    }
+
+    pub fn empty_world(&self) -> Result<FilePages, PagesError> {
+        // If the file stays, `create` reports it.
+        let _ = std::fs::remove_file(self.path.join(WORLD));
+        FilePages::create(&self.path.join(WORLD), self.identity(), WORLD_CACHE_BYTES)
+    }
+
+    /// Renames the files, so that no second service continues the feed from them.
+    pub fn mark_imported(&self) -> Result<(), Failure> {
+        [WORLD, FEED].into_iter().try_for_each(|name| {
+            match std::fs::rename(self.path.join(name), self.imported(name)) {
+                Err(error) if error.kind() != ErrorKind::NotFound => {
+                    Err(Failure::io("rename", &self.path.join(name), &error))
+                }
+                _ => Ok(()),
+            }
+        })
+    }
+
+    fn imported(&self, name: &str) -> PathBuf {
+        self.path.join(format!("{name}.imported"))
+    }
+
+    fn identity(&self) -> Identity {
+        Identity { cluster: self.cluster, node: NodeId(0), incarnation: Incarnation(0) }
+    }
+}
+
+/// A number for ids and epochs, which must differ but need not be secret. The system's randomness keys the hash.
+pub fn random() -> u64 {
+    std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ())
+}
+
+/// The failure for an error of the history at `path`, or else in the database.
+pub fn failure(path: Option<&Path>, error: &Error) -> Failure {
+    let message = path.map_or_else(|| format!("--database: {error}"), |path| format!("{}: {error}", path.display()));
+    match error {
+        Error::OtherCluster if path.is_some() => Failure::usage(message).hint("name another directory with --data"),
+        Error::OtherCluster => Failure::usage(message).hint("name an empty database"),
+        Error::Database(error) if error.fault == DatabaseFault::Misconfigured => {
+            Failure::usage(error).hint("docs/database.md says what the service needs")
+        }
+        Error::Follow(archive::Error::NotAllowed(reason)) => Failure::new(Exit::NotAllowed, reason),
+        _ => Failure::machine(message),
+    }
+}

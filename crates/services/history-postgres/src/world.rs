@@ -1,0 +1,248 @@
+//! The checkpoints of the replay.
+//!
+//! Only chunks are read one by one, so only they have a row each. Their rows name no shard, and no split or merge touches them. All other
+//! pages, and the prefix of each chunk, are in a shard's *layers*: a delta appends one, and they are compacted once their size has doubled.
+
+use crate::lease::Lease;
+use crate::statement::{Record, Statement, altered, sql};
+use archive::{Error, WorldStore};
+use bytes::Bytes;
+use history::DatabaseError;
+use paxos::Slot;
+use placement::ShardId;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use storage::{CheckpointDelta, PageSplit, ShardPages};
+use wire::codec;
+use wire::peer::SnapshotPart;
+use world::{ChunkId, PageKey};
+
+const PAGES_PER_LAYER: usize = 16_384;
+/// A smaller layer counts as this large, for the cost of its row.
+const MIN_LAYER_BYTES: usize = 4 << 10;
+/// The room of even the smallest shard.
+const MIN_ROOM: usize = 64 << 10;
+
+/// Changed pages by key; `None` removes a page.
+type Layer = Vec<(Bytes, Option<Bytes>)>;
+
+pub(crate) struct World(pub Arc<Lease>);
+
+/// A shard's head and the sum of its layers.
+#[derive(Default)]
+struct Outline {
+    slot: Slot,
+    head: Bytes,
+    pages: BTreeMap<Bytes, Bytes>,
+}
+
+impl Outline {
+    fn add(&mut self, layer: Layer) {
+        for (key, page) in layer {
+            match page {
+                Some(page) => self.pages.insert(key, page),
+                None => self.pages.remove(&key),
+            };
+        }
+    }
+
+    fn with(mut self, delta: &CheckpointDelta) -> Self {
+        self.add(layer_of(delta));
+        Self { slot: delta.slot, head: delta.head.clone(), ..self }
+    }
+
+    /// Replaces what is stored of `shard`.
+    fn store(self, shard: ShardId) -> Vec<Statement> {
+        let layer: Layer = self.pages.into_iter().map(|(key, page)| (key, Some(page))).collect();
+        let head =
+            sql("INSERT INTO icefarm_store.shards VALUES ($1, $2, $3, $4)").number(shard.0.into()).number(self.slot.0);
+        let head = head.bind(self.head.to_vec()).number(size(&layer).max(MIN_ROOM) as u64);
+        [forget(shard), head].into_iter().chain(append(shard, &layer)).collect()
+    }
+}
+
+impl World {
+    pub fn clear(&self) -> Result<(), DatabaseError> {
+        self.0.write(vec![sql("SELECT icefarm_store.clear_world()")]).map(drop)
+    }
+
+    fn outlines(&self, shards: &[ShardId]) -> Result<BTreeMap<ShardId, Outline>, DatabaseError> {
+        let query = sql("
+            SELECT shard, 0::bigint AS number, slot, head AS content FROM icefarm_store.shards WHERE shard = ANY ($1)
+            UNION ALL SELECT shard, number, NULL, pages FROM icefarm_store.layers WHERE shard = ANY ($1) ORDER BY shard, number");
+
+        let mut outlines = BTreeMap::<ShardId, Outline>::new();
+        for record in self.0.read(query.numbers(shards.iter().map(|shard| shard.0.into())))? {
+            let (outline, content) = (outlines.entry(shard_of(&record)?).or_default(), record.get("content")?);
+            if record.number("number")? == 0 {
+                (outline.slot, outline.head) = (Slot(record.number("slot")?), Bytes::copy_from_slice(content));
+            } else {
+                outline.add(codec::decode("layer", content).map_err(altered)?);
+            }
+        }
+        Ok(outlines)
+    }
+
+    fn outline(&self, shard: ShardId) -> Result<Option<Outline>, DatabaseError> {
+        Ok(self.outlines(&[shard])?.remove(&shard))
+    }
+
+    fn outline_with(&self, delta: &CheckpointDelta) -> Result<Outline, DatabaseError> {
+        Ok(self.outline(delta.shard)?.unwrap_or_default().with(delta))
+    }
+
+    fn read_chunks(&self, keys: Vec<Vec<u8>>) -> Result<BTreeMap<Bytes, Bytes>, DatabaseError> {
+        let records = self.0.read(sql("SELECT key, page FROM icefarm_store.chunks WHERE key = ANY ($1)").bind(keys))?;
+        records
+            .iter()
+            .map(|it| Ok((Bytes::copy_from_slice(it.get("key")?), Bytes::copy_from_slice(it.get("page")?))))
+            .collect()
+    }
+
+    fn write<const N: usize>(&self, statements: [Vec<Statement>; N]) -> Result<(), Error> {
+        Ok(self.0.write(statements.into_iter().flatten().collect()).map(drop)?)
+    }
+}
+
+impl WorldStore for World {
+    fn commit(&mut self, deltas: &[CheckpointDelta]) -> Result<(), Error> {
+        let (mut statements, mut layers) = (store_chunks(&deltas.iter().collect::<Vec<_>>()), Vec::new());
+        for delta in deltas {
+            let (layer, head) = (layer_of(delta), sql(ADVANCE).number(delta.shard.0.into()).number(delta.slot.0));
+            statements.push(head.bind(delta.head.to_vec()).number(size(&layer).max(MIN_LAYER_BYTES) as u64));
+            layers.extend(append(delta.shard, &layer));
+        }
+        statements.extend(layers);
+        let without_room = sql("SELECT shard FROM icefarm_store.shards WHERE shard = ANY ($1) AND room < 0");
+        statements.push(without_room.numbers(deltas.iter().map(|delta| delta.shard.0.into())));
+
+        for record in self.0.write(statements)? {
+            let shard = shard_of(&record)?;
+            self.write([self.outline(shard)?.unwrap_or_default().store(shard)])?;
+        }
+        Ok(())
+    }
+
+    fn split(
+        &mut self,
+        delta: &CheckpointDelta,
+        child: &CheckpointDelta,
+        _: u64,
+        share: PageSplit<'_>,
+    ) -> Result<(), Error> {
+        let (mut left, mut right) = (self.outline_with(delta)?, Outline::default());
+        left.pages.retain(|key, page| {
+            let (stays, goes) = share(key);
+            right.pages.extend(goes.then(|| (key.clone(), page.clone())));
+            stays
+        });
+        self.write([store_chunks(&[delta, child]), left.store(delta.shard), right.with(child).store(child.shard)])
+    }
+
+    fn merge(
+        &mut self,
+        delta: &CheckpointDelta,
+        child: &CheckpointDelta,
+        goes: &dyn Fn(&[u8]) -> bool,
+    ) -> Result<(), Error> {
+        let mut merged = self.outline(delta.shard)?.unwrap_or_default();
+        for (key, page) in self.outline_with(child)?.pages.into_iter().filter(|(key, _)| goes(key)) {
+            merged.pages.entry(key).or_insert(page);
+        }
+        self.write([store_chunks(&[child, delta]), vec![forget(child.shard)], merged.with(delta).store(delta.shard)])
+    }
+
+    fn remove(&mut self, shard: ShardId) -> Result<(), Error> {
+        let keys = chunk_keys(&self.outline(shard)?.unwrap_or_default());
+        self.write([vec![sql(DELETE_CHUNKS).bind(keys), forget(shard)]])
+    }
+
+    fn shards(&self) -> Result<Vec<ShardId>, Error> {
+        let records = self.0.read(sql("SELECT shard FROM icefarm_store.shards ORDER BY shard"))?;
+        records.iter().map(|record| Ok(shard_of(record)?)).collect()
+    }
+
+    fn load(&self, shards: &[ShardId]) -> Result<Vec<Option<ShardPages>>, Error> {
+        let mut outlines = self.outlines(shards)?;
+        let load = |shard| {
+            let Outline { slot, head, pages } = outlines.remove(shard)?;
+            let (prefixes, pages) = pages.into_iter().partition(|(key, _)| is_chunk(key));
+            Some(ShardPages { slot, head, pages, prefixes })
+        };
+        Ok(shards.iter().map(load).collect())
+    }
+
+    fn chunks(&self, wanted: &[(ShardId, ChunkId)]) -> Result<Vec<Option<Bytes>>, Error> {
+        let keys: Vec<Vec<u8>> = wanted.iter().map(|(_, chunk)| PageKey::Chunk(*chunk).to_bytes()).collect();
+        let found = self.read_chunks(keys.clone())?;
+        Ok(keys.iter().map(|key| found.get(&key[..]).cloned()).collect())
+    }
+
+    /// The layers can only be read whole, so a checkpoint is one part.
+    fn part(&mut self, shard: ShardId, _: Option<&SnapshotPart>) -> Result<Option<SnapshotPart>, Error> {
+        let Some(mut outline) = self.outline(shard)? else { return Ok(None) };
+        outline.pages.extend(self.read_chunks(chunk_keys(&outline))?);
+
+        let Outline { slot, head, pages } = outline;
+        Ok(Some(SnapshotPart { shard, slot, after: None, head, pages: pages.into_iter().collect(), last: true }))
+    }
+}
+
+const ADVANCE: &str = "
+    INSERT INTO icefarm_store.shards VALUES ($1, $2, $3, $4)
+    ON CONFLICT (shard) DO UPDATE SET slot = $2, head = $3, room = shards.room - $4";
+const DELETE_CHUNKS: &str = "DELETE FROM icefarm_store.chunks WHERE key = ANY ($1)";
+
+fn shard_of(record: &Record) -> Result<ShardId, DatabaseError> {
+    record.number("shard")?.try_into().map(ShardId).map_err(altered)
+}
+
+fn is_chunk(key: &[u8]) -> bool {
+    PageKey::needed(key, &[]).is_some()
+}
+
+fn chunk_keys(outline: &Outline) -> Vec<Vec<u8>> {
+    outline.pages.keys().filter(|key| is_chunk(key)).map(|key| key.to_vec()).collect()
+}
+
+fn layer_of(delta: &CheckpointDelta) -> Layer {
+    let needed = |key: &Bytes, page: &Bytes| page.slice(..PageKey::needed(key, page).unwrap_or(page.len()));
+    delta.pages.iter().map(|(key, page)| (key.clone(), page.as_ref().map(|page| needed(key, page)))).collect()
+}
+
+fn size(layer: &Layer) -> usize {
+    layer.iter().map(|(key, page)| key.len() + page.as_ref().map_or(0, Bytes::len)).sum()
+}
+
+fn append(shard: ShardId, layer: &Layer) -> impl Iterator<Item = Statement> {
+    const APPEND: &str = "
+        INSERT INTO icefarm_store.layers
+        VALUES ($1, (SELECT coalesce(max(number), 0) + 1 FROM icefarm_store.layers WHERE shard = $1), $2)";
+    layer
+        .chunks(PAGES_PER_LAYER)
+        .map(move |pages| sql(APPEND).number(shard.0.into()).bind(Vec::from(codec::encode(pages))))
+}
+
+fn forget(shard: ShardId) -> Statement {
+    sql("WITH head AS (DELETE FROM icefarm_store.shards WHERE shard = $1) DELETE FROM icefarm_store.layers WHERE shard = $1")
+        .number(shard.0.into())
+}
+
+/// A later delta wins.
+fn store_chunks(deltas: &[&CheckpointDelta]) -> Vec<Statement> {
+    const UPSERT: &str = "
+        INSERT INTO icefarm_store.chunks SELECT * FROM unnest($1::bytea[], $2::bytea[])
+        ON CONFLICT (key) DO UPDATE SET page = excluded.page";
+    const CHUNKS_PER_STATEMENT: usize = 1_024;
+
+    let changed: BTreeMap<_, _> =
+        deltas.iter().flat_map(|delta| &delta.pages).filter(|(key, _)| is_chunk(key)).cloned().collect();
+    let (written, removed): (Layer, Layer) = changed.into_iter().partition(|(_, page)| page.is_some());
+    let keys = |pages: &[(Bytes, Option<Bytes>)]| pages.iter().map(|(key, _)| key.to_vec()).collect::<Vec<_>>();
+
+    let upserts = written.chunks(CHUNKS_PER_STATEMENT).map(|chunks| {
+        let pages: Vec<Vec<u8>> = chunks.iter().filter_map(|(_, page)| Some(page.as_ref()?.to_vec())).collect();
+        sql(UPSERT).bind(keys(chunks)).bind(pages)
+    });
+    upserts.chain(removed.chunks(CHUNKS_PER_STATEMENT).map(|chunks| sql(DELETE_CHUNKS).bind(keys(chunks)))).collect()
+}

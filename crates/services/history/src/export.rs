@@ -1,0 +1,39 @@
+//! Copies a feed to another store, with its cursors, scores, ages and consumers.
+
+use crate::error::Error;
+use crate::feed::Feed;
+use crate::store::{self, Commit, Head, Rankings, Row, Segment, Store};
+
+impl Feed {
+    /// Fills the empty `target`, which is a feed only once this has succeeded. `on_progress` gets the number of events so far.
+    pub fn export(&self, target: &dyn Store, on_progress: &dyn Fn(u64)) -> Result<(), Error> {
+        let state = self.read();
+        let (mut head, mut last_segment) = (Head { next: state.head.first, ..state.head.clone() }, Segment::default());
+
+        store::scan(self.store(), state.head.first..state.head.next, &mut |stored| {
+            let rows: Vec<Row> = stored.into_iter().map(|stored| stored.row).collect();
+            let segments = last_segment.completed_by(head.next, &rows);
+            for row in &rows {
+                last_segment.push(head.next, row);
+                head.next += 1;
+            }
+
+            // The scores follow at the end, so the target need not count these events.
+            let rankings = Some(&Rankings::default());
+            target.commit(&Commit { rows: &rows, segments: &segments, rankings, ..Commit::of(&head) })?;
+            on_progress(head.next - head.first);
+            Ok(())
+        })?;
+
+        for (name, consumer) in self.store().consumers()? {
+            target.save_consumer(&name, &consumer)?;
+        }
+        let (head, marks) = (Head { ranked: head.next, ..head }, Vec::from_iter(state.ages.clone()));
+        target.commit(&Commit {
+            rankings: Some(&state.rankings),
+            epochs: Some(&state.epochs.later),
+            marks: &marks,
+            ..Commit::of(&head)
+        })
+    }
+}

@@ -1,0 +1,67 @@
+//! The index of a *segment*, a run of consecutive events, as sorted keys. The keys are stored data.
+//!
+//! A row for each key would cost a database server more than all its other work. So each process indexes the last segment in memory, and
+//! the commit that completes a segment stores its keys at once.
+
+use crate::row::Row;
+use crate::terms::{Found, Lookup, Term};
+use std::collections::BTreeSet;
+use std::ops::{Range, RangeInclusive};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// The index of one segment.
+#[derive(Clone, Debug, Default)]
+pub struct Segment {
+    /// The position of its first event.
+    pub start: u64,
+    /// A hash of the term in the upper bits, and the event's offset in the lower. The highest bit is clear.
+    pub keys: BTreeSet<u64>,
+}
+
+impl Segment {
+    /// The number of events in a segment.
+    pub const EVENTS: u64 = 1 << 20;
+
+    /// The start of the segment with this position.
+    pub fn start_of(position: u64) -> u64 {
+        position - position % Self::EVENTS
+    }
+
+    /// The keys that `term` can have at `positions`, which are in one segment.
+    pub fn keys_of(term: Term, positions: &Range<u64>) -> RangeInclusive<u64> {
+        key(term, positions.start)..=key(term, positions.end - 1)
+    }
+
+    /// Adds an event. The first of another segment replaces this one.
+    pub(crate) fn push(&mut self, position: u64, row: &Row) {
+        if Self::start_of(position) != self.start {
+            *self = Self { start: Self::start_of(position), keys: BTreeSet::new() };
+        }
+        self.keys.extend(Term::of(&row.event).map(|term| key(term, position)));
+    }
+
+    /// The segments that `rows`, from position `first` on, would complete.
+    pub(crate) fn completed_by(&self, first: u64, rows: &[Row]) -> Vec<Self> {
+        let (end, mut completed, mut open) = (Self::start_of(first + rows.len() as u64), Vec::new(), None);
+        for (position, row) in (first..end).zip(rows) {
+            let segment = open.get_or_insert_with(|| self.clone());
+            segment.push(position, row);
+            if (position + 1).is_multiple_of(Self::EVENTS) {
+                completed.push(std::mem::take(segment));
+            }
+        }
+        completed
+    }
+
+    /// Searches positions of this segment.
+    pub(crate) fn find(&self, lookup: &Lookup<'_>) -> Found {
+        let of_term = |term: &Term| lookup.nearest(self.keys.range(Self::keys_of(*term, &lookup.positions)));
+        let positions = lookup.terms.iter().flat_map(of_term).map(|key| self.start + key % Self::EVENTS).collect();
+        Found { searched: lookup.positions.clone(), positions, probes: lookup.terms.len() }
+    }
+}
+
+fn key(term: Term, position: u64) -> u64 {
+    let (kind, value) = term.parts();
+    Segment::start_of(xxh3_64_with_seed(&value.to_le_bytes(), kind.into()) >> 1) + position % Segment::EVENTS
+}
