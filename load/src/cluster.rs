@@ -4,6 +4,7 @@ use crate::common::fresh_land::FreshLand;
 use crate::{Failure, NoAnswer, Usage};
 use client::{Client, NodeState, Profile};
 use harness::{Signal, Size, TempDir, procfs};
+use placement::Regions;
 use serde::Deserialize;
 use std::ffi::OsString;
 use std::fs;
@@ -76,6 +77,18 @@ impl Default for Shape {
             regions: None,
             program: None,
         }
+    }
+}
+
+impl Shape {
+    /// Keeps each shard in the region that leads it first, if there is one node in each.
+    pub fn with_fixed_homes(self, regions: &Regions) -> Self {
+        let names: Vec<_> = regions.iter().map(|(name, _)| name).collect();
+        let fixed = (1..=self.shards).zip(names.iter().cycle());
+        let fixed =
+            fixed.map(|(shard, region)| format!("[[policies]]\nshards = [{shard}, {shard}]\nhome = '{region}'\n"));
+        let world_edit = Some(("[rules]\n", format!("{}\n[rules]\n", fixed.collect::<String>())));
+        Self { world_edit, ..self }
     }
 }
 

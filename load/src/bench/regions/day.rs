@@ -9,7 +9,7 @@ use crate::{Failure, NoAnswer};
 use client::{Client, Player};
 use futures_util::future::try_join_all;
 use paxos::NodeId;
-use placement::{RegionName, Regions, ShardId};
+use placement::{Regions, ShardId};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -34,13 +34,8 @@ struct Day {
 
 /// Plays both days, in clusters of their own.
 pub async fn bench(args: &RegionsArgs, regions: &Regions, shape: &Shape, awake: u64) -> Result<(), Failure> {
-    let names: Vec<&RegionName> = regions.iter().map(|(name, _)| name).collect();
-    // Each shard stays in the region where it is led from at first.
-    let fixed = (1..=shape.shards).zip(names.iter().cycle());
-    let fixed = fixed.map(|(shard, region)| format!("[[policies]]\nshards = [{shard}, {shard}]\nhome = '{region}'\n"));
-    let world_edit = Some(("[rules]\n", format!("{}\n[rules]\n", fixed.collect::<String>())));
     let data = |word: &str| args.common.data.as_ref().map(|data| data.join(word));
-    let stays = day(data("stays"), regions, Shape { world_edit, ..shape.clone() }, awake).await?;
+    let stays = day(data("stays"), regions, shape.clone().with_fixed_homes(regions), awake).await?;
     let follows = day(data("follows"), regions, shape.clone(), awake).await?;
     if args.common.json {
         say!("{}", serde_json::json!({ "awake_s": awake, "stays": stays, "follows": follows }));

@@ -1,7 +1,8 @@
 //! Whether the rounds of the history service and the archiver grow with the number of shards, in five emulated regions.
 //!
-//! `timing` observes both from outside, so the benchmark also runs earlier releases.
+//! `deployment` starts the cluster. `timing` observes the services from outside, so the benchmark also runs earlier releases.
 
+mod deployment;
 mod timing;
 
 use super::claims::{Claimants, Until, claim_fresh_land};
@@ -9,9 +10,9 @@ use super::open_loop::OpenLoop;
 use super::program::Program;
 use crate::Failure;
 use crate::cli::RoundsArgs;
-use crate::cluster::{Cluster, Shape, icefarm};
+use crate::cluster::{Shape, icefarm};
 use crate::common::stats::{figure, median};
-use harness::{TempDir, procfs};
+use harness::procfs;
 use serde::Serialize;
 use serde_json::json;
 use std::path::Path;
@@ -20,7 +21,6 @@ use timing::{REGION, Service};
 
 const SERVICES: [Service; 2] = [Service::History, Service::Archiver];
 const PLAYERS: u32 = 10_000;
-const IN_FLIGHT: usize = 4_096;
 /// These give the first load some land in nearly every shard.
 const FIRST_CLAIMS: Until = Until::Count(4_096);
 /// A burst in all shards at once would overload five nodes on a small machine.
@@ -84,11 +84,10 @@ pub async fn bench(args: &RoundsArgs) -> Result<(), Failure> {
 
 /// Runs one service after the other, so that they do not compete for the CPU.
 async fn measure(args: &RoundsArgs, program: &Path, shards: u32) -> Result<Vec<Row>, Failure> {
-    let folder = TempDir::new("regions")?;
-    let regions = Some(folder.write("regions.toml", include_str!("../../../five-regions.toml"))?);
-    let shape = Shape { nodes: 5, shards, regions, program: Some(program.to_owned()), ..Shape::default() };
+    eprintln!("{shards} shards: placing the replicas");
+    let shape = Shape { shards, program: Some(program.to_owned()), ..Shape::default() };
     let data = args.common.data.as_ref().map(|data| data.join(format!("{shards}-shards")));
-    let (cluster, client, mut land) = Cluster::launch(data, shape).await?;
+    let (cluster, client, mut land) = deployment::launch(data, shape).await?;
 
     let claimants = Claimants::new(PLAYERS);
     claim_fresh_land(&client, &mut land, &claimants, PER_CHUNK, FIRST_IN_FLIGHT, FIRST_CLAIMS).await?;
@@ -100,7 +99,8 @@ async fn measure(args: &RoundsArgs, program: &Path, shards: u32) -> Result<Vec<R
         let mut process = service.load(program, &cluster).await?;
         let first_load_s = started.elapsed().as_secs_f64();
 
-        let load = OpenLoop::new(&client, args.rate.into(), IN_FLIGHT);
+        // A claim takes about 200 ms. More in flight would only queue at the nodes.
+        let load = OpenLoop::new(&client, args.rate.into(), args.rate as usize / 3);
         let ((busy_before, total_before), cpu_before) =
             (procfs::machine_cpu_seconds()?, procfs::cpu_seconds(process.pid())?);
         let begun = Instant::now();
