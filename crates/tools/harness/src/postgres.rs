@@ -1,6 +1,7 @@
 //! A private PostgreSQL server, run from Debian's packages.
 
 use crate::{Error, Ports, Process, Signal, TempDir, poll};
+use std::ffi::OsString;
 use std::fs::{self, Permissions};
 use std::net::SocketAddr;
 use std::os::unix::fs::{PermissionsExt, chown};
@@ -182,7 +183,7 @@ impl Drop for Server {
 #[derive(Debug)]
 struct Installation {
     programs: PathBuf,
-    libraries: PathBuf,
+    libraries: OsString,
 }
 
 impl Installation {
@@ -203,8 +204,8 @@ impl Installation {
             (version >= OLDEST_VERSION && programs.join("postgres").exists()).then_some((version, programs))
         });
 
-        let libraries = root.join(format!("usr/lib/{}-linux-gnu", env::consts::ARCH));
-        Some(Self { programs: versions.max()?.1, libraries })
+        let libraries = ["usr/lib", "lib"].map(|folder| root.join(format!("{folder}/{}-linux-gnu", env::consts::ARCH)));
+        Some(Self { programs: versions.max()?.1, libraries: env::join_paths(libraries).ok()? })
     }
 
     /// A program that runs as the server's user, and gets SIGQUIT when the spawning thread ends.

@@ -3,6 +3,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | [`setup`] | installs what must be on the machine before anything is built |
+//! | [`postgres`] | installs or unpacks the database server that tests use |
 //! | [`python`] | installs the Python programs that tests use |
 //! | [`workspace`] | finds the workspace, and runs programs in it |
 //! | [`run`] | builds one of our programs and executes it: `up`, `sim`, `drill`, `fuzz`, `bench` |
@@ -32,6 +33,7 @@ mod generate;
 mod lint;
 mod mutants;
 mod page;
+mod postgres;
 mod python;
 mod releases;
 mod run;
@@ -63,7 +65,7 @@ Ice Age Farmland: set up, run, test.
                                     fuzz the parsers of frames, tokens, the log and the archive; `fuzz --help` lists the targets
   cargo xtask bench WHAT [--json] [ARGS]
                                     measured on this machine: claims, scale, reads, trades, gateway, crowd, viewers, fanout, failover,
-                                    slow-disk, rebuild, backup, events, growth, regions, sites, restart, workers, soak, idle, paths;
+                                    slow-disk, rebuild, backup, events, rounds, growth, regions, sites, restart, workers, soak, idle, paths;
                                     in the simulator: slas. `bench WHAT --help` says what each does
   cargo xtask load PROFILE [ARGS]   let the players of a profile loose on a cluster; see load/profiles: village, claims,
                                     contest, day. `load village --help` says what else it takes

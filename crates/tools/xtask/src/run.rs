@@ -2,7 +2,7 @@
 //! is that of `cargo xtask`.
 
 use crate::{
-    Failure, page, setup,
+    Failure, page, postgres, setup,
     workspace::{Workspace, succeed},
 };
 use std::{os::unix::process::CommandExt, process::Command};
@@ -75,6 +75,7 @@ pub fn seeds(workspace: &Workspace, count: &str) -> Result<(), Failure> {
 pub fn drill(arguments: &[String]) -> Result<(), Failure> {
     setup::programs()?;
     setup::drill_programs()?;
+    postgres::provide()?;
     let workspace = Workspace::find()?;
     succeed(&mut workspace.cargo_for_all("build", DRILL_TARGETS))?;
 
@@ -97,8 +98,12 @@ pub fn bench(arguments: &[String]) -> Result<(), Failure> {
     };
     let verb = match what.as_str() {
         "claims" | "scale" | "slow-disk" | "reads" | "trades" | "viewers" | "failover" | "restart" | "rebuild"
-        | "backup" | "events" | "growth" | "regions" | "sites" | "gateway" | "crowd" | "workers" => {
+        | "backup" | "rounds" | "growth" | "regions" | "sites" | "gateway" | "crowd" | "workers" => {
             format!("bench-{what}")
+        }
+        "events" => {
+            postgres::provide()?;
+            "bench-events".to_owned()
         }
         "fanout" => {
             setup::fanout_programs()?;

@@ -194,7 +194,7 @@ fn install(needed: &[Needed]) -> Result<(), Failure> {
 }
 
 /// Installs these packages, because `missing` was not found.
-fn apt_install(packages: &[&str], missing: &str) -> Result<(), Failure> {
+pub fn apt_install(packages: &[&str], missing: &str) -> Result<(), Failure> {
     if !on_path("apt-get") || !is_root() {
         let packages = packages.join(" ");
         return Err(Failure::Missing(format!(
@@ -228,7 +228,8 @@ fn is_installed(program: &str) -> bool {
     if program.starts_with('/') { Path::new(program).exists() } else { on_path(program) }
 }
 
-fn on_path(program: &str) -> bool {
+/// Whether `PATH` has this program.
+pub fn on_path(program: &str) -> bool {
     env::var_os("PATH").is_some_and(|path| env::split_paths(&path).any(|folder| is_program(&folder.join(program))))
 }
 
@@ -237,7 +238,8 @@ fn is_program(path: &Path) -> bool {
     path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
 }
 
-fn is_root() -> bool {
+/// Whether this process runs as root.
+pub fn is_root() -> bool {
     use std::os::unix::fs::MetadataExt;
     // The owner of our entry in /proc is the user that this process runs as.
     Path::new("/proc/self").metadata().is_ok_and(|process| process.uid() == 0)

@@ -6,7 +6,7 @@
 use crate::{
     Failure, api, background, code_size,
     executables::{self, TestExecutable},
-    generate, lint, page, python, releases, run, setup, tidy,
+    generate, lint, page, postgres, python, releases, run, setup, tidy,
     workspace::{Workspace, succeed},
 };
 use std::{
@@ -204,6 +204,7 @@ fn seconds(time: Duration) -> String {
 fn set_up(_: &mut Run) -> Result<(), Failure> {
     setup::programs()?;
     setup::test_programs()?;
+    postgres::provide()?;
     setup::components()
 }
 
