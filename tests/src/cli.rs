@@ -90,10 +90,11 @@ impl Cli {
     /// The program, not started yet. It learns about the cluster only from `ICEFARM_CLUSTER`.
     pub fn command(&self) -> Command {
         let mut command = Command::new(&self.program);
-        command.current_dir(&self.folder).env("ICEFARM_CLUSTER", &self.profile).envs(self.environment.clone());
-        for name in ["ICEFARM_LOG", "RUST_LOG", "CLICOLOR_FORCE", "FORCE_COLOR"] {
+        command.current_dir(&self.folder).env("ICEFARM_CLUSTER", &self.profile);
+        for name in ["ICEFARM_DATABASE", "ICEFARM_LOG", "RUST_LOG", "CLICOLOR_FORCE", "FORCE_COLOR"] {
             command.env_remove(name);
         }
+        command.envs(self.environment.clone());
         command
     }
 
