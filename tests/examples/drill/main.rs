@@ -6,10 +6,12 @@
 //! | `dice` | the random choices of a seed |
 //! | `model` | which land, wallets and credentials are valid |
 //! | `site` | the nodes, the archiver and the history service, and what the drill has broken there |
+//! | `history` | the history service: on files for odd seeds, on PostgreSQL for even ones |
 //! | `players` | the thread that plays |
 //! | `run` | one seed's run: its `procedures`, and the `checks` after each |
 
 mod dice;
+mod history;
 mod model;
 mod players;
 mod run;

@@ -1,5 +1,6 @@
 //! One cluster with its archiver, its history service and a standalone gateway. A restore creates a new site.
 
+use crate::history::{History, Store};
 use cluster_tests::StandaloneGateway;
 use cluster_tests::{Cli, LONG, Program, Signal, Size, clock, copy, http, must, until};
 use paxos::NodeId;
@@ -17,7 +18,7 @@ pub enum Damage {
 }
 
 pub struct Site {
-    /// Holds `data`, `archive`, `history`, and in `first-keys` a copy of `data` from before the first start.
+    /// Holds `data`, `archive`, the history's directories, and in `first-keys` a copy of `data` from before the first start.
     folder: PathBuf,
     cluster: harness::Cluster,
     cli: Cli,
@@ -26,7 +27,7 @@ pub struct Site {
     /// At most one node is damaged at a time, so that every shard keeps its quorum.
     damaged: Option<(NodeId, Damage)>,
     archiver: Option<Program>,
-    history: Option<Program>,
+    history: History,
     gateway: Option<StandaloneGateway>,
     /// The keys whose rotation has begun and not finished.
     rotating: BTreeSet<String>,
@@ -34,19 +35,20 @@ pub struct Site {
 
 impl Site {
     /// Reserves a folder and ports.
-    pub fn new(program: &Path, folder: PathBuf) -> Self {
+    pub fn new(program: &Path, folder: PathBuf, store: Store) -> Self {
         must(fs::create_dir(&folder));
         let cluster = must(harness::Cluster::new(program.to_owned(), folder.join("data"), SIZE));
+        let cli = Cli::new(&cluster.profile_file(), &folder).with(program);
         Self {
-            cli: Cli::new(&cluster.profile_file(), &folder).with(program),
             running: cluster.nodes().collect(),
             damaged: None,
             archiver: None,
-            history: None,
+            history: History::new(cli.clone(), &folder, store),
             gateway: None,
             rotating: BTreeSet::new(),
             folder,
             cluster,
+            cli,
         }
     }
 
@@ -101,7 +103,7 @@ impl Site {
         copy(self.cluster.data(), &self.folder.join("first-keys"));
         self.start_nodes(None);
         self.start_archiver();
-        self.start_history();
+        self.history.start();
         self.replace_gateway();
     }
 
@@ -126,16 +128,12 @@ impl Site {
         self.archiver = Some(self.cli.spawn("admin backup create archive --follow"));
     }
 
-    pub fn has_history(&self) -> bool {
-        self.history.is_some()
+    pub fn history(&self) -> &History {
+        &self.history
     }
 
-    pub fn kill_history(&mut self) {
-        self.history = None;
-    }
-
-    pub fn start_history(&mut self) {
-        self.history = Some(self.cli.spawn("history --data history"));
+    pub fn history_mut(&mut self) -> &mut History {
+        &mut self.history
     }
 
     /// Starts a node, with its wall clock shifted by `offset`.
@@ -189,7 +187,7 @@ impl Site {
     }
 
     pub fn is_well(&self) -> bool {
-        self.damaged.is_none() && self.archiver.is_some() && self.history.is_some() && self.rotating.is_empty()
+        self.damaged.is_none() && self.archiver.is_some() && self.history.is_running() && self.rotating.is_empty()
     }
 
     /// Fails if a process has ended that the drill has not stopped.
@@ -197,8 +195,9 @@ impl Site {
         for node in &self.running {
             must(self.cluster.check_started(*node));
         }
+        self.history.check_running();
         let gateway = self.gateway.as_mut().map(|gateway| &mut gateway.process);
-        for service in self.archiver.iter_mut().chain(&mut self.history).chain(gateway) {
+        for service in self.archiver.iter_mut().chain(gateway) {
             must(service.check_running());
         }
     }
@@ -208,9 +207,7 @@ impl Site {
 impl Drop for Site {
     fn drop(&mut self) {
         let gateway = self.gateway.take().map(|gateway| gateway.process);
-        for (name, service) in
-            [("archiver.log", &self.archiver), ("history.log", &self.history), ("gateway.log", &gateway)]
-        {
+        for (name, service) in [("archiver.log", &self.archiver), ("gateway.log", &gateway)] {
             if let Some(service) = service {
                 let _ = fs::write(self.folder.join(name), service.stderr());
             }

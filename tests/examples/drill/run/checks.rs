@@ -19,7 +19,7 @@ impl Drill {
         self.pause();
         let owners = until("land and wallets are valid", LONG, || self.read_world());
         until("the estate index and the overview agree with the land", LONG, || self.compare_summaries());
-        if self.site.has_history() {
+        if self.site.history().is_running() {
             self.consumer = until("the feed agrees with the world, or has a gap", LONG, || self.follow_feed());
         }
         if self.site.has_archiver() {

@@ -4,6 +4,7 @@ mod checks;
 mod procedures;
 
 use crate::dice::Dice;
+use crate::history::Store;
 use crate::model::{Field, PLAYERS, Snapshot};
 use crate::players::{Players, post};
 use crate::site::Site;
@@ -51,7 +52,7 @@ impl Drill {
     /// Founds a cluster, and registers the players.
     pub fn start(seed: u64, program: &Path) -> Self {
         let (folder, program) = (must(TempDir::new(&format!("drill-{seed}"))), must(program.canonicalize()));
-        let mut site = Site::new(&program, folder.path().join("founded"));
+        let mut site = Site::new(&program, folder.path().join("founded"), Store::of_seed(seed));
         must(site.cluster().init(&site.addresses(), &[]));
         site.open();
         // The feed begins with the service, and the consumer expects every claim.

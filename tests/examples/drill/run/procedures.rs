@@ -3,6 +3,7 @@
 
 use super::checks::list;
 use super::{Drill, Moment};
+use crate::history::Store;
 use crate::players::post;
 use crate::site::{Damage, SIZE, Site};
 use cluster_tests::{LONG, Signal, copy, must, until};
@@ -23,7 +24,7 @@ struct Procedure {
 }
 
 #[rustfmt::skip]
-static PROCEDURES: [Procedure; 21] = [
+static PROCEDURES: [Procedure; 24] = [
     Procedure { name: "back up once", weight: 2, is_possible: |_| true, run: Drill::back_up },
     Procedure { name: "prune", weight: 1, is_possible: Drill::is_backed_up, run: Drill::prune },
     Procedure { name: "lose the archive", weight: 1, is_possible: Drill::is_backed_up, run: Drill::lose_archive },
@@ -41,8 +42,11 @@ static PROCEDURES: [Procedure; 21] = [
     Procedure { name: "apply a policy", weight: 3, is_possible: |it| it.site.damaged().is_none(), run: Drill::apply_policy },
     Procedure { name: "ban", weight: 1, is_possible: Drill::has_spare_player, run: Drill::ban },
     Procedure { name: "delete", weight: 2, is_possible: Drill::has_spare_player, run: Drill::delete },
-    Procedure { name: "kill the history service", weight: 1, is_possible: |it| it.site.has_history(), run: |it| it.site.kill_history() },
+    Procedure { name: "kill the history service", weight: 1, is_possible: |it| it.site.history().is_running(), run: |it| it.site.history_mut().kill() },
     Procedure { name: "lose the history's disk", weight: 1, is_possible: |_| true, run: Drill::lose_history },
+    Procedure { name: "wipe a history process", weight: 3, is_possible: Drill::uses_database, run: Drill::wipe_history_process },
+    Procedure { name: "pause the lease's holder", weight: 2, is_possible: Drill::uses_database, run: Drill::pause_holder },
+    Procedure { name: "crash the database", weight: 3, is_possible: Drill::uses_database, run: Drill::crash_database },
     Procedure { name: "start with a wrong clock", weight: 2, is_possible: |_| true, run: Drill::start_with_wrong_clock },
     Procedure { name: "follow the advice", weight: 4, is_possible: |it| !it.site.is_well(), run: Drill::follow_advice },
 ];
@@ -59,6 +63,10 @@ impl Drill {
 
     fn is_backed_up(&self) -> bool {
         self.site.has_archiver()
+    }
+
+    fn uses_database(&self) -> bool {
+        self.site.history().runs_on_database()
     }
 
     fn has_ports(&self) -> bool {
@@ -108,7 +116,7 @@ impl Drill {
 
     fn restore(&mut self) {
         let folder = self.folder.path().join(format!("restored-{}", self.dice.below(u32::MAX)));
-        let old = std::mem::replace(&mut self.site, Site::new(&self.program, folder));
+        let old = std::mem::replace(&mut self.site, Site::new(&self.program, folder, Store::of_seed(self.seed)));
         self.site.set_rotating(TOKEN_KEY, old.is_rotating(TOKEN_KEY));
         let from = format!("../{}", old.folder().file_name().expect("a site has a name").display());
         drop(old);
@@ -294,10 +302,45 @@ impl Drill {
     }
 
     fn lose_history(&mut self) {
-        self.site.kill_history();
-        must(fs::remove_dir_all(self.site.folder().join("history")));
+        self.site.history_mut().lose();
         self.play();
-        self.site.start_history();
+        self.site.history_mut().start();
+    }
+
+    fn wipe_history_process(&mut self) {
+        let holder = self.site.history_mut().await_holder(None);
+        let victim = if self.dice.one_in(4) { 1 - holder } else { holder };
+        self.log(&format!("    process {victim} is wiped, and {holder} had the lease"));
+        self.site.history_mut().replace(victim);
+    }
+
+    /// The holder wakes within its lease, or after the other process has taken over.
+    fn pause_holder(&mut self) {
+        let holder = self.site.history_mut().await_holder(None);
+        self.site.history_mut().signal(holder, Signal::STOP);
+        if !self.dice.one_in(3) {
+            self.log("    beyond its lease");
+            self.site.history_mut().await_holder(Some(holder));
+        }
+
+        self.play();
+        self.site.history_mut().signal(holder, Signal::CONT);
+    }
+
+    /// The database restarts with all that it has committed, or from an earlier copy.
+    fn crash_database(&mut self) {
+        let goes_back = self.dice.one_in(3);
+        if goes_back {
+            self.log("    it goes back in time");
+            must(self.site.history_mut().database().save_copy());
+            self.check();
+        }
+
+        must(self.site.history_mut().database().kill());
+        self.play();
+
+        let database = self.site.history_mut().database();
+        must(if goes_back { database.go_back() } else { database.restart() });
     }
 
     fn start_with_wrong_clock(&mut self) {
@@ -343,7 +386,7 @@ impl Drill {
 
     fn obey(&mut self, words: &str) {
         match words.split(' ').collect::<Vec<_>>()[..] {
-            ["history", ..] if !self.site.has_history() => self.site.start_history(),
+            ["history", ..] if !self.site.history().is_running() => self.site.history_mut().start(),
             ["admin", "backup", ..] if !self.site.has_archiver() => self.site.start_archiver(),
             // The service is starting.
             ["history", ..] | ["admin", "backup", ..] => {}
