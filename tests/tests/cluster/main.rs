@@ -9,6 +9,8 @@
 //! | `gateway` | HTTP and WebSocket |
 //! | `accounts` | logins, names, bans, deletion, keyed commands, the audit log, key rotation |
 //! | `history` | events, rankings and inboxes; who may read them; restarts of the history service |
+//! | `stores` | the history's file and its database, without a cluster |
+//! | `database` | the history service on PostgreSQL: takeovers, outages, TLS and imports |
 //! | `processes` | starting and stopping `icefarm up` and its nodes |
 //! | `slow_clients`, `invalid_frames` | clients that misbehave, and invalid input from the network |
 //! | `node_failures`, `trades` | claims and trades while nodes are killed or paused |
@@ -34,6 +36,7 @@ mod cli_market;
 mod consistency;
 mod crowd;
 mod damaged_disks;
+mod database;
 mod disasters;
 mod full_disks;
 mod gateway;
@@ -58,6 +61,7 @@ mod repair;
 mod restored_copies;
 mod slow_clients;
 mod stale_offers;
+mod stores;
 mod trades;
 mod uproot;
 mod worlds;
