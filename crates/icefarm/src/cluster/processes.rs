@@ -55,6 +55,8 @@ impl ChildProcess {
             .map_err(|error| Failure::machine(format!("cannot find this program's own file: {error}")))?;
         let mut child = Command::new(&program)
             .args(arguments)
+            // A local world must not move into the database of another.
+            .env_remove("ICEFARM_DATABASE")
             .arg("--until-stdin-closes")
             .stdin(Stdio::piped())
             .stdout(Stdio::null())

@@ -38,8 +38,8 @@ pub(crate) fn replace(rankings: &Rankings) -> Vec<Statement> {
     // TRUNCATE would wait for analysts' queries.
     let mut statements = vec![
         script("DELETE FROM icefarm_store.points; DELETE FROM icefarm_store.hidden"),
-        sql("UPDATE icefarm_store.feed SET week = $1").number(rankings.week),
-        hide(names(rankings.hidden.iter())),
+        sql("UPDATE icefarm_store.feed SET week = $1").number(rankings.week()),
+        hide(names(rankings.hidden().iter())),
     ];
     for (week, board, scores) in rankings.scores() {
         let scores: Vec<_> = scores.iter().map(|(player, score)| (*player, *score)).collect();
@@ -50,8 +50,8 @@ pub(crate) fn replace(rankings: &Rankings) -> Vec<Statement> {
 
 /// The rankings in the rows of the tables `points` and `hidden`.
 pub(crate) fn sum(week: u64, points: Vec<Record>, hidden: &[Record]) -> Result<Rankings, DatabaseError> {
-    let mut rankings = Rankings::default();
-    rankings.week = week;
+    let name = |record: &Record| PlayerName::new(record.get("player")?).map_err(altered);
+    let mut rankings = Rankings::new(week, hidden.iter().map(name).collect::<Result<_, _>>()?);
     for record in points {
         let week = record.get::<Option<i64>>("week")?.map(i64::cast_unsigned);
         let board = record.get::<&str>("board")?.parse().map_err(altered)?;
@@ -62,10 +62,8 @@ pub(crate) fn sum(week: u64, points: Vec<Record>, hidden: &[Record]) -> Result<R
     }
 
     for record in hidden {
-        let player = PlayerName::new(record.get("player")?).map_err(altered)?;
-        rankings.hidden.insert(player);
         if record.get("is_erased")? {
-            rankings.erase(player);
+            rankings.erase(name(record)?);
         }
     }
     Ok(rankings)

@@ -8,12 +8,20 @@ use wire::history::Cursor;
 #[derive(Clone, Debug)]
 pub(crate) struct Epochs {
     /// The id of the first epoch, which is that of the feed.
-    pub first: u64,
+    first: u64,
     /// The id of each later epoch, by the position of its first event.
-    pub later: BTreeMap<u64, u64>,
+    later: BTreeMap<u64, u64>,
 }
 
 impl Epochs {
+    pub fn new(first: u64, later: BTreeMap<u64, u64>) -> Self {
+        Self { first, later }
+    }
+
+    pub fn later(&self) -> &BTreeMap<u64, u64> {
+        &self.later
+    }
+
     /// Begins an epoch after the events that are `kept`, and forgets those whose events have expired.
     pub fn begin(&mut self, kept: Range<u64>, random: u64) {
         // Ids ascend, so that cursors still sort by position.

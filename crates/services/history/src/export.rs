@@ -7,10 +7,10 @@ use crate::store::{self, Commit, Head, Rankings, Row, Segment, Store};
 impl Feed {
     /// Fills the empty `target`, which is a feed only once this has succeeded. `on_progress` gets the number of events so far.
     pub fn export(&self, target: &dyn Store, on_progress: &dyn Fn(u64)) -> Result<(), Error> {
-        let state = self.read();
-        let (mut head, mut last_segment) = (Head { next: state.head.first, ..state.head.clone() }, Segment::default());
+        let (source, kept, state) = (self.head(), self.kept(), self.read());
+        let (mut head, mut last_segment) = (Head { next: kept.start, ..source }, Segment::default());
 
-        store::scan(self.store(), state.head.first..state.head.next, &mut |stored| {
+        store::scan(self.store(), kept, &mut |stored| {
             let rows: Vec<Row> = stored.into_iter().map(|stored| stored.row).collect();
             let segments = last_segment.completed_by(head.next, &rows);
             for row in &rows {
@@ -28,10 +28,10 @@ impl Feed {
         for (name, consumer) in self.store().consumers()? {
             target.save_consumer(&name, &consumer)?;
         }
-        let (head, marks) = (Head { ranked: head.next, ..head }, Vec::from_iter(state.ages.clone()));
+        let (head, marks) = (Head { ranked: head.next, ..head }, Vec::from_iter(state.ages().clone()));
         target.commit(&Commit {
-            rankings: Some(&state.rankings),
-            epochs: Some(&state.epochs.later),
+            rankings: Some(state.rankings()),
+            epochs: Some(state.epochs().later()),
             marks: &marks,
             ..Commit::of(&head)
         })

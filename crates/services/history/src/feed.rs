@@ -33,13 +33,13 @@ pub struct Feed {
 
 #[derive(Debug)]
 pub(crate) struct State {
-    pub head: Head,
+    head: Head,
     /// As of `head.next`.
-    pub rankings: Rankings,
-    pub epochs: Arc<Epochs>,
-    pub ages: Ages,
+    rankings: Rankings,
+    epochs: Arc<Epochs>,
+    ages: Ages,
     /// The index of the events that the store has not indexed.
-    pub last_segment: Option<Segment>,
+    last_segment: Option<Segment>,
     news: RecentNews,
     /// How long the service has run before this state was loaded.
     ran_before: Duration,
@@ -151,7 +151,7 @@ impl Feed {
 
         let (head, mut epochs) = (self.head(), Epochs::clone(&self.read().epochs));
         epochs.begin(head.first..head.next, random);
-        self.store.commit(&Commit { epochs: Some(&epochs.later), ..Commit::of(&head) })?;
+        self.store.commit(&Commit { epochs: Some(epochs.later()), ..Commit::of(&head) })?;
 
         self.write().epochs = Arc::new(epochs);
         Ok(())
@@ -181,7 +181,7 @@ impl Feed {
 
     /// Makes the week of `now` the current one.
     pub fn follow_week(&self, now: Millis) -> Result<(), Error> {
-        if week_of(now) == self.read().rankings.week {
+        if week_of(now) == self.read().rankings.week() {
             return Ok(());
         }
 
@@ -308,7 +308,7 @@ impl State {
             Ok(())
         })?;
 
-        let (epochs, ran_before) = (Arc::new(Epochs { first: head.id, later: epochs }), retention::last_mark(&ages));
+        let (epochs, ran_before) = (Arc::new(Epochs::new(head.id, epochs)), retention::last_mark(&ages));
         Ok(Self {
             news: RecentNews::new(head.next),
             head,
@@ -319,6 +319,22 @@ impl State {
             ran_before,
             commits: 0,
         })
+    }
+
+    pub fn rankings(&self) -> &Rankings {
+        &self.rankings
+    }
+
+    pub fn epochs(&self) -> &Arc<Epochs> {
+        &self.epochs
+    }
+
+    pub fn ages(&self) -> &Ages {
+        &self.ages
+    }
+
+    pub fn last_segment(&self) -> Option<&Segment> {
+        self.last_segment.as_ref()
     }
 
     pub fn tip(&self) -> Tip {
@@ -333,7 +349,7 @@ impl State {
 
     /// Takes all but the events and the rankings from `loaded`, if that continues what this state has counted.
     fn adopt(&mut self, Loaded { head, epochs, ages, .. }: Loaded) -> bool {
-        let (epochs, Tip { revision, first, next, .. }) = (Epochs { first: head.id, later: epochs }, self.tip());
+        let (epochs, Tip { revision, first, next, .. }) = (Epochs::new(head.id, epochs), self.tip());
         let continues = head.revision == revision && epochs.cursor(next) == self.epochs.cursor(next);
         if continues {
             (self.head, self.epochs) = (Head { first, next, ..head }, Arc::new(epochs));

@@ -96,8 +96,8 @@ impl Scan<'_> {
     /// Searches the last segment or the store, whichever comes first.
     fn find(&mut self, mut lookup: Lookup<'_>) -> Result<Found, Error> {
         let state = self.feed.read();
-        if let Some(segment) = &state.last_segment {
-            let (unindexed, nearest) = (Segment::start_of(state.head.next), lookup.first_segments(Segment::EVENTS, 1));
+        if let Some(segment) = state.last_segment() {
+            let (unindexed, nearest) = (Segment::start_of(state.tip().next), lookup.first_segments(Segment::EVENTS, 1));
             if nearest.start >= unindexed {
                 return Ok(segment.find(&Lookup { positions: nearest, ..lookup }));
             }
@@ -159,7 +159,7 @@ impl Feed {
         let is_backwards = query.start.is_backwards();
         for _ in 0..ATTEMPTS {
             let state = self.read();
-            let (before, epochs) = (state.tip(), state.epochs.clone());
+            let (before, epochs) = (state.tip(), state.epochs().clone());
             drop(state);
             let left = match positions(query.start, before.first..before.next, &epochs) {
                 Ok(left) => left,

@@ -12,13 +12,11 @@ use world::{EventKind, Millis, PlayerName};
 /// All rankings.
 #[derive(Debug, Default)]
 pub struct Rankings {
-    pub(crate) all_time: Boards,
+    all_time: Boards,
     /// The current week and the one before. After a jump of the clock, also the two that it has left.
-    pub(crate) weeks: BTreeMap<u64, Boards>,
-    /// The current week, counted from the one of the Unix epoch.
-    pub week: u64,
-    /// Banned and deleted players, who are in no order.
-    pub hidden: BTreeSet<PlayerName>,
+    weeks: BTreeMap<u64, Boards>,
+    week: u64,
+    hidden: BTreeSet<PlayerName>,
 }
 
 /// This type is stored data.
@@ -81,6 +79,30 @@ impl Table {
 }
 
 impl Rankings {
+    /// Rankings without scores.
+    pub fn new(week: u64, hidden: BTreeSet<PlayerName>) -> Self {
+        Self { week, hidden, ..Self::default() }
+    }
+
+    /// The current week, counted from the one of the Unix epoch.
+    pub fn week(&self) -> u64 {
+        self.week
+    }
+
+    /// Banned and deleted players, who are in no order.
+    pub fn hidden(&self) -> &BTreeSet<PlayerName> {
+        &self.hidden
+    }
+
+    pub(crate) fn with_boards(self, all_time: Boards, weeks: BTreeMap<u64, Boards>) -> Self {
+        Self { all_time, weeks, ..self }
+    }
+
+    /// The boards of all time, and of each week.
+    pub(crate) fn boards(&self) -> (&Boards, &BTreeMap<u64, Boards>) {
+        (&self.all_time, &self.weeks)
+    }
+
     /// The scores of each board in each week. The week `None` is all time.
     pub fn scores(&self) -> impl Iterator<Item = (Option<u64>, Board, &BTreeMap<PlayerName, i64>)> {
         let periods = self.weeks.iter().map(|(week, boards)| (Some(*week), boards)).chain([(None, &self.all_time)]);

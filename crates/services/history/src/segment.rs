@@ -12,15 +12,23 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// The index of one segment.
 #[derive(Clone, Debug, Default)]
 pub struct Segment {
-    /// The position of its first event.
-    pub start: u64,
-    /// A hash of the term in the upper bits, and the event's offset in the lower. The highest bit is clear.
-    pub keys: BTreeSet<u64>,
+    start: u64,
+    keys: BTreeSet<u64>,
 }
 
 impl Segment {
     /// The number of events in a segment.
     pub const EVENTS: u64 = 1 << 20;
+
+    /// The position of its first event.
+    pub fn start(&self) -> u64 {
+        self.start
+    }
+
+    /// Each has a hash of the term in the upper bits, and the event's offset in the lower. The highest bit is clear.
+    pub fn keys(&self) -> &BTreeSet<u64> {
+        &self.keys
+    }
 
     /// The start of the segment with this position.
     pub fn start_of(position: u64) -> u64 {

@@ -192,13 +192,11 @@ fn read_rankings(transaction: &ReadTransaction) -> Result<Rankings, Error> {
         weeks.insert(week.value(), codec::decode("rankings", boards.value())?);
     }
     weeks.insert(week, weekly);
-    Ok(Rankings { all_time, weeks, week, hidden })
+    Ok(Rankings::new(week, hidden).with_boards(all_time, weeks))
 }
 
-fn write_rankings(
-    transaction: &WriteTransaction,
-    Rankings { all_time, weeks, week, hidden }: &Rankings,
-) -> Result<(), Error> {
+fn write_rankings(transaction: &WriteTransaction, rankings: &Rankings) -> Result<(), Error> {
+    let ((all_time, weeks), week, hidden) = (rankings.boards(), &rankings.week(), rankings.hidden());
     let released = codec::encode(&(all_time, week, weeks.get(week).unwrap_or(&Boards::default()), hidden));
     transaction.open_table(RANKINGS)?.insert((), &*released)?;
 
