@@ -19,6 +19,7 @@ const MIN_PAUSE: Duration = Duration::from_millis(25);
 /// Without a query, rounds with strong reads are this far apart for each shard, so that their cost does not grow with the cluster.
 const CONFIRMATION_SPACING: Duration = Duration::from_millis(4);
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(30);
+const COMMIT_EVENTS: usize = 16_384;
 /// The chunks that the service keeps in memory.
 const MEMORY_BYTES: usize = 512 << 20;
 
@@ -86,6 +87,7 @@ async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> R
         cluster: shared.directory.cluster,
         retention: settings.retention,
         checkpoint_interval: CHECKPOINT_INTERVAL,
+        commit_events: COMMIT_EVENTS,
         has_predecessor: settings.has_predecessor,
         workers: settings.workers.as_deref(),
         new_world: &|| empty_world(shared).map(replay),

@@ -39,16 +39,22 @@ pub struct AppliedSlot {
     pub level: FeatureLevel,
 }
 
+/// See [`EventSink::due_flush`].
+pub type Flush<'a, E> = Box<dyn FnOnce() -> Result<(), E> + Send + 'a>;
+
 /// Receives the events of a [`Follower`].
 pub trait EventSink {
     /// The sink's own failure.
-    type Error: From<Error>;
+    type Error: From<Error> + Send;
 
     /// Takes the lineage of the slots that follow. It must be durable with their events.
     fn set_lineage(&mut self, lineage: &Lineage);
 
     /// Takes the events of one slot. After a restart, slots come again from the last checkpoint on.
-    fn push(&mut self, slot: AppliedSlot, events: Vec<WorldEvent>) -> Result<(), Self::Error>;
+    fn push(&mut self, slot: AppliedSlot, events: Vec<WorldEvent>);
+
+    /// A flush that is due, as a job that runs while the next slots are applied.
+    fn due_flush(&mut self) -> Option<Flush<'_, Self::Error>>;
 
     /// Makes the events durable. It is called before each checkpoint, from which they could not be derived again.
     fn flush(&mut self) -> Result<(), Self::Error>;
@@ -192,7 +198,7 @@ impl Follower {
             if !wanted.is_empty() {
                 let runs = logs.fetch(wanted).await;
                 let bytes = runs.iter().flat_map(|run| &run.values).map(paxos::Value::len).sum();
-                for entries in parallel_map(workers, bytes, runs, Entry::decode_all) {
+                for entries in parallel_map(workers, bytes, None, runs, Entry::decode_all) {
                     entries?.into_iter().for_each(|entry| sequencer.push(entry));
                 }
                 is_blocked = false;
@@ -239,13 +245,18 @@ impl Follower {
         }
         let jobs =
             self.world.lend().filter_map(|(shard, restored)| Some((restored, by_shard.remove(shard)?))).collect();
-        let applied = parallel_map(workers, bytes, jobs, |(restored, entries): (&mut Restored, Vec<_>)| {
+        let mut flushed = Ok(());
+        let flush = sink.due_flush().map(|flush| Box::new(|| flushed = flush()) as Job<'_>);
+        let applied = parallel_map(workers, bytes, flush, jobs, |(restored, entries): (&mut Restored, Vec<_>)| {
             entries.into_iter().map(|(place, entry)| (place, record(restored, &entry))).collect::<Vec<_>>()
         });
+        flushed?;
 
         let mut applied: Vec<_> = applied.into_iter().flatten().collect();
         applied.sort_unstable_by_key(|(place, _)| *place);
-        applied.into_iter().try_for_each(|(_, (slot, events))| sink.push(slot, events))?;
+        for (_, (slot, events)) in applied {
+            sink.push(slot, events);
+        }
 
         if changes_range || self.world.is_checkpoint_due() {
             sink.flush()?;
@@ -268,20 +279,24 @@ fn record(restored: &mut Restored, Entry { shard, value, batch, .. }: &Entry) ->
     (AppliedSlot { shard: *shard, slot: *slot, time: state.log_time(), level: state.level() }, events)
 }
 
-/// Maps `items`, which cover this many `bytes` of log, and keeps their order.
+/// Maps `items`, which cover this many `bytes` of log, and keeps their order. `also` runs meanwhile.
 fn parallel_map<T: Send, R: Send>(
     workers: Option<&dyn Workers>,
     bytes: usize,
+    also: Option<Job<'_>>,
     items: Vec<T>,
     map: fn(T) -> R,
 ) -> Vec<R> {
-    let Some(workers) = workers.filter(|workers| bytes >= workers.min_bytes()) else {
-        return items.into_iter().map(map).collect();
-    };
-
     let mut results: Vec<Option<R>> = items.iter().map(|_| None).collect();
-    let jobs = items.into_iter().zip(&mut results);
-    workers.run(jobs.map(|(item, result)| Box::new(move || *result = Some(map(item))) as Job<'_>).collect());
+    let mut jobs: Vec<Job<'_>> = also.into_iter().collect::<Vec<_>>();
+    for (item, result) in items.into_iter().zip(&mut results) {
+        jobs.push(Box::new(move || *result = Some(map(item))));
+    }
+
+    match workers.filter(|workers| bytes >= workers.min_bytes()) {
+        Some(workers) => workers.run(jobs),
+        None => jobs.into_iter().for_each(|job| job()),
+    }
     results.into_iter().flatten().collect()
 }
 

@@ -60,7 +60,7 @@ pub use archiver::{Archiver, Progress, Schedule};
 pub use audit::{Audit, audit};
 pub use catalog::{Catalog, Generation};
 pub use error::Error;
-pub use follower::{AppliedSlot, EventSink, Followed, Follower, Horizon};
+pub use follower::{AppliedSlot, EventSink, Flush, Followed, Follower, Horizon};
 pub use founding::NewCluster;
 pub use host::Workers;
 pub use later_access::{LaterAccess, Skipped, apply_later_access};

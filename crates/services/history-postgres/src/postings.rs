@@ -21,7 +21,7 @@ const BACKWARDS: &str = "
     ) AS run WHERE last_key >= low";
 
 pub(crate) fn insert(segment: &Segment) -> Statement {
-    let keys: Vec<u64> = segment.keys().iter().copied().collect();
+    let keys = segment.keys();
     let encode = |run: &[u64]| run.iter().flat_map(|key| key.to_be_bytes()).collect::<Vec<u8>>();
     sql("INSERT INTO icefarm_store.postings SELECT $1, * FROM unnest($2::bigint[], $3::bigint[], $4::bytea[])")
         .number(segment.start())

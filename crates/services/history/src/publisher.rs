@@ -4,7 +4,7 @@ use crate::error::Error;
 use crate::feed::Feed;
 use crate::retention::Retention;
 use crate::store::{Head, Row};
-use archive::{AppliedSlot, EventSink, Followed, Follower, Horizon, Lineage, Nodes, Replay, Workers};
+use archive::{AppliedSlot, EventSink, Flush, Followed, Follower, Horizon, Lineage, Nodes, Replay, Workers};
 use placement::{ClusterId, SKIPPED_SLOTS, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,8 +13,6 @@ use world::access::{AccessEntry, AccessRecord};
 use world::{AccountStatus, ErrandId, EventKind, FeatureLevel, Land, WorldEvent};
 use xxhash_rust::xxh3::xxh3_128;
 
-/// A round with more events than this takes several commits.
-const MAX_PENDING: usize = 32_768;
 /// A node that does not answer may have the slots that the others lack. A new base loses events, so it waits this long for the node.
 const GAP_PATIENCE: Duration = Duration::from_secs(15);
 
@@ -36,6 +34,8 @@ pub struct PublisherConfig<'a> {
     pub retention: Retention,
     /// The time between two checkpoints of a shard.
     pub checkpoint_interval: Duration,
+    /// A round with more events than this may take several commits.
+    pub commit_events: usize,
     /// Whether the cluster has had a history service. If the feed is new, that service's consumers have missed events.
     pub has_predecessor: bool,
     /// Further threads for the replay.
@@ -110,6 +110,7 @@ impl<'a> Publisher<'a> {
             cluster: self.config.cluster,
             nodes: self.nodes,
             rows: Vec::new(),
+            commit_events: self.config.commit_events,
         };
         let followed = match follower.round(self.nodes, horizon, self.config.workers, &mut sink).await {
             Err(error @ Error::Follow(archive::Error::RolledBack)) => {
@@ -228,6 +229,7 @@ struct Sink<'a> {
     cluster: ClusterId,
     nodes: &'a dyn Nodes,
     rows: Vec<Row>,
+    commit_events: usize,
     is_head_changed: bool,
 }
 
@@ -239,10 +241,10 @@ impl EventSink for Sink<'_> {
         self.head.lineage.clone_from(lineage);
     }
 
-    fn push(&mut self, applied: AppliedSlot, events: Vec<WorldEvent>) -> Result<(), Error> {
+    fn push(&mut self, applied: AppliedSlot, events: Vec<WorldEvent>) {
         let AppliedSlot { shard, slot, time, level } = applied;
         if events.is_empty() || self.head.published.get(&shard) >= Some(&slot) {
-            return Ok(());
+            return;
         }
         self.head.published.insert(shard, slot);
         self.head.level = self.head.level.max(level);
@@ -252,14 +254,23 @@ impl EventSink for Sink<'_> {
         let (stored, place) = (self.nodes.now(), xxh3_128(&wire::codec::encode(&(self.cluster, shard, slot))) ^ salt);
         let id = |nth: u128| EventId(xxh3_128(&place.wrapping_add(nth).to_le_bytes()));
         self.rows.extend((0..).zip(events).map(|(nth, event)| Row { id: id(nth), time, stored, event }));
-        if self.rows.len() >= MAX_PENDING { self.flush() } else { Ok(()) }
+    }
+
+    fn due_flush(&mut self) -> Option<Flush<'_, Error>> {
+        (self.rows.len() >= self.commit_events)
+            .then(|| Box::new(|| append(self.feed, &mut self.head, &mut self.rows)) as _)
     }
 
     fn flush(&mut self) -> Result<(), Error> {
         if std::mem::take(&mut self.is_head_changed) || !self.rows.is_empty() {
-            self.feed.append(std::mem::take(&mut self.head), &std::mem::take(&mut self.rows))?;
-            self.head = self.feed.head();
+            append(self.feed, &mut self.head, &mut self.rows)?;
         }
         Ok(())
     }
+}
+
+fn append(feed: &Feed, head: &mut Head, rows: &mut Vec<Row>) -> Result<(), Error> {
+    feed.append(std::mem::take(head), &std::mem::take(rows))?;
+    *head = feed.head();
+    Ok(())
 }

@@ -4,18 +4,23 @@
 //! the commit that completes a segment stores its keys at once.
 
 use crate::row::Row;
-use crate::terms::{Found, Lookup, Term};
-use std::collections::BTreeSet;
+use crate::terms::{Found, Lookup, MAX_FOUND, Term};
 use std::ops::{Range, RangeInclusive};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// A lookup scans up to this many keys.
+const MAX_UNSORTED: usize = 512;
 
 /// The index of one segment.
 #[derive(Clone, Debug, Default)]
 pub struct Segment {
     start: u64,
-    keys: BTreeSet<u64>,
+    /// Sorted runs, each longer than the next. Merging them costs far fewer cache misses than a tree would.
+    runs: Vec<Vec<u64>>,
+    unsorted: Vec<u64>,
 }
 
+#[expect(clippy::stable_sort_primitive, reason = "it merges the runs that are sorted already")]
 impl Segment {
     /// The number of events in a segment.
     pub const EVENTS: u64 = 1 << 20;
@@ -25,9 +30,12 @@ impl Segment {
         self.start
     }
 
-    /// Each has a hash of the term in the upper bits, and the event's offset in the lower. The highest bit is clear.
-    pub fn keys(&self) -> &BTreeSet<u64> {
-        &self.keys
+    /// Ascending. Each has a hash of the term in the upper bits, and the event's offset in the lower. The highest bit is clear.
+    pub fn keys(&self) -> Vec<u64> {
+        let mut keys: Vec<u64> = self.runs.iter().flatten().chain(&self.unsorted).copied().collect();
+        keys.sort();
+        keys.dedup();
+        keys
     }
 
     /// The start of the segment with this position.
@@ -43,9 +51,20 @@ impl Segment {
     /// Adds an event. The first of another segment replaces this one.
     pub(crate) fn push(&mut self, position: u64, row: &Row) {
         if Self::start_of(position) != self.start {
-            *self = Self { start: Self::start_of(position), keys: BTreeSet::new() };
+            *self = Self { start: Self::start_of(position), ..Self::default() };
         }
-        self.keys.extend(Term::of(&row.event).map(|term| key(term, position)));
+        self.unsorted.extend(Term::of(&row.event).map(|term| key(term, position)));
+        if self.unsorted.len() < MAX_UNSORTED {
+            return;
+        }
+
+        let mut run = std::mem::take(&mut self.unsorted);
+        while let Some(earlier) = self.runs.pop_if(|earlier| earlier.len() < 2 * run.len()) {
+            run.extend(earlier);
+        }
+        run.sort();
+        run.dedup();
+        self.runs.push(run);
     }
 
     /// The segments that `rows`, from position `first` on, would complete.
@@ -63,8 +82,23 @@ impl Segment {
 
     /// Searches positions of this segment.
     pub(crate) fn find(&self, lookup: &Lookup<'_>) -> Found {
-        let of_term = |term: &Term| lookup.nearest(self.keys.range(Self::keys_of(*term, &lookup.positions)));
-        let positions = lookup.terms.iter().flat_map(of_term).map(|key| self.start + key % Self::EVENTS).collect();
+        let mut keys = Vec::<&u64>::new();
+        for wanted in lookup.terms.iter().map(|term| Self::keys_of(*term, &lookup.positions)) {
+            keys.extend(self.unsorted.iter().filter(|key| wanted.contains(key)));
+            let first = keys.len();
+
+            // A later run has later events.
+            let mut runs = self.runs.iter();
+            while keys.len() - first < MAX_FOUND
+                && let Some(run) = if lookup.is_backwards { runs.next_back() } else { runs.next() }
+            {
+                let found =
+                    run.partition_point(|key| key < wanted.start())..run.partition_point(|key| key <= wanted.end());
+                keys.extend(lookup.nearest(run[found].iter()));
+            }
+        }
+
+        let positions = keys.into_iter().map(|key| self.start + key % Self::EVENTS).collect();
         Found { searched: lookup.positions.clone(), positions, probes: lookup.terms.len() }
     }
 }

@@ -66,6 +66,7 @@ impl FeedService {
                 cluster: CLUSTER,
                 retention: KEEP_ALL,
                 checkpoint_interval: plan.checkpoint_interval,
+                commit_events: 2,
                 has_predecessor: false,
                 workers: self.workers.as_deref(),
                 new_world: &new_world,
