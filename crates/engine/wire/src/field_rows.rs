@@ -179,7 +179,8 @@ impl Writer {
         Self { bytes: Vec::with_capacity(count * TYPICAL_ROW_BYTES), ..Self::default() }
     }
 
-    #[inline]
+    #[inline(always)]
+    #[expect(clippy::inline_always, reason = "a call makes the caller build each view in memory, which costs 30 %")]
     fn row(&mut self, view: &FieldView) {
         let FieldView { field, terrain, owner, character, crop, structures, price, version } = view;
         let flag = |set: bool, flag| if set { flag } else { 0 };
