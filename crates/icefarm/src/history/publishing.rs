@@ -88,7 +88,7 @@ async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> R
         retention: settings.retention,
         checkpoint_interval: CHECKPOINT_INTERVAL,
         commit_events: COMMIT_EVENTS,
-        has_predecessor: settings.has_predecessor,
+        has_predecessor: settings.has_predecessor || shared.has_served(),
         workers: settings.workers.as_deref(),
         new_world: &|| empty_world(shared).map(replay),
     };

@@ -5,6 +5,7 @@ use crate::session::Heartbeat;
 use history::{DatabaseFault, Feed};
 use history_postgres::Database;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 use tokio::sync::{Notify, Semaphore, oneshot, watch};
 use wire::history::Cursor;
@@ -40,6 +41,8 @@ pub struct SharedFeed {
     pub round_wanted: Notify,
     /// The position after the latest event.
     end: watch::Sender<Cursor>,
+    /// Whether this process has seen a feed with a base. The database may lose that feed.
+    has_served: AtomicBool,
     readers: Semaphore,
 }
 
@@ -57,6 +60,7 @@ impl SharedFeed {
             synced: watch::Sender::new(None),
             round_wanted: Notify::new(),
             end: watch::Sender::new(feed.end()),
+            has_served: AtomicBool::new(feed.has_base()),
             readers: Semaphore::new(MAX_READERS),
             feed,
             directory,
@@ -80,8 +84,14 @@ impl SharedFeed {
 
     /// Wakes those who wait for an event, if there is a new one.
     pub fn announce(&self) {
+        self.has_served.fetch_or(self.feed.has_base(), Ordering::Relaxed);
         self.id.send_replace(self.feed.id());
         self.end.send_if_modified(|end| std::mem::replace(end, self.feed.end()) != *end);
+    }
+
+    /// Whether consumers may have read from this process, and so would miss events if the feed began anew.
+    pub fn has_served(&self) -> bool {
+        self.has_served.load(Ordering::Relaxed)
     }
 
     /// Completes when the feed has an event after `cursor`.

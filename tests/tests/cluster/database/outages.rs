@@ -1,8 +1,10 @@
-//! A database that is down, full, or has gone back in time. The operator is told, and play goes on.
+//! A database that is down, full, lost, or has gone back in time. The operator is told, and play goes on.
 
 use super::site::{Site, await_deliveries, deliveries, end_of, ids, small_cluster};
+use crate::history::events;
 use cluster_tests::{LONG, N1, SmallDisk, TempDir, must, until, until_contains};
 use harness::Postgres;
+use history_postgres::Database;
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -116,4 +118,25 @@ fn a_database_that_goes_back_in_time_gets_the_same_events_and_refuses_lost_curso
         delivered => Err(format!("{} deliveries for {} events", delivered.len(), feed.len())),
     });
     await_all_clear(&site);
+}
+
+#[test]
+fn a_process_that_outlives_its_database_begins_the_new_feed_with_a_gap() {
+    let mut site = Site::start("database-lost");
+    let _holder = site.holder("a");
+    site.claim(3);
+    site.assert_complete();
+
+    // A rename waits for none of the holder's locks.
+    must(site.database().sql("ALTER SCHEMA icefarm RENAME TO lost; ALTER SCHEMA icefarm_store RENAME TO lost_store"));
+    await_alert(&mut site, "icefarm_store");
+
+    // This is what another process does when it starts.
+    let database = must(Database::connect(&must(site.database().url().parse()), 1));
+    must(database.create_feed(7));
+    await_all_clear(&site);
+    site.claim(1);
+
+    let types: Vec<_> = events(&site.cluster().cli(), "").iter().map(|event| event["type"].clone()).collect();
+    assert_eq!(types, ["gap", "claimed"]);
 }
