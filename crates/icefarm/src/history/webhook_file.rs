@@ -94,11 +94,14 @@ pub fn read(path: &Path) -> Result<Vec<Webhook>, Failure> {
 }
 
 pub fn read_with_text(path: &Path) -> Result<Option<(String, Vec<Webhook>)>, Failure> {
-    let text = match std::fs::read_to_string(path) {
+    let bytes = match std::fs::read(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         read => read.map_err(|error| Failure::io("read", path, &error))?,
     };
-    let hooks = parse(&text).map_err(|why| Failure::usage(format!("{}: {why}", path.display())))?;
+
+    let refused = |why: String| Failure::usage(format!("{}: {why}", path.display()));
+    let text = world::text::decode(bytes).map_err(|why| refused(why.to_string()))?;
+    let hooks = parse(&text).map_err(refused)?;
     Ok(Some((text, hooks)))
 }
 
@@ -154,8 +157,11 @@ mod tests {
 
     #[test]
     fn a_file_from_any_editor_is_read() {
-        let hooks =
-            parse(&format!("\u{feff}{GOOD}types = ['Claimed']\narea = [1, 2, 3, 4]\n").replace('\n', "\r\n")).unwrap();
+        let text = format!("\u{feff}{GOOD}types =\u{a0}['Claimed']\narea = [1, 2, 3, 4]\n").replace('\n', "\r\n");
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).unwrap();
+
+        let hooks = read(file.path()).unwrap();
         assert_eq!((&hooks[0].filter.kinds[..], hooks[0].secrets[0].len()), (&[EventKind::Claimed][..], 24));
     }
 
