@@ -29,3 +29,10 @@ pub use world::{
     Deed, EntryKind, Estate, EventKind, FieldId, FieldView, Goods, LoginId, Millis, Offer, Outcome, PlayerName,
     PlayerView, Rect, Rejection, RuleBook, Terrain, TokenId, Trade, TradeId, TradeState, Verb, WorldEvent, Zoom,
 };
+
+/// A studio's own data: see [`Client::document`], [`Player::edit`] and [`Service::change`]. Calls and guarded verbs need a gateway.
+pub mod documents {
+    pub use client::{ChangeReply, DocumentRead};
+    pub use world::document::Reader;
+    pub use world::{Change, Changed, CollectionName, Document, Edit, FieldPart, Holder, Json};
+}

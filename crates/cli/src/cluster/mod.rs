@@ -18,6 +18,7 @@ mod bots;
 mod daemon;
 pub mod files;
 mod found;
+mod game_server;
 pub mod gateway;
 mod helm_values;
 pub mod inheritance;

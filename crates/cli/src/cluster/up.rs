@@ -5,7 +5,7 @@ use super::add_node::own_rows;
 use super::files::{ClusterFile, NodeAddress};
 use super::init::Plan;
 use super::supervisor::{Extras, Supervisor};
-use super::{files, init, ports, processes, wan};
+use super::{files, game_server, init, ports, processes, wan};
 use crate::args::parse_listen;
 use crate::output::{Failure, stdout};
 use crate::runtime;
@@ -61,6 +61,9 @@ pub struct UpArgs {
     /// Also run the history service, for events, rankings and webhooks
     #[arg(long, overrides_with = "history")]
     pub history: bool,
+    /// Send calls and guards to this server, signed with the secret in `ICEFARM_GAME_SECRET`; it is kept in each live.toml
+    #[arg(long, value_name = "URL")]
+    pub game_server: Option<String>,
     /// Delete --data first, if it holds a cluster that is not running
     #[arg(long)]
     pub fresh: bool,
@@ -69,6 +72,7 @@ pub struct UpArgs {
 /// Runs the cluster until it is told to stop.
 pub fn run(args: &UpArgs) -> Result<(), Failure> {
     let world = init::read_world(args.world.as_deref())?;
+    let game_server = args.game_server.as_deref().map(game_server::table).transpose()?;
     let mut known = files::read_cluster_file(&args.data)?;
     if let Some(node) = known.as_ref().and_then(|_| files::first_remote_node(&args.data)) {
         let (id, data) = (node.id, args.data.display());
@@ -104,6 +108,9 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         files::set_http(&args.data, &ports::http_addrs(http, founded.nodes as usize)?)?;
     }
     let extras = Extras { bots: args.bots, history: args.history, gateways: gateway_folders(args)? };
+    if let Some(table) = game_server {
+        game_server::install(&args.data, &table)?;
+    }
     let result = runtime::block_on(Supervisor::run(&args.data, &founded, extras));
     drop(lock);
     result

@@ -1,11 +1,9 @@
 //! One delivery to a webhook, as the Standard Webhooks specification describes it.
 
 use super::webhook_file::Webhook;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
+use gateway::outbound::SignedMessage;
 use reqwest::StatusCode;
-use reqwest::header::{CONTENT_TYPE, DATE, HeaderMap, RETRY_AFTER};
-use ring::hmac;
+use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
 use std::time::{Duration, SystemTime};
 use world::Millis;
 
@@ -27,27 +25,13 @@ pub enum Undelivered {
     },
 }
 
-/// An event, as it is sent.
-pub struct Message {
-    pub id: String,
-    pub body: String,
-}
-
 pub async fn post(
     http: &reqwest::Client,
     hook: &Webhook,
-    Message { id, body }: &Message,
+    message: &SignedMessage,
     now: Millis,
 ) -> Result<(), Undelivered> {
-    let seconds = now.0 / 1_000;
-    let signatures: Vec<String> = hook.secrets.iter().map(|secret| signature(secret, id, seconds, body)).collect();
-    let request = http
-        .post(hook.url.clone())
-        .header(CONTENT_TYPE, "application/json")
-        .header("webhook-id", id)
-        .header("webhook-timestamp", seconds)
-        .header("webhook-signature", signatures.join(" "))
-        .body(body.clone());
+    let request = message.attach(http.post(hook.url.clone()), &hook.secrets, now);
 
     let unreachable = |error: reqwest::Error| Undelivered::Failed {
         why: root_cause(&error.without_url()),
@@ -84,11 +68,6 @@ fn retry_after(headers: &HeaderMap) -> Option<Duration> {
     Some(asked.min(MAX_RETRY_AFTER))
 }
 
-fn signature(secret: &[u8], id: &str, seconds: u64, body: &str) -> String {
-    let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, secret), format!("{id}.{seconds}.{body}").as_bytes());
-    format!("v1,{}", STANDARD.encode(tag))
-}
-
 pub fn root_cause(error: &dyn std::error::Error) -> String {
     error.source().map_or_else(|| error.to_string(), root_cause)
 }
@@ -96,14 +75,6 @@ pub fn root_cause(error: &dyn std::error::Error) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    /// The vector is from the tests of the specification's reference libraries.
-    #[test]
-    fn the_signature_is_that_of_standard_webhooks() {
-        let secret = STANDARD.decode("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw").unwrap();
-        let signed = signature(&secret, "msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330, r#"{"test": 2432232314}"#);
-        assert_eq!(signed, "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=");
-    }
 
     #[test]
     fn retry_after_is_seconds_or_a_date_and_at_most_a_day() {

@@ -1,8 +1,7 @@
 //! `webhooks.toml`: where events are sent, and which.
 
 use crate::output::Failure;
-use base64::Engine;
-use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+use gateway::outbound::WebhookSecret;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -12,12 +11,6 @@ use wire::history::EventFilter;
 use world::{EventKind, FieldId, PlayerName, Rect};
 
 const MAX_WEBHOOKS: usize = 64;
-/// Standard Webhooks asks for secrets of this many bytes.
-const SECRET_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
-const BASE64: GeneralPurpose = GeneralPurpose::new(
-    &base64::alphabet::STANDARD,
-    GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
-);
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -66,7 +59,7 @@ pub struct Webhook {
     pub name: String,
     pub url: Url,
     /// Each signs every delivery.
-    pub secrets: Vec<Vec<u8>>,
+    pub secrets: Vec<WebhookSecret>,
     pub filter: EventFilter,
     pub start: Start,
 }
@@ -133,19 +126,12 @@ impl Entry {
             url: url.ok_or("`url` must begin with https:// or http://")?,
             secrets: std::iter::once(&self.secret)
                 .chain(&self.old_secret)
-                .map(|text| secret(text))
+                .map(|text| text.parse())
                 .collect::<Result<_, _>>()?,
             filter: EventFilter::default().kinds(kinds).area(area).player(player),
             start: self.from,
         })
     }
-}
-
-fn secret(text: &str) -> Result<Vec<u8>, &'static str> {
-    let bytes = BASE64.decode(text.trim().trim_start_matches("whsec_")).ok();
-    bytes
-        .filter(|bytes| SECRET_BYTES.contains(&bytes.len()))
-        .ok_or("a secret is whsec_ and 24 to 64 bytes in base64, as from `echo whsec_$(openssl rand -base64 32)`")
 }
 
 #[cfg(test)]
@@ -162,7 +148,7 @@ mod tests {
         std::fs::write(&file, text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).unwrap();
 
         let hooks = read(file.path()).unwrap();
-        assert_eq!((&hooks[0].filter.kinds[..], hooks[0].secrets[0].len()), (&[EventKind::Claimed][..], 24));
+        assert_eq!((&hooks[0].filter.kinds[..], hooks[0].secrets.len()), (&[EventKind::Claimed][..], 1));
     }
 
     #[test]

@@ -1,10 +1,11 @@
 //! Runs one sender for each entry of `webhooks.toml`. A sender delivers its events at least once, and in order.
 
-use super::delivery::{self, Message, Undelivered};
+use super::delivery::{self, Undelivered};
 use super::shared::SharedFeed;
 use super::webhook_file::{self, Start, Webhook};
 use crate::output::Failure;
 use client::Client;
+use gateway::outbound::SignedMessage;
 use history::{Consumer, DatabaseFault};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -221,12 +222,12 @@ impl Sender<'_> {
         Ok(true)
     }
 
-    fn message(&self, event: &FeedEvent) -> Message {
+    fn message(&self, event: &FeedEvent) -> SignedMessage {
         let time = chrono::DateTime::from_timestamp_millis(event.time.0.cast_signed()).unwrap_or_default();
         let timestamp = time.to_rfc3339_opts(chrono::SecondsFormat::Millis, true);
         let data = api_json::Event::new(event, &self.client.rules());
         let body = json!({ "type": event.event.kind.word(), "timestamp": timestamp, "data": data });
-        Message { id: event.id.to_string(), body: body.to_string() }
+        SignedMessage { id: event.id.to_string(), body: body.to_string() }
     }
 
     /// Tells the receiver that it will not get some events before `cursor`.

@@ -249,7 +249,7 @@ fn report_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Result<Rep
     let mut failures = fields.iter().zip(outcomes).filter_map(explain);
     let done = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
     if session.globals.json {
-        stdout::json(&api_json::Each::new(outcomes, &session.rules()))?;
+        stdout::json(&api_json::Each::new(outcomes.iter().map(|outcome| (outcome, None)), &session.rules()))?;
         return if done == 0 { failures.next().map_or(Ok(()), |failure| Err(failure.json_printed())) } else { Ok(()) };
     }
     // If all failed, the first failure becomes the exit error, and is printed last.

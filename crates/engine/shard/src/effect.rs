@@ -94,8 +94,8 @@ pub enum Effect {
     },
     /// Tell this node, whose outbox has the cheer, that the cheer is decided.
     CheerDecided(NodeId, Cheer, CheerDecision),
-    /// A field may have gained a cheer, which its subscribers must get.
-    Cheered(FieldId),
+    /// A field may have gained a cheer, or its documents have changed. Its subscribers must get them.
+    Annotated(FieldId),
     /// A player's state may have changed, which its subscribers must get.
     PlayerChanged(PlayerName),
     /// Read a page, for [`crate::Replica::handle_page`].

@@ -12,7 +12,8 @@ use serde_reflection::{ContainerFormat, Format, Named, Samples, Tracer, TracerCo
 use std::collections::BTreeSet;
 use wire::{accounts, history};
 use world::FeatureLevel;
-use world::action;
+use world::rules::logic;
+use world::{action, document};
 
 /// Structs that may gain fields anywhere: those that are encoded as maps, and the list of the land's pages.
 const NAMED: [&str; 3] = ["Hello", "Welcome", "PageFormats"];
@@ -21,7 +22,7 @@ const VERSIONED: [&str; 1] = ["Head"];
 
 /// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
 /// defaults, so that the first release can still read such values.
-const EXTENDED: [(&str, usize); 32] = [
+const EXTENDED: [(&str, usize); 35] = [
     ("AccountStanding", 3),
     ("Answer", 2),
     ("Answers", 3),
@@ -34,11 +35,13 @@ const EXTENDED: [(&str, usize); 32] = [
     ("ErrandHistory", 3),
     ("LandHead", 4),
     ("Location", 3),
+    ("Mechanics", 11),
     ("NodeReport", 11),
     ("Payment", 4),
     ("PeerMessage::Errand", 3),
     ("PeerMessage::Paid", 4),
     ("PeerMessage::Pay", 3),
+    ("PendingErrand", 4),
     ("PlotPage", 6),
     ("PolicyEntry", 6),
     ("PolicyReport", 7),
@@ -54,6 +57,7 @@ const EXTENDED: [(&str, usize); 32] = [
     ("Wallet", 3),
     ("Why", 5),
     ("Word", 4),
+    ("WorldEvent", 9),
 ];
 
 /// What each feature level added.
@@ -112,6 +116,7 @@ fn lines() -> BTreeSet<String> {
     // The tracer finds all variants of a nested enum only if that enum is also traced on its own.
     trace! {
         wire::Level, world::Terrain, world::Deed, world::EntryKind, world::trade::Odd, world::TradeState,
+        logic::HolderKind, logic::Access, logic::Verdict, world::Holder, document::Reader, document::Selection, world::CallAnswer,
         world::Bargain, world::Rejection, world::Outcome, world::Command, world::errand::Site, world::errand::Chore,
         paxos::quorum::QuorumSpec, paxos::Value, paxos::Message, wire::peer::PeerMessage, wire::Change,
         wire::peer::ShardChange, wire::Query, wire::Reply, wire::Refusal, wire::UpgradeOrder,

@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use world::access::AccessRecord;
 use world::action::{ACCESS_BUCKET, Action, ActionRejection, ActionRequest, Binding, BindingId, Link};
+use world::document::{Reader, Selection};
 use world::journal::{JournalEntry, JournalFilter};
-use world::{Account, Bucket, PlayerName, PlayerState, PlayerView, Progress, Standing, WorldSeed};
+use world::{Account, Bucket, Document, PlayerName, PlayerState, PlayerView, Progress, Rejection, Standing, WorldSeed};
 
 /// An action on its way to a shard's leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +43,8 @@ pub enum RecordQuery {
     Progress(PlayerName),
     /// A player's wallet, progress, trades and estate.
     Player(PlayerName),
+    /// Documents, as far as this reader may read them.
+    Documents(Selection, Reader),
 }
 
 impl RecordQuery {
@@ -50,6 +53,7 @@ impl RecordQuery {
         match self {
             Self::Standing(_) => ACCESS_BUCKET,
             Self::Profile(player) | Self::Progress(player) | Self::Player(player) => Bucket::of_player(seed, player),
+            Self::Documents(selection, _) => selection.bucket(seed),
             Self::Binding(id) => id.bucket(),
             Self::Journal(bucket, _) => *bucket,
         }
@@ -71,6 +75,10 @@ pub enum RecordReply {
     Progress(Progress),
     /// The player's state.
     Player(PlayerState),
+    /// The documents that exist.
+    Documents(Vec<Document>),
+    /// The document's collection is unknown, or hidden from the reader.
+    Rejected(Rejection),
 }
 
 /// A request for a player's token. Any node answers it.

@@ -10,6 +10,7 @@ mod report;
 
 pub use envelope::{ClientId, Envelope, RequestNo, Ticket};
 pub use handshake::{Greeting, Hello, Welcome};
+pub(crate) use query::weight_of;
 pub use query::{MAX_FIELDS, Query, Reply};
 pub use report::{NodeFigures, NodeReport, ReplicaReport};
 
@@ -287,6 +288,15 @@ pub enum AnswerBody {
     Push(Box<Push>),
     /// Answers [`RequestBody::Gateways`].
     Gateways(Box<GatewaysAnswer>),
+}
+
+impl AnswerBody {
+    /// About the size of the result of a call in this answer, in fields.
+    pub fn result_weight(&self) -> usize {
+        let (Self::Applied { outcome, .. } | Self::Settled { outcome, .. }) = self else { return 0 };
+        let Outcome::Changed(changed) = outcome else { return 0 };
+        changed.result.as_ref().map_or(0, |result| result.bytes() / query::BYTES_PER_FIELD)
+    }
 }
 
 /// Why a node did not do what it was asked. The comments also say whether a command may have been applied.

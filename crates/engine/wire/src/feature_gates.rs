@@ -123,7 +123,9 @@ impl Query {
             | Self::Estate(_)
             | Self::Census(_)
             | Self::Changes { .. } => FeatureLevel::FIRST,
-            Self::Record(query) if matches!(**query, RecordQuery::Player(_)) => FeatureLevel::FOURTH,
+            Self::Record(query) if matches!(**query, RecordQuery::Player(_) | RecordQuery::Documents(..)) => {
+                FeatureLevel::FOURTH
+            }
             Self::Account(_) | Self::Cheers(_) | Self::Record(_) => FeatureLevel::THIRD,
             Self::Trades(_) | Self::Dues(_) | Self::Purse(..) => FeatureLevel::LEVELLED,
         }
@@ -181,7 +183,7 @@ impl AnswerBody {
 impl RecordReply {
     fn since(&self) -> FeatureLevel {
         match self {
-            Self::Player(_) => FeatureLevel::FOURTH,
+            Self::Player(_) | Self::Documents(_) | Self::Rejected(_) => FeatureLevel::FOURTH,
             Self::Standing(standing) if !standing.terms.is_empty() => FeatureLevel::FOURTH,
             Self::Journal(entries, _) => entries.iter().map(JournalEntry::since).fold(FeatureLevel::THIRD, Ord::max),
             Self::Standing(_) | Self::Profile(..) | Self::Binding(_) | Self::Progress(_) => FeatureLevel::THIRD,

@@ -3,11 +3,12 @@
 //! Both directions are numbered, and a gap ends the stream. The client then subscribes again, at any replica, from the slots that it has
 //! seen. `docs/internals/push.md` explains the protocol.
 
+use crate::client::weight_of;
 use crate::{CheerCounts, Receipt, Reply};
 use paxos::Slot;
 use placement::ShardId;
 use serde::{Deserialize, Serialize};
-use world::{Block, Bucket, Census, ChunkId, PlayerName, WorldSeed};
+use world::{Block, Bucket, Census, ChunkId, Document, PlayerName, WorldSeed};
 
 /// A node stops pushing while this much [weight](Push::weight) is unacknowledged.
 pub const WINDOW: u64 = 32_768;
@@ -20,7 +21,7 @@ pub type Position = (ShardId, Slot);
 /// What a client can subscribe to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Topic {
-    /// The fields and cheers of a chunk.
+    /// The fields, cheers and public documents of a chunk.
     Chunk(ChunkId),
     /// A player's own state.
     Player(PlayerName),
@@ -108,6 +109,8 @@ pub enum Update {
         reply: Reply,
         /// At first all of a chunk's cheers, and then those that have changed.
         cheers: CheerCounts,
+        /// Likewise a chunk's public documents, with their tombstones.
+        documents: Vec<Document>,
         /// The position up to which the client now has the topic.
         receipt: Receipt,
     },
@@ -126,7 +129,7 @@ impl Update {
     /// About the size of the update, in fields.
     pub fn weight(&self) -> usize {
         2 + match self {
-            Self::State { reply, cheers, .. } => reply.fields() + cheers.len(),
+            Self::State { reply, cheers, documents, .. } => reply.fields() + cheers.len() + weight_of(documents),
             Self::Tiles { cells, .. } => cells.len(),
             Self::Moved => 0,
         }

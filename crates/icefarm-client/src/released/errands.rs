@@ -68,7 +68,7 @@ impl Downgrade<Current> for Chore {
             Current::HoldAppraised(chunk, fields, trade, versions) => {
                 Self::HoldAppraised(chunk, fields, trade, versions)
             }
-            Current::Refuse(..) => return None,
+            Current::Refuse(..) | Current::Change(..) => return None,
         })
     }
 }

@@ -3,10 +3,26 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 use std::ops::Deref;
-use world::rules::{
-    Building, Character, Crop, Difference, Mechanics, NoSuchEntry, NotASuccessor, TotalEffects, WorldFileError,
-};
+use world::rules::{Building, Character, Crop, Difference, Mechanics, NoSuchEntry, TotalEffects, WorldFileError};
 use world::{Acorns, BuildingId, CharacterId, CropId, EntryKind, FeatureLevel, Terrain, WorldSeed};
+
+/// Why a rule book cannot replace the one in force.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NotASuccessor {
+    Version { now: u32, next: u32 },
+    Moved { kind: EntryKind, at: usize, now: String, next: Option<String> },
+}
+
+impl fmt::Display for NotASuccessor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.clone() {
+            Self::Version { now, next } => world::rules::NotASuccessor::Version { now, next }.fmt(f),
+            Self::Moved { kind, at, now, next } => world::rules::NotASuccessor::Moved { kind, at, now, next }.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for NotASuccessor {}
 
 /// The rules of a world.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,7 +100,14 @@ impl Deref for Ruleset {
 
 impl RuleBook {
     pub fn check_successor(&self, next: &Self) -> Result<(), NotASuccessor> {
-        self.current().check_successor(&next.current())
+        match self.current().check_successor(&next.current()) {
+            Err(world::rules::NotASuccessor::Version { now, next }) => Err(NotASuccessor::Version { now, next }),
+            Err(world::rules::NotASuccessor::Moved { kind, at, now, next }) => {
+                Err(NotASuccessor::Moved { kind, at, now, next })
+            }
+            // The other causes concern collections, which this rule book lacks.
+            Ok(()) | Err(_) => Ok(()),
+        }
     }
 
     pub fn differences(&self, next: &Self) -> Vec<Difference> {

@@ -87,10 +87,10 @@ pub mod rejection {
 }
 
 pub mod rules {
-    pub use crate::released::rules::{RuleBook, Ruleset, World, WorldSpec};
+    pub use crate::released::rules::{NotASuccessor, RuleBook, Ruleset, World, WorldSpec};
     pub use ::world::rules::{
         Building, BuildingId, Character, CharacterId, Crop, CropId, Difference, Effects, MAX_CUT, MAX_ENTRIES,
-        MAX_FIELDS_PER_CHUNK, Mechanics, NoSuchEntry, NotASuccessor, TerrainSet, TotalEffects, WorldFileError,
+        MAX_FIELDS_PER_CHUNK, Mechanics, NoSuchEntry, TerrainSet, TotalEffects, WorldFileError,
     };
 
     #[doc(hidden)]
@@ -108,7 +108,8 @@ pub mod rules {
     }
 
     pub mod succession {
-        pub use ::world::rules::succession::{Difference, NotASuccessor};
+        pub use crate::released::rules::NotASuccessor;
+        pub use ::world::rules::succession::Difference;
     }
 
     pub mod version {

@@ -14,6 +14,7 @@
 mod client;
 mod connection;
 mod direct;
+mod documents;
 mod driver;
 mod error;
 mod history;
@@ -38,6 +39,7 @@ pub use client_proto::{
 pub use client_proto::{ChunkUpdate, Delay, Freshness, Notice, Now, TilesUpdate};
 #[doc(hidden)]
 pub use direct::Unanswered;
+pub use documents::{ChangeReply, DocumentRead};
 pub use error::{ConnectError, Error, Tried, Unmet, WhyNot};
 pub use history::{History, Subscription};
 pub use pipeline::{Completion, Completions, Job, Submitter};

@@ -14,6 +14,7 @@ use crate::error::Error;
 use crate::service::Export;
 use client_proto::{Read, Success};
 use wire::{Cheered, Envelope, Receipt};
+use world::document::Reader;
 use world::{Cheer, FieldId, PlayerName, PlayerView, Trade};
 
 /// Acts as one player. Cheap to clone.
@@ -53,7 +54,17 @@ impl Player {
 
     /// The player's open trades, and the last ones that have ended.
     pub async fn trades(&self) -> Result<(Vec<Trade>, Receipt), Error> {
-        match self.client.read(Read::Trades(self.name), ReadOptions::usual()).await? {
+        self.read_trades(ReadOptions::usual()).await
+    }
+
+    /// For a gateway: the same, whatever level the shard has by default.
+    #[doc(hidden)]
+    pub async fn strong_trades(&self) -> Result<Vec<Trade>, Error> {
+        Ok(self.read_trades(ReadOptions::strong()).await?.0)
+    }
+
+    async fn read_trades(&self, options: ReadOptions) -> Result<(Vec<Trade>, Receipt), Error> {
+        match self.client.read(Read::Trades(self.name), options).await? {
             Success::Trades { trades, receipt } => Ok((trades, receipt)),
             _ => Err(mismatched_answer()),
         }
@@ -61,7 +72,7 @@ impl Player {
 
     /// Everything that the world holds about the player; `None` for a player who is not in the world.
     pub async fn export(&self) -> Result<Option<Export>, Error> {
-        self.client.service().export_unaudited(self.name, &self.client.history()).await
+        self.client.service().export_unaudited(self.name, Reader::Player(self.name), &self.client.history()).await
     }
 
     /// Begins to delete the player's account, which cannot be undone. A player's token must be one that does not expire.

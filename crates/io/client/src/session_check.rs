@@ -18,6 +18,7 @@ impl Client {
         let asked = match read {
             Read::Field(field) => Some(vec![Bucket::of_chunk(seed, field.chunk())]),
             Read::Wallet(player) | Read::Trades(player) => Some(vec![Bucket::of_player(seed, &player)]),
+            Read::Record(query) => Some(vec![query.bucket(seed)]),
             Read::View(rect) | Read::Watch(rect) | Read::Changes { rect, .. } => {
                 let mut buckets: Vec<Bucket> = rect.chunks().map(|chunk| Bucket::of_chunk(seed, chunk)).collect();
                 buckets.sort_unstable();

@@ -34,11 +34,15 @@ pub enum Permission {
     Events = 12,
     /// Remove a player's logins.
     Unlink = 13,
+    /// Read every document.
+    Read = 14,
+    /// Write any document, and send changes.
+    Write = 15,
 }
 
 impl Permission {
     /// Every permission, with its word.
-    pub const WORDS: [(Self, &str); 14] = [
+    pub const WORDS: [(Self, &str); 16] = [
         (Self::Grant, "grant"),
         (Self::Charge, "charge"),
         (Self::Take, "take"),
@@ -53,6 +57,8 @@ impl Permission {
         (Self::Audit, "audit"),
         (Self::Events, "events"),
         (Self::Unlink, "unlink"),
+        (Self::Read, "read"),
+        (Self::Write, "write"),
     ];
 
     /// Its bit in a token.

@@ -5,14 +5,18 @@
 //! errands and reports may be lost, duplicated or delayed.
 //!
 //! * Buying or building takes one errand: the field's shard decides alone, and nothing is locked.
+//! * So does a change of a player and a field. The player's documents stay locked until the report commits or releases them.
 //! * An offer first collects the versions of its fields, and is then delivered to the other player.
 //! * Accepting an offer starts an atomic commit: one round of errands prepares the goods, and a second one commits or aborts.
 
 use crate::trade::{Offer, TradeState};
 use crate::{
-    Acorns, Bucket, ChunkId, Command, FieldId, Millis, Outcome, PlayerName, Rejection, Shift, TradeId, WorldSeed,
+    Acorns, Bucket, ChunkId, Command, FieldId, FieldPart, Millis, Outcome, PlayerName, Rejection, Shift, TradeId,
+    WorldSeed,
 };
-use Chore::{Appraise, Camp, Do, End, HoldAcorns, HoldAppraised, HoldFields, Refuse, Settle, Tell, TellAppraised};
+use Chore::{
+    Appraise, Camp, Change, Do, End, HoldAcorns, HoldAppraised, HoldFields, Refuse, Settle, Tell, TellAppraised,
+};
 use serde::{Deserialize, Serialize};
 
 /// Identifies an errand.
@@ -43,7 +47,9 @@ impl Errand {
     #[must_use]
     pub fn leaving(mut self, now: Millis) -> Self {
         match &mut self.chore {
-            Do(_, until) | Camp(_, until) => *until = if now > *until { Millis(0) } else { Millis(u64::MAX) },
+            Do(_, until) | Camp(_, until) | Change(_, until) => {
+                *until = if now > *until { Millis(0) } else { Millis(u64::MAX) }
+            }
             Tell(_) | TellAppraised(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..)
             | HoldAppraised(..) | Settle(..) | Refuse(..) => {}
         }
@@ -97,6 +103,8 @@ pub enum Chore {
     /// Reports this rejection. No shard sends it: the receiving leader logs it in place of a chore that it has
     /// [screened out](crate::Land::screen).
     Refuse(Site, Rejection),
+    /// Decides the field's part of a change, unless this deadline has passed.
+    Change(Box<FieldPart>, Millis),
 }
 
 /// Fields, each with the version at which it is offered.
@@ -120,6 +128,7 @@ impl Chore {
             Do(command, _) | Camp(command, _) => {
                 Site::Chunk(command.field().expect("what costs acorns is about a field").chunk())
             }
+            Change(part, _) => Site::Chunk(part.field.chunk()),
             Tell(offer) | TellAppraised(offer, _) => Site::Home(offer.with),
             End(_, player, _) => Site::Home(*player),
             HoldAcorns(trade) => Site::Home(trade.by),
@@ -138,7 +147,7 @@ impl Chore {
         match self {
             Tell(offer) | TellAppraised(offer, _) => offer.gives.fields.len() + offer.wants.fields.len(),
             HoldFields(_, fields) | Appraise(_, fields) | HoldAppraised(_, fields, ..) => fields.len(),
-            Do(..) | Camp(..) | End(..) | HoldAcorns(_) | Settle(..) | Refuse(..) => 0,
+            Do(..) | Camp(..) | End(..) | HoldAcorns(_) | Settle(..) | Refuse(..) | Change(..) => 0,
         }
     }
 
@@ -147,8 +156,13 @@ impl Chore {
         match self {
             Do(command, _) | Camp(command, _) => Some(command),
             Tell(_) | TellAppraised(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..)
-            | HoldAppraised(..) | Settle(..) | Refuse(..) => None,
+            | HoldAppraised(..) | Settle(..) | Refuse(..) | Change(..) => None,
         }
+    }
+
+    /// The single field that the chore changes.
+    pub fn field(&self) -> Option<FieldId> {
+        if let Change(part, _) = self { Some(part.field) } else { self.command()?.field() }
     }
 
     /// The offer that the chore delivers.
@@ -156,7 +170,7 @@ impl Chore {
         match self {
             Tell(offer) | TellAppraised(offer, _) => Some(offer),
             Do(..) | Camp(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..) | HoldAppraised(..)
-            | Settle(..) | Refuse(..) => None,
+            | Settle(..) | Refuse(..) | Change(..) => None,
         }
     }
 
@@ -164,7 +178,8 @@ impl Chore {
     pub fn transfers(&self) -> &[Transfer] {
         match self {
             HoldFields(_, fields) | Appraise(_, fields) | HoldAppraised(_, fields, ..) => fields,
-            Do(..) | Camp(..) | Tell(_) | TellAppraised(..) | End(..) | HoldAcorns(_) | Settle(..) | Refuse(..) => &[],
+            Do(..) | Camp(..) | Tell(_) | TellAppraised(..) | End(..) | HoldAcorns(_) | Settle(..) | Refuse(..)
+            | Change(..) => &[],
         }
     }
 
@@ -195,6 +210,11 @@ impl Report {
     /// The report of any chore but an appraisal.
     pub fn new(id: ErrandId, outcome: Outcome, spent: Acorns) -> Self {
         Self { id, outcome, spent, versions: Vec::new() }
+    }
+
+    /// Whether something waits until the report is applied: an offer's next errand, or the player's part of a change.
+    pub fn is_awaited(&self) -> bool {
+        !self.versions.is_empty() || matches!(self.outcome, Outcome::Changed(_))
     }
 }
 

@@ -1,10 +1,13 @@
 //! Events: the changes of the world, as the history service publishes them. A [`Land`](crate::Land) records them only on request.
 
 use crate::action::{ActionRequest, Role};
-use crate::{Acorns, CropId, FeatureLevel, FieldId, FieldView, PlayerName, Trade};
+use crate::{Acorns, CropId, Document, FeatureLevel, FieldId, FieldView, PlayerName, Trade};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
+
+/// The largest value of a document that its event carries. The feed keeps every version for as long as it keeps events.
+pub const MAX_EVENT_VALUE_BYTES: usize = 1_024;
 
 /// Defines each kind of event: its description, its word, whether everybody may read it, and its feature level.
 macro_rules! kinds {
@@ -111,6 +114,10 @@ kinds! {
     DeletionScheduled: "deletion_scheduled", false, FOURTH;
     /// The deletion that `player` had asked for was cancelled.
     DeletionCancelled: "deletion_cancelled", false, FOURTH;
+    /// The `document` of `player`, or of the field that `player` owns, was written.
+    DocumentWritten: "document_written", false, FOURTH;
+    /// That `document` was removed.
+    DocumentRemoved: "document_removed", false, FOURTH;
 }
 
 impl fmt::Display for EventKind {
@@ -155,6 +162,9 @@ pub struct WorldEvent {
     pub trade: Option<Box<Trade>>,
     /// The action that has caused it; `None` for a player's command.
     pub origin: Option<Box<EventOrigin>>,
+    /// The document afterwards, without a value above [`MAX_EVENT_VALUE_BYTES`]. Omitted in other events, which feature level 3 reads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub document: Option<Box<Document>>,
 }
 
 /// Who has caused an event by an action.
@@ -173,8 +183,8 @@ impl WorldEvent {
     /// An event that names nothing.
     #[doc(hidden)]
     pub fn new(kind: EventKind) -> Self {
-        let (player, other, field, state, crop, acorns, trade, origin) = Default::default();
-        Self { kind, player, other, field, state, crop, acorns, trade, origin }
+        let (player, other, field, state, crop, acorns, trade, origin, document) = Default::default();
+        Self { kind, player, other, field, state, crop, acorns, trade, origin, document }
     }
 
     /// An event about a player.
@@ -194,6 +204,19 @@ impl WorldEvent {
     pub(crate) fn of_trade(kind: EventKind, player: PlayerName, trade: Trade) -> Self {
         let other = if trade.offer.with == player { trade.offer.id.by } else { trade.offer.with };
         Self { other: Some(other), trade: Some(Box::new(trade)), ..Self::of(kind, player) }
+    }
+
+    /// The event of a write or a removal. `owner` is the document's player, or the owner of its field.
+    pub(crate) fn of_document(owner: Option<PlayerName>, document: &Document) -> Self {
+        let kind = if document.value.is_some() { EventKind::DocumentWritten } else { EventKind::DocumentRemoved };
+        let value = document.value.as_ref().filter(|value| value.bytes() <= MAX_EVENT_VALUE_BYTES).cloned();
+        let shown = Box::new(Document { value, ..*document });
+        Self { player: owner, field: document.field, document: Some(shown), ..Self::new(kind) }
+    }
+
+    /// Whether `player` may read the event. Only services read those of documents, which the player's collections may hide.
+    pub fn is_shown_to(&self, player: PlayerName) -> bool {
+        self.kind.is_public() || self.names(player) && self.document.is_none()
     }
 
     /// Whether the event names `player`.
@@ -227,8 +250,7 @@ impl WorldEvent {
 
 impl From<&ActionRequest> for EventOrigin {
     fn from(request: &ActionRequest) -> Self {
-        let is_keyed = matches!(request.action, crate::action::Action::Keyed(_));
-        let key = if is_keyed { request.key.clone() } else { String::new() };
+        let key = if request.action.is_keyed() { request.key.clone() } else { String::new() };
         Self { role: request.actor.role, name: request.actor.name.clone(), key }
     }
 }

@@ -19,6 +19,7 @@ impl Command {
             Self::Build { at_most: Some(_), .. } | Self::Trade(_) => FeatureLevel::LEVELLED,
             Self::Buy { version: Some(_), .. } => FeatureLevel::THIRD,
             Self::Register => FeatureLevel::FIRST,
+            Self::Edit(_) | Self::Call(_) => FeatureLevel::FOURTH,
             // A command that is neither above nor in the table must not reach older programs.
             _ => self.verb().map_or(FeatureLevel::NEWEST, Verb::since),
         }
@@ -36,7 +37,7 @@ impl Chore {
             Self::Camp(..) | Self::Appraise(..) | Self::TellAppraised(..) | Self::HoldAppraised(..) => {
                 FeatureLevel::THIRD
             }
-            Self::Refuse(..) => FeatureLevel::FOURTH,
+            Self::Refuse(..) | Self::Change(..) => FeatureLevel::FOURTH,
         }
     }
 }
@@ -56,6 +57,7 @@ impl Outcome {
             Self::Done { deed, .. } => deed.verb().since(),
             Self::Rejected(rejection) => rejection.since(),
             Self::Registered { .. } => FeatureLevel::FIRST,
+            Self::Changed(_) => FeatureLevel::FOURTH,
             Self::Trade(_) | Self::UnderWay(_) | Self::Agreed => FeatureLevel::LEVELLED,
         }
     }
@@ -66,7 +68,7 @@ impl ActionOutcome {
     pub fn since(&self) -> FeatureLevel {
         match self {
             Self::Standing(standing) if !standing.terms.is_empty() => FeatureLevel::FOURTH,
-            Self::Charged(..) | Self::Removed(_) => FeatureLevel::FOURTH,
+            Self::Charged(..) | Self::Removed(_) | Self::Changed(_) | Self::UnderWay(_) => FeatureLevel::FOURTH,
             Self::Wallet(_)
             | Self::Field(..)
             | Self::Standing(_)
@@ -124,6 +126,16 @@ impl Rejection {
             | Self::Blocked { .. }
             | Self::SaleSuspended { .. }
             | Self::OfferSuspended { .. }
+            | Self::NoSuchCollection { .. }
+            | Self::Forbidden { .. }
+            | Self::DocumentTooLarge { .. }
+            | Self::StaleVersion { .. }
+            | Self::Busy { .. }
+            | Self::GrantTooHigh { .. }
+            | Self::Refused
+            | Self::GuardSilent
+            | Self::NoVerdict
+            | Self::StaleField { .. }
             | Self::FieldChanged { .. } => FeatureLevel::FOURTH,
         }
     }

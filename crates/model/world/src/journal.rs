@@ -83,6 +83,7 @@ impl JournalEntry {
             (Action::Keyed(command), _) => command.wallet().map(|(player, _)| player),
             (Action::Access(change), _) => change.player(),
             (Action::Note(note), _) => note.player,
+            (Action::Change(player, _), _) => *player,
             (
                 Action::Enrol(player, _)
                 | Action::Link(player, _)

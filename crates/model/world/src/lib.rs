@@ -15,6 +15,8 @@
 //! | [`command`], [`outcome`] | players' commands, with the table of verbs; their outcomes |
 //! | [`errand`] | exactly-once calls from a wallet's shard to other shards |
 //! | [`trade`] | offers to trade fields and acorns |
+//! | [`document`], [`json`] | a studio's own data on players and fields |
+//! | [`change`] | atomic changes of a wallet and documents; the answers to calls |
 //! | [`progress`] | a player's level, daily orders and camps |
 //! | [`player_state`] | what a player's own shard knows of the player |
 //! | [`rejection`] | why the rules reject a command |
@@ -25,11 +27,14 @@
 
 pub mod action;
 pub mod banner;
+pub mod change;
 pub mod command;
+pub mod document;
 pub mod errand;
 pub mod event;
 pub mod feature;
 pub mod journal;
+pub mod json;
 pub mod land;
 pub mod outcome;
 pub mod player_state;
@@ -44,11 +49,14 @@ pub mod zoom;
 
 pub use banner::{Banner, Census, Shift};
 pub use bucket::Bucket;
+pub use change::{CallAnswer, Change, Changed, Edit, FieldPart};
 pub use command::{Command, Deed, Verb};
+pub use document::{CollectionName, Document, Holder};
 pub use errand::{Asker, Concluded, Errand, ErrandId, Mark, Report, Run};
 pub use event::{EventKind, WorldEvent};
 pub use feature::FeatureLevel;
 pub use grid::{ChunkId, FieldId, Rect};
+pub use json::Json;
 pub use land::{Land, LazyPage, PageError, PageKey, Payment, Readiness, Totals};
 pub use name::PlayerName;
 pub use outcome::{CropView, FieldView, Outcome, PlayerView};

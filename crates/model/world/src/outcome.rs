@@ -1,7 +1,8 @@
 //! The outcomes of commands, and the views of fields and players in them.
 
 use crate::{
-    Acorns, BuildingId, CharacterId, CropId, Deed, ErrandId, FieldId, Millis, PlayerName, Rejection, Terrain, Trade,
+    Acorns, BuildingId, Changed, CharacterId, CropId, Deed, ErrandId, FieldId, Millis, PlayerName, Rejection, Terrain,
+    Trade,
 };
 use serde::{Deserialize, Serialize};
 
@@ -74,4 +75,6 @@ pub enum Outcome {
     /// Internal: a step of a trade has succeeded. Never sent to a client.
     #[doc(hidden)]
     Agreed,
+    /// A change has taken effect.
+    Changed(Box<Changed>),
 }

@@ -1,6 +1,6 @@
 //! What a player's own shard knows of the player.
 
-use crate::{ChunkId, Millis, PlayerView, Progress, Trade};
+use crate::{ChunkId, Document, Millis, PlayerView, Progress, Trade};
 use serde::{Deserialize, Serialize};
 
 /// A player's wallet, progress, trades and estate, at one slot of the player's shard.
@@ -16,13 +16,16 @@ pub struct PlayerState {
     pub trades: Vec<Trade>,
     /// `None` below feature level 4, which has no estate index.
     pub estate: Option<Estate>,
+    /// The player's documents, of the collections that the player may read.
+    pub documents: Vec<Document>,
 }
 
 impl PlayerState {
     /// Whether the states differ in more than their time.
     pub fn differs_from(&self, other: &Self) -> bool {
-        let Self { time: _, wallet, progress, trades, estate } = self;
-        (wallet, progress, trades, estate) != (&other.wallet, &other.progress, &other.trades, &other.estate)
+        let Self { time: _, wallet, progress, trades, estate, documents } = self;
+        (wallet, progress, trades, estate, documents)
+            != (&other.wallet, &other.progress, &other.trades, &other.estate, &other.documents)
     }
 }
 

@@ -1,7 +1,8 @@
 //! The reasons for which the rules reject a command.
 
+use crate::rules::logic::HolderKind;
 use crate::trade::Odd;
-use crate::{Acorns, BuildingId, CropId, FieldId, Millis, PlayerName, Terrain, TradeId, TradeState};
+use crate::{Acorns, BuildingId, CollectionName, CropId, FieldId, Millis, PlayerName, Terrain, TradeId, TradeState};
 use serde::{Deserialize, Serialize};
 
 /// Why the rules rejected a command.
@@ -279,9 +280,76 @@ pub enum Rejection {
         /// The trade.
         trade: TradeId,
     },
+    /// The rule book has no such collection on this kind of holder.
+    #[error("this world has no collection '{collection}' on {}s", on.word())]
+    NoSuchCollection {
+        /// The name.
+        collection: CollectionName,
+        /// The kind of holder.
+        on: HolderKind,
+    },
+    /// The collection is not the caller's to read or to write.
+    #[error("the collection '{collection}' does not allow this caller to do that")]
+    Forbidden {
+        /// Which collection.
+        collection: CollectionName,
+    },
+    /// The value is larger than its collection allows.
+    #[error("a document in '{collection}' has at most {limit} bytes")]
+    DocumentTooLarge {
+        /// Which collection.
+        collection: CollectionName,
+        /// Its `max_bytes`.
+        limit: u32,
+    },
+    /// The document is not at the version that the change expects.
+    #[error("the document in '{collection}' has changed: it is at version {version}")]
+    StaleVersion {
+        /// Which collection.
+        collection: CollectionName,
+        /// The document's version; 0 if there is none.
+        version: u64,
+    },
+    /// The field is not at the version that the change expects.
+    #[error("{field} has changed: it is at version {version}")]
+    StaleField {
+        /// Which field.
+        field: FieldId,
+        /// Its version.
+        version: u32,
+    },
+    /// The document is locked by a change that waits for a field's shard.
+    #[error("another change of the document in '{collection}' is under way: try again")]
+    Busy {
+        /// Which collection.
+        collection: CollectionName,
+    },
+    /// The grant is more than a call may give, or than the wallet can hold.
+    #[error("at most {max} acorns can be granted: see `max_grant` in the world file's [calls]")]
+    GrantTooHigh {
+        /// The highest grant that is possible.
+        max: Acorns,
+    },
+    /// The game server has refused the call or the command.
+    #[error("the game's server has refused this")]
+    Refused,
+    /// The command has a guard, and the game server did not answer.
+    #[error("the game's server must allow this, and does not answer: try again later")]
+    GuardSilent,
+    /// The command has a guard, and came without a verdict.
+    #[error("the game's server must allow this: send the command to a gateway, by HTTP or WebSocket")]
+    NoVerdict,
 }
 
 impl Rejection {
+    /// Whether this says nothing about the change itself, so that the same change may succeed in a moment.
+    pub fn is_transient(&self) -> bool {
+        matches!(
+            self,
+            Self::Busy { .. } | Self::BeingTraded { .. } | Self::TooLate { .. } | Self::TooManyErrands { .. }
+        )
+    }
+
     /// The stable word that scripts see as `reason`.
     pub fn reason(&self) -> &'static str {
         match self {
@@ -318,7 +386,16 @@ impl Rejection {
             Self::Retired { .. } => "retired",
             Self::StartingAcorns { .. } => "starting_acorns",
             Self::Blocked { .. } => "blocked",
-            Self::FieldChanged { .. } => "field_changed",
+            Self::FieldChanged { .. } | Self::StaleField { .. } => "field_changed",
+            Self::NoSuchCollection { .. } => "no_such_collection",
+            Self::Forbidden { .. } => "forbidden",
+            Self::DocumentTooLarge { .. } => "document_too_large",
+            Self::StaleVersion { .. } => "stale_version",
+            Self::Busy { .. } => "busy",
+            Self::GrantTooHigh { .. } => "grant_too_high",
+            Self::Refused => "refused",
+            Self::GuardSilent => "guard_silent",
+            Self::NoVerdict => "no_verdict",
             Self::SaleSuspended { .. } | Self::OfferSuspended { .. } => "suspended",
         }
     }
@@ -345,6 +422,7 @@ impl Rejection {
             | Self::TooManyCamps { field }
             | Self::FieldChanged { field, .. }
             | Self::SaleSuspended { field, .. }
+            | Self::StaleField { field, .. }
             | Self::TooLate { field }
             | Self::BeingTraded { field } => Some(field),
             Self::Unknown { .. }
@@ -361,6 +439,15 @@ impl Rejection {
             | Self::StartingAcorns { .. }
             | Self::Blocked { .. }
             | Self::OfferSuspended { .. }
+            | Self::NoSuchCollection { .. }
+            | Self::Forbidden { .. }
+            | Self::DocumentTooLarge { .. }
+            | Self::StaleVersion { .. }
+            | Self::Busy { .. }
+            | Self::GrantTooHigh { .. }
+            | Self::Refused
+            | Self::GuardSilent
+            | Self::NoVerdict
             | Self::OddTrade(_) => None,
         }
     }

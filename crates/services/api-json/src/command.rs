@@ -248,17 +248,20 @@ enum EachOutcome {
 }
 
 impl Each {
-    /// Converts the SDK's results, in order.
-    pub fn new(answers: &[Result<Reply, Error>], rules: &RuleBook) -> Self {
-        let outcome_of = |answer: &Result<Reply, Error>| match answer
+    /// Converts the SDK's results, in order. Each comes with what the game server tells the player, if anything.
+    pub fn new<'a>(
+        answers: impl Iterator<Item = (&'a Result<Reply, Error>, Option<&'a str>)>,
+        rules: &RuleBook,
+    ) -> Self {
+        let outcome_of = |(answer, message): (&Result<Reply, Error>, _)| match answer
             .as_ref()
             .map_err(Error::clone)
             .and_then(|reply| Done::new(reply, rules))
         {
             Ok(done) => EachOutcome::Done(Box::new(done)),
-            Err(error) => EachOutcome::Refused(Refusal::of(&error, rules)),
+            Err(error) => EachOutcome::Refused(Refusal::of(&error, rules).explained(message)),
         };
-        Self { outcome: "ok", outcomes: answers.iter().map(outcome_of).collect() }
+        Self { outcome: "ok", outcomes: answers.map(outcome_of).collect() }
     }
 }
 

@@ -1,6 +1,7 @@
 //! The export of a player's data.
 
 use crate::accounts::Account;
+use crate::documents::ExportedDocument;
 use crate::progress::Progress;
 use crate::trade::Trade;
 use crate::{Event, Field, schemas};
@@ -22,6 +23,9 @@ pub struct PlayerExport {
     /// The open trades, and the last ones that have ended.
     trades: Vec<Trade>,
     progress: Progress,
+    /// The documents on the player and on the player's fields. A player's own export lacks those that only services read.
+    #[ts(as = "Option<Vec<ExportedDocument>>", optional)]
+    documents: Vec<ExportedDocument>,
     /// What operators and services have done to the player, the latest first.
     actions: Vec<PlayerAction>,
     /// The events that name the player, the latest first; at most 10,000.
@@ -131,6 +135,7 @@ impl PlayerExport {
             fields: export.fields.iter().map(|field| Field::new(field, rules)).collect(),
             trades: export.trades.iter().map(Trade::from).collect(),
             progress: Progress::new(&export.progress, rules),
+            documents: export.documents.iter().map(ExportedDocument::from).collect(),
             actions: export.actions.iter().map(action).collect(),
             events: history.events.iter().map(|event| Event::new(event, rules)).collect(),
             cheers: history.events.iter().filter_map(cheer).collect(),

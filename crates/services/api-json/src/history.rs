@@ -1,5 +1,6 @@
 //! Events and rankings. `docs/events.md` says which members each type of event has.
 
+use crate::documents::EventDocument;
 use crate::trade::Trade;
 use crate::{Field, crop_name, schemas};
 use serde::Serialize;
@@ -53,6 +54,10 @@ pub struct Event {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     trade: Option<Trade>,
+    /// The document that was written or removed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    document: Option<EventDocument>,
     /// Who has caused it, unless that was a player's command.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
@@ -92,6 +97,7 @@ impl Event {
             crop: event.crop.map(|crop| crop_name(rules, crop)),
             acorns: event.acorns.map(|acorns| acorns.0),
             trade: event.trade.as_deref().map(Trade::from),
+            document: event.document.as_deref().map(EventDocument::from),
             origin: origin.map(|it| EventOrigin { role: it.role.word(), name: shown(&it.name), key: shown(&it.key) }),
         }
     }

@@ -6,10 +6,12 @@
 //! Each shape describes itself: to OpenAPI through [`ToSchema`](utoipa::ToSchema), and to `TypeScript` through [`TS`](ts_rs::TS).
 
 mod accounts;
+mod changes;
 mod cheers;
 mod cluster;
 mod command;
 mod consistency;
+mod documents;
 mod export;
 mod gateways;
 mod history;
@@ -33,10 +35,12 @@ mod trade;
 mod vitals;
 
 pub use accounts::{AccountAnswer, AuditLog, Keyed, LoginList, LoginOptions, LoginStart, Moderated, TokenRevoked};
+pub use changes::{Change, ChangeAnswer, DocumentEdit, Edits, FieldEdit};
 pub use cheers::{Cheered, CheersAnswer};
 pub use cluster::{Cluster, Node, NodeStats, Shard};
 pub use command::{Argument, ArgumentError, Arguments, Done, Each, as_requested};
 pub use consistency::{Alarm, AuditedReads, Consistency, Convergence, Spread};
+pub use documents::{DocumentAnswer, JsonValue};
 pub use export::PlayerExport;
 pub use gateways::{Gateway, Gateways};
 pub use history::{Event, EventsAnswer, RankingAnswer};
@@ -52,5 +56,5 @@ pub use rules::{Rules, RulesAnswer, building_name, character_name, crop_name};
 pub use sites::{HomeAnswer, SitesAnswer, site_terrain};
 pub use splits::Splits;
 pub use tiles::{TilesAnswer, tile_row};
-pub use trade::{Coordinates, Goods, TradeAnswer, TradesAnswer};
+pub use trade::{Coordinates, Goods, Trade, TradeAnswer, TradesAnswer};
 pub use vitals::{Vitals, Warning};

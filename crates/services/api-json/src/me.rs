@@ -1,10 +1,12 @@
 //! What a player's own shard knows of the player.
 
+use crate::documents::{Document, by_collection};
 use crate::progress::Progress;
 use crate::trade::Trade;
 use crate::{Receipt, schemas};
 use client::PlayerReport;
 use serde::Serialize;
+use std::collections::BTreeMap;
 use ts_rs::TS;
 use utoipa::ToSchema;
 use world::{Estate, PlayerName, RuleBook};
@@ -20,6 +22,10 @@ pub struct Me {
     chunks: IndexedChunks,
     progress: Progress,
     trades: Vec<Trade>,
+    /// The player's documents that the player may read, by collection. Left out if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    documents: Option<BTreeMap<String, Document>>,
     receipt: Receipt,
 }
 
@@ -59,6 +65,7 @@ impl Me {
             chunks: estate.into(),
             progress: Progress::new(&report.progress, rules),
             trades: report.trades.iter().map(Trade::from).collect(),
+            documents: by_collection(&report.documents),
             receipt: (&report.receipt).into(),
         })
     }

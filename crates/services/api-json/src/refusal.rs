@@ -9,7 +9,7 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 use world::action::ActionRejection;
 use world::trade::Odd;
-use world::{FieldId, Rejection, RuleBook};
+use world::{CollectionName, FieldId, Rejection, RuleBook};
 
 /// A rejection by the rules: the reason, and the values that it concerns. All others are left out.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, ToSchema, TS)]
@@ -27,6 +27,9 @@ pub struct Rejected {
     /// The building that is already there.
     #[serde(skip_serializing_if = "Option::is_none")]
     building: Option<String>,
+    /// The collection of the document concerned.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    collection: Option<String>,
     /// The crop that is already growing there.
     #[serde(skip_serializing_if = "Option::is_none")]
     crop: Option<String>,
@@ -42,10 +45,13 @@ pub struct Rejected {
     /// The highest number allowed.
     #[serde(skip_serializing_if = "Option::is_none")]
     limit: Option<u32>,
-    /// The highest price.
+    /// The highest price, or the highest grant.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional, type = "number")]
     max: Option<u64>,
+    /// With `refused`: what the game server tells the player. Show it as text.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    message: Option<String>,
     /// The field's owner; `null` if it has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional, type = "string | null")]
@@ -74,6 +80,10 @@ pub struct Rejected {
     /// The trade concerned.
     #[serde(skip_serializing_if = "Option::is_none")]
     trade: Option<String>,
+    /// The version that the document or the field has; 0 if there is no document.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional, type = "number")]
+    version: Option<u64>,
     /// What is wrong with an `odd_trade`: `with_oneself`, `nothing` (it gives and wants nothing), `too_much` (on one side) or
     /// `field_twice`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -193,6 +203,17 @@ impl Refusal {
         }
     }
 
+    /// Adds what the game server tells the player, if this is its refusal.
+    #[must_use]
+    pub fn explained(mut self, message: Option<&str>) -> Self {
+        if let Self::Rejected(rejected) = &mut self
+            && rejected.reason == Rejection::Refused.reason()
+        {
+            rejected.message = message.map(str::to_owned);
+        }
+        self
+    }
+
     /// A read met no rank of its SLA, because of `cause`.
     pub fn sla_unmet(cause: &Error) -> Self {
         let missing: &[NodeId] = if let Error::Unavailable { missing, .. } = cause { missing } else { &[] };
@@ -232,6 +253,10 @@ impl Rejected {
 
     fn of_player(self, name: &str) -> Self {
         Self { player: Some(name.to_owned()), ..self }
+    }
+
+    fn of_collection(self, name: CollectionName) -> Self {
+        Self { collection: Some(name.to_string()), ..self }
     }
 
     /// Adds the values that `rejection` carries.
@@ -280,6 +305,18 @@ impl Rejected {
                 Self { price: Some(price.0), ..self.of_player(player.as_str()) }
             }
             Rejection::OddTrade(odd) => Self { why: Some(odd_trade_reason(odd)), ..self },
+
+            Rejection::StaleVersion { collection, version } => {
+                Self { version: Some(version), ..self.of_collection(collection) }
+            }
+            Rejection::DocumentTooLarge { collection, limit } => {
+                Self { limit: Some(limit), ..self.of_collection(collection) }
+            }
+            Rejection::NoSuchCollection { collection, .. }
+            | Rejection::Forbidden { collection }
+            | Rejection::Busy { collection } => self.of_collection(collection),
+            Rejection::StaleField { version, .. } => Self { version: Some(version.into()), ..self },
+            Rejection::GrantTooHigh { max } => Self { max: Some(max.0), ..self },
             _ => self,
         }
     }

@@ -1,5 +1,6 @@
 //! The rule book.
 
+use crate::documents::Collection;
 use crate::mechanics::{Affinity, Aura, Camps, Helping, Levels, OrderTemplate, Theme};
 use serde::Serialize;
 use ts_rs::TS;
@@ -51,6 +52,14 @@ pub struct Rules {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     binds_starting_acorns: Option<bool>,
+    /// The kinds of documents.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    collections: Option<Vec<Collection>>,
+    /// The verbs that the game server must allow.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    guards: Option<Vec<String>>,
 }
 
 /// A character or a building.
@@ -156,6 +165,7 @@ impl Rules {
             grows_on: crop.grows_on.iter().map(world::Terrain::word).collect(),
             retired: retired(EntryKind::Crop, id),
         });
+        let (collections, guards) = (&mechanics.logic.collections, &mechanics.logic.guards);
         let orders: Vec<_> = mechanics.orders.iter().map(|order| OrderTemplate::new(order, rules)).collect();
         Self {
             name: rules.name.clone(),
@@ -173,6 +183,8 @@ impl Rules {
             camps: mechanics.camps.as_ref().map(|camps| Camps::new(camps, rules)),
             lapses_after_h: mechanics.lapses_after_h,
             binds_starting_acorns: mechanics.binds_starting_acorns.then_some(true),
+            collections: (!collections.is_empty()).then(|| collections.iter().map(Collection::from).collect()),
+            guards: (!guards.is_empty()).then(|| guards.iter().map(|guard| guard.verb.clone()).collect()),
         }
     }
 }

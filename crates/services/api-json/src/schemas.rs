@@ -39,6 +39,14 @@ pub fn keyed() -> Object {
     one_of(&["granted", "charged", "taken", "spoiled"])
 }
 
+pub fn document_outcome() -> Object {
+    one_of(&["ok", "written", "removed"])
+}
+
+pub fn change_outcome() -> Object {
+    one_of(&["changed", "called"])
+}
+
 /// The outcome of a change of a player's standing.
 pub fn moderated() -> Object {
     one_of(&["banned", "unbanned", "revoked", "unlinked", "scheduled", "cancelled", "deleting", "deleted"])

@@ -3,7 +3,7 @@
 
 use api_json::Argument;
 use gateway::messages::{
-    ALL_SHARDS, CheerRows, Frame, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, ToGateway,
+    ALL_SHARDS, CheerRows, DocumentRows, Frame, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, ToGateway,
 };
 use gateway::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
 use std::collections::BTreeMap;
@@ -56,6 +56,9 @@ fn main() {
     declarations.visit::<Frame>();
     declarations.visit::<Pushed>();
     declarations.visit::<CheerRows>();
+    declarations.visit::<DocumentRows>();
+    declarations.visit::<api_json::DocumentAnswer>();
+    declarations.visit::<api_json::ChangeAnswer>();
     declarations.visit::<api_json::ChunksAnswer>();
     declarations.visit::<api_json::TilesAnswer>();
     declarations.visit::<api_json::PlayerAnswer>();

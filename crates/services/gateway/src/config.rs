@@ -1,5 +1,6 @@
 //! The gateway's configuration, as its process passes it in.
 
+use crate::outbound::WebhookSecret;
 use auth::secrets::PlayerKeys;
 use auth::{Gate, SignedToken};
 use client::NodeEntry;
@@ -16,6 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use transport::{ClusterCert, WanSite};
+use url::Url;
 
 /// The settings that are fixed when the gateway starts.
 #[derive(Clone, Debug)]
@@ -73,6 +75,19 @@ pub struct ReloadableSettings {
     pub slow_request: Option<Duration>,
     /// How players enter.
     pub accounts: AccountSettings,
+    /// Where calls and guards go.
+    pub game_server: Option<GameServerSettings>,
+}
+
+/// A studio's own server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GameServerSettings {
+    /// Where requests are posted.
+    pub url: Url,
+    /// Each signs every request.
+    pub secrets: Vec<WebhookSecret>,
+    /// After this time, the server counts as silent.
+    pub timeout: Duration,
 }
 
 /// How players enter.

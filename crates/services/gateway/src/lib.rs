@@ -29,10 +29,11 @@
 //! | `server` | the HTTP server: listener, connection limits, TLS, request ids and timing |
 //! | `access` | tokens, login providers, rate limits, load shedding |
 //! | `cluster` | the SDK client, reads, idempotency, peer gateways, the consistency audit |
-//! | `live` | streams land, cheers and news to viewers |
+//! | `live` | streams land, cheers, documents and news to viewers |
 //! | `redaction` | hides the names of deleted players |
 //! | `state` | the state that all requests share |
 //! | `accounts` | registration, logins, credentials and deletion |
+//! | `game_server` | calls and guards, which a studio's own server answers |
 //! | `history_queries` | queries of the history service |
 //! | `routes` | the API, the WebSocket, pages, health and metrics |
 //! | `startup` | wires everything together on the gateway's runtime |
@@ -42,6 +43,7 @@ mod accounts;
 mod cluster;
 mod config;
 mod error;
+mod game_server;
 mod handover;
 mod history_queries;
 mod live;
@@ -54,11 +56,12 @@ pub mod server;
 mod startup;
 mod state;
 
+pub use access::rate_limits::payload_cost;
 pub use cluster::link::{Link, LinkConfig};
 pub use cluster::tap::{NodeTap, OperatorNote, Tap, Unconfirmed, tap};
 pub use config::{
-    AccountSettings, CertificateFiles, ClientAuth, ClientKey, ClientSecret, Provider, ReloadableSettings, Secrets,
-    Settings, Timeouts,
+    AccountSettings, CertificateFiles, ClientAuth, ClientKey, ClientSecret, GameServerSettings, Provider,
+    ReloadableSettings, Secrets, Settings, Timeouts,
 };
 pub use error::{BindError, StartError};
 pub use meters::{AuditMeters, Meters, SlaMeters};

@@ -35,6 +35,10 @@ pub struct Meters {
     pub lag: Gauge,
     /// How long the certificate for the public address is still valid, in seconds.
     pub certificate: Gauge,
+    /// The time that the game server takes for a call or a guard, in seconds.
+    pub game_server: Histogram,
+    /// Calls and guards without a valid answer.
+    pub game_server_failures: Counter,
     /// Reads under an SLA.
     pub slas: SlaMeters,
     /// The findings of the consistency audit.
@@ -58,6 +62,8 @@ impl Meters {
             shed: Counter::noop(),
             lag: Gauge::noop(),
             certificate: Gauge::noop(),
+            game_server: Histogram::noop(),
+            game_server_failures: Counter::noop(),
             slas: SlaMeters::new(|_| Counter::noop()),
             audit: AuditMeters::new(|_, _| Counter::noop(), (Histogram::noop(), Counter::noop()), Counter::noop()),
         }

@@ -1,7 +1,13 @@
-//! The HTTP client for other people's servers: identity providers, webhooks' receivers and object stores.
+//! The HTTP client for other people's servers: identity providers, game servers, webhooks' receivers and object stores.
 
+mod signing;
+
+pub use signing::{SignedMessage, WebhookSecret};
+
+use reqwest::Response;
 use rustls::pki_types::CertificateDer;
-use std::sync::LazyLock;
+use std::error::Error;
+use std::sync::{LazyLock, OnceLock};
 use std::time::Duration;
 
 /// Common firewall rules refuse requests without one.
@@ -31,4 +37,33 @@ pub fn client(timeout: Duration) -> reqwest::Result<reqwest::Client> {
         .redirect(reqwest::redirect::Policy::none())
         .timeout(timeout)
         .build()
+}
+
+/// A [`client`] that is created on first use, because that loads the system's root certificates.
+#[derive(Debug, Default)]
+pub(crate) struct LazyClient(OnceLock<Result<reqwest::Client, String>>);
+
+impl LazyClient {
+    pub fn get(&self, timeout: Duration) -> Result<&reqwest::Client, String> {
+        let build = || client(timeout).map_err(|error| with_causes(&error));
+        self.0.get_or_init(build).as_ref().map_err(|why| format!("no HTTP client: {why}"))
+    }
+}
+
+/// The body of a response; `None` if it has more than `max_bytes`.
+pub(crate) async fn body(response: &mut Response, max_bytes: usize) -> reqwest::Result<Option<Vec<u8>>> {
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await? {
+        if body.len() + chunk.len() > max_bytes {
+            return Ok(None);
+        }
+        body.extend_from_slice(&chunk);
+    }
+    Ok(Some(body))
+}
+
+/// The error and its causes, in one line.
+pub(crate) fn with_causes(error: &dyn Error) -> String {
+    let causes = std::iter::successors(Some(error), |error| (*error).source());
+    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }

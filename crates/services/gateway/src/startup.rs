@@ -13,6 +13,7 @@ use crate::cluster::scans::ScanQueue;
 use crate::cluster::tap::Tap;
 use crate::config::{ReloadableSettings, Settings};
 use crate::error::StartError;
+use crate::game_server::GameServer;
 use crate::handover::Handover;
 use crate::live::{Hub, Inboxes};
 use crate::meters::Meters;
@@ -237,6 +238,7 @@ async fn run(
         auth: Authenticator::new(settings.gate.clone(), gate_expiry, settings.secrets.clone()),
         births: BirthChecks::new(link.clone(), recoveries),
         oidc: RelyingParty::default(),
+        game_server: GameServer::new(settings.live.clone(), meters.clone()),
         settings: settings.live.clone(),
         gate_version,
         access_watchers,

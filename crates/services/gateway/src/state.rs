@@ -2,7 +2,7 @@
 
 use crate::access::admission::Admission;
 use crate::access::oidc::RelyingParty;
-use crate::access::rate_limits::RateLimits;
+use crate::access::rate_limits::{RateLimits, payload_cost};
 use crate::access::tokens::{Authenticator, bearer};
 use crate::cluster::access_watch::AccessWatchers;
 use crate::cluster::birth_checks::BirthChecks;
@@ -11,6 +11,7 @@ use crate::cluster::link::Link;
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::scans::ScanQueue;
 use crate::config::ReloadableSettings;
+use crate::game_server::GameServer;
 use crate::handover::Handover;
 use crate::live::{Hub, Inboxes};
 use crate::meters::Meters;
@@ -47,6 +48,7 @@ pub struct AppState {
     pub auth: Authenticator,
     pub births: BirthChecks,
     pub oidc: RelyingParty,
+    pub game_server: GameServer,
     pub settings: watch::Receiver<ReloadableSettings>,
     /// Changes when all open connections must check their tokens again.
     pub gate_version: watch::Receiver<u64>,
@@ -147,6 +149,11 @@ impl AppState {
 
     pub fn charge_commands(&self, player: PlayerName, count: usize) -> Result<(), Problem> {
         self.limits.commands(player, count).inspect_err(|_| self.meters.limited.increment(1))
+    }
+
+    /// Charges a player for a write or a call that carries this many bytes.
+    pub fn charge_payload(&self, player: PlayerName, bytes: usize) -> Result<(), Problem> {
+        self.charge_commands(player, payload_cost(bytes))
     }
 
     pub fn next_viewer(&self) -> u64 {

@@ -23,7 +23,7 @@ const ATTEMPTS: usize = 3;
 fn redacted(mut event: WorldEvent, audience: Audience) -> Option<WorldEvent> {
     let may_read = match audience {
         Audience::Trusted => return Some(event),
-        Audience::Player(player) => event.kind.is_public() || event.names(player),
+        Audience::Player(player) => event.is_shown_to(player),
         Audience::Public => event.kind.is_public(),
     };
     if let Some(origin) = &mut event.origin {

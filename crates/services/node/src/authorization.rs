@@ -11,6 +11,7 @@ use wire::stream::{StreamAsk, Topic};
 use wire::vitals::VitalsAsk;
 use wire::{DirectoryAsk, Envelope, Query, Request, RequestBody, Ticket, UpgradeOrder};
 use world::action::{AccessChange, Action, BindingId, Role};
+use world::document::{Reader, Selection};
 use world::{Cheer, EventKind, Millis, PlayerName};
 
 /// Checks that the holder of `token` may make this request, and names the actor of an action. The error is for people.
@@ -24,8 +25,14 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
         return Err(format!("request ids from {FIRST_INTERNAL_ID} on are reserved for the cluster's tools"));
     }
     match &mut request.body {
+        RequestBody::Write { envelope, .. } if envelope.needs_gateway() && !matches!(subject, Subject::Gateway(_)) => {
+            Err("only a gateway may speak for the game's server".to_owned())
+        }
         RequestBody::Write {
-            envelope: Envelope::Command(Ticket { player, .. }, _) | Envelope::Cheer(Cheer { player, .. }),
+            envelope:
+                Envelope::Command(Ticket { player, .. }, _)
+                | Envelope::Guarded(Ticket { player, .. }, ..)
+                | Envelope::Cheer(Cheer { player, .. }),
             ..
         } => {
             play(subject, *player)?;
@@ -185,7 +192,7 @@ fn act(gate: &Gate, connection: &Verified, call: &mut ActionCall, now: Millis) -
             operator_only(subject, "revoke a single token")?;
         }
         (subject, action) => match action.permission() {
-            Some(permission) => token.require(permission).and_then(|()| check_amount(subject, action))?,
+            Some(permission) => token.require(permission).and_then(|()| check_amounts(token, action))?,
             None => operator_only(subject, "change the records of accounts")?,
         },
     }
@@ -193,16 +200,17 @@ fn act(gate: &Gate, connection: &Verified, call: &mut ActionCall, now: Millis) -
     Ok(())
 }
 
-fn check_amount(subject: &Subject, action: &Action) -> Result<(), String> {
-    let Action::Keyed(command) = action else { return Ok(()) };
-    match (subject, command.wallet()) {
-        (Subject::Service(service), Some((_, acorns))) if acorns.0 > service.max_acorns => Err(format!(
-            "this token may {} at most {} acorns at a time, not {acorns}",
-            command.verb(),
-            service.max_acorns
-        )),
-        _ => Ok(()),
+fn check_amounts(token: &Verified, action: &Action) -> Result<(), String> {
+    for (permission, acorns) in action.amounts() {
+        token.require(permission)?;
+        if let Subject::Service(service) = &token.subject
+            && acorns.0 > service.max_acorns
+        {
+            let most = service.max_acorns;
+            return Err(format!("this token may {permission} at most {most} acorns at a time, not {acorns}"));
+        }
     }
+    Ok(())
 }
 
 /// Land is streamed only to gateways, which bound what their viewers watch.
@@ -257,7 +265,10 @@ fn read_record(token: &Verified, query: &RecordQuery) -> Result<(), String> {
     };
     match *query {
         _ if matches!(token.subject, Subject::Gateway(_)) => Ok(()),
-        RecordQuery::Binding(BindingId::Name(_)) => Ok(()),
+        RecordQuery::Binding(BindingId::Name(_)) | RecordQuery::Documents(_, Reader::Public) => Ok(()),
+        RecordQuery::Documents(_, Reader::Player(player)) if is_own(player) => Ok(()),
+        RecordQuery::Documents(Selection::Player(_) | Selection::Estate(..), _) if may(Permission::Export) => Ok(()),
+        RecordQuery::Documents(..) => token.require(Permission::Read),
         RecordQuery::Binding(BindingId::Identity(_)) if may(Permission::Show) => Ok(()),
         RecordQuery::Binding(BindingId::Identity(_) | BindingId::Request(_)) => token.require(Permission::Login),
         RecordQuery::Standing(player)

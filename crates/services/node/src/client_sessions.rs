@@ -2,6 +2,7 @@
 
 use crate::authorization::authorize;
 use crate::clock::micros;
+use crate::edit_limit::EditLimit;
 use auth::{Gate, Subject, Verified};
 use bytes::Bytes;
 use gateway::Unconfirmed;
@@ -43,6 +44,7 @@ pub struct Session {
     level: FeatureLevel,
     /// The node nearest to the client, if the client knew one when it connected.
     near: Option<NodeId>,
+    edits: EditLimit,
 }
 
 /// What to do with a client's frame.
@@ -189,7 +191,13 @@ impl ClientSessions {
                         let account = verified.required_account(self.recoveries);
                         let mut reason = hello.reason.unwrap_or_default();
                         reason.truncate(reason.floor_char_boundary(MAX_REASON));
-                        let authenticated = Session { token: verified, reason, level: hello.reads, near: hello.near };
+                        let authenticated = Session {
+                            token: verified,
+                            reason,
+                            level: hello.reads,
+                            near: hello.near,
+                            edits: EditLimit::default(),
+                        };
                         if let Some(account) = account {
                             return Received::CheckAccount(account, Box::new(authenticated));
                         }
@@ -199,15 +207,22 @@ impl ClientSessions {
                     Err(error) => goodbye(error.to_string()),
                 }
             }
-            Some(Some(Session { token, .. })) => match Request::decode_list(frame) {
+            Some(Some(Session { token, edits, .. })) => match Request::decode_list(frame) {
                 Ok(mut requests) => {
                     // The next sweep closes the connection. Until then, its requests are told why.
                     let (validity, mut refused) =
                         (self.gate.check(token, now).map_err(|error| error.to_string()), Vec::new());
                     requests.retain_mut(|request| {
                         let verdict = validity.clone().and_then(|()| authorize(&self.gate, token, request, now));
-                        let Err(reason) = verdict else { return true };
-                        refused.push(Answer::new(request.id, AnswerBody::Refused(Refusal::NotAllowed { reason })));
+                        let refusal = match verdict {
+                            Err(reason) => Refusal::NotAllowed { reason },
+                            Ok(()) if !matches!(token.subject, Subject::Player(_)) => return true,
+                            Ok(()) => match edits.admit(&request.body, now) {
+                                Ok(()) => return true,
+                                Err(refusal) => refusal,
+                            },
+                        };
+                        refused.push(Answer::new(request.id, AnswerBody::Refused(refusal)));
                         false
                     });
                     Received::Requests(requests, refused)

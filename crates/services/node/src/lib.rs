@@ -29,6 +29,7 @@ mod client_sessions;
 mod clock;
 pub mod config;
 mod driver;
+mod edit_limit;
 mod error;
 mod founding;
 mod founding_marker;
@@ -49,7 +50,7 @@ mod services;
 mod standalone;
 mod telemetry;
 
-pub use config::{ConfigError, NodeConfig, NodeFile};
+pub use config::{ConfigError, GameServerTable, NodeConfig, NodeFile};
 pub use driver::{LOCK_TIMEOUT, Node};
 pub use error::NodeError;
 pub use founding_permit::FoundingPermit;

@@ -11,6 +11,7 @@
 //! | `subscribers` | clients' subscriptions |
 //! | `cheers`, `sla_reads` | cheers and the nodes' outboxes; reads under SLAs |
 //! | `actions` | keyed commands, bans, and the nodes' copies of the access list |
+//! | `changes` | the workload of a studio's own game |
 //! | `commons` | the workload in a world with orders, camps, helping and lapses |
 //! | `audits` | the auditors' requests and findings |
 //! | `tool_calls`, `backups` | the tools' requests; archivers, and the check of their restore points |
@@ -29,6 +30,7 @@
 mod actions;
 mod audits;
 mod backups;
+mod changes;
 mod cheers;
 mod clients;
 mod commons;
@@ -50,6 +52,8 @@ mod subscribers;
 mod tool_calls;
 mod upgrades;
 mod watchers;
+
+pub use changes::answer_of;
 
 use crate::clock::{Clock, MS, Micros, SECOND, Time};
 use crate::digest::Digest;

@@ -10,6 +10,7 @@
 //! | `trades`, `offers` | trades are atomic, and goods are as offered |
 //! | `balances` | each player's acorns |
 //! | `actions` | each key is executed once, and answered with that outcome |
+//! | `changes` | changes are atomic, isolated, and take effect once |
 //! | `cheers` | no cheer is counted twice or lost |
 //! | `commons` | camps, helpers' rewards, orders and lapses |
 //! | `slas` | the rank that a read reports |
@@ -22,6 +23,7 @@ mod actions;
 mod answers;
 mod audits;
 mod balances;
+mod changes;
 mod cheers;
 mod commons;
 mod estates;
@@ -43,6 +45,7 @@ use crate::stats::Stats;
 use crate::test_world::bucket_of;
 use actions::ActionLog;
 use balances::Balances;
+use changes::ChangeLog;
 use checker::sessions::Reached;
 use checker::{Acknowledged, Agreement, At, Ownership, Sessions, Watches};
 use cheers::CheerLog;
@@ -180,6 +183,7 @@ pub struct Oracle {
     balances: Balances,
     cheers: CheerLog,
     actions: ActionLog,
+    changes: ChangeLog,
     commons: CommonsModel,
     /// After the loss of a majority: the owners that some survivor had applied.
     survived: Option<Vec<(FieldId, PlayerName)>>,
@@ -220,6 +224,7 @@ impl Oracle {
             balances: Balances::default(),
             cheers: CheerLog::default(),
             actions: ActionLog::default(),
+            changes: ChangeLog::default(),
             commons: CommonsModel::default(),
             survived: None,
             trades: TradeLog::default(),

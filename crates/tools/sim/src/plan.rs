@@ -79,6 +79,8 @@ pub struct Plan {
     pub pruning: bool,
     /// Whether clients also ban for a time, schedule deletions, remove logins and charge what is left.
     pub support: bool,
+    /// Whether the world has collections, and clients send changes.
+    pub changes: bool,
     /// Whether players also use the verbs that came after feature level 3.
     pub later_verbs: bool,
     /// Whether shards report to the estate index.
@@ -355,6 +357,7 @@ impl Plan {
         if !large && seed % AUTO_SPLIT_EVERY == AUTO_SPLIT_EVERY - 1 && plan.releases == Releases::Newest {
             plan.split = SplitLimits { fields: Some(*random.pick(&[8, 15, 25])), per_s: Some(2) };
         }
+        plan.changes = !large && seed % 5 < 2 && plan.releases == Releases::Newest;
         plan.support = plan.actions && !seed.is_multiple_of(3) && plan.releases == Releases::Newest;
         plan.pruning = plan.actions && seed % 2 == 1 && plan.releases == Releases::Newest;
         plan
@@ -384,11 +387,15 @@ impl Plan {
 
     /// The rules with which the world is founded.
     pub fn rules(&self) -> RuleBook {
-        match self.commons {
+        let mut rules = match self.commons {
             Some(commons) => test_world::commons(commons.lapses_after_h),
             // Earlier releases cannot read levels.
             None => test_world::usual_rules(self.actions && self.releases == Releases::Newest),
+        };
+        if self.changes {
+            rules.mechanics.logic = test_world::logic();
         }
+        rules
     }
 
     /// How long faults stay frozen for the health check. Its claims have reached their leaders after 8 s. A leader may then watch an
@@ -419,8 +426,8 @@ impl Plan {
         self
     }
 
-    /// Turns off cheers, actions, later verbs, mechanics, SLAs, the audit, the feed and automatic splits, whose traffic would change the run
-    /// of a seed that a test has picked without them.
+    /// Turns off cheers, actions, changes, later verbs, mechanics, SLAs, the audit, the feed and automatic splits, whose traffic would change
+    /// the run of a seed that a test has picked without them.
     #[must_use]
     pub fn plain(self) -> Self {
         Self {
@@ -428,6 +435,7 @@ impl Plan {
             actions: false,
             pruning: false,
             support: false,
+            changes: false,
             later_verbs: false,
             estate_index: false,
             subscriptions: false,
@@ -457,6 +465,7 @@ impl Plan {
             actions: false,
             pruning: false,
             support: false,
+            changes: false,
             later_verbs: false,
             estate_index: false,
             subscriptions: false,

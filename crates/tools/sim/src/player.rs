@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::stream::{Position, Topic};
 use wire::{Answer, ClientId, Envelope, Level, Request, RequestBody, RequestNo, Welcome};
 use world::action::{AccessChange, Action, ActionRequest, Actor, KeyedCommand, OwnAction};
-use world::{Acorns, Bargain, Cheer, Command, FieldId, Goods, PlayerName, Rect, Trade, TradeId};
+use world::{Acorns, Bargain, CallAnswer, Change, Cheer, Command, FieldId, Goods, PlayerName, Rect, Trade, TradeId};
 
 /// An operation that a client can issue.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,6 +34,31 @@ pub enum Operation {
     Action(ServiceAction),
     /// The delivery of the daily order with this id.
     Deliver(u64),
+    /// A change of documents.
+    Change(Box<StudioChange>),
+}
+
+/// A change, as a service or as the answer to a call.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StudioChange {
+    /// The value of every document that it writes, and its key.
+    pub id: u64,
+    /// Its player, who must be the sender of a call.
+    pub player: PlayerName,
+    /// Whether a service sends it.
+    pub is_keyed: bool,
+    /// The change.
+    pub change: Change,
+}
+
+impl StudioChange {
+    fn envelope(self) -> Envelope {
+        if !self.is_keyed {
+            return Envelope::unnumbered(self.player, Command::Call(Box::new(CallAnswer::Done(None, self.change))));
+        }
+        let action = Action::Change(Some(self.player), Box::new(self.change));
+        ActionRequest { action, key: format!("c{}", self.id), actor: Actor::default(), reason: String::new() }.into()
+    }
 }
 
 /// An audited action, with the number of its key.
@@ -226,6 +251,7 @@ impl Player {
                 self.proto.start_read(now, Read::Cheers(rect), Some(level), from)
             }
             Operation::Action(action) => self.proto.start_write(now, action.request().into(), None),
+            Operation::Change(change) => self.proto.start_write(now, change.envelope(), None),
             Operation::Deliver(order) => {
                 let action = Action::Own(self.name, OwnAction::Deliver(order));
                 let request =

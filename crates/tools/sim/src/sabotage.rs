@@ -8,7 +8,7 @@ use wire::accounts::RecordReply;
 use wire::history::{EventId, FeedEvent};
 use wire::peer::{Frame, PeerMessage};
 use wire::stream::{Push, Update};
-use wire::{Answer, AnswerBody, CheerCounts, Reply, Request, RequestBody};
+use wire::{Answer, AnswerBody, CheerCounts, Envelope, Reply, Request, RequestBody};
 use world::errand::Chore;
 use world::{Acorns, EventKind, FieldView, Outcome, PlayerName, Rejection};
 
@@ -78,6 +78,10 @@ pub enum Sabotage {
     FalseHeartbeats,
     /// Reports to the estate index count one field more.
     InflatedEstates,
+    /// The report that a field's part of a change has taken effect becomes a rejection in transit.
+    DisownedChanges,
+    /// Every attempt of an action gets a key of its own.
+    FreshKeys,
 }
 
 impl Sabotage {
@@ -116,6 +120,11 @@ impl Sabotage {
             match (self, message) {
                 (Self::InflatedPayments, PeerMessage::Pay { payment, .. }) => {
                     payment.amount = Acorns(payment.amount.0 + 1);
+                }
+                (Self::DisownedChanges, PeerMessage::Report { report, .. })
+                    if report.is_awaited() && report.versions.is_empty() =>
+                {
+                    report.outcome = Outcome::Rejected(world::Rejection::Refused);
                 }
                 (Self::InflatedEstates, PeerMessage::Estate { report, .. }) => report.fields += 1,
                 (Self::LostTallies, PeerMessage::Pay { payment, .. }) => {
@@ -163,6 +172,11 @@ impl Sabotage {
         for request in requests {
             if let (Self::ForgottenSessions, RequestBody::Read { after, .. }) = (self, &mut request.body) {
                 *after = Slot::ZERO;
+            }
+            if let (Self::FreshKeys, RequestBody::Write { envelope: Envelope::Action(call), .. }) =
+                (self, &mut request.body)
+            {
+                call.request.key = request.id.to_string();
             }
         }
     }

@@ -2,8 +2,12 @@
 
 use placement::{ShardId, ShardMap};
 use std::sync::OnceLock;
+use world::rules::logic::GameLogic;
 use world::rules::{Building, Character, Crop, Effects};
-use world::{Acorns, Bucket, BuildingId, ChunkId, CropId, FieldId, RuleBook, Terrain, TerrainMap, World, WorldSeed};
+use world::{
+    Acorns, Bucket, BuildingId, ChunkId, CollectionName, CropId, FieldId, RuleBook, Terrain, TerrainMap, World,
+    WorldSeed,
+};
 
 /// The world of every run.
 pub const SEED: WorldSeed = WorldSeed(20_020_315);
@@ -100,6 +104,29 @@ pub fn usual_rules(levels: bool) -> RuleBook {
     let mut book = rules();
     book.mechanics.levels = levels.then(|| World::ice_age().rules.mechanics.levels).flatten();
     book
+}
+
+/// A collection on players, a public one on fields, and calls that may grant.
+pub fn logic() -> GameLogic {
+    const TABLES: &str = "
+        collections = [
+            { name = 'pack', on = 'player', read = 'owner', write = 'service', max_bytes = 20 },
+            { name = 'soil', on = 'field', read = 'public', write = 'service', max_bytes = 20 },
+        ]
+        calls = { max_grant = 10 }
+    ";
+    let world = World::parse("test", &format!("{TABLES}{}", World::ice_age().without_mechanics()));
+    world.expect("the tables are valid").rules.mechanics.logic
+}
+
+/// The collection on players.
+pub fn pack() -> CollectionName {
+    "pack".parse().expect("a name")
+}
+
+/// The collection on fields.
+pub fn soil() -> CollectionName {
+    "soil".parse().expect("a name")
 }
 
 /// The mechanics of the shipped commons, at prices and counts that players reach within a run.

@@ -159,6 +159,9 @@ pub fn request(request: &Request) -> String {
         RequestBody::Write { envelope: Envelope::Cheer(cheer), .. } => {
             format!("{} cheers {}", cheer.player, cheer.field)
         }
+        RequestBody::Write { shard, envelope: Envelope::Guarded(ticket, command, verdict) } => {
+            format!("s{shard} #{} {command:?} {verdict:?}", ticket.number.0)
+        }
         RequestBody::Write { shard, envelope: Envelope::Action(call) } => {
             format!("s{shard} key {}: {:?}", call.request.key, call.request.action)
         }

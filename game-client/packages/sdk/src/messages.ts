@@ -250,6 +250,29 @@ reserves: number,
 per_chunk: number, };
 
 /**
+ * A change or a call that has taken effect.
+ */
+export type ChangeAnswer = { outcome: "changed" | "called", 
+/**
+ * Only after a service's change: whether an earlier request with this key had done it.
+ */
+repeated?: boolean, 
+/**
+ * Only after a call: what the game server has answered.
+ */
+result?: unknown, 
+/**
+ * The wallet right afterwards; `null` if the account was deleted meanwhile.
+ */
+player: ChangedWallet | null, 
+/**
+ * The new version of each document that was written or removed, by collection.
+ */
+versions: Record<string, number>, receipt: Receipt, };
+
+export type ChangedWallet = { name: string, acorns: number, };
+
+/**
  * Where a cheer is stored.
  */
 export type CheerReceipt = { durability: "one disk" | "two disks" | "decided", 
@@ -323,6 +346,27 @@ export type Cluster = { nodes: Array<Node>, shards: Array<Shard>,
  * Nodes whose replicas are missing from `shards`, and why.
  */
 missing: { [key in string]: string }, };
+
+/**
+ * One kind of document.
+ */
+export type Collection = { name: string, 
+/**
+ * `player` or `field`.
+ */
+on: string, 
+/**
+ * `public`, `owner` or `service`.
+ */
+read: string, 
+/**
+ * `owner` or `service`.
+ */
+write: string, max_bytes: number, 
+/**
+ * Whether a field's document is removed when the field's owner loses the field.
+ */
+ends_with_ownership: boolean, };
 
 /**
  * A command, numbered by the client.
@@ -470,6 +514,38 @@ export type DailyOrder = { id: number, crop: string, terrain: string, count: num
 done: number, pays: number, delivered: boolean, };
 
 /**
+ * The answer to a read, a write or a removal of a document.
+ */
+export type DocumentAnswer = { outcome: "ok" | "written" | "removed", receipt: Receipt, 
+/**
+ * Any JSON; `null` after a removal. Over the WebSocket it is the JSON's text.
+ */
+value: unknown, 
+/**
+ * It grows with every write and removal, and is never used again.
+ */
+version: number, };
+
+/**
+ * `[5, bx, by, rows]`, where a row is `[offset, collection, version, JSON text]`, without a text after a removal. Only a client that
+ * follows `documents` gets this frame.
+ */
+export type DocumentRows = [5, number, number, Array<[number, string, number | bigint, string | null]>];
+
+/**
+ * A document.
+ */
+export type DocumentState = { 
+/**
+ * Any JSON; `null` after a removal. Over the WebSocket it is the JSON's text.
+ */
+value: unknown, 
+/**
+ * It grows with every write and removal, and is never used again.
+ */
+version: number, };
+
+/**
  * The answer to `claim` and the other commands.
  */
 export type Done = { outcome: Did, field: Field, 
@@ -605,6 +681,15 @@ x: number, y: number,
 fields: number, };
 
 /**
+ * The document that an event is about.
+ */
+export type EventDocument = { collection: string, version: number, 
+/**
+ * Left out after a removal, and above 1,024 bytes. Over the WebSocket it is the JSON's text.
+ */
+value?: unknown, };
+
+/**
  * Who has caused an event.
  */
 export type EventOrigin = { 
@@ -633,6 +718,23 @@ next: string,
  * Whether the feed has events beyond `next`, which may or may not match.
  */
 has_more: boolean, };
+
+/**
+ * A document in an export.
+ */
+export type ExportedDocument = { collection: string, 
+/**
+ * The field that it is on, as `[x, y]`; `null` if it is on the player.
+ */
+field: [number, number] | null, 
+/**
+ * Any JSON; `null` after a removal. Over the WebSocket it is the JSON's text.
+ */
+value: unknown, 
+/**
+ * It grows with every write and removal, and is never used again.
+ */
+version: number, };
 
 /**
  * A field.
@@ -863,7 +965,7 @@ seen?: Array<[number, bigint]>,
  */
 renews?: boolean, 
 /**
- * What the gateway shall push: `me`, `cheers`, `news`. It ignores other words.
+ * What the gateway shall push: `me`, `cheers`, `documents`, `news`. It ignores other words.
  */
 follows?: Array<string>, 
 /**
@@ -1075,7 +1177,11 @@ have?: Array<Have>, };
 /**
  * A player's wallet, estate, progress and trades.
  */
-export type Me = { outcome: "ok", player: OwnWallet, progress: Progress, trades: Array<Trade>, receipt: Receipt, 
+export type Me = { outcome: "ok", player: OwnWallet, progress: Progress, trades: Array<Trade>, 
+/**
+ * The player's documents that the player may read, by collection. Left out if there are none.
+ */
+documents?: { [key in string]: DocumentState }, receipt: Receipt, 
 /**
  * The first 4,096 chunks with fields of the player, as `[x / 64, y / 64]`, row by row.
  */
@@ -1241,6 +1347,10 @@ export type PlayerExport = { outcome: "ok", player: Account, fields: Array<Field
  * The open trades, and the last ones that have ended.
  */
 trades: Array<Trade>, progress: Progress, 
+/**
+ * The documents on the player and on the player's fields. A player's own export lacks those that only services read.
+ */
+documents?: Array<ExportedDocument>, 
 /**
  * What operators and services have done to the player, the latest first.
  */
@@ -1605,6 +1715,10 @@ acorns?: number,
  */
 building?: string, 
 /**
+ * The collection of the document concerned.
+ */
+collection?: string, 
+/**
  * The crop that is already growing there.
  */
 crop?: string, 
@@ -1625,9 +1739,13 @@ level?: number,
  */
 limit?: number, 
 /**
- * The highest price.
+ * The highest price, or the highest grant.
  */
 max?: number, 
+/**
+ * With `refused`: what the game server tells the player. Show it as text.
+ */
+message?: string, 
 /**
  * The field's owner; `null` if it has none.
  */
@@ -1660,6 +1778,10 @@ terrain?: string,
  * The trade concerned.
  */
 trade?: string, 
+/**
+ * The version that the document or the field has; 0 if there is no document.
+ */
+version?: number, 
 /**
  * What is wrong with an `odd_trade`: `with_oneself`, `nothing` (it gives and wants nothing), `too_much` (on one side) or
  * `field_twice`.
@@ -1712,7 +1834,15 @@ lapses_after_h?: number,
 /**
  * Present if purchases and trades must leave the starting acorns in the wallet.
  */
-binds_starting_acorns?: boolean, };
+binds_starting_acorns?: boolean, 
+/**
+ * The kinds of documents.
+ */
+collections?: Array<Collection>, 
+/**
+ * The verbs that the game server must allow.
+ */
+guards?: Array<string>, };
 
 /**
  * A shard.
@@ -2075,7 +2205,8 @@ rules: Rules,
  */
 each?: number, 
 /**
- * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `follows`. Early gateways leave it out.
+ * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `follows`.
+ * Early gateways leave it out.
  */
 features?: Array<string>, 
 /**
@@ -2172,6 +2303,10 @@ acorns?: number,
  * The trade.
  */
 trade?: Trade, 
+/**
+ * The document that was written or removed.
+ */
+document?: EventDocument, 
 /**
  * Who has caused it, unless that was a player's command.
  */

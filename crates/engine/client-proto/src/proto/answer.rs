@@ -49,7 +49,8 @@ impl ClientProto {
                 self.add_cheers(op, cheers.iter());
                 self.finish(op, Ok(Success::Command { outcome, receipt }));
             }
-            AnswerBody::Settled { mut outcome, receipts } if part.is_command() => {
+            // A service's change that has waited for a field's shard ends like a purchase.
+            AnswerBody::Settled { mut outcome, receipts } if part.envelope().is_some_and(Envelope::needs_leader) => {
                 part.envelope().inspect(|envelope| envelope.upgrade(&mut outcome));
                 let target = part.target;
                 self.decided(node, target, learns, &receipts);

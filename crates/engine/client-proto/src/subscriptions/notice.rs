@@ -4,7 +4,7 @@ use crate::packed_fields::PackedFields;
 use crate::timers::Now;
 use wire::stream::{Position, Topic};
 use wire::{CheerCounts, Receipt};
-use world::{Block, Census, ChunkId, PlayerName, PlayerState};
+use world::{Block, Census, ChunkId, Document, PlayerName, PlayerState};
 
 /// An update of a subscription, or a report on all of them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,6 +32,8 @@ pub struct ChunkUpdate {
     pub fields: PackedFields,
     /// At least the counts that have changed since the previous update.
     pub cheers: CheerCounts,
+    /// Likewise the public documents, with their tombstones.
+    pub documents: Vec<Document>,
     /// The position of the fields.
     pub receipt: Receipt,
 }

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::accounts::RecordReply;
 use wire::stream::{Heartbeat, Position, Push, Topic, Update};
 use wire::{CheerCounts, Receipt, Reply};
+use world::Document;
 
 impl Subscriptions {
     pub fn handle_push(&mut self, node: NodeId, push: Push, cluster: Cluster<'_>) {
@@ -48,8 +49,8 @@ impl Subscriptions {
                 let Some(sums) = self.tiles.update(node, block, is_whole, &cells) else { return };
                 Some(Notice::Tiles(sums))
             }
-            (Update::State { reply, cheers, receipt }, _, Some(since)) => {
-                notice_of(topic, since, reply, cheers, receipt)
+            (Update::State { reply, cheers, documents, receipt }, _, Some(since)) => {
+                notice_of(topic, since, reply, cheers, documents, receipt)
                     .inspect(|_| subscription.seen = Some((receipt.shard, receipt.slot)))
             }
             _ => None,
@@ -113,11 +114,18 @@ impl Subscriptions {
 }
 
 /// `None` if the reply does not fit the topic.
-fn notice_of(topic: Topic, since: Position, reply: Reply, cheers: CheerCounts, receipt: Receipt) -> Option<Notice> {
+fn notice_of(
+    topic: Topic,
+    since: Position,
+    reply: Reply,
+    cheers: CheerCounts,
+    documents: Vec<Document>,
+    receipt: Receipt,
+) -> Option<Notice> {
     match (topic, reply) {
         (Topic::Chunk(chunk), Reply::Changes(rows)) => {
             let fields = PackedFields::of(vec![rows.checked().ok()?]);
-            Some(Notice::Chunk(ChunkUpdate { chunk, since, fields, cheers, receipt }))
+            Some(Notice::Chunk(ChunkUpdate { chunk, since, fields, cheers, documents, receipt }))
         }
         (Topic::Player(player), Reply::Record(record)) => {
             let RecordReply::Player(state) = *record else { return None };

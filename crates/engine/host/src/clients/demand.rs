@@ -30,7 +30,7 @@ impl Demand {
         }
         for request in requests.iter().filter(|request| request.id < FIRST_INTERNAL_ID) {
             let (shard, needs_leader) = match request.body {
-                RequestBody::Write { shard, envelope: Envelope::Command(..) } => (shard, true),
+                RequestBody::Write { shard, envelope: Envelope::Command(..) | Envelope::Guarded(..) } => (shard, true),
                 RequestBody::Read { shard, level, .. } | RequestBody::Gather { shard, level, .. } => {
                     (shard, level == Level::Strong)
                 }

@@ -68,7 +68,7 @@ impl Host {
         for Resolved { cheer, clients, resolution } in self.cheers.finish_turn(&mut self.outbox) {
             // Like readers, subscribers see the cheers in the outbox.
             let shard = self.shard_of(cheer).shard;
-            self.clients.streams_mut().note_cheer(shard, cheer.field);
+            self.clients.streams_mut().note_annotation(shard, cheer.field);
 
             let answer = self.cheer_answer(cheer, resolution);
             for client in clients {

@@ -156,7 +156,7 @@ impl Host {
                 shard::Effect::CheerDecided(to, cheer, decision) => {
                     cheers::send(outbox, to, CheerMessage::Decided(cheer, decision));
                 }
-                shard::Effect::Cheered(field) => clients.streams_mut().note_cheer(shard, field),
+                shard::Effect::Annotated(field) => clients.streams_mut().note_annotation(shard, field),
                 shard::Effect::PlayerChanged(player) => clients.streams_mut().note_player(shard, player),
                 shard::Effect::LoadPage(page) => disk.load(shard, page),
                 shard::Effect::ReadLog { to, after, through } => {

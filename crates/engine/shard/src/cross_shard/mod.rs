@@ -168,7 +168,7 @@ impl CrossShard {
             return;
         }
         // An offer's next errand, or a client, waits until such a report is applied.
-        let is_urgent = !report.versions.is_empty() || !succeeded && outcome.is_none();
+        let is_urgent = report.is_awaited() || !succeeded && outcome.is_none();
         let item = Item::Report(report, receipt.shard, receipt.slot);
         let transaction = game.transaction_of(id).filter(|transaction| self.transactions.began_here(*transaction));
         if let Some(transaction) = transaction
@@ -204,7 +204,7 @@ impl CrossShard {
     pub fn observe(&mut self, events: &[Event], cx: &mut Context<'_>) {
         for event in events {
             match event {
-                Event::FieldChanged(_) | Event::Cheered(_) | Event::PlayerChanged(_) => {}
+                Event::FieldChanged(_) | Event::Cheered(_) | Event::DocumentsChanged(_) | Event::PlayerChanged(_) => {}
                 Event::PaymentDue(channel) => self.payments.mark_due(*channel),
                 Event::ErrandsBegun(first) => self.errands.mark_due(*first),
                 Event::CommandEnded(ended) => {

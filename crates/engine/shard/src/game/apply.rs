@@ -5,9 +5,10 @@ use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, Cheer, FieldId, Millis, PlayerName};
 use wire::{ClientId, Envelope, RequestNo, Ticket};
-use world::action::Acted;
+use world::action::{Acted, ActionOutcome};
 use world::land::{EstateReport, Payment};
-use world::{Asker, Concluded, Deed, ErrandId, Mark, Outcome, Run, Shift};
+use world::rules::logic::Verdict;
+use world::{Asker, Command, Concluded, Deed, ErrandId, Mark, Outcome, Run, Shift};
 
 /// The reply to the sender of an input.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,7 +37,9 @@ pub enum Event {
     FieldChanged(FieldChange),
     /// A field may have gained a cheer. Its version is the same, so watches do not report it.
     Cheered(FieldId),
-    /// A player's wallet, progress, trades or estate may have changed.
+    /// A field's documents have changed. Its version is the same, too.
+    DocumentsChanged(FieldId),
+    /// A player's wallet, progress, trades, estate or documents may have changed.
     PlayerChanged(PlayerName),
     /// A payment may be due from this bucket to this player.
     PaymentDue(Channel),
@@ -84,6 +87,7 @@ impl Game {
     /// Appends the events that are reported once for each slot.
     pub(crate) fn end_slot(&mut self, events: &mut Vec<Event>) {
         events.extend(self.0.take_changed_players().into_iter().map(Event::PlayerChanged));
+        events.extend(self.0.take_changed_documents().into_iter().map(Event::DocumentsChanged));
     }
 
     /// Applies `input` at log time `now`, and appends its events. [Its pages](Game::missing_to_apply) must be in memory.
@@ -97,10 +101,9 @@ impl Game {
     fn dispatch(&mut self, now: Millis, input: Input<'_>, events: &mut Vec<Event>) -> Output {
         let land = &mut self.0;
         match input {
-            Input::Write(Envelope::Command(Ticket { client, number, player, .. }, command)) => {
-                let outcome = land.apply_for(Asker(client.0, number.0), now, player, command);
-                self.push_events(player, &outcome, events);
-                Output::Outcome(outcome)
+            Input::Write(Envelope::Command(ticket, command)) => self.command(now, ticket, command, None, events),
+            Input::Write(Envelope::Guarded(ticket, command, verdict)) => {
+                self.command(now, ticket, command, Some(*verdict), events)
             }
             Input::Payment(payment) => {
                 land.receive_at(now, payment);
@@ -132,13 +135,32 @@ impl Game {
                     effects.fields.into_iter().map(|(field, shift)| Event::FieldChanged(FieldChange { field, shift })),
                 );
                 events.extend(effects.begun.map(Event::ErrandsBegun));
-                Output::Acted(Box::new(acted))
+                match acted.outcome {
+                    // The client waits for the errand, as after a purchase.
+                    Ok(ActionOutcome::UnderWay(errand)) => Output::Outcome(Outcome::UnderWay(errand)),
+                    _ => Output::Acted(Box::new(acted)),
+                }
             }
             Input::Write(Envelope::Cheer(cheer)) => {
                 events.push(Event::Cheered(cheer.field));
                 Output::Cheered(*cheer, land.cheer(cheer))
             }
         }
+    }
+
+    #[inline]
+    fn command(
+        &mut self,
+        now: Millis,
+        ticket: &Ticket,
+        command: &Command,
+        verdict: Option<Verdict>,
+        events: &mut Vec<Event>,
+    ) -> Output {
+        let asker = Asker(ticket.client.0, ticket.number.0);
+        let outcome = self.0.apply_with_verdict(asker, now, &ticket.player, command, verdict);
+        self.push_events(&ticket.player, &outcome, events);
+        Output::Outcome(outcome)
     }
 
     fn push_events(&self, player: &PlayerName, outcome: &Outcome, events: &mut Vec<Event>) {

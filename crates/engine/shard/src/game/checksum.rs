@@ -2,7 +2,7 @@
 
 use super::{Game, Output};
 use world::action::ActionOutcome;
-use world::{FieldView, Outcome, PlayerName};
+use world::{Changed, FieldView, Outcome, PlayerName};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// 2^64 divided by the golden ratio: an odd multiplier with well-mixed bits.
@@ -13,10 +13,15 @@ impl Game {
     pub(crate) fn checksum_changes(&self, sum: u64, output: &Output) -> u64 {
         match output {
             Output::Outcome(Outcome::Done { field, .. }) => add_field(sum, field),
-            Output::Ran(run) => run.changes.iter().fold(sum, |sum, (field, _)| add_field(sum, &self.0.field(*field))),
+            Output::Outcome(Outcome::Changed(changed)) => add_versions(sum, changed),
+            Output::Ran(run) => match &run.report.outcome {
+                Outcome::Changed(changed) => add_versions(sum, changed),
+                _ => run.changes.iter().fold(sum, |sum, (field, _)| add_field(sum, &self.0.field(*field))),
+            },
             Output::Cheered(_, count) => (sum ^ u64::from(count.unwrap_or(0))).wrapping_mul(MIX),
             Output::Acted(acted) => match &acted.outcome {
                 Ok(ActionOutcome::Field(field, _)) => add_field(sum, field),
+                Ok(ActionOutcome::Changed(changed)) => add_versions(sum, changed),
                 outcome => (sum ^ self.0.access().version() ^ u64::from(outcome.is_ok())).wrapping_mul(MIX),
             },
             Output::Outcome(_) | Output::Received(_) | Output::Indexed(_) | Output::Nothing => sum,
@@ -28,6 +33,10 @@ impl Game {
         let totals = self.0.totals();
         [self.0.owned_fields(), totals.wallets.0, totals.in_flight.0, totals.accruing.0, self.0.wallets_digest()]
     }
+}
+
+fn add_versions(sum: u64, changed: &Changed) -> u64 {
+    changed.versions.iter().fold(sum, |sum, (_, version)| (sum ^ version).wrapping_mul(MIX))
 }
 
 fn add_field(sum: u64, view: &FieldView) -> u64 {

@@ -4,6 +4,7 @@ use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, ChunkId, FeatureLevel, FieldId, PlayerName, WorldSeed};
 use wire::{Envelope, Ticket};
+use world::errand::Chore;
 use world::land::{EstateReport, Payment};
 use world::{Errand, ErrandId, Report};
 
@@ -65,6 +66,16 @@ impl<'a> Input<'a> {
         }
     }
 
+    /// The size of the documents and results in the input. Everything else in an input is small.
+    #[inline]
+    pub(crate) fn payload_bytes(self) -> usize {
+        match self {
+            Self::Write(envelope) => envelope.payload_bytes(),
+            Self::Errand(Errand { chore: Chore::Change(part, _), .. }) => part.bytes(),
+            _ => 0,
+        }
+    }
+
     /// The chunk that must be in memory when the input is applied.
     pub(crate) fn chunk(self) -> Option<ChunkId> {
         match self {
@@ -80,11 +91,11 @@ impl<'a> Input<'a> {
         }
     }
 
-    /// The field that a player's command changes, whether the command comes from a client or in an errand.
+    /// The field that a player's command or an errand changes.
     pub(crate) fn field(self) -> Option<FieldId> {
         match self {
             Self::Write(envelope) => envelope.command()?.field(),
-            Self::Errand(errand) => errand.chore.command()?.field(),
+            Self::Errand(errand) => errand.chore.field(),
             Self::Backfill(_)
             | Self::Estate(_)
             | Self::EstateAck(_)

@@ -100,13 +100,18 @@ impl Game {
         missing
     }
 
-    /// Whether `input` should wait for a prepared transaction to be resolved. `is_complete` is false while a former leader's entries
+    /// Whether `input` should wait for a prepared transaction or change to be resolved. `is_complete` is false while a former leader's entries
     /// may still prepare one.
     pub(crate) fn is_blocked(&self, input: Input<'_>, is_complete: impl FnOnce() -> bool) -> bool {
         if let Input::Errand(Errand { chore, .. }) = input
             && !chore.transfers().is_empty()
         {
             return !is_complete() || self.0.is_ahead(chore);
+        }
+        if let Input::Write(envelope) = input
+            && let Some((player, change)) = envelope.change()
+        {
+            return self.0.must_wait(player, change);
         }
         input.field().is_some_and(|field| self.0.is_being_traded(field))
     }

@@ -6,7 +6,8 @@ use primitives::{Bucket, ChunkId, FieldId, Millis, PlayerName, WorldSeed};
 use std::collections::BTreeSet;
 use wire::accounts::{RecordQuery, RecordReply};
 use wire::{Holdings, Query, Reply};
-use world::{LazyPage, Zoom};
+use world::document::Selection;
+use world::{Document, Holder, LazyPage, Zoom};
 
 /// Whether a shard that `holds` these buckets can answer `query`. For a rectangle or a player's land, each shard answers for its part.
 pub(crate) fn is_local(query: &Query, seed: WorldSeed, holds: impl Fn(Bucket) -> bool) -> bool {
@@ -60,6 +61,10 @@ impl Game {
                 None => self.missing(rect.chunks()),
             },
             Query::Census(block) if block.zoom() < Zoom::CHUNKS => self.missing(block.chunks()),
+            Query::Record(query) => match **query {
+                RecordQuery::Documents(selection, _) => self.missing(selection.chunk().into_iter()),
+                _ => BTreeSet::new(),
+            },
             Query::Player(_)
             | Query::Purse(..)
             | Query::Holdings(_)
@@ -67,7 +72,6 @@ impl Game {
             | Query::Estate(_)
             | Query::Census(_)
             | Query::Account(_)
-            | Query::Record(_)
             | Query::Trades(_) => BTreeSet::new(),
         }
     }
@@ -106,6 +110,9 @@ impl Game {
                 }
                 RecordQuery::Progress(player) => RecordReply::Progress(land.progress(&player)),
                 RecordQuery::Player(player) => RecordReply::Player(land.player_state(&player, now)),
+                RecordQuery::Documents(selection, reader) => {
+                    land.read_documents(selection, reader).map_or_else(RecordReply::Rejected, RecordReply::Documents)
+                }
                 RecordQuery::Binding(id) => RecordReply::Binding(land.binding(id)),
                 RecordQuery::Journal(_, filter) => {
                     RecordReply::Journal(land.journal(filter).map_err(BTreeSet::from_iter)?, last)
@@ -124,6 +131,14 @@ impl Game {
             Query::View(rect) => land.has_undecided(*rect, by),
             Query::Holdings(player) | Query::Dues(player) | Query::Estate(player) => land.is_undecided_for(player, by),
             Query::Trades(player) => may_wait && land.is_trading(player),
+            Query::Record(query) => match **query {
+                // The field's part of the change may be visible already.
+                RecordQuery::Documents(Selection::One(Holder::Player(player), name), _) => {
+                    land.is_locked(&player, name)
+                }
+                RecordQuery::Documents(Selection::One(Holder::Field(field), _), _) => land.is_undecided(field, by),
+                _ => false,
+            },
             // A watch reports each change when it happens, a census reads each shard at a different time, and reserved acorns have left
             // the wallet.
             Query::Changes { .. }
@@ -131,9 +146,13 @@ impl Game {
             | Query::Player(_)
             | Query::Purse(..)
             | Query::Account(_)
-            | Query::Record(_)
             | Query::Cheers(_) => false,
         }
+    }
+
+    /// The public documents of a chunk in memory; perhaps only those of the fields at these `offsets`.
+    pub fn public_documents(&self, chunk: ChunkId, offsets: Option<&BTreeSet<u16>>) -> Vec<Document> {
+        self.0.public_documents(chunk, offsets)
     }
 
     /// What `player` holds in this shard; `None` while an unresolved transaction could change that.

@@ -3,6 +3,7 @@
 use super::{Batch, Item};
 use crate::clock::{Micros, Mono};
 use crate::effect::{Effects, Origin, ReplicaAddress};
+use crate::game::Input;
 use bytes::Bytes;
 use paxos::{NodeId, Slot};
 use std::collections::{BTreeMap, VecDeque};
@@ -15,6 +16,9 @@ const MAX_IN_FLIGHT: usize = 32;
 /// The most bytes in slots that are not chosen. A new leader receives all of them in one message, whose size is limited.
 const MAX_OPEN_BYTES: usize = 4 << 20;
 const MAX_BATCH_ITEMS: usize = 1_024;
+/// The most bytes of documents in a batch, and in the queue. Any other item is small, so that counting items suffices.
+const MAX_BATCH_PAYLOAD: usize = 256 << 10;
+const MAX_QUEUED_PAYLOAD: usize = 4 << 20;
 /// How long a deferred item waits to share a batch. With many shards most batches are small, and cost about as much as large ones.
 pub(crate) const MAX_DEFERRAL: Micros = Micros::from_ms(30);
 
@@ -54,6 +58,8 @@ struct Proposal {
 #[derive(Debug, Default)]
 pub(crate) struct Proposals {
     queue: VecDeque<(Item, Waiter)>,
+    /// The bytes of documents in the queue.
+    payload: usize,
     /// The number of items that `queue_first` has put at the front. They have no sequence number.
     urgent: usize,
     /// The number of deferred items. Any other item in the queue ends the deferral.
@@ -72,6 +78,11 @@ pub(crate) struct Proposals {
     total_items: u64,
 }
 
+#[inline]
+fn payload_of(item: &Item) -> usize {
+    item.input().map_or(0, Input::payload_bytes)
+}
+
 impl Proposals {
     /// How many more items may be queued.
     pub fn room(&self) -> usize {
@@ -82,7 +93,13 @@ impl Proposals {
         self.queue.len() < MAX_QUEUED
     }
 
+    /// Whether an item with this many bytes of documents may be queued. A flood of documents thus leaves room for other writes.
+    pub fn has_room_for(&self, payload: usize) -> bool {
+        self.has_room() && (payload == 0 || self.payload + payload <= MAX_QUEUED_PAYLOAD)
+    }
+
     pub fn queue(&mut self, item: Item, waiter: Waiter) {
+        self.payload += payload_of(&item);
         self.queue.push_back((item, waiter));
         self.queued_seq += 1;
     }
@@ -141,7 +158,7 @@ impl Proposals {
 
     /// Empties the queue and returns its waiters.
     pub fn clear_queue(&mut self) -> impl Iterator<Item = Waiter> + use<> {
-        (self.urgent, self.deferred, self.deferred_until) = (0, 0, None);
+        (self.payload, self.urgent, self.deferred, self.deferred_until) = (0, 0, 0, None);
         self.proposed_seq = self.queued_seq;
         std::mem::take(&mut self.queue).into_iter().map(|(_, waiter)| waiter)
     }
@@ -159,10 +176,26 @@ impl Proposals {
         if self.deferred == self.queue.len() && now < *self.deferred_until.get_or_insert(now.plus(MAX_DEFERRAL)) {
             return None;
         }
-        let take = self.queue.len().min(MAX_BATCH_ITEMS);
+        let take = self.measure_batch();
         let rest = self.queue.len() - take;
         (self.deferred, self.deferred_until) = (self.deferred.min(rest), (rest > 0).then_some(Mono(0)));
         Some(self.queue.drain(..take).unzip())
+    }
+
+    /// The number of items in the next batch. Their payload no longer counts as queued.
+    fn measure_batch(&mut self) -> usize {
+        let most = self.queue.len().min(MAX_BATCH_ITEMS);
+        if self.payload == 0 {
+            return most;
+        }
+
+        let (mut items, mut payload) = (0, 0);
+        while items < most && payload < MAX_BATCH_PAYLOAD {
+            payload += payload_of(&self.queue[items].0);
+            items += 1;
+        }
+        self.payload -= payload;
+        items
     }
 
     pub fn note_proposed(&mut self, slot: Slot, (batch, bytes): (Batch, Bytes), waiters: Vec<Waiter>) {

@@ -48,11 +48,7 @@ impl Replica {
     fn admit(&mut self, origin: Origin, envelope: Envelope) -> Result<(), Refusal> {
         let Some(ticket) = envelope.ticket() else {
             // The game deduplicates such a write itself.
-            return if self.try_queue(Item::Write(envelope), Waiter::Client(origin)) {
-                Ok(())
-            } else {
-                Err(OVERLOADED)
-            };
+            return self.submit(origin, envelope);
         };
 
         let state = self.machine.state();
@@ -61,7 +57,17 @@ impl Replica {
             self.answer(origin, outcome, &requests.decided_at(ticket));
             return Ok(());
         }
+        if envelope.is_recall() {
+            return Err(Refusal::Invalid { reason: "no answer to this request is recorded".to_owned() });
+        }
         if !self.proposals.has_room() || !self.quotas.admit(state.log_time(), requests, ticket) {
+            return Err(OVERLOADED);
+        }
+        self.submit(origin, envelope)
+    }
+
+    fn submit(&mut self, origin: Origin, envelope: Envelope) -> Result<(), Refusal> {
+        if !self.proposals.has_room_for(envelope.payload_bytes()) {
             return Err(OVERLOADED);
         }
         let (cross_shard, mut cx) = self.cross_shard();

@@ -48,7 +48,7 @@ impl Replica {
     pub(super) fn notify_subscribers(&mut self, events: &[Event]) {
         for event in events {
             match event {
-                Event::Cheered(field) => self.effects.push(Effect::Cheered(*field)),
+                Event::Cheered(field) | Event::DocumentsChanged(field) => self.effects.push(Effect::Annotated(*field)),
                 Event::PlayerChanged(player) => self.effects.push(Effect::PlayerChanged(*player)),
                 Event::FieldChanged(_) | Event::PaymentDue(_) | Event::ErrandsBegun(_) | Event::CommandEnded(_) => {}
             }

@@ -3,8 +3,11 @@
 use crate::accounts::ActionCall;
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use world::action::ActionRequest;
-use world::{Bucket, Cheer, ChunkId, Command, FeatureLevel, Millis, Outcome, PlayerName, WorldSeed};
+use world::action::{Action, ActionRequest};
+use world::rules::logic::Verdict;
+use world::{
+    Bucket, CallAnswer, Change, Cheer, ChunkId, Command, FeatureLevel, Millis, Outcome, PlayerName, WorldSeed,
+};
 
 /// Identifies one SDK instance, not a player: 128 random bits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -43,6 +46,9 @@ pub struct Ticket {
 pub enum Envelope {
     /// The shard's request table remembers the ticket.
     Command(Ticket, Command),
+    /// A command with the game server's verdict. The shard consults its request table first, so a retry of a command that has taken
+    /// effect is never refused.
+    Guarded(Ticket, Box<Command>, Verdict),
     /// The journal remembers the key, unless the action is idempotent by itself.
     Action(Box<ActionCall>),
     /// An element of a grow-only set. Any node accepts it into its outbox.
@@ -56,29 +62,74 @@ impl Envelope {
         Self::Command(Ticket { client: ClientId(0), number, floor, deadline, player }, command)
     }
 
+    /// The same command with a verdict.
+    #[must_use]
+    pub fn with_verdict(self, verdict: Option<Verdict>) -> Self {
+        match (self, verdict) {
+            (Self::Command(ticket, command), Some(verdict)) => Self::Guarded(ticket, Box::new(command), verdict),
+            (envelope, _) => envelope,
+        }
+    }
+
     /// The ticket of a numbered write.
     #[inline]
     pub fn ticket(&self) -> Option<&Ticket> {
-        if let Self::Command(ticket, _) = self { Some(ticket) } else { None }
+        if let Self::Command(ticket, _) | Self::Guarded(ticket, ..) = self { Some(ticket) } else { None }
     }
 
     /// The same, for the client that numbers and dates the write.
     #[inline]
     pub fn ticket_mut(&mut self) -> Option<&mut Ticket> {
-        if let Self::Command(ticket, _) = self { Some(ticket) } else { None }
+        if let Self::Command(ticket, _) | Self::Guarded(ticket, ..) = self { Some(ticket) } else { None }
     }
 
     /// The player's command, if this is one.
     #[inline]
     pub fn command(&self) -> Option<&Command> {
-        if let Self::Command(_, command) = self { Some(command) } else { None }
+        match self {
+            Self::Command(_, command) => Some(command),
+            Self::Guarded(_, command, _) => Some(command),
+            Self::Action(_) | Self::Cheer(_) => None,
+        }
+    }
+
+    /// The change that the write carries, and its player.
+    #[inline]
+    pub fn change(&self) -> Option<(Option<PlayerName>, &Change)> {
+        match self {
+            Self::Action(call) => match &call.request.action {
+                Action::Change(player, change) => Some((*player, change)),
+                _ => None,
+            },
+            _ => self.command()?.change().map(|change| (self.ticket().map(|ticket| ticket.player), change)),
+        }
+    }
+
+    /// The size of the JSON values in the write. Everything else in a write is small.
+    #[inline]
+    pub fn payload_bytes(&self) -> usize {
+        match self.command() {
+            Some(Command::Call(answer)) => answer.bytes(),
+            _ => self.change().map_or(0, |(_, change)| change.bytes()),
+        }
+    }
+
+    /// Whether the write speaks for the game server, which only a gateway has heard.
+    pub fn needs_gateway(&self) -> bool {
+        matches!(self, Self::Guarded(..) | Self::Command(_, Command::Call(_)))
+    }
+
+    /// Whether the write only asks for the outcome of an earlier one with its ticket.
+    #[inline]
+    pub fn is_recall(&self) -> bool {
+        matches!(self.command(), Some(Command::Call(answer)) if **answer == CallAnswer::Missing)
     }
 
     /// The bucket whose shard decides the write.
     #[inline]
     pub fn bucket(&self, seed: WorldSeed) -> Bucket {
         match self {
-            Self::Command(ticket, command) => match command.chunk() {
+            Self::Command(ticket, _) | Self::Guarded(ticket, ..) => match self.chunk() {
                 Some(chunk) => Bucket::of_chunk(seed, chunk),
                 None => Bucket::of_player(seed, &ticket.player),
             },
@@ -92,6 +143,7 @@ impl Envelope {
     pub fn chunk(&self) -> Option<ChunkId> {
         match self {
             Self::Command(_, command) => command.chunk(),
+            Self::Guarded(_, command, _) => command.chunk(),
             Self::Action(call) => call.request.action.chunk(),
             Self::Cheer(cheer) => Some(cheer.field.chunk()),
         }
@@ -114,6 +166,7 @@ impl Envelope {
     pub fn since(&self) -> FeatureLevel {
         match self {
             Self::Command(_, command) => command.since(),
+            Self::Guarded(..) => FeatureLevel::FOURTH,
             Self::Action(call) => call.request.action.since(),
             Self::Cheer(_) => FeatureLevel::THIRD,
         }
@@ -122,8 +175,8 @@ impl Envelope {
     /// Why the write must not enter a log, whatever the state is.
     pub fn defect(&self) -> Option<String> {
         match self {
-            Self::Command(_, command) => command.defect(),
-            Self::Action(call) => call.request.check().err().map(|invalid| invalid.to_string()),
+            Self::Command(..) | Self::Guarded(..) => self.command()?.defect(),
+            Self::Action(call) => call.request.defect(),
             Self::Cheer(_) => None,
         }
     }
@@ -144,7 +197,7 @@ impl Envelope {
     /// The write's index in [`Envelope::labels`]; `None` for an action.
     pub fn label(&self) -> Option<usize> {
         match self {
-            Self::Command(_, command) => Some(1 + command.label()),
+            Self::Command(..) | Self::Guarded(..) => Some(1 + self.command()?.label()),
             Self::Action(_) => None,
             Self::Cheer(_) => Some(0),
         }

@@ -7,11 +7,20 @@ use paxos::Slot;
 use serde::{Deserialize, Serialize};
 use world::land::Due;
 use world::{
-    Account, Acorns, Block, Census, ChunkId, FeatureLevel, FieldId, FieldView, PlayerName, PlayerView, Rect, Trade,
+    Account, Acorns, Block, Census, ChunkId, Document, FeatureLevel, FieldId, FieldView, PlayerName, PlayerView, Rect,
+    Trade,
 };
 
 /// The most fields in a [`Query::Fields`].
 pub const MAX_FIELDS: usize = 128;
+
+/// A field takes about this much in an answer. Frames and pushes count their size in fields.
+pub(super) const BYTES_PER_FIELD: usize = 32;
+
+/// About the size of `documents`, in fields.
+pub(crate) fn weight_of(documents: &[Document]) -> usize {
+    documents.iter().map(Document::bytes).sum::<usize>() / BYTES_PER_FIELD
+}
 
 /// A query to a shard.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -102,10 +111,13 @@ impl Reply {
                     16 * state.trades.len()
                         + state.progress.blocked().len()
                         + state.estate.as_ref().map_or(0, |estate| estate.chunks.len())
+                        + weight_of(&state.documents)
                 }
+                RecordReply::Documents(documents) => weight_of(documents),
                 RecordReply::Standing(_)
                 | RecordReply::Profile(..)
                 | RecordReply::Binding(_)
+                | RecordReply::Rejected(_)
                 | RecordReply::Progress(_) => 0,
             },
             Self::Player(_)

@@ -51,7 +51,12 @@ pub fn encode<E: Entry>(time: Millis, entries: &[E]) -> Bytes {
     writer.number(time.0);
     writer.number(entries.len() as u64);
     for entry in entries {
-        match entry.envelope().and_then(|envelope| Some((envelope.ticket()?, layout(envelope.command()?)?))) {
+        let plain = if let Some(Envelope::Command(ticket, command)) = entry.envelope() {
+            Some((ticket, command))
+        } else {
+            None
+        };
+        match plain.and_then(|(ticket, command)| Some((ticket, layout(command)?))) {
             Some((ticket, layout)) => writer.command(ticket, layout),
             None => writer.other(entry),
         }

@@ -5,7 +5,7 @@ use crate::history::{HistoryAnswer, HistoryFailure, HistoryQuery, HistoryReply};
 use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, NodeReport, Refusal, Reply};
 use placement::directory::{Move, Reason};
 use world::released::actions;
-use world::{EventKind, FeatureLevel};
+use world::{EventKind, FeatureLevel, Outcome, Rejection};
 
 impl Answer {
     /// Whether a client of this feature level can decode the answer.
@@ -18,6 +18,9 @@ impl Answer {
     pub fn for_level(self, level: FeatureLevel) -> Self {
         let body = match self.body {
             body if body.since() <= level => body,
+            AnswerBody::Applied { outcome: Outcome::Rejected(why @ Rejection::NoVerdict), .. } => {
+                AnswerBody::Refused(Refusal::NotAllowed { reason: why.to_string() })
+            }
             AnswerBody::Applied { outcome, receipt } => {
                 AnswerBody::Applied { outcome: outcome.for_level(level), receipt }
             }
@@ -118,7 +121,7 @@ mod tests {
     use placement::ShardId;
     use world::action::{Acted, ActionOutcome};
     use world::standing::Terms;
-    use world::{Millis, Outcome, Rejection, Standing, WorldEvent};
+    use world::{Millis, Standing, WorldEvent};
 
     #[test]
     fn an_older_client_skips_later_events_and_its_cursor_advances() {

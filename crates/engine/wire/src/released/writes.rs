@@ -1,4 +1,5 @@
-//! The five released encodings of an [`Envelope`]. They lose nothing, so every level uses them, and a new command needs no new one.
+//! The encodings of an [`Envelope`], of which all but `Guarded` are released. They lose nothing, so every level uses them, and a new command
+//! needs no new one.
 #![expect(missing_docs, reason = "the model's types describe the fields")]
 
 use crate::accounts::ActionCall;
@@ -11,6 +12,7 @@ use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 use world::action::ActionRequest;
 use world::released::Purchase;
+use world::rules::logic::Verdict;
 use world::{Bargain, Cheer, Command, Millis, PlayerName};
 
 /// A ticket and a command in one array.
@@ -58,6 +60,7 @@ pub enum RequestBodyVariants<C = FlatCommand> {
     Purchase { shard: ShardId, ticket: Ticket, purchase: Purchase },
     Action { shard: ShardId, call: Box<ActionCall> },
     Cheer(Cheer),
+    Guarded { shard: ShardId, ticket: Ticket, command: Box<Command>, verdict: Verdict },
 }
 splice!(RequestBody, RequestBodyVariants);
 
@@ -73,6 +76,9 @@ impl Variants<RequestBody> for RequestBodyVariants {
                 Some(purchase) => RequestBodyVariants::Purchase { shard, ticket: *ticket, purchase },
                 None => RequestBodyVariants::Command { shard, envelope: BorrowedCommand(ticket, command) },
             },
+            Envelope::Guarded(ticket, ref command, verdict) => {
+                RequestBodyVariants::Guarded { shard, ticket, command: command.clone(), verdict }
+            }
             Envelope::Action(ref call) => RequestBodyVariants::Action { shard, call: call.clone() },
             Envelope::Cheer(cheer) => RequestBodyVariants::Cheer(cheer),
         })
@@ -87,6 +93,9 @@ impl Variants<RequestBody> for RequestBodyVariants {
                 write(shard, Envelope::Command(ticket, Command::Trade(bargain)))
             }
             Self::Purchase { shard, ticket, purchase } => write(shard, Envelope::Command(ticket, purchase.into())),
+            Self::Guarded { shard, ticket, command, verdict } => {
+                write(shard, Envelope::Guarded(ticket, command, verdict))
+            }
             Self::Action { shard, call } => write(shard, Envelope::Action(call)),
             Self::Cheer(cheer) => write(ShardId(0), Envelope::Cheer(cheer)),
         }
@@ -101,6 +110,7 @@ pub enum ItemVariants {
     Purchase(Ticket, Purchase),
     Action(Box<ActionRequest>),
     Cheer(Cheer),
+    Guarded(Ticket, Box<Command>, Verdict),
 }
 
 impl From<&Envelope> for ItemVariants {
@@ -115,6 +125,7 @@ impl From<&Envelope> for ItemVariants {
                     Self::Client(FlatCommand { client, number, floor, deadline, player, command: command.clone() })
                 }
             }
+            Envelope::Guarded(ticket, command, verdict) => Self::Guarded(*ticket, command.clone(), *verdict),
             Envelope::Action(call) => Self::Action(Box::new(call.request.clone())),
             Envelope::Cheer(cheer) => Self::Cheer(*cheer),
         }
@@ -127,6 +138,7 @@ impl From<ItemVariants> for Envelope {
             ItemVariants::Client(command) => command.into(),
             ItemVariants::Bargain(ticket, bargain) => Self::Command(ticket, Command::Trade(bargain)),
             ItemVariants::Purchase(ticket, purchase) => Self::Command(ticket, purchase.into()),
+            ItemVariants::Guarded(ticket, command, verdict) => Self::Guarded(ticket, command, verdict),
             ItemVariants::Action(request) => Self::from(*request),
             ItemVariants::Cheer(cheer) => Self::Cheer(cheer),
         }

@@ -311,7 +311,7 @@ impl Client {
         (all == Some(counted)).then_some(total)
     }
 
-    async fn read_with(&self, read: Read, consistency: Consistency) -> Result<(Success, Details), Error> {
+    pub(crate) async fn read_with(&self, read: Read, consistency: Consistency) -> Result<(Success, Details), Error> {
         let operation = match consistency {
             Consistency::Options(ReadOptions { level, from }) => Operation::Read { read, level, from },
             Consistency::Sla(sla) => Operation::SlaRead { read, sla, since: Instant::now() },

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use wire::Receipt;
 use wire::accounts::{RecordQuery, RecordReply};
-use world::{Estate, PlayerState, PlayerView, Trade};
+use world::{Document, Estate, PlayerState, PlayerView, Trade};
 
 /// The pause after a failed read doubles from the first to the second, so that followers ask an overloaded shard less often.
 const MIN_PAUSE: Duration = Duration::from_millis(100);
@@ -28,6 +28,8 @@ pub struct PlayerReport {
     pub trades: Vec<Trade>,
     /// Where the player has land, a moment after each change; `None` below feature level 4.
     pub estate: Option<Estate>,
+    /// The player's documents, of the collections that the player may read.
+    pub documents: Vec<Document>,
     /// How fresh this is, and where it comes from.
     pub receipt: Receipt,
 }
@@ -72,6 +74,7 @@ impl Player {
             progress: self.report(&state.progress),
             trades: state.trades.iter().map(|trade| Trade { state: trade.state_at(now), ..trade.clone() }).collect(),
             estate: state.estate.clone(),
+            documents: state.documents.clone(),
             receipt,
         }
     }

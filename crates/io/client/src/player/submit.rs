@@ -11,6 +11,7 @@ use std::pin::pin;
 use std::time::Duration;
 use tokio::time::timeout;
 use wire::{CheerCounts, Envelope, Level, Receipt, RequestNo};
+use world::rules::logic::Verdict;
 use world::{Bargain, Command, Deed, FieldView, Outcome, Trade};
 
 /// How long the reply to a paid command waits for its cheers. Counts are lower bounds, so it may go without them.
@@ -22,13 +23,20 @@ const CHEERS_TIMEOUT: Duration = Duration::from_millis(100);
 pub struct Submission {
     command: Command,
     given: Option<(RequestNo, Given)>,
+    verdict: Option<Verdict>,
     registers: bool,
     reads_cheers: bool,
 }
 
 impl From<Command> for Submission {
     fn from(command: Command) -> Self {
-        Self { registers: !matches!(command, Command::Register), command, given: None, reads_cheers: false }
+        Self {
+            registers: !matches!(command, Command::Register),
+            command,
+            given: None,
+            verdict: None,
+            reads_cheers: false,
+        }
     }
 }
 
@@ -52,6 +60,12 @@ impl Submission {
     /// Sends the command under the number that another client has given it. A repeat, through any client, gets the first answer again.
     pub fn numbered(self, given: impl Into<Option<(RequestNo, Given)>>) -> Self {
         Self { given: given.into(), ..self }
+    }
+
+    /// For a gateway: adds the game server's verdict.
+    #[doc(hidden)]
+    pub fn with_verdict(self, verdict: Option<Verdict>) -> Self {
+        Self { verdict, ..self }
     }
 
     /// Fills [`Reply::cheers`] for a paid command too. That takes a further read, because the wallet's shard answers such a command.
@@ -214,7 +228,8 @@ impl Player {
     }
 
     fn operation(&self, submission: &Submission) -> Operation {
-        Operation::Write(Envelope::unnumbered(self.name, submission.command.clone()), submission.given)
+        let envelope = Envelope::unnumbered(self.name, submission.command.clone());
+        Operation::Write(envelope.with_verdict(submission.verdict), submission.given)
     }
 }
 

@@ -8,9 +8,11 @@ use crate::player::{ProgressReport, mismatched_answer};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use wire::accounts::{RecordQuery, RecordReply};
 use world::action::{Action, Link, Note};
+use world::document::{Reader, Selection};
 use world::grid::CHUNK;
 use world::journal::{JournalFilter, MAX_PAGE};
-use world::{Account, AccountStatus, Acorns, ChunkId, FieldView, Millis, PlayerName, Rect, Standing, Trade};
+use world::rules::logic::HolderKind;
+use world::{Account, AccountStatus, Acorns, ChunkId, Document, FieldView, Millis, PlayerName, Rect, Standing, Trade};
 
 /// How many chunks of a player's land are read at a time.
 const CONCURRENT_CHUNKS: usize = 16;
@@ -57,6 +59,8 @@ pub struct Export {
     pub actions: Vec<AuditEntry>,
     /// The player's events, cheers and scores, and what is missing of them.
     pub history: PlayerHistory,
+    /// The documents on the player and on the player's fields. A player's own export lacks those that only services read.
+    pub documents: Vec<Document>,
 }
 
 impl Service {
@@ -84,7 +88,7 @@ impl Service {
 
     /// Everything about a player; `None` if nobody ever had this name. The audit log records the export.
     pub async fn export(&self, name: PlayerName) -> Result<Option<Export>, Error> {
-        let export = self.export_unaudited(name, &self.client.history()).await?;
+        let export = self.export_unaudited(name, Reader::Service, &self.client.history()).await?;
         if export.is_some() {
             let note = Note { verb: "export".to_owned(), detail: String::new(), player: Some(name) };
             self.act(Action::Note(note)).await?;
@@ -94,7 +98,12 @@ impl Service {
 
     /// For a gateway, which records an export under its caller's name, and reads the history for that caller.
     #[doc(hidden)]
-    pub async fn export_unaudited(&self, name: PlayerName, history: &History) -> Result<Option<Export>, Error> {
+    pub async fn export_unaudited(
+        &self,
+        name: PlayerName,
+        reader: Reader,
+        history: &History,
+    ) -> Result<Option<Export>, Error> {
         let Some(account) = self.account(name).await? else { return Ok(None) };
         let mut history = PlayerHistory::read(history, name).await;
         if account.status == AccountStatus::Banned {
@@ -102,8 +111,10 @@ impl Service {
         }
 
         let chunks = self.client.estate(name.as_str(), ReadOptions::strong()).await?.chunks;
+        let chunks: Vec<ChunkId> = chunks.into_iter().map(|(chunk, _)| chunk).collect();
+        let documents = self.documents_of(name, reader, &chunks).await?;
         let fields = stream::iter(chunks)
-            .map(|(chunk, _)| self.fields_of(name, chunk))
+            .map(|chunk| self.fields_of(name, chunk))
             .buffered(CONCURRENT_CHUNKS)
             .try_concat()
             .await?;
@@ -118,9 +129,21 @@ impl Service {
             let is_last = page.len() < MAX_PAGE as usize;
             actions.extend(page);
             if is_last {
-                return Ok(Some(Export { account, fields, trades, progress, actions, history }));
+                return Ok(Some(Export { account, fields, trades, progress, actions, history, documents }));
             }
         }
+    }
+
+    async fn documents_of(&self, name: PlayerName, reader: Reader, chunks: &[ChunkId]) -> Result<Vec<Document>, Error> {
+        let rules = self.client.rules();
+        let has = |kind| rules.mechanics.logic.has_collections_on(kind);
+        let mut selections = Vec::from_iter(has(HolderKind::Player).then_some(Selection::Player(name)));
+        if has(HolderKind::Field) {
+            selections.extend(chunks.iter().map(|chunk| Selection::Estate(name, *chunk)));
+        }
+
+        let reads = stream::iter(selections).map(|selection| self.client.documents(selection, reader));
+        reads.buffered(CONCURRENT_CHUNKS).try_concat().await
     }
 
     async fn fields_of(&self, name: PlayerName, chunk: ChunkId) -> Result<Vec<FieldView>, Error> {

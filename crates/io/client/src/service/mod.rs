@@ -236,14 +236,20 @@ impl Service {
     /// Returns the outcome, whether it is a repeat, and the receipt.
     #[doc(hidden)]
     pub async fn act_with_key(&self, action: Action, key: String) -> Result<(ActionOutcome, bool, Receipt), Error> {
-        let request = ActionRequest { action, key, actor: self.actor.clone(), reason: self.reason.clone() };
-        // A request that is too long would not fit into a frame.
-        request.check().map_err(|invalid| Error::Invalid { reason: invalid.to_string() })?;
-        let token = self.token.as_ref().map(|token| token.as_bytes().to_vec()).unwrap_or_default();
-        let write = Operation::Write(Envelope::Action(Box::new(ActionCall { request, token })), None);
-        let Success::Acted(acted, receipt) = self.client.ask(write).await? else { return Err(mismatched_answer()) };
+        let Success::Acted(acted, receipt) = self.send(action, key).await? else { return Err(mismatched_answer()) };
         let outcome = acted.outcome.map_err(|rejection| Error::ActionRejected(rejection, Some(receipt)))?;
         Ok((outcome, acted.repeated, receipt))
+    }
+
+    pub(crate) async fn send(&self, action: Action, key: String) -> Result<Success, Error> {
+        let request = ActionRequest { action, key, actor: self.actor.clone(), reason: self.reason.clone() };
+        // A request that is too long would not fit into a frame.
+        if let Some(reason) = request.defect() {
+            return Err(Error::Invalid { reason });
+        }
+
+        let token = self.token.as_ref().map(|token| token.as_bytes().to_vec()).unwrap_or_default();
+        self.client.ask(Operation::Write(Envelope::Action(Box::new(ActionCall { request, token })), None)).await
     }
 
     /// Binds `id` unless it is bound, and returns the binding in force.

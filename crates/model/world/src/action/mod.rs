@@ -9,7 +9,8 @@ mod outcome;
 pub use access_change::{AccessChange, MAX_TERM_DAYS, PruneStep};
 pub use outcome::{Acted, ActionOutcome, ActionRejection};
 
-use crate::{Acorns, Bucket, ChunkId, FeatureLevel, FieldId, LoginId, PlayerName, WorldSeed};
+use crate::change::InvalidChange;
+use crate::{Acorns, Bucket, Change, ChunkId, FeatureLevel, FieldId, LoginId, PlayerName, WorldSeed};
 use primitives::standing::LoginRemoval;
 use primitives::{Account, Permission};
 pub use primitives::{Actor, Role};
@@ -76,6 +77,8 @@ pub enum Action {
     /// Like [`Action::Bind`], and replaces a reservation for the other name that nobody has asked for in ten minutes. The caller has
     /// found that the other name was never registered.
     Rebind(BindingId, Binding, PlayerName),
+    /// A change of this player and perhaps a field, or of a field alone. It takes effect once for its key.
+    Change(Option<PlayerName>, Box<Change>),
 }
 
 /// What players do in their own shard. Each action is idempotent, unlike a command.
@@ -221,11 +224,13 @@ impl Action {
             | Self::Unlink(player, _)
             | Self::Close(player)
             | Self::Own(player, _)
+            | Self::Change(Some(player), _)
             | Self::Note(Note { player: Some(player), .. }) => of_player(player),
             Self::Keyed(KeyedCommand::Take(field, _) | KeyedCommand::Spoil(field, _)) => {
                 Bucket::of_chunk(seed, field.chunk())
             }
             Self::Release(_, chunk) | Self::Lapse(_, chunk) => Bucket::of_chunk(seed, *chunk),
+            Self::Change(None, _) => self.chunk().map_or(ACCESS_BUCKET, |chunk| Bucket::of_chunk(seed, chunk)),
             Self::Access(_) | Self::Note(Note { player: None, .. }) => ACCESS_BUCKET,
             Self::Bind(id, _) | Self::Rebind(id, ..) | Self::Unbind(id, _) => id.bucket(),
         }
@@ -236,7 +241,9 @@ impl Action {
         match self {
             Self::Keyed(command) => command.field().map(FieldId::chunk),
             Self::Release(_, chunk) | Self::Lapse(_, chunk) => Some(*chunk),
+            Self::Change(None, change) => change.field.as_ref().map(|part| part.field.chunk()),
             Self::Access(_)
+            | Self::Change(Some(_), _)
             | Self::Note(_)
             | Self::Enrol(..)
             | Self::Link(..)
@@ -258,11 +265,22 @@ impl Action {
             Self::Keyed(KeyedCommand::Charge(..) | KeyedCommand::ChargeUpTo(..)) => Permission::Charge,
             Self::Keyed(KeyedCommand::Take(..)) => Permission::Take,
             Self::Keyed(KeyedCommand::Spoil(..)) => Permission::Spoil,
+            Self::Change(..) => Permission::Write,
             Self::Access(change) => return change.permission(),
             Self::Note(note) if note.verb == "find" => Permission::Show,
             Self::Note(note) if note.verb == "export" => Permission::Export,
             _ => return None,
         })
+    }
+
+    /// The acorns that the action grants or charges, each amount with the permission that it takes.
+    pub fn amounts(&self) -> Vec<(Permission, Acorns)> {
+        let amounts = match self {
+            Self::Keyed(command) => self.permission().zip(command.wallet().map(|(_, it)| it)).into_iter().collect(),
+            Self::Change(_, change) => vec![(Permission::Charge, change.charge), (Permission::Grant, change.grant)],
+            _ => Vec::new(),
+        };
+        amounts.into_iter().filter(|(_, acorns)| *acorns > Acorns::ZERO).collect()
     }
 
     /// The lowest feature level that has the action.
@@ -272,6 +290,7 @@ impl Action {
             Self::Keyed(KeyedCommand::ChargeUpTo(..))
             | Self::LinkAt(..)
             | Self::RemoveLogins(..)
+            | Self::Change(..)
             | Self::Rebind(..) => FeatureLevel::FOURTH,
             _ => FeatureLevel::THIRD,
         }
@@ -290,6 +309,7 @@ impl Action {
                 (command.verb(), field.to_string())
             }
             Self::Access(change) => (change.verb(), change.detail()),
+            Self::Change(_, ref change) => ("change", change.describe()),
             Self::Note(ref note) => (&note.verb, note.detail.clone()),
             _ => ("other", String::new()),
         }
@@ -299,15 +319,21 @@ impl Action {
     pub(crate) fn journalled(&self) -> Self {
         match *self {
             Self::Access(AccessChange::RevokeExpiring { token, .. }) => Self::Access(AccessChange::RevokeToken(token)),
+            Self::Change(player, ref change) => Self::Change(player, Box::new(change.digested())),
             _ => self.clone(),
         }
+    }
+
+    /// Whether the caller chooses the key.
+    pub(crate) fn is_keyed(&self) -> bool {
+        matches!(self, Self::Keyed(_) | Self::Change(..))
     }
 
     /// Whether the journal records the action.
     pub fn is_audited(&self) -> bool {
         match self {
             Self::Access(change) => change.is_audited(),
-            Self::Keyed(_) | Self::Note(_) => true,
+            Self::Keyed(_) | Self::Change(..) | Self::Note(_) => true,
             Self::Enrol(..)
             | Self::Link(..)
             | Self::LinkAt(..)
@@ -346,6 +372,22 @@ pub enum InvalidAction {
 }
 
 impl ActionRequest {
+    /// The request as the journal records it.
+    pub(crate) fn journalled(&self) -> Self {
+        let (key, actor, reason) = (self.key.clone(), self.actor.clone(), self.reason.clone());
+        Self { action: self.action.journalled(), key, actor, reason }
+    }
+
+    /// Why the request must not enter a log, whatever the state is.
+    pub fn defect(&self) -> Option<String> {
+        let of_change = || match &self.action {
+            Action::Change(None, change) if change.only_field().is_none() => Some(InvalidChange::NoPlayer),
+            Action::Change(_, change) => change.check().err(),
+            _ => None,
+        };
+        self.check().err().map(|invalid| invalid.to_string()).or_else(|| Some(of_change()?.to_string()))
+    }
+
     /// Checks the limits on texts and amounts.
     pub fn check(&self) -> Result<(), InvalidAction> {
         let fits = |what, text: &str, max| {
@@ -368,6 +410,7 @@ impl ActionRequest {
                 fits("provider's name", &link.provider, MAX_LABEL)
             }
             Action::Access(_)
+            | Action::Change(..)
             | Action::RemoveLogins(..)
             | Action::Unlink(..)
             | Action::Bind(..)

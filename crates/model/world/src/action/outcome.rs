@@ -1,7 +1,9 @@
 //! What an action has done, or why it was rejected.
 
 use super::{Binding, BindingId, MAX_BLOCKED};
-use crate::{Account, Acorns, FieldId, FieldView, PlayerName, PlayerView, Progress, Standing};
+use crate::{
+    Account, Acorns, Changed, ErrandId, FieldId, FieldView, PlayerName, PlayerView, Progress, Rejection, Standing,
+};
 use serde::{Deserialize, Serialize};
 
 /// The result of an action.
@@ -37,6 +39,11 @@ pub enum ActionOutcome {
     Charged(PlayerView, Acorns),
     /// The identities that the account's latest removal of logins has taken off its list.
     Removed(Vec<BindingId>),
+    /// A change has taken effect.
+    Changed(Box<Changed>),
+    /// Internal: a change waits for the report of this errand. Never sent to a client.
+    #[doc(hidden)]
+    UnderWay(ErrandId),
 }
 
 /// Why an action was rejected. Nothing has changed.
@@ -100,9 +107,20 @@ pub enum ActionRejection {
     /// An earlier removal of logins has not ended. The key is not used up.
     #[error("another login of {0} is being removed at this moment: try again")]
     Unlinking(PlayerName),
+    /// The rules have rejected a change.
+    #[error(transparent)]
+    Change(Rejection),
 }
 
 impl ActionRejection {
+    /// Whether this says nothing about the action itself. The key is not used up, and a retry may succeed.
+    pub(crate) fn is_transient(self) -> bool {
+        match self {
+            Self::Change(rejection) => rejection.is_transient(),
+            _ => matches!(self, Self::BeingTraded(_) | Self::JournalFull | Self::Unlinking(_)),
+        }
+    }
+
     /// The stable word that scripts see as `reason`.
     pub fn reason(self) -> &'static str {
         match self {
@@ -125,6 +143,7 @@ impl ActionRejection {
             Self::CampStays(_) => "camp_stays",
             Self::NotScheduled(_) => "not_scheduled",
             Self::Unlinking(_) => "unlinking",
+            Self::Change(rejection) => rejection.reason(),
         }
     }
 
@@ -148,6 +167,7 @@ impl ActionRejection {
             | Self::OrderUnfinished(_)
             | Self::TooManyBlocked
             | Self::CampStays(_)
+            | Self::Change(_)
             | Self::Revoked => None,
         }
     }

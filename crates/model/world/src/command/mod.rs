@@ -6,9 +6,12 @@ mod verbs;
 pub use verbs::{Command, Deed, Verb};
 
 use crate::trade::Odd;
-use crate::{Acorns, Bargain, BuildingId, CharacterId, ChunkId, CropId, FieldId};
+use crate::{Acorns, Bargain, BuildingId, CallAnswer, Change, CharacterId, ChunkId, CropId, FieldId};
 use std::fmt;
 use std::str::FromStr;
+
+/// The words of the commands that are not in the table of verbs, by [`Command::label`].
+const OTHER_WORDS: [&str; 6] = ["offer_trade", "accept_trade", "decline_trade", "register", "edit", "call"];
 
 /// The arguments of all verbs, for [`Verb::command`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -70,12 +73,28 @@ impl Command {
     /// The chunk whose shard gets the command, and which must be in memory there; `None` if the shard of the player's wallet gets it.
     #[inline]
     pub fn chunk(&self) -> Option<ChunkId> {
-        self.field().filter(|_| self.funds().is_none()).map(FieldId::chunk)
+        match self {
+            Self::Edit(change) => change.only_field().map(|part| part.field.chunk()),
+            _ => self.field().filter(|_| self.funds().is_none()).map(FieldId::chunk),
+        }
+    }
+
+    /// The change that the command carries.
+    #[inline]
+    pub fn change(&self) -> Option<&Change> {
+        match self {
+            Self::Edit(change) => Some(change),
+            Self::Call(answer) => match &**answer {
+                CallAnswer::Done(_, change) => Some(change),
+                CallAnswer::Refused | CallAnswer::Missing => None,
+            },
+            _ => None,
+        }
     }
 
     /// Whether the player must have registered before.
     pub fn needs_wallet(&self) -> bool {
-        self.funds().is_some() || matches!(self, Self::Trade(_))
+        self.funds().is_some() || matches!(self, Self::Trade(_) | Self::Edit(_) | Self::Call(_))
     }
 
     /// Why the command must not enter a log, whatever the state is.
@@ -87,26 +106,40 @@ impl Command {
             Self::Trade(bargain) if bargain.has_too_many_acorns() => {
                 Some(format!("each side of a trade may give at most {} acorns", Acorns::MAX_TRADED))
             }
+            Self::Edit(change) => change.check_own().err().map(|invalid| invalid.to_string()),
+            Self::Call(answer) => answer.check().err().map(|invalid| invalid.to_string()),
             _ => None,
         }
+    }
+
+    /// The words of the commands that can have a guard.
+    pub fn guardable() -> impl Iterator<Item = &'static str> {
+        Verb::ALL.iter().map(|verb| verb.word()).chain(OTHER_WORDS.into_iter().take(2))
+    }
+
+    /// The word for the command in guards and metrics.
+    pub fn word(&self) -> &'static str {
+        self.verb().map_or_else(|| OTHER_WORDS[self.label()], Verb::word)
     }
 
     /// The labels of all commands in metrics.
     #[doc(hidden)]
     pub fn labels() -> impl Iterator<Item = &'static str> {
-        ["offer_trade", "accept_trade", "decline_trade", "register"]
-            .into_iter()
-            .chain(Verb::ALL.iter().map(|verb| verb.word()))
+        OTHER_WORDS.into_iter().chain(Verb::ALL.iter().map(|verb| verb.word()))
     }
 
     /// The command's index in [`Command::labels`].
     #[doc(hidden)]
     pub fn label(&self) -> usize {
-        let Self::Trade(bargain) = self else { return self.verb().map_or(3, |verb| 4 + verb as usize) };
-        match **bargain {
-            Bargain::Offer { .. } => 0,
-            Bargain::Accept(_) => 1,
-            Bargain::Decline(_) => 2,
+        match self {
+            Self::Trade(bargain) => match **bargain {
+                Bargain::Offer { .. } => 0,
+                Bargain::Accept(_) => 1,
+                Bargain::Decline(_) => 2,
+            },
+            Self::Edit(_) => 4,
+            Self::Call(_) => 5,
+            _ => self.verb().map_or(3, |verb| OTHER_WORDS.len() + verb as usize),
         }
     }
 }

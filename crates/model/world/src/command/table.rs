@@ -29,6 +29,10 @@ macro_rules! verbs {
             },)*
             /// Offer, accept or decline a trade.
             Trade(Box<$crate::Bargain>),
+            /// Write the player's own documents, or those of the player's field.
+            Edit(Box<$crate::Change>),
+            /// Carry out what the game server has answered to the player's call. Only a gateway sends it.
+            Call(Box<$crate::CallAnswer>),
         }
 
         /// What a command about a field has done, with the acorns that it has earned or cost.
@@ -82,7 +86,7 @@ macro_rules! verbs {
             pub fn verb(&self) -> Option<Verb> {
                 match self {
                     $(Self::$verb { .. } => Some(Verb::$verb),)*
-                    Self::Register | Self::Trade(_) => None,
+                    Self::Register | Self::Trade(_) | Self::Edit(_) | Self::Call(_) => None,
                 }
             }
 
@@ -91,7 +95,7 @@ macro_rules! verbs {
             pub fn field(&self) -> Option<$crate::FieldId> {
                 match *self {
                     $(Self::$verb { field, .. })|* => Some(field),
-                    Self::Register | Self::Trade(_) => None,
+                    Self::Register | Self::Trade(_) | Self::Edit(_) | Self::Call(_) => None,
                 }
             }
 

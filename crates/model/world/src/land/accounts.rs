@@ -6,6 +6,7 @@ use super::Land;
 use super::actions::{ActionEffects, Outcome};
 use super::ledger::plus;
 use crate::action::{ActionOutcome, ActionRejection, BindingId, Link};
+use crate::rules::logic::Access;
 use crate::{
     Acorns, Asker, ChunkId, EventKind, FeatureLevel, FieldId, Millis, PlayerName, PlayerView, Progress, Shift,
     WorldEvent,
@@ -156,6 +157,7 @@ impl Land {
         profile.is_deleted = true;
         profile.removed.iter_mut().for_each(|removed| removed.identities.clear());
         self.erase_estate(player);
+        self.erase_documents(player);
         *self.progress_mut(player) = Progress::default();
         effects.begun = self.decline_all(now, player, |_| true);
         // Escrowed acorns may still return to the wallet, and a purchase may still bring a field.
@@ -187,6 +189,10 @@ impl Land {
         let (locked, free): (Vec<FieldId>, Vec<FieldId>) =
             fields.into_iter().partition(|field| self.is_being_traded(*field));
         for field in free {
+            // What a deleted player may have written does not stay behind.
+            if kind == EventKind::Released {
+                self.remove_documents(field.into(), |collection| collection.write == Access::Owner);
+            }
             self.vacate(field, player);
             self.emit(|land| WorldEvent::of_field(kind, player, land.field(field)));
             effects.fields.push((field, Shift::between(Some(&player), None)));

@@ -50,10 +50,19 @@ impl Land {
             return (Acted { outcome, repeated }, effects);
         }
 
+        if let Action::Change(Some(player), _) = request.action
+            && let Some(acted) = self.repeat_pending_change(player, request)
+        {
+            return (acted, effects);
+        }
+
         let repeated = matches!(&request.action, Action::Enrol(player, _) if self.account(player).is_some());
         let outcome = match &request.action {
-            Action::Keyed(_) if self.journal.is_full(self.level) => Err(ActionRejection::JournalFull),
+            Action::Keyed(_) | Action::Change(..) if self.journal.is_full(self.level) => {
+                Err(ActionRejection::JournalFull)
+            }
             Action::Keyed(command) => self.apply_keyed(*command, &mut effects),
+            Action::Change(player, change) => self.keyed_change(now, request, *player, change),
             Action::Access(change) => self.change_access(now, *change),
             Action::Note(_) => Ok(ActionOutcome::Done),
             Action::Enrol(player, link) => self.enrol(now, *player, link, &request.key),
@@ -70,17 +79,20 @@ impl Land {
             Action::Own(player, action) => self.apply_own(now, *player, *action, &mut effects),
         };
 
-        // These say nothing about the command itself, so a retry may succeed.
-        let is_transient = matches!(
-            outcome,
-            Err(ActionRejection::BeingTraded(_) | ActionRejection::JournalFull | ActionRejection::Unlinking(_))
-        );
-        if is_audited && !is_transient {
-            let request = ActionRequest { action: request.action.journalled(), ..request.clone() };
-            self.journal.record(self.level, (now, bucket), request, outcome.clone());
-            self.changes.head |= self.level >= FeatureLevel::FOURTH;
+        if let Ok(ActionOutcome::UnderWay(errand)) = outcome {
+            effects.begun = Some(errand);
+        } else if is_audited {
+            self.record_action(now, request.journalled(), &outcome);
         }
         (Acted { outcome, repeated }, effects)
+    }
+
+    /// Appends an action to the journal, unless a retry may have another outcome.
+    pub(super) fn record_action(&mut self, now: Millis, request: ActionRequest, outcome: &Outcome) {
+        if !outcome.as_ref().is_err_and(|rejection| rejection.is_transient()) {
+            self.journal.record(self.level, (now, request.action.bucket(self.seed)), request, outcome.clone());
+            self.changes.head |= self.level >= FeatureLevel::FOURTH;
+        }
     }
 
     /// Counts `ticks` more hours, and forgets the journal's expired entries.

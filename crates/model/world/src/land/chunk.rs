@@ -5,7 +5,8 @@
 
 use super::{
     cheers::CheerSet,
-    page::{Page, PageFault, PlotPages},
+    documents::DocumentSet,
+    page::{ChunkPage, Page, PageFault, PlotPages},
     plot::{OwnerIndex, Plot},
     residency::BTREE_OVERHEAD,
 };
@@ -22,6 +23,7 @@ pub(super) struct Chunk {
     owners: Vec<Owner>,
     /// Boxed, because most chunks have none.
     cheers: Option<Box<CheerSet>>,
+    documents: Option<Box<DocumentSet>>,
     /// The reference bit for [`super::Land::evict_cold`]: whether the chunk was used since the clock hand last passed it.
     used: Cell<bool>,
     /// The size with which the chunk is counted in the cache.
@@ -187,6 +189,14 @@ impl Chunk {
         self.cheers.get_or_insert_default()
     }
 
+    pub(super) fn documents(&self) -> Option<&DocumentSet> {
+        self.documents.as_deref()
+    }
+
+    pub(super) fn documents_mut(&mut self) -> &mut DocumentSet {
+        self.documents.get_or_insert_default()
+    }
+
     /// The canonical page: it depends on the chunk's content, not on its history. `lists_owners`: see [`super::PageKey::Chunk`].
     pub(super) fn to_page(&self, lists_owners: bool, into: &mut Vec<u8>) {
         let mut owners = Vec::with_capacity(self.owners.len());
@@ -200,7 +210,7 @@ impl Chunk {
         }
         let plots = PlotPages { plots: &self.plots, rows: &rows };
         if lists_owners {
-            Page::encode_with_owners(into, &owners, &plots, self.cheers());
+            Page::encode_with_owners(into, &owners, &plots, self.cheers(), self.documents());
         } else {
             let names: Vec<PlayerName> = owners.iter().map(|(name, _)| *name).collect();
             Page::encode(into, &(names, plots));
@@ -209,12 +219,13 @@ impl Chunk {
 
     /// Decodes what [`Chunk::to_page`] wrote. Everything is checked again, since the page may come from a disk or a peer.
     pub(super) fn from_page(id: ChunkId, page: &[u8], rules: &RuleBook) -> Result<Self, PageFault> {
-        let (owners, plots, cheers) = Page::decode_chunk(page)?;
+        let ChunkPage { owners, plots, cheers, documents } = Page::decode_chunk(page)?;
         cheers.iter().try_for_each(|cheers| cheers.check(id))?;
         let mut chunk = Self {
             plots: Vec::with_capacity(plots.len()),
             owners: Vec::with_capacity(owners.len()),
             cheers: cheers.map(Box::new),
+            documents: documents.map(|documents| documents.check(Some(id))).transpose()?.map(Box::new),
             ..Self::default()
         };
         chunk.owners.extend(owners.iter().map(|(name, _)| Owner { name: *name, plots: 0 }));
@@ -288,6 +299,7 @@ impl Chunk {
             + self.owners.capacity() * size_of::<Owner>()
             + self.plots.iter().map(Plot::heap_bytes).sum::<usize>()
             + self.cheers().map_or(0, CheerSet::bytes)
+            + self.documents().map_or(0, DocumentSet::bytes)
     }
 
     fn find(&self, offset: u16) -> Result<usize, usize> {

@@ -137,6 +137,12 @@ impl Land {
                 Run { changes, owes, ..unchanged(id, Ok(())) }
             }
             Chore::Refuse(_, rejection) => unchanged(id, Err(*rejection)),
+            Chore::Change(part, until) if now > *until => unchanged(id, Err(Rejection::TooLate { field: part.field })),
+            Chore::Change(part, _) => {
+                let mut run = unchanged(id, Ok(()));
+                run.report.outcome = self.change_only_field(now, part).map_or_else(Outcome::Rejected, Outcome::Changed);
+                run
+            }
         };
 
         run.report.outcome = run.report.outcome.for_level(self.level);

@@ -1,6 +1,7 @@
 //! The sending end of [errands](crate::errand), on the player's shard: numbers them, escrows their acorns, and processes their reports.
 
 use super::Land;
+use super::changes::PreparedChange;
 use super::farm::Context;
 use super::ledger::{minus, plus};
 use super::trades::TradeBook;
@@ -102,11 +103,14 @@ pub(super) struct PendingErrand {
     pub(super) asker: Asker,
     /// The number of the transaction that the errand prepares or resolves.
     pub(super) transaction: Option<u64>,
+    /// The player's part of a change. Omitted in other errands, which earlier feature levels read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) change: Option<Box<PreparedChange>>,
 }
 
 impl PendingErrand {
     pub fn unfunded(chore: Chore, asker: Asker, transaction: Option<u64>) -> Self {
-        Self { chore, funds: Acorns::ZERO, asker, transaction }
+        Self { chore, funds: Acorns::ZERO, asker, transaction, change: None }
     }
 }
 
@@ -121,6 +125,11 @@ impl PlayerActivity {
     /// An errand that has no report yet.
     pub(super) fn pending(&self, number: u64) -> Option<&PendingErrand> {
         self.pending.get(&number)
+    }
+
+    /// The changes that wait for a report, each with the number of its errand.
+    pub(super) fn prepared_changes(&self) -> impl Iterator<Item = (u64, &PreparedChange)> {
+        self.pending.iter().filter_map(|(number, errand)| Some((*number, errand.change.as_deref()?)))
     }
 
     /// The number of the latest errand.
@@ -219,7 +228,7 @@ impl Land {
         if let Err(rejection) = self.admit_errand(player, funds) {
             return Outcome::Rejected(rejection);
         }
-        Outcome::UnderWay(self.send(player, PendingErrand { chore, funds, asker, transaction: None }))
+        Outcome::UnderWay(self.send(player, PendingErrand { funds, ..PendingErrand::unfunded(chore, asker, None) }))
     }
 
     /// The outcome for the player. If the escrow was less than a price that the player had agreed to, the real cause is a lack of acorns.
@@ -311,11 +320,12 @@ impl Land {
     /// Applies an errand's report, which was produced at `mark`; `None` for a duplicate.
     pub fn conclude(&mut self, report: &Report, mark: Mark) -> Option<Concluded> {
         let ErrandId { player, number } = report.id;
-        let PendingErrand { chore, funds, asker, transaction } = self.activities.get(&player)?.pending(number)?.clone();
+        let PendingErrand { chore, funds, asker, transaction, change } =
+            self.activities.get(&player)?.pending(number)?.clone();
         let remove = |land: &mut Self| land.update_activity(player, |activity| activity.pending.remove(&number));
         let outcome = match &chore {
             Chore::Do(command, _) => self.explain_shortfall(player, command, funds, &report.outcome),
-            Chore::Refuse(..) => report.outcome.clone(),
+            Chore::Refuse(..) | Chore::Change(..) => report.outcome.clone(),
             Chore::Camp(..) => {
                 self.conclude_camp(player, &report.outcome);
                 report.outcome.clone()
@@ -335,6 +345,10 @@ impl Land {
         };
         remove(self);
         self.release_escrow(player, funds, report.spent);
+        let outcome = match change {
+            Some(prepared) => self.conclude_change(player, funds, &prepared, &outcome),
+            None => outcome,
+        };
         let begun = self.repeat_withdrawal(player, &chore);
         Some(Concluded { ended: Some((asker, report.id, outcome, vec![mark])), begun, ..Concluded::default() })
     }

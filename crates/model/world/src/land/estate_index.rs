@@ -4,6 +4,7 @@
 //! stays as a tombstone, so that a delayed report cannot revive it.
 
 use super::{EstateReport, Land};
+use crate::document::{Reader, Selection};
 use crate::{ChunkId, Estate, Millis, PlayerName, PlayerState};
 use primitives::SeededMap;
 use serde::{Deserialize, Serialize};
@@ -74,6 +75,7 @@ impl Land {
             progress: self.progress(player),
             trades: self.trades(player, now),
             estate: self.reports.is_enabled().then(estate),
+            documents: self.read_documents(Selection::Player(*player), Reader::Player(*player)).unwrap_or_default(),
         }
     }
 

@@ -29,7 +29,9 @@ impl Land {
     ) -> Result<(Deed, Acorns), Rejection> {
         let free = |deed| (deed, Acorns::ZERO);
         self.change_field(context, |land| match *command {
-            Command::Register | Command::Trade(_) => unreachable!("the command has no field"),
+            Command::Register | Command::Trade(_) | Command::Edit(_) | Command::Call(_) => {
+                unreachable!("the command has no field")
+            }
             Command::Claim { character, .. } => land.claim(context, character).map(free),
             Command::Plant { crop, .. } => land.plant(context, crop).map(free),
             Command::Tend { .. } => land.tend(context).or_else(|refusal| land.help(context, refusal)).map(free),
@@ -124,6 +126,7 @@ impl Land {
 
     /// Gives a field that belongs to `from` to another player.
     pub(super) fn give(&mut self, field: FieldId, from: PlayerName, to: PlayerName) {
+        self.end_ownership(field);
         let chunk = self.chunks.get_mut(&field.chunk()).expect("its owner was seen there");
         let plot = chunk.hand_over(field.offset(), &to);
         plot.set_price(None);
@@ -277,6 +280,7 @@ impl Land {
 
     /// Frees a field that belongs to `owner`.
     pub(super) fn vacate(&mut self, field: FieldId, owner: PlayerName) {
+        self.end_ownership(field);
         if self.is_camp(field) {
             self.earn_aside(field.chunk(), owner, Acorns::ZERO, Tally::CAMP_LOST);
         }

@@ -23,6 +23,7 @@
 //! | `actions`, `access` | keyed commands; the access list |
 //! | `accounts` | registration, external identities and deletion |
 //! | `journal`, `bindings`, `request_keys` | the record of audited actions; first-wins records |
+//! | `documents`, `changes` | a studio's own data; its atomic changes |
 //! | `cheers` | the grow-only set of cheers |
 //! | `recorder` | the events for the history service |
 //! | `audit` | the conservation of acorns |
@@ -41,8 +42,10 @@ mod actions;
 mod audit;
 mod bindings;
 mod camps;
+mod changes;
 mod cheers;
 mod chunk;
+mod documents;
 mod errand_receiver;
 mod errand_sender;
 mod estate;
@@ -66,6 +69,7 @@ mod trades;
 use crate::action::BindingId;
 use crate::errand::Debt;
 use crate::progress::Tally;
+use crate::rules::logic::Verdict;
 use crate::{
     Acorns, Asker, Block, Bucket, Census, ChunkId, Command, EventKind, FeatureLevel, FieldId, FieldView, Millis,
     Outcome, PlayerName, PlayerView, Rect, RuleBook, TerrainMap, WorldEvent, WorldSeed, Zoom,
@@ -75,6 +79,7 @@ pub use actions::ActionEffects;
 pub use audit::{Imbalance, Totals, audit};
 use bindings::Bindings;
 use chunk::Chunk;
+use documents::DocumentSet;
 use errand_receiver::ErrandHistory;
 use errand_sender::Activities;
 use estate::Estates;
@@ -113,6 +118,8 @@ pub struct Land {
     wallets: Wallets,
     outbox: Outbox,
     profiles: BTreeMap<PlayerName, Profile>,
+    /// The players' documents. Those of fields are in their chunks.
+    documents: BTreeMap<PlayerName, DocumentSet>,
     bindings: Bindings,
     request_keys: ExpiringMap,
     journal: Journal,
@@ -130,6 +137,8 @@ pub struct Land {
     index: EstateIndex,
     /// See [`Land::take_changed_players`].
     changed_players: BTreeSet<PlayerName>,
+    /// See [`Land::take_changed_documents`].
+    changed_documents: BTreeSet<FieldId>,
     tenures: Tenures,
     /// See [`Land::take_side_payments`].
     side_payments: BTreeSet<Debt>,
@@ -163,6 +172,7 @@ struct Changes {
     tenures: BTreeSet<(ChunkId, PlayerName)>,
     reports: BTreeSet<ChunkId>,
     index: BTreeSet<PlayerName>,
+    documents: BTreeSet<PlayerName>,
 }
 
 impl Changes {
@@ -181,11 +191,12 @@ impl Changes {
             tenures,
             reports,
             index,
+            documents,
         } = self;
         !head
             && [chunks.len(), players.len(), channels.len(), estates.len(), activities.len(), histories.len()] == [0; 6]
             && [profiles.len(), bindings.len(), access.len(), tenures.len()] == [0; 4]
-            && [reports.len(), index.len()] == [0; 2]
+            && [reports.len(), index.len(), documents.len()] == [0; 3]
     }
 }
 
@@ -203,6 +214,7 @@ impl Land {
             wallets: Wallets::default(),
             outbox: Outbox::default(),
             profiles: BTreeMap::new(),
+            documents: BTreeMap::new(),
             bindings: Bindings::default(),
             request_keys: ExpiringMap::default(),
             journal: Journal::default(),
@@ -215,6 +227,7 @@ impl Land {
             reports: EstateReports::default(),
             index: EstateIndex::default(),
             changed_players: BTreeSet::new(),
+            changed_documents: BTreeSet::new(),
             tenures: Tenures::default(),
             side_payments: BTreeSet::new(),
             totals: Totals::default(),
@@ -266,6 +279,22 @@ impl Land {
 
     /// Like [`Land::apply`]. If the command becomes an errand, [`Land::conclude`] later returns its outcome together with `asker`.
     pub fn apply_for(&mut self, asker: Asker, now: Millis, player: &PlayerName, command: &Command) -> Outcome {
+        self.apply_with_verdict(asker, now, player, command, None)
+    }
+
+    /// Like [`Land::apply_for`], with the game server's verdict on the command. Only a command that has a guard needs one.
+    pub fn apply_with_verdict(
+        &mut self,
+        asker: Asker,
+        now: Millis,
+        player: &PlayerName,
+        command: &Command,
+        verdict: Option<Verdict>,
+    ) -> Outcome {
+        if let Some(Err(rejection)) = self.rules.mechanics.logic.guard(command).map(|guard| guard.check(verdict)) {
+            return Outcome::Rejected(rejection);
+        }
+
         let outcome = match (command, command.field()) {
             (_, Some(field)) if command.funds().is_none() => {
                 match self.farm(farm::Context { field, player: *player, now }, command, Acorns::ZERO) {
@@ -275,6 +304,8 @@ impl Land {
             }
             (_, Some(_)) => self.send_command(asker, now, *player, command),
             (Command::Trade(bargain), None) => self.bargain(asker, now, *player, bargain),
+            (Command::Edit(change), None) => self.edit(asker, now, *player, change).unwrap_or_else(Outcome::Rejected),
+            (Command::Call(answer), None) => self.call(asker, now, *player, answer).unwrap_or_else(Outcome::Rejected),
             (_, None) => self.register(player, self.draw_birth(asker, now)),
         };
 

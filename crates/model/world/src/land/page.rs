@@ -4,6 +4,7 @@
 //! history. Decoding checks every invariant that `apply` relies on: any bytes give a valid page or an error, never a panic.
 
 use super::cheers::CheerSet;
+use super::documents::DocumentSet;
 use super::journal::{SegmentId, needed_len};
 use super::plot::{OwnerIndex, Plot};
 use crate::action::BindingId;
@@ -48,6 +49,8 @@ pub enum PageKey {
     RequestKeys(u64),
     /// A segment of the journal. It begins with a summary of its entries.
     JournalSegment(SegmentId),
+    /// A player's documents.
+    Documents(PlayerName),
 }
 
 /// A page that stays in the store until it is used.
@@ -120,6 +123,7 @@ impl PageKey {
             Self::EstateIndex(name) => (13, &[][..], Some(name)),
             Self::RequestKeys(number) => (14, &number.to_be_bytes()[..], None),
             Self::JournalSegment(id) => return write_compound(into, Self::SEGMENT_TAG, id),
+            Self::Documents(name) => (16, &[][..], Some(name)),
         };
         let name = name.map_or(&[][..], PlayerName::as_bytes);
         into.push(tag);
@@ -149,6 +153,7 @@ impl PageKey {
             [13, ref text @ ..] => name(text).map(Self::EstateIndex),
             [14, ref number @ ..] => number.try_into().ok().map(u64::from_be_bytes).map(Self::RequestKeys),
             [Self::SEGMENT_TAG, ref id @ ..] => decode_exact(id).ok().map(Self::JournalSegment),
+            [16, ref text @ ..] => name(text).map(Self::Documents),
             _ => None,
         };
         // MessagePack has several encodings of a value, but a page has one key.
@@ -217,12 +222,21 @@ const FORMAT_PLAIN: u8 = 1;
 const FORMAT_WITH_OWNERS: u8 = 2;
 /// Like [`FORMAT_WITH_OWNERS`], with a pair of the fields and the cheers in place of the fields. From feature level 3 on.
 const FORMAT_WITH_CHEERS: u8 = 3;
+/// Like [`FORMAT_WITH_OWNERS`], with the fields, the cheers if there are any, and the documents. From feature level 4 on.
+const FORMAT_WITH_DOCUMENTS: u8 = 4;
 const OWNERS_OFFSET: usize = 5;
 
 /// Players, and how many fields each has.
 pub(super) type Owners = Vec<(PlayerName, u16)>;
-/// A chunk's owners, each with its number of fields if the page lists that; the fields; and the cheers.
-type ChunkPage = (Vec<(PlayerName, Option<u16>)>, Vec<PlotPage>, Option<CheerSet>);
+
+/// A chunk's page in any format.
+pub(super) struct ChunkPage {
+    /// Each with its number of fields, if the page lists that.
+    pub owners: Vec<(PlayerName, Option<u16>)>,
+    pub plots: Vec<PlotPage>,
+    pub cheers: Option<CheerSet>,
+    pub documents: Option<DocumentSet>,
+}
 
 pub(super) struct Page;
 
@@ -233,23 +247,29 @@ impl Page {
         owners: &Owners,
         plots: &impl Serialize,
         cheers: Option<&CheerSet>,
+        documents: Option<&DocumentSet>,
     ) {
-        let (begin, format) = (into.len(), if cheers.is_some() { FORMAT_WITH_CHEERS } else { FORMAT_WITH_OWNERS });
-        into.extend_from_slice(&[format, 0, 0, 0, 0]);
+        let begin = into.len();
+        into.extend_from_slice(&[0; OWNERS_OFFSET]);
         rmp_serde::encode::write(into, owners).expect("writing to memory, of types that have a length");
         let length = u32::try_from(into.len() - begin - OWNERS_OFFSET).expect("a chunk has at most 4,096 owners");
         into[begin + 1..begin + OWNERS_OFFSET].copy_from_slice(&length.to_be_bytes());
-        let written = match cheers {
-            Some(cheers) => rmp_serde::encode::write(into, &(plots, cheers)),
-            None => rmp_serde::encode::write(into, plots),
+
+        let (format, written) = match (cheers, documents) {
+            (_, Some(documents)) => {
+                (FORMAT_WITH_DOCUMENTS, rmp_serde::encode::write(into, &(plots, cheers, documents)))
+            }
+            (Some(cheers), None) => (FORMAT_WITH_CHEERS, rmp_serde::encode::write(into, &(plots, cheers))),
+            (None, None) => (FORMAT_WITH_OWNERS, rmp_serde::encode::write(into, plots)),
         };
+        into[begin] = format;
         written.expect("writing to memory, of types that have a length");
     }
 
     /// The prefix of a chunk's page up to the end of its owners; only the format byte if it lists none.
     fn owner_prefix(page: &[u8]) -> &[u8] {
         let length = match page {
-            [FORMAT_WITH_OWNERS | FORMAT_WITH_CHEERS, a, b, c, d, ..] => {
+            [FORMAT_WITH_OWNERS..=FORMAT_WITH_DOCUMENTS, a, b, c, d, ..] => {
                 OWNERS_OFFSET.saturating_add(u32::from_be_bytes([*a, *b, *c, *d]) as usize)
             }
             _ => 1,
@@ -261,8 +281,8 @@ impl Page {
     pub(super) fn owners(page: &[u8]) -> Result<Option<Owners>, PageFault> {
         match Self::owner_prefix(page) {
             [FORMAT_PLAIN, ..] => Ok(None),
-            [FORMAT_WITH_OWNERS | FORMAT_WITH_CHEERS, _, _, _, _, owners @ ..] => decode_exact(owners).map(Some),
-            [FORMAT_WITH_OWNERS | FORMAT_WITH_CHEERS, ..] => Err(PageFault::Invalid("no owners")),
+            [FORMAT_WITH_OWNERS..=FORMAT_WITH_DOCUMENTS, _, _, _, _, owners @ ..] => decode_exact(owners).map(Some),
+            [FORMAT_WITH_OWNERS..=FORMAT_WITH_DOCUMENTS, ..] => Err(PageFault::Invalid("no owners")),
             other => Err(PageFault::Form(other.first().copied())),
         }
     }
@@ -270,15 +290,18 @@ impl Page {
     pub(super) fn decode_chunk(page: &[u8]) -> Result<ChunkPage, PageFault> {
         let Some(owners) = Self::owners(page)? else {
             let (names, plots): (Vec<PlayerName>, _) = Self::decode(page)?;
-            return Ok((names.into_iter().map(|name| (name, None)).collect(), plots, None));
+            let owners = names.into_iter().map(|name| (name, None)).collect();
+            return Ok(ChunkPage { owners, plots, cheers: None, documents: None });
         };
+
         let body = &page[Self::owner_prefix(page).len()..];
-        let (plots, cheers) = if page[0] == FORMAT_WITH_CHEERS {
-            decode_exact(body).map(|(plots, cheers)| (plots, Some(cheers)))?
-        } else {
-            (decode_exact(body)?, None)
+        let (plots, cheers, documents) = match page[0] {
+            FORMAT_WITH_DOCUMENTS => decode_exact(body).map(|(plots, cheers, set)| (plots, cheers, Some(set)))?,
+            FORMAT_WITH_CHEERS => decode_exact(body).map(|(plots, cheers)| (plots, Some(cheers), None))?,
+            _ => (decode_exact(body)?, None, None),
         };
-        Ok((owners.into_iter().map(|(name, fields)| (name, Some(fields))).collect(), plots, cheers))
+        let owners = owners.into_iter().map(|(name, fields)| (name, Some(fields))).collect();
+        Ok(ChunkPage { owners, plots, cheers, documents })
     }
 
     /// Appends a page to `into`.

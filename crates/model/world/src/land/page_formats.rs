@@ -38,6 +38,8 @@ pub struct PageFormats {
     /// Each value in a segment.
     request_keys: crate::action::Binding,
     journal_segment: (journal::Summary, Vec<crate::journal::JournalEntry>),
+    /// Also the last part of a chunk's page.
+    documents: super::documents::DocumentSet,
 }
 
 /// Exposes a private enum of the page `Affairs`. The test finds all variants of an enum only if it traces that enum on its own.

@@ -3,6 +3,7 @@
 
 use super::{
     Backfill, Changes, Chunk, ErrandHistory, Land, LazyPage, PageError, PageKey, Totals,
+    documents::DocumentSet,
     errand_sender::PlayerActivity,
     estate::EstatesBuilder,
     estate_index::IndexEntry,
@@ -157,6 +158,7 @@ impl Land {
                 PageKey::Profile(player) => {
                     land.profiles.insert(player, Page::decode(page).map_err(refused(key))?).is_none()
                 }
+                PageKey::Documents(player) => land.restore_documents(player, page).map_err(refused(key))?,
                 PageKey::Binding(id) => land.bindings.insert(id, Page::decode(page).map_err(refused(key))?),
                 PageKey::Journal(id) => {
                     let stored: journal::Stored = Page::decode(page).map_err(refused(key))?;
@@ -382,6 +384,7 @@ impl Land {
             tenures,
             reports,
             index,
+            documents,
         } = std::mem::take(&mut self.changes);
         for (number, segment) in self.request_keys.take_changes() {
             take(PageKey::RequestKeys(number), segment);
@@ -447,6 +450,9 @@ impl Land {
         for player in index {
             take_page(&mut take, PageKey::EstateIndex(player), self.index.page(&player));
         }
+        for player in documents {
+            take_page(&mut take, PageKey::Documents(player), self.documents.get(&player));
+        }
         self.lists_estates |= !estates.is_empty();
         for player in estates {
             match self.estates.chunks_of(&player) {
@@ -466,6 +472,7 @@ impl Land {
             + self.histories.len()
                 * (size_of::<(PlayerName, ErrandHistory)>() * 4 / 3 + BTREE_OVERHEAD + ErrandHistory::USUAL_BYTES)
             + (self.profiles.len() + self.bindings.len() + self.access.len() + self.tenures.len()) * RECORD_BYTES
+            + self.documents.values().map(|set| size_of::<PlayerName>() + BTREE_OVERHEAD + set.bytes()).sum::<usize>()
             + self.journal.fixed_bytes()
             + self.journal.segments().loaded_bytes()
             + self.reports.len() * (size_of::<(PlayerName, u64)>() * 4 / 3 + BTREE_OVERHEAD)
@@ -495,6 +502,10 @@ impl Land {
             return Err(PageFault::Invalid("an impossible list of chunks"));
         }
         Ok(self.index.restore(player, entries))
+    }
+
+    fn restore_documents(&mut self, player: PlayerName, page: &[u8]) -> Result<bool, PageFault> {
+        Ok(self.documents.insert(player, Page::decode::<DocumentSet>(page)?.check(None)?).is_none())
     }
 
     fn restore_head(&mut self, page: &[u8]) -> Result<(), PageFault> {

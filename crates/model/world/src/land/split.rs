@@ -23,9 +23,11 @@ impl PageKey {
             Self::Chunk(chunk) | Self::Tenure(chunk, _) | Self::EstateReports(chunk) => {
                 Some(Bucket::of_chunk(seed, *chunk))
             }
-            Self::Player(player) | Self::Affairs(player) | Self::Profile(player) | Self::EstateIndex(player) => {
-                Some(Bucket::of_player(seed, player))
-            }
+            Self::Player(player)
+            | Self::Affairs(player)
+            | Self::Profile(player)
+            | Self::EstateIndex(player)
+            | Self::Documents(player) => Some(Bucket::of_player(seed, player)),
             Self::Channel(bucket, _) | Self::Ran(bucket, _) => Some(*bucket),
             Self::Binding(id) => Some(id.bucket()),
             Self::Journal(id) => Some(id.bucket),
@@ -51,6 +53,7 @@ impl Land {
             wallets: self.wallets.split_off(|player| moves(Bucket::of_player(seed, player))),
             outbox: self.outbox.split_off(moves),
             profiles: self.profiles.extract_if(.., |player, _| moves(Bucket::of_player(seed, player))).collect(),
+            documents: self.documents.extract_if(.., |player, _| moves(Bucket::of_player(seed, player))).collect(),
             bindings: self.bindings.split_off(moves),
             request_keys: self.request_keys.copy(),
             journal: self.journal.split_off(first),
@@ -91,6 +94,7 @@ impl Land {
         self.wallets.absorb(other.wallets);
         self.outbox.absorb(other.outbox);
         self.profiles.extend(other.profiles);
+        self.documents.extend(other.documents);
         self.bindings.absorb(other.bindings);
         self.request_keys.absorb(other.request_keys);
         let tenures =

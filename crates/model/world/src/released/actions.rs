@@ -23,7 +23,7 @@ pub fn entry(mut entry: JournalEntry) -> JournalEntry {
 
     let mut note = entry.note();
     let outcome = match entry.outcome {
-        Err(rejection @ ActionRejection::NotScheduled(_)) => {
+        Err(rejection @ (ActionRejection::NotScheduled(_) | ActionRejection::Change(_))) => {
             note.detail = format!("without effect: {rejection}");
             Ok(ActionOutcome::Done)
         }

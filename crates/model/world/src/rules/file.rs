@@ -2,6 +2,7 @@
 //!
 //! Parsing is strict, because a typo would affect every player: unknown keys are refused, and every error names file, line and value.
 
+mod logic;
 mod mechanics;
 mod theme;
 
@@ -122,6 +123,11 @@ struct WorldFile {
     levels: Option<mechanics::LevelsTable>,
     orders: Option<Spanned<Vec<mechanics::OrderRow>>>,
     camps: Option<mechanics::CampsTable>,
+    #[serde(default)]
+    collections: Vec<logic::CollectionRow>,
+    #[serde(default)]
+    guards: Vec<logic::GuardRow>,
+    calls: Option<logic::CallsTable>,
     /// The read policies of shards, which are not part of the world.
     #[serde(default, rename = "reads")]
     _reads: IgnoredAny,

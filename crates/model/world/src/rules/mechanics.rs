@@ -2,6 +2,7 @@
 //!
 //! An operator's program can send any values, so the code that applies them must not rely on the limits of a world file.
 
+use super::logic::GameLogic;
 use super::{BuildingId, CharacterId, CropId, Effects, TerrainSet};
 use crate::EntryKind;
 use crate::{Acorns, Terrain};
@@ -34,6 +35,9 @@ pub struct Mechanics {
     pub lapses_after_h: Option<u32>,
     /// Whether purchases and trades must leave the starting acorns in the wallet.
     pub binds_starting_acorns: bool,
+    /// Collections, guards and calls. Omitted when there are none, so that feature level 3 reads the rest.
+    #[serde(default, skip_serializing_if = "GameLogic::is_empty")]
+    pub logic: GameLogic,
 }
 
 /// Effects that a character has only on some terrains, or with some crops.

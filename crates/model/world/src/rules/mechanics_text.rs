@@ -1,5 +1,6 @@
 //! The mechanics as the keys of a world file. Writing a file and comparing two rule books both use this list.
 
+use super::logic::{GameLogic, HolderKind};
 use super::render::{effects, quoted};
 use super::{CropId, Mechanics, RuleBook};
 use crate::EntryKind;
@@ -33,6 +34,7 @@ impl RuleBook {
             camps,
             lapses_after_h,
             binds_starting_acorns,
+            logic,
         } = &self.mechanics;
         let mut settings = Vec::new();
         let mut set = |owner: &str, key: &str, value: String| {
@@ -100,6 +102,34 @@ impl RuleBook {
             set(&owner, "count", order.count.to_string());
             set(&owner, "pays", order.pays.to_string());
         }
+        describe_logic(logic, &mut set);
         settings
+    }
+}
+
+fn describe_logic(
+    GameLogic { collections, guards, max_call_grant }: &GameLogic,
+    set: &mut impl FnMut(&str, &str, String),
+) {
+    for collection in collections {
+        let owner = format!("collections.{}", collection.name);
+        set(&owner, "name", quoted(collection.name.as_str()));
+        set(&owner, "on", quoted(collection.on.word()));
+        set(&owner, "read", quoted(collection.read.word()));
+        set(&owner, "write", quoted(collection.write.word()));
+        set(&owner, "max_bytes", collection.max_bytes.to_string());
+        if collection.on == HolderKind::Field {
+            set(&owner, "ends_with_ownership", collection.ends_with_ownership.to_string());
+        }
+    }
+
+    for guard in guards {
+        let owner = format!("guards.{}", guard.verb);
+        set(&owner, "verbs", format!("[{}]", quoted(&guard.verb)));
+        set(&owner, "when_silent", quoted(if guard.passes_when_silent { "pass" } else { "refuse" }));
+    }
+
+    if max_call_grant.0 > 0 {
+        set("calls", "max_grant", max_call_grant.to_string());
     }
 }

@@ -6,6 +6,7 @@
 
 pub mod duration;
 pub mod file;
+pub mod logic;
 pub mod mechanics;
 mod mechanics_text;
 mod render;
@@ -150,7 +151,25 @@ pub struct NoSuchEntry {
 impl RuleBook {
     /// The feature level that a program must read to decode these rules.
     pub fn since(&self) -> FeatureLevel {
-        if self.mechanics.is_empty() { FeatureLevel::FIRST } else { FeatureLevel::THIRD }
+        if !self.mechanics.logic.is_empty() {
+            FeatureLevel::FOURTH
+        } else if !self.mechanics.is_empty() {
+            FeatureLevel::THIRD
+        } else {
+            FeatureLevel::FIRST
+        }
+    }
+
+    /// The rules without the parts that a client of this feature level cannot decode.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_level(mut self, level: FeatureLevel) -> Self {
+        if level < FeatureLevel::THIRD {
+            self.mechanics = Mechanics::default();
+        } else if level < FeatureLevel::FOURTH {
+            self.mechanics.logic = logic::GameLogic::default();
+        }
+        self
     }
 
     /// The character that lives on a field unless the player names one: the first that is not retired.

@@ -1,13 +1,14 @@
 //! Updating the rules of a running world: whether a new rule book is compatible, and how it differs.
 
 use super::{Effects, RuleBook};
-use crate::EntryKind;
+use crate::{CollectionName, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use primitives::Difference;
 
 /// Why a rule book cannot replace the one in force.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum NotASuccessor {
     /// The version has not increased.
     #[error("the world has version {now} of its rules, and this is version {next}: {}", match now.checked_add(1) { Some(next) => format!("write `version = {next}`"), None => "there is no higher one, so the rules of this world are final".to_owned() })]
@@ -28,6 +29,14 @@ pub enum NotASuccessor {
         now: String,
         /// The name of the entry in the book, if there is one.
         next: Option<String>,
+    },
+    /// A collection has changed in a way that its documents do not allow.
+    #[error("the collection '{name}' {why}")]
+    Collection {
+        /// Its name.
+        name: CollectionName,
+        /// What is wrong.
+        why: &'static str,
     },
 }
 
@@ -62,6 +71,12 @@ impl RuleBook {
             if let Some(at) = (0..mine.len()).find(|&at| theirs.get(at) != Some(&mine[at])) {
                 let next = theirs.get(at).map(|name| (*name).to_owned());
                 return Err(NotASuccessor::Moved { kind, at, now: mine[at].to_owned(), next });
+            }
+        }
+
+        for collection in &self.mechanics.logic.collections {
+            if let Some(why) = collection.conflict(next.mechanics.logic.collection(collection.name)) {
+                return Err(NotASuccessor::Collection { name: collection.name, why });
             }
         }
         Ok(())

@@ -19,6 +19,11 @@ const MIN_SWEEP_INTERVAL: usize = 65_536;
 /// The most commands in one request.
 pub const MAX_BATCH: NonZeroU32 = NonZeroU32::new(256).unwrap();
 
+/// How many commands a write or a call with this many bytes counts as.
+pub fn payload_cost(bytes: usize) -> usize {
+    1 + bytes / 1_024
+}
+
 /// The limits per address and per player. They can be replaced at run time.
 #[derive(Debug)]
 pub struct RateLimits(RwLock<Limiters>);
@@ -189,6 +194,7 @@ mod tests {
 
     fn settings() -> ReloadableSettings {
         ReloadableSettings {
+            game_server: None,
             certificate: None,
             commands_per_s: 2,
             requests_per_s: 5,

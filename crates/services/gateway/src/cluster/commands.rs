@@ -1,10 +1,10 @@
-//! Parses players' commands and submits them to the cluster, for both HTTP and the WebSocket.
+//! Parses players' commands and prepares them for the cluster, for both HTTP and the WebSocket.
 
 use super::idempotency::{fingerprint_all, for_key};
 use crate::access::rate_limits::MAX_BATCH;
 use crate::protocol::problem::{Kind, Problem};
 use api_json::{ArgumentError, Arguments};
-use client::{Client, Error, Given, Reply, Submission};
+use client::{Error, Given, Reply, Submission};
 use wire::{Receipt, RequestNo};
 use world::{Command, FieldId, PlayerName, RuleBook, Verb};
 
@@ -26,18 +26,12 @@ pub fn parse(verb: Verb, field: FieldId, arguments: &Arguments, rules: &RuleBook
     })
 }
 
-/// Submits the same command for many fields, and returns each field's result.
-pub async fn submit_each(
-    client: &Client,
-    player: PlayerName,
-    commands: Vec<Command>,
-    key: Option<&str>,
-) -> Result<Vec<Result<Reply, Error>>, Error> {
-    let who = client.player(player.as_str())?;
+/// The submissions of the same command for many fields.
+pub fn submissions(player: PlayerName, commands: Vec<Command>, key: Option<&str>) -> Vec<Submission> {
     // All commands share one client id, because a shard remembers a limited number of clients.
     let given = key.map(|key| for_key(player, key, &fingerprint_all(&commands)).1);
     let numbered = |(number, command)| submission(command, given.map(|given| (RequestNo(number), given)));
-    Ok(who.submit_all((1..).zip(commands).map(numbered)).await)
+    (1..).zip(commands).map(numbered).collect()
 }
 
 /// A command as a gateway submits it. Players register through a route of their own. With `numbered`, a retry takes effect only once.

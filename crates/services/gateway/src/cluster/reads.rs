@@ -6,8 +6,8 @@
 use crate::meters::SlaMeters;
 use crate::protocol::problem::{Kind, Problem};
 use client::{
-    Applied, Client, Consistency, Error, EstateRead, FieldRead, PlayerRead, ReadOptions, Reason, SlaResult, Unmet,
-    ViewRead,
+    Applied, Client, Consistency, DocumentRead, Error, EstateRead, FieldRead, PlayerRead, ReadOptions, Reason,
+    SlaResult, Unmet, ViewRead,
 };
 use std::time::Instant;
 use wire::{Level, Receipt, Session};
@@ -25,6 +25,16 @@ pub trait HasReceipts {
 }
 
 impl HasReceipts for FieldRead {
+    fn receipts(&mut self) -> &mut [Receipt] {
+        std::slice::from_mut(&mut self.receipt)
+    }
+
+    fn sla(&mut self) -> Option<&mut SlaResult> {
+        self.sla.as_mut()
+    }
+}
+
+impl HasReceipts for DocumentRead {
     fn receipts(&mut self) -> &mut [Receipt] {
         std::slice::from_mut(&mut self.receipt)
     }

@@ -1,9 +1,11 @@
 //! Encodes the frames of bulk messages as MessagePack. Each frame is encoded once for all its viewers.
 
-use crate::protocol::messages::{ALL_SHARDS, CheerRows, CropCell, Fresh, Land, NewRules, Receipt, Row, Tiles};
+use crate::protocol::messages::{
+    ALL_SHARDS, CheerRows, CropCell, DocumentRows, Fresh, Land, NewRules, Receipt, Row, Tiles,
+};
 use bytes::Bytes;
 use std::collections::BTreeMap;
-use world::{Block, Census, ChunkId, FieldView, Millis, PlayerName, RuleBook};
+use world::{Block, Census, ChunkId, Document, FieldView, Millis, PlayerName, RuleBook};
 
 /// The frame for fields of one chunk: all that ever had an owner, or those that have changed.
 pub fn land<'a>(
@@ -49,6 +51,15 @@ pub fn tiles(
 /// The frame for cheer counts of one chunk, by the fields' offsets.
 pub fn cheers(chunk: ChunkId, counts: Vec<(u16, u32)>) -> Bytes {
     encoded(&CheerRows(4, chunk.cx(), chunk.cy(), counts))
+}
+
+/// The frame for public documents of one chunk.
+pub fn documents<'a>(chunk: ChunkId, documents: impl Iterator<Item = &'a Document>) -> Bytes {
+    let row = |document: &Document| {
+        let text = document.value.as_ref().map(|value| value.as_str().to_owned());
+        Some((document.field?.offset(), document.collection.to_string(), document.version, text))
+    };
+    encoded(&DocumentRows(5, chunk.cx(), chunk.cy(), documents.filter_map(row).collect()))
 }
 
 /// The frame that says how fresh a viewer's land is.

@@ -11,7 +11,7 @@
 //! |---|---|
 //! | `hub` | the event loop: viewers, subscriptions and fan-out |
 //! | `chunk_cache`, `tile_cache` | recent changes of one block, as fields or as zoomed-out cells; pure |
-//! | `cheer_cache` | the cheers of one chunk; pure |
+//! | `cheer_cache`, `document_cache` | the cheers and the public documents of one chunk; pure |
 //! | `frames` | encodes frames |
 //! | `mailbox` | a viewer's bounded outgoing queue |
 //! | `fetcher` | reads from the cluster |
@@ -20,6 +20,7 @@
 
 mod cheer_cache;
 mod chunk_cache;
+mod document_cache;
 mod fetcher;
 mod frames;
 mod hub;
@@ -29,7 +30,7 @@ mod mailbox;
 mod tile_cache;
 
 pub use frames::{new_rules, write_message};
-pub use hub::{Consistency, Hub, ViewError};
+pub use hub::{Consistency, Follows, Hub, ViewError};
 pub use ids::ViewerId;
 pub use inboxes::{Inbox, Inboxes};
 pub use mailbox::{Delivery, Mailbox};

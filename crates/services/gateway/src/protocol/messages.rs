@@ -15,7 +15,7 @@ pub const MAX_SEEN: usize = 128;
 /// The shard number in a receipt that covers many shards.
 pub const ALL_SHARDS: u32 = u32::MAX;
 /// The additions to the protocol that this gateway supports.
-pub const FEATURES: [&str; 4] = ["cheers", "slas", "events", "sites"];
+pub const FEATURES: [&str; 5] = ["cheers", "slas", "events", "sites", "documents"];
 /// The addition that needs feature level 4: [`Hello::follows`].
 pub const FOLLOWS: &str = "follows";
 
@@ -84,7 +84,7 @@ pub struct Hello {
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub renews: bool,
-    /// What the gateway shall push: `me`, `cheers`, `news`. It ignores other words.
+    /// What the gateway shall push: `me`, `cheers`, `documents`, `news`. It ignores other words.
     #[serde(default)]
     #[ts(optional, as = "Option<Vec<String>>")]
     pub follows: Vec<String>,
@@ -333,7 +333,8 @@ pub struct Welcome {
     /// How many fields an `each` may name. Gateways that know no such message leave it out.
     #[ts(optional, as = "Option<u32>")]
     pub each: u32,
-    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `follows`. Early gateways leave it out.
+    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `follows`.
+    /// Early gateways leave it out.
     #[ts(optional, as = "Option<Vec<String>>")]
     pub features: Vec<&'static str>,
     /// A random sample of the other gateways, those of this region first. It has some of every region.
@@ -407,6 +408,16 @@ pub struct NewRules(#[ts(type = "3")] pub u8, pub api_json::Rules);
 /// `[4, bx, by, rows]`, where a row is `[offset, count]`. Only a client that follows `cheers` gets this frame.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
 pub struct CheerRows(#[ts(type = "4")] pub u8, pub u32, pub u32, pub Vec<(u16, u32)>);
+
+/// `[5, bx, by, rows]`, where a row is `[offset, collection, version, JSON text]`, without a text after a removal. Only a client that
+/// follows `documents` gets this frame.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
+pub struct DocumentRows(
+    #[ts(type = "5")] pub u8,
+    pub u32,
+    pub u32,
+    #[ts(type = "Array<[number, string, number | bigint, string | null]>")] pub Vec<(u16, String, u64, Option<String>)>,
+);
 
 /// One frame of a bulk message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]

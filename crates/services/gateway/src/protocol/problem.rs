@@ -16,10 +16,12 @@ use world::action::ActionRejection;
 pub enum Kind {
     NoSuchPath,
     NoSuchPlayer,
+    NoSuchDocument,
+    NoSuchCall,
     MethodNotAllowed,
     /// A path, query, header, body or message is malformed.
     BadRequest,
-    /// The member `known` lists the characters, crops or buildings that exist.
+    /// The member `known` lists the characters, crops, buildings or collections that exist.
     UnknownEntry,
     UnknownQuery,
     OtherProtocol,
@@ -52,6 +54,11 @@ pub enum Kind {
     NotReady,
     TimedOut,
     NoHistory,
+    NoGameServer,
+    /// The game server is slow or down.
+    ServerSilent,
+    /// The game server has answered with an error, or with nonsense.
+    BadAnswer,
     /// The member `oldest` is the earliest cursor that works.
     CursorGone,
 }
@@ -62,6 +69,8 @@ impl Kind {
         match self {
             Self::NoSuchPath => (404, "no-such-path", "There is nothing at this path"),
             Self::NoSuchPlayer => (404, "no-such-player", "No player of that name has entered the world"),
+            Self::NoSuchDocument => (404, "no-such-document", "There is no such document"),
+            Self::NoSuchCall => (404, "no-such-call", "The game has no such call"),
             Self::MethodNotAllowed => (405, "method-not-allowed", "This path does not support this method"),
             Self::BadRequest => (400, "bad-request", "This request cannot be understood"),
             Self::UnknownEntry => (400, "unknown-entry", "The rule book has no such entry"),
@@ -89,6 +98,9 @@ impl Kind {
             Self::NotReady => (503, "not-ready", "This node does not serve claims yet"),
             Self::TimedOut => (503, "timed-out", "No answer in time"),
             Self::NoHistory => (503, "no-history", "This cluster has no history service"),
+            Self::NoGameServer => (503, "no-game-server", "This cluster has no game server"),
+            Self::ServerSilent => (504, "server-silent", "The game's server has not answered"),
+            Self::BadAnswer => (502, "bad-answer", "The game's server has given no valid answer"),
             Self::CursorGone => (410, "cursor-gone", "The feed cannot continue from this cursor"),
         }
     }

@@ -83,7 +83,7 @@ pub fn cors(origins: &[String]) -> Result<CorsLayer, StartError> {
     let key = HeaderName::from_static("idempotency-key");
     Ok(CorsLayer::new()
         .allow_origin(allowed)
-        .allow_methods([Method::GET, Method::POST])
+        .allow_methods([Method::GET, Method::POST, Method::PUT, Method::DELETE])
         .allow_headers([
             header::AUTHORIZATION,
             header::CONTENT_TYPE,

@@ -65,6 +65,7 @@ impl Gateways {
             let public = bind("127.0.0.1:0".parse().unwrap()).unwrap();
             addrs.push(public.local_addr().unwrap());
             let (live_in, live) = watch::channel(ReloadableSettings {
+                game_server: None,
                 certificate: None,
                 commands_per_s: 1_000,
                 requests_per_s: 1_000,

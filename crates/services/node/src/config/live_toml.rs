@@ -3,6 +3,7 @@
 use super::accounts_table::AccountsTable;
 use super::bounds;
 use super::error::ConfigError;
+use super::game_server_table::GameServerTable;
 use super::node_toml::{Http, read_text};
 use crate::MemoryLimit;
 use gateway::CertificateFiles;
@@ -41,6 +42,7 @@ struct LiveFile {
     audit_per_s: Option<u32>,
     http: LiveHttp,
     accounts: AccountsTable,
+    game_server: Option<GameServerTable>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -127,8 +129,9 @@ impl ServingConfig {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             read => read.map_err(|source| ConfigError::Read { path: path.clone(), source })?,
         };
-        let LiveFile { log, http_admin, replace_after_s, audit_per_s, http: live, accounts } = toml::from_str(&text)
-            .map_err(|error| ConfigError::Malformed { path: path.clone(), detail: bounds::explain(&error) })?;
+        let LiveFile { log, http_admin, replace_after_s, audit_per_s, http: live, accounts, game_server } =
+            toml::from_str(&text)
+                .map_err(|error| ConfigError::Malformed { path: path.clone(), detail: bounds::explain(&error) })?;
         let times =
             [("replace_after_s", replace_after_s), ("http: idle_s", live.idle_s), ("http: drain_s", live.drain_s)];
         bounds::check(&times.map(|(key, seconds)| (key, seconds.unwrap_or(0))))
@@ -136,6 +139,9 @@ impl ServingConfig {
         let accounts = accounts
             .check(directory)
             .map_err(|what| ConfigError::Invalid { path: path.clone(), what: format!("accounts: {what}") })?;
+        let game_server = game_server.as_ref().map(GameServerTable::check).transpose();
+        let game_server = game_server
+            .map_err(|what| ConfigError::Invalid { path: path.clone(), what: format!("game_server: {what}") })?;
         let audit_per_s = audit_per_s.unwrap_or(DEFAULT_AUDITS_PER_S);
         if audit_per_s > MAX_AUDITS_PER_S {
             let what = format!(
@@ -192,6 +198,7 @@ impl ServingConfig {
                 overload_lag: unless_zero(live.overload_lag_ms.unwrap_or(DEFAULT_OVERLOAD_LAG_MS)),
                 slow_request: unless_zero(live.slow_request_ms.unwrap_or(DEFAULT_SLOW_REQUEST_MS)),
                 accounts,
+                game_server,
             },
             log,
             http_admin,

@@ -12,11 +12,13 @@
 mod accounts_table;
 mod bounds;
 mod error;
+mod game_server_table;
 mod gateway_toml;
 mod live_toml;
 mod node_toml;
 
 pub use error::ConfigError;
+pub use game_server_table::GameServerTable;
 pub use gateway_toml::{GatewayConfig, GatewayFile};
 pub use live_toml::ServingConfig;
 pub use node_toml::{FormerRow, Http, Layout, NodeFile, NodeRow, Storage, Threads, Timing, read_text};

@@ -169,7 +169,7 @@ impl Node {
             AnswerBody::Push(push) => usize::try_from(push.weight()).unwrap_or(MAX_FIELDS_PER_FRAME),
             // It may fill half of the largest frame.
             AnswerBody::Backup(_) | AnswerBody::Audit(_) | AnswerBody::History(_) => MAX_FIELDS_PER_FRAME,
-            _ => 1,
+            body => 1 + body.result_weight(),
         };
         let (mut from, mut sum) = (0, 0);
         for (at, answer) in answers.iter().enumerate() {

@@ -8,7 +8,6 @@ use paxos::NodeId;
 use shard::ConnId;
 use wire::{Answer, AnswerBody, Roster, ShardLocation};
 use world::FeatureLevel;
-use world::rules::Mechanics;
 
 /// A client can ask any of these nodes for the others.
 const MAX_ADVERTISED_NODES: usize = 64;
@@ -100,11 +99,8 @@ impl Node {
         let nodes: Vec<(NodeId, String)> = roster.nodes.iter().map(|(node, at)| (*node, at.quic.clone())).collect();
         let removed: Vec<NodeId> = roster.removed.iter().copied().collect();
         for conn in self.clients.at_level(FeatureLevel::LEVELLED) {
-            let (nodes, removed, mut rules) =
-                (sample_nodes(conn, nodes.clone()), removed.clone(), roster.rules.clone());
-            if let Some(rules) = rules.as_mut().filter(|rules| self.clients.level(conn) < rules.since()) {
-                rules.mechanics = Mechanics::default();
-            }
+            let (nodes, removed) = (sample_nodes(conn, nodes.clone()), removed.clone());
+            let rules = roster.rules.clone().map(|rules| Box::new(rules.for_level(self.clients.level(conn))));
             let ended = roster.ended.shards().collect();
             let located = ShardLocation { row: None, nodes, removed, standbys: Vec::new(), rules, ended };
             self.answer_all(conn, &[Answer::new(0, AnswerBody::Located(Box::new(located)))]);

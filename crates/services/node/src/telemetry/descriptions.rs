@@ -58,6 +58,12 @@ pub fn describe() {
     describe_counter!("icefarm_gateway_sent_bytes_total", Unit::Bytes, "Bytes of these messages");
     describe_counter!("icefarm_gateway_held_back_total", Unit::Count, "Times that a viewer's mailbox was full");
     describe_histogram!(
+        "icefarm_game_server_seconds",
+        Unit::Seconds,
+        "Time that the game server takes for a call or a guard"
+    );
+    describe_counter!("icefarm_game_server_failures_total", Unit::Count, "Calls and guards without a valid answer");
+    describe_histogram!(
         "icefarm_gateway_delivery_seconds",
         Unit::Seconds,
         "Time from a change's arrival at the gateway to handing it to the network, for changes that a viewer sees"

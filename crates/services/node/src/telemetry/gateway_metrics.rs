@@ -15,6 +15,8 @@ pub(super) fn meters(has_certificate: bool) -> Meters {
         bytes: counter!("icefarm_gateway_sent_bytes_total"),
         held_back: counter!("icefarm_gateway_held_back_total"),
         delivery: histogram!("icefarm_gateway_delivery_seconds"),
+        game_server: histogram!("icefarm_game_server_seconds"),
+        game_server_failures: counter!("icefarm_game_server_failures_total"),
         requests: counter!("icefarm_gateway_requests_total"),
         limited: counter!("icefarm_gateway_limited_total"),
         refused: counter!("icefarm_gateway_connections_refused_total"),

@@ -358,6 +358,8 @@ fn recorder() -> PrometheusRecorder {
     let builder = builder.and_then(|builder| builder.set_buckets_for_metric(counts, &COUNT_BUCKETS));
     let delivery = Matcher::Full("icefarm_gateway_delivery_seconds".to_owned());
     let builder = builder.and_then(|builder| builder.set_buckets_for_metric(delivery, &DELIVERY_BUCKETS));
+    let game_server = Matcher::Full("icefarm_game_server_seconds".to_owned());
+    let builder = builder.and_then(|builder| builder.set_buckets_for_metric(game_server, &COMMAND_BUCKETS));
     let commands = Matcher::Full("icefarm_command_seconds".to_owned());
     let builder = builder.and_then(|builder| builder.set_buckets_for_metric(commands, &COMMAND_BUCKETS));
     builder.expect("there are buckets").build_recorder()

@@ -66,6 +66,7 @@ impl Cluster {
         );
         match operation {
             Operation::Command(_) | Operation::Trade(_) => self.stats.commands += 1,
+            Operation::Change(ref change) => self.oracle.on_change_begun(change),
             Operation::Cheer(field) => self.oracle.on_cheer_begun(Cheer { field, player: player.name() }),
             Operation::Action(action) => self.oracle.on_action_begun(self.now, &action.request()),
             Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) | Operation::Deliver(_) => {}
@@ -108,6 +109,9 @@ impl Cluster {
         }
         if self.plan.support {
             self.play_support(number);
+        }
+        if self.plan.changes {
+            self.play_changes(number);
         }
         if self.plan.commons.is_some() {
             self.play_commons(number);
@@ -186,6 +190,7 @@ impl Cluster {
             self.check_sla_read(&mut pending, success, &details);
             self.check_cheers(number, &pending.operation, success, &details);
             self.check_action(&pending.operation, success);
+            self.check_change(&pending, success);
         }
         match &result {
             Ok(Success::Changed | Success::Acted(..) | Success::Cheered(_)) => {}
@@ -247,7 +252,7 @@ impl Cluster {
         match pending.operation.clone() {
             // A cheer that has failed may still be counted, but need not be.
             Operation::Cheer(_) => self.stats.failed_cheers += 1,
-            Operation::Action(_) | Operation::Deliver(_) => self.stats.failed_actions += 1,
+            Operation::Action(_) | Operation::Deliver(_) | Operation::Change(_) => self.stats.failed_actions += 1,
             Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) => {
                 self.stats.failed_reads += 1;
                 self.oracle.on_not_applied(&pending.invocation);
@@ -458,6 +463,7 @@ fn field_ops(player: PlayerName, operation: Operation, in_commons: bool) -> Vec<
         | Operation::Cheer(_)
         | Operation::Action(_)
         | Operation::Deliver(_)
+        | Operation::Change(_)
         | Operation::ReadCheers(..) => Vec::new(),
     }
 }

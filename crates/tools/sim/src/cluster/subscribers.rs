@@ -9,7 +9,7 @@ use client_proto::{ChunkUpdate, Freshness, Notice, TilesUpdate};
 use std::collections::BTreeMap;
 use wire::Receipt;
 use wire::stream::Topic;
-use world::{Block, Census, FeatureLevel, FieldId, FieldView, Land, PlayerState, Rect, Zoom};
+use world::{Block, Census, Document, FeatureLevel, FieldId, FieldView, Land, PlayerState, Rect, Zoom};
 
 /// The probability that a player changes a subscription when it acts.
 const CHANGE_PPM: u32 = 150_000;
@@ -24,6 +24,8 @@ pub struct Mirror {
     pub fields: BTreeMap<FieldId, FieldView>,
     /// A chunk's cheers.
     pub cheers: BTreeMap<FieldId, u32>,
+    /// A chunk's documents.
+    pub documents: BTreeMap<Option<FieldId>, Document>,
     /// A player's state.
     pub state: Option<Box<PlayerState>>,
     /// A block's cells.
@@ -105,6 +107,12 @@ impl Cluster {
             }
         }
         mirror.cheers.extend(update.cheers.iter());
+        for document in &update.documents {
+            let before = mirror.documents.insert(document.field, document.clone());
+            if let Some(later) = before.filter(|before| before.version > document.version) {
+                self.oracle.report(self.now, "subscriptions", format!("{later:?} went back to {document:?}"));
+            }
+        }
 
         let (rect, fields) = (Rect::of_chunk(update.chunk), mirror.fields.values().cloned().collect::<Vec<_>>());
         self.oracle.on_view(self.now, rect, ViewKind::Watch(None), &fields, &[update.receipt]);
@@ -186,7 +194,8 @@ impl Mirror {
     fn has_chunk(&self, rect: Rect, land: &Land) -> bool {
         // A cheer that was pushed from an outbox may have been lost with its disk.
         let has_cheers = land.cheers_in(rect).all(|(field, count)| self.cheers.get(&field) >= Some(&count));
-        has_cheers && self.fields.values().eq(&land.touched_in(rect, |_| true))
+        let has_documents = self.documents.values().eq(&land.public_documents(rect.corner().chunk(), None));
+        has_cheers && has_documents && self.fields.values().eq(&land.touched_in(rect, |_| true))
     }
 
     fn has_tiles<'a>(&self, block: Block, lands: impl Iterator<Item = &'a Land>) -> bool {

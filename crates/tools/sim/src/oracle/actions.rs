@@ -38,9 +38,10 @@ fn is_transient(acted: &Acted) -> bool {
 }
 
 impl ActionLog {
-    /// Records that a chosen slot has applied `request`.
+    /// Records that a chosen slot has applied `request`. Changes have a check of their own.
     pub fn on_decided(&mut self, request: &ActionRequest, acted: Acted) {
         if request.action.is_audited()
+            && !matches!(request.action, Action::Change(..))
             && !acted.repeated
             && !is_transient(&acted)
             && acted.outcome != Err(ActionRejection::KeyReused)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use world::action::{Acted, Action, ActionOutcome, KeyedCommand};
 use world::land::Due;
-use world::{Acorns, Deed, EventKind, Goods, Land, Outcome, PlayerName, Run, Trade, WorldEvent};
+use world::{Acorns, Change, Deed, EventKind, Goods, Land, Outcome, PlayerName, Run, Trade, WorldEvent};
 
 /// Balances are signed, because a debit may be replayed before the credit that funded it.
 #[derive(Debug, Default)]
@@ -53,6 +53,12 @@ impl Balances {
             Action::Keyed(KeyedCommand::Charge(player, amount)) if is_done => self.take(player, amount),
             _ => {}
         }
+    }
+
+    /// Records a change that has taken effect.
+    pub fn changed(&mut self, player: PlayerName, change: &Change) {
+        self.take(player, change.charge);
+        self.add(player, change.grant);
     }
 
     /// Records the cost of an errand that has run.

@@ -54,13 +54,6 @@ fn is_commons(rules: &RuleBook) -> bool {
     rules.mechanics.camps.is_some()
 }
 
-/// Records the events of the next batch for [`Oracle::check_commons`].
-pub(super) fn record_events(shadow: &mut State) {
-    if let Some(game) = shadow.game_mut().filter(|game| is_commons(game.land().rules())) {
-        game.land_mut().record_events();
-    }
-}
-
 impl CommonsModel {
     fn harvests(&self, order: &OrderKey) -> u16 {
         self.harvests.get(order).copied().unwrap_or(0)
@@ -134,20 +127,28 @@ impl CommonsModel {
 
 impl Oracle {
     /// Checks the events of the batch that the oracle's copy of `shard` has just applied.
-    pub(super) fn check_commons(&mut self, time: Time, shard: ShardId, batch: &Batch) {
-        if let Err(what) = self.follow_commons(time, shard, batch) {
+    pub(super) fn check_commons(&mut self, time: Time, shard: ShardId, batch: &Batch, events: Vec<WorldEvent>) {
+        if let Err(what) = self.follow_commons(time, shard, batch, events) {
             self.report(time, "commons", what);
         }
     }
 
-    fn follow_commons(&mut self, time: Time, shard: ShardId, batch: &Batch) -> Result<(), String> {
+    fn follow_commons(
+        &mut self,
+        time: Time,
+        shard: ShardId,
+        batch: &Batch,
+        events: Vec<WorldEvent>,
+    ) -> Result<(), String> {
         let shadow = self.shadows.entry(shard).or_default();
         let day = shadow.log_time().0 / DAY_MS;
         self.commons.days.insert(day);
         self.commons.age(shadow, batch);
 
-        let Some(land) = shadow.game_mut().map(shard::game::Game::land_mut) else { return Ok(()) };
-        for event in land.take_events() {
+        let Some(land) = shadow.game().map(shard::game::Game::land).filter(|land| is_commons(land.rules())) else {
+            return Ok(());
+        };
+        for event in events {
             match event {
                 WorldEvent { kind: EventKind::Lapsed, player: Some(owner), state: Some(freed), .. } => {
                     self.commons.lapse(Lapse { at: time, owner, freed }, land.rules())?;

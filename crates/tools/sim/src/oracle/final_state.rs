@@ -20,7 +20,7 @@ pub type Lands = BTreeMap<ShardId, Vec<(NodeId, Land)>>;
 impl Oracle {
     /// The chunks in which players have done anything.
     pub fn touched_chunks(&self) -> BTreeSet<ChunkId> {
-        self.touched_fields().chain(self.cheers.fields()).map(FieldId::chunk).collect()
+        self.touched_fields().chain(self.cheers.fields()).chain(self.changes.fields()).map(FieldId::chunk).collect()
     }
 
     /// The fields with which players have done anything.
@@ -54,6 +54,7 @@ impl Oracle {
         if let Some(survived) = self.survived.clone() {
             return self.check_recovered(time, &firsts, &survived);
         }
+        self.check_final_changes(time);
         match audit(&firsts) {
             Err(imbalance) => self.report(time, "conservation", imbalance),
             Ok(totals) => {

@@ -1,7 +1,7 @@
 //! Replays every chosen slot into the oracle's own copy of its shard, and checks agreement, durability and determinism.
 
 use super::offers::OfferEvent;
-use super::{Fingerprint, Oracle, commons, trades};
+use super::{Fingerprint, Oracle, trades};
 use crate::clock::Time;
 use crate::machine::Machine;
 use crate::network::index;
@@ -97,8 +97,9 @@ impl Oracle {
         let offer_events = batch.items.iter().map(|item| OfferEvent::of(item.input()?)).collect();
         let shadow = self.shadows.entry(shard).or_default();
         let level = shadow.level();
-        commons::record_events(shadow);
+        shadow.game_mut().into_iter().for_each(|game| game.land_mut().record_events());
         let Applied { results, events } = shadow.apply(slot, &batch);
+        let recorded = shadow.game_mut().map(|game| game.land_mut().take_events()).unwrap_or_default();
         let mut goods = self.offers.applied((level, shadow), offer_events, &results);
         let Some(land) = shadow.game().map(Game::land) else { return };
         self.offers.observe(&events, land);
@@ -152,11 +153,16 @@ impl Oracle {
                         outcomes.push((ended.request, ended.outcome));
                     }
                 }
-                Event::PaymentDue(_) | Event::ErrandsBegun(_) | Event::Cheered(_) | Event::PlayerChanged(_) => {}
+                Event::PaymentDue(_)
+                | Event::ErrandsBegun(_)
+                | Event::Cheered(_)
+                | Event::DocumentsChanged(_)
+                | Event::PlayerChanged(_) => {}
             }
         }
         let due = shadow.take_due();
-        self.check_commons(time, shard, &batch);
+        self.follow_documents(time, &recorded);
+        self.check_commons(time, shard, &batch, recorded);
         for (command, outcome) in outcomes {
             self.record_outcome(time, command, outcome);
         }

@@ -4,6 +4,7 @@ mod actions;
 mod audits;
 mod auto_splits;
 mod backups;
+mod changes;
 mod cheers;
 mod claims;
 mod clocks;

@@ -212,3 +212,13 @@ fn wrong_pushes_and_false_heartbeats_are_detected() {
 fn a_wrong_estate_index_is_detected() {
     assert_detected(&["estate index"], 10, Sabotage::InflatedEstates, |plan| plan.estate_index = true);
 }
+
+#[test]
+fn a_change_that_takes_effect_in_part_is_detected() {
+    assert_detected(&["changes", "linearizability"], 5, Sabotage::DisownedChanges, |plan| plan.changes = true);
+}
+
+#[test]
+fn a_change_that_takes_effect_twice_is_detected() {
+    assert_detected(&["changes"], 5, Sabotage::FreshKeys, |plan| plan.changes = true);
+}

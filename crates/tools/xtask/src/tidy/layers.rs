@@ -85,7 +85,7 @@ pub const LAYERS: &[Layer] = &[
 
 /// The external crates that a pure crate may use directly. Adding one is a decision: it must be deterministic and read nothing from
 /// outside.
-const PURE_EXTERNALS: [&str; 14] = [
+const PURE_EXTERNALS: [&str; 15] = [
     "base64",
     "bytes",
     "futures-util",
@@ -95,6 +95,7 @@ const PURE_EXTERNALS: [&str; 14] = [
     "rmp-serde",
     "serde",
     "serde_bytes",
+    "serde_json",
     "slab",
     "thiserror",
     "toml",

@@ -138,7 +138,8 @@ impl Streams {
 
 /// The replicas' side.
 impl Streams {
-    pub fn note_cheer(&mut self, shard: ShardId, field: FieldId) {
+    /// The field's cheers or documents have changed.
+    pub fn note_annotation(&mut self, shard: ShardId, field: FieldId) {
         self.mark(Topic::Chunk(field.chunk()), shard, Change::Cell(field.offset()));
     }
 

@@ -16,7 +16,7 @@ use wire::{CheerCounts, Query, Reply};
 pub(super) enum Change {
     /// Fields, which the replica remembers, or a player.
     State,
-    /// The cheers of a chunk's field, or the counts of a block's cell.
+    /// The cheers or documents of a chunk's field, or the counts of a block's cell.
     Cell(u16),
     /// Anything may have changed.
     Unknown,
@@ -89,11 +89,18 @@ impl Subscription {
             Topic::Player(player) => sources.peek(shard, &Query::Record(Box::new(RecordQuery::Player(player))))?,
             Topic::Tiles(_) => return Some(Update::Moved),
         };
+        let documents = match topic {
+            // Reading the chunk has brought it into memory.
+            Topic::Chunk(chunk) => {
+                sources.replicas().get(shard)?.state().game()?.public_documents(chunk, self.cells.as_ref())
+            }
+            Topic::Player(_) | Topic::Tiles(_) => Vec::new(),
+        };
         let receipt = sources.receipt(shard)?;
 
         self.resume = Some(Resume { shard, seen: (shard, receipt.slot) });
         self.note_sent();
-        Some(Update::State { reply, cheers, receipt })
+        Some(Update::State { reply, cheers, documents, receipt })
     }
 
     fn read_chunk(

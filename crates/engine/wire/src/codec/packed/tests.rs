@@ -64,6 +64,13 @@ fn the_encoding_of_level_3_is_fixed() {
 }
 
 #[test]
+fn a_command_keeps_its_verdict() {
+    let verdict = Some(world::rules::logic::Verdict::Refused);
+    let guarded: Vec<Envelope> = sample().into_iter().map(|envelope| envelope.with_verdict(verdict)).collect();
+    assert_eq!(decode(&encode(Millis(1), &guarded)).unwrap(), (Millis(1), guarded));
+}
+
+#[test]
 fn any_numbers_that_a_client_sends_survive() {
     let field = FieldId::new(999_999, 999_999).unwrap();
     let edges = [0, 1, 127, 128, 1 << 62, 1 << 63, u64::MAX];

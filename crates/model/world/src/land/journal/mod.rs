@@ -59,11 +59,20 @@ pub(super) struct Journal {
     segments: Segments,
 }
 
-/// The hash of a key and its scope. The scope of a keyed command is its wallet or its field.
+/// The hash of a key and its scope. The scope of a keyed command is its wallet or its field. Changes have keys of their own.
 fn scoped_key(request: &ActionRequest) -> u128 {
+    if let Action::Change(player, change) = &request.action {
+        let field = change.field.as_ref().filter(|_| player.is_none()).map(|part| part.field);
+        return hash(&(player, field, &request.key));
+    }
+
     let command = if let Action::Keyed(command) = request.action { Some(command) } else { None };
     let scope = command.map(|command| (command.wallet().map(|(player, _)| player), command.field()));
-    xxh3_128(&rmp_serde::to_vec(&(scope, &request.key)).expect("writing to memory, of types that have a length"))
+    hash(&(scope, &request.key))
+}
+
+fn hash(value: &impl Serialize) -> u128 {
+    xxh3_128(&rmp_serde::to_vec(value).expect("writing to memory, of types that have a length"))
 }
 
 impl Journal {
@@ -116,6 +125,11 @@ impl Journal {
     pub fn earlier(&self, bucket: Bucket, request: &ActionRequest) -> Option<JournalEntry> {
         let key = scoped_key(request);
         self.resident.by_key(key).cloned().or_else(|| self.segments.by_key(bucket, key))
+    }
+
+    /// The earliest time from `time` on that a new entry may have.
+    pub fn not_before(&self, time: Millis) -> Millis {
+        self.latest.map_or(time, |latest| latest.time.max(time))
     }
 
     /// Appends an entry.

@@ -158,7 +158,7 @@ fn owners_that_no_chunk_can_have_are_refused() {
     let chunk = ChunkId::new(1, 1).unwrap();
     for owners in [vec![(name("a"), 0_u16)], vec![(name("a"), 1), (name("a"), 1)], vec![(name("a"), 4_097)]] {
         let mut page = Vec::new();
-        Page::encode_with_owners(&mut page, &owners, &(), None);
+        Page::encode_with_owners(&mut page, &owners, &(), None, None);
         let (world, head) = (small(), [] as [(PageKey, &[u8]); 0]);
         let refused = Land::restore(world.seed, world.rules, head, [(chunk, page)]).map(|_| ());
         let (key, fault) = (PageKey::Chunk(chunk), PageFault::Invalid("an impossible list of owners"));

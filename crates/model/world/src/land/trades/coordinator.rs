@@ -218,6 +218,7 @@ impl Land {
             | Outcome::Done { .. }
             | Outcome::Registered { .. }
             | Outcome::Trade(_)
+            | Outcome::Changed(_)
             | Outcome::UnderWay(_) => None,
         };
         match (&mut txn.phase, refusal) {

@@ -181,8 +181,15 @@ impl Land {
                 };
                 (&trade.offer, *state)
             }
-            Do(..) | Camp(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..) | HoldAppraised(..) | Settle(..)
-            | Refuse(..) => {
+            Do(..)
+            | Camp(..)
+            | Appraise(..)
+            | HoldAcorns(_)
+            | HoldFields(..)
+            | HoldAppraised(..)
+            | Settle(..)
+            | Refuse(..)
+            | Chore::Change(..) => {
                 return None;
             }
         };

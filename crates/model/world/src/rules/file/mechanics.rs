@@ -77,6 +77,7 @@ impl WorldFile {
             levels: self.levels.as_ref().map(LevelsTable::check).transpose()?,
             lapses_after_h: self.rules.lapses_after.as_ref().map(lapse).transpose()?,
             binds_starting_acorns: self.rules.binds_starting_acorns,
+            logic: self.logic()?,
             ..Mechanics::default()
         };
         for (id, row) in (0..).map(CharacterId).zip(self.characters.get_ref()) {

@@ -19,13 +19,14 @@ use world::{Block, Zoom};
 impl HubState {
     pub(super) fn on_message(&mut self, message: HubMessage) {
         match message {
-            HubMessage::Join { id, mailbox, follows_cheers } => {
+            HubMessage::Join { id, mailbox, follows } => {
                 let viewer = Viewer {
                     mailbox,
                     looks: RateLimit::new(NEW_BLOCKS_PER_S),
                     consistency: Consistency::Session,
                     view: BTreeMap::new(),
-                    cheers: follows_cheers.then(BTreeMap::new),
+                    cheers: follows.cheers.then(BTreeMap::new),
+                    documents: follows.documents.then(BTreeMap::new),
                     full: false,
                     is_report_due: false,
                     behind: BTreeSet::new(),
@@ -85,8 +86,8 @@ impl HubState {
         viewer.consistency = consistency;
         let wanted: BTreeSet<Block> = blocks.iter().map(|(block, _)| *block).collect();
         viewer.behind.retain(|block| same && wanted.contains(block));
-        if let Some(cheers) = &mut viewer.cheers {
-            cheers.retain(|block, _| same && wanted.contains(block));
+        for cursors in [&mut viewer.cheers, &mut viewer.documents].into_iter().flatten() {
+            cursors.retain(|block, _| same && wanted.contains(block));
         }
         for block in before.keys().filter(|block| !same || !wanted.contains(block)) {
             self.remove_viewer(id, SceneKey { block: *block, level: old });
@@ -239,6 +240,14 @@ impl HubState {
         {
             has_room = viewer.mailbox.put(&frame, None, &mut self.wakers);
             cheers.extend(has_room.then_some((key.block, scene.cheers.version())));
+        }
+
+        while has_room
+            && let Some((cursors, chunk)) = viewer.documents.as_mut().zip(key.block.as_chunk())
+            && let Some((frame, next)) = scene.documents.after(chunk, cursors.get(&key.block).copied().unwrap_or(0))
+        {
+            has_room = viewer.mailbox.put(&frame, None, &mut self.wakers);
+            cursors.extend(has_room.then_some((key.block, next)));
         }
 
         if !has_room {

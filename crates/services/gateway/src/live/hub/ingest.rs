@@ -155,7 +155,7 @@ impl HubState {
         }
     }
 
-    fn on_chunk(&mut self, ChunkUpdate { chunk, since, fields, cheers, receipt }: ChunkUpdate) {
+    fn on_chunk(&mut self, ChunkUpdate { chunk, since, fields, cheers, documents, receipt }: ChunkUpdate) {
         let key = SceneKey::streamed(Block::of_chunk(chunk));
         let Some(scene) = self.scenes.get_mut(&key) else { return };
         let Cache::Land(land) = &mut scene.cache else { return };
@@ -166,7 +166,7 @@ impl HubState {
         }
 
         (scene.source, scene.poller) = (Source::Stream, None);
-        if scene.cheers.raise(&cheers) {
+        if scene.cheers.raise(&cheers) | scene.documents.merge(documents) {
             self.dirty.insert(key);
         }
 

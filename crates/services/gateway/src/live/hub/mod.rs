@@ -11,6 +11,7 @@ mod scene;
 #[cfg(test)]
 mod tests;
 
+use super::document_cache::DocumentCursor;
 use super::fetcher::{Fetched, Fetcher};
 use super::ids::{LossEpoch, SceneKey, ViewerId};
 use super::mailbox::Mailbox;
@@ -92,11 +93,18 @@ pub enum ViewError {
     },
 }
 
+/// What a viewer gets beside the land.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Follows {
+    pub cheers: bool,
+    pub documents: bool,
+}
+
 enum HubMessage {
     Join {
         id: ViewerId,
         mailbox: Arc<Mailbox>,
-        follows_cheers: bool,
+        follows: Follows,
     },
     Tiles(Block, oneshot::Sender<Result<Option<TilesAnswer>, ViewError>>),
     Look {
@@ -131,8 +139,8 @@ impl Hub {
     }
 
     /// Adds a viewer, which sees nothing yet.
-    pub async fn join(&self, id: ViewerId, mailbox: Arc<Mailbox>, follows_cheers: bool) {
-        self.send(HubMessage::Join { id, mailbox, follows_cheers }).await;
+    pub async fn join(&self, id: ViewerId, mailbox: Arc<Mailbox>, follows: Follows) {
+        self.send(HubMessage::Join { id, mailbox, follows }).await;
     }
 
     /// The counts of a zoomed-out block; `None` if they do not arrive in time.
@@ -206,6 +214,8 @@ struct Viewer {
     view: BTreeMap<Block, Option<Cursor>>,
     /// The version of the cheers that it has of each block; `None` if it does not follow cheers.
     cheers: Option<BTreeMap<Block, u64>>,
+    /// The same for documents.
+    documents: Option<BTreeMap<Block, DocumentCursor>>,
     /// Whether its mailbox is full; the blocks in `behind` have more for it.
     full: bool,
     behind: BTreeSet<Block>,

@@ -2,6 +2,7 @@
 
 use crate::live::cheer_cache::CheerCache;
 use crate::live::chunk_cache::ChunkCache;
+use crate::live::document_cache::DocumentCache;
 use crate::live::ids::{LossEpoch, ViewerId};
 use crate::live::tile_cache::TileCache;
 use std::collections::BTreeSet;
@@ -28,6 +29,7 @@ pub enum Source {
 pub struct Scene {
     pub cache: Cache,
     pub cheers: CheerCache,
+    pub documents: DocumentCache,
     pub viewers: BTreeSet<ViewerId>,
     /// Viewers that wait for a read of the scene.
     pub waiting: BTreeSet<ViewerId>,
@@ -57,6 +59,7 @@ impl Scene {
                 .as_chunk()
                 .map_or_else(|| Cache::Tiles(TileCache::new(block)), |chunk| Cache::Land(ChunkCache::new(chunk))),
             cheers: CheerCache::default(),
+            documents: DocumentCache::default(),
             viewers: BTreeSet::new(),
             waiting: BTreeSet::new(),
             waiting_since: None,

@@ -31,7 +31,7 @@ impl Harness {
             hub.state.on_message(HubMessage::Join {
                 id: ViewerId(id),
                 mailbox: mailbox.clone(),
-                follows_cheers: id == 0,
+                follows: Follows { cheers: id == 0, documents: false },
             });
             hub.mailboxes.push(mailbox);
         }
@@ -140,6 +140,7 @@ fn chunk() -> ChunkId {
 
 fn update(since: u64, slot: u64, fields: Vec<FieldView>) -> ChunkUpdate {
     ChunkUpdate {
+        documents: Vec::new(),
         chunk: chunk(),
         since: (SHARD, Slot(since)),
         fields: fields.into_iter().collect(),

@@ -4,6 +4,7 @@ use super::extract::{Body, Field, IdempotencyKey, invalid_body};
 use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
 use super::session::ClientSession;
 use crate::cluster::{commands, idempotency};
+use crate::game_server::guards::{self, Decided};
 use crate::protocol::problem::{Details, Problem};
 use crate::state::AppState;
 use api_json::{Argument, Arguments};
@@ -12,7 +13,6 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use axum::routing::post;
-use client::{Error, Reply};
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use utoipa::Modify;
@@ -72,10 +72,12 @@ async fn submit(
     let command = commands::parse(verb, field, &arguments, &rules)?;
     app.charge_commands(player, 1)?;
 
-    let result = submit_once(&app, player, key.as_deref(), command).await?;
+    let Decided { result, message } = submit_once(&app, player, key.as_deref(), command).await?;
     let response = match &result {
         Ok(reply) => no_store(StatusCode::OK, &api_json::Done::new(reply, &rules)?),
-        Err(error) => refused(error.clone(), |error| api_json::Refusal::of(error, &rules)),
+        Err(error) => {
+            refused(error.clone(), |error| api_json::Refusal::of(error, &rules).explained(message.as_deref()))
+        }
     };
     Ok(session.attach(response, commands::receipts(&result)))
 }
@@ -86,7 +88,7 @@ pub(super) async fn submit_once(
     player: PlayerName,
     key: Option<&str>,
     command: Command,
-) -> Result<Result<Reply, Error>, Problem> {
+) -> Result<Decided, Problem> {
     let (client, mut numbered) = (app.client()?, None);
     if let Some(key) = key {
         let fingerprint = idempotency::fingerprint(&command);
@@ -99,7 +101,7 @@ pub(super) async fn submit_once(
         Command::Trade(_) if numbered.is_none() => command.into(),
         _ => commands::submission(command, numbered),
     };
-    Ok(client.player(player.as_str())?.submit(submission).await)
+    Ok(guards::submit(app, &client.rules(), &client.player(player.as_str())?, submission).await)
 }
 
 #[utoipa::path(
@@ -136,9 +138,12 @@ async fn submit_each(
     if let Some(key) = &key {
         app.idempotency_keys.claim(&client, player, key, &idempotency::fingerprint_all(&commands)).await?;
     }
-    let answers = commands::submit_each(&client, player, commands, key.as_deref()).await?;
-    let receipts: Vec<_> = answers.iter().flat_map(commands::receipts).copied().collect();
-    Ok(session.attach(no_store(StatusCode::OK, &api_json::Each::new(&answers, &rules)), &receipts))
+
+    let submissions = commands::submissions(player, commands, key.as_deref());
+    let decided = guards::submit_all(&app, &rules, &client.player(player.as_str())?, submissions).await?;
+    let receipts: Vec<_> = decided.iter().flat_map(|it| commands::receipts(&it.result)).copied().collect();
+    let answer = api_json::Each::new(decided.iter().map(|it| (&it.result, it.message.as_deref())), &rules);
+    Ok(session.attach(no_store(StatusCode::OK, &answer), &receipts))
 }
 
 /// The key of the fields in a body that names many.

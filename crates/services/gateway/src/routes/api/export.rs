@@ -19,6 +19,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use std::sync::Arc;
 use wire::history::Audience;
+use world::document::Reader;
 
 /// What an export adds to a request's cost in the rate limit. It asks every shard several times.
 const EXPORT_COST: u32 = 100;
@@ -45,9 +46,14 @@ pub async fn export(
     app.charge(from, EXPORT_COST)?;
 
     // Only a trusted caller finds the events of a player who is deleted.
-    let audience = if caller.is(player) { Audience::Player(player) } else { Audience::Trusted };
+    let (audience, reader) = if caller.is(player) {
+        (Audience::Player(player), Reader::Player(player))
+    } else {
+        (Audience::Trusted, Reader::Service)
+    };
     let (client, history) = (app.fan_out_client(None)?, history(&app, audience, false)?);
-    let mut export = client.service().export_unaudited(player, &history).await?.ok_or_else(|| no_such_player(&name))?;
+    let mut export =
+        client.service().export_unaudited(player, reader, &history).await?.ok_or_else(|| no_such_player(&name))?;
 
     // A service hands the export to the player, unless there is no such player any more.
     if !export.account.status.is_deleted() {

@@ -68,11 +68,11 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequestParts<S> for QueryParams<T>
     }
 }
 
-/// A JSON body. An empty body and `null` count as `{}`.
+/// A body, without a byte order mark and the whitespace around it.
 #[derive(Clone, Debug)]
-pub struct Body<T>(pub T);
+pub struct RawBody(pub Bytes);
 
-impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
+impl<S: Send + Sync> FromRequest<S> for RawBody {
     type Rejection = Problem;
 
     async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
@@ -83,7 +83,20 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
             ),
             _ => Problem::bad_request(format!("the body did not arrive completely: {error}")),
         })?;
-        let text = match bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&bytes).trim_ascii() {
+        Ok(Self(bytes.slice_ref(bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&bytes).trim_ascii())))
+    }
+}
+
+/// A JSON body. An empty body and `null` count as `{}`.
+#[derive(Clone, Debug)]
+pub struct Body<T>(pub T);
+
+impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
+        let RawBody(bytes) = RawBody::from_request(request, state).await?;
+        let text = match &bytes[..] {
             b"" | b"null" => b"{}",
             text => text,
         };

@@ -65,7 +65,7 @@ pub struct PlayerPath {
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
 #[expect(dead_code, reason = "only describes parameters for OpenAPI")]
-struct FieldPath {
+pub struct FieldPath {
     /// Column, from the west
     #[param(maximum = 999_999, example = 30_960)]
     x: u32,

@@ -13,6 +13,7 @@
 //! | `sites` | where to settle, and where a chunk is at home |
 //! | `commands` | two routes for each verb |
 //! | `cheers` | cheering a field, and the cheers in a rectangle |
+//! | `documents`, `changes` | a studio's own data; changes and calls |
 //! | `trades` | offers between players |
 //! | `history` | events, rankings, inboxes and the history of an area |
 //! | `world` | the rule book and the cluster's status |
@@ -22,8 +23,10 @@
 //! | `openapi` | the OpenAPI document |
 
 mod admin;
+mod changes;
 mod cheers;
 mod commands;
+mod documents;
 mod export;
 mod extract;
 mod fields;
@@ -67,7 +70,12 @@ pub fn routes(app: Arc<AppState>) -> Router {
         .route("/v1/cluster/vitals", get(admin::vitals))
         .route("/v1/cluster/gateways", get(admin::gateways))
         .route_layer(from_fn_with_state(app.clone(), operator_auth::require));
+    let document = get(documents::read).put(documents::write).delete(documents::remove);
     commands::routes(admin_reads)
+        .route(documents::OF_PLAYER, document.clone())
+        .route(documents::OF_FIELD, document)
+        .route("/v1/players/{name}/change", post(changes::change))
+        .route("/v1/calls/{call}", post(changes::call))
         .route("/v1/players", post(players::enter))
         .route("/v1/players/{name}", get(players::player))
         .route("/v1/players/{name}/land", get(players::land))

@@ -1,9 +1,10 @@
 //! `/openapi.json`: the OpenAPI document, generated from the handlers' annotations.
 
 use super::commands::{self, Verbs};
+use super::documents::{self, Holders};
 use super::{
-    admin, cheers, export, fields, history, keyed, logins, me, moderation, players, progress, sites, support, tiles,
-    trades, view, world,
+    admin, changes, cheers, export, fields, history, keyed, logins, me, moderation, players, progress, sites, support,
+    tiles, trades, view, world,
 };
 use axum::http::header;
 use axum::response::IntoResponse;
@@ -48,8 +49,9 @@ use utoipa::{Modify, OpenApi};
         moderation::cancel_deletion, support::find, support::logins, support::unlink,
         moderation::revoke_token, moderation::audit, history::events, history::inbox, history::area, history::ranking,
         progress::progress, progress::deliver, progress::block, progress::unblock,
+        documents::read, documents::write, documents::remove, changes::change, changes::call,
     ),
-    modifiers(&Tokens, &Verbs, &Sessions)
+    modifiers(&Tokens, &Verbs, &Holders, &Sessions)
 )]
 struct Document;
 
@@ -70,7 +72,7 @@ struct Sessions;
 
 impl Modify for Sessions {
     fn modify(&self, document: &mut openapi::OpenApi) {
-        const SESSION_PATHS: [&str; 4] = ["/v1/players/", "/v1/fields/", "/v1/trades", "/v1/view"];
+        const SESSION_PATHS: [&str; 5] = ["/v1/calls/", "/v1/players/", "/v1/fields/", "/v1/trades", "/v1/view"];
         let text = || ObjectBuilder::new().schema_type(Type::String).build();
         let parameter = ParameterBuilder::new()
             .name("Icefarm-Session")
@@ -95,7 +97,11 @@ impl Modify for Sessions {
                         .flatten()
                         .all(|tag| !["services", "history", "progress"].contains(&tag.as_str()))
             };
-            for operation in [&mut item.get, &mut item.post].into_iter().flatten().filter(is_for_players) {
+            for operation in [&mut item.get, &mut item.post, &mut item.put, &mut item.delete]
+                .into_iter()
+                .flatten()
+                .filter(is_for_players)
+            {
                 operation.parameters.get_or_insert_default().push(RefOr::T(parameter.clone()));
                 let answers = operation.responses.responses.iter_mut().filter(|(status, _)| status.starts_with('2'));
                 for (_, answer) in answers {

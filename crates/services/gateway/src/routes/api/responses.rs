@@ -138,13 +138,37 @@ pub enum ServiceErrors {
     Other(Details),
 }
 
+/// Errors of every route of a document.
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "only describes responses for OpenAPI")]
+pub enum DocumentErrors {
+    #[response(
+        status = 400,
+        description = "The world has no such collection, or the request is malformed.",
+        content_type = "application/problem+json"
+    )]
+    Invalid(Details),
+    #[response(
+        status = 401,
+        description = "The request has no valid token.",
+        content_type = "application/problem+json"
+    )]
+    Unknown(Details),
+    #[response(
+        status = 403,
+        description = "The collection does not allow this caller to do that.",
+        content_type = "application/problem+json"
+    )]
+    Other(Details),
+}
+
 /// Errors of keyed commands.
 #[derive(IntoResponses)]
 #[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]
 pub enum KeyedErrors {
     #[response(
         status = 409,
-        description = "Rejected; nothing has changed. A repeat gets the same answer, except after `being_traded` and `journal_full`."
+        description = "Rejected; nothing has changed. A repeat gets the same answer, except after `being_traded`, `busy`, `too_late`, `too_many_errands` and `journal_full`."
     )]
     Rejected(api_json::Rejected),
     #[response(status = 413, description = "The body is too large.", content_type = "application/problem+json")]

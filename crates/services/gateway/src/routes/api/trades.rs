@@ -5,6 +5,7 @@ use super::extract::{Body, IdempotencyKey, PathParam};
 use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
 use super::session::ClientSession;
 use crate::cluster::commands::receipts;
+use crate::game_server::guards::Decided;
 use crate::protocol::problem::{Details, Problem};
 use crate::state::AppState;
 use axum::extract::State;
@@ -160,7 +161,7 @@ async fn bargain(
     }
     app.charge_commands(player, TRADE_COST)?;
 
-    let mut result = submit_once(app, player, key, wanted.clone().into()).await?;
+    let Decided { mut result, message } = submit_once(app, player, key, wanted.clone().into()).await?;
     if let Ok(reply) = &mut result {
         app.redaction().outcome(&mut reply.outcome);
     }
@@ -168,7 +169,9 @@ async fn bargain(
     let status = if matches!(wanted, Bargain::Offer { .. }) { StatusCode::CREATED } else { StatusCode::OK };
     let response = match &result {
         Ok(reply) => no_store(status, &api_json::TradeAnswer::new(&wanted, reply)?),
-        Err(error) => refused(error.clone(), |error| api_json::Refusal::of_trade(error, &client.rules())),
+        Err(error) => refused(error.clone(), |error| {
+            api_json::Refusal::of_trade(error, &client.rules()).explained(message.as_deref())
+        }),
     };
     Ok(session.attach(response, receipts(&result)))
 }

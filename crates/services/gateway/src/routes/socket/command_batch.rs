@@ -2,10 +2,11 @@
 
 use super::events::{Completion, Events};
 use crate::cluster::{commands, idempotency};
+use crate::game_server::guards::{self, Decided};
 use crate::protocol::messages::{FromGateway, Outcome};
 use crate::server::timing::{Label, Timing};
 use crate::state::AppState;
-use client::{Error, Given, Player, Reply, Submission};
+use client::{Error, Given, Player, Submission};
 use futures_util::FutureExt;
 use std::pin::pin;
 use std::sync::Arc;
@@ -37,8 +38,10 @@ impl CommandBatch {
         for (nth, (number, command)) in (0..).zip(all) {
             let (batch, id) = (self.clone(), id.wrapping_add(nth));
             // A task of its own would be a large part of what a simple command costs the gateway.
-            match self.player.try_submit(&self.submission(number, command.clone())) {
+            let is_plain = self.rules.mechanics.logic.guard(&command).is_none();
+            match is_plain.then(|| self.player.try_submit(&self.submission(number, command.clone()))).flatten() {
                 Some(started) => {
+                    let started = started.map(|result| Decided { result, message: None });
                     events.add_request(
                         async move { batch.complete(id, number, &command, Timing::of(pin!(started)).await) },
                     );
@@ -79,13 +82,14 @@ impl CommandBatch {
     ///
     /// Below feature level 3 a purchase goes without its version. Gateways of earlier releases ignore that key too, so a page can always
     /// send it.
-    async fn send(&self, number: RequestNo, command: &Command) -> Result<Reply, Error> {
+    async fn send(&self, number: RequestNo, command: &Command) -> Decided {
+        let submit = |command| guards::submit(&self.app, &self.rules, &self.player, self.submission(number, command));
         let unconditional = idempotency::unconditional(command);
-        match self.player.submit(self.submission(number, command.clone())).await {
-            Err(Error::Invalid { .. }) if unconditional != *command => {
-                self.player.submit(self.submission(number, unconditional)).await
+        match submit(command.clone()).await {
+            Decided { result: Err(Error::Invalid { .. }), .. } if unconditional != *command => {
+                submit(unconditional).await
             }
-            result => result,
+            decided => decided,
         }
     }
 
@@ -98,7 +102,7 @@ impl CommandBatch {
         id: u32,
         number: RequestNo,
         command: &Command,
-        (answer, timing): (Result<Reply, Error>, Timing),
+        (Decided { result: answer, message }, timing): (Decided, Timing),
     ) -> Completion {
         let label = Label {
             id: format_args!("{}/{}", self.player.name(), number.0),
@@ -122,7 +126,9 @@ impl CommandBatch {
             }
             result => answered(match result.and_then(|reply| api_json::Done::new(&reply, &self.rules)) {
                 Ok(done) => Outcome::Done(done),
-                Err(error) => Outcome::Refused(api_json::Refusal::of(&error, &self.rules)),
+                Err(error) => {
+                    Outcome::Refused(api_json::Refusal::of(&error, &self.rules).explained(message.as_deref()))
+                }
             }),
         };
         Completion { answer, seen }

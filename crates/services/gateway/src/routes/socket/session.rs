@@ -14,7 +14,7 @@ use crate::access::admission::Arrival;
 use crate::access::rate_limits::RateLimit;
 use crate::cluster::{commands, idempotency};
 use crate::handover::Handover;
-use crate::live::{Delivery, Mailbox, ViewError, ViewerId, new_rules, write_message};
+use crate::live::{Delivery, Follows, Mailbox, ViewError, ViewerId, new_rules, write_message};
 use crate::protocol::messages::{
     Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Look, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
 };
@@ -224,7 +224,8 @@ impl Session {
     /// Joins the hub, and subscribes to what the client follows.
     async fn join(&mut self, words: &[String]) {
         let is_followed = |word: &str| words.iter().any(|given| given == word);
-        self.app.hub.join(self.viewer, self.mailbox.clone(), is_followed("cheers")).await;
+        let follows = Follows { cheers: is_followed("cheers"), documents: is_followed("documents") };
+        self.app.hub.join(self.viewer, self.mailbox.clone(), follows).await;
 
         let Some(name) = self.player.as_ref().map(|(player, _)| player.name()) else { return };
         if is_followed("news") {

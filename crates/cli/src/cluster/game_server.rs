@@ -1,0 +1,66 @@
+//! `up --game-server`: writes the table `[game_server]` into the `live.toml` of every node and gateway.
+
+use super::files;
+use crate::output::Failure;
+use node::GameServerTable;
+use node::config::read_text;
+use std::io::ErrorKind;
+use std::path::Path;
+use toml::Table;
+
+const SECRET_VARIABLE: &str = "ICEFARM_GAME_SECRET";
+const KEY: &str = "game_server";
+
+/// The table for `url`, with the secret from the environment. An argument would show the secret to every user of the machine.
+pub fn table(url: &str) -> Result<Table, Failure> {
+    let secret = std::env::var(SECRET_VARIABLE).map_err(|_| {
+        Failure::usage(format!("--game-server needs a secret in {SECRET_VARIABLE}"))
+            .hint(format!("export {SECRET_VARIABLE}=whsec_$(openssl rand -base64 32)"))
+    })?;
+
+    let table = GameServerTable { url: url.to_owned(), secret, old_secret: None, timeout_ms: None };
+    table.check().map_err(|why| Failure::usage(format!("--game-server and {SECRET_VARIABLE}: {why}")))?;
+    Ok(Table::from_iter([("url".to_owned(), table.url.into()), ("secret".to_owned(), table.secret.into())]))
+}
+
+/// Sets the keys of `table` in all folders of the cluster in `data`.
+pub fn install(data: &Path, table: &Table) -> Result<(), Failure> {
+    let nodes = files::node_dirs(data)?.into_iter().map(|node| node.to_string());
+    for folder in nodes.chain(files::gateway_dirs(data)?.into_iter().map(|gateway| gateway.name)) {
+        let path = data.join(folder).join("live.toml");
+        let text = match read_text(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
+            read => read.map_err(|error| Failure::io("read", &path, &error))?,
+        };
+
+        let updated = with_table(&text, table)
+            .map_err(|error| Failure::usage(format!("{}: {}", path.display(), error.message())))?;
+        if updated != text {
+            transport::key_file::write_secret(&path, updated.as_bytes()).map_err(Failure::machine)?;
+        }
+    }
+    Ok(())
+}
+
+/// The file keeps its comments, unless it names another server or secret.
+fn with_table(text: &str, table: &Table) -> Result<String, toml::de::Error> {
+    let mut live: Table = text.parse()?;
+    let Some(known) = live.get_mut(KEY).and_then(toml::Value::as_table_mut) else {
+        return Ok(format!("{text}\n[{KEY}]\n{table}"));
+    };
+
+    let before = known.clone();
+    known.extend(table.clone());
+    Ok(if *known == before { text.to_owned() } else { live.to_string() })
+}
+
+#[test]
+fn other_settings_survive() {
+    let table = |url: &str| Table::from_iter([("url".to_owned(), url.into())]);
+    let first = with_table("# mine\nlog = 'debug'", &table("a")).unwrap() + "timeout_ms = 5\n";
+    assert!(first.starts_with("# mine\n"));
+    assert_eq!(with_table(&first, &table("a")).unwrap(), first);
+
+    let second: Table = with_table(&first, &table("b")).unwrap().parse().unwrap();
+    assert_eq!(second, "log = 'debug'\n[game_server]\nurl = 'b'\ntimeout_ms = 5".parse().unwrap());
+}

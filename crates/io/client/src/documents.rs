@@ -1,0 +1,128 @@
+//! Reads documents and sends changes, as anybody, as a player or as a service.
+
+use crate::client::{Client, Consistency, ReadOptions};
+use crate::error::Error;
+use crate::player::{Player, Reply, mismatched_answer};
+use crate::service::Service;
+use client_proto::{Read, SlaResult, Success};
+use wire::Receipt;
+use wire::accounts::{RecordQuery, RecordReply};
+use world::action::{Action, ActionOutcome, ActionRejection};
+use world::document::{Reader, Selection};
+use world::{Change, Changed, CollectionName, Command, Document, Holder, Outcome, PlayerName};
+
+/// The result of reading a document.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DocumentRead {
+    /// The document, if there is one.
+    pub document: Option<Document>,
+    /// How fresh this is, and where it comes from.
+    pub receipt: Receipt,
+    /// The rank that a read under an SLA has met.
+    pub sla: Option<SlaResult>,
+}
+
+/// A change that has taken effect.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ChangeReply {
+    /// What it has done.
+    pub changed: Changed,
+    /// Whether an earlier request with a service's key had done it.
+    pub repeated: bool,
+    /// Where it was decided: the player's shard first.
+    pub receipts: Vec<Receipt>,
+}
+
+impl TryFrom<Reply> for ChangeReply {
+    type Error = Error;
+
+    fn try_from(reply: Reply) -> Result<Self, Error> {
+        let Outcome::Changed(changed) = reply.outcome else { return Err(mismatched_answer()) };
+        Ok(Self { changed: *changed, repeated: false, receipts: reply.receipts })
+    }
+}
+
+/// These methods need feature level 4.
+impl Client {
+    /// Reads a document with the rights of `reader`, which the client's token must have.
+    pub async fn document(
+        &self,
+        holder: impl Into<Holder>,
+        collection: CollectionName,
+        reader: Reader,
+        consistency: impl Into<Consistency>,
+    ) -> Result<DocumentRead, Error> {
+        let query = RecordQuery::Documents(Selection::One(holder.into(), collection), reader);
+        let (success, details) = self.read_with(Read::Record(query), consistency.into()).await?;
+
+        let (mut documents, receipt) = documents_of(success)?;
+        Ok(DocumentRead { document: documents.pop(), receipt, sla: details.sla.map(|sla| *sla) })
+    }
+
+    /// A strong read of several documents.
+    pub(crate) async fn documents(&self, selection: Selection, reader: Reader) -> Result<Vec<Document>, Error> {
+        let read = Read::Record(RecordQuery::Documents(selection, reader));
+        Ok(documents_of(self.read(read, ReadOptions::strong()).await?)?.0)
+    }
+}
+
+impl Player {
+    /// Changes the player's own documents, or those of a field that the player owns. It takes effect at most once.
+    ///
+    /// ```no_run
+    /// # use world::{Change, Edit, FieldId, Json};
+    /// # async fn write(player: client::Player, field: FieldId) -> Result<(), Box<dyn std::error::Error>> {
+    /// let sign = Edit::write("sign".parse()?, Json::parse(r#""Keep out""#)?);
+    /// player.edit(Change::of(field.into(), sign)).await?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub async fn edit(&self, change: Change) -> Result<ChangeReply, Error> {
+        let command = Command::Edit(Box::new(change));
+        // A command that is too long would not fit into a frame.
+        if let Some(reason) = command.defect() {
+            return Err(Error::Invalid { reason });
+        }
+        self.submit(command).await?.try_into()
+    }
+}
+
+impl Service {
+    /// Changes a player and at most one field atomically, or with `None` a field alone. It takes effect once for its key and its player
+    /// or field. The rules' objection is an [`Error::Rejected`]; after a [transient](world::Rejection::is_transient) one, use the key again.
+    pub async fn change(
+        &self,
+        player: impl Into<Option<PlayerName>>,
+        change: Change,
+        key: &str,
+    ) -> Result<ChangeReply, Error> {
+        let action = Action::Change(player.into(), Box::new(change));
+        let (acted, receipt) = match self.send(action, key.to_owned()).await? {
+            Success::Acted(acted, receipt) => (acted, receipt),
+            Success::Settled { outcome, receipts } => {
+                return Reply::new(outcome, receipts, wire::CheerCounts::NONE)?.try_into();
+            }
+            _ => return Err(mismatched_answer()),
+        };
+
+        match acted.outcome {
+            Ok(ActionOutcome::Changed(changed)) => {
+                Ok(ChangeReply { changed: *changed, repeated: acted.repeated, receipts: vec![receipt] })
+            }
+            Ok(_) => Err(mismatched_answer()),
+            Err(ActionRejection::Change(rejection)) => Err(Error::Rejected(rejection, vec![receipt])),
+            Err(rejection) => Err(Error::ActionRejected(rejection, Some(receipt))),
+        }
+    }
+}
+
+fn documents_of(success: Success) -> Result<(Vec<Document>, Receipt), Error> {
+    let Success::Record(record, receipt) = success else { return Err(mismatched_answer()) };
+    match *record {
+        RecordReply::Documents(documents) => Ok((documents, receipt)),
+        RecordReply::Rejected(rejection) => Err(Error::Rejected(rejection, vec![receipt])),
+        _ => Err(mismatched_answer()),
+    }
+}

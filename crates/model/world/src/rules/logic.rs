@@ -1,0 +1,178 @@
+//! What a world declares for a studio's own game: collections of documents, guards, and the limit of calls. It needs feature level 4.
+
+use crate::{Acorns, CollectionName, Command, Holder, Rejection};
+use serde::{Deserialize, Serialize};
+
+/// The most collections of a world.
+pub const MAX_COLLECTIONS: usize = 16;
+/// The most of them on fields.
+pub const MAX_FIELD_COLLECTIONS: usize = 8;
+/// The largest document.
+pub const MAX_DOCUMENT_BYTES: usize = 16 << 10;
+/// The limit on all documents of a player. They stay in memory, and travel with the player's state.
+pub const MAX_PLAYER_BYTES: usize = 32 << 10;
+/// The limit on all documents of a field. A chunk is stored and sent whole, and a full one must fit into a client's frame.
+pub const MAX_FIELD_BYTES: usize = 1 << 10;
+
+/// The part of a rule book that serves a studio's own game.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct GameLogic {
+    /// The collections of documents.
+    pub collections: Vec<Collection>,
+    /// The verbs that need the game server's verdict.
+    pub guards: Vec<Guard>,
+    /// The most acorns that one call may grant. Gateways submit calls, so this also bounds what a gateway can grant at a time.
+    pub max_call_grant: Acorns,
+}
+
+/// One kind of document. Each player or field has at most one document of a collection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Collection {
+    /// Its name.
+    pub name: CollectionName,
+    /// What its documents are on.
+    pub on: HolderKind,
+    /// Who reads them.
+    pub read: Access,
+    /// Who writes them; never [`Access::Public`].
+    pub write: Access,
+    /// The largest value.
+    pub max_bytes: u32,
+    /// Whether a field's document is removed when the field's owner loses the field.
+    pub ends_with_ownership: bool,
+}
+
+/// The kinds of [`Holder`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum HolderKind {
+    /// Players.
+    Player,
+    /// Fields.
+    Field,
+}
+
+/// Who may read or write. Each includes those that follow it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Access {
+    /// Anybody.
+    Public,
+    /// The document's player, or the owner of its field.
+    Owner,
+    /// Services, operators and the game server.
+    Service,
+}
+
+/// A verb that needs the game server's verdict.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Guard {
+    /// One of [`Command::guardable`].
+    pub verb: String,
+    /// Whether the verb passes while the server is silent.
+    pub passes_when_silent: bool,
+}
+
+/// What a gateway has heard from the game server about a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Verdict {
+    /// The server allows it.
+    Allowed,
+    /// The server refuses it.
+    Refused,
+    /// No valid answer came in time.
+    Silent,
+}
+
+impl GameLogic {
+    /// Whether the world declares nothing.
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// The collection of this name.
+    pub fn collection(&self, name: CollectionName) -> Option<&Collection> {
+        self.collections.iter().find(|collection| collection.name == name)
+    }
+
+    /// The collection of this name, if it is on holders of this kind.
+    pub fn collection_on(&self, kind: HolderKind, name: CollectionName) -> Result<&Collection, Rejection> {
+        let found = self.collection(name).filter(|collection| collection.on == kind);
+        found.ok_or(Rejection::NoSuchCollection { collection: name, on: kind })
+    }
+
+    /// Whether any collection is on holders of this kind.
+    pub fn has_collections_on(&self, kind: HolderKind) -> bool {
+        self.collections.iter().any(|collection| collection.on == kind)
+    }
+
+    /// The guard of a command.
+    #[inline]
+    pub fn guard(&self, command: &Command) -> Option<&Guard> {
+        self.guards.iter().find(|guard| guard.verb == command.word())
+    }
+}
+
+impl Guard {
+    /// Whether a command with this verdict may go on.
+    pub(crate) fn check(&self, verdict: Option<Verdict>) -> Result<(), Rejection> {
+        match verdict {
+            Some(Verdict::Allowed) => Ok(()),
+            Some(Verdict::Silent) if self.passes_when_silent => Ok(()),
+            Some(Verdict::Silent) => Err(Rejection::GuardSilent),
+            Some(Verdict::Refused) => Err(Rejection::Refused),
+            None => Err(Rejection::NoVerdict),
+        }
+    }
+}
+
+impl Collection {
+    /// Why `next` cannot take this collection's place.
+    pub(super) fn conflict(&self, next: Option<&Self>) -> Option<&'static str> {
+        let Some(next) = next else { return Some("is missing here, although it may have documents") };
+        let is_pushed = |it: &Self| it.on == HolderKind::Field && it.read == Access::Public;
+
+        if next.on != self.on {
+            Some("cannot change `on`")
+        } else if next.max_bytes < self.max_bytes {
+            Some("cannot lower `max_bytes`, because it may have larger documents")
+        } else if is_pushed(next) != is_pushed(self) {
+            Some("cannot begin or cease to be public, because gateways and viewers keep copies")
+        } else {
+            None
+        }
+    }
+}
+
+impl From<Holder> for HolderKind {
+    fn from(holder: Holder) -> Self {
+        match holder {
+            Holder::Player(_) => Self::Player,
+            Holder::Field(_) => Self::Field,
+        }
+    }
+}
+
+impl HolderKind {
+    /// The word in world files and JSON.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Player => "player",
+            Self::Field => "field",
+        }
+    }
+}
+
+impl Access {
+    /// The word in world files and JSON.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Public => "public",
+            Self::Owner => "owner",
+            Self::Service => "service",
+        }
+    }
+}

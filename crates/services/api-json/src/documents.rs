@@ -1,0 +1,148 @@
+//! Documents and their collections.
+
+use crate::{Receipt, schemas};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
+use serde_json::value::RawValue;
+use std::collections::BTreeMap;
+use ts_rs::TS;
+use utoipa::ToSchema;
+use world::Json;
+use world::rules::logic;
+
+/// A studio's value. In JSON it appears as it was written. In MessagePack it is its JSON text, so that no number changes its type.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JsonValue(pub Json);
+
+impl Serialize for JsonValue {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if !serializer.is_human_readable() {
+            return serializer.serialize_str(self.0.as_str());
+        }
+        serde_json::from_str::<&RawValue>(self.0.as_str()).map_err(ser::Error::custom)?.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for JsonValue {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Json::parse(Box::<RawValue>::deserialize(deserializer)?.get()).map(Self).map_err(de::Error::custom)
+    }
+}
+
+/// A document.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+#[ts(rename = "DocumentState")]
+#[schema(as = DocumentState)]
+pub struct Document {
+    /// Any JSON; `null` after a removal. Over the WebSocket it is the JSON's text.
+    #[ts(type = "unknown")]
+    #[schema(value_type = Value)]
+    value: Option<JsonValue>,
+    /// It grows with every write and removal, and is never used again.
+    #[ts(type = "number")]
+    version: u64,
+}
+
+impl From<&world::Document> for Document {
+    fn from(document: &world::Document) -> Self {
+        Self { value: document.value.clone().map(JsonValue), version: document.version }
+    }
+}
+
+/// A player's documents by collection; `None` if there are none.
+pub fn by_collection(documents: &[world::Document]) -> Option<BTreeMap<String, Document>> {
+    let entry = |document: &world::Document| (document.collection.to_string(), document.into());
+    (!documents.is_empty()).then(|| documents.iter().map(entry).collect())
+}
+
+/// The answer to a read, a write or a removal of a document.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct DocumentAnswer {
+    #[ts(type = "\"ok\" | \"written\" | \"removed\"")]
+    #[schema(schema_with = schemas::document_outcome)]
+    outcome: &'static str,
+    #[serde(flatten)]
+    document: Document,
+    receipt: Receipt,
+}
+
+impl DocumentAnswer {
+    /// The answer to a read; `None` if there is no document.
+    pub fn read(read: &client::DocumentRead) -> Option<Self> {
+        let receipt = Receipt::ranked(&read.receipt, read.sla.as_ref().and_then(|sla| sla.rank));
+        Some(Self { outcome: "ok", document: read.document.as_ref()?.into(), receipt })
+    }
+
+    /// The answer to the write of `value`, or to a removal if it is `null`.
+    pub fn written(value: Json, reply: &client::ChangeReply) -> Option<Self> {
+        let ((_, version), receipt) = (*reply.changed.versions.first()?, reply.receipts.last()?.into());
+        let outcome = if value.is_null() { "removed" } else { "written" };
+        Some(Self { outcome, document: Document { value: Some(JsonValue(value)), version }, receipt })
+    }
+}
+
+/// A document in an export.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct ExportedDocument {
+    collection: String,
+    /// The field that it is on, as `[x, y]`; `null` if it is on the player.
+    #[ts(as = "Option<(u32, u32)>")]
+    #[schema(value_type = Option<Vec<u32>>, min_items = 2, max_items = 2)]
+    field: Option<[u32; 2]>,
+    #[serde(flatten)]
+    document: Document,
+}
+
+impl From<&world::Document> for ExportedDocument {
+    fn from(document: &world::Document) -> Self {
+        let field = document.field.map(|field| [field.x(), field.y()]);
+        Self { collection: document.collection.to_string(), field, document: document.into() }
+    }
+}
+
+/// The document that an event is about.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct EventDocument {
+    collection: String,
+    #[ts(type = "number")]
+    version: u64,
+    /// Left out after a removal, and above 1,024 bytes. Over the WebSocket it is the JSON's text.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional, type = "unknown")]
+    #[schema(value_type = Value, required = false)]
+    value: Option<JsonValue>,
+}
+
+impl From<&world::Document> for EventDocument {
+    fn from(document: &world::Document) -> Self {
+        let value = document.value.clone().map(JsonValue);
+        Self { collection: document.collection.to_string(), version: document.version, value }
+    }
+}
+
+/// One kind of document.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct Collection {
+    name: String,
+    /// `player` or `field`.
+    on: &'static str,
+    /// `public`, `owner` or `service`.
+    read: &'static str,
+    /// `owner` or `service`.
+    write: &'static str,
+    max_bytes: u32,
+    /// Whether a field's document is removed when the field's owner loses the field.
+    ends_with_ownership: bool,
+}
+
+impl From<&logic::Collection> for Collection {
+    fn from(collection: &logic::Collection) -> Self {
+        Self {
+            name: collection.name.to_string(),
+            on: collection.on.word(),
+            read: collection.read.word(),
+            write: collection.write.word(),
+            max_bytes: collection.max_bytes,
+            ends_with_ownership: collection.ends_with_ownership,
+        }
+    }
+}

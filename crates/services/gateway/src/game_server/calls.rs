@@ -1,0 +1,87 @@
+//! Makes a player's call: asks the game server, and submits its answer as the player's numbered command.
+//!
+//! A retry asks the server again. The caller's shard remembers the first answer that it has logged, and returns that one's outcome.
+
+use super::guards::Decided;
+use super::transport::{Failure, shortened};
+use crate::cluster::{commands, idempotency};
+use crate::protocol::problem::{Kind, Problem};
+use crate::state::AppState;
+use api_json::JsonValue;
+use client::Error;
+use serde::{Deserialize, Serialize};
+use world::{CallAnswer, Command, Json, PlayerName};
+
+/// What the game server gets.
+#[derive(Serialize)]
+#[serde(tag = "type", rename = "call")]
+pub struct Call<'a> {
+    pub name: &'a str,
+    pub player: PlayerName,
+    pub arguments: JsonValue,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Answer {
+    result: Option<JsonValue>,
+    change: Option<api_json::Change>,
+    refuse: Option<String>,
+}
+
+impl Answer {
+    /// The answer for the log, and the text of a refusal.
+    fn check(self) -> Result<(CallAnswer, Option<String>), String> {
+        let (result, change): (Option<Json>, _) = match self {
+            Self { refuse: Some(text), result: None, change: None } => {
+                return Ok((CallAnswer::Refused, Some(shortened(text))));
+            }
+            Self { refuse: Some(_), .. } => return Err("`refuse` comes without `result` and `change`".to_owned()),
+            Self { result, change, .. } => (result.map(|JsonValue(json)| json), change.unwrap_or_default()),
+        };
+
+        let answer = CallAnswer::Done(result, world::Change::try_from(change).map_err(|error| error.to_string())?);
+        answer.check().map_err(|invalid| invalid.to_string())?;
+        Ok((answer, None))
+    }
+}
+
+/// Makes the call, which takes effect once for its `Idempotency-Key`.
+pub async fn make(app: &AppState, call: &Call<'_>, key: Option<&str>) -> Result<Decided, Problem> {
+    let (client, player) = (app.client()?, call.player);
+    let fingerprint = format!("call {} {}", call.name, call.arguments.0.as_str());
+    let numbered = key.map(|key| idempotency::for_key(player, key, fingerprint.as_bytes()));
+
+    // The key's binding may be in another region, so it runs while the server thinks.
+    let id = numbered.map_or_else(|| fastrand::u128(..), |(_, given)| given.client.0);
+    let claim = async {
+        let Some(key) = key else { return Ok(()) };
+        app.idempotency_keys.claim(&client, player, key, fingerprint.as_bytes()).await
+    };
+    let (claimed, answered) = tokio::join!(claim, app.game_server.ask(id, call, Answer::check));
+    claimed?;
+
+    let player = client.player(player.as_str())?;
+    let submit = |answer| player.submit(commands::submission(Command::Call(Box::new(answer)), numbered));
+    match answered {
+        Ok((answer, message)) => Ok(Decided { result: submit(answer).await, message }),
+        Err(failure) if numbered.is_none() => Err(failure.into()),
+        // An earlier attempt may have taken effect.
+        Err(failure) => match submit(CallAnswer::Missing).await {
+            Err(Error::Invalid { .. }) => Err(failure.into()),
+            result => Ok(Decided { result, message: None }),
+        },
+    }
+}
+
+impl From<Failure> for Problem {
+    fn from(failure: Failure) -> Self {
+        let kind = match failure {
+            Failure::NotConfigured => Kind::NoGameServer,
+            Failure::NotFound => Kind::NoSuchCall,
+            Failure::Silent(_) => Kind::ServerSilent,
+            Failure::BadAnswer(_) => Kind::BadAnswer,
+        };
+        Self::new(kind, failure)
+    }
+}

@@ -1,0 +1,167 @@
+//! Submits players' commands, each with the game server's verdict if its verb has a guard.
+//!
+//! A refused command is submitted too. Only its shard knows whether it is the retry of a command that has taken effect.
+
+use super::transport::shortened;
+use crate::state::AppState;
+use client::{Error, Player, Reply, Submission};
+use futures_util::future::try_join_all;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use world::rules::logic::Verdict;
+use world::{Bargain, Command, FieldId, PlayerName, Rejection, RuleBook, Trade, TradeId};
+
+/// A command's result, and what the game server tells the player.
+#[derive(Debug)]
+pub struct Decided {
+    pub result: Result<Reply, Error>,
+    pub message: Option<String>,
+}
+
+/// What the game server gets.
+#[derive(Serialize)]
+#[serde(tag = "type", rename = "guard")]
+struct Question {
+    verb: &'static str,
+    player: PlayerName,
+    field: Option<[u32; 2]>,
+    arguments: Value,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    trade: Option<api_json::Trade>,
+    acquires: Vec<Acquisition>,
+}
+
+/// A field that would get a new owner.
+#[derive(Debug, PartialEq, Eq, Serialize)]
+struct Acquisition {
+    x: u32,
+    y: u32,
+    player: PlayerName,
+}
+
+#[derive(Deserialize)]
+struct Answer {
+    #[serde(default)]
+    allow: Option<bool>,
+    refuse: Option<String>,
+}
+
+/// What the gateway has found out about a command.
+#[derive(Default)]
+struct Ruling {
+    verdict: Option<Verdict>,
+    message: Option<String>,
+    /// The command accepts this offer, which the player does not have. So there was nothing to ask about.
+    unknown_trade: Option<TradeId>,
+}
+
+/// Submits a command.
+pub async fn submit(app: &AppState, rules: &RuleBook, player: &Player, submission: Submission) -> Decided {
+    if rules.mechanics.logic.guard(submission.command()).is_none() {
+        return Decided { result: player.submit(submission).await, message: None };
+    }
+
+    // Boxed, so that a verb without a guard does not pay for this future.
+    match Box::pin(consult(app, rules, player, submission.command())).await {
+        Ok(ruling) => {
+            let result = player.submit(submission.with_verdict(ruling.verdict)).await;
+            ruling.explain(result)
+        }
+        Err(error) => Decided { result: Err(error), message: None },
+    }
+}
+
+/// Submits independent commands concurrently, and returns the results in their order.
+pub async fn submit_all(
+    app: &AppState,
+    rules: &RuleBook,
+    player: &Player,
+    all: Vec<Submission>,
+) -> Result<Vec<Decided>, Error> {
+    let is_guarded = all.iter().any(|it| rules.mechanics.logic.guard(it.command()).is_some());
+    let asked = all.iter().filter(|_| is_guarded).map(|it| consult(app, rules, player, it.command()));
+    let mut rulings = try_join_all(asked).await?;
+    rulings.resize_with(all.len(), Ruling::default);
+
+    let ruled: Vec<_> = all.into_iter().zip(&rulings).map(|(it, ruling)| it.with_verdict(ruling.verdict)).collect();
+    let results = player.submit_all(ruled).await;
+    Ok(rulings.into_iter().zip(results).map(|(ruling, result)| ruling.explain(result)).collect())
+}
+
+async fn consult(app: &AppState, rules: &RuleBook, player: &Player, command: &Command) -> Result<Ruling, Error> {
+    // An offer never changes, so the verdict on what is read here holds for what is accepted.
+    let mut trade = None;
+    if let Command::Trade(bargain) = command
+        && let Bargain::Accept(id) = **bargain
+    {
+        trade = player.strong_trades().await?.into_iter().find(|trade| trade.offer.id == id);
+        if trade.is_none() {
+            return Ok(Ruling { unknown_trade: Some(id), ..Ruling::default() });
+        }
+    }
+
+    let question = Question {
+        verb: command.word(),
+        player: player.name(),
+        field: command.field().map(|field| [field.x(), field.y()]),
+        arguments: arguments(command, rules),
+        trade: trade.as_ref().map(api_json::Trade::from),
+        acquires: acquisitions(player.name(), command, trade.as_ref(), rules),
+    };
+    let answer = app.game_server.ask(fastrand::u128(..), &question, Answer::check).await;
+    Ok(answer.unwrap_or(Ruling { verdict: Some(Verdict::Silent), ..Ruling::default() }))
+}
+
+impl Answer {
+    fn check(self) -> Result<Ruling, String> {
+        let verdict = match (self.allow, &self.refuse) {
+            (Some(false), _) | (_, Some(_)) => Verdict::Refused,
+            (Some(true), None) => Verdict::Allowed,
+            (None, None) => return Err("a guard's answer has `allow` or `refuse`".to_owned()),
+        };
+        Ok(Ruling { verdict: Some(verdict), message: self.refuse.map(shortened), unknown_trade: None })
+    }
+}
+
+impl Ruling {
+    fn explain(self, mut result: Result<Reply, Error>) -> Decided {
+        if let (Err(Error::Rejected(why @ Rejection::NoVerdict, _)), Some(trade)) = (&mut result, self.unknown_trade) {
+            *why = Rejection::NoSuchTrade { trade };
+        }
+        Decided { result, message: self.message }
+    }
+}
+
+/// The command's arguments, as the player has named them.
+fn arguments(command: &Command, rules: &RuleBook) -> Value {
+    match *command {
+        Command::Claim { character, .. } => json!({ "character": api_json::character_name(rules, character) }),
+        Command::Plant { crop, .. } => json!({ "crop": api_json::crop_name(rules, crop) }),
+        Command::Build { building, .. } => json!({ "building": api_json::building_name(rules, building) }),
+        Command::Offer { price, .. } => json!({ "price": price }),
+        Command::Buy { at_most, .. } => json!({ "at_most": at_most }),
+        Command::Trade(ref bargain) => match &**bargain {
+            Bargain::Offer { with, gives, wants, .. } => {
+                json!({ "with": with, "give": api_json::Goods::from(gives), "want": api_json::Goods::from(wants) })
+            }
+            _ => json!({}),
+        },
+        _ => json!({}),
+    }
+}
+
+/// Every field that the command would give to somebody. `trade` is the offer that it accepts.
+fn acquisitions(player: PlayerName, command: &Command, trade: Option<&Trade>, rules: &RuleBook) -> Vec<Acquisition> {
+    let to = |player| move |field: &FieldId| Acquisition { x: field.x(), y: field.y(), player };
+    if let Some(Trade { offer, .. }) = trade {
+        let given = offer.gives.fields.iter().map(to(offer.with));
+        return given.chain(offer.wants.fields.iter().map(to(offer.id.by))).collect();
+    }
+
+    match command {
+        Command::Claim { field, .. } | Command::Buy { field, .. } => vec![to(player)(field)],
+        // A camp is founded on free land.
+        Command::Build { field, building, .. } if rules.mechanics.camp(*building).is_some() => vec![to(player)(field)],
+        _ => Vec::new(),
+    }
+}

@@ -1,0 +1,117 @@
+//! Posts signed requests to the game server.
+
+use crate::access::rate_limits::RateLimit;
+use crate::config::{GameServerSettings, ReloadableSettings};
+use crate::meters::Meters;
+use crate::outbound::{self, LazyClient, SignedMessage, with_causes};
+use reqwest::StatusCode;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use std::time::{Duration, Instant, SystemTime};
+use tokio::sync::{Semaphore, watch};
+use tokio::time::timeout;
+use world::Millis;
+
+/// The most requests in flight, each of which takes a connection. The others wait within their time-out.
+const MAX_IN_FLIGHT: usize = 256;
+/// Room for the largest change, with whitespace.
+const MAX_ANSWER_BYTES: usize = 128 << 10;
+/// The most text that a refusal shows to a player.
+const MAX_MESSAGE_BYTES: usize = 512;
+/// Longer than any time-out that the settings allow.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Why there is no valid answer.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Failure {
+    #[error("this gateway's live.toml has no [game_server]")]
+    NotConfigured,
+    #[error("the game's server has no such call")]
+    NotFound,
+    /// The cause may name the server's address, so only the log shows it.
+    #[error("the game's server does not answer")]
+    Silent(String),
+    #[error("the game's server {0}")]
+    BadAnswer(String),
+}
+
+#[derive(Debug)]
+pub struct GameServer {
+    settings: watch::Receiver<ReloadableSettings>,
+    meters: Meters,
+    http: LazyClient,
+    in_flight: Semaphore,
+    warnings: RateLimit,
+}
+
+impl GameServer {
+    pub fn new(settings: watch::Receiver<ReloadableSettings>, meters: Meters) -> Self {
+        let (in_flight, warnings) = (Semaphore::new(MAX_IN_FLIGHT), RateLimit::new(1));
+        Self { settings, meters, http: LazyClient::default(), in_flight, warnings }
+    }
+
+    /// Posts `question` under the id `id`, and passes the answer to `check`.
+    pub(super) async fn ask<A: DeserializeOwned, T>(
+        &self,
+        id: u128,
+        question: &impl Serialize,
+        check: impl FnOnce(A) -> Result<T, String>,
+    ) -> Result<T, Failure> {
+        let began = Instant::now();
+        let body = serde_json::to_string(question).expect("a question has only strings as keys");
+        let answer = self.exchange(&SignedMessage { id: format!("msg_{id:032x}"), body }).await.and_then(|answer| {
+            let parsed = serde_json::from_slice(&answer).map_err(|error| error.to_string());
+            parsed.and_then(check).map_err(|why| Failure::BadAnswer(format!("answers nonsense: {why}")))
+        });
+
+        self.meters.game_server.record(began.elapsed());
+        if let Err(failure) = &answer {
+            self.meters.game_server_failures.increment(1);
+            if self.warnings.take(1).is_ok() {
+                tracing::warn!(?failure, "a call or a guard has no valid answer");
+            }
+        }
+        answer
+    }
+
+    async fn exchange(&self, message: &SignedMessage) -> Result<Vec<u8>, Failure> {
+        let settings = self.settings.borrow().game_server.clone().ok_or(Failure::NotConfigured)?;
+        let attempts = async {
+            let _permit = self.in_flight.acquire().await;
+            match self.post(&settings, message).await {
+                // The server may have closed an idle connection just now. Asking has no effect, so it can be repeated.
+                Err(Failure::Silent(_)) => self.post(&settings, message).await,
+                result => result,
+            }
+        };
+
+        let late = || Failure::Silent(format!("no answer within {} ms", settings.timeout.as_millis()));
+        timeout(settings.timeout, attempts).await.map_err(|_| late())?
+    }
+
+    async fn post(&self, settings: &GameServerSettings, message: &SignedMessage) -> Result<Vec<u8>, Failure> {
+        let silent = |error: reqwest::Error| Failure::Silent(with_causes(&error.without_url()));
+        let request = self.http.get(CLIENT_TIMEOUT).map_err(Failure::Silent)?.post(settings.url.clone());
+        let mut response = message.attach(request, &settings.secrets, wall_time()).send().await.map_err(silent)?;
+
+        let body = outbound::body(&mut response, MAX_ANSWER_BYTES).await.map_err(silent)?;
+        match response.status() {
+            StatusCode::OK => {
+                body.ok_or_else(|| Failure::BadAnswer(format!("sends more than {MAX_ANSWER_BYTES} bytes")))
+            }
+            StatusCode::NOT_FOUND => Err(Failure::NotFound),
+            status => Err(Failure::BadAnswer(format!("answers {status}"))),
+        }
+    }
+}
+
+/// Cuts the text of a refusal to its limit. Treating a long one as nonsense could turn it into a pass.
+pub(super) fn shortened(mut message: String) -> String {
+    message.truncate(message.floor_char_boundary(MAX_MESSAGE_BYTES));
+    message
+}
+
+/// The receiver compares the timestamp with its own clock, so this is not the world's time.
+fn wall_time() -> Millis {
+    Millis(SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() * 1_000)
+}

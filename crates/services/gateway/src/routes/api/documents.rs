@@ -1,0 +1,219 @@
+//! `GET`, `PUT` and `DELETE` of a document on a player or a field. One handler serves both kinds of holder.
+
+use super::changes::{check, rejected_change};
+use super::commands::submit_once;
+use super::extract::{self, Body, IdempotencyKey, QueryParams, ReadParams};
+use super::players::parse_name;
+use super::responses::{CommonErrors, DocumentErrors, no_store};
+use super::service_auth::Caller;
+use super::session::ClientSession;
+use crate::protocol::problem::{Details, Kind, Problem};
+use crate::state::AppState;
+use api_json::{DocumentAnswer, DocumentEdit, JsonValue};
+use auth::{Permission, Subject};
+use axum::extract::{FromRequestParts, Path, State};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
+use client::ChangeReply;
+use serde::Deserialize;
+use std::collections::HashMap;
+use std::sync::Arc;
+use utoipa::openapi::OpenApi;
+use utoipa::{IntoParams, Modify};
+use wire::accounts::RecordQuery;
+use world::document::{Reader, Selection};
+use world::{Change, CollectionName, Command, Edit, Holder};
+
+pub const OF_PLAYER: &str = "/v1/players/{name}/data/{collection}";
+pub const OF_FIELD: &str = "/v1/fields/{x}/{y}/data/{collection}";
+
+/// The document in a path.
+#[derive(Clone, Copy, Debug)]
+pub struct Target {
+    holder: Holder,
+    collection: CollectionName,
+}
+
+impl FromRequestParts<Arc<AppState>> for Target {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, app: &Arc<AppState>) -> Result<Self, Problem> {
+        let path = Path::<HashMap<String, String>>::from_request_parts(parts, app).await;
+        let (Path(path), client) = (path.map_err(Problem::bad_request)?, app.client()?);
+        let part = |name| path.get(name).map_or("", String::as_str);
+        let holder: Holder = match path.get("name") {
+            Some(name) => names::resolve(&client, parse_name(name)?).await?.into(),
+            None => extract::field(part("x"), part("y"))?.into(),
+        };
+
+        let (rules, kind) = (client.rules(), holder.into());
+        let known = || rules.mechanics.logic.collections.iter().filter(|it| it.on == kind).map(|it| it.name);
+        let collection = known().find(|name| name.as_str() == part("collection")).ok_or_else(|| {
+            let detail = format!("this world has no collection {:?} on {}s", part("collection"), kind.word());
+            Problem::new(Kind::UnknownEntry, detail).with("known", known().map(String::from).collect())
+        })?;
+        Ok(Self { holder, collection })
+    }
+}
+
+/// The collection in a path.
+#[derive(IntoParams)]
+#[into_params(parameter_in = Path)]
+#[expect(dead_code, reason = "only describes a parameter for OpenAPI")]
+struct CollectionPath {
+    /// A collection of the rule book
+    #[param(pattern = "^[a-z0-9-]{1,24}$", example = "inventory")]
+    collection: String,
+}
+
+/// The condition of a removal.
+#[derive(Clone, Copy, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct Expected {
+    /// Only at this version. A JSON body with `version` does the same.
+    version: Option<u64>,
+}
+
+/// A document. Only a public one is read without a token.
+#[utoipa::path(
+    get, path = OF_PLAYER, operation_id = "read", tag = "documents", security((), ("token" = [])),
+    params(super::keyed::PlayerPath, CollectionPath, ReadParams),
+    responses(
+        (status = 200, description = "The document.", body = DocumentAnswer),
+        (status = 404, description = "There is no such document.", body = Details, content_type = "application/problem+json"),
+        DocumentErrors, CommonErrors,
+    )
+)]
+pub async fn read(
+    State(app): State<Arc<AppState>>,
+    Target { holder, collection }: Target,
+    (headers, session): (HeaderMap, ClientSession),
+    QueryParams(read): QueryParams<ReadParams>,
+) -> Result<Response, Problem> {
+    let (client, reader) = (app.client()?, reader(&app, &headers).await?);
+    let query = client::Read::Record(RecordQuery::Documents(Selection::One(holder, collection), reader));
+    let ask = |asked| client.document(holder, collection, reader, asked);
+    let read = match session.read_with(&app, &client, query, read.consistency()?, ask).await {
+        Ok(read) => read,
+        Err(error) => return rejected_change(error, &client.rules()),
+    };
+
+    let missing = || Problem::new(Kind::NoSuchDocument, format!("'{collection}' has no document here")).into_response();
+    let response = DocumentAnswer::read(&read).map_or_else(missing, |answer| no_store(StatusCode::OK, &answer));
+    Ok(session.attach(response, &[read.receipt]))
+}
+
+/// Write a document, as its owner or as a service.
+#[utoipa::path(
+    put, path = OF_PLAYER, operation_id = "write", tag = "documents", security(("token" = [])), request_body = DocumentEdit,
+    params(super::keyed::PlayerPath, CollectionPath, IdempotencyKey),
+    responses(
+        (status = 200, description = "The document, and its new version.", body = DocumentAnswer),
+        (status = 409, description = "`stale_version`, `not_owner`, `busy` and others; nothing has changed.", body = api_json::Rejected),
+        (status = 413, description = "The value is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 422, description = "The same key came with another request.", body = Details, content_type = "application/problem+json"),
+        DocumentErrors, CommonErrors,
+    )
+)]
+pub async fn write(
+    State(app): State<Arc<AppState>>,
+    (target, caller): (Target, Caller),
+    (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
+    Body(DocumentEdit { value, version }): Body<DocumentEdit>,
+) -> Result<Response, Problem> {
+    let JsonValue(value) = value.ok_or_else(|| Problem::bad_request("the body: `value` is missing"))?;
+    let edit = Edit::write(target.collection, value).expecting(version);
+    submit(&app, &caller, (target.holder, edit), key, session).await
+}
+
+/// Remove a document, as its owner or as a service.
+#[utoipa::path(
+    delete, path = OF_PLAYER, operation_id = "remove", tag = "documents", security(("token" = [])),
+    params(super::keyed::PlayerPath, CollectionPath, Expected, IdempotencyKey),
+    responses(
+        (status = 200, description = "There is no document any more.", body = DocumentAnswer),
+        (status = 409, description = "`stale_version`, `not_owner`, `busy` and others; nothing has changed.", body = api_json::Rejected),
+        (status = 422, description = "The same key came with another request.", body = Details, content_type = "application/problem+json"),
+        DocumentErrors, CommonErrors,
+    )
+)]
+pub async fn remove(
+    State(app): State<Arc<AppState>>,
+    (target, caller): (Target, Caller),
+    (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
+    QueryParams(in_query): QueryParams<Expected>,
+    Body(in_body): Body<DocumentEdit>,
+) -> Result<Response, Problem> {
+    let edit = Edit::remove(target.collection).expecting(in_query.version.or(in_body.version));
+    submit(&app, &caller, (target.holder, edit), key, session).await
+}
+
+/// The rights of the request's token.
+async fn reader(app: &AppState, headers: &HeaderMap) -> Result<Reader, Problem> {
+    let Some((token, _)) = app.auth.signed_token(headers)? else { return Ok(Reader::Public) };
+    app.check_birth(&token).await?;
+    Ok(match token.subject {
+        Subject::Player(player) => Reader::Player(player),
+        _ if token.require(Permission::Read).is_ok() => Reader::Service,
+        _ => Reader::Public,
+    })
+}
+
+/// An owner's edit is a command, and anybody else's is a keyed change.
+async fn submit(
+    app: &AppState,
+    caller: &Caller,
+    (holder, edit): (Holder, Edit),
+    key: Option<String>,
+    session: ClientSession,
+) -> Result<Response, Problem> {
+    let (client, value) = (app.client()?, edit.value.clone());
+    let change = Change::of(holder, edit);
+    check(&change)?;
+
+    let player = if let Holder::Player(player) = holder { Some(player) } else { None };
+    let result = match caller.verified.subject {
+        Subject::Player(own) if player.is_none_or(|player| player == own) => {
+            app.charge_payload(own, change.bytes())?;
+            let decided = submit_once(app, own, key.as_deref(), Command::Edit(Box::new(change))).await?;
+            decided.result.and_then(ChangeReply::try_from)
+        }
+        _ => {
+            caller.require(Permission::Write)?;
+            let key = key.unwrap_or_else(|| format!("{:032x}", fastrand::u128(..)));
+            caller.service(&client, "").change(player, change, &key).await
+        }
+    };
+
+    match result {
+        Ok(reply) => {
+            let answer = value.and_then(|value| DocumentAnswer::written(value, &reply));
+            Ok(session
+                .attach(no_store(StatusCode::OK, &answer.ok_or_else(Problem::unexpected_answer)?), &reply.receipts))
+        }
+        Err(error) => rejected_change(error, &client.rules()),
+    }
+}
+
+/// Copies the description of the players' route for the fields, and names the operations of both.
+pub struct Holders;
+
+impl Modify for Holders {
+    fn modify(&self, document: &mut OpenApi) {
+        let Some(of_player) = document.paths.paths.get(OF_PLAYER).cloned() else { return };
+        let mut of_field = of_player.clone();
+        for operation in [&mut of_field.get, &mut of_field.put, &mut of_field.delete].into_iter().flatten() {
+            let coordinates = super::keyed::FieldPath::into_params(|| None).into_iter().map(Into::into);
+            operation.parameters.get_or_insert_default().splice(..1, coordinates);
+        }
+
+        for (path, mut item, holder) in [(OF_PLAYER, of_player, "Player"), (OF_FIELD, of_field, "Field")] {
+            for operation in [&mut item.get, &mut item.put, &mut item.delete].into_iter().flatten() {
+                operation.operation_id = operation.operation_id.take().map(|verb| format!("{verb}{holder}Document"));
+            }
+            document.paths.paths.insert(path.to_owned(), item);
+        }
+    }
+}

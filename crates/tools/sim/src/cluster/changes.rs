@@ -1,0 +1,112 @@
+//! The workload of a studio's own game: calls and keyed changes that write a player's pack, a contended field's soil, or both.
+//!
+//! A client names the versions that the oracle's copy of the land has, as a game server would after a read.
+
+use super::Cluster;
+use crate::oracle::PlayerNo;
+use crate::player::{Operation, Pending, StudioChange};
+use crate::test_world::{self, SEED};
+use client_proto::{Read, Success};
+use wire::Level;
+use wire::accounts::{RecordQuery, RecordReply};
+use world::action::{ActionOutcome, ActionRejection};
+use world::document::{Reader, Selection};
+use world::{Acorns, Change, Changed, Edit, FieldPart, Holder, Json, Outcome, Rejection};
+
+/// The probability that a client also sends a change when it acts.
+const CHANGE_PPM: u32 = 500_000;
+/// The probability that it names versions, and that it names the field's owner.
+const CONDITION_PPM: u32 = 700_000;
+const OWNER_PPM: u32 = 300_000;
+/// A service's change is repeated while it is among this many latest ones.
+const REPEATED: usize = 6;
+
+impl Cluster {
+    /// Now and then enqueues a change, the repeat of a service's change, or a strong read of a pack.
+    pub(super) fn play_changes(&mut self, number: PlayerNo) {
+        if !self.random.chance(CHANGE_PPM) {
+            return;
+        }
+
+        let operation = match self.random.below(8) {
+            0 => {
+                let recent: Vec<&StudioChange> = self.oracle.keyed_changes().take(REPEATED).collect();
+                if recent.is_empty() {
+                    return;
+                }
+                Operation::Change(Box::new((*self.random.pick(&recent)).clone()))
+            }
+            1 | 2 => {
+                let pack = Selection::One(self.random.pick(&self.players).name().into(), test_world::pack());
+                Operation::Read(Read::Record(RecordQuery::Documents(pack, Reader::Service)), Level::Strong, None)
+            }
+            roll => Operation::Change(Box::new(self.draw_change(number, roll < 6))),
+        };
+        self.enqueue_op(number, operation, None);
+    }
+
+    /// Passes the result of a change, or of a strong read of a pack, to the oracle.
+    pub(super) fn check_change(&mut self, pending: &Pending, success: &Success) {
+        match (&pending.operation, success) {
+            (Operation::Change(sent), _) => {
+                let Some(answer) = answer_of(success) else { return };
+                let has_lost = matches!(answer, Err(Rejection::Busy { .. } | Rejection::StaleVersion { .. }));
+                self.stats.contended_changes += u64::from(has_lost);
+                self.oracle.on_changed(sent.id, answer);
+            }
+            (Operation::Read(Read::Record(query), Level::Strong, _), Success::Record(reply, _)) => {
+                if let (
+                    RecordQuery::Documents(Selection::One(Holder::Player(player), _), _),
+                    RecordReply::Documents(found),
+                ) = (query, &**reply)
+                {
+                    self.oracle.on_document_read(self.now, &pending.invocation, *player, found.first());
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn draw_change(&mut self, number: PlayerNo, is_keyed: bool) -> StudioChange {
+        let player = if is_keyed { self.random.pick(&self.players).name() } else { self.players[number].name() };
+        let (id, field) = (self.oracle.next_change(), *self.random.pick(&self.hot));
+
+        let mut change = Change::default();
+        (change.charge, change.grant) = (Acorns(self.random.below(9)), Acorns(self.random.below(9)));
+        change.documents.push(self.draw_edit(id, player.into()));
+        if self.random.below(4) > 0 {
+            let mut part = FieldPart::new(field, vec![self.draw_edit(id, field.into())]);
+            part.owner = self.random.chance(OWNER_PPM).then_some(player);
+            change.field = Some(part);
+        }
+        StudioChange { id, player, is_keyed, change }
+    }
+
+    /// Writes the change's id, so that every write names the change that has made it.
+    fn draw_edit(&mut self, id: u64, holder: Holder) -> Edit {
+        let collection = if holder.field().is_some() { test_world::soil() } else { test_world::pack() };
+        let selection = Selection::One(holder, collection);
+        let land = self.oracle.land_at(selection.bucket(SEED));
+        let seen = land.and_then(|(land, _)| land.read_documents(selection, Reader::Service).ok()?.pop());
+
+        let version = self.random.chance(CONDITION_PPM).then_some(seen.map_or(0, |document| document.version));
+        Edit::write(collection, Json::parse(&id.to_string()).expect("a number")).expecting(version)
+    }
+}
+
+/// What a change has done, or why the rules have rejected it; `None` if its player had not registered.
+pub fn answer_of(success: &Success) -> Option<Result<Changed, Rejection>> {
+    match success {
+        Success::Command { outcome, .. } | Success::Settled { outcome, .. } => match outcome {
+            Outcome::Changed(changed) => Some(Ok((**changed).clone())),
+            Outcome::Rejected(why) => Some(Err(*why)),
+            _ => None,
+        },
+        Success::Acted(acted, _) => match &acted.outcome {
+            Ok(ActionOutcome::Changed(changed)) => Some(Ok((**changed).clone())),
+            Err(ActionRejection::Change(why)) => Some(Err(*why)),
+            _ => None,
+        },
+        _ => None,
+    }
+}

@@ -1,0 +1,152 @@
+//! Checks that changes are atomic, isolated, and take effect once.
+//!
+//! Every change writes its own id into each of its documents, and the oracle watches the writes. So it relies neither on how a shard
+//! concludes a change, nor on what the shard says about it.
+
+use super::{Invocation, Oracle};
+use crate::clock::Time;
+use crate::player::StudioChange;
+use std::collections::BTreeMap;
+use world::{Changed, CollectionName, Document, FieldId, PlayerName, Rejection, WorldEvent};
+
+/// The changes of a run.
+#[derive(Debug, Default)]
+pub(super) struct ChangeLog {
+    by_id: BTreeMap<u64, ChangeHistory>,
+    /// Each document's latest state, by its player or its field.
+    documents: BTreeMap<(Option<PlayerName>, Option<FieldId>), Document>,
+}
+
+#[derive(Debug)]
+struct ChangeHistory {
+    sent: StudioChange,
+    /// When each document was written, and its version then.
+    writes: BTreeMap<CollectionName, (Time, u64)>,
+    /// What clients were told.
+    answers: Vec<Result<Changed, Rejection>>,
+}
+
+impl ChangeLog {
+    /// The fields that changes name.
+    pub fn fields(&self) -> impl Iterator<Item = FieldId> {
+        self.by_id.values().filter_map(|history| Some(history.sent.change.field.as_ref()?.field))
+    }
+
+    /// Follows a write or a removal. Returns the change if this was its player's part.
+    fn follow(
+        &mut self,
+        time: Time,
+        owner: Option<PlayerName>,
+        document: &Document,
+    ) -> Result<Option<&StudioChange>, String> {
+        let holder = (owner.filter(|_| document.field.is_none()), document.field);
+        let before = self.documents.insert(holder, document.clone());
+        if before.as_ref().is_some_and(|before| before.version >= document.version) {
+            return Err(format!("{document:?} follows {before:?}"));
+        }
+
+        let Some(value) = &document.value else { return Ok(None) };
+        let found = value.as_str().parse().ok().and_then(|id| self.by_id.get_mut(&id));
+        let ChangeHistory { sent, writes, .. } = found.ok_or_else(|| format!("no change writes {document:?}"))?;
+        if writes.insert(document.collection, (time, document.version)).is_some() {
+            return Err(format!("{sent:?} has written {} twice", document.collection));
+        }
+
+        // A condition must hold when the write is made, not only when the change begins.
+        let part = sent.change.field.as_ref().filter(|_| document.field.is_some());
+        let edits = part.map_or(&sent.change.documents, |part| &part.documents);
+        let version = before.filter(|before| before.value.is_some()).map_or(0, |before| before.version);
+        if edits.iter().any(|edit| edit.expects.is_some_and(|expected| expected != version)) {
+            return Err(format!("{sent:?} has overwritten version {version} of {}", document.collection));
+        }
+        if part.is_some_and(|part| part.owner.is_some() && part.owner != owner) {
+            return Err(format!("{sent:?} has written a field of {owner:?}"));
+        }
+        Ok(part.is_none().then_some(sent))
+    }
+}
+
+impl ChangeHistory {
+    /// The violation, once nothing is under way any more.
+    fn violation(&self) -> Option<String> {
+        let Self { sent, writes, answers } = self;
+        if ![0, 1 + usize::from(sent.change.field.is_some())].contains(&writes.len()) {
+            return Some(format!("{sent:?} has taken effect in part: {writes:?}"));
+        }
+
+        let versions: BTreeMap<_, _> =
+            writes.iter().map(|(collection, (_, version))| (*collection, *version)).collect();
+        let is_true = |answer: &&Result<Changed, Rejection>| match answer {
+            Ok(changed) => !writes.is_empty() && BTreeMap::from_iter(changed.versions.iter().copied()) == versions,
+            // Another attempt with the same key may succeed.
+            Err(why) => writes.is_empty() || sent.is_keyed && why.is_transient(),
+        };
+        answers
+            .iter()
+            .find(|answer| !is_true(answer))
+            .map(|answer| format!("{sent:?} got {answer:?}, but wrote {writes:?}"))
+    }
+}
+
+impl Oracle {
+    /// An id that no change has.
+    pub fn next_change(&self) -> u64 {
+        self.changes.by_id.last_key_value().map_or(1, |(id, _)| id + 1)
+    }
+
+    /// The changes of services, the latest first.
+    pub fn keyed_changes(&self) -> impl Iterator<Item = &StudioChange> {
+        self.changes.by_id.values().rev().map(|history| &history.sent).filter(|sent| sent.is_keyed)
+    }
+
+    /// Records that a client has begun a change.
+    pub fn on_change_begun(&mut self, sent: &StudioChange) {
+        let new = || ChangeHistory { sent: sent.clone(), writes: BTreeMap::new(), answers: Vec::new() };
+        self.changes.by_id.entry(sent.id).or_insert_with(new);
+    }
+
+    /// Records the result that a client has received.
+    pub fn on_changed(&mut self, id: u64, answer: Result<Changed, Rejection>) {
+        self.changes.by_id.get_mut(&id).expect("it has begun").answers.push(answer);
+    }
+
+    /// Checks that a strong read of a player's document includes every change whose field's part was visible when the read began.
+    pub fn on_document_read(
+        &mut self,
+        time: Time,
+        invocation: &Invocation,
+        player: PlayerName,
+        read: Option<&Document>,
+    ) {
+        let (pack, version) = (crate::test_world::pack(), read.map_or(0, |document| document.version));
+        let is_missing = |history: &&ChangeHistory| {
+            let was_visible = history.writes.values().any(|(written, _)| *written < invocation.at);
+            history.sent.player == player
+                && was_visible
+                && history.writes.get(&pack).is_none_or(|(_, it)| *it > version)
+        };
+
+        if let Some(history) = self.changes.by_id.values().find(is_missing) {
+            self.report(time, "linearizability", format!("a strong read has {read:?}, and lacks {history:?}"));
+        }
+    }
+
+    /// Follows the events of a slot.
+    pub(super) fn follow_documents(&mut self, time: Time, events: &[WorldEvent]) {
+        for event in events {
+            let Some(document) = &event.document else { continue };
+            match self.changes.follow(time, event.player, document) {
+                Ok(Some(sent)) => self.balances.changed(sent.player, &sent.change),
+                Ok(None) => self.stats.ended_documents += u64::from(document.value.is_none()),
+                Err(what) => self.report(time, "changes", what),
+            }
+        }
+    }
+
+    pub(super) fn check_final_changes(&mut self, time: Time) {
+        self.stats.whole_changes = self.changes.by_id.values().filter(|it| it.writes.len() > 1).count() as u64;
+        if let Some(what) = self.changes.by_id.values().find_map(ChangeHistory::violation) {
+            self.report(time, "changes", what);
+        }
+    }
+}
