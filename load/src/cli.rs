@@ -1,5 +1,6 @@
 //! The command line of `icefarm-load`.
 
+use crate::bench::calls::CallsArgs;
 use crate::bench::claims::PLAYERS;
 use crate::bench::crowd::CrowdArgs;
 use crate::bench::fanout::FanoutArgs;
@@ -100,6 +101,8 @@ pub enum Verb {
     BenchRegions(RegionsArgs),
     /// Newcomers settle at suggested sites: their tries, their neighbours, and their towns
     BenchSites(SitesArgs),
+    /// What a call adds to the time of the game server and of its change
+    BenchCalls(CallsArgs),
     /// Claim, plant, harvest and abandon the same land over and over: do disk and memory level off?
     Soak(SoakArgs),
     /// Fill a world and show the memory it takes

@@ -241,14 +241,20 @@ impl Cluster {
 
     /// Has the nodes and gateways reload their limits. A player who registers before they have done so is within the default burst, or retries.
     pub fn raise_rate_limits(&self) -> Result<(), Failure> {
+        self.reload("")
+    }
+
+    /// Like [`Cluster::raise_rate_limits`], with further `tables` for `live.toml`.
+    pub fn reload(&self, tables: &str) -> Result<(), Failure> {
+        let live = format!("{LIVE_TOML}{tables}");
         for node in self.nodes() {
-            fs::write(self.home(node).join("live.toml"), LIVE_TOML)?;
+            fs::write(self.home(node).join("live.toml"), &live)?;
             self.signal(node, Signal::HUP)?;
         }
 
         // The list does not say which gateway has which directory.
         for nth in 1..=self.gateways.len() {
-            fs::write(self.data().join(format!("g{nth}/live.toml")), LIVE_TOML)?;
+            fs::write(self.data().join(format!("g{nth}/live.toml")), &live)?;
         }
         for gateway in &self.gateways {
             harness::signal(gateway.pid, Signal::HUP)?;

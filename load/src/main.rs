@@ -150,6 +150,7 @@ async fn run(verb: Verb) -> Result<(), Failure> {
         Verb::BenchRebuild(args) => bench::rebuild::bench(&args).await,
         Verb::BenchGrowth(args) => bench::growth::bench(&args).await,
         Verb::BenchRegions(args) => bench::regions::bench(&args).await,
+        Verb::BenchCalls(args) => Box::pin(bench::calls::bench(&args)).await,
         Verb::BenchSites(args) => Box::pin(bench::sites::bench(&args)).await,
         Verb::Soak(args) => bench::soak::run(&args).await,
         Verb::Fill(args) => bench::memory::fill(&args).await,

@@ -37,6 +37,8 @@ pub struct Seen {
     pub rules: Option<u64>,
     /// The cheers of each field.
     pub cheers: BTreeMap<(u64, u64), u64>,
+    /// The last row of each collection, whichever its field: the version, and the JSON text or null.
+    pub documents: BTreeMap<String, (u64, Value)>,
 }
 
 /// What the viewer knows about a chunk.
@@ -85,7 +87,7 @@ impl Viewer {
         (viewer, welcome)
     }
 
-    /// Connects as the player of `token`, and follows `me`, `cheers` or `news`.
+    /// Connects as the player of `token`, and follows `me`, `cheers`, `documents` or `news`.
     pub fn following(http: &str, token: Option<&str>, word: &str) -> Self {
         let mut viewer = Self::connect(http);
         viewer.send(&json!({"type": "hello", "protocol": 1, "client": "a-page-that-follows", "token": token, "follows": [word]}));
@@ -273,6 +275,12 @@ impl Viewer {
                         (number(&frame[1]) * 64 + offset % 64, number(&frame[2]) * 64 + offset / 64),
                         number(&row[1]),
                     );
+                }
+            }
+            5 => {
+                for row in rows(3) {
+                    let collection = row[1].as_str().expect("a name").to_owned();
+                    self.seen.documents.insert(collection, (number(&row[2]), row[3].clone()));
                 }
             }
             _ => {}

@@ -6,6 +6,7 @@
 //! | `scale` | claims with more shards, more voters and more owned land |
 //! | `reads` | reads with and without a lease |
 //! | `trades` | purchases and trades, beside claims |
+//! | `calls` | what a call adds to the game server and its change |
 //! | `gateway` | claims, farming and reads over HTTP and WebSocket beside the SDK; two builds in turn |
 //! | `crowd` | what a player of the web page costs the servers, and how long it waits |
 //! | `sizing` | the machines for any number of such players (no cluster is started) |
@@ -31,6 +32,7 @@
 //! | `claims_report` | (the report of `claims`) |
 
 pub mod backup;
+pub mod calls;
 pub mod claims;
 mod claims_report;
 pub mod crowd;

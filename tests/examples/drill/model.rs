@@ -9,19 +9,68 @@ pub type Field = (u32, u32);
 
 pub const PLAYERS: [Name; 6] = ["scrat", "sid", "manny", "diego", "ellie", "buck"];
 
+/// What the drill adds to the default world.
+pub const COLLECTIONS: &str = "collections = [
+    { name = 'pack', on = 'player', read = 'owner', write = 'service', max_bytes = 16 },
+    { name = 'soil', on = 'field', read = 'public', write = 'service', max_bytes = 16, ends_with_ownership = false },
+]";
+
 /// The effect of one command.
 #[derive(Clone, Copy, Debug)]
 pub enum Change {
-    Claim { field: Field, by: Name },
-    Grant { to: Name, acorns: i64 },
-    Sale { field: Field, from: Name, to: Name, acorns: i64 },
+    Claim {
+        field: Field,
+        by: Name,
+    },
+    Grant {
+        to: Name,
+        acorns: i64,
+    },
+    Sale {
+        field: Field,
+        from: Name,
+        to: Name,
+        acorns: i64,
+    },
+    /// A keyed change that grants acorns, and writes `value` on the player and on a field.
+    Write {
+        to: Name,
+        acorns: i64,
+        field: Field,
+        value: u32,
+    },
 }
 
-/// The owners and balances that are valid, before deletions.
+/// The values that a document may have.
+#[derive(Clone, Debug, Default)]
+pub struct Values {
+    /// The last one that was acknowledged.
+    certain: Option<u32>,
+    /// A write with an unknown outcome may take effect at any later time.
+    possible: BTreeSet<u32>,
+}
+
+impl Values {
+    fn write(&mut self, value: u32, is_certain: bool) {
+        if is_certain {
+            self.certain = Some(value);
+        } else {
+            self.possible.insert(value);
+        }
+    }
+
+    pub fn allow(&self, found: Option<u32>) -> bool {
+        found == self.certain || found.is_some_and(|value| self.possible.contains(&value))
+    }
+}
+
+/// The owners, balances and documents that are valid, before deletions.
 #[derive(Clone, Debug, Default)]
 pub struct Holdings {
     owners: BTreeMap<Field, BTreeSet<Option<Name>>>,
     wallets: BTreeMap<Name, RangeInclusive<i64>>,
+    packs: BTreeMap<Name, Values>,
+    soils: BTreeMap<Field, Values>,
 }
 
 impl Holdings {
@@ -29,6 +78,11 @@ impl Holdings {
         match change {
             Change::Claim { field, by } => self.hand_over(field, by, is_certain),
             Change::Grant { to, acorns } => self.pay(to, acorns, is_certain),
+            Change::Write { to, acorns, field, value } => {
+                self.pay(to, acorns, is_certain);
+                self.packs.entry(to).or_default().write(value, is_certain);
+                self.soils.entry(field).or_default().write(value, is_certain);
+            }
             Change::Sale { field, from, to, acorns } => {
                 self.hand_over(field, to, is_certain);
                 self.pay(from, acorns, is_certain);
@@ -56,6 +110,14 @@ impl Holdings {
 
     pub fn wallets(&self) -> &BTreeMap<Name, RangeInclusive<i64>> {
         &self.wallets
+    }
+
+    pub fn pack(&self, player: Name) -> Values {
+        self.packs.get(player).cloned().unwrap_or_default()
+    }
+
+    pub fn soil(&self, field: Field) -> Values {
+        self.soils.get(&field).cloned().unwrap_or_default()
     }
 
     /// The fields whose owner is certain.

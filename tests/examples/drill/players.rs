@@ -1,4 +1,4 @@
-//! A thread that claims, sells and grants through random gateways, and records each outcome in the model.
+//! A thread that claims, sells, grants and writes documents through random gateways, and records each outcome in the model.
 
 use crate::dice::Dice;
 use crate::model::{Change, Field, Model};
@@ -57,7 +57,7 @@ fn play(game: &mut Game, dice: &mut Dice) {
     };
 
     let for_sale: Vec<_> = model.holdings().certain().filter(|(_, owner)| *owner != player).collect();
-    let (change, reply) = match dice.below(3) {
+    let (change, reply) = match dice.below(4) {
         0 if !for_sale.is_empty() => {
             let (field, from) = dice.pick(for_sale);
             if !command(from, field, "offer", json!({ "price": acorns })).is_ok_and(|reply| reply.status == 200) {
@@ -71,6 +71,16 @@ fn play(game: &mut Game, dice: &mut Dice) {
             let body = json!({ "acorns": acorns, "key": format!("grant/{}", dice.below(u32::MAX)) });
             let reply = post(gateway, &format!("/v1/players/{player}/grant"), Some(&profile.token.to_hex()), &body);
             (Change::Grant { to: player, acorns }, reply)
+        }
+        2 if !for_sale.is_empty() => {
+            let Ok(profile) = Profile::load(&game.profile) else { return };
+            let ((field, _), value) = (dice.pick(for_sale), dice.below(u32::MAX));
+            let body = json!({
+                "key": value.to_string(), "grant": acorns, "documents": { "pack": { "value": value } },
+                "field": { "x": field.0, "y": field.1, "documents": { "soil": { "value": value } } },
+            });
+            let reply = post(gateway, &format!("/v1/players/{player}/change"), Some(&profile.token.to_hex()), &body);
+            (Change::Write { to: player, acorns, field, value }, reply)
         }
         _ => {
             let field = (dice.below(1_000_000), dice.below(1_000_000));

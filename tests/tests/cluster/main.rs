@@ -6,6 +6,7 @@
 //! | `stale_offers` | offers whose field has changed |
 //! | `worlds` | the optional mechanics, in both shipped worlds |
 //! | `uproot` | one verb through every interface |
+//! | `game_logic` | a studio's documents, changes, calls and guards |
 //! | `gateway` | HTTP and WebSocket |
 //! | `accounts` | logins, names, bans, deletion, keyed commands, the audit log, key rotation |
 //! | `history` | events, rankings and inboxes; who may read them; restarts of the history service |
@@ -42,6 +43,7 @@ mod damaged_disks;
 mod database;
 mod disasters;
 mod full_disks;
+mod game_logic;
 mod gateway;
 mod growth;
 mod health;

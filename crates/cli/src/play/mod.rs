@@ -2,6 +2,7 @@
 
 mod cheer;
 mod command;
+mod data;
 mod progress;
 mod rules;
 mod show;
@@ -32,6 +33,9 @@ pub enum PlayVerb {
         /// The field, as X,Y
         field: FieldId,
     },
+    /// Read, write or remove a document: as its owner with --as, and otherwise as a service
+    #[command(subcommand)]
+    Data(data::DataVerb),
     /// Suggest free land beside other players that is led from your region
     Sites(sites::SitesArgs),
     /// Show one field
@@ -88,14 +92,21 @@ pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
         PlayVerb::Rules { verb: Some(RulesVerb::Check { file }) } => return economy::run(file, globals.json),
         PlayVerb::Player { name } => name.is_none(),
         PlayVerb::Sites(_)
+        | PlayVerb::Data(_)
         | PlayVerb::Field { .. }
         | PlayVerb::View { .. }
         | PlayVerb::Watch { .. }
         | PlayVerb::Rules { verb: None } => false,
     };
     if globals.sla.is_some() {
-        if !matches!(verb, PlayVerb::Field { .. } | PlayVerb::View { .. } | PlayVerb::Player { .. }) {
-            return Err(Failure::usage("--sla only works with field, view and player").hint("leave it out"));
+        if !matches!(
+            verb,
+            PlayVerb::Field { .. }
+                | PlayVerb::View { .. }
+                | PlayVerb::Player { .. }
+                | PlayVerb::Data(data::DataVerb::Read(_))
+        ) {
+            return Err(Failure::usage("--sla only works with field, view, player and data read").hint("leave it out"));
         }
         if globals.read.is_some() || globals.from.is_some() {
             return Err(
@@ -107,6 +118,7 @@ pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
         PlayVerb::Command(typed) => command::run(session, typed).await,
         PlayVerb::Trade(verb) => trade::run(session, verb).await,
         PlayVerb::Cheer { field } => cheer::run(session, *field).await,
+        PlayVerb::Data(verb) => data::run(session, verb).await,
         PlayVerb::Sites(args) => sites::run(session, args).await,
         PlayVerb::Field { field } => show::field(session, *field).await,
         PlayVerb::View { corner, size } => show::view(session, *corner, *size).await,

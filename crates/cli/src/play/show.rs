@@ -50,7 +50,7 @@ fn describe(view: &FieldView, rules: &RuleBook, now: Millis) -> String {
     lines.join("\n") + "\n"
 }
 
-fn describe_receipt(receipt: &wire::Receipt) -> String {
+pub(super) fn describe_receipt(receipt: &wire::Receipt) -> String {
     let wire::Receipt { shard, node, slot, level, bound_ms } = receipt;
     let bound = match bound_ms {
         Some(0) => "nothing newer had been acknowledged when it was asked".to_owned(),

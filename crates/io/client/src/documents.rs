@@ -3,7 +3,7 @@
 use crate::client::{Client, Consistency, ReadOptions};
 use crate::error::Error;
 use crate::player::{Player, Reply, mismatched_answer};
-use crate::service::Service;
+use crate::service::{Service, random_key};
 use client_proto::{Read, SlaResult, Success};
 use wire::Receipt;
 use wire::accounts::{RecordQuery, RecordReply};
@@ -91,15 +91,18 @@ impl Player {
 
 impl Service {
     /// Changes a player and at most one field atomically, or with `None` a field alone. It takes effect once for its key and its player
-    /// or field. The rules' objection is an [`Error::Rejected`]; after a [transient](world::Rejection::is_transient) one, use the key again.
+    /// or field; without a key, every call of this method is a new change.
+    ///
+    /// The rules' objection is an [`Error::Rejected`]; after a [transient](world::Rejection::is_transient) one, use the key again.
     pub async fn change(
         &self,
         player: impl Into<Option<PlayerName>>,
         change: Change,
-        key: &str,
+        key: impl Into<Option<&str>>,
     ) -> Result<ChangeReply, Error> {
+        let key = key.into().map_or_else(random_key, |key| Ok(key.to_owned()))?;
         let action = Action::Change(player.into(), Box::new(change));
-        let (acted, receipt) = match self.send(action, key.to_owned()).await? {
+        let (acted, receipt) = match self.send(action, key).await? {
             Success::Acted(acted, receipt) => (acted, receipt),
             Success::Settled { outcome, receipts } => {
                 return Reply::new(outcome, receipts, wire::CheerCounts::NONE)?.try_into();

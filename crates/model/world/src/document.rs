@@ -75,6 +75,11 @@ pub enum Holder {
 }
 
 impl Holder {
+    /// The player, if the holder is one.
+    pub fn player(self) -> Option<PlayerName> {
+        if let Self::Player(player) = self { Some(player) } else { None }
+    }
+
     /// The field, if the holder is one.
     pub fn field(self) -> Option<FieldId> {
         if let Self::Field(field) = self { Some(field) } else { None }

@@ -173,6 +173,11 @@ impl Refusal {
         Self::Rejected(Box::new(Rejected::new("no_such_player", receipt).of_player(name)))
     }
 
+    /// There is no such document.
+    pub fn no_such_document(receipt: &wire::Receipt) -> Self {
+        Self::Rejected(Box::new(Rejected::new("no_such_document", Some(receipt))))
+    }
+
     /// Somebody else has this name, or one that looks like it.
     pub fn name_taken(name: &str, receipt: Option<&wire::Receipt>) -> Self {
         Self::Rejected(Box::new(Rejected::new("name_taken", receipt).of_player(name)))

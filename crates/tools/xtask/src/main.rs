@@ -66,7 +66,7 @@ Ice Age Farmland: set up, run, test.
   cargo xtask fuzz [TARGET] [--minutes N] [--seed N]
                                     fuzz the parsers of frames, tokens, the log and the archive; `fuzz --help` lists the targets
   cargo xtask bench WHAT [--json] [ARGS]
-                                    measured on this machine: claims, scale, reads, trades, gateway, crowd, viewers, fanout, failover,
+                                    measured on this machine: claims, scale, reads, trades, calls, gateway, crowd, viewers, fanout, failover,
                                     slow-disk, rebuild, backup, events, rounds, growth, regions, sites, restart, workers, soak, idle, paths;
                                     in the simulator: slas, nodes. `bench WHAT --help` says what each does
   cargo xtask load PROFILE [ARGS]   let the players of a profile loose on a cluster; see load/profiles: village, claims,

@@ -98,7 +98,7 @@ pub fn bench(arguments: &[String]) -> Result<(), Failure> {
     };
     let verb = match what.as_str() {
         "claims" | "scale" | "slow-disk" | "reads" | "trades" | "viewers" | "failover" | "restart" | "rebuild"
-        | "backup" | "rounds" | "growth" | "regions" | "sites" | "gateway" | "crowd" | "workers" => {
+        | "backup" | "rounds" | "growth" | "regions" | "sites" | "calls" | "gateway" | "crowd" | "workers" => {
             format!("bench-{what}")
         }
         "events" => {

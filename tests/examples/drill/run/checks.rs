@@ -1,7 +1,7 @@
 //! Compares the cluster with the model. Each check polls, since deletions, payments and reports take a moment to arrive.
 
 use super::{Consumer, Drill, Moment, Owners};
-use crate::model::{Field, PLAYERS};
+use crate::model::{Field, Model, Name, PLAYERS, Values};
 use crate::players::post;
 use cluster_tests::{LONG, http, must, until};
 use serde_json::{Value, json};
@@ -69,7 +69,7 @@ impl Drill {
         Ok(())
     }
 
-    /// Reads every player's land and wallet, and fails unless the model allows them.
+    /// Reads every player's land, wallet and documents, and fails unless the model allows them.
     fn read_world(&self) -> Result<Owners, String> {
         let (game, mut owners) = (self.players.lock(), Owners::new());
         let model = &game.model;
@@ -84,6 +84,7 @@ impl Drill {
             if !valid.contains(&acorns) {
                 return Err(format!("{name} has {acorns} acorns, not {valid:?}"));
             }
+            compare_documents(model, name, &export)?;
         }
 
         for field in owners.keys().chain(model.holdings().owners().keys()) {
@@ -196,4 +197,19 @@ pub fn list(value: &Value) -> impl Iterator<Item = &Value> {
 
 fn coordinates(field: &Value) -> Field {
     must(serde_json::from_value(json!([field["x"], field["y"]])))
+}
+
+/// Compares the documents in a player's export with the model.
+fn compare_documents(model: &Model, name: Name, export: &Value) -> Result<(), String> {
+    let pack = if model.deleted().contains(name) { Values::default() } else { model.holdings().pack(name) };
+    let soils =
+        list(&export["fields"]).iter().map(coordinates).map(|field| (json!(field), model.holdings().soil(field)));
+
+    for (holder, valid) in soils.chain([(Value::Null, pack)]) {
+        let document = list(&export["documents"]).iter().find(|document| document["field"] == holder);
+        if !valid.allow(document.map(|document| must(serde_json::from_value(document["value"].clone())))) {
+            return Err(format!("{name} has {document:?} on {holder}, not one of {valid:?}"));
+        }
+    }
+    Ok(())
 }

@@ -6,7 +6,7 @@ mod procedures;
 
 use crate::dice::Dice;
 use crate::history::Store;
-use crate::model::{Field, PLAYERS, Snapshot};
+use crate::model::{COLLECTIONS, Field, PLAYERS, Snapshot};
 use crate::players::{Players, post};
 use crate::site::Site;
 use cluster_tests::{Answer, LONG, TempDir, must, until};
@@ -55,7 +55,12 @@ impl Drill {
     pub fn start(seed: u64, program: &Path) -> Self {
         let (folder, program) = (must(TempDir::new(&format!("drill-{seed}"))), must(program.canonicalize()));
         let mut site = Site::new(&program, folder.path().join("founded"), Store::of_seed(seed));
-        must(site.cluster().init(&site.addresses(), &[]));
+        let world =
+            must(folder.write(
+                "world.toml",
+                format!("{COLLECTIONS}\n{}", include_str!("../../../../maps/worlds/ice-age.toml")),
+            ));
+        must(site.cluster().init(&site.addresses(), &["--world", &world.display().to_string()]));
         site.open();
         // The feed begins with the service, and the consumer expects every claim.
         site.cli().retry("events");

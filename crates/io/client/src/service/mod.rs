@@ -228,9 +228,7 @@ impl Service {
     /// Sends any action, under a random key.
     #[doc(hidden)]
     pub async fn act(&self, action: Action) -> Result<ActionOutcome, Error> {
-        let mut key = [0; 16];
-        getrandom::fill(&mut key).map_err(|error| Error::Invalid { reason: format!("no random key: {error}") })?;
-        Ok(self.act_with_key(action, format!("{:032x}", u128::from_le_bytes(key))).await?.0)
+        Ok(self.act_with_key(action, random_key()?).await?.0)
     }
 
     /// Returns the outcome, whether it is a repeat, and the receipt.
@@ -276,4 +274,10 @@ impl Service {
             _ => Err(mismatched_answer()),
         }
     }
+}
+
+pub(crate) fn random_key() -> Result<String, Error> {
+    let mut key = [0; 16];
+    getrandom::fill(&mut key).map_err(|error| Error::Invalid { reason: format!("no random key: {error}") })?;
+    Ok(format!("{:032x}", u128::from_le_bytes(key)))
 }

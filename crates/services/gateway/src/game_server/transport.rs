@@ -60,8 +60,7 @@ impl GameServer {
         let began = Instant::now();
         let body = serde_json::to_string(question).expect("a question has only strings as keys");
         let answer = self.exchange(&SignedMessage { id: format!("msg_{id:032x}"), body }).await.and_then(|answer| {
-            let parsed = serde_json::from_slice(&answer).map_err(|error| error.to_string());
-            parsed.and_then(check).map_err(|why| Failure::BadAnswer(format!("answers nonsense: {why}")))
+            parse(&answer).and_then(check).map_err(|why| Failure::BadAnswer(format!("answers nonsense: {why}")))
         });
 
         self.meters.game_server.record(began.elapsed());
@@ -103,6 +102,14 @@ impl GameServer {
             status => Err(Failure::BadAnswer(format!("answers {status}"))),
         }
     }
+}
+
+fn parse<A: DeserializeOwned>(answer: &[u8]) -> Result<A, String> {
+    // Serde would also read a struct from an array.
+    if !answer.trim_ascii().starts_with(b"{") {
+        return Err("it is not a JSON object".to_owned());
+    }
+    serde_json::from_slice(answer).map_err(|error| error.to_string())
 }
 
 /// Cuts the text of a refusal to its limit. Treating a long one as nonsense could turn it into a pass.

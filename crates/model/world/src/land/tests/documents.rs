@@ -55,8 +55,7 @@ fn edit(land: &mut Land, player: &str, holder: impl Into<Holder>, edit: Edit) ->
 
 fn service_write(land: &mut Land, holder: impl Into<Holder>, edit: Edit) {
     let (holder, key) = (holder.into(), land.journal_len().to_string());
-    let player = if let Holder::Player(player) = holder { Some(player) } else { None };
-    act(land, &key, Action::Change(player, Box::new(Change::of(holder, edit)))).outcome.unwrap();
+    act(land, &key, Action::Change(holder.player(), Box::new(Change::of(holder, edit)))).outcome.unwrap();
 }
 
 fn read(land: &Land, holder: impl Into<Holder>, name: &str, reader: Reader) -> Result<Option<String>, Rejection> {

@@ -69,7 +69,7 @@ pub async fn change(
 
     let client = app.client()?;
     let player = names::resolve(&client, parse_name(&name)?).await?;
-    match caller.service(&client, &reason).change(player, change, &key).await {
+    match caller.service(&client, &reason).change(player, change, key.as_str()).await {
         Ok(reply) => {
             let answer = ChangeAnswer::changed(&reply).ok_or_else(Problem::unexpected_answer)?;
             Ok(session.attach(no_store(StatusCode::OK, &answer), &reply.receipts))

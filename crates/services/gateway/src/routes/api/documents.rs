@@ -173,7 +173,7 @@ async fn submit(
     let change = Change::of(holder, edit);
     check(&change)?;
 
-    let player = if let Holder::Player(player) = holder { Some(player) } else { None };
+    let player = holder.player();
     let result = match caller.verified.subject {
         Subject::Player(own) if player.is_none_or(|player| player == own) => {
             app.charge_payload(own, change.bytes())?;
@@ -182,8 +182,7 @@ async fn submit(
         }
         _ => {
             caller.require(Permission::Write)?;
-            let key = key.unwrap_or_else(|| format!("{:032x}", fastrand::u128(..)));
-            caller.service(&client, "").change(player, change, &key).await
+            caller.service(&client, "").change(player, change, key.as_deref()).await
         }
     };
 

@@ -1,0 +1,52 @@
+//! A studio's own game. The example in `game-client/examples/fertiliser` has tests of its own.
+//!
+//! | module | what it tests |
+//! |---|---|
+//! | `documents` | permissions, versions and limits; push, events, exports and restores |
+//! | `calls` | changes, calls and guards, and what a token may not do over QUIC |
+
+mod calls;
+mod documents;
+
+use cluster_tests::http::Reply;
+use cluster_tests::{Api, Cluster, N1, N2, N3, SMALL, must};
+use serde_json::{Value, json};
+
+const LOGIC: &str = "
+    collections = [
+        { name = 'pack', on = 'player', read = 'owner', write = 'service', max_bytes = 16384 },
+        { name = 'notes', on = 'player', read = 'public', write = 'owner', max_bytes = 16000 },
+        { name = 'flags', on = 'player', read = 'service', write = 'service', max_bytes = 64 },
+        { name = 'sign', on = 'field', read = 'public', write = 'owner', max_bytes = 200 },
+        { name = 'cache', on = 'field', read = 'owner', write = 'owner', max_bytes = 200 },
+    ]
+    guards = [{ verbs = ['plant'], when_silent = 'refuse' }, { verbs = ['tend'], when_silent = 'pass' }]
+";
+const AT: (u32, u32) = (30_980, 8_190);
+const SIGN: &str = "/v1/fields/30980/8190/data/sign";
+
+/// A cluster that is founded with [`LOGIC`], and not started.
+fn founded(name: &str) -> Cluster {
+    let cluster = Cluster::prepare(name, SMALL);
+    let world = cluster.folder().join("world.toml");
+    must(std::fs::write(&world, format!("{LOGIC}\n{}", include_str!("../../../../maps/worlds/ice-age.toml"))));
+
+    let sites: Vec<String> = cluster.nodes().map(|node| must(cluster.site(node))).collect();
+    must(cluster.init(&sites, &["--world", &world.display().to_string()]));
+    cluster
+}
+
+/// Registers sid, who owns the field [`AT`].
+fn farmer(cluster: &Cluster) -> Api {
+    let sid = Api::enter(cluster, N1, "sid");
+    sid.command(AT, "claim", &json!({})).expect(200);
+    sid
+}
+
+fn service(cluster: &Cluster, may: &str) -> Api {
+    Api::holding(cluster, N2, &cluster.cli().json(&format!("cluster token --service studio --may {may}"), 0))
+}
+
+fn put(api: &Api, path: &str, body: &Value) -> Reply {
+    api.ask(&format!("PUT {path}"), &[], Some(&body.to_string()))
+}
