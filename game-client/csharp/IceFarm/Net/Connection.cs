@@ -1,0 +1,212 @@
+using System;
+using System.Collections.Generic;
+
+namespace IceFarm
+{
+    /// <summary>A lasting connection over sockets that come and go. It notices a lost gateway, and goes on at another.</summary>
+    internal sealed class Connection
+    {
+        private const long WelcomeWithinMs = 5_000;
+
+        /// <summary>The clients of a gateway lose it together, so they spread their next attempts over this time.</summary>
+        private const int SpreadMs = 1_000;
+
+        /// <summary>The end of a connection that has lasted this long counts as a first failure.</summary>
+        private const long LastingMs = 5_000;
+
+        private readonly ITransport _transport;
+        private readonly GatewayPool _pool;
+        private readonly IClock _clock;
+        private readonly Func<Value> _hello;
+        private readonly HashSet<Gateway> _tried = new();
+        private int _failedRounds;
+        private Gateway _gateway;
+        private ISocket? _socket;
+        private Watchdog _watchdog = new(0);
+        private long _openedAtMs;
+        private long _retryAtMs;
+
+        public Connection(ITransport transport, GatewayPool pool, IClock clock, Func<Value> hello)
+        {
+            (_transport, _pool, _clock, _hello) = (transport, pool, clock, hello);
+            _gateway = pool.Preferred;
+            Status = new ConnectionStatus(ConnectionState.Closed, _gateway.Address);
+        }
+
+        /// <summary>A message other than <c>bye</c>. A <see cref="FormatException"/> from the handler ends the socket.</summary>
+        public event Action<Value>? Received;
+
+        public event Action<ConnectionStatus>? StatusChanged;
+
+        public event Action<Problem>? Refused;
+
+        /// <summary>A gateway has stopped answering, without closing the socket.</summary>
+        public event Action<Gateway>? FellSilent;
+
+        public ConnectionStatus Status { get; private set; }
+
+        public bool IsOpen => Status.State == ConnectionState.Open;
+
+        public bool IsRunning => Status.State is not (ConnectionState.Closed or ConnectionState.Refused);
+
+        /// <summary>Opens a socket, in place of any other.</summary>
+        public void Start()
+        {
+            _socket?.Dispose();
+            ForgetFailures();
+            _gateway = _pool.Preferred;
+            Open();
+        }
+
+        public void Close() => End(ConnectionState.Closed, null);
+
+        public void Send(Value message) => _socket?.Send(MessagePackWriter.Write(message));
+
+        /// <summary>Handles one message, and returns whether there was one.</summary>
+        public bool Receive()
+        {
+            if (_socket == null) return false;
+
+            // In this order, no message can slip in between an empty inbox and the end.
+            var endedBecause = _socket.EndedBecause;
+            if (!_socket.TryReceive(out var bytes))
+            {
+                if (endedBecause != null) FailOver(new Problem("unreachable", endedBecause));
+                return false;
+            }
+
+            _watchdog.OnMessage(_clock.NowMs);
+            try
+            {
+                Handle(MessagePackReader.Read(bytes));
+            }
+            catch (FormatException error)
+            {
+                FailOver(new Problem("malformed", $"the gateway's message cannot be read: {error.Message}"));
+            }
+
+            return true;
+        }
+
+        public void Tick(bool owesMessage)
+        {
+            var now = _clock.NowMs;
+            switch (Status.State)
+            {
+                case ConnectionState.Waiting when now >= _retryAtMs:
+                    Open();
+                    break;
+                case ConnectionState.Connecting when now - _openedAtMs >= WelcomeWithinMs:
+                    LeaveSilentGateway();
+                    break;
+                case ConnectionState.Open:
+                    var verdict = _watchdog.Check(now, owesMessage);
+                    if (verdict == Watchdog.Verdict.Ping) Send(Value.Map(("type", "ping"), ("id", 0)));
+                    if (verdict == Watchdog.Verdict.Leave) LeaveSilentGateway();
+                    break;
+            }
+        }
+
+        private void Open()
+        {
+            _openedAtMs = _clock.NowMs;
+            _watchdog = new Watchdog(_openedAtMs);
+            _socket = _transport.Open(_gateway.SocketAddress);
+
+            Send(_hello());
+            Become(ConnectionState.Connecting, null);
+        }
+
+        private void Handle(Value message)
+        {
+            var type = message.Kind == ValueKind.List ? null : message["type"].AsString();
+            if (type == "bye")
+            {
+                OnBye(message);
+            }
+            else if (type == "welcome")
+            {
+                OnWelcome(message);
+            }
+            else if (IsOpen)
+            {
+                Received?.Invoke(message);
+            }
+        }
+
+        private void OnWelcome(Value welcome)
+        {
+            _pool.OnWelcome(_gateway, welcome["region"].AsString());
+            _pool.Learn(welcome["nodes"]);
+
+            // The handler may start over with another socket.
+            var socket = _socket;
+            Received?.Invoke(welcome);
+            if (socket == _socket) Become(ConnectionState.Open, null);
+        }
+
+        private void OnBye(Value bye)
+        {
+            var problem = Problem.Read(bye["problem"]);
+            _pool.Learn(bye["nodes"]);
+
+            // After the welcome, 400 concerns only one message.
+            if (problem.Status is 401 or 403 || (problem.Status == 400 && !IsOpen))
+            {
+                End(ConnectionState.Refused, problem);
+                Refused?.Invoke(problem);
+            }
+            else
+            {
+                FailOver(problem);
+            }
+        }
+
+        private void LeaveSilentGateway()
+        {
+            FellSilent?.Invoke(_gateway);
+            FailOver(new Problem("unreachable", "the gateway does not answer"));
+        }
+
+        private void FailOver(Problem cause)
+        {
+            var now = _clock.NowMs;
+            var wasOpen = IsOpen;
+            if (wasOpen && now - _openedAtMs >= LastingMs) ForgetFailures();
+
+            End(ConnectionState.Waiting, cause);
+            _tried.Add(_gateway);
+            _gateway.ReadyAtMs = now + Chance.AtLeast(cause.RetryAfterMs ?? 0);
+
+            // A gateway that stops has spread its clients out already.
+            long waitMs = wasOpen && cause.Reason != "stopping" ? Chance.Below(SpreadMs) : 0;
+            if (_pool.IsExhausted(_tried))
+            {
+                _tried.Clear();
+                waitMs = Math.Max(waitMs, Chance.Backoff(_failedRounds++));
+            }
+
+            _gateway = _pool.Choose(_tried);
+            _retryAtMs = Math.Max(now + waitMs, _gateway.ReadyAtMs);
+        }
+
+        private void ForgetFailures()
+        {
+            _tried.Clear();
+            _failedRounds = 0;
+        }
+
+        private void End(ConnectionState state, Problem? cause)
+        {
+            _socket?.Dispose();
+            _socket = null;
+            Become(state, cause);
+        }
+
+        private void Become(ConnectionState state, Problem? cause)
+        {
+            Status = new ConnectionStatus(state, _gateway.Address, cause);
+            StatusChanged?.Invoke(Status);
+        }
+    }
+}

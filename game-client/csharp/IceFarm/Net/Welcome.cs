@@ -1,0 +1,26 @@
+namespace IceFarm
+{
+    /// <summary>What a gateway's welcome says about the world and the player.</summary>
+    internal sealed class Welcome
+    {
+        public Welcome(Value message, Welcome? previous)
+        {
+            Cluster = message["cluster"].AsString();
+            Player = message["player"].AsStringOrNull();
+
+            // Fields that are kept over a reconnect refer to the same rule book.
+            var sameWorld = previous?.Cluster == Cluster ? previous : null;
+            Terrain = sameWorld?.Terrain ?? new TerrainMap(message["seed"].AsULong());
+            Rules = sameWorld?.Rules ?? new RuleBook();
+        }
+
+        /// <summary>If it changes, what the client holds is of another world, or from before a recovery.</summary>
+        public string Cluster { get; }
+
+        public string? Player { get; }
+
+        public TerrainMap Terrain { get; }
+
+        public RuleBook Rules { get; }
+    }
+}
