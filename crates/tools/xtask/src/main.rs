@@ -17,6 +17,7 @@
 //! | [`api`] | checks the HTTP API against its OpenAPI document |
 //! | [`releases`] | prepares earlier releases, for the tests that compare this version with them |
 //! | [`page`] | the web page: its packages, checks and build |
+//! | [`csharp`] | the C# SDK: its toolchain, checks and tests |
 //! | [`dist`] | makes the archive that operators unpack |
 //! | [`generate`] | generates files from others |
 //! | [`tidy`] | checks the house rules |
@@ -27,6 +28,7 @@ mod api;
 mod background;
 mod check;
 mod code_size;
+mod csharp;
 mod dist;
 mod executables;
 mod failure;
@@ -92,8 +94,8 @@ Exit status: 0 done, 1 failed, 2 wrong usage; `up`, `sim`, `drill`, `fuzz`, `ben
 const TEST_HELP: &str = "\
 cargo xtask test [--all] [STEP ...] [-- ARGS]
 
-Runs everything that CI runs, or only the named steps. --all adds the extended tests, which build earlier releases.
-ARGS go to the tests of the steps `unit` and `test`: `cargo xtask test test -- node_failures:: --nocapture`.
+Runs everything that CI runs, or only the named steps. --all adds the extended tests, which build earlier releases, and the
+step `csharp`. ARGS go to the tests of `unit`, `test` and `csharp`: `cargo xtask test test -- node_failures:: --nocapture`.
 
 Steps:";
 

@@ -4,7 +4,7 @@
 //! timers much of the time, so the steps that only compute run in the background beside them.
 
 use crate::{
-    Failure, api, background, code_size,
+    Failure, api, background, code_size, csharp,
     executables::{self, TestExecutable},
     generate, lint, orchestrators, page, postgres, python, releases, run, setup, tidy,
     workspace::{Workspace, succeed},
@@ -45,10 +45,12 @@ struct Step {
 }
 
 const BUILD: &str = "build";
+/// This step needs the .NET SDK, so it runs only with `--all`, or by name.
+const CSHARP: &str = "csharp";
 
 /// The foreground steps that are least sensitive to timing come first, while the background is busiest.
 #[rustfmt::skip]
-static STEPS: [Step; 18] = [
+static STEPS: [Step; 19] = [
     Step { name: "setup", about: "programs that the tests need", phase: Prepare, targets: &[], work: set_up },
     Step { name: "fmt", about: "formatting", phase: Prepare, targets: &[], work: |run| lint::format(&run.workspace) },
     Step { name: "tidy", about: "house rules", phase: Prepare, targets: &[], work: |_| tidy::run() },
@@ -71,6 +73,8 @@ static STEPS: [Step; 18] = [
         work: |run| succeed(Command::new(run.workspace.tested_program("examples/drill")).args(["--from", "1", "--minutes", "1"])) },
     Step { name: "browser", about: "the web page in a browser", phase: Foreground, targets: &["--bin=icefarm", "--bin=icefarm-load"],
         work: |run| page::browse(&run.workspace) },
+    Step { name: CSHARP, about: "with --all, the C# SDK: format, lints, vectors, a real cluster", phase: Foreground,
+        targets: &["--bin=icefarm"], work: |run| csharp::check(&run.workspace, &run.options.passed_on) },
     Step { name: "clippy", about: "lints; warnings are errors", phase: Background, targets: &[],
         work: |run| lint::clippy(&run.workspace) },
     Step { name: "doc", about: "the documentation and its examples", phase: Background, targets: &[],
@@ -150,7 +154,7 @@ impl Options {
     }
 
     fn names(&self, step: &str) -> bool {
-        self.steps.is_empty() || self.steps.iter().any(|name| name == step)
+        if self.steps.is_empty() { self.all || step != CSHARP } else { self.steps.iter().any(|name| name == step) }
     }
 
     /// The cargo targets of the chosen steps, or of all steps if `build` itself is chosen.
@@ -255,8 +259,14 @@ mod tests {
 
     #[test]
     fn without_names_every_step_runs_once_and_setup_is_first() {
-        assert_eq!(scheduled("").join(" "), STEPS.each_ref().map(|step| step.name).join(" "));
+        assert_eq!(scheduled("--all").join(" "), STEPS.each_ref().map(|step| step.name).join(" "));
         assert_eq!(STEPS[0].name, "setup");
+    }
+
+    #[test]
+    fn the_csharp_step_needs_all_or_its_name() {
+        assert_eq!(scheduled("").join(" "), scheduled("--all").join(" ").replace(" csharp", ""));
+        assert_eq!(scheduled("csharp"), ["build", "csharp", ""]);
     }
 
     #[test]

@@ -1,0 +1,65 @@
+//! Checks the C# SDK (`game-client/csharp`). Unless `PATH` has version 8 of the .NET SDK, it is installed in `target/dotnet`.
+
+use crate::{
+    Failure, setup,
+    workspace::{Workspace, succeed},
+};
+use std::{
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+/// The package in conda-forge. It includes the reference assemblies of .NET Standard 2.1, so a build downloads nothing.
+const PACKAGE: &str = "dotnet-sdk=8";
+const TESTS: &str = "target/bin/IceFarm.Tests/debug/IceFarm.Tests.dll";
+
+/// No traffic and no lingering processes. Without cultures, `dotnet` does not need the system's ICU.
+const ENVIRONMENT: [(&str, &str); 5] = [
+    ("DOTNET_CLI_TELEMETRY_OPTOUT", "1"),
+    ("DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE", "1"),
+    ("DOTNET_GENERATE_ASPNET_CERTIFICATE", "0"),
+    ("DOTNET_NOLOGO", "1"),
+    ("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT", "1"),
+];
+
+/// Builds the SDK with its lints, checks the format, and runs the tests whose names contain one of `filters`, or all.
+pub fn check(workspace: &Workspace, filters: &[String]) -> Result<(), Failure> {
+    let program = provide(workspace)?;
+    let dotnet = |arguments: &[&str]| {
+        let mut command = Command::new(&program);
+        command.current_dir(workspace.root.join("game-client/csharp")).envs(ENVIRONMENT).args(arguments);
+        command
+    };
+
+    succeed(&mut dotnet(&["build", "Tests", "--disable-build-servers", "--verbosity", "quiet"]))?;
+    succeed(&mut dotnet(&["format", "whitespace", "--folder", "--exclude", "target", "--verify-no-changes"]))?;
+    succeed(dotnet(&[TESTS]).args(filters).env("ICEFARM", workspace.tested_program("icefarm")))
+}
+
+/// Finds or installs `dotnet`.
+fn provide(workspace: &Workspace) -> Result<PathBuf, Failure> {
+    let prefix = workspace.target.join("dotnet");
+    let installed = prefix.join("lib/dotnet/dotnet");
+    if let Some(found) = [Path::new("dotnet"), &installed].into_iter().find(|program| is_version_8(program)) {
+        return Ok(found.to_owned());
+    }
+
+    if !setup::on_path("micromamba") {
+        return Err(Failure::Missing(
+            "the tests of the C# SDK need version 8 of the .NET SDK: put its dotnet on PATH, or install micromamba, which fetches it \
+             from conda-forge; then run this again"
+                .to_owned(),
+        ));
+    }
+
+    eprintln!("xtask: installing {PACKAGE} in {}", prefix.display());
+    let mut micromamba = Command::new("micromamba");
+    succeed(micromamba.args(["create", "--yes", "--quiet", "-c", "conda-forge", "--prefix"]).arg(prefix).arg(PACKAGE))?;
+    Ok(installed)
+}
+
+/// A later SDK would have to download the reference assemblies of version 8.
+fn is_version_8(program: &Path) -> bool {
+    let version = Command::new(program).arg("--version").envs(ENVIRONMENT).output();
+    version.is_ok_and(|version| version.status.success() && version.stdout.starts_with(b"8."))
+}
