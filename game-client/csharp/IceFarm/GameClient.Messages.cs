@@ -71,7 +71,7 @@ namespace IceFarm
             _http.Abandon(Problem.Replaced);
             _thread.Post(() => WorldReplaced?.Invoke());
 
-            // The hello has named slots of the old cluster, and the gateway would show no land until this one has reached them.
+            // The hello has named slots of the old cluster, and the gateway would hold land back while it waits for them.
             if (_seen.IsEmpty) return;
             _seen.Clear();
             _connection.Start();
