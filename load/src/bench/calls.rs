@@ -107,28 +107,28 @@ async fn answer(mut stream: TcpStream) -> std::io::Result<()> {
 /// Each pair is the median and the 99th percentile, in milliseconds.
 #[derive(Debug, Serialize)]
 struct Report {
-    server_ms: [f64; 2],
-    change_ms: [f64; 2],
-    call_ms: [f64; 2],
-    keyed_call_ms: [f64; 2],
+    server: [f64; 2],
+    change: [f64; 2],
+    call: [f64; 2],
+    keyed_call: [f64; 2],
 }
 
 impl Report {
     fn new(times: &[Vec<f64>; 4]) -> Self {
-        let [server_ms, change_ms, call_ms, keyed_call_ms] =
+        let [server, change, call, keyed_call] =
             times.each_ref().map(|times| [50, 99].map(|percent| percentile(times.iter().copied(), percent)));
-        Self { server_ms, change_ms, call_ms, keyed_call_ms }
+        Self { server, change, call, keyed_call }
     }
 }
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "| request | p50, ms | p99, ms | added to the first two, p50 |\n|---|---|---|---|")?;
-        for (name, [p50, p99]) in [("the server alone", self.server_ms), ("the change alone", self.change_ms)] {
+        for (name, [p50, p99]) in [("the server alone", self.server), ("the change alone", self.change)] {
             writeln!(f, "| {name} | {p50:.2} | {p99:.2} | |")?;
         }
-        for (name, [p50, p99]) in [("a call", self.call_ms), ("a call with an Idempotency-Key", self.keyed_call_ms)] {
-            writeln!(f, "| {name} | {p50:.2} | {p99:.2} | {:.2} |", p50 - self.server_ms[0] - self.change_ms[0])?;
+        for (name, [p50, p99]) in [("a call", self.call), ("a call with an Idempotency-Key", self.keyed_call)] {
+            writeln!(f, "| {name} | {p50:.2} | {p99:.2} | {:.2} |", p50 - self.server[0] - self.change[0])?;
         }
         Ok(())
     }

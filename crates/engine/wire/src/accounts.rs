@@ -48,6 +48,11 @@ pub enum RecordQuery {
 }
 
 impl RecordQuery {
+    /// The documents that it asks for, if any.
+    pub fn selection(&self) -> Option<Selection> {
+        if let Self::Documents(selection, _) = *self { Some(selection) } else { None }
+    }
+
     /// The bucket whose shard answers.
     pub fn bucket(&self, seed: WorldSeed) -> Bucket {
         match self {

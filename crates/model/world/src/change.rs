@@ -118,7 +118,7 @@ impl Edit {
 
     /// Removes the document.
     pub fn remove(collection: CollectionName) -> Self {
-        Self::write(collection, Json::parse("null").expect("it is JSON"))
+        Self::write(collection, Json::null())
     }
 
     /// Leaves the document as it is. With [`Edit::expecting`], this is a condition.

@@ -32,6 +32,11 @@ impl Json {
         Ok(Self(compact.into()))
     }
 
+    /// The value `null`.
+    pub fn null() -> Self {
+        Self("null".into())
+    }
+
     /// The text.
     pub fn as_str(&self) -> &str {
         &self.0

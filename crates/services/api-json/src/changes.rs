@@ -6,7 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use world::{Acorns, Edit, FieldPart};
+use world::{Acorns, Edit, FieldPart, Json};
 
 /// The edits of one holder's documents, by collection.
 pub type Edits = BTreeMap<String, DocumentEdit>;
@@ -98,7 +98,7 @@ pub struct ChangeAnswer {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional, type = "unknown")]
     #[schema(value_type = Value, required = false)]
-    result: Option<Option<JsonValue>>,
+    result: Option<JsonValue>,
     /// The wallet right afterwards; `null` if the account was deleted meanwhile.
     player: Option<ChangedWallet>,
     /// The new version of each document that was written or removed, by collection.
@@ -130,7 +130,7 @@ impl ChangeAnswer {
 
     /// The answer to a call.
     pub fn called(reply: &client::ChangeReply) -> Option<Self> {
-        let result = Some(reply.changed.result.clone().map(JsonValue));
+        let result = Some(JsonValue(reply.changed.result.clone().unwrap_or_else(Json::null)));
         Some(Self { outcome: "called", repeated: None, result, ..Self::changed(reply)? })
     }
 }

@@ -202,11 +202,10 @@ fn coordinates(field: &Value) -> Field {
 /// Compares the documents in a player's export with the model.
 fn compare_documents(model: &Model, name: Name, export: &Value) -> Result<(), String> {
     let pack = if model.deleted().contains(name) { Values::default() } else { model.holdings().pack(name) };
-    let soils =
-        list(&export["fields"]).iter().map(coordinates).map(|field| (json!(field), model.holdings().soil(field)));
+    let soils = list(&export["fields"]).map(coordinates).map(|field| (json!(field), model.holdings().soil(field)));
 
     for (holder, valid) in soils.chain([(Value::Null, pack)]) {
-        let document = list(&export["documents"]).iter().find(|document| document["field"] == holder);
+        let document = list(&export["documents"]).find(|document| document["field"] == holder);
         if !valid.allow(document.map(|document| must(serde_json::from_value(document["value"].clone())))) {
             return Err(format!("{name} has {document:?} on {holder}, not one of {valid:?}"));
         }

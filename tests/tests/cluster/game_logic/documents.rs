@@ -79,7 +79,7 @@ fn documents_are_pushed_fed_exported_and_restored_and_a_deletion_removes_them() 
     let mut neighbour = Viewer::following(&cluster.http(N3), None, "documents");
     neighbour.look((AT.0, AT.1, 1, 1), &json!([]));
     let mut sees = |text: Value| {
-        neighbour.until("the sign is pushed", |it| it.seen().documents.get("sign").is_some_and(|row| row.1 == text))
+        neighbour.until("the sign is pushed", |it| it.seen().documents.get("sign").is_some_and(|row| row.1 == text));
     };
     sees(json!("\"Hello\""));
     cli.json("data remove 30980,8190 sign", 0);
@@ -105,7 +105,7 @@ fn documents_are_pushed_fed_exported_and_restored_and_a_deletion_removes_them() 
 
     let exported = |api: &Api| {
         let documents = api.get("/v1/players/sid/export").expect(200)["documents"].take();
-        Value::from_iter(documents.as_array().unwrap().iter().map(|it| it["collection"].clone()))
+        documents.as_array().unwrap().iter().map(|it| it["collection"].clone()).collect::<Value>()
     };
     assert_eq!(exported(&sid), json!(["notes", "cache", "sign"]));
     assert_eq!(exported(&studio), json!(["flags", "notes", "cache", "sign"]));

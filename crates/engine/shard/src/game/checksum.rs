@@ -14,10 +14,11 @@ impl Game {
         match output {
             Output::Outcome(Outcome::Done { field, .. }) => add_field(sum, field),
             Output::Outcome(Outcome::Changed(changed)) => add_versions(sum, changed),
-            Output::Ran(run) => match &run.report.outcome {
-                Outcome::Changed(changed) => add_versions(sum, changed),
-                _ => run.changes.iter().fold(sum, |sum, (field, _)| add_field(sum, &self.0.field(*field))),
-            },
+            Output::Ran(run) => {
+                let sum =
+                    if let Outcome::Changed(changed) = &run.report.outcome { add_versions(sum, changed) } else { sum };
+                run.changes.iter().fold(sum, |sum, (field, _)| add_field(sum, &self.0.field(*field)))
+            }
             Output::Cheered(_, count) => (sum ^ u64::from(count.unwrap_or(0))).wrapping_mul(MIX),
             Output::Acted(acted) => match &acted.outcome {
                 Ok(ActionOutcome::Field(field, _)) => add_field(sum, field),

@@ -72,7 +72,14 @@ impl<'a> Input<'a> {
         match self {
             Self::Write(envelope) => envelope.payload_bytes(),
             Self::Errand(Errand { chore: Chore::Change(part, _), .. }) => part.bytes(),
-            _ => 0,
+            Self::Payment(_)
+            | Self::PaymentAck(..)
+            | Self::Errand(_)
+            | Self::Report(..)
+            | Self::Abort(_)
+            | Self::Estate(_)
+            | Self::EstateAck(_)
+            | Self::Backfill(_) => 0,
         }
     }
 

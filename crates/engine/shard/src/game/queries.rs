@@ -61,10 +61,7 @@ impl Game {
                 None => self.missing(rect.chunks()),
             },
             Query::Census(block) if block.zoom() < Zoom::CHUNKS => self.missing(block.chunks()),
-            Query::Record(query) => match **query {
-                RecordQuery::Documents(selection, _) => self.missing(selection.chunk().into_iter()),
-                _ => BTreeSet::new(),
-            },
+            Query::Record(query) => self.missing(query.selection().and_then(Selection::chunk).into_iter()),
             Query::Player(_)
             | Query::Purse(..)
             | Query::Holdings(_)
@@ -131,13 +128,11 @@ impl Game {
             Query::View(rect) => land.has_undecided(*rect, by),
             Query::Holdings(player) | Query::Dues(player) | Query::Estate(player) => land.is_undecided_for(player, by),
             Query::Trades(player) => may_wait && land.is_trading(player),
-            Query::Record(query) => match **query {
+            Query::Record(query) => match query.selection() {
                 // The field's part of the change may be visible already.
-                RecordQuery::Documents(Selection::One(Holder::Player(player), name), _) => {
-                    land.is_locked(&player, name)
-                }
-                RecordQuery::Documents(Selection::One(Holder::Field(field), _), _) => land.is_undecided(field, by),
-                _ => false,
+                Some(Selection::One(Holder::Player(player), name)) => land.is_locked(&player, name),
+                Some(Selection::One(Holder::Field(field), _)) => land.is_undecided(field, by),
+                Some(Selection::Player(_) | Selection::Estate(..)) | None => false,
             },
             // A watch reports each change when it happens, a census reads each shard at a different time, and reserved acorns have left
             // the wallet.

@@ -199,8 +199,11 @@ impl Reads {
                     self.views.changed(change.field);
                 }
                 Event::Cheered(field) => self.views.changed(*field),
-                Event::DocumentsChanged(_) => {}
-                Event::PlayerChanged(_) | Event::PaymentDue(_) | Event::ErrandsBegun(_) | Event::CommandEnded(_) => {}
+                Event::DocumentsChanged(_)
+                | Event::PlayerChanged(_)
+                | Event::PaymentDue(_)
+                | Event::ErrandsBegun(_)
+                | Event::CommandEnded(_) => {}
             }
         }
     }

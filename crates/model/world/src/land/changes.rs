@@ -5,7 +5,7 @@
 //! player's part. The field's shard locks nothing, so there are no deadlocks.
 
 use super::Land;
-use super::errand_sender::{PendingErrand, TIME_TO_LIVE};
+use super::errand_sender::{PendingErrand, PlayerActivity, TIME_TO_LIVE};
 use super::ledger::{minus, plus};
 use crate::action::{Acted, ActionOutcome, ActionRejection, ActionRequest};
 use crate::errand::Chore;
@@ -124,7 +124,7 @@ impl Land {
     }
 
     fn prepared_changes(&self, player: &PlayerName) -> impl Iterator<Item = (u64, &PreparedChange)> {
-        self.activities.get(player).into_iter().flat_map(|activity| activity.prepared_changes())
+        self.activities.get(player).into_iter().flat_map(PlayerActivity::prepared_changes)
     }
 
     fn begin_change(

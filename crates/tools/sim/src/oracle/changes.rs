@@ -77,7 +77,7 @@ impl ChangeHistory {
         let versions: BTreeMap<_, _> =
             writes.iter().map(|(collection, (_, version))| (*collection, *version)).collect();
         let is_true = |answer: &&Result<Changed, Rejection>| match answer {
-            Ok(changed) => !writes.is_empty() && BTreeMap::from_iter(changed.versions.iter().copied()) == versions,
+            Ok(changed) => !writes.is_empty() && versions == changed.versions.iter().copied().collect(),
             // Another attempt with the same key may succeed.
             Err(why) => writes.is_empty() || sent.is_keyed && why.is_transient(),
         };

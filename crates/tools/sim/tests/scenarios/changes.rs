@@ -23,7 +23,10 @@ impl Farm {
     fn new() -> Self {
         let mut cluster = managed_cluster_of(Plan { changes: true, ..quiet(7, 3, 3, 4) });
         let fields = cluster.pools().iter().filter_map(|pool| pool.field(100));
-        let field = fields.into_iter().find(|field| shard_of(&cluster, *field) != wallet_of(&cluster, 0)).unwrap();
+        let field = fields
+            .into_iter()
+            .find(|field| shard_of(&cluster, *field) != wallet_of(&cluster, 0))
+            .expect("another shard");
         for player in 0..2 {
             must_do(&mut cluster, player, Operation::Command(Command::Register));
         }
@@ -33,7 +36,7 @@ impl Farm {
         let mut fill = farm.spend(true);
         fill.change.field = None;
         let op = farm.begin(1, &fill);
-        farm.version = farm.answer(1, op).unwrap().version(pack()).unwrap();
+        farm.version = farm.answer(1, op).expect("it is filled").version(pack()).expect("it is written");
 
         // A node that leads both shards would hide their messages from the interceptor.
         let (wallet, land) = (wallet_of(&farm.cluster, 0), shard_of(&farm.cluster, field));
@@ -45,7 +48,7 @@ impl Farm {
     /// Spends the pack and 5 acorns on the field.
     fn spend(&self, is_keyed: bool) -> StudioChange {
         let (id, player) = (self.cluster.oracle().next_change(), name(&self.cluster, 0));
-        let value = Json::parse(&id.to_string()).unwrap();
+        let value = Json::parse(&id.to_string()).expect("a number");
         let mut change = Change::of(player.into(), Edit::write(pack(), value.clone()).expecting(self.version));
         let mut part = FieldPart::new(self.field, vec![Edit::write(soil(), value)]);
         part.owner = Some(player);
@@ -58,7 +61,7 @@ impl Farm {
     }
 
     fn answer(&mut self, client: usize, op: OpId) -> Result<Changed, Rejection> {
-        answer_of(&result(&mut self.cluster, client, op, 20).unwrap()).unwrap()
+        answer_of(&result(&mut self.cluster, client, op, 20).expect("an answer")).expect("the player has registered")
     }
 
     fn begin_read(&mut self, holder: Holder, level: Level) -> OpId {
@@ -71,7 +74,7 @@ impl Farm {
     fn writer(&mut self, op: OpId) -> Option<u64> {
         let Ok(Success::Record(reply, _)) = result(&mut self.cluster, 2, op, 20) else { panic!("no answer") };
         let RecordReply::Documents(found) = *reply else { panic!("{reply:?}") };
-        found.first().map(|document| document.value.as_ref().unwrap().as_str().parse().unwrap())
+        found.first().and_then(|document| document.value.as_ref()?.as_str().parse().ok())
     }
 
     fn writers(&mut self) -> [Option<u64>; 2] {
