@@ -5,6 +5,7 @@ import type { Farm } from "./harvest.ts";
 import type { At } from "./map/marks.ts";
 import type { Sites } from "./sites.ts";
 import { groundNamed, listed, text } from "./text/index.ts";
+import { says } from "./ui/land-words.ts";
 
 /** How many of the player's chunks are searched, the nearest first. Terrain takes time to compute. */
 const SEARCHED = 8;
@@ -22,7 +23,7 @@ export async function whereIs(
   const own = farm.holdings.own.filter(fits).sort(byDistance(from));
   const mine = own.find(({ state }) => !state.crop) ?? own[0];
   if (mine) {
-    farm.say(text.ownGround(groundNamed(terrainAt(farm, mine))), false);
+    farm.say(says.ownGround(groundNamed(terrainAt(farm, mine))), false);
     return { x: mine.x, y: mine.y };
   }
 
@@ -35,7 +36,7 @@ export async function whereIs(
   const [site] = answers.flatMap((found) => found?.[0] ?? []).sort(byDistance(from));
   if (site || answers.includes(undefined)) return announce(farm, site);
 
-  farm.say(text.noneNear(listed(words.map(groundNamed), "disjunction")), true);
+  farm.say(says.noneNear(listed(words.map(groundNamed), "disjunction")), true);
   return undefined;
 }
 
@@ -74,7 +75,7 @@ function freeInOwnChunk({ game: { player, rules }, holdings }: Setting, from: At
 }
 
 function announce(farm: Setting, at: At | undefined): At | undefined {
-  farm.say(at ? text.nearest(groundNamed(terrainAt(farm, at))) : text.noSite, !at);
+  farm.say(at ? text.nearest(groundNamed(terrainAt(farm, at))) : says.noSite, !at);
   return at && { x: at.x, y: at.y };
 }
 

@@ -3,7 +3,7 @@ import { afterEach, expect, it, vi } from "vitest";
 import type { Farm } from "../src/harvest.ts";
 import type { At } from "../src/map/marks.ts";
 import { Sites } from "../src/sites.ts";
-import { text } from "../src/text/index.ts";
+import { says } from "../src/ui/land-words.ts";
 import { whereIs } from "../src/where.ts";
 import { chunkOf, OPEN, plots } from "./land.ts";
 
@@ -53,5 +53,5 @@ it("a failed request is not reported as a lack of land", async () => {
   const { game, farm, sites } = farmOf(1);
   game.sites.mockRejectedValue(new Error("unreachable"));
   expect(await whereIs(farm, sites, HERE, ["ice"])).toBeUndefined();
-  expect(farm.say).toHaveBeenCalledWith(text.noSite, true);
+  expect(farm.say).toHaveBeenCalledWith(says.noSite, true);
 });

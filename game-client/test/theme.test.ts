@@ -1,10 +1,11 @@
 import { afterEach, expect, it } from "vitest";
 import { rules as plain, fullRules as rules } from "../packages/sdk/test/fakes.ts";
-import { hintsOf, rulesOf } from "../src/hints.ts";
 import { de } from "../src/text/de.ts";
 import { en } from "../src/text/en.ts";
 import { groundNamed } from "../src/text/index.ts";
 import { setTheme } from "../src/text/theme.ts";
+import { hintsOf, rulesOf } from "../src/ui/help.ts";
+import { says } from "../src/ui/help-words.ts";
 
 const MARS = {
   title: "Red Acres",
@@ -54,7 +55,7 @@ it("only the mechanics that a world has are explained", () => {
   expect(rulesOf(rules)).toEqual([
     en.campRule,
     ...en.rules("4"),
-    en.helpRule,
+    says.helpRule,
     en.lapseRule("2 days"),
     en.boundRule("100"),
   ]);

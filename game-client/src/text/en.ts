@@ -92,17 +92,13 @@ export const en = {
     `${capital(money())} pay for buildings, and for fields with a price tag.`,
     "Choose a field to sell or trade it. To farm many at once, press “Choose several” and drag.",
   ],
-  hints: "Hints",
   fastest: (crop: string) => `${capital(crop)} grows fastest.`,
   beforeBed: (crop: string, time: string, grounds: string) =>
     `${capital(crop)} takes ${time}: sow it before you leave. It grows on ${grounds}.`,
-  helpRule: "Tend a neighbour’s crop: it ripens sooner, and you are paid when it’s harvested.",
-  ordersRule: "Three new orders come every day. They need different crops and ground.",
   campRule: "To own land in an area, you need a camp there. The fields around it are kept for you.",
   lapseRule: (time: string) => `If you do nothing in an area for ${time}, your land there becomes free.`,
   boundRule: (count: string) =>
     `When you pay another player, ${acorns(count)} must stay with you. You can build with them.`,
-  operators: "For operators",
   minimap: "The whole world. Click to go there.",
 
   // The first steps.
@@ -128,13 +124,7 @@ export const en = {
   fields: (count: number): string => (count === 1 ? "field" : "fields"),
   toMyLand: "Go to my land",
   myLand: "My land",
-  place: (x: number, y: number, fields: string) => `${x}, ${y}: ${fields}`,
-  ripeHere: (count: string) => `${count} ripe`,
-  morePlaces: (count: string) => `and ${count} more`,
   ofLimit: (held: string, limit: string) => `${held} of ${limit}`,
-  ofFields: (held: string, limit: string) => `${held} of ${limit} fields`,
-  nextRipe: (time: string) => `next ripe in ${time}`,
-  fallow: (count: string) => `${count} unplanted`,
   harvestAll: (count: string) => `Harvest all (${count})`,
   sowAgain: (count: string) => `Sow the same again on ${fields(count)}?`,
   sowAgainYes: "Sow again",
@@ -172,10 +162,7 @@ export const en = {
   orderReady: (order: string) => `An order is ready to deliver: ${order}.`,
   forOrder: "for an order",
   showWhere: "Show me where",
-  ownGround: (ground: string) => `This field of yours is on ${ground}.`,
   nearest: (ground: string) => `Here is free land on ${ground}.`,
-  noneNear: (ground: string) => `No ${ground} was found near here.`,
-  noSite: "No free land could be found just now. Try again in a moment.",
   homeFar: (region: string, ms: string) =>
     `This land is at home in region ${region}. Every action here takes about ${ms} ms longer.`,
   homeUnreachable: (region: string) => `This land is at home in region ${region}, which can’t be reached right now.`,
@@ -195,7 +182,6 @@ export const en = {
   founded: "Your camp stands! The fields around it are kept for you.",
   reservedFor: (owner: string) => `This field is kept for ${owner}’s camp.`,
   noRoomForCamp: "There’s no room for another camp here. Look a little further away.",
-  camps: (held: string, most: string) => `You have ${held} of ${most} camps.`,
   nextCamp: (price: string) => `Your next camp costs ${acorns(price)}.`,
 
   // A field.

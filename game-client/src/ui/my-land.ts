@@ -9,6 +9,7 @@ import type { At } from "../map/marks.ts";
 import { grouped, span, text } from "../text/index.ts";
 import { type Seat, show } from "./account.ts";
 import { button, h } from "./dom.ts";
+import { says } from "./land-words.ts";
 
 /** The number of chunks that the list shows. */
 const LISTED = 40;
@@ -38,7 +39,7 @@ function survey({ game, holdings }: Farm, chunk: messages.EstateChunk) {
 function camps(progress: Progress | undefined, rules: messages.Rules): string[] {
   if (!progress || !rules.camps) return [];
   const next = progress.next_camp_costs === null ? "" : ` ${text.nextCamp(grouped(progress.next_camp_costs))}`;
-  return [text.camps(grouped(progress.camps), grouped(rules.camps.costs.length)) + next];
+  return [says.camps(grouped(progress.camps), grouped(rules.camps.costs.length)) + next];
 }
 
 export function showMyLand(seat: Seat, farm: Farm, progress: Progress | undefined, errands: Errands): void {
@@ -50,13 +51,13 @@ export function showMyLand(seat: Seat, farm: Farm, progress: Progress | undefine
   };
   const all = farm.estate.chunks.map((chunk) => survey(farm, chunk)).sort((one, other) => other.ripe - one.ripe);
   const rows = all.slice(0, LISTED).map(({ chunk, ripe, fallow, waitMs, neighbours }) => {
-    const held = text.ofFields(grouped(chunk.fields), grouped(rules.fields_per_chunk));
-    const state = [waitMs !== undefined && text.nextRipe(span(waitMs)), fallow > 0 && text.fallow(grouped(fallow))];
+    const held = says.ofFields(grouped(chunk.fields), grouped(rules.fields_per_chunk));
+    const state = [waitMs !== undefined && says.nextRipe(span(waitMs)), fallow > 0 && says.fallow(grouped(fallow))];
     const row = h(
       "button",
       { type: "button", class: "holding" },
-      h("span", {}, text.place(chunk.x, chunk.y, held)),
-      ripe > 0 && h("b", { class: "ripe" }, ` ${text.ripeHere(grouped(ripe))}`),
+      h("span", {}, says.place(chunk.x, chunk.y, held)),
+      ripe > 0 && h("b", { class: "ripe" }, ` ${says.ripeHere(grouped(ripe))}`),
       h("small", {}, state.filter((part) => part !== false).join(" · ")),
       neighbours.length > 0 && h("small", {}, `${text.neighbours}: ${who(neighbours)}`),
     );
@@ -66,7 +67,7 @@ export function showMyLand(seat: Seat, farm: Farm, progress: Progress | undefine
     );
     return row;
   });
-  const more = all.length > LISTED ? [text.morePlaces(grouped(all.length - LISTED))] : [];
+  const more = all.length > LISTED ? [says.morePlaces(grouped(all.length - LISTED))] : [];
   const notes = [...more, ...camps(progress, rules), ...limitsOf(rules)].map((note) =>
     h("p", { class: "aside" }, note),
   );
