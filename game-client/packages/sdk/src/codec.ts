@@ -72,11 +72,18 @@ export interface RulesFrame {
   readonly rules: Rules;
 }
 
+/** A public document of a field, as JSON text; `null` if it has been removed. */
+export type DocumentRow = readonly [x: number, y: number, collection: string, version: number, text: string | null];
+
 export type AnyFrame = LandFrame | TilesFrame | FreshFrame | RulesFrame;
-/** One message: either a control message or a list of frames. Only a client that follows `cheers` gets any. */
+/** One message: either a control message or a list of frames. Only a client that follows `cheers` or `documents` gets those. */
 export type Incoming =
   | { readonly control: FromGateway }
-  | { readonly frames: readonly AnyFrame[]; readonly cheers?: readonly CheerCount[] };
+  | {
+      readonly frames: readonly AnyFrame[];
+      readonly cheers?: readonly CheerCount[];
+      readonly documents?: readonly DocumentRow[];
+    };
 
 export type { Bytes };
 
@@ -94,8 +101,8 @@ export function decodeMessage(bytes: ArrayBuffer | Uint8Array): Incoming {
     throw new ProtocolError(`not MessagePack: ${error instanceof Error ? error.message : String(error)}`);
   }
   if (Array.isArray(value)) {
-    const [frames, cheers] = [value.flatMap(frame), value.flatMap(cheerCounts)];
-    return cheers.length > 0 ? { frames, cheers } : { frames };
+    const [frames, cheers, documents] = [value.flatMap(frame), value.flatMap(cheerCounts), value.flatMap(documentRows)];
+    return { frames, ...(cheers.length > 0 && { cheers }), ...(documents.length > 0 && { documents }) };
   }
   if (typeof value !== "object" || value === null) throw new ProtocolError("neither a map nor a list");
   return { control: control(value as Record<string, unknown>) };
@@ -108,7 +115,21 @@ function control(map: Record<string, unknown>): FromGateway {
   if (map["seed"] !== undefined) message["seed"] = toBigInt(map["seed"]);
   if (map["number"] !== undefined) message["number"] = toBigInt(map["number"]);
   if (typeof message["type"] !== "string") throw new ProtocolError("a control message without a type");
+  parseDocuments(message);
   return message as unknown as FromGateway;
+}
+
+/** The places in `me` and `events` that hold documents. */
+interface WithDocuments {
+  readonly documents?: Record<string, { value?: unknown }>;
+  readonly result?: { readonly events?: readonly { readonly document?: { value?: unknown } }[] };
+}
+
+/** MessagePack carries a document's value as JSON text. Programs get the value itself, as over HTTP. */
+function parseDocuments({ documents = {}, result }: WithDocuments): void {
+  for (const document of [...Object.values(documents), ...(result?.events?.map((event) => event.document) ?? [])]) {
+    if (typeof document?.value === "string") document.value = JSON.parse(document.value);
+  }
 }
 
 /** Decodes a frame. Unknown frames are skipped. */
@@ -179,14 +200,26 @@ export function decodeTileRow(value: unknown): TilesFrame["rows"][number] {
 
 /** The counts in a frame, if it is one of cheers. */
 function cheerCounts(value: unknown): CheerCount[] {
+  return fieldRows(value, 4).map(([x, y, count]) => [x, y, toNumber(count)]);
+}
+
+/** The rows of a frame, if it is one of documents. */
+function documentRows(value: unknown): DocumentRow[] {
+  return fieldRows(value, 5).map(([x, y, collection, version, text]) => {
+    return [x, y, String(collection), toNumber(version), optional(text, String)];
+  });
+}
+
+/** The rows of a frame `[kind, bx, by, rows]`, with the field in place of each offset; none if the frame is of another kind. */
+function fieldRows(value: unknown, wanted: number): [x: number, y: number, ...rest: unknown[]][] {
   const [kind, bx, by, rows] = list(value);
-  if (kind !== 4) return [];
+  if (kind !== wanted) return [];
 
   const block = { bx: toNumber(bx), by: toNumber(by) };
   return list(rows).map((row) => {
-    const [at, count] = list(row);
+    const [at, ...rest] = list(row);
     const { x, y } = cellOf(block, offset(at));
-    return [x, y, toNumber(count)];
+    return [x, y, ...rest];
   });
 }
 

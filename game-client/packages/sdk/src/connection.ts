@@ -5,7 +5,7 @@
 
 import { jittered } from "./backoff.ts";
 import type { CheerCount } from "./cheers.ts";
-import { type AnyFrame, type Bytes, decodeMessage, encodeMessage } from "./codec.ts";
+import { type AnyFrame, type Bytes, type DocumentRow, decodeMessage, encodeMessage } from "./codec.ts";
 import { Emitter } from "./emitter.ts";
 import { GatewayPool, MAX_LEARNED, urlOf } from "./gateway-pool.ts";
 import {
@@ -86,6 +86,7 @@ interface Events {
   frames: readonly AnyFrame[];
   pushed: Pushed;
   cheers: readonly CheerCount[];
+  documents: readonly DocumentRow[];
   /** The round-trip time in milliseconds. */
   latency: number;
 }
@@ -120,6 +121,7 @@ export class Connection extends Emitter<Events> {
   /** The tokens that `#token` has succeeded. */
   readonly #replaced = new Set<string | undefined>();
   #seen: () => Hello["seen"] = () => [];
+  #followsDocuments = false;
   /** The gateways that have failed in this round, and the number of rounds in which all have. */
   readonly #tried = new Set<string>();
   #rounds = 0;
@@ -204,6 +206,14 @@ export class Connection extends Emitter<Events> {
     else if (this.#status.state === "open") this.#ping();
   }
 
+  /** Asks for the documents of the fields in view from now on. Only a hello can, so a socket that exists is replaced. */
+  followDocuments(): void {
+    this.#followsDocuments = true;
+    if (!this.#socket) return;
+    this.#drop();
+    this.#connect();
+  }
+
   /** Closes the connection. */
   close(): void {
     this.#drop();
@@ -251,6 +261,7 @@ export class Connection extends Emitter<Events> {
       if (this.#token !== undefined) Object.assign(hello, { token: this.#token, renews: true });
       if (this.pool.wasWelcomed) hello.resumes = true;
       if (this.#owner?.follows) hello.follows = this.#token === undefined ? ["cheers"] : ["me", "cheers", "news"];
+      if (this.#followsDocuments) hello.follows = [...(hello.follows ?? []), "documents"];
       socket.send(encodeMessage({ type: "hello", ...hello }));
     };
     socket.onmessage = ({ data }: { readonly data: unknown }) => {
@@ -276,6 +287,7 @@ export class Connection extends Emitter<Events> {
       if (incoming.frames.some(({ kind }) => kind === "fresh")) this.#watchdog.heardFresh();
       this.emit("frames", incoming.frames);
       if (incoming.cheers) this.emit("cheers", incoming.cheers);
+      if (incoming.documents) this.emit("documents", incoming.documents);
       return;
     }
 

@@ -7,11 +7,19 @@ import { Accounts } from "./accounts.ts";
 import { type NewDeed, toDeed } from "./amounts.ts";
 import { type ChunkFields, Room } from "./camps.ts";
 import { type CheerCount, Cheers, MAX_CHEER_FIELDS } from "./cheers.ts";
-import { type AnyFrame, decodeTileRow, type FieldState, type FreshFrame, type Receipt } from "./codec.ts";
+import {
+  type AnyFrame,
+  type DocumentRow,
+  decodeTileRow,
+  type FieldState,
+  type FreshFrame,
+  type Receipt,
+} from "./codec.ts";
 import { type Answer, type AnyAnswer, Commands, type Place } from "./commands.ts";
 import { Connection, type ConnectionOptions, type Renewal, type Status } from "./connection.ts";
 import { Emitter } from "./emitter.ts";
 import { chunksByScan } from "./fallback.ts";
+import type { GatewayPool } from "./gateway-pool.ts";
 import {
   BLOCK,
   type BlockAt,
@@ -100,6 +108,8 @@ interface Events {
   land: { readonly block: BlockAt; readonly offsets: readonly number[] | undefined };
   /** The known cheer counts of these fields have changed. */
   cheers: readonly CheerCount[];
+  /** Rows as the gateway pushes them after `followDocuments`, with repeats. `FieldDocuments` keeps the latest. */
+  documents: readonly DocumentRow[];
   /** Every command. A program that gives more than `Deed`s declares its listener for `AnySettled`. */
   settled: Settled;
   /** The player's own state: soon after each welcome, and after every change. It never goes back. */
@@ -193,6 +203,7 @@ export class Game extends Emitter<Events> {
     this.#connection.on("frames", (frames) => this.#told(frames));
     this.#connection.on("pushed", (message) => this.#pushed(message));
     this.#connection.on("cheers", (counts) => this.#cheers.pushed(counts));
+    this.#connection.on("documents", (rows) => this.emit("documents", rows));
   }
 
   /** Connects, as the player of `token` or only to look. */
@@ -240,6 +251,11 @@ export class Game extends Emitter<Events> {
 
   get status(): Status {
     return this.#connection.status;
+  }
+
+  /** The known gateways, for `new Documents(game)` and `new Calls(game)`. A page that uses neither does not load them. */
+  get gateways(): GatewayPool {
+    return this.#connection.pool;
   }
 
   /** The HTTP API of the gateway in use, or of another if that one fails. It sends a renewed token in place of the old one. */
@@ -319,7 +335,7 @@ export class Game extends Emitter<Events> {
   }
 
   /** Whether the gateway that last welcomed the client has a feature. */
-  supports(feature: Feature | "follows" | "sites"): boolean {
+  supports(feature: Feature | "follows" | "sites" | "documents"): boolean {
     return this.#welcome?.features?.includes(feature) ?? false;
   }
 
@@ -528,6 +544,11 @@ export class Game extends Emitter<Events> {
   followCheers(follow = true): void {
     this.#followsCheers = follow;
     this.#steerCheers();
+  }
+
+  /** Has the gateway push the public documents of the fields in view, beginning with all of them. A game that runs reconnects. */
+  followDocuments(): void {
+    this.#connection.followDocuments();
   }
 
   #steerCheers(): void {

@@ -45,7 +45,7 @@ export class ApiError extends Error {
 export type Feature = "cheers" | "slas" | "events";
 
 /** The problem with a request that the gateway is too old for. */
-export function unsupported(feature: Feature | "sites"): ProblemDetails {
+export function unsupported(feature: Feature | "sites" | "documents"): ProblemDetails {
   const title = `The gateway does not support ${feature}: upgrade its node`;
   return { type: "urn:icefarm:problem:unsupported", title, status: 501 };
 }
@@ -62,12 +62,16 @@ export type Renewed = (token: string) => string;
 /** What a request has besides its path. */
 export interface Call {
   readonly post?: boolean;
+  /** For a command that is not a POST. */
+  readonly method?: "PUT" | "DELETE";
   readonly token?: string | undefined;
   /** The `Idempotency-Key`. */
   readonly key?: string;
   /** For the audit log, where a request has no body to carry it. */
   readonly reason?: string | undefined;
-  readonly body?: object | undefined;
+  readonly body?: unknown;
+  /** The kinds of problem that `send` reports at once, whatever their status. */
+  readonly final?: readonly string[];
   /** How long a long poll asks the gateway to wait. */
   readonly waitMs?: number | undefined;
   /** Ends a request of `ask` or `once` early. */
@@ -127,11 +131,11 @@ export class HttpClient {
   async send<T>(path: string, call: Call = {}): Promise<T> {
     // A gateway recognizes a retry by its token too, so a renewal must not change the request.
     const request = this.#request(call);
-    return this.retry(() => this.#fetchJson(path, request, call));
+    return this.retry(() => this.#fetchJson(path, request, call), call.final);
   }
 
   /** Repeats `attempt` while no gateway answers it, or one asks for patience. */
-  async retry<T>(attempt: () => Promise<T>): Promise<T> {
+  async retry<T>(attempt: () => Promise<T>, final?: Call["final"]): Promise<T> {
     const most = Math.max(TRIES, this.#pool?.configured ?? 0);
     let unsure = false;
     for (let tries = 1; ; tries += 1) {
@@ -139,6 +143,8 @@ export class HttpClient {
         return await attempt();
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
+        if (final?.includes(error.kind)) throw unsure ? withUnknownOutcome(error) : error;
+
         const { problem } = error;
         const unanswered = isUnanswered(problem.status);
         if (!unanswered && problem.status !== 429) throw error;
@@ -154,16 +160,16 @@ export class HttpClient {
     }
   }
 
-  #request({ post, token, key, reason, body }: Call): RequestInit {
+  #request({ post, method, token, key, reason, body }: Call): RequestInit {
     const headers: Record<string, string> = {};
     // A token with letters that no header can hold, such as the `…` of a shortened copy, is sent all the same: the gateway says that it is
     // wrong.
     if (token !== undefined) headers["authorization"] = `Bearer ${encodeURI(this.#renewed(token))}`;
     if (key !== undefined) headers["idempotency-key"] = key;
     if (reason) headers["icefarm-reason"] = encodeURIComponent(reason);
-    if (!post) return { headers };
+    if (!post && !method) return { headers };
     headers["content-type"] = "application/json";
-    return { method: "POST", headers, body: JSON.stringify(body, jsonAmount) };
+    return { method: method ?? "POST", headers, body: JSON.stringify(body, jsonAmount) };
   }
 
   /** One attempt, at a gateway outside `tried`, which it adds there. */
@@ -251,7 +257,8 @@ function refusal(body: unknown, response: Response): ApiError {
     // Rejections are objects of the same shape as on the command line.
     if ("outcome" in body && "reason" in body) {
       const reason = String(body.reason);
-      const title = reason.replaceAll("_", " ");
+      // The game's own server says in words why it refuses.
+      const title = reason === "refused" && "message" in body ? String(body.message) : reason.replaceAll("_", " ");
       return new ApiError(
         { type: `urn:icefarm:rejected:${reason}`, title, status: response.status },
         body as Rejected,

@@ -4,13 +4,34 @@ export { Accounts, type Deletion, type FirstLogin, Login, type PendingLogin } fr
 export type { Amount, NewDeed } from "./amounts.ts";
 export { Backoff } from "./backoff.ts";
 export { BANNERS, bannerOf } from "./banner.ts";
+export { type Called, type CallOptions, Calls } from "./calls.ts";
 export { type Camp, type ChunkFields, campsIn, heldIn, isCamp, type Obstacle, Room } from "./camps.ts";
+export type { AfterChange, Change, Changed, ChangeOfField, DocumentChange, KeyedChange } from "./changes.ts";
 export { type CheerCount, MAX_CHEER_FIELDS } from "./cheers.ts";
 export * from "./codec.ts";
 export { type Answer, type AnyAnswer, Commands, type Place } from "./commands.ts";
 export { Connection, type ConnectionOptions, type Renewal, type Socket, type Status } from "./connection.ts";
+export {
+  type Access,
+  type DocumentRead,
+  Documents,
+  type DocumentWritten,
+  type Holder,
+  type Versioned,
+  type WriteOptions,
+} from "./documents.ts";
 export { Emitter } from "./emitter.ts";
+export { type FieldDocument, FieldDocuments } from "./field-documents.ts";
 export { type AnySettled, Game, type Settled, type Shown } from "./game.ts";
+export {
+  type CallAnswer,
+  type CallRequest,
+  type GameServerOptions,
+  type GuardAnswer,
+  type GuardRequest,
+  gameServer,
+  type Refusal,
+} from "./game-server.ts";
 export * from "./grid.ts";
 export {
   type Board,

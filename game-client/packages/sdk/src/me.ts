@@ -2,6 +2,7 @@
 
 import { Alarm } from "./alarm.ts";
 import { Backoff, isOverload } from "./backoff.ts";
+import type { Versioned } from "./documents.ts";
 import { PolledMe } from "./fallback.ts";
 import type { Game } from "./game.ts";
 import { BLOCK } from "./grid.ts";
@@ -26,6 +27,8 @@ export interface Me extends Readonly<Chunks> {
   /** These two are `undefined` while a gateway that is polled has not given them. */
   readonly progress: Progress | undefined;
   readonly trades: readonly Trade[] | undefined;
+  /** The player's documents that the player may read, by collection; `undefined` if there are none. */
+  readonly documents?: Readonly<Record<string, Versioned>> | undefined;
 }
 
 /** Chunks by their north-west fields, as `Api.land` lists them. */
@@ -156,7 +159,7 @@ export class OwnState {
     }
   }
 
-  #take({ player, chunks, chunk_fields, progress, trades, receipt }: MeAnswer, turn: number): void {
+  #take({ player, chunks, chunk_fields, progress, trades, documents, receipt }: MeAnswer, turn: number): void {
     if (turn <= this.#voidUpTo || player.name !== this.#game.player) return;
 
     // Reads and pushes overtake each other. After a split the slots are another shard's, and cannot be compared.
@@ -166,7 +169,7 @@ export class OwnState {
     this.#isCurrent = true;
     if (!isOld) {
       this.#receipt = receipt;
-      this.#tellMe({ player, chunks, chunk_fields, progress, trades }, turn);
+      this.#tellMe({ player, chunks, chunk_fields, progress, trades, documents }, turn);
     }
 
     if (this.#heldSince === undefined) this.#tellWallet();

@@ -2,6 +2,7 @@
 
 import { type FirstLogin, firstLoginKeys } from "./accounts.ts";
 import type { Amount } from "./amounts.ts";
+import type { Changed, KeyedChange } from "./changes.ts";
 import { History } from "./history.ts";
 import { type Gateways, HttpClient, playerPath, withQuery } from "./http-client.ts";
 import type {
@@ -104,6 +105,11 @@ export class Service {
   /** Removes acorns from a wallet, or rejects with `too_few_acorns` unless `up_to` is set. */
   charge(player: string, change: Charge): Promise<Keyed> {
     return this.#post(`${playerPath(player)}/charge`, change);
+  }
+
+  /** Changes a player's wallet and documents and one field's documents, all or nothing. */
+  change(player: string, change: KeyedChange): Promise<Changed> {
+    return this.#post(`${playerPath(player)}/change`, change);
   }
 
   /** Frees a field, with all that is on it. */

@@ -1,0 +1,56 @@
+/** The shape of a change: acorns, a player's documents and one field's documents, all or nothing. */
+
+import type { Amount } from "./amounts.ts";
+import type { Receipt } from "./messages.ts";
+
+/** What a change does with one document. */
+export interface DocumentChange {
+  /** A condition: the document's version, or 0 for none. */
+  readonly version?: number | undefined;
+  /** The new value; `null` removes the document. Without it, the entry is only a condition. */
+  readonly value?: unknown;
+}
+
+/** The part of a change that concerns a field. */
+export interface ChangeOfField {
+  readonly x: number;
+  readonly y: number;
+  /** A condition: the field's owner. */
+  readonly owner?: string | undefined;
+  /** A condition: the field's own version, which documents do not raise. */
+  readonly version?: number | undefined;
+  /** By collection. */
+  readonly documents?: Readonly<Record<string, DocumentChange>> | undefined;
+}
+
+/** A change for one player. */
+export interface Change {
+  readonly charge?: Amount | undefined;
+  readonly grant?: Amount | undefined;
+  /** The player's, by collection. */
+  readonly documents?: Readonly<Record<string, DocumentChange>> | undefined;
+  readonly field?: ChangeOfField | undefined;
+}
+
+/** A change that a service sends. */
+export interface KeyedChange extends Change {
+  /** The change takes effect once for this key and this player. At most 128 bytes. */
+  readonly key: string;
+  /** For the audit log. */
+  readonly reason?: string | undefined;
+}
+
+/** What a change has led to. */
+export interface AfterChange {
+  readonly player: { readonly name: string; readonly acorns: number };
+  /** The new versions of the documents, by collection. */
+  readonly versions: Readonly<Record<string, number>>;
+  readonly receipt: Receipt;
+}
+
+/** The answer to a service's change. */
+export interface Changed extends AfterChange {
+  readonly outcome: "changed";
+  /** Whether an earlier request with this key had done it. */
+  readonly repeated: boolean;
+}

@@ -1,0 +1,108 @@
+/** The game's own server: what gateways ask it, what it may answer, and a request listener that verifies and dispatches. */
+
+import { jsonAmount } from "./amounts.ts";
+import type { Change } from "./changes.ts";
+import type { AnyDeed, Trade } from "./messages.ts";
+
+/** Cap on a request's body, which is read before its signature can be checked. A call's arguments have at most 16 KiB. */
+const MAX_BODY_BYTES = 256 * 1_024;
+
+/** A player's call. The gateway vouches for `player`; `arguments` are whatever the player has sent. */
+export interface CallRequest {
+  readonly type: "call";
+  readonly name: string;
+  readonly player: string;
+  readonly arguments: unknown;
+}
+
+/** A command that waits for a verdict. */
+export interface GuardRequest {
+  readonly type: "guard";
+  readonly verb: AnyDeed["do"] | "offer_trade" | "accept_trade";
+  readonly player: string;
+  readonly field: readonly [x: number, y: number] | null;
+  readonly arguments: Readonly<Record<string, unknown>>;
+  readonly trade?: Trade;
+  /** Every field that would get a new owner, and who that would be. */
+  readonly acquires: readonly { readonly x: number; readonly y: number; readonly player: string }[];
+}
+
+/** A text for the player, of at most 512 bytes. */
+export interface Refusal {
+  readonly refuse: string;
+}
+
+/** The player gets `result`, of at most 4 KiB, only if `change` is done. */
+export type CallAnswer = { readonly result?: unknown; readonly change?: Change } | Refusal;
+export type GuardAnswer = { readonly allow: true } | Refusal;
+
+/** What a game's server does. */
+export interface GameServerOptions {
+  /** Throws unless a request is signed: `new Webhook(secret)` of the package `standardwebhooks`. */
+  readonly webhook: { verify(body: string, headers: Record<string, string>): unknown };
+  /** By name. A handler may run several times for one call, so it must have no effect besides its answer. */
+  readonly calls?: Readonly<Record<string, (call: CallRequest) => CallAnswer | Promise<CallAnswer>>>;
+  readonly guard?: (command: GuardRequest) => GuardAnswer | Promise<GuardAnswer>;
+  /** Hears why a request got no answer: a wrong signature, or what a handler has thrown. */
+  readonly onError: (error: unknown) => void;
+}
+
+/** The parts of Node.js's request and response that the listener uses. */
+type HttpRequest = AsyncIterable<Uint8Array> & { readonly headers: object };
+interface HttpResponse {
+  writeHead(status: number, headers: Record<string, string>): { end(body?: string): unknown };
+}
+
+interface Reply {
+  readonly status: number;
+  readonly body?: string;
+}
+
+/** A listener for `createServer` of `node:http`. It reads the body itself, because the signature covers the text as it was sent. */
+export function gameServer(
+  options: GameServerOptions,
+): (request: HttpRequest, response: HttpResponse) => Promise<void> {
+  return async (request, response) => {
+    const { status, body } = await reply(request, options).catch((error: unknown): Reply => {
+      options.onError(error);
+      return { status: 500 };
+    });
+    response.writeHead(status, { "content-type": "application/json" }).end(body);
+  };
+}
+
+async function reply(request: HttpRequest, options: GameServerOptions): Promise<Reply> {
+  const body = await readBody(request);
+  if (body === undefined) return { status: 413 };
+
+  try {
+    await options.webhook.verify(body, request.headers as Record<string, string>);
+  } catch (error) {
+    options.onError(error);
+    return { status: 401 };
+  }
+
+  const answer = dispatch(JSON.parse(body), options);
+  return answer ? { status: 200, body: JSON.stringify(await answer(), jsonAmount) } : { status: 404 };
+}
+
+/** The handler for a request, if there is one. */
+function dispatch(asked: CallRequest | GuardRequest, { calls = {}, guard }: GameServerOptions) {
+  if (asked.type === "guard") return guard && (() => guard(asked));
+
+  // Players choose the name, and every object inherits a `constructor`.
+  const call = asked.type === "call" && Object.hasOwn(calls, asked.name) ? calls[asked.name] : undefined;
+  return call && (() => call(asked));
+}
+
+/** The body, or `undefined` if it is too long. */
+async function readBody(request: HttpRequest): Promise<string | undefined> {
+  const decoder = new TextDecoder();
+  let [body, bytes] = ["", 0];
+  for await (const chunk of request) {
+    bytes += chunk.length;
+    if (bytes > MAX_BODY_BYTES) return undefined;
+    body += decoder.decode(chunk, { stream: true });
+  }
+  return body + decoder.decode();
+}
