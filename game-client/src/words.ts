@@ -50,7 +50,8 @@ function deedOf(deed: AnyDeed): keyof typeof text.done {
   return deed.do === "offer" && deed.price === null ? "withdraw" : deed.do;
 }
 
-function refused({ reason, owner, limit, level }: messages.Rejected, player: string | undefined): string {
+function refused({ reason, owner, limit, level, message }: messages.Rejected, player: string | undefined): string {
+  if (reason === "refused" && message) return message;
   if (reason === "locked" && level !== undefined) return `${text.needsLevel(level)}.`;
   if (reason === "too_many_in_chunk" && limit !== undefined) return text.areaFull(grouped(limit));
   if (reason === "already_owned" && owner !== player) return text.tooLate(owner ?? text.somebody);
@@ -66,6 +67,7 @@ export function whyNot(error: unknown, player: string | undefined, unanswered = 
   if (problem.applied === "unknown" || problem.status === 0) return unanswered;
   if (problem.status === 429) return text.tooFast;
   if (!problem.type.includes(":rejected:")) return problem.status === 400 ? text.nameBad : text.tryAgain;
+  if (kind === "refused" && rejected?.message) return rejected.message;
   if (kind === "too_few_acorns" && rejected?.player !== undefined && rejected.player !== player)
     return text.theyLackAcorns(rejected.player);
   return (

@@ -1,10 +1,11 @@
 import type { Answer, Deed, FieldState, messages, Settled, Shown } from "@icefarm/sdk";
+import { ApiError } from "@icefarm/sdk";
 import { describe, expect, it } from "vitest";
 import { rules } from "../packages/sdk/test/fakes.ts";
 import { de } from "../src/text/de.ts";
 import { en } from "../src/text/en.ts";
 import { choose, grouped, named, span } from "../src/text/index.ts";
-import { described, effects, outcome, outcomeOfAll, tradeNews, whyNothing } from "../src/words.ts";
+import { described, effects, outcome, outcomeOfAll, tradeNews, whyNot, whyNothing } from "../src/words.ts";
 
 const settled = (deed: Deed, answer: unknown, done = false): Settled => ({
   x: 5,
@@ -25,6 +26,10 @@ describe("what came of a command", () => {
     [{ do: "tend" } as const, rejected("not_owner", { owner: "sid" }), "This field belongs to sid."],
     [{ do: "tend" } as const, rejected("not_owner", { owner: null }), "Claim this field first."],
     [claim, rejected("suspended"), "That player can’t sell or trade at the moment."],
+    [claim, rejected("refused", { message: "Owls nest here." }), "Owls nest here."],
+    [claim, rejected("refused", { message: "" }), "That isn’t possible here."],
+    [claim, rejected("guard_silent"), en.refused.guard_silent],
+    [claim, rejected("no_verdict"), en.refused.no_verdict],
     [claim, rejected("of_the_future"), "That isn’t possible here."],
     [
       claim,
@@ -91,6 +96,15 @@ describe("a key without an effect", () => {
   ] as const)("to %s on %o is explained", (deed, state, words) =>
     expect(whyNothing(deed, state, "scrat", 500)).toBe(words),
   );
+});
+
+it("a trade that a guard has stopped is explained in the guard's words", () => {
+  const why = (reason: string, more = {}) => {
+    const problem = { type: `urn:icefarm:rejected:${reason}`, title: reason, status: 409 };
+    return whyNot(new ApiError(problem, { outcome: "rejected", reason, ...more }), "scrat");
+  };
+  expect(why("refused", { message: "Owls nest here." })).toBe("Owls nest here.");
+  expect(why("guard_silent")).toBe(en.refused.guard_silent);
 });
 
 it("players are told what others have made of an offer, and not what they did themselves", () => {

@@ -398,6 +398,8 @@ export const de: Text = {
     no_such_order: "Dieser Auftrag ist abgelaufen. Es gibt neue.",
     too_many_errands: "Du hast vieles auf einmal bezahlt. Warte einen Moment.",
     being_traded: "Dieses Feld wechselt gerade den Besitzer. Versuch es gleich noch einmal.",
+    guard_silent: "Das Spiel kann das gerade nicht prüfen. Versuch es gleich noch einmal.",
+    no_verdict: "Das Spiel hat das nicht geprüft. Bitte versuch es noch einmal.",
   },
   impossible: "Das geht hier nicht.",
   tryAgain: "Das hat nicht geklappt. Bitte versuch es noch einmal.",

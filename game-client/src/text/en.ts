@@ -415,6 +415,8 @@ export const en = {
     no_such_order: "That order has run out. There are new ones.",
     too_many_errands: "You’ve paid for many things at once. Wait a moment.",
     being_traded: "This field is changing hands right now. Please try again.",
+    guard_silent: "The game can’t check this right now. Please try again in a moment.",
+    no_verdict: "The game hasn’t checked this. Please try again.",
   },
   impossible: "That isn’t possible here.",
   tryAgain: "That didn’t work. Please try again.",
