@@ -1,6 +1,6 @@
 /** A cluster of real nodes for a test: founded from scratch, then stopped and deleted at the end. */
 
-import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
@@ -202,6 +202,12 @@ export class Cluster {
   admin(words: string): void {
     const options = { cwd: this.#data, stdio: "pipe" } as const;
     execFileSync(PROGRAM, ["admin", ...words.split(" "), "--cluster", "world/client.toml"], options);
+  }
+
+  /** Runs the command line with these words; it may fail. */
+  run(words: string): { readonly status: number | null; readonly stdout: string } {
+    const options = { cwd: this.#data, encoding: "utf8" } as const;
+    return spawnSync(PROGRAM, [...words.split(" "), "--cluster", "world/client.toml"], options);
   }
 
   /** Replaces this cluster with one node that is restored from `archive`, at the address of n1. */

@@ -22,6 +22,16 @@ export const HASTIEST = shipped("ice-age", lichenTakes("1s"));
 /** The world for public servers, with lichen that is as fast. */
 export const COMMONS = shipped("commons", lichenTakes("1s"));
 
+/** The default world, with a public document that a field's owner writes. */
+export const SIGNS = `${shipped("ice-age")}
+[[collections]]
+name = "sign"
+on = "field"
+read = "public"
+write = "owner"
+max_bytes = 256
+`;
+
 const THEME = `[theme]
 title = "Red <b>Acres</b>"
 currency = { one = "credit", many = "credits" }
