@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 import { expect, test } from "@playwright/test";
 import { Cluster } from "./cluster.ts";
 import { installSdk, SDK } from "./programs.ts";
+import { SIGNS } from "./worlds.ts";
 
 const run = promisify(execFile);
 
@@ -22,6 +23,7 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   "cheer.mjs": /^30982, 8190 has 1 cheers\n(one disk|two disks|decided)\n$/,
   "sla.mjs": /^ellie owns it: rank [12], \w+\n$/,
   "shop.mjs": /^true\nshop unban settled\nshop ban chargeback\nshop grant starter pack\n/,
+  "sign.mjs": /^sign at 30982, 8190: { text: 'Keep off the lichen' }\n$/,
   "history.mjs": /^ellie claimed 30982,8190\n1 ellie 2\ntraded by sid\n$/,
   "account.mjs": /^active\n$/,
   "settle.mjs": /^settled on pine\nno lasting home\n$/,
@@ -32,7 +34,7 @@ test("every example of the SDK's README does what it says", async () => {
   const examples = [...readme.matchAll(/(?:`(\S+)`:\n\n)?```[jt]s\n(.*?)```/gs)];
   expect(examples.map(([, file]) => file)).toEqual(Object.keys(PRINTS));
 
-  const cluster = await Cluster.start("--nodes", "1", "--voters", "1", "--history");
+  const cluster = await Cluster.of(SIGNS, "--nodes", "1", "--voters", "1", "--history");
   const cwd = mkdtempSync(join(tmpdir(), "icefarm-readme-"));
   try {
     await installSdk(cwd);
