@@ -228,21 +228,29 @@ test("a server that is slow, changes its mind or talks nonsense changes nothing 
     { status: 200, body: "<html>" },
     { status: 500, body: '{"change":{"charge":5}}' },
     { status: 200, body: `{"change":{"charge":5,"documents":{"notes":{"value":${deep}}}}}` },
-    json([]),
+    json([1, null, null]),
     json({ change: { charge: -5 } }),
-    json({ change: { grant: 5 } }),
     json({ change: { charge: 5, document: {} } }),
-    json({ change: { charge: 5, documents: { pockets: { value: 1 } } } }),
-    json({ change: { charge: 5, documents: { inventory: { value: "x".repeat(2_000) } } } }),
     json({ change: { charge: 5 }, refuse: "No." }),
   ];
   for (const reply of nonsense) {
     studio.next(() => reply);
     expect.soft(await buy(key), reply?.body.slice(0, 80)).toBe("bad-answer");
   }
+
+  // These are well formed, so the world's rules reject them.
+  const forbidden = {
+    grant_too_high: { grant: 5 },
+    no_such_collection: { charge: 5, documents: { pockets: { value: 1 } } },
+    document_too_large: { charge: 5, documents: { inventory: { value: "x".repeat(2_000) } } },
+  };
+  for (const [reason, change] of Object.entries(forbidden)) {
+    studio.next(() => json({ change }));
+    expect.soft(await buy()).toBe(reason);
+  }
   expect(await holdings([game], [])).toMatchObject({ bags: 0 });
 
-  // None of this has used up the key. From now on it keeps its outcome.
+  // No silence or nonsense has used up the key. From now on it keeps its outcome.
   const calls = new Calls(game);
   const { result, player } = await calls.call("buy", { count: 1 }, { key });
   for (const second of [json({ result: 0, change: { charge: 50 } }), json({ refuse: "No." }), nonsense[0]]) {

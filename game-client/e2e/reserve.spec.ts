@@ -100,7 +100,7 @@ test("a guard that is slow, dead or talks nonsense lets nobody in", async () => 
   await expectSilent();
   (await held)();
 
-  const nonsense = [json({}), json({ allow: "yes" }), json({ allow: false }), { status: 500, body: '{"allow":true}' }];
+  const nonsense = [json({}), json({ allow: "yes" }), json([true, null]), { status: 500, body: '{"allow":true}' }];
   for (const reply of nonsense) {
     studio.next(() => reply);
     await expectSilent();

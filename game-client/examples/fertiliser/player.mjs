@@ -20,7 +20,7 @@ await game.give(x, y, { do: "claim" });
 
 const calls = new Calls(game);
 const bought = await calls.call("buy", { count: 2 });
-console.log("bought:", bought.result, "acorns:", bought.player.acorns);
+console.log("bought:", bought.result, "acorns:", bought.player?.acorns);
 const spent = await calls.call("fertilise", { x, y });
 console.log("spent:", spent.result);
 

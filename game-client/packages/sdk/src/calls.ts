@@ -1,15 +1,15 @@
 /** A player's calls to the game's own server, which a gateway forwards. */
 
-import type { AfterChange } from "./changes.ts";
 import { type Access, withoutDocuments } from "./documents.ts";
 import { HttpClient } from "./http-client.ts";
+import type { ChangeAnswer } from "./messages.ts";
 import { drawId } from "./random.ts";
 
 /** Failures of the game's server. Every gateway asks the same server, so retries would only multiply its load. */
 const SERVER_FAILURES = ["bad-answer", "server-silent", "no-game-server"];
 
 /** The answer to a call whose change, if it had one, is done. */
-export interface Called<Result = unknown> extends AfterChange {
+export interface Called<Result = unknown> extends Omit<ChangeAnswer, "repeated"> {
   readonly outcome: "called";
   readonly result: Result;
 }

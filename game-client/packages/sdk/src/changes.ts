@@ -1,7 +1,7 @@
 /** The shape of a change: acorns, a player's documents and one field's documents, all or nothing. */
 
 import type { Amount } from "./amounts.ts";
-import type { Receipt } from "./messages.ts";
+import type { ChangeAnswer } from "./messages.ts";
 
 /** What a change does with one document. */
 export interface DocumentChange {
@@ -40,16 +40,8 @@ export interface KeyedChange extends Change {
   readonly reason?: string | undefined;
 }
 
-/** What a change has led to. */
-export interface AfterChange {
-  readonly player: { readonly name: string; readonly acorns: number };
-  /** The new versions of the documents, by collection. */
-  readonly versions: Readonly<Record<string, number>>;
-  readonly receipt: Receipt;
-}
-
 /** The answer to a service's change. */
-export interface Changed extends AfterChange {
+export interface Changed extends Omit<ChangeAnswer, "result"> {
   readonly outcome: "changed";
   /** Whether an earlier request with this key had done it. */
   readonly repeated: boolean;

@@ -6,7 +6,7 @@ export { Backoff } from "./backoff.ts";
 export { BANNERS, bannerOf } from "./banner.ts";
 export { type Called, type CallOptions, Calls } from "./calls.ts";
 export { type Camp, type ChunkFields, campsIn, heldIn, isCamp, type Obstacle, Room } from "./camps.ts";
-export type { AfterChange, Change, Changed, ChangeOfField, DocumentChange, KeyedChange } from "./changes.ts";
+export type { Change, Changed, ChangeOfField, DocumentChange, KeyedChange } from "./changes.ts";
 export { type CheerCount, MAX_CHEER_FIELDS } from "./cheers.ts";
 export * from "./codec.ts";
 export { type Answer, type AnyAnswer, Commands, type Place } from "./commands.ts";
