@@ -2,6 +2,7 @@
 //! `cargo xtask test api` installs before it runs this example.
 
 use cluster_tests::http::ask;
+use cluster_tests::http_server::{HttpServer, response};
 use cluster_tests::{Cluster, Size};
 use paxos::NodeId;
 use std::fs;
@@ -13,13 +14,21 @@ use std::thread;
 const CHECKS: &str = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance,\
                       response_headers_conformance,unsupported_method";
 
+/// The collection of the document's examples.
+const COLLECTIONS: &str =
+    "collections = [{ name = 'inventory', on = 'player', read = 'public', write = 'owner', max_bytes = 200 }]";
+
 fn main() -> ExitCode {
     let Some(schemathesis) = std::env::args_os().nth(1) else {
         eprintln!("usage: document SCHEMATHESIS; `cargo xtask test api` runs this");
         return ExitCode::from(2);
     };
     let mut cluster = Cluster::prepare("document", Size { nodes: 3, shards: 8 });
-    cluster.found();
+    cluster.found_with(COLLECTIONS);
+    let game_server = HttpServer::start();
+    game_server
+        .answer(|_| response("200 OK", r#"{"result": [1], "change": {"documents": {"inventory": {"value": 1}}}}"#));
+    cluster.use_game_server(&game_server.url);
     for node in cluster.nodes() {
         // Otherwise the rate limit would refuse many of the requests.
         cluster.configure(node, &["requests_per_s = 100000", "commands_per_s = 100000"]);

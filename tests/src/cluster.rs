@@ -76,6 +76,24 @@ impl Cluster {
         must(self.init(&self.nodes().map(|node| must(self.site(node))).collect::<Vec<_>>(), &[]));
     }
 
+    /// Like [`Cluster::found`], with more top-level keys in the default world's file.
+    pub fn found_with(&self, keys: &str) {
+        let world = self.folder().join("world.toml");
+        must(std::fs::write(&world, format!("{keys}\n{}", include_str!("../../maps/worlds/ice-age.toml"))));
+
+        let sites: Vec<String> = self.nodes().map(|node| must(self.site(node))).collect();
+        must(self.init(&sites, &["--world", &world.display().to_string()]));
+    }
+
+    /// Lets the nodes send calls and guards to `url` from their next start on.
+    pub fn use_game_server(&self, url: &str) {
+        for node in self.nodes() {
+            let path = self.home(node).join("live.toml");
+            let table = format!("[game_server]\nurl = '{url}'\nsecret = 'whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw'\n");
+            must(std::fs::write(&path, std::fs::read_to_string(&path).unwrap_or_default() + &table));
+        }
+    }
+
     /// Like [`Cluster::found`], with a region for each node.
     pub fn found_in(&self, regions: &[&str]) {
         let sites = self.nodes().zip(regions).map(|(node, region)| format!("{},{region}", must(self.site(node))));

@@ -8,6 +8,7 @@
 //! | `inheritance` | the keys that a restored cluster takes over from the old one |
 //! | `node`, `gateway`, `daemon` | `icefarm node` and `gateway`: one process in the foreground |
 //! | `up`, `supervisor`, `processes`, `local_gateways`, `bots` | `icefarm up`: a local cluster, its processes and its demo players |
+//! | `game_server` | `icefarm up --game-server` |
 //! | `wan` | `icefarm wan`: the emulated network between regions |
 //! | `files` | the layout of a cluster's directory |
 //! | `ports`, `public_address` | free local ports; the readiness probe of a node |

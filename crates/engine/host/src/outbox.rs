@@ -121,7 +121,7 @@ fn weight(message: &PeerMessage) -> usize {
     const ACCESS_RECORD: usize = 96;
     BASE + match message {
         PeerMessage::Paxos { message, .. } => paxos_weight(message),
-        PeerMessage::Errand { errand, .. } => errand.chore.fields() * FIELD,
+        PeerMessage::Errand { errand, .. } => errand.chore.fields() * FIELD + errand.chore.payload_bytes(),
         PeerMessage::Access(AccessMessage::Records { records, .. }) => records.len() * ACCESS_RECORD,
         // A part travels in a frame of its own. The others are small, or sent at most once per turn.
         PeerMessage::Part(_)

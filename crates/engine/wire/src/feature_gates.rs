@@ -281,7 +281,8 @@ impl DirectoryAsk {
             Self::AdoptKeepingMechanics(rules) => rules.since().max(FeatureLevel::LEVELLED),
             Self::ApplyPolicy { policy, .. } => policy.since(),
             Self::ReviewPolicy(_) | Self::Snapshot => FeatureLevel::FOURTH,
-            Self::Policy | Self::Rotate(_) | Self::Adopt(_) => FeatureLevel::THIRD,
+            Self::Adopt(rules) => rules.since().max(FeatureLevel::THIRD),
+            Self::Policy | Self::Rotate(_) => FeatureLevel::THIRD,
         }
     }
 }

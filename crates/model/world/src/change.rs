@@ -19,6 +19,7 @@ pub const MAX_RESULT_BYTES: usize = 4_096;
 /// Conditions and effects on one player and at most one field.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
+#[serde(rename = "DocumentChange")] // The list of formats has a `Change` already.
 pub struct Change {
     /// The acorns to remove from the player's wallet, which must have them.
     pub charge: Acorns,

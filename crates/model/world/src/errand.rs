@@ -151,6 +151,11 @@ impl Chore {
         }
     }
 
+    /// The size of the JSON values that the chore carries.
+    pub fn payload_bytes(&self) -> usize {
+        if let Change(part, _) = self { part.bytes() } else { 0 }
+    }
+
     /// The command that the chore applies.
     pub fn command(&self) -> Option<&Command> {
         match self {

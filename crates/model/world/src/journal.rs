@@ -1,8 +1,8 @@
 //! The journal: each shard's record of its audited [actions](crate::action). It is both the table of idempotency keys and the audit log, so
 //! neither can have an entry that the other lacks.
 
-use crate::action::{Action, ActionOutcome, ActionRejection, ActionRequest, Note};
-use crate::{Bucket, Millis, PlayerName};
+use crate::action::{Action, ActionOutcome, ActionRejection, ActionRequest, Actor, Note};
+use crate::{Bucket, Change, Millis, PlayerName, Rejection};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -74,6 +74,25 @@ impl JournalEntry {
             _ => detail,
         };
         Note { verb: verb.to_owned(), detail, player: self.player() }
+    }
+
+    /// The entry without what its player must not see: who acted and why, and the documents of a change, which may be private.
+    pub(crate) fn redacted(mut self) -> Self {
+        let request = &mut self.request;
+        request.actor = Actor { role: request.actor.role, ..Actor::default() };
+        request.key.clear();
+        request.reason.clear();
+
+        let Action::Change(_, change) = &mut request.action else { return self };
+        **change = Change { charge: change.charge, grant: change.grant, ..Change::default() };
+        match &mut self.outcome {
+            Ok(ActionOutcome::Changed(changed)) => changed.versions.clear(),
+            Err(ActionRejection::Change(why)) if !matches!(why, Rejection::TooFewAcorns { .. }) => {
+                *why = Rejection::Refused;
+            }
+            _ => {}
+        }
+        self
     }
 
     /// The player concerned; for a field, its owner at that time.

@@ -31,9 +31,10 @@
 //! | `cluster` | the SDK client, reads, idempotency, peer gateways, the consistency audit |
 //! | `live` | streams land, cheers, documents and news to viewers |
 //! | `redaction` | hides the names of deleted players |
+//! | `game_server` | signed requests to a studio's own server |
 //! | `state` | the state that all requests share |
 //! | `accounts` | registration, logins, credentials and deletion |
-//! | `game_server` | calls and guards, which a studio's own server answers |
+//! | `game_logic` | calls and guards |
 //! | `history_queries` | queries of the history service |
 //! | `routes` | the API, the WebSocket, pages, health and metrics |
 //! | `startup` | wires everything together on the gateway's runtime |
@@ -43,6 +44,7 @@ mod accounts;
 mod cluster;
 mod config;
 mod error;
+mod game_logic;
 mod game_server;
 mod handover;
 mod history_queries;

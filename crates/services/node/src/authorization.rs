@@ -271,15 +271,15 @@ fn read_record(token: &Verified, query: &RecordQuery) -> Result<(), String> {
         RecordQuery::Documents(..) => token.require(Permission::Read),
         RecordQuery::Binding(BindingId::Identity(_)) if may(Permission::Show) => Ok(()),
         RecordQuery::Binding(BindingId::Identity(_) | BindingId::Request(_)) => token.require(Permission::Login),
-        RecordQuery::Standing(player)
-        | RecordQuery::Profile(player)
-        | RecordQuery::Progress(player)
-        | RecordQuery::Player(player)
+        RecordQuery::Player(player) if is_own(player) || may(Permission::Export) => Ok(()),
+        // The state includes the player's private documents.
+        RecordQuery::Player(_) => token.require(Permission::Show).and_then(|()| token.require(Permission::Read)),
+        RecordQuery::Standing(player) | RecordQuery::Profile(player) | RecordQuery::Progress(player)
             if is_own(player) || moderates() =>
         {
             Ok(())
         }
-        RecordQuery::Standing(_) | RecordQuery::Profile(_) | RecordQuery::Progress(_) | RecordQuery::Player(_) => {
+        RecordQuery::Standing(_) | RecordQuery::Profile(_) | RecordQuery::Progress(_) => {
             token.require(Permission::Show)
         }
         RecordQuery::Journal(_, filter)

@@ -10,6 +10,7 @@
 //! | [`config`] | `node.toml` and `live.toml` |
 //! | `log_thread`, `page_thread`, `metadata_thread` | the threads that write to the disk, each behind a bounded queue |
 //! | `client_sessions`, `authorization` | authentication of clients; what each token may request |
+//! | `edit_limit` | the rate at which a player's connection may write documents |
 //! | `keys` | the keys in use, and their rotation |
 //! | `history_relay`, `services` | queries on their way to the history service; its heartbeats, and the archiver's |
 //! | `legacy_clients` | a compatibility layer for clients that predate splits and merges |

@@ -11,10 +11,7 @@ use world::{CallAnswer, Change, Command, CropId, Edit, Json, PlayerName, Rejecti
 
 fn start(name: &str) -> (Cluster, HttpServer) {
     let (mut cluster, server) = (founded(name), HttpServer::start());
-    let live = format!("[game_server]\nurl = '{}'\nsecret = 'whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw'\n", server.url);
-    for node in cluster.nodes() {
-        must(std::fs::write(cluster.home(node).join("live.toml"), &live));
-    }
+    cluster.use_game_server(&server.url);
     cluster.up();
     (cluster, server)
 }
@@ -97,6 +94,7 @@ fn a_service_changes_once_for_its_key_and_only_as_far_as_its_token_allows() {
 
     let entry = &cluster.cli().json("admin audit", 0)["entries"][0];
     assert_eq!(entry["detail"], "charges 5 acorns, writes pack, writes sign, at 30980,8190", "{entry}");
+    assert_eq!(entry["key"], "k");
     assert_eq!(sid.post("/v1/calls/any", &json!({})).problem(503), "no-game-server");
 }
 

@@ -28,11 +28,7 @@ const SIGN: &str = "/v1/fields/30980/8190/data/sign";
 /// A cluster that is founded with [`LOGIC`], and not started.
 fn founded(name: &str) -> Cluster {
     let cluster = Cluster::prepare(name, SMALL);
-    let world = cluster.folder().join("world.toml");
-    must(std::fs::write(&world, format!("{LOGIC}\n{}", include_str!("../../../../maps/worlds/ice-age.toml"))));
-
-    let sites: Vec<String> = cluster.nodes().map(|node| must(cluster.site(node))).collect();
-    must(cluster.init(&sites, &["--world", &world.display().to_string()]));
+    cluster.found_with(LOGIC);
     cluster
 }
 

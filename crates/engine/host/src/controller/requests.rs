@@ -48,10 +48,12 @@ impl Controller {
         if matches!(ask, DirectoryAsk::ApplyPolicy { .. } | DirectoryAsk::Rotate(_) | DirectoryAsk::Adopt(_))
             && state.level() < ask.since()
         {
-            let what = if ask.since() > FeatureLevel::THIRD {
-                "zones, shares, budgets and limits for splits"
-            } else {
+            let what = if ask.since() <= FeatureLevel::THIRD {
                 "its policy, its keys and optional mechanics"
+            } else if matches!(ask, DirectoryAsk::Adopt(_)) {
+                "collections, guards and calls"
+            } else {
+                "zones, shares, budgets and limits for splits"
             };
             let reason = format!(
                 "the cluster stores {what} from feature level {} on: run `icefarm admin upgrade finalize` first",

@@ -137,7 +137,9 @@ impl Game {
                 events.extend(effects.begun.map(Event::ErrandsBegun));
                 match acted.outcome {
                     // The client waits for the errand, as after a purchase.
-                    Ok(ActionOutcome::UnderWay(errand)) => Output::Outcome(Outcome::UnderWay(errand)),
+                    Ok(ActionOutcome::UnderWay(errand)) if !acted.repeated => {
+                        Output::Outcome(Outcome::UnderWay(errand))
+                    }
                     _ => Output::Acted(Box::new(acted)),
                 }
             }

@@ -119,7 +119,8 @@ impl Game {
     }
 
     /// Whether `query` concerns something that an unresolved transaction prepared at or before slot `by`. A list of trades can show a
-    /// transaction as under way, so it is undecided only while it `may_wait`.
+    /// transaction as under way, and a player's whole state must not depend on other shards, so both are undecided only while they
+    /// `may_wait`.
     pub(crate) fn is_undecided(&self, query: &Query, Slot(by): Slot, may_wait: bool) -> bool {
         let land = &self.0;
         match query {
@@ -128,11 +129,21 @@ impl Game {
             Query::View(rect) => land.has_undecided(*rect, by),
             Query::Holdings(player) | Query::Dues(player) | Query::Estate(player) => land.is_undecided_for(player, by),
             Query::Trades(player) => may_wait && land.is_trading(player),
-            Query::Record(query) => match query.selection() {
-                // The field's part of the change may be visible already.
-                Some(Selection::One(Holder::Player(player), name)) => land.is_locked(&player, name),
-                Some(Selection::One(Holder::Field(field), _)) => land.is_undecided(field, by),
-                Some(Selection::Player(_) | Selection::Estate(..)) | None => false,
+            // The field's part of a change may be visible already.
+            Query::Record(query) => match **query {
+                RecordQuery::Documents(Selection::One(Holder::Player(player), name), _) => {
+                    land.is_locked(&player, name)
+                }
+                RecordQuery::Documents(Selection::One(Holder::Field(field), _), _) => land.is_undecided(field, by),
+                RecordQuery::Documents(Selection::Player(player), _) | RecordQuery::Player(player) => {
+                    may_wait && land.has_locks(&player)
+                }
+                RecordQuery::Documents(Selection::Estate(..), _)
+                | RecordQuery::Standing(_)
+                | RecordQuery::Profile(_)
+                | RecordQuery::Binding(_)
+                | RecordQuery::Journal(..)
+                | RecordQuery::Progress(_) => false,
             },
             // A watch reports each change when it happens, a census reads each shard at a different time, and reserved acorns have left
             // the wallet.

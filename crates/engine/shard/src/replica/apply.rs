@@ -109,6 +109,8 @@ impl Replica {
                 }
                 self.answer(origin, outcome, &[]);
             }
+            // A later retry finds the outcome in the journal, and learns that it is a repeat.
+            ItemResult::Output(Output::Acted(acted)) if acted.is_under_way() => self.effects.refuse(origin, OVERLOADED),
             ItemResult::Output(Output::Acted(acted)) => {
                 self.effects.answer(origin, AnswerBody::Acted(acted, self.machine.strong_receipt()));
             }

@@ -121,15 +121,21 @@ impl Service {
         let player = self.client.player(name.as_str())?;
         let ((trades, _), progress) = tokio::try_join!(player.trades(), player.progress())?;
 
-        let mut actions: Vec<AuditEntry> = Vec::new();
+        let actions = self.actions_of(name).await?;
+        Ok(Some(Export { account, fields, trades, progress, actions, history, documents }))
+    }
+
+    async fn actions_of(&self, name: PlayerName) -> Result<Vec<AuditEntry>, Error> {
+        let (mut actions, mut before) = (Vec::new(), None);
         loop {
-            let before = actions.last().map(|entry| entry.id);
             let page =
                 self.journals(JournalFilter { before, player: Some(name), limit: MAX_PAGE, redacted: true }).await?;
-            let is_last = page.len() < MAX_PAGE as usize;
-            actions.extend(page);
-            if is_last {
-                return Ok(Some(Export { account, fields, trades, progress, actions, history, documents }));
+            before = page.get(MAX_PAGE as usize - 1).map(|last| last.id);
+
+            // Redaction leaves nothing of a change without acorns.
+            actions.extend(page.into_iter().filter(|entry| entry.verb != "change" || !entry.detail.is_empty()));
+            if before.is_none() {
+                return Ok(actions);
             }
         }
     }

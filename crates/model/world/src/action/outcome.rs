@@ -16,6 +16,14 @@ pub struct Acted {
     pub repeated: bool,
 }
 
+impl Acted {
+    /// Whether the action waits for another shard.
+    #[doc(hidden)]
+    pub fn is_under_way(&self) -> bool {
+        matches!(self.outcome, Ok(ActionOutcome::UnderWay(_)))
+    }
+}
+
 /// What an action has done.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ActionOutcome {
@@ -116,6 +124,8 @@ impl ActionRejection {
     /// Whether this says nothing about the action itself. The key is not used up, and a retry may succeed.
     pub(crate) fn is_transient(self) -> bool {
         match self {
+            // Shards adopt new rules one after the other.
+            Self::Change(Rejection::NoSuchCollection { .. } | Rejection::DocumentTooLarge { .. }) => true,
             Self::Change(rejection) => rejection.is_transient(),
             _ => matches!(self, Self::BeingTraded(_) | Self::JournalFull | Self::Unlinking(_)),
         }

@@ -58,9 +58,8 @@ impl Land {
 
         let repeated = matches!(&request.action, Action::Enrol(player, _) if self.account(player).is_some());
         let outcome = match &request.action {
-            Action::Keyed(_) | Action::Change(..) if self.journal.is_full(self.level) => {
-                Err(ActionRejection::JournalFull)
-            }
+            Action::Keyed(_) if self.journal.is_full(self.level) => Err(ActionRejection::JournalFull),
+            Action::Change(..) if self.journal.is_full_for_changes() => Err(ActionRejection::JournalFull),
             Action::Keyed(command) => self.apply_keyed(*command, &mut effects),
             Action::Change(player, change) => self.keyed_change(now, request, *player, change),
             Action::Access(change) => self.change_access(now, *change),

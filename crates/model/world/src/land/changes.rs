@@ -117,6 +117,11 @@ impl Land {
         self.prepared_changes(player).any(|(_, prepared)| prepared.edits.iter().any(|it| it.collection == collection))
     }
 
+    /// Whether any document of the player is locked.
+    pub fn has_locks(&self, player: &PlayerName) -> bool {
+        self.prepared_changes(player).any(|(_, prepared)| !prepared.edits.is_empty())
+    }
+
     /// Whether a change would be rejected now only because of a lock here, which usually ends within milliseconds.
     pub fn must_wait(&self, player: Option<PlayerName>, change: &Change) -> bool {
         let is_locked = |edit: &Edit| player.is_some_and(|player| self.is_locked(&player, edit.collection));

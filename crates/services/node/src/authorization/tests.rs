@@ -173,4 +173,9 @@ fn a_player_follows_nobody_else_and_only_gateways_stream_land_and_news() {
 
     assert_eq!(allowed(Subject::Player(scrat())), [true, false, false, false]);
     assert_eq!(allowed(gateway()), [true; 4]);
+
+    // A player's state has private documents.
+    let support = |verbs| Subject::Service(Box::new(Service::new("support".to_owned(), verbs, 0)));
+    assert_eq!(allowed(support(&[Permission::Show, Permission::Ban])), [false; 4]);
+    assert_eq!(allowed(support(&[Permission::Show, Permission::Read])), [true, true, false, false]);
 }

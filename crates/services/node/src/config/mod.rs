@@ -5,7 +5,7 @@
 //! | `node_toml` | the schema of `node.toml` |
 //! | `gateway_toml` | `gateway.toml`, for a standalone gateway |
 //! | `live_toml` | the settings that a running node reloads |
-//! | `accounts_table` | the table `[accounts]` of `live.toml` |
+//! | `accounts_table`, `game_server_table` | the tables `[accounts]` and `[game_server]` of `live.toml` |
 //! | `bounds` | the upper bound of numbers in both files |
 //! | `error` | errors in the files |
 

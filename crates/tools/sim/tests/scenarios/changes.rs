@@ -179,6 +179,36 @@ fn between_the_halves_a_strong_read_waits_and_an_eventual_one_does_not() {
 }
 
 #[test]
+fn between_the_halves_a_strong_read_of_the_whole_player_waits() {
+    let mut farm = Farm::new();
+    let change = farm.spend(false);
+    farm.begin_half(&change);
+
+    let read = Read::Record(RecordQuery::Player(change.player));
+    let op = begin(&mut farm.cluster, 2, Operation::Read(read, Level::Strong, None));
+    farm.cluster.run_for(10 * MS);
+    farm.hold(|_| false);
+    let Ok(Success::Record(reply, _)) = result(&mut farm.cluster, 2, op, 20) else { panic!("no answer") };
+    let RecordReply::Player(state) = *reply else { panic!("{reply:?}") };
+    assert!(state.documents[0].version > farm.version);
+    recover_and_check(&mut farm.cluster);
+}
+
+#[test]
+fn a_repeat_of_a_change_that_is_under_way_is_answered_as_a_repeat() {
+    let mut farm = Farm::new();
+    let change = farm.spend(true);
+    let first = farm.begin_half(&change);
+    let repeat = farm.begin(1, &change);
+    farm.cluster.run_for(3 * SECOND);
+    farm.hold(|_| false);
+
+    farm.answer(0, first).unwrap();
+    assert!(matches!(result(&mut farm.cluster, 1, repeat, 20), Ok(Success::Acted(acted, _)) if acted.repeated));
+    recover_and_check(&mut farm.cluster);
+}
+
+#[test]
 fn documents_and_keys_come_through_splits_and_merges_and_reach_a_subscriber() {
     let mut farm = Farm::new();
     let (topic, change) = (Topic::Chunk(farm.field.chunk()), farm.spend(true));

@@ -19,7 +19,7 @@ pub use segment::{SegmentHalves, SegmentId};
 pub(super) use segment::{Summary, needed_len};
 
 use super::PageKey;
-use crate::action::{Action, ActionOutcome, ActionRejection, ActionRequest, Actor};
+use crate::action::{Action, ActionOutcome, ActionRejection, ActionRequest};
 use crate::journal::{EntryId, JournalEntry, JournalFilter, MAX_PAGE};
 use crate::{Bucket, FeatureLevel, Millis};
 use resident::ResidentEntries;
@@ -33,7 +33,9 @@ use xxhash_rust::xxh3::xxh3_128;
 const RETENTION_TICKS: u64 = 90 * 24 + 1;
 /// With this many entries, keyed commands are refused. Bans and other audited actions are still recorded.
 const MAX_ENTRIES: usize = 1 << 24;
-/// The same below feature level 4.
+/// Changes are refused earlier, so that a service which writes many documents leaves room for grants and charges.
+const MAX_ENTRIES_FOR_CHANGES: usize = MAX_ENTRIES / 4 * 3;
+/// [`MAX_ENTRIES`] below feature level 4.
 const MAX_RESIDENT_ENTRIES: usize = 1 << 20;
 /// How many entries of feature level 3 a tick moves into segments. All at once would stall the shard for seconds.
 const MOVED_PER_TICK: usize = 16_384;
@@ -111,6 +113,10 @@ impl Journal {
         self.len() >= if level >= FeatureLevel::FOURTH { MAX_ENTRIES } else { MAX_RESIDENT_ENTRIES }
     }
 
+    pub fn is_full_for_changes(&self) -> bool {
+        self.len() >= MAX_ENTRIES_FOR_CHANGES
+    }
+
     /// The memory that eviction cannot free, in bytes.
     pub fn fixed_bytes(&self) -> usize {
         self.resident.bytes() + self.segments.index_bytes()
@@ -183,12 +189,7 @@ impl Journal {
         entries.sort_by_key(|entry| Reverse(entry.id));
         entries.truncate(limit);
 
-        for JournalEntry { request, .. } in entries.iter_mut().filter(|_| filter.redacted) {
-            request.actor = Actor { role: request.actor.role, ..Actor::default() };
-            request.key.clear();
-            request.reason.clear();
-        }
-        Ok(entries)
+        Ok(if filter.redacted { entries.into_iter().map(JournalEntry::redacted).collect() } else { entries })
     }
 
     /// Passes each page that has changed since the last call to `take`; `None` is a deleted page.

@@ -203,6 +203,29 @@ fn the_journal_names_a_change_without_its_text() {
 }
 
 #[test]
+fn a_player_learns_of_no_document_from_the_journal() {
+    let (mut land, sid, _) = farm();
+    for key in ["done", "stale"] {
+        let change = Change { grant: Acorns(5), ..Change::of(sid.into(), write("flags", "true").expecting(0)) };
+        act(&mut land, key, Action::Change(Some(sid), Box::new(change)));
+    }
+
+    let filter = JournalFilter { limit: 9, player: Some(sid), redacted: true, ..JournalFilter::default() };
+    let entries = land.journal(filter).unwrap();
+    assert_eq!(entries.iter().map(|entry| entry.note().detail).collect::<Vec<_>>(), ["grants 5 acorns"; 2]);
+    assert!(!format!("{entries:?}").contains("flags"), "{entries:?}");
+}
+
+#[test]
+fn a_change_that_only_newer_rules_allow_keeps_its_key_unused() {
+    let (mut land, sid, _) = farm();
+    for edit in [write("diary", "1"), write("notes", "123456789012345678901")] {
+        let rejected = act(&mut land, "k", Action::Change(Some(sid), Box::new(Change::of(sid.into(), edit))));
+        assert_eq!((rejected.outcome.is_err(), land.journal_len()), (true, 0));
+    }
+}
+
+#[test]
 fn a_sign_ends_with_every_loss_of_the_field_and_the_soil_stays() {
     let losses: [fn(&mut Land, FieldId); 3] = [
         |land, field| _ = land.apply(Millis(20), &name("sid"), &Command::Abandon { field }),

@@ -4,7 +4,7 @@ use super::extract::{Body, Field, IdempotencyKey, invalid_body};
 use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
 use super::session::ClientSession;
 use crate::cluster::{commands, idempotency};
-use crate::game_server::guards::{self, Decided};
+use crate::game_logic::guards::{self, Decided};
 use crate::protocol::problem::{Details, Problem};
 use crate::state::AppState;
 use api_json::{Argument, Arguments};

@@ -5,7 +5,7 @@ use super::extract::{Body, IdempotencyKey, PathParam};
 use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
 use super::session::ClientSession;
 use crate::cluster::commands::receipts;
-use crate::game_server::guards::Decided;
+use crate::game_logic::guards::Decided;
 use crate::protocol::problem::{Details, Problem};
 use crate::state::AppState;
 use axum::extract::State;

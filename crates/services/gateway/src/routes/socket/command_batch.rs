@@ -2,7 +2,7 @@
 
 use super::events::{Completion, Events};
 use crate::cluster::{commands, idempotency};
-use crate::game_server::guards::{self, Decided};
+use crate::game_logic::guards::{self, Decided};
 use crate::protocol::messages::{FromGateway, Outcome};
 use crate::server::timing::{Label, Timing};
 use crate::state::AppState;

@@ -3,8 +3,9 @@
 //! A retry asks the server again. The caller's shard remembers the first answer that it has logged, and returns that one's outcome.
 
 use super::guards::Decided;
-use super::transport::{Failure, shortened};
+use crate::access::rate_limits::payload_cost;
 use crate::cluster::{commands, idempotency};
+use crate::game_server::{Failure, RequestKind, shortened};
 use crate::protocol::problem::{Kind, Problem};
 use crate::state::AppState;
 use api_json::JsonValue;
@@ -58,8 +59,15 @@ pub async fn make(app: &AppState, call: &Call<'_>, key: Option<&str>) -> Result<
         let Some(key) = key else { return Ok(()) };
         app.idempotency_keys.claim(&client, player, key, fingerprint.as_bytes()).await
     };
-    let (claimed, answered) = tokio::join!(claim, app.game_server.ask(id, call, Answer::check));
+    let (claimed, answered) = tokio::join!(claim, app.game_server.ask((RequestKind::Call, id), call, Answer::check));
     claimed?;
+
+    // Every replica keeps the result for ten minutes, so a large one counts against the player's rate like large arguments.
+    if let Ok((CallAnswer::Done(Some(result), _), _)) = &answered
+        && let extra @ 1.. = payload_cost(result.bytes()) - 1
+    {
+        app.charge_commands(player, extra)?;
+    }
 
     let player = client.player(player.as_str())?;
     let submit = |answer| player.submit(commands::submission(Command::Call(Box::new(answer)), numbered));

@@ -2,7 +2,7 @@
 //!
 //! A refused command is submitted too. Only its shard knows whether it is the retry of a command that has taken effect.
 
-use super::transport::shortened;
+use crate::game_server::{RequestKind, shortened};
 use crate::state::AppState;
 use client::{Error, Player, Reply, Submission};
 use futures_util::future::try_join_all;
@@ -108,7 +108,7 @@ async fn consult(app: &AppState, rules: &RuleBook, player: &Player, command: &Co
         trade: trade.as_ref().map(api_json::Trade::from),
         acquires: acquisitions(player.name(), command, trade.as_ref(), rules),
     };
-    let answer = app.game_server.ask(fastrand::u128(..), &question, Answer::check).await;
+    let answer = app.game_server.ask((RequestKind::Guard, fastrand::u128(..)), &question, Answer::check).await;
     Ok(answer.unwrap_or(Ruling { verdict: Some(Verdict::Silent), ..Ruling::default() }))
 }
 

@@ -1,4 +1,4 @@
-//! Posts signed requests to the game server.
+//! Posts signed requests to a studio's game server. They are bounded in time, size and number.
 
 use crate::access::rate_limits::RateLimit;
 use crate::config::{GameServerSettings, ReloadableSettings};
@@ -12,7 +12,7 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 use world::Millis;
 
-/// The most requests in flight, each of which takes a connection. The others wait within their time-out.
+/// The most requests of one [`RequestKind`] in flight, each of which takes a connection. The others wait within their time-out.
 const MAX_IN_FLIGHT: usize = 256;
 /// Room for the largest change, with whitespace.
 const MAX_ANSWER_BYTES: usize = 128 << 10;
@@ -20,6 +20,13 @@ const MAX_ANSWER_BYTES: usize = 128 << 10;
 const MAX_MESSAGE_BYTES: usize = 512;
 /// Longer than any time-out that the settings allow.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Each kind of request has its own connections, so that slow calls cannot silence a guard.
+#[derive(Clone, Copy, Debug)]
+pub enum RequestKind {
+    Call,
+    Guard,
+}
 
 /// Why there is no valid answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -40,26 +47,27 @@ pub struct GameServer {
     settings: watch::Receiver<ReloadableSettings>,
     meters: Meters,
     http: LazyClient,
-    in_flight: Semaphore,
+    in_flight: [Semaphore; 2],
     warnings: RateLimit,
 }
 
 impl GameServer {
     pub fn new(settings: watch::Receiver<ReloadableSettings>, meters: Meters) -> Self {
-        let (in_flight, warnings) = (Semaphore::new(MAX_IN_FLIGHT), RateLimit::new(1));
+        let (in_flight, warnings) = ([MAX_IN_FLIGHT; 2].map(Semaphore::new), RateLimit::new(1));
         Self { settings, meters, http: LazyClient::default(), in_flight, warnings }
     }
 
     /// Posts `question` under the id `id`, and passes the answer to `check`.
-    pub(super) async fn ask<A: DeserializeOwned, T>(
+    pub async fn ask<A: DeserializeOwned, T>(
         &self,
-        id: u128,
+        (kind, id): (RequestKind, u128),
         question: &impl Serialize,
         check: impl FnOnce(A) -> Result<T, String>,
     ) -> Result<T, Failure> {
         let began = Instant::now();
         let body = serde_json::to_string(question).expect("a question has only strings as keys");
-        let answer = self.exchange(&SignedMessage { id: format!("msg_{id:032x}"), body }).await.and_then(|answer| {
+        let message = SignedMessage { id: format!("msg_{id:032x}"), body };
+        let answer = self.exchange(kind, &message).await.and_then(|answer| {
             parse(&answer).and_then(check).map_err(|why| Failure::BadAnswer(format!("answers nonsense: {why}")))
         });
 
@@ -73,10 +81,10 @@ impl GameServer {
         answer
     }
 
-    async fn exchange(&self, message: &SignedMessage) -> Result<Vec<u8>, Failure> {
+    async fn exchange(&self, kind: RequestKind, message: &SignedMessage) -> Result<Vec<u8>, Failure> {
         let settings = self.settings.borrow().game_server.clone().ok_or(Failure::NotConfigured)?;
         let attempts = async {
-            let _permit = self.in_flight.acquire().await;
+            let _permit = self.in_flight[kind as usize].acquire().await;
             match self.post(&settings, message).await {
                 // The server may have closed an idle connection just now. Asking has no effect, so it can be repeated.
                 Err(Failure::Silent(_)) => self.post(&settings, message).await,
@@ -113,7 +121,7 @@ fn parse<A: DeserializeOwned>(answer: &[u8]) -> Result<A, String> {
 }
 
 /// Cuts the text of a refusal to its limit. Treating a long one as nonsense could turn it into a pass.
-pub(super) fn shortened(mut message: String) -> String {
+pub fn shortened(mut message: String) -> String {
     message.truncate(message.floor_char_boundary(MAX_MESSAGE_BYTES));
     message
 }
