@@ -120,7 +120,7 @@ fn documents_are_pushed_fed_exported_and_restored_and_a_deletion_removes_them() 
     assert_eq!(cli.json("data read 30980,8190 cache --as sid", 0)["value"], "gold");
     assert!(cli.json("data write sid notes 3", 0)["version"].as_u64() > lost.as_u64());
 
-    cli.json("admin player delete sid", 0);
+    let _ = cli.words("admin player delete sid").expect(0);
     for target in ["sid notes", "sid flags", "30980,8190 sign"] {
         until("the document is gone", LONG, || match cli.words(&format!("data read {target} --json")).json() {
             answer if answer["reason"] == "no_such_document" => Ok(()),
