@@ -7,7 +7,7 @@ pub const MAX_DEPTH: usize = 32;
 
 /// A JSON value as text, without whitespace. Numbers and the order of keys stay as they were written.
 ///
-/// Decoding checks nothing, so that a log always decodes. A leader [checks](Json::check) what it proposes.
+/// Decoding checks nothing, so that a log always decodes. A leader checks what it proposes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Json(Box<str>);
