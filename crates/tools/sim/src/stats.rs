@@ -243,9 +243,9 @@ counters! {
     outbox_writes = "outboxes stored",
     /// Actions that were executed for the first time.
     actions = "actions",
-    whole_changes = "changes across shards",
-    contended_changes = "changes that lost a race",
-    ended_documents = "documents ended with ownership",
+    whole_changes = "two-shard changes",
+    contended_changes = "changes outraced",
+    ended_documents = "documents ended",
     suspended_deals = "deals refused during a ban",
     pruned_tokens = "revocations pruned",
     repeated_keys = "keys repeated",
