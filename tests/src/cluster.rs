@@ -89,7 +89,8 @@ impl Cluster {
     pub fn use_game_server(&self, url: &str) {
         for node in self.nodes() {
             let path = self.home(node).join("live.toml");
-            let table = format!("[game_server]\nurl = '{url}'\nsecret = 'whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw'\n");
+            let table = format!("[game_server]\nurl = '{url}'\nsecret_file = 'game.secret'\n");
+            must(std::fs::write(path.with_file_name("game.secret"), "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\r\n"));
             must(std::fs::write(&path, std::fs::read_to_string(&path).unwrap_or_default() + &table));
         }
     }

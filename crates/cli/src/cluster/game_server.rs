@@ -18,9 +18,9 @@ pub fn table(url: &str) -> Result<Table, Failure> {
             .hint(format!("export {SECRET_VARIABLE}=whsec_$(openssl rand -base64 32)"))
     })?;
 
-    let table = GameServerTable { url: url.to_owned(), secret, old_secret: None, timeout_ms: None };
-    table.check().map_err(|why| Failure::usage(format!("--game-server and {SECRET_VARIABLE}: {why}")))?;
-    Ok(Table::from_iter([("url".to_owned(), table.url.into()), ("secret".to_owned(), table.secret.into())]))
+    let table = GameServerTable { url: url.to_owned(), secret: Some(secret.clone()), ..GameServerTable::default() };
+    table.check(Path::new(".")).map_err(|why| Failure::usage(format!("--game-server and {SECRET_VARIABLE}: {why}")))?;
+    Ok(Table::from_iter([("url".to_owned(), table.url.into()), ("secret".to_owned(), secret.into())]))
 }
 
 /// Sets the keys of `table` in all folders of the cluster in `data`.

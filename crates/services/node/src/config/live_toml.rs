@@ -139,7 +139,7 @@ impl ServingConfig {
         let accounts = accounts
             .check(directory)
             .map_err(|what| ConfigError::Invalid { path: path.clone(), what: format!("accounts: {what}") })?;
-        let game_server = game_server.as_ref().map(GameServerTable::check).transpose();
+        let game_server = game_server.as_ref().map(|table| table.check(directory)).transpose();
         let game_server = game_server
             .map_err(|what| ConfigError::Invalid { path: path.clone(), what: format!("game_server: {what}") })?;
         let audit_per_s = audit_per_s.unwrap_or(DEFAULT_AUDITS_PER_S);
