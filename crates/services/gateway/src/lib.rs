@@ -58,7 +58,7 @@ pub mod server;
 mod startup;
 mod state;
 
-pub use access::rate_limits::payload_cost;
+pub use access::rate_limits::{RateLimit, payload_cost};
 pub use cluster::link::{Link, LinkConfig};
 pub use cluster::tap::{NodeTap, OperatorNote, Tap, Unconfirmed, tap};
 pub use config::{

@@ -217,7 +217,7 @@ impl ClientSessions {
                         let refusal = match verdict {
                             Err(reason) => Refusal::NotAllowed { reason },
                             Ok(()) if !matches!(token.subject, Subject::Player(_)) => return true,
-                            Ok(()) => match edits.admit(&request.body, now) {
+                            Ok(()) => match edits.admit(&request.body) {
                                 Ok(()) => return true,
                                 Err(refusal) => refusal,
                             },

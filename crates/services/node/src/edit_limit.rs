@@ -1,32 +1,25 @@
 //! The rate at which a player's own connection may write documents. Gateways limit the players behind them.
 
+use gateway::{RateLimit, payload_cost};
+use std::sync::OnceLock;
 use wire::{Refusal, RequestBody};
-use world::Millis;
 
-/// The time that one unit of cost takes: the default of `commands_per_s`.
-const MS_PER_UNIT: u64 = 20;
-/// The allowance that may build up.
-const BURST_MS: u64 = 2_000;
+/// The default of a gateway's `commands_per_s`.
+const EDITS_PER_S: u32 = 50;
 
-/// A token bucket, stored as the time at which it is full again.
+/// Most connections never write a document, so the limit is created with the first write.
 #[derive(Debug, Default)]
-pub struct EditLimit {
-    full_at: Millis,
-}
+pub struct EditLimit(OnceLock<Box<RateLimit>>);
 
 impl EditLimit {
     /// Charges for the request, if it carries a change.
-    pub fn admit(&mut self, body: &RequestBody, now: Millis) -> Result<(), Refusal> {
+    pub fn admit(&self, body: &RequestBody) -> Result<(), Refusal> {
         let RequestBody::Write { envelope, .. } = body else { return Ok(()) };
         let Some((_, change)) = envelope.change() else { return Ok(()) };
 
-        // The debt is capped, because the clock may have been set back.
-        let debt_ms = self.full_at.0.saturating_sub(now.0).min(BURST_MS);
-        let cost_ms = (gateway::payload_cost(change.bytes()) as u64 * MS_PER_UNIT).min(BURST_MS);
-        let retry_after_ms = (debt_ms + cost_ms).saturating_sub(BURST_MS);
-
-        self.full_at = now.plus(if retry_after_ms == 0 { debt_ms + cost_ms } else { debt_ms });
-        if retry_after_ms == 0 { Ok(()) } else { Err(Refusal::Overloaded { retry_after_ms }) }
+        let limit = self.0.get_or_init(|| Box::new(RateLimit::new(EDITS_PER_S)));
+        let cost = u32::try_from(payload_cost(change.bytes())).unwrap_or(u32::MAX);
+        limit.take(cost).map_err(|retry_after_ms| Refusal::Overloaded { retry_after_ms })
     }
 }
 
@@ -46,16 +39,12 @@ mod tests {
                 Edit::write("notes".parse().unwrap(), Json::parse(&format!("\"{}\"", "x".repeat(bytes))).unwrap());
             write(Command::Edit(Box::new(Change::of(player.into(), edit))))
         };
-        let admitted =
-            |limit: &mut EditLimit, body, now| (0..1_000).filter(|_| limit.admit(body, Millis(now)).is_ok()).count();
+        let admitted = |limit: &EditLimit, body| (0..1_000).filter(|_| limit.admit(body).is_ok()).count();
 
-        let (mut limit, small, large, other) = (EditLimit::default(), edit(10), edit(9_300), write(Command::Register));
-        assert_eq!([admitted(&mut limit, &small, 5_000), admitted(&mut limit, &other, 5_000)], [100, 1_000]);
-        assert_eq!([admitted(&mut limit, &large, 6_000), admitted(&mut limit, &small, 7_000)], [5, 50]);
-        assert_eq!(
-            [admitted(&mut limit, &small, 0), admitted(&mut limit, &small, 1_000)],
-            [0, 50],
-            "the clock went back"
-        );
+        // The allowance is 100, and refills meanwhile.
+        let (limit, small, large, other) = (EditLimit::default(), edit(10), edit(15_500), write(Command::Register));
+        assert!((6..100).contains(&admitted(&limit, &large)));
+        assert_eq!(admitted(&limit, &other), 1_000);
+        assert!((100..1_000).contains(&admitted(&EditLimit::default(), &small)));
     }
 }

@@ -4,7 +4,6 @@ use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, ChunkId, FeatureLevel, FieldId, PlayerName, WorldSeed};
 use wire::{Envelope, Ticket};
-use world::errand::Chore;
 use world::land::{EstateReport, Payment};
 use world::{Errand, ErrandId, Report};
 
@@ -71,10 +70,9 @@ impl<'a> Input<'a> {
     pub(crate) fn payload_bytes(self) -> usize {
         match self {
             Self::Write(envelope) => envelope.payload_bytes(),
-            Self::Errand(Errand { chore: Chore::Change(part, _), .. }) => part.bytes(),
+            Self::Errand(errand) => errand.chore.payload_bytes(),
             Self::Payment(_)
             | Self::PaymentAck(..)
-            | Self::Errand(_)
             | Self::Report(..)
             | Self::Abort(_)
             | Self::Estate(_)

@@ -140,6 +140,7 @@ impl<K: Hash + Eq + Clone> KeyedLimit<K> {
 pub struct RateLimit(DefaultDirectRateLimiter);
 
 impl RateLimit {
+    /// A limit of `per_s` a second, with its whole burst available.
     pub fn new(per_s: u32) -> Self {
         Self(RateLimiter::direct(quota(per_s)))
     }
