@@ -5,4 +5,7 @@ export { showTimelapse } from "./neighbours/timelapse.ts";
 export * as account from "./ui/account-actions.ts";
 export { showHelp } from "./ui/help.ts";
 export { showMyLand } from "./ui/my-land.ts";
+export { Orders } from "./ui/orders.ts";
+export { Several } from "./ui/several.ts";
+export { Trades } from "./ui/trades.ts";
 export { siteNear, whereIs } from "./where.ts";

@@ -27,6 +27,8 @@ export function lazy<Module>(load: () => Promise<Module>): () => Promise<Module>
   };
 }
 
+export type Dialogs = typeof import("./dialogs.ts");
+
 export const loadDialogs = lazy(() => import("./dialogs.ts"));
 
 /** Repeats `load`, with growing pauses, until it succeeds. */

@@ -28,7 +28,7 @@ import {
   readLevel,
   wasOfferedCode,
 } from "./keep.ts";
-import { loadDialogs, untilLoaded } from "./lazy.ts";
+import { type Dialogs, loadDialogs, untilLoaded } from "./lazy.ts";
 import { type Camera, farthest, zoomed } from "./map/camera.ts";
 import { HEARTS_FROM } from "./map/hearts.ts";
 import { attach, letterOf, SEVERAL } from "./map/input.ts";
@@ -50,14 +50,11 @@ import { askName, type Entered, loginOptions } from "./ui/entrance.ts";
 import { returnFocus } from "./ui/focus.ts";
 import { askSure, Guide } from "./ui/guide.ts";
 import { Notices } from "./ui/notices.ts";
-import { Orders } from "./ui/orders.ts";
 import { Panel } from "./ui/panel.ts";
 import { watchPresses } from "./ui/press.ts";
 import { Purse } from "./ui/purse.ts";
 import { Sight } from "./ui/reveal.ts";
-import { Several } from "./ui/several.ts";
 import { Toasts } from "./ui/toasts.ts";
-import { Trades } from "./ui/trades.ts";
 import { described, isUnknownToken, whyNothing, whyVoid } from "./words.ts";
 
 /** How far the link in the address bar lags behind the view, in milliseconds. */
@@ -110,7 +107,6 @@ const news = new News(game);
 const away = new Away(farm, news, harvestAll);
 const care = new Care(game);
 const career = new Career(game, toast);
-const orders = new Orders(byId("orders", HTMLElement), game, sprites, career, { dialog, showWhere });
 const purse = new Purse(byId("purse", HTMLElement), game, career, {
   home: () => void estate.next().then(visit),
   hasLand: () => estate.chunks.length > 0,
@@ -126,18 +122,9 @@ const purse = new Purse(byId("purse", HTMLElement), game, career, {
         harvestAll,
       }),
     ),
-  orders: () => orders.open(),
+  orders: () => withDialogs((dialogs) => lateCards(dialogs).orders.open()),
   playElsewhere: () => void playElsewhere(),
   account: openAccount,
-});
-const trades = new Trades(byId("trades", HTMLElement), game, {
-  token: () => playing?.token,
-  say: toast,
-  goTo: visit,
-  confirm: (question, yes, no) => askSure(dialog, question, yes, no),
-  closed: () => canvas.focus(),
-  acorns: () => purse.wallet?.acorns,
-  block: (name) => career.block(name),
 });
 const pulse = new Pulse(game, () => badge?.draw());
 const cheering = new Cheering(game, toast);
@@ -145,7 +132,7 @@ const panel = new Panel(byId("panel", HTMLElement), game, sprites, {
   give,
   cheer: (at) => void cheer(at),
   cheerState: (at) => cheering.state(at),
-  trade: (at, owner) => void trades.add(at, owner),
+  trade: (at, owner) => withDialogs((dialogs) => lateCards(dialogs).trades.add(at, owner)),
   enter: () => void enter(undefined),
   confirm: (question, yes) => askSure(dialog, question, yes),
   closed: () => {
@@ -164,19 +151,6 @@ const panel = new Panel(byId("panel", HTMLElement), game, sprites, {
     return mayBeOwn ? undefined : sites.farHome(at);
   },
   timelapse: (owner, at) => void neighbours.timelapse(owner, at),
-});
-const several = new Several(byId("several", HTMLElement), game, sprites, {
-  give: (places, deed) => void giveEach({ places, deed }),
-  closed: () => {
-    chooseSeveral(undefined);
-    canvas.focus();
-  },
-  possible,
-  fields: () => estate.fields,
-  progress: () => career.progress,
-  mayTend: (at, state) => care.mayTend(at, state),
-  showSite,
-  farHome: (at) => sites.farHome(at),
 });
 const guide = new Guide(byId("guide", HTMLElement), game, sites, (at, before) => {
   map.marks.hint = at;
@@ -204,6 +178,46 @@ returnFocus(canvas);
 watchPresses();
 watchUse();
 const sight = new Sight(map, canvas, cards);
+
+/** The cards that the first picture does not need, once their code has arrived. */
+let late: LateCards | undefined;
+
+type LateCards = ReturnType<typeof mountCards>;
+
+function mountCards({ Orders, Several, Trades }: Dialogs) {
+  const orders = new Orders(byId("orders", HTMLElement), game, sprites, career, { dialog, showWhere });
+  const trades = new Trades(byId("trades", HTMLElement), game, {
+    token: () => playing?.token,
+    say: toast,
+    goTo: visit,
+    confirm: (question, yes, no) => askSure(dialog, question, yes, no),
+    closed: () => canvas.focus(),
+    acorns: () => purse.wallet?.acorns,
+    block: (name) => career.block(name),
+  });
+  const several = new Several(byId("several", HTMLElement), game, sprites, {
+    give: (places, deed) => void giveEach({ places, deed }),
+    closed: () => {
+      chooseSeveral(undefined);
+      canvas.focus();
+    },
+    possible,
+    fields: () => estate.fields,
+    progress: () => career.progress,
+    mayTend: (at, state) => care.mayTend(at, state),
+    showSite,
+    farHome: (at) => sites.farHome(at),
+  });
+
+  // The player may have chosen fields meanwhile.
+  several.show(map.marks.patch);
+  return { orders, trades, several };
+}
+
+function lateCards(dialogs: Dialogs): LateCards {
+  late ??= mountCards(dialogs);
+  return late;
+}
 
 /** Whether commands can be given now. */
 function possible(): boolean {
@@ -237,7 +251,7 @@ function harvestAll(): void {
 }
 
 /** Runs code that is loaded after the first picture. */
-function withDialogs(use: (dialogs: Awaited<ReturnType<typeof loadDialogs>>) => unknown): void {
+function withDialogs(use: (dialogs: Dialogs) => unknown): void {
   void loadDialogs().then(use, () => toast(words.notLoaded, true));
 }
 
@@ -286,17 +300,18 @@ function visit(at: At | undefined): void {
 function chooseSeveral(patch: Patch | undefined, done = true): void {
   choose(undefined, false);
   map.marks.patch = patch;
-  if (patch) trades.giveWay();
-  several.show(done ? patch : undefined);
+  if (patch) late?.trades.giveWay();
+  late?.several.show(done ? patch : undefined);
+  if (patch && done && !late) withDialogs(lateCards);
   if (patch && done) spoken.textContent = text.several(grouped(patch.w * patch.h));
 }
 
 function choose(at: At | undefined, act: boolean): void {
   sites.expire();
   map.marks.patch = undefined;
-  several.show(undefined);
+  late?.several.show(undefined);
   map.marks.cursor = at;
-  if (at) trades.giveWay();
+  if (at) late?.trades.giveWay();
   panel.show(at);
   if (!at || !game.terrain) return;
   const { x, y } = at;
@@ -324,7 +339,7 @@ function key(letter: string): boolean {
     const deed = KEYS[letter as keyof typeof KEYS];
     if (!deed) return false;
     if (map.marks.patch) {
-      if (!several.press(deed)) toast(text.nothingTo[deed], false);
+      if (!late?.several.press(deed)) toast(text.nothingTo[deed], false);
       return true;
     }
     const at = map.marks.cursor ?? fieldAt(map.camera);
@@ -341,9 +356,9 @@ function give(at: At, deed: AnyDeed): void {
 
 async function giveEach(job: Job): Promise<void> {
   const given = giving.each([job]);
-  several.refresh();
+  late?.several.refresh();
   await given;
-  several.refresh();
+  late?.several.refresh();
 }
 
 async function cheer(at: At): Promise<void> {
@@ -369,7 +384,7 @@ setInterval(() => {
 }, ROUND_MS);
 sites.on("home", () => {
   panel.refresh();
-  several.refresh();
+  late?.several.refresh();
 });
 career.on("changed", () => panel.refresh());
 news.on("land", (events) => {
@@ -387,7 +402,7 @@ game.on("land", ({ block, offsets }) => {
 });
 watchSales(game, (at, buyer, price) => {
   // (A trade tells of itself.)
-  if (!trades.concerns(at)) toast(text.sold(buyer, text.field(at.x, at.y), grouped(price)), false);
+  if (!late?.trades.concerns(at)) toast(text.sold(buyer, text.field(at.x, at.y), grouped(price)), false);
 });
 /** The player that the page is signed in as, or is signing in as. */
 let playing: Identity | undefined;
@@ -573,8 +588,7 @@ async function begin(): Promise<void> {
   if (place) map.look(place);
   const welcomed = heard("welcome");
   playAs(known);
-  // The dialogs must not delay the drawings, but cannot wait for a click: the gateway may be gone by then.
-  void draw().then(() => untilLoaded(loadDialogs));
+  void loadRest();
   await welcomed;
   // Whoever follows a link stays there, wherever the guide points.
   const learns = game.player === undefined ? undefined : guide.resume();
@@ -607,12 +621,16 @@ function takeLogin(): { readonly left: Departure; readonly returnedTo: string } 
   return left && { left, returnedTo };
 }
 
-/** Loads the drawings; until they have arrived, letters stand in for them. */
-async function draw(): Promise<void> {
-  await untilLoaded(() => sprites.load());
+/** Loads the rest of the page. Until the drawings have arrived, letters stand in for them. */
+async function loadRest(): Promise<void> {
+  // The dialogs must not delay the drawings, but cannot wait for a click: the gateway may be gone by then.
+  await sprites.load().catch(() => {});
+  void untilLoaded(loadDialogs).then(lateCards);
+
+  if (!sprites.loaded) await untilLoaded(() => sprites.load());
   map.repaint();
   panel.refresh();
-  orders.draw();
+  late?.orders.draw();
 }
 
 void begin();

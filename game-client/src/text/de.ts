@@ -8,9 +8,9 @@ const TITLES = new Map([
   ["Ice Age Commons", "Eiszeit-Allmende"],
 ]);
 const ACORN = { one: "Eichel", many: "Eicheln" };
-const money = () => currency(ACORN).many;
-const acorns = (count: string) => `${count} ${count === "1" ? currency(ACORN).one : money()}`;
-const fields = (count: string) => `${count} ${count === "1" ? "Feld" : "Felder"}`;
+export const money = () => currency(ACORN).many;
+export const acorns = (count: string) => `${count} ${count === "1" ? currency(ACORN).one : money()}`;
+export const fields = (count: string) => `${count} ${count === "1" ? "Feld" : "Felder"}`;
 
 export const de: Text = {
   get title() {
@@ -120,7 +120,6 @@ export const de: Text = {
   fields: (count) => (count === 1 ? "Feld" : "Felder"),
   toMyLand: "Zu meinem Land",
   myLand: "Mein Land",
-  ofLimit: (held, limit) => `${held} von ${limit}`,
   harvestAll: (count) => `Alles ernten (${count})`,
   sowAgain: (count) => `${fields(count)} wieder genauso bepflanzen?`,
   sowAgainYes: "Wieder pflanzen",
@@ -147,10 +146,6 @@ export const de: Text = {
   orders: "Aufträge",
   todaysOrders: "Heutige Aufträge",
   order: (crop, ground) => `${crop} auf ${ground}`,
-  orderHow: "Ernte diese Pflanzen auf diesem Boden, dann liefere.",
-  newOrdersIn: (time) => `Zeit bis zu neuen Aufträgen: ${time}`,
-  deliver: "Liefern",
-  delivered: "Geliefert",
   deliveredFor: (pays) => `Geliefert! Du hast ${acorns(pays)} verdient.`,
   orderReady: (order) => `Du kannst einen Auftrag liefern: ${order}.`,
   forOrder: "für einen Auftrag",
@@ -162,11 +157,7 @@ export const de: Text = {
   nearerLand: "Land in meiner Nähe zeigen",
   walletLate: "Dein Guthaben ist gerade nicht erreichbar. Du kannst weiter säen und ernten.",
   level: (level) => `Stufe ${level}`,
-  toLevel: (points, level) => `Verdiene noch ${acorns(points)}, um Stufe ${level} zu erreichen.`,
-  topLevel: "Du hast die höchste Stufe erreicht.",
   levelUp: (level) => `Du hast Stufe ${level} erreicht!`,
-  unlocks: (level) => `Stufe ${level} bringt`,
-  orderBonus: (percent) => `Aufträge zahlen ${percent} % mehr`,
   needsLevel: (level) => `Ab Stufe ${level}`,
 
   found: "Hier dein Lager gründen",
@@ -201,16 +192,8 @@ export const de: Text = {
   chooseSeveral: "Mehrere wählen",
   severalChosen: "Die Felder, die du gewählt hast",
   several: (count) => `${count} Felder`,
-  nothingHere: "Mit denen kannst du gerade nichts tun.",
-  claimSeveral: (count) => `${count} nehmen`,
-  firstClaim: (left) => `Das reicht für den Anfang und lässt in diesem Gebiet Platz für ${left} weitere.`,
-  thenYours: (held, limit) => `Mit den neuen hast du in diesem Gebiet ${held} von ${limit} Feldern.`,
-  helpSeveral: (count, pays) => `Nachbarn auf ${count} helfen: ${acorns(pays)} bei deren Ernte`,
   severalHow: (most) => `Zieh über bis zu ${most} Felder.`,
   areaFull: (limit) => `In diesem Gebiet darfst du ${limit} Felder haben. Nimm dir andere weiter weg.`,
-  plantSeveral: (count, crop, brings, time) => `${crop} auf ${count} pflanzen: ${acorns(brings)} in ${time}`,
-  tendSeveral: (count) => `${count} pflegen`,
-  harvestSeveral: (count, brings) => `${count} ernten: ${acorns(brings)}`,
   doneSeveral: (done, all) => `Auf ${done} von ${all} Feldern erledigt.`,
   toGo: (count) => `Wird gespeichert … noch ${fields(count)}.`,
   unsure: (count) => `Noch keine Antwort für ${fields(count)}. Du erfährst es, sobald die Welt antwortet.`,
@@ -280,43 +263,14 @@ export const de: Text = {
     `Er ist auf ${disks} ${disks === 1 ? "Festplatte" : "Festplatten"} gespeichert und kommt an, sobald die Region des Feldes erreichbar ist.`,
 
   trades: "Tausch",
-  offerBy: (player) => `${player} bietet dir einen Tausch an.`,
-  offerTo: (player) => `Du hast ${player} einen Tausch angeboten.`,
-  youGive: "Du gibst",
-  youGet: "Du bekommst",
-  nothing: "nichts",
-  accept: "Annehmen",
-  decline: "Ablehnen",
-  takeBack: "Zurückziehen",
-  newOffer: "Ein neues Angebot",
-  partner: "Mitspieler",
-  get yourAcorns() {
-    return `${money()} von dir`;
-  },
-  get theirAcorns() {
-    return `${money()} für dich`;
-  },
-  block: "Sperren",
-  blockSure: (player) =>
-    `Alle Angebote von ${player} ablehnen, auch künftige? Unter „Konto“ kannst du das zurücknehmen.`,
   blocked: (player) => `${player} kann dir keine Angebote mehr schicken.`,
   blockedNames: "Gesperrte Mitspieler",
   unblock: (player) => `${player} entsperren`,
   unblocked: (player) => `${player} kann dir wieder Angebote schicken.`,
   noRoomToBuy: "Kaufen kannst du dieses Feld nicht, weil du keinen Platz dafür hast.",
   swapOnly: (limit) => `In diesem Gebiet darfst du nur ${limit} Felder haben. Gib bei einem Tausch eines davon ab.`,
-  leaveOut: (x, y) => `${x}, ${y} weglassen`,
-  sendOffer: "Anbieten",
-  discard: "Verwerfen",
   haveOnly: (has) => `Du hast nur ${acorns(has)}.`,
   theyLackAcorns: (player) => `${player} hat dafür gerade nicht genug ${money()}.`,
-  insteadSure: (before, now) =>
-    `Dein Angebot an ${before} ist noch nicht abgeschickt. Verwerfen und eines an ${now} anfangen?`,
-  insteadYes: "Neues Angebot anfangen",
-  offered: (player) => `${player} kann dein Angebot jetzt annehmen.`,
-  tradeDone: (player) => `Du hast mit ${player} getauscht!`,
-  declined: "Du hast abgelehnt.",
-  tookBack: "Dein Angebot gilt nicht mehr.",
   ended: {
     accepted: (player) => `${player} hat dein Angebot angenommen!`,
     declined: (player) => `${player} hat dein Angebot abgelehnt.`,

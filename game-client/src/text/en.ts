@@ -4,11 +4,11 @@ import { currency, terrainName, theme } from "./theme.ts";
 
 const ACORN = { one: "acorn", many: "acorns" };
 /** The name of the world's currency. Texts that use it are functions or getters, because the world is known only later. */
-const money = () => currency(ACORN).many;
+export const money = () => currency(ACORN).many;
 /** An amount of it, in which prices and harvests are given. */
-const acorns = (count: string) => `${count} ${count === "1" ? currency(ACORN).one : money()}`;
-const capital = (words: string) => words.charAt(0).toUpperCase() + words.slice(1);
-const fields = (count: string) => `${count} ${count === "1" ? "field" : "fields"}`;
+export const acorns = (count: string) => `${count} ${count === "1" ? currency(ACORN).one : money()}`;
+export const capital = (words: string) => words.charAt(0).toUpperCase() + words.slice(1);
+export const fields = (count: string) => `${count} ${count === "1" ? "field" : "fields"}`;
 
 export const en = {
   // Signing in.
@@ -124,7 +124,6 @@ export const en = {
   fields: (count: number): string => (count === 1 ? "field" : "fields"),
   toMyLand: "Go to my land",
   myLand: "My land",
-  ofLimit: (held: string, limit: string) => `${held} of ${limit}`,
   harvestAll: (count: string) => `Harvest all (${count})`,
   sowAgain: (count: string) => `Sow the same again on ${fields(count)}?`,
   sowAgainYes: "Sow again",
@@ -154,10 +153,6 @@ export const en = {
   orders: "Orders",
   todaysOrders: "Today’s orders",
   order: (crop: string, ground: string) => `${capital(crop)} on ${ground}`,
-  orderHow: "Harvest these crops on this ground, then deliver.",
-  newOrdersIn: (time: string) => `New orders in ${time}.`,
-  deliver: "Deliver",
-  delivered: "Delivered",
   deliveredFor: (pays: string) => `Delivered! You’ve earned ${acorns(pays)}.`,
   orderReady: (order: string) => `An order is ready to deliver: ${order}.`,
   forOrder: "for an order",
@@ -169,11 +164,7 @@ export const en = {
   nearerLand: "Show land nearer to me",
   walletLate: "Your wallet can’t be reached right now. You can go on farming.",
   level: (level: number) => `Level ${level}`,
-  toLevel: (points: string, level: number) => `Earn ${acorns(points)} more to reach level ${level}.`,
-  topLevel: "You’ve reached the highest level.",
   levelUp: (level: number) => `You’ve reached level ${level}!`,
-  unlocks: (level: number) => `Level ${level} brings`,
-  orderBonus: (percent: number) => `Orders pay ${percent} % more`,
   needsLevel: (level: number) => `Needs level ${level}`,
 
   // Camps.
@@ -211,17 +202,8 @@ export const en = {
   chooseSeveral: "Choose several",
   severalChosen: "The fields you chose",
   several: (count: string) => `${count} fields`,
-  nothingHere: "There’s nothing you can do with these now.",
-  claimSeveral: (count: string) => `Claim ${count}`,
-  firstClaim: (left: string) => `That’s plenty to begin with, and leaves room for ${left} more in this area.`,
-  thenYours: (held: string, limit: string) => `After claiming, you have ${held} of ${limit} fields in this area.`,
-  helpSeveral: (count: string, pays: string) => `Help neighbours on ${count}: ${acorns(pays)} at their harvest`,
   severalHow: (most: string) => `Drag over up to ${most} fields.`,
   areaFull: (limit: string) => `You can have ${limit} fields in this area. Claim more further away.`,
-  plantSeveral: (count: string, crop: string, brings: string, time: string) =>
-    `Plant ${crop} on ${count}: ${acorns(brings)} in ${time}`,
-  tendSeveral: (count: string) => `Tend ${count}`,
-  harvestSeveral: (count: string, brings: string) => `Harvest ${count}: ${acorns(brings)}`,
   doneSeveral: (done: string, all: string) => `Done on ${done} of ${all} fields.`,
   toGo: (count: string) => `Saving… ${fields(count)} to go.`,
   unsure: (count: string) => `No answer yet for ${fields(count)}. You’ll be told as soon as the world answers.`,
@@ -294,25 +276,6 @@ export const en = {
 
   // Trades.
   trades: "Trades",
-  offerBy: (player: string) => `${player} offers you a trade.`,
-  offerTo: (player: string) => `You have offered ${player} a trade.`,
-  youGive: "You give",
-  youGet: "You get",
-  nothing: "nothing",
-  accept: "Accept",
-  decline: "Decline",
-  takeBack: "Take it back",
-  newOffer: "A new offer",
-  partner: "The other player",
-  get yourAcorns(): string {
-    return `${capital(money())} from you`;
-  },
-  get theirAcorns(): string {
-    return `${capital(money())} for you`;
-  },
-  block: "Block",
-  blockSure: (player: string) =>
-    `Decline all offers from ${player}, now and in future? You can undo this under “Account”.`,
   blocked: (player: string) => `${player} can’t send you offers any more.`,
   blockedNames: "Blocked players",
   unblock: (player: string) => `Unblock ${player}`,
@@ -320,18 +283,8 @@ export const en = {
   noRoomToBuy: "You can’t buy this field, because you have no room for it.",
   swapOnly: (limit: string) =>
     `You can have only ${limit} fields in this area. In a trade, give one of them in return.`,
-  leaveOut: (x: number, y: number) => `Leave out ${x}, ${y}`,
-  sendOffer: "Send the offer",
-  discard: "Discard",
   haveOnly: (has: string) => `You have only ${acorns(has)}.`,
   theyLackAcorns: (player: string) => `${player} doesn’t have enough ${money()} for that right now.`,
-  insteadSure: (before: string, now: string) =>
-    `You haven’t sent your offer to ${before} yet. Discard it, and start one to ${now}?`,
-  insteadYes: "Start a new offer",
-  offered: (player: string) => `${player} can accept your offer now.`,
-  tradeDone: (player: string) => `You have traded with ${player}!`,
-  declined: "You’ve declined.",
-  tookBack: "Your offer is off.",
   /** What the other player, or time, has made of an offer. */
   ended: {
     accepted: (player: string) => `${player} has accepted your offer!`,

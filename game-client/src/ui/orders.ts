@@ -3,6 +3,7 @@
 import type { Game, messages, Order, Progress } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
 import { type Career, isReady, nextUnlock, orderNamed } from "../progress.ts";
+import { says } from "../text/cards/index.ts";
 import { grouped, named, span, text } from "../text/index.ts";
 import { aboutBuilding } from "../words.ts";
 import { button, h, picture } from "./dom.ts";
@@ -35,6 +36,7 @@ export class Orders {
     pressOnce(root);
     career.on("changed", () => this.draw());
     game.on("welcome", () => this.draw());
+    this.draw();
   }
 
   open(): void {
@@ -52,7 +54,7 @@ export class Orders {
     this.#root.hidden = !progress?.orders.length;
     if (!progress || !rules) return;
     const { orders_until_ms: until } = progress;
-    const left = until === null ? "" : text.newOrdersIn(span(until - this.#game.now()));
+    const left = until === null ? "" : says.newOrdersIn(span(until - this.#game.now()));
     const shown = JSON.stringify([progress, left, rules.version, this.#sprites.loaded, [...this.#delivering]]);
     const cards = [this.#root, this.#inDialog];
     if (shown === this.#shown || cards.some((card) => isPressed(card, () => this.draw()))) return;
@@ -62,7 +64,7 @@ export class Orders {
     const title = () => h("header", {}, h("h2", {}, text.todaysOrders), h("small", {}, left));
     this.#root.replaceChildren(title(), tickets());
     this.#inDialog.replaceChildren(
-      ...(progress.orders.length > 0 ? [title(), h("p", { class: "aside" }, text.orderHow), tickets()] : []),
+      ...(progress.orders.length > 0 ? [title(), h("p", { class: "aside" }, says.orderHow), tickets()] : []),
       ...this.#level(progress, rules),
     );
     for (const [nth, card] of cards.entries()) refocus(card, focus[nth]);
@@ -84,7 +86,7 @@ export class Orders {
         h(
           "small",
           {},
-          h("span", {}, text.ofLimit(grouped(done), grouped(order.count))),
+          h("span", {}, says.ofLimit(grouped(done), grouped(order.count))),
           // `pays` follows the level, so it may be more than what was paid.
           !order.delivered && h("span", { class: "pays" }, text.price(grouped(order.pays))),
         ),
@@ -94,11 +96,11 @@ export class Orders {
   }
 
   #action(order: Order): HTMLElement {
-    if (order.delivered) return h("span", { class: "done" }, `✓ ${text.delivered}`);
+    if (order.delivered) return h("span", { class: "done" }, `✓ ${says.delivered}`);
     const what = String(order.id);
     if (isReady(order)) {
       const attributes = { class: "primary", "data-what": what, disabled: this.#delivering.has(order.id) };
-      return button(text.deliver, attributes, () => void this.#deliver(order));
+      return button(says.deliver, attributes, () => void this.#deliver(order));
     }
     return button(text.showWhere, { "data-what": what }, () => {
       this.#wishes.dialog.close();
@@ -117,7 +119,7 @@ export class Orders {
   #level({ level, points, level_points: from, next_level_points: to }: Progress, rules: messages.Rules): HTMLElement[] {
     if (!rules.levels) return [];
     const title = h("h2", {}, text.level(level));
-    if (to === null) return [title, h("p", {}, text.topLevel)];
+    if (to === null) return [title, h("p", {}, says.topLevel)];
     const unlock = nextUnlock(rules, level);
     const buildings = unlock.buildings.map((building) =>
       h(
@@ -129,13 +131,13 @@ export class Orders {
     );
     const bonus = rules.orders ? rules.levels.order_bonus * level : 0;
     const brings = (at: number, items: readonly HTMLElement[]) =>
-      items.length > 0 ? [h("h3", {}, text.unlocks(at)), h("ul", { class: "list" }, ...items)] : [];
+      items.length > 0 ? [h("h3", {}, says.unlocks(at)), h("ul", { class: "list" }, ...items)] : [];
     const isNext = unlock.level === level + 1;
     return [
       title,
       h("progress", { max: String(to - from), value: String(points - from), "aria-label": text.level(level) }),
-      h("p", { class: "aside" }, text.toLevel(grouped(to - points), level + 1)),
-      ...brings(level + 1, [...(isNext ? buildings : []), ...(bonus > 0 ? [h("li", {}, text.orderBonus(bonus))] : [])]),
+      h("p", { class: "aside" }, says.toLevel(grouped(to - points), level + 1)),
+      ...brings(level + 1, [...(isNext ? buildings : []), ...(bonus > 0 ? [h("li", {}, says.orderBonus(bonus))] : [])]),
       ...brings(unlock.level, isNext ? [] : buildings),
     ];
   }

@@ -25,6 +25,7 @@ import { character } from "../keep.ts";
 import type { Patch } from "../map/marks.ts";
 import { isOrdered } from "../progress.ts";
 import type { FarHome } from "../sites.ts";
+import { says } from "../text/cards/index.ts";
 import { grouped, named, span, text } from "../text/index.ts";
 import { button, h, picture } from "./dom.ts";
 import { farHomeNote } from "./far-home.ts";
@@ -138,7 +139,7 @@ export class Several {
       far ? farHomeNote(far, () => this.#wishes.showSite(farField)) : "",
       buttons.length > 0
         ? h("div", { class: "actions list", role: "group", tabindex: "-1" }, ...buttons)
-        : h("p", { class: "aside" }, text.nothingHere),
+        : h("p", { class: "aside" }, says.nothingHere),
       ...notes.map((note) => h("p", { class: "aside" }, note)),
     );
     refocus(this.#root, focus);
@@ -177,8 +178,8 @@ export class Several {
     const room = open[0]?.room;
     const after = (room?.held ?? 0) + open.filter((field) => field.room === room).length;
     const limit = rules.fields_per_chunk;
-    if (open.length < allowed.length) return { open, notes: [text.firstClaim(grouped(limit - after))] };
-    const count = taken.size === 1 ? [text.thenYours(grouped(after), grouped(limit))] : [];
+    if (open.length < allowed.length) return { open, notes: [says.firstClaim(grouped(limit - after))] };
+    const count = taken.size === 1 ? [says.thenYours(grouped(after), grouped(limit))] : [];
     return { open, notes: [...count, ...[...obstacles].map((obstacle) => hindered(obstacle, rules))] };
   }
 
@@ -200,18 +201,18 @@ export class Several {
       const places = crop.retired ? [] : bare.filter(({ site }) => crop.grows_on.includes(site?.terrain ?? ""));
       const longest = Math.max(0, ...places.map(({ state, site }) => ripensIn(state, kind, rules, site)));
       const all = places.reduce((sum, { state, site }) => sum + yieldOf(state, kind, rules, site), 0);
-      const label = text.plantSeveral(count(places), named(crop.name), grouped(all), span(longest));
+      const label = says.plantSeveral(count(places), named(crop.name), grouped(all), span(longest));
       const isWanted = places.some(({ site }) => isOrdered(this.#wishes.progress(), crop.name, site?.terrain));
       const deed: Deed = { do: "plant", crop: crop.name };
       return { label, places, deed, shows: crop, tag: isWanted ? text.forOrder : "" };
     });
     const claim: Deed = lives === undefined ? { do: "claim" } : { do: "claim", character: lives.name };
     return [
-      { label: text.harvestSeveral(count(ripe), grouped(brings)), places: ripe, deed: { do: "harvest" } as Deed },
-      { label: text.tendSeveral(count(growing)), places: growing, deed: { do: "tend" } as Deed },
-      { label: text.claimSeveral(count(free)), places: free, deed: claim, shows: lives },
+      { label: says.harvestSeveral(count(ripe), grouped(brings)), places: ripe, deed: { do: "harvest" } as Deed },
+      { label: says.tendSeveral(count(growing)), places: growing, deed: { do: "tend" } as Deed },
+      { label: says.claimSeveral(count(free)), places: free, deed: claim, shows: lives },
       ...crops,
-      { label: text.helpSeveral(count(needy), grouped(pays)), places: needy, deed: { do: "tend" } as Deed },
+      { label: says.helpSeveral(count(needy), grouped(pays)), places: needy, deed: { do: "tend" } as Deed },
     ]
       .filter(({ places }) => places.length > 0)
       .map((action) => ({ shows: undefined, tag: "", ...action }));

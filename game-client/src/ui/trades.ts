@@ -5,6 +5,7 @@ import { whyNotPay } from "../available-actions.ts";
 import { hasRunOut, Standing } from "../ended-trades.ts";
 import { cornerOf } from "../holdings.ts";
 import type { At } from "../map/marks.ts";
+import { says } from "../text/cards/index.ts";
 import { grouped, playerNamed, text } from "../text/index.ts";
 import { tradeNews, whyNot } from "../words.ts";
 import { amountInput, readAmount } from "./amount.ts";
@@ -64,13 +65,13 @@ export class Trades {
     this.#body,
   );
   // The same elements stay in place, so that nothing that was typed is lost.
-  readonly #pays = amountInput(text.yourAcorns);
-  readonly #gets = amountInput(text.theirAcorns);
+  readonly #pays = amountInput(says.yourAcorns);
+  readonly #gets = amountInput(says.theirAcorns);
   readonly #partner = h("input", {
     type: "text",
     maxlength: "32",
-    "aria-label": text.partner,
-    placeholder: text.partner,
+    "aria-label": says.partner,
+    placeholder: says.partner,
   });
 
   constructor(root: HTMLElement, game: Game, wishes: Wishes) {
@@ -83,6 +84,7 @@ export class Trades {
     setInterval(() => {
       if (game.status.state === "open" && this.#known.some((trade) => hasRunOut(trade, game.now()))) this.#update();
     }, 1_000);
+    this.#update();
   }
 
   /** A field was chosen: where only one of the two has room, folds the card. */
@@ -104,7 +106,7 @@ export class Trades {
       const before = this.#basket.find((field) => field.owner !== player)?.owner ?? this.#partner.value.trim();
       if (before !== "" && before !== owner) {
         // What was meant for one player, above all the acorns, must not go to another unseen.
-        if (!(await this.#wishes.confirm(text.insteadSure(before, owner), text.insteadYes))) return;
+        if (!(await this.#wishes.confirm(says.insteadSure(before, owner), says.insteadYes))) return;
         this.#discard();
       }
       this.#partner.value = owner;
@@ -132,7 +134,7 @@ export class Trades {
     // A deleted player's offer is about to end. It has another id by now, and would look new.
     this.#known = all.filter(({ state, by }) => STANDS.has(state) && by !== DELETED_PLAYER);
     const senders = this.#known.filter(({ trade, by }) => by !== player && !before.has(trade)).map(({ by }) => by);
-    for (const by of [...new Set(senders)].slice(0, NEWS)) this.#wishes.say(text.offerBy(by), false);
+    for (const by of [...new Set(senders)].slice(0, NEWS)) this.#wishes.say(says.offerBy(by), false);
 
     const names = this.#known.map(({ trade }) => trade);
     const ended = this.#standing.ended(cluster, player, names);
@@ -189,8 +191,8 @@ export class Trades {
     const own = by === player;
     const [give, get] = own ? [gives, wants] : [wants, gives];
     const disabled = this.#busy || state !== "open";
-    const act = (label: string, kind: string, does: () => Promise<unknown>, says: string) =>
-      button(label, { class: kind, disabled, "data-what": trade }, () => void this.#act(does, says));
+    const act = (label: string, kind: string, does: () => Promise<unknown>, done: string) =>
+      button(label, { class: kind, disabled, "data-what": trade }, () => void this.#act(does, done));
     const token = this.#wishes.token() ?? "";
     // (By the time that the button is pressed, the page may use another gateway.)
     const accept = () => this.#game.api.acceptTrade(token, trade);
@@ -198,22 +200,22 @@ export class Trades {
     return h(
       "li",
       {},
-      h("p", {}, own ? text.offerTo(playerNamed(other)) : text.offerBy(by)),
-      h("p", {}, `${text.youGive}: `, ...this.#goods(give)),
-      h("p", {}, `${text.youGet}: `, ...this.#goods(get)),
+      h("p", {}, own ? says.offerTo(playerNamed(other)) : says.offerBy(by)),
+      h("p", {}, `${says.youGive}: `, ...this.#goods(give)),
+      h("p", {}, `${says.youGet}: `, ...this.#goods(get)),
       lacks !== undefined && h("p", {}, h("small", {}, lacks)),
       h(
         "div",
         { class: "deals" },
-        !own && lacks === undefined && act(text.accept, "primary", accept, text.tradeDone(by)),
-        act(own ? text.takeBack : text.decline, "", decline, own ? text.tookBack : text.declined),
-        !own && button(text.block, { class: "quiet", disabled, "data-what": trade }, () => void this.#block(by)),
+        !own && lacks === undefined && act(says.accept, "primary", accept, says.tradeDone(by)),
+        act(own ? says.takeBack : says.decline, "", decline, own ? says.tookBack : says.declined),
+        !own && button(says.block, { class: "quiet", disabled, "data-what": trade }, () => void this.#block(by)),
       ),
     );
   }
 
   async #block(sender: string): Promise<void> {
-    if (!(await this.#wishes.confirm(text.blockSure(sender), text.block, text.cancel))) return;
+    if (!(await this.#wishes.confirm(says.blockSure(sender), says.block, text.cancel))) return;
     await this.#wishes.block(sender);
   }
 
@@ -221,7 +223,7 @@ export class Trades {
   #goods({ fields, acorns }: messages.Goods): readonly (Node | string)[] {
     const places = fields.map(([x, y]) => this.#place({ x, y }));
     const all = acorns > 0 ? [...places, text.price(grouped(acorns))] : places;
-    return all.length > 0 ? all.flatMap((one, nth) => (nth > 0 ? [", ", one] : [one])) : [text.nothing];
+    return all.length > 0 ? all.flatMap((one, nth) => (nth > 0 ? [", ", one] : [one])) : [says.nothing];
   }
 
   #place(at: At): HTMLElement {
@@ -237,14 +239,14 @@ export class Trades {
             "span",
             { class: "item" },
             this.#place(field),
-            button(text.leaveOut(field.x, field.y), { class: "quiet" }, () => this.#leaveOut(field), "×"),
+            button(says.leaveOut(field.x, field.y), { class: "quiet" }, () => this.#leaveOut(field), "×"),
           ),
         );
     const disabled = this.#busy;
     // The inputs are older than the page's knowledge of the world's currency.
     for (const [input, label] of [
-      [this.#pays, text.yourAcorns],
-      [this.#gets, text.theirAcorns],
+      [this.#pays, says.yourAcorns],
+      [this.#gets, says.theirAcorns],
     ] as const) {
       input.ariaLabel = label;
       input.placeholder = label;
@@ -252,15 +254,15 @@ export class Trades {
     return form(
       { class: "composer" },
       () => void this.#send(player),
-      h("h3", {}, text.newOffer),
-      h("label", {}, text.partner, this.#partner),
-      h("div", {}, `${text.youGive}: `, ...side(true), this.#pays),
-      h("div", {}, `${text.youGet}: `, ...side(false), this.#gets),
+      h("h3", {}, says.newOffer),
+      h("label", {}, says.partner, this.#partner),
+      h("div", {}, `${says.youGive}: `, ...side(true), this.#pays),
+      h("div", {}, `${says.youGet}: `, ...side(false), this.#gets),
       h(
         "div",
         { class: "deals" },
-        h("button", { type: "submit", class: "primary", disabled }, text.sendOffer),
-        button(text.discard, {}, () => this.#discard()),
+        h("button", { type: "submit", class: "primary", disabled }, says.sendOffer),
+        button(says.discard, {}, () => this.#discard()),
       ),
     );
   }
@@ -302,7 +304,7 @@ export class Trades {
       want: { fields: fields(false), acorns: gets },
     };
     const token = this.#wishes.token() ?? "";
-    if (await this.#act(() => this.#game.api.offerTrade(token, offer), text.offered(other))) this.#discard();
+    if (await this.#act(() => this.#game.api.offerTrade(token, offer), says.offered(other))) this.#discard();
   }
 
   /** Says so if the offer would give the player more fields in a chunk than are allowed. */
@@ -316,7 +318,7 @@ export class Trades {
   }
 
   /** Does something, and tells what came of it. */
-  async #act(does: () => Promise<unknown>, says: string): Promise<boolean> {
+  async #act(does: () => Promise<unknown>, done: string): Promise<boolean> {
     this.#busy = true;
     this.#draw();
     const refused = await does().then(
@@ -324,7 +326,7 @@ export class Trades {
       (error: unknown) => whyNot(error, this.#game.player),
     );
     this.#busy = false;
-    this.#wishes.say(refused ?? says, refused !== undefined);
+    this.#wishes.say(refused ?? done, refused !== undefined);
     await this.#game.refreshMe();
     this.#draw();
     return refused === undefined;

@@ -1,0 +1,53 @@
+/** What only the cards for orders, trades and several fields say, in English. */
+
+import { acorns, capital, money } from "../en.ts";
+
+export const en = {
+  ofLimit: (held: string, limit: string) => `${held} of ${limit}`,
+  orderHow: "Harvest these crops on this ground, then deliver.",
+  newOrdersIn: (time: string) => `New orders in ${time}.`,
+  deliver: "Deliver",
+  delivered: "Delivered",
+  toLevel: (points: string, level: number) => `Earn ${acorns(points)} more to reach level ${level}.`,
+  topLevel: "You’ve reached the highest level.",
+  unlocks: (level: number) => `Level ${level} brings`,
+  orderBonus: (percent: number) => `Orders pay ${percent} % more`,
+  nothingHere: "There’s nothing you can do with these now.",
+  claimSeveral: (count: string) => `Claim ${count}`,
+  firstClaim: (left: string) => `That’s plenty to begin with, and leaves room for ${left} more in this area.`,
+  thenYours: (held: string, limit: string) => `After claiming, you have ${held} of ${limit} fields in this area.`,
+  helpSeveral: (count: string, pays: string) => `Help neighbours on ${count}: ${acorns(pays)} at their harvest`,
+  plantSeveral: (count: string, crop: string, brings: string, time: string) =>
+    `Plant ${crop} on ${count}: ${acorns(brings)} in ${time}`,
+  tendSeveral: (count: string) => `Tend ${count}`,
+  harvestSeveral: (count: string, brings: string) => `Harvest ${count}: ${acorns(brings)}`,
+  offerBy: (player: string) => `${player} offers you a trade.`,
+  offerTo: (player: string) => `You have offered ${player} a trade.`,
+  youGive: "You give",
+  youGet: "You get",
+  nothing: "nothing",
+  accept: "Accept",
+  decline: "Decline",
+  takeBack: "Take it back",
+  newOffer: "A new offer",
+  partner: "The other player",
+  get yourAcorns(): string {
+    return `${capital(money())} from you`;
+  },
+  get theirAcorns(): string {
+    return `${capital(money())} for you`;
+  },
+  block: "Block",
+  blockSure: (player: string) =>
+    `Decline all offers from ${player}, now and in future? You can undo this under “Account”.`,
+  leaveOut: (x: number, y: number) => `Leave out ${x}, ${y}`,
+  sendOffer: "Send the offer",
+  discard: "Discard",
+  insteadSure: (before: string, now: string) =>
+    `You haven’t sent your offer to ${before} yet. Discard it, and start one to ${now}?`,
+  insteadYes: "Start a new offer",
+  offered: (player: string) => `${player} can accept your offer now.`,
+  tradeDone: (player: string) => `You have traded with ${player}!`,
+  declined: "You’ve declined.",
+  tookBack: "Your offer is off.",
+};
