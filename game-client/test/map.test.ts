@@ -4,10 +4,10 @@ import { describe, expect, it } from "vitest";
 import { DRAWN } from "../src/art/names.ts";
 import { aurasAt, squareAround } from "../src/map/bounds.ts";
 import { farmsIn, middleOf } from "../src/map/farms.ts";
+import { gateOf } from "../src/map/labels.ts";
 import { GROUND, sceneryOf } from "../src/map/palette.ts";
 import { shortened } from "../src/map/plates.ts";
 import { districtOf, settlementsOf } from "../src/map/settlements.ts";
-import { gateOf } from "../src/map/signs.ts";
 import { CIRCLE, chunkOf, OPEN, type Plot, plots, WINDBREAK } from "./land.ts";
 
 const FIRST = { bx: 0, by: 0 };

@@ -77,7 +77,7 @@ function pointers(canvas: HTMLCanvasElement, map: WorldMap, hands: Hands): void 
     const now = point(event);
     const before = down.get(event.pointerId);
     if (!before) {
-      canvas.classList.toggle("pointing", map.signs.settlementAt(now) !== undefined);
+      canvas.classList.toggle("pointing", map.labels.settlementAt(now) !== undefined);
       map.marks.hover = event.pointerType === "mouse" ? cellAt(map, now.x, now.y) : undefined;
       return;
     }
@@ -111,7 +111,7 @@ function pointers(canvas: HTMLCanvasElement, map: WorldMap, hands: Hands): void 
     from = undefined;
     if (event.type !== "pointerup" || travelled > CLICK) return;
     const { x, y } = point(event);
-    if (map.signs.press({ x, y })) return;
+    if (map.labels.press({ x, y })) return;
     if (map.camera.z < CHOOSABLE) map.look(zoomed(map.camera, map.screen, Math.min(8, 24 / map.camera.z), x, y));
     else hands.choose(cellAt(map, x, y), false);
   };

@@ -26,11 +26,11 @@ import { Easel } from "./easel.ts";
 import { Farms } from "./farms.ts";
 import { Ground, WORLD } from "./ground.ts";
 import { Hearts } from "./hearts.ts";
+import { Labels } from "./labels.ts";
 import { Marks } from "./marks.ts";
 import { stage } from "./paint.ts";
 import { sceneryOf } from "./palette.ts";
 import { blockOf, Mosaic, markStale, repaint, type Sheet, Sheets } from "./sheets.ts";
-import { Signs } from "./signs.ts";
 
 /** The time that a frame may spend on painting, in milliseconds; the rest waits for the next frame. */
 const BUDGET_MS = 5;
@@ -53,7 +53,7 @@ const EDGES = Array.from({ length: BLOCK * BLOCK }, (_, offset) => offset).filte
 export class WorldMap {
   readonly marks: Marks;
   /** The names of farms and settlements. */
-  readonly signs: Signs;
+  readonly labels: Labels;
   /** Called after each frame, for whatever shows the same place. */
   onFrame: () => void = () => {};
   readonly #farms: Farms;
@@ -102,7 +102,7 @@ export class WorldMap {
     });
     this.marks = new Marks(() => this.draw());
     this.#farms = new Farms(game, () => this.draw());
-    this.signs = new Signs(() => this.draw());
+    this.labels = new Labels(() => this.draw());
     game.on("land", ({ block, offsets }) => this.#changed(block, offsets));
     game.on("cheers", () => this.draw());
     const drawBy = (rules: messages.Rules) => {
@@ -267,10 +267,10 @@ export class WorldMap {
     if (chunks) {
       paintBounds(view, this.#game, chunks, this.marks.cursor);
       this.#hearts.paint(to, camera, screen, ratio);
-    } else this.signs.paintSettlements(view);
+    } else this.labels.paintSettlements(view);
     this.marks.paint(to, camera, { w: this.#canvas.width, h: this.#canvas.height }, ratio, now);
     // Names come last, or the rings around a small farm would cross them out.
-    if (chunks) this.signs.paintFarms(view, chunks, this.#game.player, this.marks.cursor);
+    if (chunks) this.labels.paintFarms(view, chunks, this.#game.player, this.marks.cursor);
   }
 
   #drawSheets(detail: Detail, cells: Rect): void {

@@ -1,12 +1,12 @@
 /** The whole world in a corner, with the current view, the player's own land and the settlements; a click goes there. */
 
 import { COARSEST, cellSide, GRID, type Rect } from "@icefarm/sdk";
+import { dotOf, paintDot } from "./labels.ts";
 import type { WorldMap } from "./map.ts";
 import type { At } from "./marks.ts";
 import { css, OWN } from "./palette.ts";
 import { Board, touches } from "./plates.ts";
 import type { Settlement } from "./settlements.ts";
-import { dotOf, paintDot } from "./signs.ts";
 
 /** The number of cells along each side of the world, which is one block at the coarsest level. */
 const ACROSS = GRID / cellSide(COARSEST);
@@ -56,7 +56,7 @@ export class Minimap {
     });
     for (const end of ["pointerup", "pointercancel"]) {
       canvas.addEventListener(end, () => {
-        if (held?.on && end === "pointerup") map.signs.onSettlement(held.on);
+        if (held?.on && end === "pointerup") map.labels.onSettlement(held.on);
         held = undefined;
       });
     }
@@ -67,7 +67,7 @@ export class Minimap {
     const scale = this.#canvas.clientWidth / GRID;
     const far = ({ at, fields }: Settlement) =>
       Math.hypot(at.x * scale - point.x, at.y * scale - point.y) - dotOf(fields) / 2;
-    const [nearest] = this.#map.signs.settlements.toSorted((one, other) => far(one) - far(other));
+    const [nearest] = this.#map.labels.settlements.toSorted((one, other) => far(one) - far(other));
     const named = this.#names.find(([box]) => touches(box, { ...point, w: 0, h: 0 }))?.[1];
     return named ?? (nearest && far(nearest) < REACH ? nearest : undefined);
   }
@@ -123,7 +123,7 @@ export class Minimap {
     const side = this.#canvas.width / ratio;
     const board = new Board({ to: this.#context, screen: { w: side, h: side }, ratio });
     this.#names = [];
-    for (const settlement of this.#map.signs.settlements.slice(0, Math.floor(side / ROOM))) {
+    for (const settlement of this.#map.labels.settlements.slice(0, Math.floor(side / ROOM))) {
       const { name, at } = settlement;
       if (name === undefined) continue;
       const [x, y] = [(at.x / GRID) * side, (at.y / GRID) * side];

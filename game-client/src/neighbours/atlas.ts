@@ -39,7 +39,7 @@ type Look = () => Promise<boolean>;
 
 const keyOf = ({ x, y }: At) => `${x},${y}`;
 
-/** Keeps `map.signs.settlements` up to date. */
+/** Keeps `map.labels.settlements` up to date. */
 export class Atlas {
   readonly #game: Game;
   readonly #map: WorldMap;
@@ -72,7 +72,7 @@ export class Atlas {
 
   /** The settlements that have land in view, the largest first. */
   get inView(): Settlement[] {
-    return this.#map.signs.settlements.filter(({ name, cells }) =>
+    return this.#map.labels.settlements.filter(({ name, cells }) =>
       cells.some((cell) => this.#isSeen(name === undefined ? COARSEST : DISTRICT_LEVEL, cell)),
     );
   }
@@ -188,6 +188,6 @@ export class Atlas {
       ...settlement,
       ...(settlement.cells[0] && this.#hearts.get(keyOf(settlement.cells[0]))),
     }));
-    this.#map.signs.settlements = [...named, ...rough].sort((one, other) => other.fields - one.fields);
+    this.#map.labels.settlements = [...named, ...rough].sort((one, other) => other.fields - one.fields);
   }
 }

@@ -157,7 +157,7 @@ class Directory {
 
   #drawSettlements(): void {
     const { map, enter } = this.#setting;
-    const { settlements } = map.signs;
+    const { settlements } = map.labels;
     const named = settlements.filter(({ name }) => name !== undefined).slice(0, LISTED);
     const rows = named.map((settlement) => {
       const go = () => {

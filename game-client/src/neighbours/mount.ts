@@ -60,7 +60,7 @@ export function mountNeighbours(page: Page): Neighbours {
 
   const minimap = new Minimap(byId("minimap", HTMLCanvasElement), map, page.go);
   map.onFrame = () => minimap.draw();
-  map.signs.onSettlement = enter;
+  map.labels.onSettlement = enter;
   listNearby(byId("leaders", HTMLElement), setting);
   const open = () => void loadDialogs().then(({ showDirectory }) => showDirectory(setting), failed);
   byId("help", HTMLElement).before(

@@ -59,7 +59,7 @@ function firstSeen(farms: readonly Farm[], seen: Rect, most: number): (Farm & { 
 }
 
 /** The names on the map. */
-export class Signs {
+export class Labels {
   /** Called when a settlement is clicked. */
   onSettlement: (settlement: Settlement) => void = () => {};
   readonly #draw: () => void;
