@@ -86,9 +86,9 @@ export class Minimap {
 
   /** Draws the world and the position of the view, if either has changed. */
   draw(): void {
-    const { camera, screen, ground, signs, marks } = this.#map;
+    const { camera, screen, ground, labels, marks } = this.#map;
     const { world } = ground;
-    const parts = [camera, screen, world, signs.settlements, marks.homes];
+    const parts = [camera, screen, world, labels.settlements, marks.homes];
     if (parts.every((part, nth) => part === this.#drawn[nth])) return;
     this.#drawn = parts;
     const { width, height } = this.#canvas;
@@ -99,8 +99,8 @@ export class Minimap {
     to.fillRect(0, 0, width, height);
     if (world) to.drawImage(world, 0, 0, ACROSS, ACROSS, 0, 0, width, height);
     // Where the world is crowded, the dots must leave the land visible.
-    const dots = (signs.settlements.length > 200 ? 0.25 : 0.7) * ratio;
-    for (const { at, fields } of signs.settlements.toReversed()) {
+    const dots = (labels.settlements.length > 200 ? 0.25 : 0.7) * ratio;
+    for (const { at, fields } of labels.settlements.toReversed()) {
       paintDot(to, at.x * scale, at.y * scale, dotOf(fields) * dots);
     }
     to.fillStyle = css(OWN);
