@@ -1,6 +1,6 @@
 /**
- * How long a frame takes while the view pans over 60,000 cells of which 2,000 change a second. `PROFILE=FILE` writes where the time
- * goes, for a browser's developer tools.
+ * How long a frame takes while the view pans over 60,000 cells of which 2,000 change a second. `ZOOM=32` pans close up instead, with
+ * that many pixels per field. `PROFILE=FILE` writes where the time goes, for a browser's developer tools.
  */
 
 import { writeFileSync } from "node:fs";
@@ -9,19 +9,21 @@ import { StrawGateway } from "./gateway.ts";
 
 const CHANGES = 2_000;
 const SECONDS = 20;
+const AFAR = 3.75;
+const ZOOM = Number(process.env["ZOOM"] ?? AFAR);
 const PROFILE = process.env["PROFILE"];
 
 test("frames while panning", async ({ page }) => {
   const gateway = new StrawGateway(CHANGES);
   try {
-    await page.goto(`${await gateway.start()}/#30960,8190,3.75`);
+    await page.goto(`${await gateway.start()}/#30960,8190,${ZOOM}`);
     await page.getByRole("button", { name: "Just look around" }).click();
     await page.waitForFunction(() => performance.getEntriesByName("first-land").length > 0);
     await page.locator("#map").focus();
-    const cells = await page.evaluate(() => {
+    const cells = await page.evaluate((zoom) => {
       const map = document.querySelector("#map");
-      return map ? Math.round((map.clientWidth * map.clientHeight) / 3.75 ** 2) : 0;
-    });
+      return map ? Math.round((map.clientWidth * map.clientHeight) / zoom ** 2) : 0;
+    }, ZOOM);
     const profiler = PROFILE ? await page.context().newCDPSession(page) : undefined;
     await profiler?.send("Profiler.enable");
     await profiler?.send("Profiler.start");
@@ -51,7 +53,7 @@ test("frames while panning", async ({ page }) => {
     const rate = Math.round((gateway.sent - sent) / SECONDS);
     const times = `median ${at(0.5)} ms, p95 ${at(0.95)} ms, p99 ${at(0.99)} ms, worst ${at(1)} ms`;
     console.info(`${cells} cells, ${rate} changes/s, ${took.length} frames: ${times}`);
-    expect(cells).toBeGreaterThanOrEqual(60_000);
+    if (ZOOM === AFAR) expect(cells).toBeGreaterThanOrEqual(60_000);
     expect(rate).toBeGreaterThan(CHANGES * 0.9);
     expect(Number(at(0.95)), "p95 of frame times, in milliseconds").toBeLessThanOrEqual(16.8);
   } finally {

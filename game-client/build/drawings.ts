@@ -1,4 +1,4 @@
-/** Picks the drawings that the page uses out of the icon collections, as one module: `virtual:drawings`. */
+/** Picks the drawings that the page uses out of the icon collection, as one module: `virtual:drawings`. */
 
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -29,17 +29,14 @@ function svg(width: number, height: number, body: string): string {
 
 function source(): string {
   const require = createRequire(import.meta.url);
-  const read = (name: string) =>
-    JSON.parse(readFileSync(require.resolve(`@iconify-json/${name}/icons.json`), "utf8")) as Collection;
-  const collections = { "fluent-emoji-flat": read("fluent-emoji-flat"), "game-icons": read("game-icons") };
+  const file = require.resolve("@iconify-json/fluent-emoji-flat/icons.json");
+  const collection = JSON.parse(readFileSync(file, "utf8")) as Collection;
   const drawn = (drawing: Drawn): string => {
     if (drawing.from === "here") return svg(32, 32, drawing.body);
-    const collection = collections[drawing.from];
     const icon = collection.icons[drawing.icon];
     if (!icon) throw new Error(`${drawing.from} has no ${drawing.icon}`);
     const [width, height] = [icon.width ?? collection.width ?? 16, icon.height ?? collection.height ?? 16];
-    const body = "colour" in drawing ? icon.body.replaceAll("currentColor", drawing.colour) : icon.body;
-    return svg(width, height, body);
+    return svg(width, height, icon.body);
   };
   const all = Object.fromEntries(Object.entries(DRAWN).map(([name, drawing]) => [name, drawn(drawing)]));
   return `export const drawings = ${JSON.stringify(all)};`;

@@ -1,7 +1,7 @@
 /** A player who acts over HTTP, to prepare a scene or to be the neighbour in it. */
 
 import { expect } from "@playwright/test";
-import type { messages } from "../packages/sdk/src/index.ts";
+import { Documents, type messages } from "../packages/sdk/src/index.ts";
 import type { Cluster } from "./cluster.ts";
 
 export type Spot = readonly [x: number, y: number];
@@ -49,6 +49,12 @@ export class Farmer {
       };
       await expect.poll(said, { intervals: [100] }).toBe("done");
     }
+  }
+
+  /** Writes any JSON as a field's sign; `undefined` removes it. */
+  async writesSign([x, y]: Spot, value: unknown): Promise<void> {
+    const documents = new Documents({ gateways: [this.#cluster.at(1)], token: this.token });
+    await (value === undefined ? documents.remove({ x, y }, "sign") : documents.write({ x, y }, "sign", value));
   }
 
   /** A field as the server has it. */

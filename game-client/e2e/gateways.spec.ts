@@ -52,7 +52,7 @@ test.describe("with one node", () => {
   test.afterAll(() => cluster.stop());
 
   test("files that fail to load are requested again", async ({ context }) => {
-    const files = ["ground-worker", "_virtual_drawings", "dialogs"];
+    const files = ["ground-worker", "artwork", "dialogs"];
     const failed = new Set<string>();
     await context.route("**/assets/*", (route) => {
       const file = files.find((name) => route.request().url().includes(name));

@@ -27,6 +27,10 @@ export function lazy<Module>(load: () => Promise<Module>): () => Promise<Module>
   };
 }
 
+export type Artwork = typeof import("./artwork.ts");
+
+export const loadArtwork = lazy(() => import("./artwork.ts"));
+
 export type Dialogs = typeof import("./dialogs.ts");
 
 export const loadDialogs = lazy(() => import("./dialogs.ts"));

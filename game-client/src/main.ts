@@ -1,6 +1,15 @@
 /** The page: combines the world, the map and everything around it. */
 
-import { type AnyDeed, BLOCK, drawId, Game, type messages, offsetOf, type ReadLevel } from "@icefarm/sdk";
+import {
+  type AnyDeed,
+  BLOCK,
+  drawId,
+  FieldDocuments,
+  Game,
+  type messages,
+  offsetOf,
+  type ReadLevel,
+} from "@icefarm/sdk";
 import { lastUse, noteUse, watchUse } from "./activity.ts";
 import { fieldAt, linkTo, placeIn } from "./address.ts";
 import { Sprites } from "./art/sprites.ts";
@@ -28,7 +37,7 @@ import {
   readLevel,
   wasOfferedCode,
 } from "./keep.ts";
-import { type Dialogs, loadDialogs, untilLoaded } from "./lazy.ts";
+import { type Dialogs, loadArtwork, loadDialogs, untilLoaded } from "./lazy.ts";
 import { type Camera, farthest, zoomed } from "./map/camera.ts";
 import { HEARTS_FROM } from "./map/hearts.ts";
 import { attach, letterOf, SEVERAL } from "./map/input.ts";
@@ -76,6 +85,8 @@ for (const event of ["welcome", "rules"] as const) {
     byId("title", HTMLHeadingElement).textContent = text.title;
   });
 }
+// Before the game starts, or it would have to connect again.
+const documents = new FieldDocuments(game);
 const sprites = new Sprites();
 const dialog = byId("dialog", HTMLDialogElement);
 const canvas = byId("map", HTMLCanvasElement);
@@ -88,7 +99,7 @@ const cards = ["panel", "several", "purse", "trades", "notice", "guide", "orders
   (id) => byId(id, HTMLElement),
 );
 
-const map = new WorldMap(canvas, game, sprites, () => {
+const map = new WorldMap(canvas, game, () => {
   noteUse();
   keepLink();
   followCheers();
@@ -628,7 +639,7 @@ async function loadRest(): Promise<void> {
   void untilLoaded(loadDialogs).then(lateCards);
 
   if (!sprites.loaded) await untilLoaded(() => sprites.load());
-  map.repaint();
+  map.illustrate(await loadArtwork(), sprites, documents);
   panel.refresh();
   late?.orders.draw();
 }

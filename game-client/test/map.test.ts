@@ -33,8 +33,8 @@ describe("farms", () => {
 
   it("are named above the part that is in view", () => {
     const farm = { owner: "sid", fields: plots("sid", 10, 10, 8, 8) };
-    expect(gateOf(farm, { x: 0, y: 0, w: 50, h: 50 })).toEqual({ x: 14, y: 10 });
-    expect(gateOf(farm, { x: 14, y: 12, w: 50, h: 50 })).toEqual({ x: 16, y: 12 });
+    expect(gateOf(farm, { x: 0, y: 0, w: 50, h: 50 })).toEqual({ x: 14, y: 10, wide: 8 });
+    expect(gateOf(farm, { x: 14, y: 12, w: 50, h: 50 })).toEqual({ x: 16, y: 12, wide: 4 });
     expect(gateOf(farm, { x: 20, y: 0, w: 50, h: 50 })).toBeUndefined();
   });
 

@@ -3,7 +3,6 @@
 import {
   apart,
   BLOCK,
-  bannerOf,
   cellOf,
   claimable,
   cutToWorld,
@@ -16,7 +15,7 @@ import {
 import { grouped } from "../text/index.ts";
 import type { Chunk } from "./farms.ts";
 import type { At } from "./marks.ts";
-import { BANNER, blend, css, OWN, type Rgb } from "./palette.ts";
+import { blend, css, OWN, ownerColour, type Rgb } from "./palette.ts";
 import { onScreen, plate, type View } from "./plates.ts";
 import { words } from "./words.ts";
 
@@ -53,7 +52,7 @@ export function paintBounds(view: View, game: Game, chunks: readonly Chunk[], ch
   });
   const reserves = rules.camps?.reserves ?? 0;
   for (const camp of chunks.flatMap(({ camps }) => camps)) {
-    const colour = camp.owner === player ? OWN : (BANNER[bannerOf(camp.owner)] ?? OWN);
+    const colour = ownerColour(camp.owner, player);
     outline(view, squareAround(camp, reserves), css(blend(colour, NIGHT, 0.2), 0.9), 1.5, 4, css(colour, 0.12));
   }
   if (!chosen) return;

@@ -6,10 +6,15 @@ import { type Camera, type Screen, visible } from "./camera.ts";
 /** The size of a field in device pixels from which single fields are drawn. */
 const FIELDS_FROM = 2;
 /** The possible scales of a sheet, in pixels per cell. A sheet is at most 1,024 pixels wide. */
-const SCALES = [1, 4, 16, 32, 64] as const;
+const SCALES = [1, 4, 16, 32, 64, 128] as const;
 
 /** The same, those first that best stand in for another. */
-export const STOPGAPS: readonly number[] = [16, 4, 1, 32, 64] satisfies (typeof SCALES)[number][];
+export const STOPGAPS: readonly number[] = [16, 4, 1, 32, 64, 128] satisfies (typeof SCALES)[number][];
+
+/** Whether a field of this many CSS pixels has room for a fence, which then replaces the banner. */
+export function isCloseUp(size: number): boolean {
+  return size > 20;
+}
 
 /** The number of fields along each side of a sheet of single fields. */
 export function sheetSide(scale: number): number {
@@ -43,7 +48,7 @@ export function detail(camera: Camera, screen: Screen, ratio: number): Detail {
   let level = 0;
   while (level < COARSEST && (pixels * cellSide(level) < FIELDS_FROM || !fits(level, camera, screen))) level += 1;
   if (level > 0) return { level, scale: 1, sheet: BLOCK };
-  const scale = SCALES.find((scale) => scale >= pixels * 0.7) ?? 64;
+  const scale = SCALES.find((scale) => scale >= pixels * 0.7) ?? 128;
   return { level, scale, sheet: sheetSide(scale) };
 }
 

@@ -1,9 +1,10 @@
 /** Paints the known land on sheets, one row at a time, so that a frame never has to wait for a whole sheet. */
 
-import { BLOCK, type BlockAt, bannerOf, cellSide, cellsAcross, type Game } from "@icefarm/sdk";
-import type { Sprites } from "../art/sprites.ts";
-import { type Cell, fromAfar, Painter, type Whose } from "./paint.ts";
-import { css, GROUND, type Rgb } from "./palette.ts";
+import { BLOCK, type BlockAt, bannerOf, cellSide, cellsAcross, type Game, GRID, offsetOf } from "@icefarm/sdk";
+import { isCloseUp } from "./detail.ts";
+import { flat, fromAfar, stage, type Whose } from "./paint.ts";
+import { css, GROUND, type Rgb, sceneryOf, shade } from "./palette.ts";
+import type { Job, Painter } from "./scene/painter.ts";
 import { blockOf, type Sheet } from "./sheets.ts";
 
 const NOBODY: Whose = { kind: "nobody" };
@@ -16,16 +17,19 @@ const PIXELS = 4;
 
 /** Paints the known land on sheets. */
 export class Easel {
-  readonly painter: Painter;
+  /** Without it, fields have flat colours at all sizes. After a change of any of these three, everything has to be painted again. */
+  painter: Painter | undefined;
+  scenery = sceneryOf(undefined);
+  /** The number of device pixels per CSS pixel. */
+  ratio = 1;
   readonly #game: Game;
   readonly #banners = new Map<string, number>();
   /** Has room for a row of the largest sheet that is written pixel by pixel; all sheets share it. */
   readonly #pixels = new ImageData(BLOCK * PIXELS, PIXELS);
   readonly #words = new Uint32Array(this.#pixels.data.buffer);
 
-  constructor(game: Game, sprites: Sprites) {
+  constructor(game: Game) {
     this.#game = game;
-    this.painter = new Painter(sprites);
   }
 
   /** Paints a row of a sheet. */
@@ -46,10 +50,7 @@ export class Easel {
       if (level > 0) outer = this.#afar(block, sx, sy, ground, offset);
       else {
         const terrain = ground[offset] ?? 255;
-        if (terrain < GROUND.length) {
-          const { state } = this.#game.shown(sx, sy);
-          [outer, inner] = this.painter.small(sx, sy, terrain, state, this.whose(state?.owner), now);
-        }
+        if (terrain < GROUND.length) [outer, inner] = this.#flat(sx, sy, terrain, now);
       }
       const word = outer ? packed(outer) : 0;
       const heart = inner ? packed(inner) : word;
@@ -79,18 +80,16 @@ export class Easel {
     }
     const terrain = ground[offset] ?? 255;
     if (terrain >= GROUND.length) return;
-    const now = this.#game.now();
-    const { state } = this.#game.shown(x, y);
-    if (scale > PIXELS) {
-      this.painter.field(context, this.#cell(x, y, terrain, state), column * scale, row * scale, scale, now);
+    if (scale > PIXELS && this.painter) {
+      this.painter.field(this.#job(sheet, ground), x, y);
       return;
     }
-    const [outer, inner] = this.painter.small(x, y, terrain, state, this.whose(state?.owner), now);
+    const [outer, inner] = this.#flat(x, y, terrain, this.#game.now());
     context.fillStyle = css(outer);
     context.fillRect(column * scale, row * scale, scale, scale);
     if (!inner || scale < PIXELS) return;
     context.fillStyle = css(inner);
-    context.fillRect(column * scale + 1, row * scale + 1, scale - 2, scale - 2);
+    context.fillRect((column + 0.25) * scale, (row + 0.25) * scale, scale / 2, scale / 2);
   }
 
   /** The owner of a field as the map distinguishes owners. */
@@ -113,12 +112,34 @@ export class Easel {
     return fromAfar(rgb, this.#game.land.tiles(block)?.get(offset), cellSide(block.level) ** 2);
   }
 
-  #cell(x: number, y: number, terrain: number, state: Cell["state"]): Cell {
-    const owner = state?.owner ?? null;
-    const same = (x: number, y: number) => (this.#game.shown(x, y).state?.owner ?? null) === owner;
-    const joined: Cell["joined"] =
-      owner === null ? [true, true, true, true] : [same(x, y - 1), same(x + 1, y), same(x, y + 1), same(x - 1, y)];
-    return { x, y, terrain, state, whose: this.whose(owner), joined };
+  #flat(x: number, y: number, terrain: number, nowMs: number): ReturnType<typeof flat> {
+    const { state } = this.#game.shown(x, y);
+    return flat(shade(this.scenery.colours[terrain] ?? [0, 0, 0], x, y), this.whose(state?.owner), stage(state, nowMs));
+  }
+
+  #job(sheet: Sheet, ground: Uint8Array): Job {
+    const { sheet: side, scale } = sheet.detail;
+    const { bx, by } = blockOf(sheet);
+    const game = this.#game;
+    const isInWorld = (x: number, y: number) => x >= 0 && y >= 0 && x < GRID && y < GRID;
+    const inside = (at: number) => Math.max(0, Math.min(GRID - 1, at));
+
+    // The worker may not have computed the next block yet.
+    const terrain = (x: number, y: number) => {
+      const isHere = isInWorld(x, y) && Math.floor(x / BLOCK) === bx && Math.floor(y / BLOCK) === by;
+      return (isHere ? ground[offsetOf(x, y)] : game.terrain?.at(inside(x), inside(y))) ?? 0;
+    };
+    const state = (x: number, y: number) => (isInWorld(x, y) ? game.shown(x, y).state : undefined);
+
+    return {
+      to: sheet.context,
+      land: { terrain, state, whose: (owner) => this.whose(owner) },
+      left: sheet.sx * side,
+      top: sheet.sy * side,
+      size: scale,
+      isCloseUp: isCloseUp(scale / this.ratio),
+      nowMs: game.now(),
+    };
   }
 }
 

@@ -1,10 +1,11 @@
 /** The names on the map: of owners where fields are known, and of settlements further out. */
 
-import { bannerOf, type Rect } from "@icefarm/sdk";
+import type { Rect } from "@icefarm/sdk";
 import { visible } from "./camera.ts";
+import { isCloseUp } from "./detail.ts";
 import { type Chunk, type Farm, largestFirst } from "./farms.ts";
 import type { At } from "./marks.ts";
-import { BANNER, css, OWN, RIPE } from "./palette.ts";
+import { css, ownerColour, RIPE } from "./palette.ts";
 import { Board, onScreen, shortened, touches, type View } from "./plates.ts";
 import type { Settlement } from "./settlements.ts";
 import { about } from "./words.ts";
@@ -34,8 +35,21 @@ export function paintDot(to: CanvasRenderingContext2D, x: number, y: number, rad
   to.stroke();
 }
 
-/** The middle of the upper edge of what is seen of a farm, in fields. */
-export function gateOf({ fields }: Farm, seen: Rect): At | undefined {
+/** The middle of the upper edge of what is seen of a farm, and the length of that edge; in fields. */
+interface Gate extends At {
+  readonly wide: number;
+}
+
+/** What names have to make way for. */
+export interface Obstacles {
+  readonly chosen: At | undefined;
+  /** The signboards, in CSS pixels. */
+  readonly signs: readonly Rect[];
+  isBuiltOn(x: number, y: number): boolean;
+}
+
+/** Where a farm's name stands, if it is in view. */
+export function gateOf({ fields }: Farm, seen: Rect): Gate | undefined {
   const isSeen = ({ x, y }: At) => x + 1 > seen.x && x < seen.x + seen.w && y >= seen.y && y < seen.y + seen.h;
   const first = fields.findIndex(isSeen);
   const top = fields[first];
@@ -45,17 +59,24 @@ export function gateOf({ fields }: Farm, seen: Rect): At | undefined {
     wide += 1;
     next = fields[first + wide];
   }
-  return { x: top.x + wide / 2, y: top.y };
+  return { x: top.x + wide / 2, y: top.y, wide };
 }
 
 /** The first farms that are in view, with their gates. */
-function firstSeen(farms: readonly Farm[], seen: Rect, most: number): (Farm & { readonly gate: At })[] {
+function firstSeen(farms: readonly Farm[], seen: Rect, most: number): (Farm & { readonly gate: Gate })[] {
   const found = [];
   for (const farm of farms) {
     const gate = gateOf(farm, seen);
     if (gate && found.push({ ...farm, gate }) === most) break;
   }
   return found;
+}
+
+/** The places along a gate where a name hides no roof, the middle first; and then one above the roofs. In fields. */
+function placesAt({ x, y, wide }: Gate, { isBuiltOn }: Obstacles): At[] {
+  const steps = [0, -0.5, 0.5, -1, 1, -1.5, 1.5, -2, 2, -2.5, 2.5].filter((step) => Math.abs(step) <= (wide - 1) / 2);
+  const isClear = (step: number) => [-0.6, 0, 0.6].every((side) => !isBuiltOn(Math.floor(x + step + side), y));
+  return [...steps.filter(isClear).map((step) => ({ x: x + step, y })), { x, y: y - 0.5 }, { x, y: y - 1.2 }];
 }
 
 /** The names on the map. */
@@ -94,7 +115,8 @@ export class Labels {
   }
 
   /** Names the player's farms, and then the largest others that there is room for. The chosen field is never covered. */
-  paintFarms(view: View, chunks: readonly Chunk[], player: string | undefined, chosen: At | undefined): void {
+  paintFarms(view: View, chunks: readonly Chunk[], player: string | undefined, obstacles: Obstacles): void {
+    const { chosen, signs } = obstacles;
     this.#targets = [];
     const { camera, screen } = view;
     const { z } = camera;
@@ -103,7 +125,11 @@ export class Labels {
     // A name stands above its farm, so the topmost strip of the screen has no room for one.
     const below = { ...seen, y: seen.y + (size * 1.5) / z };
     const corner = chosen && onScreen(view, chosen.x, chosen.y);
-    const board = new Board(view, ...(corner ? [{ x: corner.x + 8, y: corner.y + 12, w: z - 16, h: z - 24 }] : []));
+    const board = new Board(
+      view,
+      ...signs,
+      ...(corner ? [{ x: corner.x + 8, y: corner.y + 12, w: z - 16, h: z - 24 }] : []),
+    );
     const most = Math.ceil(CANDIDATES / chunks.length);
     const farms = (["own", "others"] as const).flatMap((whose) =>
       chunks.flatMap((chunk) => firstSeen(chunk[whose], below, most)).sort(largestFirst),
@@ -113,11 +139,14 @@ export class Labels {
       if (named.length >= (screen.w * screen.h) / ROOM) break;
       const { x, y } = onScreen(view, gate.x, gate.y);
       if (named.some((other) => other.owner === owner && Math.hypot(other.x - x, other.y - y) < REPEAT)) continue;
-      const rim = css(owner === player ? OWN : (BANNER[bannerOf(owner)] ?? OWN));
+      const rim = css(ownerColour(owner, player));
       // From afar, names keep their distance: they would hide the land that they are about.
       const gap = z < 12 ? 14 : 4;
-      if (board.put({ name: shortened(owner), rim, size }, { x, y: y + Math.min(3, z / 8) }, gap))
-        named.push({ owner, x, y });
+      const fits = (place: At) => {
+        const foot = onScreen(view, place.x, place.y + Math.min(3 / z, 1 / 8));
+        return board.put({ name: shortened(owner), rim, size }, foot, gap);
+      };
+      if ((isCloseUp(z) ? placesAt(gate, obstacles) : [gate]).some(fits)) named.push({ owner, x, y });
     }
   }
 

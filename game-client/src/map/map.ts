@@ -11,6 +11,7 @@ import {
   cellOf,
   cellSide,
   cutToWorld,
+  type FieldDocuments,
   type Game,
   GRID,
   type messages,
@@ -18,6 +19,7 @@ import {
   type Rect,
 } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
+import type { Artwork } from "../lazy.ts";
 import { Backdrop } from "./backdrop.ts";
 import { paintBounds } from "./bounds.ts";
 import { type Camera, type Screen, visible, within } from "./camera.ts";
@@ -27,10 +29,12 @@ import { Farms } from "./farms.ts";
 import { Ground, WORLD } from "./ground.ts";
 import { Hearts } from "./hearts.ts";
 import { Labels } from "./labels.ts";
-import { Marks } from "./marks.ts";
+import { type At, Marks } from "./marks.ts";
 import { stage } from "./paint.ts";
 import { sceneryOf } from "./palette.ts";
+import type { Painter } from "./scene/painter.ts";
 import { blockOf, Mosaic, markStale, repaint, type Sheet, Sheets } from "./sheets.ts";
+import type { Signs } from "./signs/signs.ts";
 
 /** The time that a frame may spend on painting, in milliseconds; the rest waits for the next frame. */
 const BUDGET_MS = 5;
@@ -41,8 +45,8 @@ const GROW_MS = 500;
 
 /** The pixels per field from which growing crops are visible. */
 const GROWING = 4;
-/** The pixels per field from which fences are drawn. */
-const FENCED = 16;
+/** The pixels per field from which its picture depends on its eight neighbours. */
+const PICTURED = 16;
 /** The cells of a block that have neighbours in another block. */
 const EDGES = Array.from({ length: BLOCK * BLOCK }, (_, offset) => offset).filter((offset) => {
   const [column, row] = [offset % BLOCK, Math.floor(offset / BLOCK)];
@@ -64,6 +68,8 @@ export class WorldMap {
   readonly #sheets = new Sheets();
   readonly #mosaic = new Mosaic();
   readonly #hearts = new Hearts((x, y) => this.#game.cheers(x, y));
+  #signs: Signs | undefined;
+  #painterFor: ((rules: messages.Rules) => Painter) | undefined;
   readonly #backdrop = new Backdrop();
   /** The terrain, which is shared with others that draw the world. */
   readonly ground: Ground;
@@ -88,14 +94,14 @@ export class WorldMap {
   #drawn: { readonly camera: Camera; readonly detail: Detail } | undefined;
 
   /** `moved` is called when another part of the world is in view, and when more of its terrain is known. */
-  constructor(canvas: HTMLCanvasElement, game: Game, sprites: Sprites, moved: () => void) {
+  constructor(canvas: HTMLCanvasElement, game: Game, moved: () => void) {
     const context = canvas.getContext("2d", { alpha: false });
     if (!context) throw new Error("this browser has no canvas to paint on");
     this.#canvas = canvas;
     this.#context = context;
     this.#game = game;
     this.#moved = moved;
-    this.#easel = new Easel(game, sprites);
+    this.#easel = new Easel(game);
     this.ground = new Ground(() => {
       this.#moved();
       this.draw();
@@ -108,7 +114,8 @@ export class WorldMap {
     const drawBy = (rules: messages.Rules) => {
       const seed = this.ground.seed;
       if (seed !== undefined) this.ground.grow(seed, sceneryOf(rules).colours);
-      this.#easel.painter.rules = rules;
+      this.#easel.scenery = sceneryOf(rules);
+      this.#easel.painter = this.#painterFor?.(rules);
       this.repaint();
     };
     game.on("welcome", ({ seed, rules }) => {
@@ -128,6 +135,11 @@ export class WorldMap {
 
   get screen(): Screen {
     return this.#screen;
+  }
+
+  /** Paints fields with pictures, once the artwork and the rules have arrived. */
+  get painter(): Painter | undefined {
+    return this.#easel.painter;
   }
 
   /** The current level of detail. */
@@ -169,6 +181,15 @@ export class WorldMap {
     this.draw();
   }
 
+  /** From now on fields have pictures and signs. The sprites must be loaded. */
+  illustrate({ Painter, Signs }: Artwork, sprites: Sprites, documents: FieldDocuments): void {
+    const { rules } = this.#game;
+    this.#painterFor = (rules) => new Painter(sprites, rules);
+    this.#easel.painter = rules && this.#painterFor(rules);
+    this.#signs = new Signs(this.#game, documents, () => this.draw());
+    this.repaint();
+  }
+
   /** Repaints everything: the drawings have arrived, or the player or the rules have changed. */
   repaint(): void {
     this.#sheets.repaint();
@@ -191,6 +212,8 @@ export class WorldMap {
     const { clientWidth: w, clientHeight: h } = this.#canvas;
     if (w === 0 || h === 0) return;
     this.#ratio = Math.min(window.devicePixelRatio || 1, 2);
+    if (this.#easel.ratio !== this.#ratio) this.#sheets.repaint();
+    this.#easel.ratio = this.#ratio;
     this.#screen = { w, h };
     this.#canvas.width = Math.round(w * this.#ratio);
     this.#canvas.height = Math.round(h * this.#ratio);
@@ -201,41 +224,21 @@ export class WorldMap {
   #changed(block: BlockAt, offsets: readonly number[] | undefined): void {
     for (const sheet of this.#sheets.of(block)) {
       if (offsets === undefined) repaint(sheet);
-      else for (const offset of offsets) this.#stale(sheet, offset);
+      else for (const offset of offsets) stale(sheet, cellOf(block, offset));
     }
-    // A field's fence also depends on its neighbours, including those in other blocks.
+
+    // A field's picture depends on its neighbours, including those in other blocks.
     if (block.level === 0) {
-      for (const offset of offsets ?? EDGES) {
-        const { x, y } = cellOf(block, offset);
-        if (x % BLOCK === 0) this.#staleField(x - 1, y);
-        if (y % BLOCK === 0) this.#staleField(x, y - 1);
-        if (x % BLOCK === BLOCK - 1) this.#staleField(x + 1, y);
-        if (y % BLOCK === BLOCK - 1) this.#staleField(x, y + 1);
+      for (let nth = 0; nth < 9; nth += 1) {
+        const next = { level: 0, bx: block.bx + (nth % 3) - 1, by: block.by + Math.floor(nth / 3) - 1 };
+        if (nth === 4 || next.bx < 0 || next.by < 0) continue;
+        for (const sheet of this.#sheets.of(next)) {
+          if (sheet.detail.scale >= PICTURED)
+            for (const offset of offsets ?? EDGES) stale(sheet, cellOf(block, offset));
+        }
       }
     }
     this.draw();
-  }
-
-  #staleField(x: number, y: number): void {
-    const block = { level: 0, bx: Math.floor(x / BLOCK), by: Math.floor(y / BLOCK) };
-    if (x < 0 || y < 0) return;
-    for (const sheet of this.#sheets.of(block)) {
-      const { sheet: side, scale } = sheet.detail;
-      if (scale >= FENCED) markStale(sheet, x - sheet.sx * side, y - sheet.sy * side);
-    }
-  }
-
-  /** Marks a cell of a sheet to be painted again, together with its neighbours. */
-  #stale(sheet: Sheet, offset: number): void {
-    const { sheet: side, level, scale } = sheet.detail;
-    const { x, y } = cellOf(blockOf(sheet), offset);
-    const [column, row] = [x - sheet.sx * side, y - sheet.sy * side];
-    markStale(sheet, column, row);
-    if (level > 0 || scale < FENCED) return;
-    markStale(sheet, column - 1, row);
-    markStale(sheet, column + 1, row);
-    markStale(sheet, column, row - 1);
-    markStale(sheet, column, row + 1);
   }
 
   #paintFrame(now: number): void {
@@ -269,8 +272,15 @@ export class WorldMap {
       this.#hearts.paint(to, camera, screen, ratio);
     } else this.labels.paintSettlements(view);
     this.marks.paint(to, camera, { w: this.#canvas.width, h: this.#canvas.height }, ratio, now);
-    // Names come last, or the rings around a small farm would cross them out.
-    if (chunks) this.labels.paintFarms(view, chunks, this.#game.player, this.marks.cursor);
+    if (!chunks) return;
+
+    // Words come last, or the rings around a small farm would cross them out.
+    const chosen = this.marks.cursor;
+    this.labels.paintFarms(view, chunks, this.#game.player, {
+      chosen,
+      signs: this.#signs?.paint(view, blocksIn(0, cells), chosen) ?? [],
+      isBuiltOn: (x, y) => Boolean(this.#game.land.field(x, y)?.structures.length),
+    });
   }
 
   #drawSheets(detail: Detail, cells: Rect): void {
@@ -383,16 +393,23 @@ export class WorldMap {
     for (const sheet of this.#inView) {
       const { level, scale } = sheet.detail;
       if (level > 0 || scale < GROWING) continue;
-      const { bx, by } = blockOf(sheet);
-      for (const [offset, state] of this.#game.land.fields(bx, by) ?? []) {
+      const block = blockOf(sheet);
+      for (const [offset, state] of this.#game.land.fields(block.bx, block.by) ?? []) {
         if (!state.crop || stage(state, sheet.grownMs) === stage(state, now)) continue;
-        any = true;
-        this.#stale(sheet, offset);
+        const { x, y } = cellOf(block, offset);
+        if (markStale(sheet, x, y)) any = true;
       }
       sheet.grownMs = now;
     }
     if (any) this.draw();
   }
+}
+
+/** Marks a cell that has changed to be painted again, together with the neighbours whose pictures depend on it. */
+function stale(sheet: Sheet, { x, y }: At): void {
+  const reach = sheet.detail.scale >= PICTURED ? 1 : 0;
+  for (let dy = -reach; dy <= reach; dy += 1)
+    for (let dx = -reach; dx <= reach; dx += 1) markStale(sheet, x + dx, y + dy);
 }
 
 /** Calls `changed` whenever the number of device pixels per CSS pixel changes, because of zooming or another screen. */

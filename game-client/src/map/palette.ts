@@ -1,10 +1,10 @@
 /**
  * The colours. Banners use Okabe and Ito's palette, which people with any of the common kinds of colour blindness can tell apart
  * (https://jfly.uni-koeln.de/color/). Its orange and yellow are too much like the player's own land, so brown and violet take their place.
- * Close up, each banner also has a pattern of its own.
+ * Where there is room, each banner also has a pattern of its own.
  */
 
-import { type messages, TERRAINS } from "@icefarm/sdk";
+import { bannerOf, type messages, TERRAINS } from "@icefarm/sdk";
 
 export type Rgb = readonly [red: number, green: number, blue: number];
 
@@ -12,7 +12,7 @@ export type Rgb = readonly [red: number, green: number, blue: number];
 export const GROUND: readonly Rgb[] = [
   [190, 221, 240],
   [238, 243, 248],
-  [176, 186, 140],
+  [170, 192, 130],
   [88, 130, 98],
   [66, 116, 168],
   [124, 124, 134],
@@ -58,6 +58,11 @@ export const OWN: Rgb = [255, 196, 0];
 export const RIPE: Rgb = [255, 214, 64];
 export const GROWING: Rgb = [66, 140, 52];
 export const SOIL: Rgb = [112, 82, 58];
+
+/** The colour of an owner on a player's page. */
+export function ownerColour(owner: string, player: string | undefined): Rgb {
+  return owner === player ? OWN : (BANNER[bannerOf(owner)] ?? OWN);
+}
 
 export function css([red, green, blue]: Rgb, alpha = 1): string {
   return alpha >= 1 ? `rgb(${red},${green},${blue})` : `rgba(${red},${green},${blue},${alpha})`;

@@ -50,16 +50,21 @@ export function touches(one: Rect, other: Rect, gap = 0): boolean {
   );
 }
 
+/** Adds a canvas to a cache. If that is full, its oldest is used again, because browsers keep some memory for each that was ever created. */
+export function recycled(cache: Map<string, HTMLCanvasElement>, key: string, most: number): HTMLCanvasElement {
+  const [oldest] = cache.size >= most ? cache : [];
+  if (oldest) cache.delete(oldest[0]);
+  const picture = oldest?.[1] ?? document.createElement("canvas");
+  cache.set(key, picture);
+  return picture;
+}
+
 /** The picture of a plate, in device pixels. Copying one is much faster than setting its text in every frame. */
 export function plate({ name, note, rim, size }: Words, ratio: number): HTMLCanvasElement {
   const key = JSON.stringify([name, note, rim, size, ratio]);
   const known = plates.get(key);
   if (known) return known;
-  // The oldest canvas is used again, because browsers keep some memory for each that was ever created.
-  const [oldest] = plates.size >= KEPT ? plates : [];
-  if (oldest) plates.delete(oldest[0]);
-  const picture = oldest?.[1] ?? document.createElement("canvas");
-  plates.set(key, picture);
+  const picture = recycled(plates, key, KEPT);
   const to = picture.getContext("2d");
   if (!to) return picture;
   const em = size * ratio;

@@ -45,9 +45,12 @@ export function blockOf({ detail, sx, sy }: Pick<Sheet, "detail" | "sx" | "sy">)
   return { level: detail.level, bx: Math.floor(sx / share), by: Math.floor(sy / share) };
 }
 
-/** Marks a cell of a sheet to be painted again, if it lies on it. */
-export function markStale({ detail: { sheet: side }, stale }: Sheet, column: number, row: number): void {
-  if (column >= 0 && row >= 0 && column < side && row < side) stale.add(row * side + column);
+/** Marks a cell of a sheet to be painted again; returns whether it lies on the sheet. */
+export function markStale({ detail: { sheet: side }, sx, sy, stale }: Sheet, x: number, y: number): boolean {
+  const [column, row] = [x - sx * side, y - sy * side];
+  const isOn = column >= 0 && row >= 0 && column < side && row < side;
+  if (isOn) stale.add(row * side + column);
+  return isOn;
 }
 
 /** Marks the whole sheet to be painted again. */

@@ -2,9 +2,10 @@
 
 import { BLOCK, bannerOf, fieldKey, type Game, GRID, type messages, type Rect, stateOf } from "@icefarm/sdk";
 import { reducedMotion } from "../map/camera.ts";
+import { isCloseUp } from "../map/detail.ts";
 import { type Farm, farmsIn } from "../map/farms.ts";
 import type { At } from "../map/marks.ts";
-import { Painter, type Whose } from "../map/paint.ts";
+import type { Land } from "../map/scene/land.ts";
 import { counted } from "../map/words.ts";
 import { language } from "../text/index.ts";
 import { button, h } from "../ui/dom.ts";
@@ -104,7 +105,7 @@ async function past(game: Game, area: Rect, types: readonly string[], most: numb
 
 /** Returns a function that paints a scene as the map would. Other people's land is pale, so that the farm stands out. */
 function easel(
-  { game, sprites }: Setting,
+  { game, map }: Setting,
   picture: HTMLCanvasElement,
   area: Rect,
   farmer: string,
@@ -115,25 +116,23 @@ function easel(
   picture.height = area.h * size;
   const to = picture.getContext("2d");
   if (!to || !rules || !terrain) return () => {};
-  const painter = new Painter(sprites);
-  painter.rules = rules;
-  const nobody: Whose = { kind: "nobody" };
+
+  const wild: Land = {
+    terrain: (x, y) => terrain.at(Math.max(0, x), Math.max(0, y)),
+    state: () => undefined,
+    whose: (owner) => (owner === player ? { kind: "own" } : { kind: "other", banner: bannerOf(owner) }),
+  };
   return (scene, nowMs) => {
-    const ownerAt = (x: number, y: number) => scene.get(fieldKey(x, y))?.owner ?? null;
+    const states = new Map([...scene].map(([key, field]) => [key, stateOf(field, rules)]));
+    const land: Land = { ...wild, state: (x, y) => states.get(fieldKey(x, y)) };
+    const job = { to, land, left: area.x, top: area.y, size, isCloseUp: isCloseUp(size), nowMs };
+
     for (let y = area.y; y < area.y + area.h; y += 1) {
       for (let x = area.x; x < area.x + area.w; x += 1) {
-        const [px, py] = [(x - area.x) * size, (y - area.y) * size];
-        const [field, owner] = [scene.get(fieldKey(x, y)), ownerAt(x, y)];
-        const same = (dx: number, dy: number) => ownerAt(x + dx, y + dy) === owner;
-        const joined = [same(0, -1), same(1, 0), same(0, 1), same(-1, 0)] as const;
-        const bare = { x, y, terrain: terrain.at(x, y), state: undefined, whose: nobody, joined };
-        if (field && owner !== null) {
-          const whose: Whose = owner === player ? { kind: "own" } : { kind: "other", banner: bannerOf(owner) };
-          painter.field(to, { ...bare, state: stateOf(field, rules), whose }, px, py, size, nowMs);
-          if (owner === farmer) continue;
-          to.globalAlpha = 0.65;
-        }
-        painter.field(to, bare, px, py, size, nowMs);
+        map.painter?.field(job, x, y);
+        if ((land.state(x, y)?.owner ?? farmer) === farmer) continue;
+        to.globalAlpha = 0.65;
+        map.painter?.field({ ...job, land: wild }, x, y);
         to.globalAlpha = 1;
       }
     }

@@ -28,7 +28,7 @@ export const language = choose(wanted());
 export const text: Text = LANGUAGES[language] ?? en;
 
 /** Who drew the pictures, which needs no translation. */
-export const CREDITS = "Fluent Emoji: Microsoft (MIT). game-icons.net: Delapouite, Lorc (CC BY 3.0).";
+export const CREDITS = "Fluent Emoji: Microsoft (MIT).";
 
 const numbers = new Intl.NumberFormat(language);
 
