@@ -1,7 +1,9 @@
-/** The player search and the audit log. Only an operator who has signed in loads them. */
+/** The searches for players and signs, and the audit log. Only an operator who has signed in loads them. */
 
 import { watchSearch } from "./players.ts";
+import { watchSigns } from "./signs.ts";
 
 export { showLog } from "./audit-log.ts";
 
 watchSearch();
+watchSigns();

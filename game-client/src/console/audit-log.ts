@@ -2,7 +2,7 @@
 
 import type { messages } from "@icefarm/sdk";
 import { button, byId, h } from "../ui/dom.ts";
-import { service } from "./sign-in.ts";
+import { service } from "./service.ts";
 
 /** The number of entries on a page. */
 const PAGE = 20;

@@ -7,7 +7,7 @@ import { saveJson } from "../ui/download.ts";
 import { BAN_UNITS, SEARCHES, searchFor, statusOf } from "./account-facts.ts";
 import { showLog } from "./audit-log.ts";
 import { askFirst } from "./confirm.ts";
-import { service } from "./sign-in.ts";
+import { explained, reasonInput, service } from "./service.ts";
 
 /** The number of a player's chunks that are listed. */
 const LISTED = 12;
@@ -210,7 +210,7 @@ function unlinkForm(name: string, identities: messages.Account["identities"]): A
 function actionButton(name: string, { verb, about, isDestructive = false, form }: Action): HTMLElement {
   const ask = () => {
     const { inputs = [], act } = form();
-    const reason = h("input", { required: true, pattern: ".*\\S.*", maxlength: "512" });
+    const reason = reasonInput();
     // One key for all attempts, so that a repeat after a lost answer does not pay twice.
     let key = `console/${drawId()}`;
 
@@ -239,12 +239,4 @@ function actionButton(name: string, { verb, about, isDestructive = false, form }
     });
   };
   return button(`${verb}…`, {}, ask);
-}
-
-function explained(error: unknown): string {
-  if (!(error instanceof ApiError)) return String(error);
-  if (error.kind === "key-reused") return "An earlier attempt, with another amount, has arrived. See the audit log.";
-  return error.problem.applied === "unknown"
-    ? `${error.message}. It may have been done; trying again here is safe.`
-    : error.message;
 }

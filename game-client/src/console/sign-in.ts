@@ -1,6 +1,6 @@
 /** The operator's token, which lasts for the tab: signing in and out. */
 
-import { Service } from "@icefarm/sdk";
+import type { ServiceOptions } from "@icefarm/sdk";
 import { forgetOperatorToken, keepOperatorToken, operatorToken } from "../keep.ts";
 import { h } from "../ui/dom.ts";
 
@@ -18,9 +18,9 @@ export function signedIn(): boolean {
   return token !== undefined;
 }
 
-/** The API for players' accounts, with the operator's token. */
-export function service(): Service {
-  return new Service({ gateways: new URL("./", location.href).href, token: token ?? "" });
+/** Where the SDK's requests go, and with which token. */
+export function access(): ServiceOptions {
+  return { gateways: new URL("./", location.href).href, token: token ?? "" };
 }
 
 /** Forgets the token. The reload drops all that it has shown. */
