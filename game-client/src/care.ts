@@ -11,6 +11,7 @@ import {
   type messages,
   ripensIn,
   type Site,
+  tended,
   tendedLeft,
 } from "@icefarm/sdk";
 import { keepTended, tendedBefore } from "./keep.ts";
@@ -18,6 +19,8 @@ import type { At } from "./map/marks.ts";
 
 /** The most crops that are remembered. */
 const KEPT = 1_024;
+/** How far a view may lag behind the cluster, in milliseconds. */
+const LAG_MS = 5_000;
 
 /** Who has tended a crop. */
 export interface Cared {
@@ -26,10 +29,16 @@ export interface Cared {
 }
 
 /**
- * What a crop's times prove. Tending takes a share off the time that is left, so it takes most at the sowing and least now. A cut outside
- * that range cannot be the work of the owner alone, or of a helper alone.
+ * What a crop's times prove. Tending takes a share off the time that is left, so it takes most when the crop was last known to be untouched, and
+ * least at `nowMs`. A cut outside that range cannot be the work of the owner alone, or of a helper alone.
  */
-export function provenCare(state: FieldState, rules: messages.Rules, site: Site | undefined, nowMs: number): Cared {
+export function provenCare(
+  state: FieldState,
+  rules: messages.Rules,
+  site: Site | undefined,
+  nowMs: number,
+  untouchedMs = 0,
+): Cared {
   const { crop } = state;
   const full = crop ? ripensIn(state, crop.kind, rules, site) : 0;
   if (!crop || crop.ripeMs - crop.plantedMs >= full) return { tended: false, helped: false };
@@ -37,11 +46,21 @@ export function provenCare(state: FieldState, rules: messages.Rules, site: Site 
   const cut = full - (crop.ripeMs - crop.plantedMs);
   // The page's clock may lag behind the cluster's.
   const least = Math.max(0, full - (nowMs - crop.plantedMs) - 1_000);
-  const explains = (left: (ms: number) => number) => least - left(least) <= cut && cut <= full - left(full);
+  const most = full - Math.max(0, untouchedMs - crop.plantedMs - LAG_MS);
+  const explains = (left: (ms: number) => number) => least - left(least) <= cut && cut <= most - left(most);
   return {
     tended: !explains((ms) => helpedLeft(ms, rules)),
     helped: !explains((ms) => tendedLeft(state, ms, rules, site)),
   };
+}
+
+/** When the page has looked at a crop. The closer these times are, the more its cut proves. */
+interface Watched {
+  readonly ripeMs: number;
+  /** When it was first seen with this time of ripening. */
+  readonly sinceMs: number;
+  /** When it was last seen untended; 0 if never. */
+  readonly untouchedMs: number;
 }
 
 /** See the module. */
@@ -49,6 +68,7 @@ export class Care {
   readonly #game: Game;
   /** The crops that the player cannot tend again, by field and time of sowing. */
   #spent = new Set<string>();
+  readonly #watched = new Map<string, Watched>();
   #whose = "";
   #isSaved = true;
 
@@ -71,6 +91,11 @@ export class Care {
     });
   }
 
+  /** Takes in what the player has tended in other tabs. */
+  reload(): void {
+    for (const key of tendedBefore(this.#whose)) this.#spent.add(key);
+  }
+
   /** Whether the player may still tend the growing crop on a field, as its owner or as a neighbour. In doubt, the player may try. */
   mayTend(at: At, state: FieldState): boolean {
     const game = this.#game;
@@ -79,12 +104,28 @@ export class Care {
     const confirmed = game.land.field(at.x, at.y)?.crop;
     if (confirmed?.plantedMs === state.crop?.plantedMs && confirmed?.ripeMs !== state.crop?.ripeMs) return false;
     const site = game.site(at.x, at.y);
-    const proven = (rules: messages.Rules) => provenCare(state, rules, site, game.now());
+    const { sinceMs, untouchedMs } = this.#watch(at, state, game.rules, site);
+    const proven = (rules: messages.Rules) => provenCare(state, rules, site, sinceMs, untouchedMs);
     if (state.owner !== game.player) return !proven(game.rules).helped;
     // Without neighbours, nobody can have helped.
     const fields = game.land.fields(Math.floor(at.x / BLOCK), Math.floor(at.y / BLOCK))?.values() ?? [];
     const { helping: _, ...alone } = game.rules;
     return !proven([...fields].some(({ owner }) => owner && owner !== game.player) ? game.rules : alone).tended;
+  }
+
+  #watch(at: At, state: FieldState, rules: messages.Rules, site: Site | undefined): Watched {
+    const [key, now, ripeMs] = [keyOf(at, state), this.#game.now(), state.crop?.ripeMs ?? 0];
+    const before = this.#watched.get(key);
+    const isUntouched = this.#game.shown(at.x, at.y).seen === "now" && !tended(state, rules, site);
+    const watched = {
+      ripeMs,
+      sinceMs: before?.ripeMs === ripeMs ? before.sinceMs : now,
+      untouchedMs: isUntouched ? now : (before?.untouchedMs ?? 0),
+    };
+
+    if (this.#watched.size >= KEPT && !before) this.#watched.clear();
+    this.#watched.set(key, watched);
+    return watched;
   }
 }
 

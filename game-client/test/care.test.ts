@@ -18,13 +18,14 @@ it.each([
   expect(provenCare(moss("sid", ripeMs), rules, undefined, nowMs)).toEqual({ tended, helped });
 });
 
-function seat(fields: readonly FieldState[]) {
+function seat(fields: readonly FieldState[], clock = { nowMs: 50_000 }) {
   const listeners: Record<string, (event?: unknown) => void> = {};
   const care = new Care({
     cluster: "c1",
     player: "scrat",
     rules,
-    now: () => 50_000,
+    now: () => clock.nowMs,
+    shown: () => ({ seen: "now" }),
     site: () => undefined,
     land: { field: (x: number) => fields[x], fields: () => new Map(fields.entries()) },
     on: (event: string, listener: () => void) => {
@@ -32,7 +33,7 @@ function seat(fields: readonly FieldState[]) {
     },
   } as unknown as Game);
   listeners["welcome"]?.();
-  return { listeners, mayTend: (state = fields[0]) => state && care.mayTend({ x: 0, y: 0 }, state) };
+  return { care, listeners, mayTend: (state = fields[0]) => state && care.mayTend({ x: 0, y: 0 }, state) };
 }
 
 it("in doubt the owner may tend, unless there is no neighbour who could have helped", () => {
@@ -57,4 +58,34 @@ it.each([
   listeners["wallet"]?.();
   expect([mayTend(), seat(fields).mayTend()]).toEqual([false, false]);
   expect(seat([owned("sid", { crop: { kind: 0, plantedMs: 1, ripeMs: 100_001 } })]).mayTend()).toBe(true);
+});
+
+it("what the times have proven stays proven while the panel is open", () => {
+  const clock = { nowMs: 10_000 };
+  const { mayTend } = seat([moss("sid", 80_000)], clock);
+  expect(mayTend()).toBe(false);
+  clock.nowMs = 50_000;
+  expect(mayTend()).toBe(false);
+});
+
+it.each([
+  ["the owner on another device", 85_000, false],
+  ["a helper", 90_000, true],
+])("a late tending by %s is recognised if the page has watched the crop", (_, ripeMs, ownerMay) => {
+  const fields = [moss("scrat", 100_000), owned("sid")];
+  const { mayTend } = seat(fields);
+  expect(mayTend()).toBe(true);
+  fields[0] = moss("scrat", ripeMs);
+  expect(mayTend()).toBe(ownerMay);
+});
+
+it("tending in another tab counts", () => {
+  const stored = new Map<string, string>();
+  vi.stubGlobal("localStorage", { getItem: (key: string) => stored.get(key), setItem: stored.set.bind(stored) });
+  const [one, other] = [seat([moss("sid", 80_000)]), seat([moss("sid", 80_000)])];
+  one.listeners["settled"]?.({ x: 0, y: 0, deed: { do: "tend" }, done: true, answer: {} });
+  one.listeners["wallet"]?.();
+  expect(other.mayTend()).toBe(true);
+  other.care.reload();
+  expect(other.mayTend()).toBe(false);
 });
