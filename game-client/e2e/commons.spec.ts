@@ -21,7 +21,7 @@ test("the tutorial founds a camp and explains the limits, in German on a phone",
   await press(page, "Losspielen");
   await expect(page).toHaveTitle("Eiszeit-Allmende");
   await expect(page.locator("#guide")).toContainText("Jeder Hof beginnt mit einem Lager.");
-  await expect(panel).toContainText(/Lager kostet 2\.000 Eicheln.*28 Tage.*100 Eicheln bleiben/);
+  await expect(panel).toContainText(/Lager nach diesem kostet 2\.000 Eicheln.*28 Tage.*100 Eicheln bleiben/);
   await press(page, "Hier dein Lager gründen: Kostenlos");
   await expect(page.locator("#guide")).toHaveAttribute("data-step", "plant");
   // Playwright repeats a tap whose target was rebuilt meanwhile, and the panel ignores that as the second half of a double tap.

@@ -71,7 +71,7 @@ test("an order is delivered, and its level unlocks a building that helps the fie
   const order = page.locator("#orders li", { hasText: "Lichen on dust" });
   await order.getByRole("button", { name: "Deliver" }).click();
   await expect(order).toContainText("Delivered");
-  await expect(toasts(page)).toContainText("You’ve reached level 2!");
+  await expect(page.locator("#notice")).toContainText("You’ve reached level 2!");
   await expect(page.locator("#purse")).toContainText("504 credits");
   await action(page, /^Build windbreak/).click();
   await choose(page, snow(2, 1));

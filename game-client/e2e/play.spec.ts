@@ -211,7 +211,7 @@ test("a field changes hands for another and some acorns, once both players agree
   await expect(gupta.locator("#toasts")).toContainText("sylvia can accept your offer now");
   const offer = sylvia.locator("#trades");
   await expect(offer).toContainText("gupta offers you a trade", { timeout: 20_000 });
-  await expect(offer).toContainText(`You get: ${field(29).x}, ${field(29).y}, 25 acorns`);
+  await expect(offer).toContainText(`You get: 25 acorns${field(29).x}, ${field(29).y}`);
   await offer.getByRole("button", { name: "Accept" }).click();
   await expect(sylvia.locator("#toasts")).toContainText("You have traded with gupta");
   await expect(owner(gupta)).toContainText("you");

@@ -29,7 +29,7 @@ name = "sign"
 on = "field"
 read = "public"
 write = "owner"
-max_bytes = 256
+max_bytes = 160
 `;
 
 const THEME = `[theme]

@@ -1,6 +1,6 @@
 /** Decides what the panels offer, so that no button leads to a refusal that could be foreseen. */
 
-import { type FieldState, isCamp, type messages, type Obstacle, type Room } from "@icefarm/sdk";
+import { type FieldState, isCamp, type messages, type Obstacle, type Progress, type Room } from "@icefarm/sdk";
 import type { At } from "./map/marks.ts";
 import { grouped, text } from "./text/index.ts";
 
@@ -47,4 +47,16 @@ export function mostAtOnce(fields: number, rules: messages.Rules): number {
 export function compact<Place extends At>(places: readonly Place[], middle: At): Place[] {
   const ring = ({ x, y }: At) => Math.max(Math.abs(x - middle.x), Math.abs(y - middle.y));
   return [...places].sort((one, other) => ring(one) - ring(other));
+}
+
+/** The buildings that the panels list, by level. A camp is founded, not built. */
+export function buildable({ buildings, camps }: messages.Rules): messages.Entry[] {
+  return current(buildings)
+    .filter(({ name }) => name !== camps?.building)
+    .sort((one, other) => (one.level ?? 1) - (other.level ?? 1));
+}
+
+/** Names the level that a building needs, if the player is below it; otherwise empty. */
+export function levelLacked({ level = 1 }: messages.Entry, progress: Progress | undefined): string {
+  return level > (progress?.level ?? 1) ? text.needsLevel(level) : "";
 }

@@ -7,6 +7,7 @@ import type { Holding } from "./holdings.ts";
 import { keepMemory, memory } from "./keep.ts";
 import { concerns, type News } from "./news.ts";
 import { grouped, text } from "./text/index.ts";
+import type { Notice } from "./ui/notices.ts";
 
 /** A page that was out of sight for this long tells what has happened meanwhile, in milliseconds. */
 const AWAY_MS = 300_000;
@@ -37,12 +38,17 @@ export class Away {
   readonly #news: News;
   readonly #harvestAll: () => void;
   /** The player who has been told everything so far. Until then, the memory of the last visit must stay. */
+  /** What the notice tells besides ripe crops. */
+  #changes: readonly string[] = [];
   #told: string | undefined;
 
   constructor(farm: Farm, news: News, harvestAll: () => void) {
     this.#farm = farm;
     this.#news = news;
     this.#harvestAll = harvestAll;
+    farm.game.on("settled", ({ deed, done }) => {
+      if (done && deed.do === "harvest") this.#recount();
+    });
     farm.game.on("wallet", () => document.hidden || this.#remember());
     let leftAt: number | undefined;
     addEventListener("pagehide", () => leftAt ?? this.#remember());
@@ -75,13 +81,30 @@ export class Away {
     if (whose !== this.#whose) return;
     this.#told = whose;
     this.#remember();
-    const { ripe } = holdings;
+    this.#changes = lines;
+    const notice = this.#notice();
+    if (notice) notices.show("away", notice);
+  }
+
+  /** The changes, after what is ripe now; nothing if there is neither. */
+  #notice(): Notice | undefined {
+    const { game, holdings } = this.#farm;
+    const [{ ripe }, { rules }] = [holdings, game];
+    const notice = { title: text.away, lines: this.#changes, closes: text.gotIt };
+    if (!rules || ripe.length === 0) return this.#changes.length > 0 ? notice : undefined;
+
+    const count = grouped(ripe.length);
     const brings = ripe.reduce((sum, field) => sum + harvestOf(field.state, rules, holdings.site(field)), 0);
-    if (ripe.length > 0) lines.unshift(text.news.ripe(grouped(ripe.length), grouped(brings)));
-    if (lines.length === 0) return;
-    const action =
-      ripe.length > 0 ? { label: text.harvestAll(grouped(ripe.length)), does: this.#harvestAll } : undefined;
-    notices.show("away", { title: text.away, lines, action, closes: text.gotIt });
+    const action = { label: text.harvestAll(count), does: this.#harvestAll };
+    return { ...notice, lines: [text.news.ripe(count, grouped(brings)), ...this.#changes], action };
+  }
+
+  /** Keeps an open notice from counting what the player has harvested by hand. */
+  #recount(): void {
+    const { notices } = this.#farm;
+    const notice = notices.has("away") ? this.#notice() : undefined;
+    if (notice) notices.update("away", notice);
+    else notices.close("away");
   }
 
   async #lines(then: Memory | undefined, now: readonly Holding[], player: string, rules: messages.Rules) {

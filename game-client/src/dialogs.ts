@@ -1,5 +1,6 @@
 /** The code that the first picture does not need. It is one chunk, so that one request fetches it, and one retry repairs it. */
 
+export { ChosenSign } from "./chosen-sign.ts";
 export { showDirectory, visitPlayer } from "./neighbours/directory.ts";
 export { showTimelapse } from "./neighbours/timelapse.ts";
 export * as account from "./ui/account-actions.ts";
@@ -7,5 +8,6 @@ export { showHelp } from "./ui/help.ts";
 export { showMyLand } from "./ui/my-land.ts";
 export { Orders } from "./ui/orders.ts";
 export { Several } from "./ui/several.ts";
+export { SignEditor } from "./ui/sign-editor.ts";
 export { Trades } from "./ui/trades.ts";
 export { siteNear, whereIs } from "./where.ts";

@@ -46,7 +46,7 @@ import type { At, Patch } from "./map/marks.ts";
 import { mountNeighbours } from "./neighbours/mount.ts";
 import { words } from "./neighbours/words.ts";
 import { News } from "./news.ts";
-import { Career } from "./progress.ts";
+import { Career, levelNotice } from "./progress.ts";
 import { watchSales } from "./sales.ts";
 import { Sites } from "./sites.ts";
 import { type Start, startLocation } from "./start-location.ts";
@@ -162,6 +162,11 @@ const panel = new Panel(byId("panel", HTMLElement), game, sprites, {
     return mayBeOwn ? undefined : sites.farHome(at);
   },
   timelapse: (owner, at) => void neighbours.timelapse(owner, at),
+  sign: (): string | undefined => late?.sign.text,
+  refreshed: (): void => {
+    late?.signEditor.refresh();
+    describeChosen();
+  },
 });
 const guide = new Guide(byId("guide", HTMLElement), game, sites, (at, before) => {
   map.marks.hint = at;
@@ -195,9 +200,9 @@ let late: LateCards | undefined;
 
 type LateCards = ReturnType<typeof mountCards>;
 
-function mountCards({ Orders, Several, Trades }: Dialogs) {
+function mountCards({ ChosenSign, Orders, Several, SignEditor, Trades }: Dialogs) {
   const orders = new Orders(byId("orders", HTMLElement), game, sprites, career, { dialog, showWhere });
-  const trades = new Trades(byId("trades", HTMLElement), game, {
+  const trades = new Trades(byId("trades", HTMLElement), game, holdings, {
     token: () => playing?.token,
     say: toast,
     goTo: visit,
@@ -205,9 +210,17 @@ function mountCards({ Orders, Several, Trades }: Dialogs) {
     closed: () => canvas.focus(),
     acorns: () => purse.wallet?.acorns,
     block: (name) => career.block(name),
+    mark: (traded) => {
+      map.marks.traded = traded;
+    },
   });
   const several = new Several(byId("several", HTMLElement), game, sprites, {
     give: (places, deed) => void giveEach({ places, deed }),
+    trade: (places) => {
+      for (const at of places) void trades.add(at, game.player ?? "");
+    },
+    confirm: (question, yes) => askSure(dialog, question, yes, text.cancel),
+    acorns: () => purse.wallet?.acorns,
     closed: () => {
       chooseSeveral(undefined);
       canvas.focus();
@@ -220,14 +233,23 @@ function mountCards({ Orders, Several, Trades }: Dialogs) {
     farHome: (at) => sites.farHome(at),
   });
 
+  const sign = new ChosenSign(game, documents, () => panel.refresh());
+  const signEditor = new SignEditor(panel.signSlot, game, sign, { possible, say: toast });
+
   // The player may have chosen fields meanwhile.
+  sign.choose(map.marks.cursor, isViewPushed());
   several.show(map.marks.patch);
-  return { orders, trades, several };
+  return { orders, trades, several, sign, signEditor };
 }
 
 function lateCards(dialogs: Dialogs): LateCards {
   late ??= mountCards(dialogs);
   return late;
+}
+
+/** Whether the gateway pushes the documents of the fields in view. */
+function isViewPushed(): boolean {
+  return map.camera.z >= HEARTS_FROM && (map.read === "session" || map.read === "eventual");
 }
 
 /** Whether commands can be given now. */
@@ -311,7 +333,7 @@ function visit(at: At | undefined): void {
 function chooseSeveral(patch: Patch | undefined, done = true): void {
   choose(undefined, false);
   map.marks.patch = patch;
-  if (patch) late?.trades.giveWay();
+  if (patch) giveWay();
   late?.several.show(done ? patch : undefined);
   if (patch && done && !late) withDialogs(lateCards);
   if (patch && done) spoken.textContent = text.several(grouped(patch.w * patch.h));
@@ -322,24 +344,43 @@ function choose(at: At | undefined, act: boolean): void {
   map.marks.patch = undefined;
   late?.several.show(undefined);
   map.marks.cursor = at;
-  if (at) late?.trades.giveWay();
+  if (at) giveWay();
+  late?.sign.choose(at, isViewPushed());
+  lastDescribed = "";
+  if (!at) spoken.textContent = "";
   panel.show(at);
   if (!at || !game.terrain) return;
   const { x, y } = at;
   // From afar the cheers in view are not followed. If this read fails, the panel just lacks the count.
   if (map.camera.z < HEARTS_FROM && game.supports("cheers")) game.readCheers({ x, y, w: 1, h: 1 }).catch(() => {});
-  const { terrain, rules, player } = game;
-  spoken.textContent = described(
-    x,
-    y,
-    terrain.at(x, y),
-    game.shown(x, y),
-    rules,
-    player,
-    game.now(),
-    game.cheers(x, y),
-  );
   if (act && !panel.focus()) toast(spoken.textContent ?? "", false);
+}
+
+/** Where there is room for only one card, the chosen fields take it. */
+function giveWay(): void {
+  late?.trades.giveWay();
+  notices.inFront = false;
+}
+
+let lastDescribed = "";
+
+/** Tells screen readers what is on the chosen field, and again when that changes. */
+function describeChosen(): void {
+  const [at, { terrain, rules, player }] = [map.marks.cursor, game];
+  if (!at || !terrain) return;
+  const shown = game.shown(at.x, at.y);
+  if (shown.pending && lastDescribed !== "") return;
+
+  const sign = late?.sign.text;
+  const describe = (nowMs: number) =>
+    described(at.x, at.y, terrain.at(at.x, at.y), shown, rules, player, nowMs, game.cheers(at.x, at.y)) +
+    (sign === undefined ? "" : `. ${text.sign}: ${sign}`);
+
+  // Every change is read out, so growth counts only once the crop is ripe.
+  const isRipe = game.now() >= (shown.state?.crop?.ripeMs ?? 0);
+  const essence = describe(isRipe ? game.now() : 0);
+  if (essence !== lastDescribed) spoken.textContent = describe(game.now());
+  lastDescribed = essence;
 }
 
 const KEYS = { c: "claim", p: "plant", t: "tend", h: "harvest" } as const;
@@ -398,6 +439,13 @@ sites.on("home", () => {
   late?.several.refresh();
 });
 career.on("changed", () => panel.refresh());
+career.on("levelled", ({ from, to }) => {
+  late?.orders.close();
+  if (game.rules) notices.show("level", levelNotice(game.rules, from, to));
+  // Any other dialog stays open, because the player may be typing in it.
+  if (document.querySelector("dialog[open]")) toast(text.levelUp(to), false);
+});
+addEventListener("storage", () => care.reload());
 news.on("land", (events) => {
   // A sale in view has been told already.
   const untold = events.filter(({ type, field }) => type !== "bought" || !field || game.shown(...field).seen !== "now");
@@ -547,6 +595,7 @@ async function takeSeat(entered: Entered | undefined): Promise<void> {
   if (own) {
     // A player has returned who has land already.
     if (map.camera === begun) visit(own);
+    notices.inFront = true;
     return;
   }
   // Neighbours may have arrived while the player was choosing a name.
@@ -613,6 +662,7 @@ async function begin(): Promise<void> {
     if (own) {
       map.look({ x: own.x + 0.5, y: own.y + 0.5, z: BEGIN_Z });
       show(own);
+      notices.inFront = true;
     } else await lookAtLife();
   }
   if (!known) play.hidden = false;

@@ -1,7 +1,9 @@
 /** Follows the player's level, orders, camps and blocked names, and changes them. */
 
 import { type Api, Emitter, type Game, type messages, type Order, type Progress } from "@icefarm/sdk";
-import { groundNamed, grouped, named, text } from "./text/index.ts";
+import { buildable } from "./available-actions.ts";
+import { groundNamed, grouped, listed, named, text } from "./text/index.ts";
+import type { Notice } from "./ui/notices.ts";
 import { whyNot } from "./words.ts";
 
 /** An order in words. */
@@ -19,12 +21,11 @@ export function isOrdered(progress: Progress | undefined, crop: string, terrain:
   return (progress?.orders ?? []).some((it) => it.crop === crop && it.terrain === terrain && it.done < it.count);
 }
 
-/** The good news between two states of a player's progress. */
+/** The orders that have become ready between two states of a player's progress. */
 export function progressNews(before: Progress, now: Progress): string[] {
   const isNew = ({ id }: Order) => before.orders.some((order) => order.id === id && order.done < order.count);
   const ready = now.orders.filter((order) => isReady(order) && isNew(order));
-  const level = now.level > before.level ? [text.levelUp(now.level)] : [];
-  return [...ready.map((order) => text.orderReady(orderNamed(order))), ...level];
+  return ready.map((order) => text.orderReady(orderNamed(order)));
 }
 
 /** The next level that unlocks buildings, with those buildings. */
@@ -34,8 +35,15 @@ export function nextUnlock(rules: messages.Rules, level: number): { level: numbe
   return { level: next, buildings: locked.filter((building) => building.level === next) };
 }
 
+/** The notice of a level-up, with what the new levels unlock. */
+export function levelNotice(rules: messages.Rules, from: number, to: number): Notice {
+  const buildings = buildable(rules).filter(({ level = 1 }) => from < level && level <= to);
+  const lines = buildings.length > 0 ? [text.unlocked(listed(buildings.map(({ name }) => named(name))))] : [];
+  return { title: text.levelUp(to), lines, closes: text.gotIt, isUrgent: true };
+}
+
 /** See the module. */
-export class Career extends Emitter<{ changed: undefined }> {
+export class Career extends Emitter<{ changed: undefined; levelled: { readonly from: number; readonly to: number } }> {
   readonly #game: Game;
   readonly #say: (words: string, bad: boolean) => void;
   #known: { readonly whose: string; readonly progress: Progress } | undefined;
@@ -51,6 +59,7 @@ export class Career extends Emitter<{ changed: undefined }> {
       this.#known = { whose: this.#whose, progress };
       for (const news of before ? progressNews(before, progress) : []) say(news, false);
       this.emit("changed", undefined);
+      if (before && progress.level > before.level) this.emit("levelled", { from: before.level, to: progress.level });
     });
   }
 

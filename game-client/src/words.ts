@@ -125,11 +125,11 @@ export function thriving({ thrives }: messages.Entry): string {
   return text.thrives(listed(where, "disjunction"), effects(thrives, ""));
 }
 
-/** What a building costs, and what it does on its field and around it. */
-export function aboutBuilding(building: messages.Entry): string {
+/** What `count` of a building cost, and what one does on its field and around it. */
+export function aboutBuilding(building: messages.Entry, count = 1): string {
   const { costs, around } = building;
   const does = [effects(building, ""), around ? text.around(around.radius, effects(around, "")) : ""];
-  return `${costs ? `${text.price(grouped(costs))}: ` : ""}${does.filter(Boolean).join("; ") || text.noUse}`;
+  return `${costs ? `${text.price(grouped(costs * count))}: ` : ""}${does.filter(Boolean).join("; ") || text.noUse}`;
 }
 
 /** A field in one sentence, for people who use a screen reader. */

@@ -6,11 +6,8 @@ import { Career, nextUnlock, progressNews } from "../src/progress.ts";
 const at = (level: number, done: number, id = 1) =>
   ({ level, orders: [{ id, crop: "moss", terrain: "snow", count: 2, done, pays: 5, delivered: false }] }) as Progress;
 
-it("a finished order and a new level are told once", () => {
-  expect(progressNews(at(1, 1), at(2, 2))).toEqual([
-    "An order is ready to deliver: Moss on snow.",
-    "You’ve reached level 2!",
-  ]);
+it("a finished order is told once", () => {
+  expect(progressNews(at(1, 1), at(2, 2))).toEqual(["An order is ready to deliver: Moss on snow."]);
   expect(progressNews(at(2, 2), at(2, 2))).toEqual([]);
 });
 
@@ -26,8 +23,10 @@ it("progress follows `me`, tells only of changes, and is not another player's", 
   };
   const [game, said] = [{ player: "scrat", on }, [] as string[]];
   const career = new Career(game as unknown as Game, (words) => said.push(words));
+  const levelled: object[] = [];
+  career.on("levelled", (levels) => levelled.push(levels));
   for (const progress of [at(2, 0), at(3, 0), at(3, 0), undefined]) me({ progress });
-  expect([career.progress?.level, said.length]).toEqual([3, 1]);
+  expect([career.progress?.level, said, levelled]).toEqual([3, [], [{ from: 2, to: 3 }]]);
 
   game.player = "sid";
   expect(career.progress).toBeUndefined();

@@ -14,6 +14,9 @@ export interface Patch extends At {
   readonly h: number;
 }
 
+/** The fields that the player would give and get in trades. */
+type Traded = Readonly<Record<"gives" | "gets", readonly At[]>>;
+
 type Happening = At & { readonly kind: "done" | "refused"; readonly since: number };
 
 /** How long a recent event stays visible, in milliseconds. */
@@ -27,6 +30,7 @@ export class Marks {
   #hint: At | undefined;
   #patch: Patch | undefined;
   #homes: readonly At[] = [];
+  #traded: Traded = { gives: [], gets: [] };
   #happenings: Happening[] = [];
   readonly #pending = new Map<string, At>();
 
@@ -77,6 +81,11 @@ export class Marks {
     this.#draw();
   }
 
+  set traded(traded: Traded) {
+    this.#traded = traded;
+    this.#draw();
+  }
+
   /** Sets whether a command for this cell is still unanswered. */
   pending(at: At, under: boolean): void {
     if (under) this.#pending.set(`${at.x},${at.y}`, at);
@@ -110,6 +119,12 @@ export class Marks {
       to.strokeRect(px - out, py - out, size + 2 * out, size + 2 * out);
     };
     if (scale < 2) this.#paintHomes(to, corner, screen, ratio);
+    // The card of trades has the same colours and lines.
+    for (const at of [...this.#traded.gives, ...this.#traded.gets]) frame(at, "#0b1a2b", 5 * ratio);
+    for (const at of this.#traded.gets) frame(at, "#8fe39b", 3 * ratio);
+    to.setLineDash([6 * ratio, 3 * ratio]);
+    for (const at of this.#traded.gives) frame(at, "#ff9d8f", 3 * ratio);
+    to.setLineDash([]);
     if (this.#hover && scale >= 6) frame(this.#hover, "rgba(255,255,255,.65)", ratio);
     const wave = reducedMotion() ? 0.5 : 0.5 + 0.5 * Math.sin(now / 160);
     for (const at of this.#pending.values()) {

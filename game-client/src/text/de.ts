@@ -158,6 +158,7 @@ export const de: Text = {
   walletLate: "Dein Guthaben ist gerade nicht erreichbar. Du kannst weiter säen und ernten.",
   level: (level) => `Stufe ${level}`,
   levelUp: (level) => `Du hast Stufe ${level} erreicht!`,
+  unlocked: (things) => `Neu zu bauen: ${things}.`,
   needsLevel: (level) => `Ab Stufe ${level}`,
 
   found: "Hier dein Lager gründen",
@@ -166,6 +167,7 @@ export const de: Text = {
   reservedFor: (owner) => `Dieses Feld bleibt für das Lager von ${owner} frei.`,
   noRoomForCamp: "Hier ist kein Platz für ein weiteres Lager. Such etwas weiter weg.",
   nextCamp: (price) => `Dein nächstes Lager kostet ${acorns(price)}.`,
+  campAfter: (price) => `Ein weiteres Lager nach diesem kostet ${acorns(price)}.`,
 
   field: (x, y) => `Feld ${x}, ${y}`,
   ground: "Boden",
@@ -175,6 +177,8 @@ export const de: Text = {
   notKnown: "gerade nicht bekannt",
   livesHere: "Bewohner",
   growing: "Hier wächst",
+  worth: (brings) => `${acorns(brings)} wert`,
+  sign: "Schild",
   built: "Gebäude",
   nearby: "In der Nähe",
   thisArea: "Gebiet",
@@ -199,6 +203,7 @@ export const de: Text = {
   unsure: (count) => `Noch keine Antwort für ${fields(count)}. Du erfährst es, sobald die Welt antwortet.`,
   foundOut: "Die Welt hat geantwortet.",
   doneEach: {
+    build: (count) => `${fields(count)} bebaut.`,
     claim: (count) => `${fields(count)} genommen!`,
     plant: (count) => `${fields(count)} bepflanzt.`,
     tend: (count) => `${fields(count)} gepflegt.`,

@@ -165,6 +165,7 @@ export const en = {
   walletLate: "Your wallet can’t be reached right now. You can go on farming.",
   level: (level: number) => `Level ${level}`,
   levelUp: (level: number) => `You’ve reached level ${level}!`,
+  unlocked: (things: string) => `New to build: ${things}.`,
   needsLevel: (level: number) => `Needs level ${level}`,
 
   // Camps.
@@ -174,6 +175,7 @@ export const en = {
   reservedFor: (owner: string) => `This field is kept for ${owner}’s camp.`,
   noRoomForCamp: "There’s no room for another camp here. Look a little further away.",
   nextCamp: (price: string) => `Your next camp costs ${acorns(price)}.`,
+  campAfter: (price: string) => `A further camp after this one costs ${acorns(price)}.`,
 
   // A field.
   field: (x: number, y: number) => `Field ${x}, ${y}`,
@@ -184,6 +186,8 @@ export const en = {
   notKnown: "not known right now",
   livesHere: "Lives here",
   growing: "Growing",
+  worth: (brings: string) => `worth ${acorns(brings)}`,
+  sign: "Sign",
   built: "Buildings",
   nearby: "Nearby",
   thisArea: "This area",
@@ -209,6 +213,7 @@ export const en = {
   unsure: (count: string) => `No answer yet for ${fields(count)}. You’ll be told as soon as the world answers.`,
   foundOut: "The world has answered.",
   doneEach: {
+    build: (count: string, _: string) => `Built on ${fields(count)}.`,
     claim: (count: string, _: string) => `${fields(count)} claimed!`,
     plant: (count: string, _: string) => `${fields(count)} planted.`,
     tend: (count: string, _: string) => `${fields(count)} tended.`,

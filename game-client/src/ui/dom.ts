@@ -65,3 +65,8 @@ export function picture(
     ? h("img", { src: address, alt: "", width: "28", height: "28" })
     : h("span", { class: "glyph", "aria-hidden": "true" }, glyph);
 }
+
+/** Sets the text of an element, unless it is already the same. */
+export function put(element: HTMLElement, says: string): void {
+  if (element.textContent !== says) element.textContent = says;
+}

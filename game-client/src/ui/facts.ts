@@ -1,6 +1,6 @@
 /** The upper part of the panel: what is on a field, and around it. */
 
-import { bannerOf, claimable, type Game, type messages, type Shown, TERRAINS, thrives } from "@icefarm/sdk";
+import { bannerOf, claimable, type Game, harvestOf, type messages, type Shown, TERRAINS, thrives } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
 import type { At } from "../map/marks.ts";
 import { groundNamed, grouped, named, text } from "../text/index.ts";
@@ -29,13 +29,15 @@ function ownerOf(terrain: number, { state, seen }: Shown, player: string | undef
 }
 
 /** The facts of a field, and the meter among them if something grows there. */
-export function factsOf(game: Game, sprites: Sprites, rules: messages.Rules, at: At, terrain: number) {
+export function factsOf(game: Game, sprites: Sprites, rules: messages.Rules, at: At, sign: string | undefined) {
+  const terrain = game.terrain?.at(at.x, at.y) ?? 0;
   const shown = game.shown(at.x, at.y);
   const { state, pending, seen } = shown;
   const facts = h("dl", {});
   const fact = (name: string, ...value: readonly (Node | string | false)[]) =>
     facts.append(h("dt", {}, name), h("dd", {}, ...value));
   fact(text.owner, ...ownerOf(terrain, shown, game.player));
+  if (sign !== undefined) fact(text.sign, h("q", { class: "sign", dir: "auto" }, sign));
   fact(text.ground, groundNamed(terrain));
   const held = game.room(at.x, at.y)?.held ?? 0;
   if (held > 0) {
@@ -50,9 +52,10 @@ export function factsOf(game: Game, sprites: Sprites, rules: messages.Rules, at:
     fact(text.livesHere, picture(sprites, resident), named(resident.name), happy);
   }
   let meter: Meter | undefined;
-  if (crop) {
+  if (crop && state) {
+    const worth = h("small", {}, text.worth(grouped(harvestOf(state, rules, game.site(at.x, at.y)))));
     meter = { bar: h("progress", { max: "1", "aria-label": named(crop.name) }), says: h("span", { class: "aside" }) };
-    fact(text.growing, picture(sprites, crop), named(crop.name), " ", meter.says, meter.bar);
+    fact(text.growing, picture(sprites, crop), named(crop.name), " ", meter.says, meter.bar, worth);
   }
   const entries = (kinds: readonly number[] = []) => kinds.flatMap((nth) => rules.buildings[nth] ?? []);
   const built = (building: messages.Entry) =>

@@ -10,6 +10,8 @@ export interface Notice {
   readonly action?: { readonly label: string; does(): void } | undefined;
   /** The label of the button that only closes it. */
   readonly closes: string;
+  /** Whether it stays in front of later notices. */
+  readonly isUrgent?: boolean;
   /** Is called when either button is pressed. */
   answered?(): void;
 }
@@ -31,7 +33,20 @@ export class Notices {
   show(kind: string, notice: Notice): void {
     this.#open.delete(kind);
     this.#open.set(kind, notice);
+    this.inFront = true;
     this.#draw();
+  }
+
+  /** Changes a notice where it is, if it is still open. */
+  update(kind: string, notice: Notice): void {
+    if (!this.#open.has(kind)) return;
+    this.#open.set(kind, notice);
+    this.#draw();
+  }
+
+  /** Whether notices are shown in place of the chosen fields, on a screen that has room for only one of the two. */
+  set inFront(inFront: boolean) {
+    this.#root.classList.toggle("front", inFront);
   }
 
   has(kind: string): boolean {
@@ -49,7 +64,8 @@ export class Notices {
 
   #draw(): void {
     if (this.#root.contains(document.activeElement)) this.#closed();
-    const latest = [...this.#open].at(-1);
+    const all = [...this.#open];
+    const latest = all.findLast(([, { isUrgent }]) => isUrgent) ?? all.at(-1);
     this.#root.hidden = latest === undefined;
     this.#root.replaceChildren();
     if (!latest) return;

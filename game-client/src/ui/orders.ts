@@ -36,7 +36,14 @@ export class Orders {
     pressOnce(root);
     career.on("changed", () => this.draw());
     game.on("welcome", () => this.draw());
+    // The time until new orders passes without any message.
+    setInterval(() => document.hidden || this.draw(), 1_000);
     this.draw();
+  }
+
+  /** Closes the dialog, if it shows the orders. */
+  close(): void {
+    if (this.#inDialog.isConnected) this.#wishes.dialog.close();
   }
 
   open(): void {

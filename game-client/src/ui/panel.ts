@@ -17,26 +17,25 @@ import {
   ripensIn,
   type Site,
   tendedLeft,
-  thrives,
   yieldOf,
 } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
-import { current, hindered, resident, whyNotAbandon, whyNotPay } from "../available-actions.ts";
+import { buildable, current, hindered, levelLacked, resident, whyNotAbandon, whyNotPay } from "../available-actions.ts";
 import type { CheerState } from "../cheering.ts";
 import { groundsOf, limitsOf } from "../hints.ts";
-import { character, keepCharacter } from "../keep.ts";
+import { character } from "../keep.ts";
 import type { At } from "../map/marks.ts";
 import { words } from "../neighbours/words.ts";
 import { isOrdered } from "../progress.ts";
 import type { FarHome } from "../sites.ts";
 import { grouped, named, span, text } from "../text/index.ts";
-import { aboutBuilding, effects, thriving } from "../words.ts";
+import { aboutBuilding } from "../words.ts";
 import { amountInput, readAmount } from "./amount.ts";
 import { Bid } from "./bid.ts";
-import { button, form, h, picture } from "./dom.ts";
+import { characterPicker, note, rebuild, section } from "./controls.ts";
+import { button, form, h, picture, put } from "./dom.ts";
 import { factsOf, heart, type Meter } from "./facts.ts";
 import { farHomeNote } from "./far-home.ts";
-import { focusIn, nameOf, refocus } from "./focus.ts";
 import { isPressed, pressOnce } from "./press.ts";
 
 /** What the panel needs from the page. */
@@ -62,6 +61,10 @@ export interface Wishes {
   /** Goes to a site around a field. */
   showSite(near: At): void;
   timelapse(owner: string, at: At): void;
+  /** The text on the chosen field's sign, if it has one. */
+  sign(): string | undefined;
+  /** The panel has been brought up to date. */
+  refreshed(): void;
 }
 
 /** The chosen field, and all that decides what a player can do there. */
@@ -75,62 +78,19 @@ interface Spot {
 /** Nothing, where a part of the panel has nothing to show. */
 type Part = HTMLElement | false | undefined;
 
-/** The state of the panel's controls, which is kept when the panel is rebuilt. */
-interface Held {
-  /** The focused control, if it is in the panel. */
-  readonly focus: string | undefined;
-  /** The sections that are unfolded. */
-  readonly open: ReadonlySet<string>;
-  /** Values that were typed but not sent yet. */
-  readonly typed: ReadonlyMap<string, string>;
-}
-
-const NOTHING: Held = { focus: undefined, open: new Set(), typed: new Map() };
-
 function same(one: At, other: At | undefined): boolean {
   return one.x === other?.x && one.y === other.y;
 }
 
-const TYPED = "input[data-amount]";
 /** (Nothing within a folded section can have the focus.) */
 const FIRST = ".actions button:not(:disabled, details:not([open]) *), .actions > details > summary";
 
-function heldIn(root: HTMLElement): Held {
-  const typed = [...root.querySelectorAll<HTMLInputElement>(TYPED)].filter(
-    (input) => input.value !== input.defaultValue,
-  );
-  const open = [...root.querySelectorAll<HTMLElement>("details[open] > summary")];
-  return {
-    focus: focusIn(root),
-    open: new Set(open.map(nameOf)),
-    typed: new Map(typed.map((input) => [nameOf(input), input.value])),
-  };
-}
-
-function keepOn(root: HTMLElement, { focus, open, typed }: Held): void {
-  for (const summary of root.querySelectorAll("summary")) {
-    if (summary.parentElement instanceof HTMLDetailsElement) summary.parentElement.open = open.has(nameOf(summary));
-  }
-  for (const input of root.querySelectorAll<HTMLInputElement>(TYPED)) {
-    input.value = typed.get(nameOf(input)) ?? input.value;
-  }
-  refocus(root, focus);
-}
-
-/** A folded section. What it unfolds comes into view: the panel may end at its title. */
-function section(title: string, ...children: readonly HTMLElement[]): HTMLElement {
-  const summary = h("summary", {}, title);
-  const details = h("details", {}, summary, ...children);
-  summary.addEventListener("click", () => requestAnimationFrame(() => details.scrollIntoView({ block: "nearest" })));
-  return details;
-}
-
-function note(words: string): HTMLElement {
-  return h("p", { class: "aside" }, words);
-}
-
 /** The panel for the chosen field. */
 export class Panel {
+  /** The place for the owner's sign. It is never rebuilt, because that would interrupt typing. */
+  readonly signSlot = h("div", {});
+  readonly #upper = h("div", {});
+  readonly #lower = h("div", {});
   readonly #root: HTMLElement;
   readonly #game: Game;
   readonly #sprites: Sprites;
@@ -140,6 +100,8 @@ export class Panel {
   #builtAt: At | undefined;
   #bid = new Bid();
   #meter: Meter | undefined;
+  /** Update the texts that depend on the time that the crop still needs. */
+  #clocks: ((leftMs: number) => void)[] = [];
 
   constructor(root: HTMLElement, game: Game, sprites: Sprites, wishes: Wishes) {
     this.#root = root;
@@ -149,6 +111,7 @@ export class Panel {
     root.addEventListener("keydown", (event) => {
       if (event.key === "Escape") wishes.closed();
     });
+    root.replaceChildren(this.#upper, this.signSlot, this.#lower);
     pressOnce(root);
     setInterval(() => this.refresh(), 500);
   }
@@ -203,6 +166,7 @@ export class Panel {
         this.#wishes.progress(),
         this.#game.site(at.x, at.y),
         mayTend,
+        this.#wishes.sign(),
         this.#farHome(at, terrain.at(at.x, at.y)),
         room && [room, room.toClaim(offset), room.toFound(offset)],
       ],
@@ -216,7 +180,9 @@ export class Panel {
       const grown = growth(shown.state, now);
       this.#meter.bar.value = grown;
       this.#meter.says.textContent = grown >= 1 ? text.ripe : text.ripeIn(span(shown.state.crop.ripeMs - now));
+      for (const update of this.#clocks) update(Math.max(0, shown.state.crop.ripeMs - now));
     }
+    this.#wishes.refreshed();
   }
 
   /** The home matters to a player who could claim or buy the field. */
@@ -227,29 +193,35 @@ export class Panel {
   }
 
   #build(at: At, terrain: number, rules: messages.Rules, ripe: boolean): void {
-    const held = heldIn(this.#root);
     const isSame = same(at, this.#builtAt);
-    const before = isSame ? held : { ...held, open: NOTHING.open, typed: NOTHING.typed };
     if (!isSame) this.#bid = new Bid();
     this.#builtAt = at;
-    const { facts, meter } = factsOf(this.#game, this.#sprites, rules, at, terrain);
+    this.#clocks = [];
+
+    const { facts, meter } = factsOf(this.#game, this.#sprites, rules, at, this.#wishes.sign());
     this.#meter = meter;
-    const owner = this.#game.shown(at.x, at.y).state?.owner;
+    const { state } = this.#game.shown(at.x, at.y);
+    const [owner, site] = [state?.owner, this.#game.site(at.x, at.y)];
     const far = this.#farHome(at, terrain);
-    this.#root.replaceChildren(
-      h(
-        "header",
-        {},
-        h("h2", {}, text.field(at.x, at.y)),
-        button(text.close, { class: "quiet close" }, () => this.#wishes.closed(), "×"),
-      ),
-      facts,
-      far ? farHomeNote(far, () => this.#wishes.showSite(at)) : "",
-      h("div", { class: "actions", tabindex: "-1" }, ...(claimable(terrain) ? this.#actions(at, rules, ripe) : [])),
-      owner ? button(words.timelapse, { class: "quiet more" }, () => this.#wishes.timelapse(owner, at)) : "",
-    );
-    keepOn(this.#root, before);
-    if (!isSame) this.#root.scrollTop = 0;
+    const isBare = owner === this.#game.player && state?.crop === null;
+
+    rebuild(this.#root, isSame, () => {
+      this.#upper.replaceChildren(
+        h(
+          "header",
+          {},
+          h("h2", {}, text.field(at.x, at.y)),
+          button(text.close, { class: "quiet close" }, () => this.#wishes.closed(), "×"),
+        ),
+        facts,
+        far ? farHomeNote(far, () => this.#wishes.showSite(at)) : "",
+        h("div", { class: "actions", tabindex: "-1" }, ...(claimable(terrain) ? this.#actions(at, rules, ripe) : [])),
+      );
+      this.#lower.replaceChildren(
+        (isBare && site && this.#elsewhere(rules, site)) || "",
+        owner ? button(words.timelapse, { class: "quiet more" }, () => this.#wishes.timelapse(owner, at)) : "",
+      );
+    });
   }
 
   #actions(at: At, rules: messages.Rules, ripe: boolean): Part[] {
@@ -265,8 +237,7 @@ export class Panel {
       ? [this.#growing(spot, state, ripe), !ripe && this.#uproot(spot.at)]
       : [this.#planting(spot, state)];
     const founding = room.needsCamp ? this.#founding(spot) : [];
-    const elsewhere = !state.crop && this.#elsewhere(spot);
-    return [...farming, ...founding, this.#building(spot, state), this.#selling(spot, state, state.owner), elsewhere];
+    return [...farming, ...founding, this.#building(spot, state), this.#selling(spot, state, state.owner)];
   }
 
   #free(spot: Spot): Part[] {
@@ -297,7 +268,7 @@ export class Panel {
     // The key that claims also founds.
     found.dataset["do"] = "claim";
     const next = rules.camps?.costs[progress.camps + 1];
-    const after = next === undefined ? "" : ` ${text.nextCamp(grouped(next))}`;
+    const after = next === undefined ? "" : ` ${text.campAfter(grouped(next))}`;
     const notes = [text.campRule + after, ...(progress.camps === 0 ? limitsOf(rules) : [])];
     return [found, costs > has && note(text.haveOnly(grouped(has))), ...notes.map(note)];
   }
@@ -334,18 +305,24 @@ export class Panel {
     if (!rules.helping || !state.crop) return undefined;
     if (room.held === 0) return note(text.helpNeedsLand);
     if (!this.#wishes.mayTend(at, state)) return undefined;
-    const left = state.crop.ripeMs - this.#game.now();
-    const gains = text.helpGains(span(left - helpedLeft(left, rules)), grouped(helpPays(state, rules)));
-    const about = h("span", {}, text.helpOwner, h("small", {}, gains));
-    return this.#deed(at, `${text.helpOwner}: ${gains}`, { do: "tend" }, state.price === null ? "primary" : "", about);
+
+    const gains = h("small", {});
+    const kind = state.price === null ? "primary" : "";
+    const help = this.#deed(at, text.helpOwner, { do: "tend" }, kind, h("span", {}, text.helpOwner, gains));
+    this.#clocks.push((left) => {
+      put(gains, text.helpGains(span(left - helpedLeft(left, rules)), grouped(helpPays(state, rules))));
+      help.ariaLabel = `${text.helpOwner}: ${gains.textContent}`;
+    });
+    return help;
   }
 
   #growing({ at, rules, site }: Spot, state: FieldState, ripe: boolean): Part {
     if (ripe) return this.#deed(at, text.harvest(grouped(harvestOf(state, rules, site))), { do: "harvest" }, "primary");
     if (!state.crop || !this.#wishes.mayTend(at, state)) return undefined;
-    const left = state.crop.ripeMs - this.#game.now();
-    const sooner = text.tended(span(left - tendedLeft(state, left, rules, site)));
-    return this.#deed(at, text.tend, { do: "tend" }, "primary", h("span", {}, text.tend, h("small", {}, sooner)));
+
+    const sooner = h("small", {});
+    this.#clocks.push((left) => put(sooner, text.tended(span(left - tendedLeft(state, left, rules, site)))));
+    return this.#deed(at, text.tend, { do: "tend" }, "primary", h("span", {}, text.tend, sooner));
   }
 
   #uproot(at: At): Part {
@@ -390,31 +367,10 @@ export class Panel {
     const claim = button(text.claim, { class: "primary", "data-do": "claim", disabled: !this.#wishes.possible() }, () =>
       this.#wishes.give(at, chosen === undefined ? { do: "claim" } : { do: "claim", character: chosen.name }),
     );
-    const isHome = (entry: messages.Entry) => thrives(entry, site.terrain, undefined);
-    const about = h("p", { class: "aside" });
-    const tell = () => {
-      if (!chosen) return;
-      const special = h("small", { class: isHome(chosen) ? "gain reach" : "reach" }, thriving(chosen));
-      about.replaceChildren(`${named(chosen.name)}: ${effects(chosen, text.noEffect)}`, special);
+    const changed = (entry: messages.Entry) => {
+      chosen = entry;
     };
-    tell();
-    const choices = current(rules.characters).map((entry) => {
-      const choice = h("input", { type: "radio", name: "character", value: entry.name, checked: entry === chosen });
-      choice.addEventListener("change", () => {
-        chosen = entry;
-        keepCharacter(entry.name);
-        tell();
-      });
-      const name = isHome(entry) ? `${named(entry.name)}, ${text.thrivesHere}` : named(entry.name);
-      return h(
-        "label",
-        { title: name, class: isHome(entry) ? "thrives" : "" },
-        choice,
-        picture(this.#sprites, entry),
-        h("span", { class: "hidden" }, name),
-      );
-    });
-    return [claim, h("fieldset", { class: "choices" }, h("legend", {}, text.whoLives), ...choices, about)];
+    return [claim, characterPicker(this.#sprites, { rules, terrains: [site.terrain], chosen, changed })];
   }
 
   #planting({ at, rules, site }: Spot, state: FieldState): Part {
@@ -430,7 +386,7 @@ export class Panel {
   }
 
   /** The crops that need other ground, each with the way there. */
-  #elsewhere({ rules, site }: Spot): Part {
+  #elsewhere(rules: messages.Rules, site: Site): Part {
     const rows = current(rules.crops)
       .filter(({ grows_on }) => !grows_on.includes(site.terrain))
       .map((crop) => {
@@ -450,13 +406,11 @@ export class Panel {
   }
 
   #building({ at, rules }: Spot, state: FieldState): Part {
-    const level = this.#wishes.progress()?.level ?? 1;
-    const choices = rules.buildings
-      .filter(({ name, retired }, nth) => !retired && !state.structures.includes(nth) && name !== rules.camps?.building)
-      .sort((one, other) => (one.level ?? 1) - (other.level ?? 1))
+    const choices = buildable(rules)
+      .filter((building) => !state.structures.includes(rules.buildings.indexOf(building)))
       .map((building) => {
         const brings = aboutBuilding(building);
-        const needs = (building.level ?? 1) > level ? text.needsLevel(building.level ?? 1) : "";
+        const needs = levelLacked(building, this.#wishes.progress());
         const label = text.buildThis(named(building.name), brings);
         const choice = this.#choice(at, building, label, brings, { do: "build", building: building.name }, needs);
         choice.disabled ||= needs !== "" || (building.costs ?? 0) > (this.#wishes.acorns() ?? Number.POSITIVE_INFINITY);

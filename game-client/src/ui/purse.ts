@@ -3,7 +3,7 @@
 import type { Game, Me } from "@icefarm/sdk";
 import { type Career, isReady } from "../progress.ts";
 import { grouped, text } from "../text/index.ts";
-import { button, chip, h } from "./dom.ts";
+import { button, chip, h, put } from "./dom.ts";
 
 /** Stands in until the player's wallet is known. */
 const NOTHING = { acorns: 0, pending: 0 };
@@ -26,11 +26,6 @@ export interface Errands {
   /** Continues on another device. */
   playElsewhere(): void;
   account(): void;
-}
-
-/** Sets the text of an element, unless it is already the same. */
-function put(element: HTMLElement, says: string): void {
-  if (element.textContent !== says) element.textContent = says;
 }
 
 /** See the module. */

@@ -1,58 +1,59 @@
 /** The panel for several fields at once: what the player can do with them, and with how many. */
 
 import {
+  type AnyDeed,
   claimable,
-  type Deed,
-  type FieldState,
   type Game,
-  growth,
-  harvestOf,
-  helpPays,
   type messages,
   type Obstacle,
   offsetOf,
   type Place,
-  type Progress,
   type Room,
-  ripensIn,
-  type Site,
-  yieldOf,
 } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
 import { compact, hindered, mostAtOnce, resident } from "../available-actions.ts";
 import { cornerOf } from "../holdings.ts";
 import { character } from "../keep.ts";
 import type { Patch } from "../map/marks.ts";
-import { isOrdered } from "../progress.ts";
+import {
+  type Action,
+  building,
+  claiming,
+  type Found,
+  helping,
+  type Means,
+  parting,
+  planting,
+  sellable,
+  tending,
+  uprooting,
+} from "../several-actions.ts";
 import type { FarHome } from "../sites.ts";
 import { says } from "../text/cards/index.ts";
-import { grouped, named, span, text } from "../text/index.ts";
-import { button, h, picture } from "./dom.ts";
+import { grouped, text } from "../text/index.ts";
+import { amountInput, readAmount } from "./amount.ts";
+import { characterPicker, note, rebuild, section } from "./controls.ts";
+import { button, form, h, picture } from "./dom.ts";
 import { farHomeNote } from "./far-home.ts";
-import { focusIn, refocus } from "./focus.ts";
 import { isPressed, pressOnce } from "./press.ts";
 
-/** A field of the patch. */
-type Found = Place & {
-  readonly terrain: number;
-  readonly state: FieldState | undefined;
-  readonly site: Site | undefined;
-  readonly room: Room | undefined;
-};
+/** The most fields that one trade can hold. */
+const MOST_TRADED = 32;
 
 /** What the panel needs from the page. */
-export interface Wishes {
-  give(places: readonly Place[], deed: Deed): void;
+export interface Wishes extends Means {
+  give(places: readonly Place[], deed: AnyDeed): void;
+  /** Makes the player's fields part of an offer to trade. */
+  trade(places: readonly Place[]): void;
+  confirm(question: string, yes: string): Promise<boolean>;
   closed(): void;
   /** Whether land can be changed now. */
   possible(): boolean;
   /** How many fields the player has, if that is known. */
   fields(): number | undefined;
-  progress(): Progress | undefined;
   farHome(at: Place): FarHome | undefined;
   /** Goes to a site around a field. */
   showSite(near: Place): void;
-  mayTend(at: Place, state: FieldState): boolean;
 }
 
 /** A label in two lines: the action, and after the colon what it brings. */
@@ -69,6 +70,9 @@ export class Several {
   readonly #wishes: Wishes;
   #patch: Patch | undefined;
   #shape = "";
+  #builtFor: Patch | undefined;
+  /** The character that was chosen for this patch, in case the browser stores nothing. */
+  #character: string | undefined;
 
   constructor(root: HTMLElement, game: Game, sprites: Sprites, wishes: Wishes) {
     this.#root = root;
@@ -85,6 +89,7 @@ export class Several {
   /** Shows these fields, or hides the panel. */
   show(patch: Patch | undefined): void {
     this.#patch = patch;
+    this.#character = undefined;
     this.#root.hidden = patch === undefined;
     this.refresh();
   }
@@ -99,50 +104,106 @@ export class Several {
   /** Updates the panel with what is known now. */
   refresh(): void {
     const { terrain, rules, player } = this.#game;
-    if (!this.#patch || !terrain || !rules) return;
-    const fields = this.#fields(this.#patch);
-    const { open, notes } = this.#claimable(this.#patch, fields, rules);
-    const actions = player === undefined ? [] : this.#actions(fields, open, player, rules);
+    const patch = this.#patch;
+    if (!patch || !terrain || !rules) return;
+
+    const fields = this.#fields(patch);
+    const { open, notes } = this.#claimable(patch, fields, rules);
+    const owned = fields.flatMap(({ state, ...rest }) => (state?.owner ? [{ ...rest, state }] : []));
+    const own = owned.filter(({ state }) => state.owner === player);
+    const chosen = resident(rules, this.#character ?? character());
+    const setting = { rules, nowMs: this.#game.now(), ...this.#wishes };
+    const groups = {
+      first: [...tending(own, setting), ...claiming(open, chosen)],
+      farming: [
+        ...planting(own, setting),
+        ...helping(
+          owned.filter(({ state }) => state.owner !== player),
+          setting,
+        ),
+      ],
+      building: building(own, setting),
+      uprooting: uprooting(own, setting),
+      parting: parting(own, setting),
+    };
     const farField = open.find((at) => this.#wishes.farHome(at));
     const far = farField && this.#wishes.farHome(farField);
+
     // Rebuild the panel only if something is different, so that a button that the player is about to press stays in place.
-    const labels = actions.map(({ label, places, tag }) => [label, places.length, tag]);
-    const shape = JSON.stringify([this.#patch, labels, notes, far, this.#wishes.possible(), this.#sprites.loaded]);
+    const shape = JSON.stringify([patch, groups, notes, far, this.#wishes.possible(), this.#sprites.loaded]);
     if (shape === this.#shape || isPressed(this.#root, () => this.refresh())) return;
     this.#shape = shape;
-    const buttons = actions.map(({ label, places, deed, shows, tag }) =>
-      button(
-        tag ? `${label}, ${tag}` : label,
-        {
-          class: "row",
-          "data-do": deed.do,
-          "data-what": "crop" in deed ? deed.crop : "",
-          disabled: !this.#wishes.possible(),
-        },
-        () =>
-          this.#wishes.give(
-            places.map(({ x, y }) => ({ x, y })),
-            deed,
-          ),
-        shows && picture(this.#sprites, shows),
-        caption(label, tag),
+
+    const buttons = (actions: readonly Action[]) => actions.map((action) => this.#button(action));
+    const folded = (title: string, actions: readonly Action[]) =>
+      actions.length > 0 && section(title, h("div", { class: "list" }, ...buttons(actions)));
+    const terrains = open.map(({ site }) => site?.terrain ?? "");
+    const changed = ({ name }: messages.Entry) => {
+      this.#character = name;
+      this.refresh();
+    };
+    const forSale = sellable(own, rules);
+    const parts = [
+      ...buttons(groups.first),
+      open.length > 0 && characterPicker(this.#sprites, { rules, terrains, chosen, changed }),
+      ...buttons(groups.farming),
+      folded(text.build, groups.building),
+      folded(text.changeCrop, groups.uprooting),
+      forSale.length > 0 && section(text.sell, ...this.#selling(forSale, buttons(groups.parting), rules)),
+    ].filter((part) => part !== false);
+
+    rebuild(this.#root, this.#builtFor === patch, () =>
+      this.#root.replaceChildren(
+        h(
+          "header",
+          {},
+          h("h2", {}, text.several(grouped(fields.length))),
+          button(text.close, { class: "quiet close" }, () => this.#wishes.closed(), "×"),
+        ),
+        far ? farHomeNote(far, () => this.#wishes.showSite(farField)) : "",
+        parts.length > 0
+          ? h("div", { class: "actions list", role: "group", tabindex: "-1" }, ...parts)
+          : note(says.nothingHere),
+        ...notes.map(note),
       ),
     );
-    const focus = focusIn(this.#root);
-    this.#root.replaceChildren(
-      h(
-        "header",
-        {},
-        h("h2", {}, text.several(grouped(fields.length))),
-        button(text.close, { class: "quiet close" }, () => this.#wishes.closed(), "×"),
-      ),
-      far ? farHomeNote(far, () => this.#wishes.showSite(farField)) : "",
-      buttons.length > 0
-        ? h("div", { class: "actions list", role: "group", tabindex: "-1" }, ...buttons)
-        : h("p", { class: "aside" }, says.nothingHere),
-      ...notes.map((note) => h("p", { class: "aside" }, note)),
+    this.#builtFor = patch;
+  }
+
+  #button({ label, places, deed, shows, tag = "", isBarred = false, sure }: Action): HTMLElement {
+    const give = async () => {
+      if (!sure || (await this.#wishes.confirm(sure.question, sure.yes))) this.#wishes.give(places, deed);
+    };
+    const attributes = {
+      class: sure ? "row danger" : "row",
+      "data-do": deed.do,
+      "data-what": "crop" in deed ? deed.crop : "building" in deed ? deed.building : "",
+      disabled: isBarred || !this.#wishes.possible(),
+    };
+    const name = tag ? `${label}, ${tag}` : label;
+    return button(name, attributes, give, shows && picture(this.#sprites, shows), caption(label, tag));
+  }
+
+  #selling(places: readonly Place[], others: readonly HTMLElement[], rules: messages.Rules): HTMLElement[] {
+    const count = grouped(places.length);
+    const price = amountInput(text.priceInAcorns);
+    const offer = async () => {
+      const amount = readAmount(price, rules.max_price);
+      if (amount === undefined) return;
+      if (amount === 0 && !(await this.#wishes.confirm(says.giftSeveralSure(count), says.giftSeveralYes))) return;
+      this.#wishes.give(places, { do: "offer", price: BigInt(amount) });
+    };
+
+    const disabled = !this.#wishes.possible();
+    const send = h(
+      "button",
+      { type: "submit", "data-do": "offer", "data-what": "all", disabled },
+      says.offerSeveral(count),
     );
-    refocus(this.#root, focus);
+    const trade =
+      places.length <= MOST_TRADED &&
+      button(says.tradeSeveral(count), { class: "row" }, () => this.#wishes.trade(places));
+    return [form({ class: "selling" }, () => void offer(), price, send), h("div", { class: "list" }, trade, ...others)];
   }
 
   #fields({ x, y, w, h }: Patch): readonly Found[] {
@@ -181,40 +242,5 @@ export class Several {
     if (open.length < allowed.length) return { open, notes: [says.firstClaim(grouped(limit - after))] };
     const count = taken.size === 1 ? [says.thenYours(grouped(after), grouped(limit))] : [];
     return { open, notes: [...count, ...[...obstacles].map((obstacle) => hindered(obstacle, rules))] };
-  }
-
-  #actions(fields: readonly Found[], free: readonly Found[], player: string, rules: messages.Rules) {
-    const now = this.#game.now();
-    const owned = fields.flatMap(({ state, ...rest }) => (state?.owner ? [{ ...rest, state }] : []));
-    const own = owned.filter(({ state }) => state.owner === player);
-    const grows = ({ state }: { state: FieldState }) => state.crop && growth(state, now) < 1;
-    const ripe = own.filter(({ state }) => state.crop && growth(state, now) >= 1);
-    const growing = own.filter((field) => grows(field) && this.#wishes.mayTend(field, field.state));
-    const nextDoor = rules.helping ? owned.filter(({ state, room }) => state.owner !== player && room?.held) : [];
-    const needy = nextDoor.filter((field) => grows(field) && this.#wishes.mayTend(field, field.state));
-    const bare = own.filter(({ state }) => !state.crop);
-    const lives = resident(rules, character());
-    const brings = ripe.reduce((sum, { state, site }) => sum + harvestOf(state, rules, site), 0);
-    const pays = needy.reduce((sum, { state }) => sum + helpPays(state, rules), 0);
-    const count = (places: readonly Place[]) => grouped(places.length);
-    const crops = rules.crops.map((crop, kind) => {
-      const places = crop.retired ? [] : bare.filter(({ site }) => crop.grows_on.includes(site?.terrain ?? ""));
-      const longest = Math.max(0, ...places.map(({ state, site }) => ripensIn(state, kind, rules, site)));
-      const all = places.reduce((sum, { state, site }) => sum + yieldOf(state, kind, rules, site), 0);
-      const label = says.plantSeveral(count(places), named(crop.name), grouped(all), span(longest));
-      const isWanted = places.some(({ site }) => isOrdered(this.#wishes.progress(), crop.name, site?.terrain));
-      const deed: Deed = { do: "plant", crop: crop.name };
-      return { label, places, deed, shows: crop, tag: isWanted ? text.forOrder : "" };
-    });
-    const claim: Deed = lives === undefined ? { do: "claim" } : { do: "claim", character: lives.name };
-    return [
-      { label: says.harvestSeveral(count(ripe), grouped(brings)), places: ripe, deed: { do: "harvest" } as Deed },
-      { label: says.tendSeveral(count(growing)), places: growing, deed: { do: "tend" } as Deed },
-      { label: says.claimSeveral(count(free)), places: free, deed: claim, shows: lives },
-      ...crops,
-      { label: says.helpSeveral(count(needy), grouped(pays)), places: needy, deed: { do: "tend" } as Deed },
-    ]
-      .filter(({ places }) => places.length > 0)
-      .map((action) => ({ shows: undefined, tag: "", ...action }));
   }
 }

@@ -23,12 +23,22 @@ export class Toasts {
 
   say(words: string, bad: boolean): void {
     const line = h("p", { class: bad ? "bad" : "good" }, words);
+    this.#bringForward();
     this.#fading.append(line);
     while (this.#fading.children.length > 4) this.#fading.firstElementChild?.remove();
     const fade = () => void setTimeout(() => line.remove(), TOAST_MS);
     // Nobody reads it before the page is in sight again.
     if (document.hidden) document.addEventListener("visibilitychange", fade, { once: true });
     else fade();
+  }
+
+  /** A modal dialog dims the rest of the page and hides it from screen readers, so messages move into it until it closes. */
+  #bringForward(): void {
+    const dialog = document.querySelector("dialog[open]");
+    if (!dialog || dialog.contains(this.#fading)) return;
+
+    dialog.append(this.#fading);
+    dialog.addEventListener("close", () => this.#staying.after(this.#fading), { once: true });
   }
 
   /** A line that appears with its first words. */

@@ -3,10 +3,11 @@
 import { DELETED_PLAYER, type Game, type messages } from "@icefarm/sdk";
 import { whyNotPay } from "../available-actions.ts";
 import { hasRunOut, Standing } from "../ended-trades.ts";
-import { cornerOf } from "../holdings.ts";
+import { cornerOf, type Holdings } from "../holdings.ts";
 import type { At } from "../map/marks.ts";
 import { says } from "../text/cards/index.ts";
 import { grouped, playerNamed, text } from "../text/index.ts";
+import { TradedFields } from "../traded-fields.ts";
 import { tradeNews, whyNot } from "../words.ts";
 import { amountInput, readAmount } from "./amount.ts";
 import { button, form, h } from "./dom.ts";
@@ -39,15 +40,24 @@ export interface Wishes {
   /** The player's acorns, if they are known. */
   acorns(): number | undefined;
   block(player: string): Promise<void>;
+  /** Marks on the map what the player would give and get. */
+  mark(traded: Record<Side, readonly At[]>): void;
 }
 
 /** A field of the offer that the player is putting together. */
 type Chosen = At & { readonly owner: string };
 
+type Side = "gives" | "gets";
+
+function placesOf(fields: messages.Goods["fields"]): At[] {
+  return fields.map(([x, y]) => ({ x, y }));
+}
+
 /** See the module. */
 export class Trades {
   readonly #root: HTMLElement;
   readonly #game: Game;
+  readonly #fields: TradedFields;
   readonly #wishes: Wishes;
   #known: readonly messages.Trade[] = [];
   readonly #standing = new Standing();
@@ -74,15 +84,19 @@ export class Trades {
     placeholder: says.partner,
   });
 
-  constructor(root: HTMLElement, game: Game, wishes: Wishes) {
+  constructor(root: HTMLElement, game: Game, holdings: Holdings, wishes: Wishes) {
     this.#root = root;
     this.#game = game;
+    this.#fields = new TradedFields(game, holdings);
     this.#wishes = wishes;
     root.replaceChildren(this.#fold);
     pressOnce(root);
     for (const event of ["welcome", "me"] as const) game.on(event, () => this.#update());
+    this.#fold.addEventListener("toggle", () => void this.#read());
     setInterval(() => {
       if (game.status.state === "open" && this.#known.some((trade) => hasRunOut(trade, game.now()))) this.#update();
+      // What is on the fields changes without any news of the offer.
+      else if (!root.hidden) this.#draw();
     }, 1_000);
     this.#update();
   }
@@ -143,6 +157,7 @@ export class Trades {
       player,
     );
     this.#draw();
+    void this.#read();
   }
 
   #tellEnded(ended: readonly messages.Trade[], player: string): void {
@@ -160,9 +175,12 @@ export class Trades {
   #draw(): void {
     const { player } = this.#game;
     const lacks = this.#known.map((trade) => this.#whyNotAccept(trade));
-    const shown = JSON.stringify([player, this.#known, lacks, this.#basket, this.#busy]);
+    const traded = this.#traded();
+    const abouts = [...traded.gives, ...traded.gets].map((at) => this.#fields.about(at));
+    const shown = JSON.stringify([player, this.#known, lacks, abouts, this.#basket, this.#busy]);
     if (shown === this.#shown || isPressed(this.#root, () => this.#draw())) return;
     this.#shown = shown;
+    this.#wishes.mark(traded);
     const focus = focusIn(this.#root);
     this.#root.hidden = player === undefined || this.#known.length + this.#basket.length === 0;
     if (this.#root.hidden && focus !== undefined) this.#wishes.closed();
@@ -201,8 +219,8 @@ export class Trades {
       "li",
       {},
       h("p", {}, own ? says.offerTo(playerNamed(other)) : says.offerBy(by)),
-      h("p", {}, `${says.youGive}: `, ...this.#goods(give)),
-      h("p", {}, `${says.youGet}: `, ...this.#goods(get)),
+      this.#side("gives", give),
+      this.#side("gets", get),
       lacks !== undefined && h("p", {}, h("small", {}, lacks)),
       h(
         "div",
@@ -219,11 +237,33 @@ export class Trades {
     await this.#wishes.block(sender);
   }
 
-  /** Fields that can be visited, and acorns. */
-  #goods({ fields, acorns }: messages.Goods): readonly (Node | string)[] {
-    const places = fields.map(([x, y]) => this.#place({ x, y }));
-    const all = acorns > 0 ? [...places, text.price(grouped(acorns))] : places;
-    return all.length > 0 ? all.flatMap((one, nth) => (nth > 0 ? [", ", one] : [one])) : [says.nothing];
+  /** One side of an offer: fields that can be visited, each with what is on it, and acorns. */
+  #side(kind: Side, { fields, acorns }: messages.Goods): HTMLElement {
+    const rows = placesOf(fields).map((at) => h("div", { class: "item" }, this.#place(at), this.#about(at)));
+    const rest = acorns > 0 ? text.price(grouped(acorns)) : rows.length === 0 && says.nothing;
+    return h("div", { class: kind }, `${kind === "gives" ? says.youGive : says.youGet}: `, rest, ...rows);
+  }
+
+  #about(at: At): HTMLElement {
+    return h("small", {}, ` ${this.#fields.about(at)}`);
+  }
+
+  /** The fields that the player would give and get, by all offers and the basket. */
+  #traded(): Record<Side, At[]> {
+    const { player } = this.#game;
+    const side = (gives: boolean) => [
+      ...this.#known.flatMap((trade) => placesOf(((trade.by === player) === gives ? trade.gives : trade.wants).fields)),
+      ...this.#basket.filter(({ owner }) => (owner === player) === gives),
+    ];
+    return { gives: side(true), gets: side(false) };
+  }
+
+  /** Reads the fields of the offers, while the player can see the card. */
+  async #read(): Promise<void> {
+    if (!this.#fold.open) return;
+    const fieldsOf = ({ gives, wants }: messages.Trade) => placesOf([...gives.fields, ...wants.fields]);
+    await this.#fields.read(new Map(this.#known.map((offer) => [offer.trade, fieldsOf(offer)])));
+    this.#draw();
   }
 
   #place(at: At): HTMLElement {
@@ -236,10 +276,11 @@ export class Trades {
         .filter(({ owner }) => (owner === player) === own)
         .map((field) =>
           h(
-            "span",
+            "div",
             { class: "item" },
             this.#place(field),
             button(says.leaveOut(field.x, field.y), { class: "quiet" }, () => this.#leaveOut(field), "×"),
+            this.#about(field),
           ),
         );
     const disabled = this.#busy;
@@ -256,8 +297,8 @@ export class Trades {
       () => void this.#send(player),
       h("h3", {}, says.newOffer),
       h("label", {}, says.partner, this.#partner),
-      h("div", {}, `${says.youGive}: `, ...side(true), this.#pays),
-      h("div", {}, `${says.youGet}: `, ...side(false), this.#gets),
+      h("div", { class: "gives" }, `${says.youGive}: `, ...side(true), this.#pays),
+      h("div", { class: "gets" }, `${says.youGet}: `, ...side(false), this.#gets),
       h(
         "div",
         { class: "deals" },

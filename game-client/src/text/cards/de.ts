@@ -1,6 +1,6 @@
-/** What only the cards for orders, trades and several fields say, in German. */
+/** What only the cards for orders, trades, signs and several fields say, in German. */
 
-import { acorns, money } from "../de.ts";
+import { acorns, fields, money } from "../de.ts";
 import type { en } from "./en.ts";
 
 export const de: typeof en = {
@@ -13,6 +13,7 @@ export const de: typeof en = {
   topLevel: "Du hast die höchste Stufe erreicht.",
   unlocks: (level) => `Stufe ${level} bringt`,
   orderBonus: (percent) => `Aufträge zahlen ${percent} % mehr`,
+
   nothingHere: "Mit denen kannst du gerade nichts tun.",
   claimSeveral: (count) => `${count} nehmen`,
   firstClaim: (left) => `Das reicht für den Anfang und lässt in diesem Gebiet Platz für ${left} weitere.`,
@@ -21,6 +22,21 @@ export const de: typeof en = {
   plantSeveral: (count, crop, brings, time) => `${crop} auf ${count} pflanzen: ${acorns(brings)} in ${time}`,
   tendSeveral: (count) => `${count} pflegen`,
   harvestSeveral: (count, brings) => `${count} ernten: ${acorns(brings)}`,
+  buildSeveral: (count, building, about) => `${building} auf ${count} bauen: ${about}`,
+  uprootSeveral: (count) => `${count} ausreißen`,
+  uprootSeveralSure: (count) => `${fields(count)} abräumen? Die Pflanzen bringen dann nichts ein.`,
+  uprootSeveralYes: "Ja, ausreißen",
+  offerSeveral: (count) => `${count} zum Verkauf anbieten, jedes zu diesem Preis`,
+  giftSeveralSure: (count) =>
+    `${fields(count)} umsonst anbieten? Jeder kann sie sich sofort nehmen, mit allem, was darauf ist.`,
+  giftSeveralYes: "Umsonst anbieten",
+  withdrawSeveral: (count) => `${count} nicht verkaufen`,
+  tradeSeveral: (count) => `${count} in einen Tausch geben`,
+  abandonSeveral: (count) => `${count} aufgeben`,
+  abandonSeveralSure: (count) =>
+    `${fields(count)} aufgeben? Alles darauf geht verloren, und jeder kann sie sich nehmen.`,
+  abandonSeveralYes: "Aufgeben",
+
   offerBy: (player) => `${player} bietet dir einen Tausch an.`,
   offerTo: (player) => `Du hast ${player} einen Tausch angeboten.`,
   youGive: "Du gibst",
@@ -50,4 +66,17 @@ export const de: typeof en = {
   tradeDone: (player) => `Du hast mit ${player} getauscht!`,
   declined: "Du hast abgelehnt.",
   tookBack: "Dein Angebot gilt nicht mehr.",
+
+  signSection: "Schild beschriften",
+  signLabel: "Was auf deinem Schild steht",
+  signRoom: (count) => `Alle können es lesen. Platz für höchstens ${count} Zeichen mehr.`,
+  signOver: (count) => `Lass ${count} Zeichen weg.`,
+  signTooLong: "Das ist zu lang für ein Schild. Umlaute, Emojis und manche Schriften brauchen mehr Platz.",
+  signSave: "Schild speichern",
+  signRemove: "Schild entfernen",
+  signWritten: "Dein Schild steht.",
+  signRemoved: "Dein Schild ist weg.",
+  signNotYours: "Dieses Feld gehört dir nicht mehr, also kannst du sein Schild nicht ändern.",
+  signForbidden: "Du darfst gerade keine Schilder schreiben.",
+  signUnanswered: "Noch keine Antwort. Du kannst es ruhig noch einmal versuchen.",
 };

@@ -1,6 +1,6 @@
-/** What only the cards for orders, trades and several fields say, in English. */
+/** What only the cards for orders, trades, signs and several fields say, in English. */
 
-import { acorns, capital, money } from "../en.ts";
+import { acorns, capital, fields, money } from "../en.ts";
 
 export const en = {
   ofLimit: (held: string, limit: string) => `${held} of ${limit}`,
@@ -12,6 +12,7 @@ export const en = {
   topLevel: "You’ve reached the highest level.",
   unlocks: (level: number) => `Level ${level} brings`,
   orderBonus: (percent: number) => `Orders pay ${percent} % more`,
+
   nothingHere: "There’s nothing you can do with these now.",
   claimSeveral: (count: string) => `Claim ${count}`,
   firstClaim: (left: string) => `That’s plenty to begin with, and leaves room for ${left} more in this area.`,
@@ -21,6 +22,21 @@ export const en = {
     `Plant ${crop} on ${count}: ${acorns(brings)} in ${time}`,
   tendSeveral: (count: string) => `Tend ${count}`,
   harvestSeveral: (count: string, brings: string) => `Harvest ${count}: ${acorns(brings)}`,
+  buildSeveral: (count: string, building: string, about: string) => `Build ${building} on ${count}: ${about}`,
+  uprootSeveral: (count: string) => `Uproot ${count}`,
+  uprootSeveralSure: (count: string) => `Uproot the crops on ${fields(count)}? They bring nothing.`,
+  uprootSeveralYes: "Pull them out",
+  offerSeveral: (count: string) => `Offer ${count} for sale, each at this price`,
+  giftSeveralSure: (count: string) =>
+    `Offer ${fields(count)} for nothing? Anyone can take them at once, with everything on them.`,
+  giftSeveralYes: "Offer them for nothing",
+  withdrawSeveral: (count: string) => `Don’t sell ${count}`,
+  tradeSeveral: (count: string) => `Put ${count} into a trade`,
+  abandonSeveral: (count: string) => `Give up ${count}`,
+  abandonSeveralSure: (count: string) =>
+    `Give up ${fields(count)}? Everything on them is lost, and anyone can claim them.`,
+  abandonSeveralYes: "Give them up",
+
   offerBy: (player: string) => `${player} offers you a trade.`,
   offerTo: (player: string) => `You have offered ${player} a trade.`,
   youGive: "You give",
@@ -50,4 +66,18 @@ export const en = {
   tradeDone: (player: string) => `You have traded with ${player}!`,
   declined: "You’ve declined.",
   tookBack: "Your offer is off.",
+
+  signSection: "Write on the sign",
+  signLabel: "What your sign says",
+  signRoom: (count: string) =>
+    `Everyone can read it. Room for up to ${count} more ${count === "1" ? "character" : "characters"}.`,
+  signOver: (count: string) => `Remove ${count} ${count === "1" ? "character" : "characters"}.`,
+  signTooLong: "That’s too long for a sign. Accents, emoji and some scripts take more room than plain letters.",
+  signSave: "Save the sign",
+  signRemove: "Remove the sign",
+  signWritten: "Your sign is up.",
+  signRemoved: "Your sign is gone.",
+  signNotYours: "This field isn’t yours any more, so you can’t change its sign.",
+  signForbidden: "You aren’t allowed to write signs right now.",
+  signUnanswered: "No answer yet. It’s safe to try again.",
 };
