@@ -18,7 +18,7 @@ let address: string;
 test.beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "icefarm-lab-"));
   const story = join(folder, "<b>mine & yours.toml");
-  writeFileSync(story, `title = "${TITLE}"\nrequest = [{ player = "cleo", node = "n2" }]\n`);
+  writeFileSync(story, `title = "${TITLE}"\nrequest = [{ player = "<b>Sid</b> & Zoë", node = "n2" }]\n`);
   const lab = spawn(PROGRAM, ["lab", "--serve", "0", "--story", story], { stdio: ["ignore", "pipe", "inherit"] });
   server = lab;
   for await (const line of createInterface({ input: lab.stdout })) {
@@ -109,10 +109,23 @@ test("the menus lead to each start of a fault and to the famous mistakes", async
   await expect(page.getByRole("button", { name: /Kill|Drop/ })).toHaveCount(0);
 });
 
+test("a textbook run opens in its own protocol, and another protocol says why it cannot play it", async ({ page }) => {
+  await page.goto(`${address}?story=one-player&protocol=raft`);
+  await expect(status(page)).toContainText("Step 0");
+  await expect(page.locator('optgroup[label="Textbook runs"]')).toContainText("ballot 3 must propose Scrat");
+  await page.getByLabel("Story", { exact: true }).selectOption("sid-and-scrat");
+  await page.locator("#diagram").getByText("must propose Scrat").click();
+  await expect(status(page)).toContainText("accepted Scrat in ballot 2.n3”; must propose Scrat");
+  await page.getByLabel("Protocol", { exact: true }).selectOption("raft");
+  await expect(page.getByRole("alert")).toContainText("raft sends no 'accept Sid' message from n1 to n2");
+});
+
 test("a user's story is text, and a broken link gets a message and a way out", async ({ page }) => {
   await page.goto(address);
   await expect(page.locator("#story option:checked")).toHaveText(TITLE);
-  await expect(page.locator("#diagram")).toContainText("basic-paxos in <b>mine & yours (decide: cleo)");
+  await expect(page.locator("#diagram")).toContainText("basic-paxos in <b>mine & yours (decide: <b>Sid</b> & Zoë)");
+  await click(page, "Last step");
+  await expect(page.locator("#n2 .decisions")).toHaveText("decides <b>Sid</b> & Zoë");
   await expect(page.locator("img, b")).toHaveCount(0);
   await page.goto(`${address}?protocol=raft&edits=3.poke.1`);
   await expect(page.getByRole("alert")).toContainText("'3.poke.1' is not an edit");

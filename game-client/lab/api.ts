@@ -2,8 +2,17 @@
 
 export type Outcome = "decide" | "unfinished" | "block" | "livelock" | "deadlock" | "diverge";
 
+export interface Story {
+  readonly name: string;
+  readonly title: string;
+  readonly about: string;
+  readonly textbook: boolean;
+  /** The rows of its table. */
+  readonly protocols: readonly string[];
+}
+
 export interface Catalogue {
-  readonly stories: readonly { readonly name: string; readonly title: string; readonly about: string }[];
+  readonly stories: readonly Story[];
   readonly protocols: readonly { readonly name: string; readonly family: string }[];
   readonly mistakes: readonly { readonly name: string; readonly lesson: string }[];
   readonly start: { readonly story: string; readonly seed: string };
@@ -31,6 +40,7 @@ export interface Step {
   readonly node: number | null;
   readonly kind: string;
   readonly text: string;
+  readonly notes: readonly string[];
   readonly decisions: readonly string[];
   readonly chosen: string | null;
   readonly conflict: string | null;

@@ -61,9 +61,11 @@ async function fetchRun(wanted: Link, { start }: Catalogue): Promise<Loaded> {
 }
 
 function fillMenus(menus: Catalogue): Catalogue {
-  const stories = menus.stories.map(({ name, title }) => new Option(title, name));
+  const stories = (textbook: boolean): HTMLOptionElement[] =>
+    menus.stories.filter((story) => story.textbook === textbook).map(({ name, title }) => new Option(title, name));
   const mistakes = menus.mistakes.map(({ name }) => new Option(name, MISTAKE + name));
-  storyMenu.append(h("optgroup", { label: "Stories" }, ...stories));
+  storyMenu.append(h("optgroup", { label: "Stories" }, ...stories(false)));
+  storyMenu.append(h("optgroup", { label: "Textbook runs" }, ...stories(true)));
   storyMenu.append(h("optgroup", { label: "Famous mistakes" }, ...mistakes));
   for (const family of new Set(menus.protocols.map((protocol) => protocol.family))) {
     const members = menus.protocols.filter((protocol) => protocol.family === family);
@@ -125,7 +127,9 @@ function selectProtocol(protocol: string): void {
 
 storyMenu.addEventListener("change", () => {
   const name = storyMenu.value;
-  const kept = parse(format({ story: name, protocol: shown?.link.protocol, seed: shown?.link.seed }));
+  // A story may name messages that only its own protocols send.
+  const protocol = catalogue?.stories.find((it) => it.name === name)?.protocols.find((it) => it === shown?.link.protocol);
+  const kept = parse(format({ story: name, protocol, seed: shown?.link.seed }));
   void load(name.startsWith(MISTAKE) ? { mistake: name.slice(MISTAKE.length) } : kept, "new");
 });
 protocolMenu.addEventListener("change", () => selectProtocol(protocolMenu.value));

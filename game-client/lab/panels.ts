@@ -14,7 +14,8 @@ function stateAt(trace: Trace, node: number, position: number): NodeState | unde
 export function describeStep(trace: Trace, position: number): string {
   const step = trace.steps[position - 1];
   if (!step) return `Step 0 of ${trace.steps.length}: nothing has happened yet. The arrow keys step, too.`;
-  const parts = [step.kind === "receive" ? `n${step.node} receives “${step.text}”` : step.text, ...step.decisions];
+  const event = step.kind === "receive" ? `n${step.node} receives “${step.text}”` : step.text;
+  const parts = [event, ...step.notes, ...step.decisions];
   if (step.chosen) parts.push(`${step.chosen} is chosen`);
   if (step.conflict) parts.push(`agreement is broken: ${step.conflict}`);
   return `Step ${position} of ${trace.steps.length}: ${parts.join("; ")}`;

@@ -58,6 +58,16 @@ fn a_story_file_is_played_checked_or_refused_with_its_line() {
 }
 
 #[test]
+fn a_textbook_run_is_listed_and_comes_with_its_diagram() {
+    let scratch = must(TempDir::new("lab-textbook"));
+    let cli = cli(&scratch);
+    let list = cli.words("lab --list").expect(0).stdout;
+    assert!(list.split_once("Textbook runs").is_some_and(|(_, rest)| rest.contains("sid-and-scrat")), "{list}");
+    let run = cli.words("lab --story sid-and-scrat --check").expect(0).stdout;
+    assert!(run.contains("★ Scrat is chosen") && run.contains("[must propose Scrat"), "{run}");
+}
+
+#[test]
 fn each_mistake_on_the_command_line_names_its_cause() {
     let scratch = must(TempDir::new("lab-usage"));
     let taken = TcpListener::bind("127.0.0.1:0").expect("a free port");
@@ -67,6 +77,8 @@ fn each_mistake_on_the_command_line_names_its_cause() {
         ("lab --story flood", 2, "two-players"),
         ("lab --story /dev/zero", 2, "at most 64 KiB"),
         ("lab --search zab", 2, "3pc-partition"),
+        ("lab raft --story sid-and-scrat", 2, "raft sends no 'accept Sid' message from n1 to n2"),
+        ("lab 2pc --story log-repair", 2, "2pc decides only one field"),
         ("lab --after 3", 2, "two-players has none"),
         ("lab 2pc --story coordinator-dies --after 99", 2, "fewer than 99 actions"),
         ("lab --svg no/such/folder.svg", 6, "cannot write no/such/folder.svg"),

@@ -12,7 +12,7 @@ use crate::args::parse_listen;
 use crate::cluster::wan;
 use crate::output::{Exit, Failure, stdout, text};
 use clap::Args;
-use lab::{Check, Experiment, Finding, Latencies, Protocol, Report, Run, Story, Trace, diagram};
+use lab::{Check, Experiment, Finding, Latencies, Protocol, Report, Run, Story, StoryError, Trace, diagram};
 use serde::Serialize;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -26,11 +26,12 @@ const MAX_STORY_BYTES: u64 = 64 * 1024;
 Examples:
   icefarm lab                           # two players want one field, in every protocol
   icefarm lab 2pc paxos-commit --story coordinator-dies
+  icefarm lab --story sid-and-scrat     # a textbook run of Paxos, message by message
   icefarm lab --search 3pc-partition    # the shortest run that breaks three-phase commit
   icefarm lab --list
   icefarm lab --serve 8000              # step through runs in a browser")]
 pub struct LabArgs {
-    /// Protocols to compare, each with a message diagram [default: those that the story names, without diagrams]
+    /// Protocols to compare, each with a message diagram [default: those that the story names]
     #[arg(value_name = "PROTOCOL")]
     names: Vec<String>,
     /// A story of --list, or the path of a story file
@@ -106,7 +107,7 @@ fn play(args: &LabArgs, experiment: &Experiment<'_>, json: bool) -> Result<(), F
     }
     let named = args.names.iter().map(|name| Protocol::find(name).map_err(usage));
     let protocols = if args.names.is_empty() { story.protocols() } else { named.collect::<Result<_, _>>()? };
-    let runs: Vec<Run> = protocols.into_iter().map(|protocol| experiment.play(protocol)).collect();
+    let runs = play_all(experiment, protocols).map_err(usage)?;
     // A protocol with fewer actions than the others plays without the fault, which its row says.
     if let Some((after, node)) = args.after.zip(story.swept_node())
         && runs.iter().all(|run| run.report.after.is_none())
@@ -117,9 +118,13 @@ fn play(args: &LabArgs, experiment: &Experiment<'_>, json: bool) -> Result<(), F
     if json {
         stdout::json(&Table::new(experiment, &runs))?;
     } else {
-        stdout::text(&print::story(experiment, &runs, !args.names.is_empty()))?;
+        stdout::text(&print::story(experiment, &runs, story.textbook || !args.names.is_empty()))?;
     }
     check(args, runs.iter().filter(|run| run.report.is_surprising()).map(|run| run.report.protocol))
+}
+
+fn play_all(experiment: &Experiment<'_>, protocols: Vec<&'static Protocol>) -> Result<Vec<Run>, StoryError> {
+    protocols.into_iter().map(|protocol| experiment.play(protocol)).collect()
 }
 
 fn search(args: &LabArgs, json: bool) -> Result<(), Failure> {
@@ -208,7 +213,11 @@ fn mistakes() -> impl Iterator<Item = (&'static Check, &'static str)> {
 /// What `--list --json` prints, and the page's menus show.
 fn catalogue(stories: &[Story]) -> serde_json::Value {
     use serde_json::json;
-    let story = |story: &Story| json!({ "name": story.name, "title": story.title, "about": story.about });
+    let story = |story: &Story| {
+        let protocols: Vec<&str> = story.protocols().iter().map(|protocol| protocol.name).collect();
+        let Story { name, title, about, textbook, .. } = story;
+        json!({ "name": name, "title": title, "about": about, "textbook": textbook, "protocols": protocols })
+    };
     let mistakes = mistakes().map(|(check, lesson)| json!({ "name": check.name, "lesson": lesson }));
     json!({
         "stories": stories.iter().map(story).collect::<Vec<_>>(),

@@ -120,8 +120,12 @@ pub fn catalogue(stories: &[Story]) -> String {
     }
     let first_sentence = |lesson: &'static str| lesson.split_inclusive('.').next().unwrap_or(lesson);
     let mistakes = super::mistakes().map(|(check, lesson)| (check.name, first_sentence(lesson)));
+    let titles = |textbook: bool| {
+        stories.iter().filter(move |story| story.textbook == textbook).map(|story| (&*story.name, &*story.title))
+    };
     [
-        section("Stories (--story NAME)", stories.iter().map(|story| (&*story.name, &*story.title))),
+        section("Stories (--story NAME)", titles(false)),
+        section("Textbook runs (--story NAME)", titles(true)),
         section("Protocols", Protocol::all().iter().map(|protocol| (protocol.name, protocol.summary))),
         section("Famous mistakes (--search NAME)", mistakes),
     ]

@@ -3,7 +3,7 @@
 //! The server keeps no state: a query determines its run, so a link shows the same step to everybody. Runs are computed
 //! one at a time on the only thread, which bounds the load.
 
-use super::{Table, catalogue, mistakes, print};
+use super::{Table, catalogue, mistakes, play_all, print};
 use crate::output::{Failure, stdout};
 use crate::runtime;
 use axum::extract::{Query, State};
@@ -112,7 +112,7 @@ async fn menus(State(lab): State<Arc<Lab>>) -> Json<Value> {
 
 async fn table(State(lab): State<Arc<Lab>>, Query(link): Query<Link>) -> Answer {
     let experiment = lab.experiment(&link)?;
-    let runs: Vec<Run> = experiment.story.protocols().into_iter().map(|protocol| experiment.play(protocol)).collect();
+    let runs = play_all(&experiment, experiment.story.protocols()).map_err(bad_request)?;
     Ok(Json(json!(Table::new(&experiment, &runs))))
 }
 
@@ -124,7 +124,7 @@ async fn one_run(State(lab): State<Arc<Lab>>, Query(link): Query<Link>) -> Answe
         return Err(bad_request(format!("a run has at most {MAX_EDITS} edits")));
     }
     let experiment = Experiment { after: link.after, edits, ..lab.experiment(&link)? };
-    let Run { report, trace } = experiment.play(protocol);
+    let Run { report, trace } = experiment.play(protocol).map_err(bad_request)?;
     let mut answer = drawn(print::caption(experiment.story, &report), &trace);
     answer["report"] = json!(report);
     Ok(Json(answer))

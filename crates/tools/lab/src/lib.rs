@@ -17,10 +17,10 @@
 //! use lab::{Experiment, Outcome, Protocol, Story};
 //!
 //! let story = Story::builtin("coordinator-dies").expect("a story of ours");
-//! let outcome = |name| Protocol::find(name).map(|it| Experiment::new(&story).play(it).report.outcome);
-//! assert_eq!(outcome("2pc")?, Outcome::Block);
-//! assert_eq!(outcome("paxos-commit")?, Outcome::Decide);
-//! # Ok::<(), lab::UnknownProtocol>(())
+//! let play = |protocol| Experiment::new(&story).play(protocol);
+//! assert_eq!(play(Protocol::find("2pc")?)?.report.outcome, Outcome::Block);
+//! assert_eq!(play(Protocol::find("paxos-commit")?)?.report.outcome, Outcome::Decide);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
 pub mod diagram;

@@ -25,11 +25,13 @@ pub struct Step {
     pub kind: Kind,
     /// The event in words.
     pub text: String,
+    /// What the node did that its messages do not show.
+    pub notes: Vec<String>,
     /// Whether the node synced its disk before it sent anything.
     pub synced: bool,
     /// The node's new decisions.
     pub decisions: Vec<String>,
-    /// The value that this step makes final. No node may know that yet.
+    /// The value that this step makes final, or "each of" several. No node may know that yet.
     pub chosen: Option<String>,
     /// The violation of agreement that this step causes.
     pub conflict: Option<String>,
@@ -91,6 +93,8 @@ pub struct Envelope {
     pub label: String,
     /// Whether a liar has changed the content.
     pub forged: bool,
+    /// Whether the story has set the time of its arrival.
+    pub rescheduled: bool,
     /// The step that sent it.
     pub sent: usize,
     /// What became of it.
@@ -113,6 +117,7 @@ impl Step {
     /// What the node did, such as "syncs, decides anna".
     pub fn effects(&self) -> String {
         let sync = self.synced.then_some("syncs");
-        sync.into_iter().chain(self.decisions.iter().map(String::as_str)).collect::<Vec<_>>().join(", ")
+        let (notes, decisions) = (self.notes.iter().map(String::as_str), self.decisions.iter().map(String::as_str));
+        notes.chain(sync).chain(decisions).collect::<Vec<_>>().join(", ")
     }
 }

@@ -164,6 +164,7 @@ impl<'a> Panel<'a> {
         let parts = [
             (Some(step.text.clone()), colour),
             (message.filter(|message| message.forged).map(|_| "(a lie)".to_owned()), RED),
+            (Some(step.notes.join(", ")).filter(|notes| !notes.is_empty()), INK),
             (step.synced.then(|| "syncs".to_owned()), MUTED),
             (Some(step.decisions.join(", ")).filter(|decisions| !decisions.is_empty()), GREEN),
             (step.chosen.as_ref().map(|value| format!("★ {value} is chosen")), GOLD),

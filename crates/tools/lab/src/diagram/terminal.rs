@@ -1,13 +1,17 @@
 //! A diagram as text. An arrow is drawn in the row of the step in which its message arrives.
 
 use crate::{
-    model::{NodeId, index},
+    model::{NodeId, index, list},
     trace::{Condition, Envelope, Fate, Kind, Step, Trace},
 };
 use std::fmt::Write;
 
 /// The distance between two lifelines.
 const LANE: usize = 8;
+/// The text of a step continues in the next row if it would pass this column.
+const WIDTH: usize = 120;
+/// The columns of a row that are neither lifelines nor text.
+const MARGINS: usize = 9;
 
 /// Draws `trace` with box-drawing characters. `★` marks the step at which the value is chosen.
 pub fn text(trace: &Trace) -> String {
@@ -23,7 +27,13 @@ pub fn text(trace: &Trace) -> String {
     }
     let names =
         (1..).take(conditions.len()).map(|number| format!("{:LANE$}", NodeId(number))).collect::<Vec<_>>().concat();
-    let mut out = format!("step  {}\n", names.trim_end());
+    let mut out = format!("step  {}", names.trim_end());
+    let _ = match trace.liars.len() {
+        0 => writeln!(out),
+        1 => writeln!(out, "  the traitor is {}", trace.liars[0]),
+        _ => writeln!(out, "  the traitors are {}", list(&trace.liars)),
+    };
+
     for (at, step) in trace.steps.iter().enumerate() {
         if let (Some(node), Some(state)) = (step.node, &step.state) {
             conditions[index(node)] = state.condition;
@@ -37,7 +47,18 @@ pub fn text(trace: &Trace) -> String {
             None => row.iter_mut().filter(|cell| **cell == ' ').for_each(|cell| *cell = '~'),
         }
         let lie = if arriving[at].is_some_and(|message| message.forged) { " (a lie)" } else { "" };
-        push_row(&mut out, &(at + 1).to_string(), &row, &format!("{}{lie}{}", step.text, remarks(step)));
+        // An arrow takes one row, so it cannot show how long its message was under way.
+        let rescheduled = arriving[at].filter(|message| message.rescheduled);
+        let sent = rescheduled.map(|message| format!(" (sent in step {})", message.sent)).unwrap_or_default();
+        let text = format!("{}{lie}{sent}{}", step.text, remarks(step));
+        let (mut number, mut rest) = ((at + 1).to_string(), text.as_str());
+        while !rest.is_empty() {
+            let line;
+            (line, rest) = split_line(rest, WIDTH - MARGINS - row.len());
+            push_row(&mut out, &std::mem::take(&mut number), &row, line);
+            row = lifelines(&conditions);
+        }
+
         for message in &undelivered[at] {
             let mut row = lifelines(&conditions);
             let (tip, lost) = (arrow(&mut row, message), message.fate != Fate::InFlight);
@@ -55,6 +76,14 @@ pub fn text(trace: &Trace) -> String {
 
 fn push_row(out: &mut String, number: &str, row: &[char], text: &str) {
     let _ = writeln!(out, "{number:>4}  {}   {text}", String::from_iter(row));
+}
+
+/// Splits `text` after the last clause that fits into `width` characters, if it is too long and has such a clause.
+fn split_line(text: &str, width: usize) -> (&str, &str) {
+    let Some((end, _)) = text.char_indices().nth(width) else { return (text, "") };
+    let clause = text[..end].rfind("  ").or_else(|| text[..end].rfind(", ").map(|comma| comma + 1));
+    let (line, rest) = text.split_at(clause.unwrap_or(text.len()));
+    (line, rest.trim_start())
 }
 
 fn lifelines(conditions: &[Condition]) -> Vec<char> {

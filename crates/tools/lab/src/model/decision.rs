@@ -1,37 +1,8 @@
-//! The players, what nodes decide, and which decisions contradict each other.
+//! What nodes decide, and which decisions contradict each other.
 
+use super::{Field, Player};
 use paxos::NodeId;
-use std::{fmt, str::FromStr};
-
-/// A client that wants the one field of the lab's world. A player's request is a proposal, a transaction, an order or a
-/// wish to enter the critical section, depending on the protocol.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Player(u8);
-
-const NAMES: [&str; 4] = ["anna", "ben", "cleo", "dan"];
-
-impl Player {
-    pub const ALL: [Self; 4] = [Self(0), Self(1), Self(2), Self(3)];
-
-    pub fn name(self) -> &'static str {
-        NAMES[usize::from(self.0)]
-    }
-}
-
-impl fmt::Display for Player {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
-    }
-}
-
-impl FromStr for Player {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let found = Self::ALL.into_iter().find(|player| player.name().eq_ignore_ascii_case(text.trim()));
-        found.ok_or_else(|| format!("'{text}' is not a player: the players are {}", NAMES.join(", ")))
-    }
-}
+use std::fmt;
 
 /// Who gets the field. Players sort first, so the minimum of a set is a player if the set has one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,9 +43,17 @@ impl Decision {
         if commit { Self::Commit(player) } else { Self::Abort(player) }
     }
 
+    /// The field that is decided, in a story with several.
+    pub fn field(self) -> Field {
+        match self {
+            Self::Owner(Owner::Player(player)) => player.field(),
+            _ => None,
+        }
+    }
+
     pub fn contradicts(self, other: Self) -> bool {
         match (self, other) {
-            (Self::Owner(a), Self::Owner(b)) => a != b,
+            (Self::Owner(a), Self::Owner(b)) => a != b && self.field() == other.field(),
             (Self::Commit(a), Self::Commit(b)) => a != b,
             (Self::Commit(a), Self::Abort(b)) | (Self::Abort(a), Self::Commit(b)) => a == b,
             _ => false,
@@ -95,7 +74,10 @@ impl Decision {
 impl fmt::Display for Decision {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Owner(owner) => write!(f, "decides {owner}"),
+            Self::Owner(owner) => match self.field() {
+                Some(field) => write!(f, "decides {owner} for field {field}"),
+                None => write!(f, "decides {owner}"),
+            },
             Self::Commit(player) => write!(f, "commits {player}"),
             Self::Abort(player) => write!(f, "aborts {player}"),
             Self::Leader(node) => write!(f, "elects {node}"),

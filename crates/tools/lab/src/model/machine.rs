@@ -146,7 +146,7 @@ impl Machine {
 
     /// The lies that the search considers. Two players are enough to tell nodes different things.
     pub fn lies(&mut self, id: MessageId) -> [MessageId; 2] {
-        [Player::ALL[0], Player::ALL[1]].map(|player| self.forge(id, player))
+        [Player::STANDARD[0], Player::STANDARD[1]].map(|player| self.forge(id, player))
     }
 
     pub fn step(&mut self, state: StateId, input: Input) -> Rc<Transition> {

@@ -172,6 +172,7 @@ pub struct Effects {
     pub synced: bool,
     pub decisions: Vec<Decision>,
     pub votes: Vec<Vote>,
+    pub notes: Vec<String>,
 }
 
 /// Collects the output of one step.
@@ -220,6 +221,11 @@ impl<M: Clone> Context<M> {
 
     pub fn decide(&mut self, decision: Decision) {
         self.effects.decisions.push(decision);
+    }
+
+    /// Tells the reader of a diagram what the step's messages do not show, such as a node's answer to itself.
+    pub fn note(&mut self, text: String) {
+        self.effects.notes.push(text);
     }
 
     /// Records that this node has voted for `player` in `round`, and that `quorum` such votes choose the player.

@@ -21,7 +21,12 @@ mod replication;
 
 use crate::model::{Cluster, index, list, machine::Machine};
 use byzantine::{dolev_strong::DolevStrong, oral_messages::OralMessages, pbft::Pbft};
-use commit::{one_phase::OnePhase, paxos_commit::PaxosCommit, three_phase::ThreePhase, two_phase::TwoPhase};
+use commit::{
+    one_phase::OnePhase,
+    paxos_commit::PaxosCommit,
+    three_phase::ThreePhase,
+    two_phase::{Conflicts, TwoPhase},
+};
 use consensus::{
     basic_paxos::{BasicPaxos, Variant},
     fast_paxos::FastPaxos,
@@ -29,7 +34,7 @@ use consensus::{
     flooding::Flooding,
     multi_paxos::MultiPaxos,
     naive::{Naive, Rule},
-    quorums::{majority, weighted},
+    quorums::{flexible, majority, weighted},
     raft::Raft,
 };
 use election::{bully::Bully, ring::Ring};
@@ -74,6 +79,9 @@ pub struct Entry {
     /// The size of its cluster, for a story that gives only the number of failures to tolerate.
     #[serde(skip)]
     pub(crate) size: fn(usize) -> usize,
+    /// Whether it keeps a log, and so can decide several fields.
+    #[serde(skip)]
+    pub(crate) has_log: bool,
     #[serde(skip)]
     pub(crate) build: fn(&Cluster) -> Machine,
 }
@@ -96,11 +104,15 @@ impl Entry {
     }
 
     const fn new(name: &'static str, family: Family, summary: &'static str, build: fn(&Cluster) -> Machine) -> Self {
-        Self { name, family, summary, size: |f| 2 * f + 1, build }
+        Self { name, family, summary, size: |f| 2 * f + 1, has_log: false, build }
     }
 
     const fn sized(self, size: fn(usize) -> usize) -> Self {
         Self { size, ..self }
+    }
+
+    const fn with_log(self) -> Self {
+        Self { has_log: true, ..self }
     }
 }
 
@@ -115,6 +127,10 @@ fn basic_paxos(cluster: &Cluster, quorums: &QuorumSystem, variant: Variant) -> M
 fn multi_paxos(cluster: &Cluster, quorums: &QuorumSystem) -> Machine {
     let nodes = MultiPaxos::elected(quorums);
     Machine::new(cluster, |me| nodes[index(me)].clone().among_liars(cluster.has_liars))
+}
+
+fn two_phase(cluster: &Cluster, conflicts: Conflicts) -> Machine {
+    Machine::new(cluster, |_| TwoPhase::new(conflicts))
 }
 
 fn primary_backup(cluster: &Cluster, propagation: Propagation) -> Machine {
@@ -132,17 +148,19 @@ const CATALOGUE: &[Entry] = {
         Entry::new("basic-paxos", Consensus, "single-decree Paxos, from the production crate",
             |c| basic_paxos(c, &majority(c), Variant::Classic)),
         Entry::new("multi-paxos", Consensus, "the replicated log that runs every shard",
-            |c| multi_paxos(c, &majority(c))),
+            |c| multi_paxos(c, &majority(c))).with_log(),
         Entry::new("weighted-paxos", Consensus, "Basic Paxos with weighted quorums",
             |c| basic_paxos(c, &weighted(c), Variant::Classic)).sized(|f| 2 * f + 2),
         Entry::new("weighted-multi-paxos", Consensus, "Multi-Paxos with weighted quorums",
-            |c| multi_paxos(c, &weighted(c))).sized(|f| 2 * f + 2),
+            |c| multi_paxos(c, &weighted(c))).sized(|f| 2 * f + 2).with_log(),
+        Entry::new("flexible-paxos", Consensus, "Basic Paxos in which f + 1 nodes accept, and all but f promise",
+            |c| basic_paxos(c, &flexible(c), Variant::Classic)).sized(|f| 2 * f + 2),
         Entry::new("fast-paxos", Consensus, "Paxos without a leader while no proposals collide",
             uniform::<FastPaxos>).sized(|f| 3 * f + 1),
         Entry::new("cheap-paxos", Consensus, "Paxos whose auxiliary nodes work only after a failure",
             |c| basic_paxos(c, &majority(c), Variant::Cheap)),
         Entry::new("raft", Consensus, "a replicated log with elections and log repair",
-            |c| Machine::new(c, |me| Raft::new(me, c))),
+            |c| Machine::new(c, |me| Raft::new(me, c))).with_log(),
         Entry::new("flooding", Consensus, "all-to-all rounds with a perfect failure detector",
             |c| Machine::new(c, |_| Flooding::new(c))),
         Entry::new("flood-set", Consensus, "f + 1 synchronous rounds",
@@ -150,7 +168,9 @@ const CATALOGUE: &[Entry] = {
         Entry::new("1pc", Commit, "one-phase commit: the coordinator decides alone",
             uniform::<OnePhase>),
         Entry::new("2pc", Commit, "two-phase commit with locks and cooperative termination",
-            uniform::<TwoPhase>),
+            |c| two_phase(c, Conflicts::Wait)),
+        Entry::new("2pc-no-locks", Commit, "two-phase commit that votes no on a conflict instead of waiting",
+            |c| two_phase(c, Conflicts::VoteNo)),
         Entry::new("3pc", Commit, "three-phase commit",
             uniform::<ThreePhase>),
         Entry::new("paxos-commit", Commit, "one instance of Paxos for each participant's vote",

@@ -2,9 +2,9 @@
 
 use crate::{
     model::{
-        Decision, NodeId, NodeSet, Player, Timer,
+        Decision, Field, NodeId, NodeSet, Player, Timer,
         agreement::Snapshot,
-        index,
+        index, list,
         machine::{Input, Machine, MessageId, State, StateId},
         protocol::Vote,
     },
@@ -36,7 +36,8 @@ pub struct Execution<'a> {
     /// The voters, with their weights, for each player in each round.
     votes: BTreeMap<((u64, u32), Player), BTreeMap<NodeId, u64>>,
     liars: NodeSet,
-    chosen: bool,
+    /// The values that have been marked as chosen, each with its field.
+    chosen: Vec<(Field, String)>,
     diverged: bool,
 }
 
@@ -58,7 +59,7 @@ impl<'a> Execution<'a> {
             contents: Vec::new(),
             votes: BTreeMap::new(),
             liars,
-            chosen: false,
+            chosen: Vec::new(),
             diverged: false,
         };
         execution.trace.initial = nodes.iter().map(|node| execution.describe(node)).collect();
@@ -142,8 +143,15 @@ impl<'a> Execution<'a> {
         let (first, depth, at) = (self.contents.len(), self.depths[index(node)], self.trace.steps.len());
         for &id in &transition.sent {
             let packet = self.machine.packet(id);
-            let (label, fate) = (packet.label(), Fate::InFlight);
-            self.trace.messages.push(Envelope { from: node, to: packet.to, label, forged: false, sent: at + 1, fate });
+            self.trace.messages.push(Envelope {
+                from: node,
+                to: packet.to,
+                label: packet.label(),
+                forged: false,
+                rescheduled: false,
+                sent: at + 1,
+                fate: Fate::InFlight,
+            });
             self.contents.push((id, depth + 1));
         }
         let effects = &transition.effects;
@@ -153,25 +161,36 @@ impl<'a> Execution<'a> {
         let conflict = if self.diverged { None } else { self.snapshot().conflict() };
         self.diverged |= conflict.is_some();
         let decisions = effects.decisions.iter().map(ToString::to_string).collect();
-        let step = Step { synced: effects.synced, decisions, chosen, conflict, ..self.event(Some(node), kind, text) };
+        let (notes, synced) = (effects.notes.clone(), effects.synced);
+        let step = Step { notes, synced, decisions, chosen, conflict, ..self.event(Some(node), kind, text) };
         self.trace.steps.push(step);
         first..self.contents.len()
     }
 
-    /// The first value that has a quorum of votes or, in a protocol without votes, a decision.
+    /// The values that get a quorum of votes for the first time: a broken protocol can choose two for one field. In a
+    /// protocol without votes, the first decision about a field counts instead.
     fn newly_chosen(&mut self, node: NodeId, votes: &[Vote], decisions: &[Decision]) -> Option<String> {
-        if self.chosen {
-            return None;
-        }
-        let by_votes = votes.iter().find(|vote| {
+        let before = self.chosen.len();
+        for vote in votes {
             let voters = self.votes.entry((vote.round, vote.player)).or_default();
             voters.insert(node, vote.weight);
-            voters.values().sum::<u64>() >= vote.quorum
-        });
-        let by_decision = decisions.iter().find(|decision| !matches!(decision, Decision::Abort(_)));
-        let chosen = by_votes.map(|vote| vote.player.to_string()).or(by_decision.map(|decision| decision.winner()));
-        self.chosen = chosen.is_some();
-        chosen
+            let value = (vote.player.field(), vote.player.to_string());
+            if voters.values().sum::<u64>() >= vote.quorum && !self.chosen.contains(&value) {
+                self.chosen.push(value);
+            }
+        }
+
+        for decision in decisions.iter().filter(|decision| !matches!(decision, Decision::Abort(_))) {
+            if !self.chosen.iter().any(|(field, _)| *field == decision.field()) {
+                self.chosen.push((decision.field(), decision.winner()));
+            }
+        }
+
+        match &self.chosen[before..] {
+            [] => None,
+            [(_, value)] => Some(value.clone()),
+            several => Some(format!("each of {}", list(several.iter().map(|(_, value)| value)))),
+        }
     }
 
     /// Records that `node` crashes, pauses or resumes. It comes back from a crash through [`Input::Restart`].
@@ -196,6 +215,10 @@ impl<'a> Execution<'a> {
 
     pub fn lose(&mut self, message: usize) {
         self.trace.messages[message].fate = Fate::Lost(self.trace.steps.len());
+    }
+
+    pub fn mark_rescheduled(&mut self, message: usize) {
+        self.trace.messages[message].rescheduled = true;
     }
 
     /// Takes back the messages from this index on: their sender crashed before it sent them.
@@ -258,6 +281,7 @@ impl<'a> Execution<'a> {
             node,
             kind,
             text,
+            notes: Vec::new(),
             synced: false,
             decisions: Vec::new(),
             chosen: None,

@@ -7,6 +7,7 @@
 //! | [`latencies`] | how long a message takes |
 //! | [`report`] | one row of a story's table |
 //! | [`scheduler`] | orders a story's events in virtual time |
+//! | [`script`] | finds the single messages that a story delivers, delays or drops |
 //! | [`timers`] | the nodes' timers and their back-off |
 
 pub mod execution;
@@ -14,17 +15,18 @@ mod faults;
 mod latencies;
 mod report;
 mod scheduler;
+mod script;
 mod timers;
 
 pub use latencies::Latencies;
 pub use report::{Report, Sweep};
 
 use crate::{
-    Story, Trace,
+    Story, StoryError, Trace,
     model::{NodeId, Owner, machine::Machine},
     protocols::Entry,
 };
-use scheduler::Scheduler;
+use scheduler::{Played, Scheduler};
 use std::str::FromStr;
 
 /// Virtual time, in microseconds.
@@ -98,16 +100,25 @@ impl<'a> Experiment<'a> {
 
     /// Plays the story. If a fault has `after = "each"` and [`Self::after`] names no run, this is the run with the worst
     /// outcome and, among those, the most delays.
-    pub fn play(&self, protocol: &'static Entry) -> Run {
+    ///
+    /// Fails if the protocol cannot decide several fields and the story has them, or never sends a message that the story
+    /// names.
+    pub fn play(&self, protocol: &'static Entry) -> Result<Run, StoryError> {
+        self.story.check_fields(protocol)?;
         let mut machine = (protocol.build)(&self.story.cluster(protocol));
+        self.check_messages(protocol, &mut machine)?;
         if self.story.swept_node().is_none() {
-            return Scheduler::new(self, &mut machine, 0).run(protocol).0;
+            return Ok(Scheduler::new(self, &mut machine, 0).run(protocol).run);
         }
-        let reports = self.after.is_none().then(|| Self { edits: Vec::new(), ..*self }.sweep(protocol, &mut machine));
+
+        let reports: Option<Vec<Report>> = self.after.is_none().then(|| {
+            let unedited = Self { edits: Vec::new(), ..*self };
+            unedited.sweep(protocol, &mut machine).map(|played| played.run.report).collect()
+        });
         let worst = reports.iter().flat_map(|reports| reports.iter().enumerate().rev());
         let worst = worst.max_by_key(|(_, report)| (report.outcome, report.delays, report.messages));
         let after = self.after.or(worst.map(|(after, _)| after)).unwrap_or(0);
-        let (mut run, started) = Scheduler::new(self, &mut machine, after).run(protocol);
+        let Played { mut run, started, .. } = Scheduler::new(self, &mut machine, after).run(protocol);
         run.report.after = started.then_some(after);
         // A story states the worst outcome of the sweep, which says nothing about one chosen run.
         run.report.expected = run.report.expected.filter(|_| reports.is_some());
@@ -116,12 +127,32 @@ impl<'a> Experiment<'a> {
             aborts: reports.iter().filter(|report| report.winner == Some(Owner::Nobody.to_string())).count(),
             truncated: reports.len() == MAX_SWEEP,
         });
-        run
+        Ok(run)
     }
 
-    /// One report for each number of actions after which the swept fault can start.
-    fn sweep(&self, protocol: &'static Entry, machine: &mut Machine) -> Vec<Report> {
-        let runs = (0..MAX_SWEEP).map(|after| Scheduler::new(self, machine, after).run(protocol));
-        runs.take_while(|(_, started)| *started).map(|(run, _)| run.report).collect()
+    /// One run for each number of actions after which the swept fault can start.
+    fn sweep(&self, protocol: &'static Entry, machine: &mut Machine) -> impl Iterator<Item = Played> {
+        let runs = (0..MAX_SWEEP).map(move |after| Scheduler::new(self, machine, after).run(protocol));
+        runs.take_while(|played| played.started)
+    }
+
+    /// Checks that each of the story's messages occurs in one of its runs. Edits and latencies are left out: if they
+    /// prevent a message, that is no mistake of the story.
+    fn check_messages(&self, protocol: &'static Entry, machine: &mut Machine) -> Result<(), StoryError> {
+        if self.story.messages.is_empty() {
+            return Ok(());
+        }
+        let as_written = Self { seed: self.seed, ..Self::new(self.story) };
+        let mut misses = Scheduler::new(&as_written, machine, usize::MAX).run(protocol).misses;
+        if self.story.swept_node().is_some() {
+            for played in as_written.sweep(protocol, machine) {
+                for (miss, again) in misses.iter_mut().zip(played.misses) {
+                    miss.take_if(|_| again.is_none());
+                }
+            }
+        }
+
+        let first = self.story.messages.iter().zip(misses).find_map(|(rule, miss)| Some((rule.line, miss?)));
+        first.map_or(Ok(()), |(line, problem)| Err(self.story.error(line, problem)))
     }
 }

@@ -4,18 +4,18 @@
 
 use super::{
     Action, Edit, Experiment, Micros, Report, Run, execution::Execution, faults::Faults, latencies::Clock,
-    timers::Alarm,
+    script::Script, timers::Alarm,
 };
 use crate::{
     Outcome, Story,
     model::{
-        Decision, NodeId, NodeSet, Status, Timer,
+        Decision, NodeId, NodeSet, Player, Status, Timer,
         agreement::Snapshot,
         index,
         machine::{Input, Machine},
     },
     protocols::Entry,
-    story::{Delays, FaultKind, Start, Timing},
+    story::{Delays, FaultKind, Start, Timing, Treatment},
     trace::{Condition, Fate, Kind},
 };
 use rand_core::{Rng, SeedableRng};
@@ -61,6 +61,15 @@ impl Event {
     }
 }
 
+/// A run, and which parts of the story have taken effect in it.
+pub struct Played {
+    pub run: Run,
+    /// Whether the swept fault has started.
+    pub started: bool,
+    /// See [`Script::misses`].
+    pub misses: Vec<Option<String>>,
+}
+
 pub struct Scheduler<'a> {
     story: &'a Story,
     edits: &'a [Edit],
@@ -69,6 +78,7 @@ pub struct Scheduler<'a> {
     rng: Xoshiro256PlusPlus,
     execution: Execution<'a>,
     faults: Faults,
+    script: Script<'a>,
     now: Micros,
     queue: BTreeMap<(Micros, u8, u64), Event>,
     scheduled: u64,
@@ -99,6 +109,7 @@ impl<'a> Scheduler<'a> {
             rng: Xoshiro256PlusPlus::seed_from_u64(experiment.seed),
             execution: Execution::new(machine, story.liars.iter().map(|liar| liar.node).collect()),
             faults: Faults::new(nodes),
+            script: Script::new(&story.messages),
             now: 0,
             queue: BTreeMap::new(),
             scheduled: 0,
@@ -127,17 +138,18 @@ impl<'a> Scheduler<'a> {
         scheduler
     }
 
-    /// Returns the run, and whether the swept fault has started in it.
-    pub fn run(mut self, protocol: &'static Entry) -> (Run, bool) {
+    pub fn run(mut self, protocol: &'static Entry) -> Played {
         let cut_off = self.advance(self.story.until.map_or(Micros::MAX, |until| self.clock.micros(until)));
         let swept = |&(_, _, fault): &(_, _, usize)| matches!(self.story.faults[fault].start, Start::AfterEach(_));
         let started = !self.countdowns.iter().any(swept);
         let (mut report, trace) = (self.report(protocol, cut_off), self.execution.trace().clone());
+        let misses = self.script.misses(protocol.name, &trace.messages);
+
         report.blocked = !report.decided && self.faults.has_failed_node() && !self.would_decide();
         if report.blocked && report.agreement {
             report.outcome = Outcome::Block;
         }
-        (Run { report, trace }, started)
+        Played { run: Run { report, trace }, started, misses }
     }
 
     /// Handles the events up to `end`. Returns whether that or the limit on steps has cut the run off.
@@ -167,6 +179,7 @@ impl<'a> Scheduler<'a> {
     fn would_decide(&mut self) -> bool {
         self.timing = self.timing.well_spaced();
         self.edits = &[];
+        self.script = Script::default();
         self.countdowns.clear();
         self.queue.retain(|_, event| !matches!(event, Event::StartFault(_) | Event::EndFault(_)));
         self.alarms.iter_mut().for_each(Alarm::renew_retries);
@@ -226,6 +239,13 @@ impl<'a> Scheduler<'a> {
             .is_some_and(|since| since + self.clock.micros(self.story.timing.timeout) <= self.now)
     }
 
+    /// In a story with several fields, whether `node` has decided the one that `player` wants. The node's status cannot
+    /// tell, since it covers all fields that the node knows of.
+    fn has_answered(&self, node: NodeId, player: Player) -> Option<bool> {
+        let field = player.field()?;
+        Some(self.execution.state(node).decisions.iter().any(|decision| decision.field() == Some(field)))
+    }
+
     fn handle(&mut self, event: Event) {
         match event {
             Event::StartFault(fault) => self.start_fault(fault),
@@ -267,6 +287,7 @@ impl<'a> Scheduler<'a> {
                     self.asked.get(&at).filter(|&&node| !groups.iter().any(|group| group.contains(node)))
                     && let Some(node) = groups.first().and_then(|group| group.lowest())
                     && self.is_overdue(node, failed)
+                    && self.has_answered(failed, self.story.requests[at].player) != Some(true)
                 {
                     self.asked.insert(at, node);
                     self.handled.insert(at);
@@ -276,7 +297,8 @@ impl<'a> Scheduler<'a> {
             Event::Reconnect(at) => {
                 let (node, player) = (self.asked[&at], self.story.requests[at].player);
                 let input = if self.handled.contains(&at) { Input::Retry(player) } else { Input::Request(player) };
-                if self.execution.state(node).status != Status::Done && self.is_ready(node, event) {
+                let is_done = self.execution.state(node).status == Status::Done;
+                if !self.has_answered(node, player).unwrap_or(is_done) && self.is_ready(node, event) {
                     self.handled.insert(at);
                     self.step(node, input);
                 }
@@ -335,17 +357,36 @@ impl<'a> Scheduler<'a> {
         let envelope = &self.execution.trace().messages[message];
         let (from, to) = (envelope.from, envelope.to);
         match self.execution.condition(from) {
-            _ if envelope.fate != Fate::InFlight => {}
-            Condition::Paused => self.held.push((from, Event::Transmit(message))),
-            Condition::Up
-                if self.faults.connected(from, to)
-                    && self.rng.next_u64() % 100 >= self.faults.loss_percent().into() =>
-            {
-                let jitter = self.rng.next_u64() % (self.clock.micros(self.story.timing.jitter) + 1);
-                self.schedule_in(self.clock.latency(from, to) + jitter, Event::Deliver(message));
-            }
-            Condition::Up | Condition::Down => self.execution.lose(message),
+            _ if envelope.fate != Fate::InFlight => return,
+            Condition::Paused => return self.held.push((from, Event::Transmit(message))),
+            Condition::Down => return self.execution.lose(message),
+            Condition::Up => {}
         }
+
+        let (clock, now) = (self.clock, self.now);
+        let is_possible = |treatment| !matches!(treatment, Treatment::DeliverAt(time) if clock.micros(time) < now);
+        let treatment = self.script.treat(envelope, &is_possible);
+        let transit = match treatment {
+            None => self.transit_time(from, to),
+            Some(Treatment::Delay(extra)) => self.transit_time(from, to).map(|time| time + clock.micros(extra)),
+            Some(Treatment::DeliverAt(time)) => Some(clock.micros(time) - now),
+            Some(Treatment::Drop) => None,
+        };
+
+        let Some(transit) = transit else { return self.execution.lose(message) };
+        if treatment.is_some() {
+            self.execution.mark_rescheduled(message);
+        }
+        self.schedule_in(transit, Event::Deliver(message));
+    }
+
+    /// How long the network takes for a message, or `None` if it loses the message.
+    fn transit_time(&mut self, from: NodeId, to: NodeId) -> Option<Micros> {
+        if !self.faults.connected(from, to) || self.rng.next_u64() % 100 < self.faults.loss_percent().into() {
+            return None;
+        }
+        let jitter = self.rng.next_u64() % (self.clock.micros(self.story.timing.jitter) + 1);
+        Some(self.clock.latency(from, to) + jitter)
     }
 
     fn start_fault(&mut self, at: usize) {

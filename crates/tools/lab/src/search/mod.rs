@@ -47,6 +47,8 @@ struct Bound {
     restarts: u8,
     partitions: u8,
     liars: usize,
+    /// Whether a liar must send something in each synchronous round, so that a fault needs a lie and not just silence.
+    liars_speak: bool,
     /// Whether it is a fault, too, if a node waits for ever although the messages of live nodes arrive.
     progress: bool,
     /// Whether the decisions of nodes that have crashed count.
@@ -55,7 +57,7 @@ struct Bound {
 
 impl Bound {
     fn requests(&self) -> impl Iterator<Item = (Player, NodeId)> + use<> {
-        Player::ALL.into_iter().zip(self.asked.iter().copied().map(NodeId))
+        Player::STANDARD.into_iter().zip(self.asked.iter().copied().map(NodeId))
     }
 }
 
@@ -74,6 +76,9 @@ impl fmt::Display for Bound {
             if count > 0 {
                 write!(f, ", {count} {}", if count == 1 { one } else { many })?;
             }
+        }
+        if self.liars_speak {
+            f.write_str(" who is never silent")?;
         }
         if self.requests_first {
             f.write_str(", requests first")?;

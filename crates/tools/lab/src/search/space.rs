@@ -32,7 +32,7 @@ pub struct Global {
     side: NodeSet,
     pub liars: NodeSet,
     /// Whether each of the bound's requests has been made.
-    requested: [bool; Player::ALL.len()],
+    requested: [bool; Player::STANDARD.len()],
     timeouts: u8,
     restarts: u8,
 }
@@ -236,7 +236,7 @@ impl<'a> Space<'a> {
         }
         let allowed = match step.input {
             Input::Request(player) => {
-                let at = Player::ALL.iter().position(|&known| known == player)?;
+                let at = Player::STANDARD.iter().position(|&known| known == player)?;
                 !std::mem::replace(&mut next.requested[at], true)
             }
             Input::Suspect(peer) => global.dead.union(self.cut_off(global, node)).contains(peer),
@@ -296,7 +296,7 @@ impl<'a> Space<'a> {
             let crashed = global.dead.contains(packet.from) && round_of(self.machine, packet.from) == packet.round;
             packet.round != Some(round)
                 || crashed
-                || global.liars.contains(packet.from)
+                || global.liars.contains(packet.from) && !self.bound.liars_speak
                 || self.machine.step(state, Input::Message(message)).next == state
         })
     }

@@ -1,16 +1,21 @@
 //! Reads and checks a story file. `docs/lab.md` describes the format.
 
-use super::{Backoff, Delays, Fault, FaultKind, Liar, Outcome, Request, Start, Story, Timing};
+use super::{
+    Backoff, Delays, Fault, FaultKind, Liar, MessageRule, Outcome, Request, Start, Story, Timing, Treatment,
+    players::Players,
+};
 use crate::{
-    model::{NodeId, NodeSet, Player},
+    model::{NodeId, NodeSet},
     protocols::Entry,
 };
 use serde::Deserialize;
-use std::{collections::BTreeMap, fmt::Display, ops::RangeInclusive};
+use std::{collections::BTreeMap, fmt::Display, num::NonZeroU8, ops::RangeInclusive};
 use toml::Spanned;
 
 const MAX_NODES: i64 = 7;
+const MAX_REQUESTS: usize = 16;
 const MAX_FAULTS: usize = 16;
+const MAX_MESSAGES: usize = 100;
 const MAX_DELAYS: f64 = 10_000.0;
 
 /// A mistake in a story file.
@@ -26,13 +31,13 @@ pub struct StoryError {
 }
 
 /// A problem at a byte offset.
-struct Problem(usize, String);
+pub(super) struct Problem(usize, String);
 
-fn refuse<T, V>(value: &Spanned<V>, problem: impl Display) -> Result<T, Problem> {
+pub(super) fn refuse<T, V>(value: &Spanned<V>, problem: impl Display) -> Result<T, Problem> {
     Err(Problem(value.span().start, problem.to_string()))
 }
 
-type Text = Spanned<String>;
+pub(super) type Text = Spanned<String>;
 type Integer = Spanned<i64>;
 type Number = Spanned<f64>;
 
@@ -56,6 +61,8 @@ struct StoryFile {
     #[serde(default)]
     fault: Vec<Spanned<FaultTable>>,
     #[serde(default)]
+    message: Vec<Spanned<MessageTable>>,
+    #[serde(default)]
     liar: Vec<LiarTable>,
     #[serde(default)]
     expect: BTreeMap<Outcome, Vec<Text>>,
@@ -66,7 +73,21 @@ struct StoryFile {
 struct RequestTable {
     player: Text,
     node: Text,
+    field: Option<Integer>,
     at: Option<Number>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct MessageTable {
+    from: Text,
+    to: Text,
+    label: Option<Text>,
+    nth: Option<Integer>,
+    deliver_at: Option<Number>,
+    delay: Option<Number>,
+    #[serde(default)]
+    drop: bool,
 }
 
 #[derive(Deserialize)]
@@ -95,16 +116,20 @@ impl Story {
         let parsed = toml::from_str::<StoryFile>(text).map_err(|error| {
             Problem(error.span().unwrap_or_default().start, error.message().trim().replace('\n', "; "))
         });
-        parsed.and_then(|story| story.check(name)).map_err(|Problem(offset, problem)| StoryError {
+        parsed.and_then(|story| story.check(name, file, text)).map_err(|Problem(offset, problem)| StoryError {
             file: file.to_owned(),
-            line: 1 + text.bytes().take(offset).filter(|&byte| byte == b'\n').count(),
+            line: line_at(text, offset),
             problem: problem.replace(char::is_control, "?"),
         })
     }
 }
 
+fn line_at(text: &str, offset: usize) -> usize {
+    1 + text.bytes().take(offset).filter(|&byte| byte == b'\n').count()
+}
+
 impl StoryFile {
-    fn check(self, name: &str) -> Result<Story, Problem> {
+    fn check(self, name: &str, file: &str, text: &str) -> Result<Story, Problem> {
         let f = self.f.as_ref().map_or(Ok(1), |f| integer("f", f, 1..=2))?;
         let nodes = self.nodes.as_ref().map(|nodes| integer("nodes", nodes, 2..=MAX_NODES)).transpose()?;
         let size = nodes.unwrap_or(2 * f + 1);
@@ -114,10 +139,20 @@ impl StoryFile {
         if let Some(surplus) = self.weights.get(nodes.unwrap_or(size + 1)) {
             return refuse(surplus, "there are more weights than nodes");
         }
+        if let Some(surplus) = self.message.get(MAX_MESSAGES) {
+            return refuse(surplus, format!("a story names at most {MAX_MESSAGES} messages"));
+        }
+
+        let players = self.players()?;
+        let requests = self.requests(&players, size)?;
+        let second_field = requests.iter().position(|request| !request.player.is_rival_of(requests[0].player));
         Ok(Story {
             name: name.to_owned(),
             title: self.title.as_ref().map_or(Ok(name.to_owned()), prose)?,
             about: self.about.as_ref().map_or(Ok(String::new()), prose)?,
+            textbook: false,
+            file: file.to_owned(),
+            second_field_line: second_field.map(|at| line_at(text, self.request[at].player.span().start)),
             nodes,
             f,
             weights: self.weights.iter().map(|it| integer("a weight", it, 1..=100)).collect::<Result<_, _>>()?,
@@ -131,25 +166,41 @@ impl StoryFile {
                 jitter: delays("jitter", self.jitter.as_ref(), 0.0..=100.0)?.unwrap_or_default(),
             },
             until: delays("until", self.until.as_ref(), 0.0..=MAX_DELAYS)?,
-            requests: self.requests(size)?,
+            requests,
             faults: self.faults(size)?,
-            liars: self.liar.iter().map(|liar| liar.check(size)).collect::<Result<_, _>>()?,
+            messages: self.message.iter().map(|table| message(table, size, text)).collect::<Result<_, _>>()?,
+            liars: self.liar.iter().map(|liar| liar.check(&players, size)).collect::<Result<_, _>>()?,
             expected: self.expected()?,
         })
     }
 
-    fn requests(&self, size: usize) -> Result<Vec<Request>, Problem> {
-        let mut requests: Vec<Request> = Vec::new();
-        for table in &self.request {
-            let player = player(&table.player)?;
-            if requests.iter().any(|request| request.player == player) {
-                return refuse(&table.player, format!("{player} already has a request"));
-            }
-            let at = delays("at", table.at.as_ref(), 0.0..=MAX_DELAYS)?.unwrap_or_default();
-            requests.push(Request { player, node: node(&table.node, size)?, at });
-        }
-        if requests.is_empty() {
+    fn players(&self) -> Result<Players, Problem> {
+        if self.request.is_empty() {
             return Err(Problem(0, "a story needs a [[request]] with a player and a node".to_owned()));
+        }
+        if let Some(surplus) = self.request.get(MAX_REQUESTS) {
+            return refuse(&surplus.player, format!("a story has at most {MAX_REQUESTS} requests"));
+        }
+
+        let mut wishes = Vec::new();
+        for table in &self.request {
+            let field = table.field.as_ref().map_or(Ok(1), |field| integer("field", field, 1..=99))?;
+            wishes.push((&table.player, NonZeroU8::new(field)));
+        }
+        // One field needs no number, and suits every protocol.
+        if wishes.iter().all(|(_, field)| *field == wishes[0].1) {
+            for (_, field) in &mut wishes {
+                *field = None;
+            }
+        }
+        Players::new(&wishes)
+    }
+
+    fn requests(&self, players: &Players, size: usize) -> Result<Vec<Request>, Problem> {
+        let mut requests = Vec::new();
+        for table in &self.request {
+            let at = delays("at", table.at.as_ref(), 0.0..=MAX_DELAYS)?.unwrap_or_default();
+            requests.push(Request { player: players.find(&table.player)?, node: node(&table.node, size)?, at });
         }
         Ok(requests)
     }
@@ -186,8 +237,12 @@ impl StoryFile {
 }
 
 impl LiarTable {
-    fn check(&self, size: usize) -> Result<Liar, Problem> {
-        Ok(Liar { node: node(&self.node, size)?, deceives: nodes(&self.deceives, size)?, says: player(&self.says)? })
+    fn check(&self, players: &Players, size: usize) -> Result<Liar, Problem> {
+        Ok(Liar {
+            node: node(&self.node, size)?,
+            deceives: nodes(&self.deceives, size)?,
+            says: players.find(&self.says)?,
+        })
     }
 }
 
@@ -223,8 +278,34 @@ fn fault(spanned: &Spanned<FaultTable>, size: usize) -> Result<Fault, Problem> {
     Ok(Fault { kind, start, lasts: delays("lasts", table.lasts.as_ref(), 0.001..=MAX_DELAYS)? })
 }
 
+fn message(spanned: &Spanned<MessageTable>, size: usize, text: &str) -> Result<MessageRule, Problem> {
+    let table = spanned.get_ref();
+    let (from, to) = (node(&table.from, size)?, node(&table.to, size)?);
+    if from == to {
+        return refuse(&table.to, format!("a message from {from} to itself does not cross the network"));
+    }
+
+    let deliver_at = delays("deliver_at", table.deliver_at.as_ref(), 0.0..=MAX_DELAYS)?;
+    let delay = delays("delay", table.delay.as_ref(), 0.001..=MAX_DELAYS)?;
+    let treatment = match (deliver_at, delay, table.drop) {
+        (Some(time), None, false) => Treatment::DeliverAt(time),
+        (None, Some(extra), false) => Treatment::Delay(extra),
+        (None, None, true) => Treatment::Drop,
+        _ => return refuse(spanned, "a message has exactly one of deliver_at, delay and drop = true"),
+    };
+
+    Ok(MessageRule {
+        from,
+        to,
+        label: table.label.as_ref().map_or(Ok(String::new()), prose)?,
+        nth: table.nth.as_ref().map_or(Ok(1), |nth| integer("nth", nth, 1..=1000))?,
+        treatment,
+        line: line_at(text, spanned.span().start),
+    })
+}
+
 /// Text as one paragraph.
-fn prose(text: &Text) -> Result<String, Problem> {
+pub(super) fn prose(text: &Text) -> Result<String, Problem> {
     let joined = text.get_ref().split_whitespace().collect::<Vec<_>>().join(" ");
     if joined.contains(char::is_control) { refuse(text, "the text has a control character") } else { Ok(joined) }
 }
@@ -245,10 +326,6 @@ fn delays(key: &str, value: Option<&Number>, range: RangeInclusive<f64>) -> Resu
         return refuse(value, format!("{key} must be from {} to {} delays, not {number}", range.start(), range.end()));
     }
     Ok(Some(Delays((number * 1000.0).round() as u64)))
-}
-
-fn player(name: &Text) -> Result<Player, Problem> {
-    name.get_ref().parse().or_else(|problem| refuse(name, problem))
 }
 
 fn node(name: &Text, size: usize) -> Result<NodeId, Problem> {

@@ -3,14 +3,17 @@
 //! | module | job |
 //! |---|---|
 //! | [`file`](mod@file) | reads and checks a story file |
+//! | [`players`] | the players of a story file |
 
 mod file;
+mod players;
 
 pub use file::StoryError;
 
 use crate::{
-    model::{Cluster, NodeId, NodeSet, Player},
+    model::{Cluster, NodeId, NodeSet, Player, list},
     protocols::Entry,
+    trace::Envelope,
 };
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -129,7 +132,48 @@ pub(crate) struct Liar {
     pub says: Player,
 }
 
-/// Requests and faults that any protocol can be put through.
+/// One message that the story delivers, delays or drops.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct MessageRule {
+    pub from: NodeId,
+    pub to: NodeId,
+    /// The first words of the message's label. Empty matches every message.
+    pub label: String,
+    /// Which of the matching messages is meant, counted from 1.
+    pub nth: usize,
+    pub treatment: Treatment,
+    pub line: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Treatment {
+    /// It arrives at this time, in spite of losses and partitions.
+    DeliverAt(Delays),
+    /// It takes this much longer than it would.
+    Delay(Delays),
+    Drop,
+}
+
+impl MessageRule {
+    /// Only whole words match, so "accept" does not match "accepted anna", but "prepare 1" matches "prepare 1.n2".
+    pub fn matches(&self, message: &Envelope) -> bool {
+        let ends_word = |rest: &str| !rest.starts_with(|next: char| next.is_alphanumeric() || next == '-');
+        (message.from, message.to) == (self.from, self.to)
+            && (self.label.is_empty()
+                || message.label.to_lowercase().strip_prefix(&self.label.to_lowercase()).is_some_and(ends_word))
+    }
+}
+
+impl fmt::Display for MessageRule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.label.is_empty() {
+            write!(f, "'{}' ", self.label)?;
+        }
+        write!(f, "message from {} to {}", self.from, self.to)
+    }
+}
+
+/// Requests and faults to put protocols through.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Story {
     /// The name of its file, without the extension.
@@ -138,6 +182,12 @@ pub struct Story {
     pub title: String,
     /// What to look for in the results.
     pub about: String,
+    /// Whether it is one of the built-in runs that courses teach. Their point is the diagram, not the table.
+    pub textbook: bool,
+    /// For the mistakes that show only when the story is played.
+    file: String,
+    /// If the players want several fields, the line of the first request that differs.
+    second_field_line: Option<usize>,
     pub(crate) nodes: Option<usize>,
     pub(crate) f: usize,
     pub(crate) weights: Vec<u32>,
@@ -146,17 +196,18 @@ pub struct Story {
     pub(crate) until: Option<Delays>,
     pub(crate) requests: Vec<Request>,
     pub(crate) faults: Vec<Fault>,
+    pub(crate) messages: Vec<MessageRule>,
     pub(crate) liars: Vec<Liar>,
     pub(crate) expected: Vec<(&'static str, Outcome)>,
 }
 
 macro_rules! stories {
-    ($($name:literal),* $(,)?) => {
-        &[$(($name, include_str!(concat!("../../stories/", $name, ".toml")))),*]
+    ($folder:literal: $($name:literal),* $(,)?) => {
+        &[$(($name, include_str!(concat!("../../", $folder, "/", $name, ".toml")))),*]
     };
 }
 
-const BUILTIN: &[(&str, &str)] = stories![
+const COMPARISONS: &[(&str, &str)] = stories!["stories":
     "one-player",
     "two-players",
     "lock-deadlock",
@@ -174,16 +225,43 @@ const BUILTIN: &[(&str, &str)] = stories![
     "liar",
 ];
 
+const TEXTBOOK: &[(&str, &str)] = stories!["stories/textbook":
+    "first-come",
+    "sid-and-scrat",
+    "lost-accepts",
+    "higher-ballot-wins",
+    "acceptor-away",
+    "promise-survives",
+    "vote-survives",
+    "two-of-five-down",
+    "three-of-five-down",
+    "dies-in-phase-1",
+    "dies-between-phases",
+    "orphan-found",
+    "orphan-missed",
+    "chosen-unawares",
+    "proposer-restarts",
+    "learner-away",
+    "learner-forgets",
+    "heavy-quorum",
+    "light-quorum",
+    "flexible-quorums",
+    "several-decisions",
+    "log-repair",
+    "crash-in-mid-send",
+];
+
 impl Story {
     /// The stories that ship with the lab.
     pub fn builtins() -> impl Iterator<Item = Self> {
-        BUILTIN.iter().filter_map(|(name, _)| Self::builtin(name))
+        COMPARISONS.iter().chain(TEXTBOOK).filter_map(|(name, _)| Self::builtin(name))
     }
 
     /// The story of this name that ships with the lab.
     pub fn builtin(name: &str) -> Option<Self> {
-        let (name, text) = BUILTIN.iter().find(|(known, _)| known.eq_ignore_ascii_case(name))?;
-        Some(Self::parse(name, name, text).expect("a test parses every built-in story"))
+        let (name, text) = COMPARISONS.iter().chain(TEXTBOOK).find(|(known, _)| known.eq_ignore_ascii_case(name))?;
+        let story = Self::parse(name, name, text).expect("a test parses every built-in story");
+        Some(Self { textbook: TEXTBOOK.iter().any(|(known, _)| known == name), ..story })
     }
 
     /// The outcome that the story expects of `protocol`, if it names one.
@@ -191,10 +269,11 @@ impl Story {
         self.expected.iter().find(|(name, _)| *name == protocol.name).map(|&(_, outcome)| outcome)
     }
 
-    /// The protocols of the story's table: those that it names, or else all but the mistakes.
+    /// The protocols of the story's table: those that it names, or else all that can decide its fields, but for the
+    /// mistakes.
     pub fn protocols(&self) -> Vec<&'static Entry> {
         let shown = |entry: &&Entry| match self.expected[..] {
-            [] => entry.family != crate::Family::Mistake,
+            [] => entry.family != crate::Family::Mistake && (entry.has_log || self.second_field_line.is_none()),
             _ => self.expects(entry).is_some(),
         };
         Entry::all().iter().filter(shown).collect()
@@ -206,6 +285,17 @@ impl Story {
             Start::AfterEach(node) => Some(node),
             Start::At(_) | Start::After(..) => None,
         })
+    }
+
+    /// Only a protocol with a log can decide several fields.
+    pub(crate) fn check_fields(&self, protocol: &Entry) -> Result<(), StoryError> {
+        let Some(line) = self.second_field_line.filter(|_| !protocol.has_log) else { return Ok(()) };
+        let able = list(Entry::all().iter().filter(|entry| entry.has_log).map(|entry| entry.name));
+        Err(self.error(line, format!("{} decides only one field; these decide several: {able}", protocol.name)))
+    }
+
+    pub(crate) fn error(&self, line: usize, problem: String) -> StoryError {
+        StoryError { file: self.file.clone(), line, problem }
     }
 
     pub(crate) fn cluster(&self, protocol: &Entry) -> Cluster {

@@ -1,7 +1,7 @@
 //! The two kinds of diagram.
 
 use crate::{ANNA, play, story};
-use lab::diagram;
+use lab::{Story, diagram};
 
 #[test]
 fn the_terminal_shows_each_step_each_loss_and_the_step_at_which_the_value_is_chosen() {
@@ -28,4 +28,11 @@ fn the_svg_has_every_step_and_message_and_keeps_its_caption_as_text() {
     assert_eq!(svg.matches("data-sent=").count(), run.report.messages);
     assert_eq!(svg.matches("★ anna is chosen").count(), 1);
     assert!(svg.contains("&lt;script&gt;&quot;&amp;\u{fffd}") && !svg.contains("<script"));
+}
+
+#[test]
+fn a_long_step_continues_in_the_next_rows() {
+    let text = diagram::text(&play(&Story::builtin("log-repair").unwrap(), "raft").trace);
+    assert!(text.lines().all(|row| row.chars().count() <= 120), "{text}");
+    assert!(text.contains("\n      │               │   [discards Sid/1, Manny/1, Diego/1, Ellie/1, syncs,"), "{text}");
 }

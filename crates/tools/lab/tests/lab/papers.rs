@@ -1,7 +1,7 @@
 //! Message counts against published figures. `docs/lab.md` lists the sources.
 
-use crate::{ANNA, count, play, story};
-use lab::Run;
+use crate::{ANNA, count, manual_table, play, story};
+use lab::{Run, Story};
 
 /// Clusters of 2f + 1 nodes, as (n, f).
 const SIZES: [(usize, usize); 2] = [(3, 1), (5, 2)];
@@ -111,4 +111,32 @@ fn mutual_exclusion_costs_three_messages_with_a_coordinator_and_two_for_each_pee
         assert_eq!(cost(&play(&remote, "mutex-coordinator")), (3, 2));
         assert_eq!(cost(&play(&remote, "ricart-agrawala")), (2 * (n - 1), 2));
     }
+}
+
+#[test]
+fn the_manual_s_base_costs_are_those_of_the_story_with_one_player() {
+    let story = Story::builtin("one-player").unwrap();
+    for row in manual_table("| protocol | published figure |") {
+        let documented = row[2].split(':').next().unwrap();
+        assert_eq!(play(&story, row[0]).report.messages.to_string(), documented, "{}", row[0]);
+    }
+}
+
+#[test]
+fn the_manual_s_comparison_has_the_measured_costs_and_outcomes() {
+    for row in manual_table("| | `one-player`") {
+        let report = |name| play(&Story::builtin(name).unwrap(), row[0]).report;
+        let calm = report("one-player");
+        assert_eq!(format!("{}, {}, {}", calm.nodes, calm.delays, calm.messages), row[1], "{}", row[0]);
+        let outcomes = ["coordinator-dies", "partition", "liar"].map(|name| format!("{}s", report(name).outcome));
+        assert_eq!(outcomes, row[3..6], "{}", row[0]);
+    }
+}
+
+#[test]
+fn the_story_with_one_player_explains_the_costs_that_differ_from_the_textbooks() {
+    let story = Story::builtin("one-player").unwrap();
+    let messages = |protocol| play(&story, protocol).report.messages;
+    assert!(messages("mutex-coordinator") == 0 && story.about.contains("mutex-coordinator needs none here, and 3"));
+    assert!(messages("2pc") == 6 && story.about.contains("2pc does not acknowledge its commits"));
 }

@@ -8,10 +8,11 @@ use std::{fmt::Write, ops::Range};
 
 /// These keep agreement under every fault but lies.
 const SAFE: &str = "basic-paxos multi-paxos weighted-paxos weighted-multi-paxos fast-paxos cheap-paxos raft 2pc \
-                    paxos-commit eager-anywhere";
+                    paxos-commit eager-anywhere flexible-paxos 2pc-no-locks";
 
 /// These decide once all faults have ended.
-const LIVE: &str = "basic-paxos multi-paxos weighted-paxos weighted-multi-paxos cheap-paxos raft 2pc paxos-commit";
+const LIVE: &str = "basic-paxos multi-paxos weighted-paxos weighted-multi-paxos cheap-paxos raft 2pc paxos-commit \
+                    flexible-paxos 2pc-no-locks";
 
 struct Dice(Xoshiro256PlusPlus);
 
@@ -58,12 +59,14 @@ fn play_random_stories(seeds: Range<u64>) {
         let edits = edits.map(|edit| edit.parse().unwrap()).collect();
         let experiment = Experiment { seed, edits, ..Experiment::new(&story) };
         for protocol in Protocol::all() {
-            let run = experiment.play(protocol);
+            let run = experiment.play(protocol).unwrap();
             let is_in = |names: &str| names.split_whitespace().any(|name| name == protocol.name);
             let tolerated = match protocol.name {
                 "pbft" => nodes >= 4 && liars <= 1 && !text.contains("crash"),
                 _ => liars == 0 && is_in(SAFE),
             };
+            let stars = run.trace.steps.iter().filter(|step| step.chosen.is_some()).count();
+            assert!(stars <= 1 || !tolerated, "{} chooses twice with seed {seed}", protocol.name);
             let must_decide = liars == 0 && is_in(LIVE);
             assert!(
                 (run.report.agreement || !tolerated) && (run.report.outcome == Outcome::Decide || !must_decide),
@@ -79,6 +82,27 @@ fn play_random_stories(seeds: Range<u64>) {
 #[test]
 fn no_story_crashes_the_lab_or_breaks_a_protocol_that_tolerates_its_faults() {
     play_random_stories(0..150);
+}
+
+#[test]
+fn a_log_gives_each_of_several_fields_one_owner_under_any_faults() {
+    for seed in 0..150 {
+        let mut dice = Dice(Xoshiro256PlusPlus::seed_from_u64(seed));
+        let nodes = 3 + dice.below(3);
+        let text = random_story(&mut dice, nodes, 0).replace("'cleo'", "'cleo'\nfield = 2");
+        let story = story(&text.replace("'dan'", "'dan'\nfield = 3"));
+        for protocol in story.protocols() {
+            let run = Experiment { seed, ..Experiment::new(&story) }.play(protocol).unwrap();
+            let decisions = || run.trace.steps.iter().flat_map(|step| &step.decisions);
+            let is_decided = |field| decisions().any(|decision| decision.ends_with(field));
+            assert!(
+                run.report.outcome == Outcome::Decide && ["field 1", "field 2", "field 3"].into_iter().all(is_decided),
+                "{} with seed {seed}:\n{text}\n{}",
+                protocol.name,
+                diagram::text(&run.trace)
+            );
+        }
+    }
 }
 
 mod extended {

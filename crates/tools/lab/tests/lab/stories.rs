@@ -1,6 +1,6 @@
 //! The built-in stories.
 
-use crate::{ANNA, count, play, story};
+use crate::{ANNA, count, play, story, variable};
 use lab::{Experiment, Latencies, Outcome, Protocol, Run, Story, trace::Fate};
 use placement::Regions;
 
@@ -12,7 +12,7 @@ fn builtin(name: &str) -> Story {
 fn every_story_ends_as_it_expects_in_every_protocol_that_it_names() {
     for story in Story::builtins() {
         for protocol in story.protocols() {
-            let report = Experiment::new(&story).play(protocol).report;
+            let report = Experiment::new(&story).play(protocol).unwrap().report;
             assert_eq!(Some(report.outcome), report.expected, "{} in {}", protocol.name, story.name);
         }
     }
@@ -22,7 +22,7 @@ fn every_story_ends_as_it_expects_in_every_protocol_that_it_names() {
 fn the_seed_changes_nothing_in_a_story_without_randomness() {
     for story in ["two-players", "proposer-dies", "coordinator-dies", "partition", "liar"].map(builtin) {
         for protocol in Protocol::all() {
-            let play = |seed| Experiment { seed, ..Experiment::new(&story) }.play(protocol);
+            let play = |seed| Experiment { seed, ..Experiment::new(&story) }.play(protocol).unwrap();
             assert!(play(0) == play(u64::MAX), "{} in {}", protocol.name, story.name);
         }
     }
@@ -32,7 +32,7 @@ fn the_seed_changes_nothing_in_a_story_without_randomness() {
 fn the_seed_determines_a_lossy_run_and_back_off_ends_the_duel_for_every_seed() {
     let paxos = Protocol::find("basic-paxos").unwrap();
     let (lossy, duel) = (builtin("lossy-rounds"), builtin("duel-with-backoff"));
-    let play = |story, seed| Experiment { seed, ..Experiment::new(story) }.play(paxos);
+    let play = |story, seed| Experiment { seed, ..Experiment::new(story) }.play(paxos).unwrap();
     assert!(play(&lossy, 7) == play(&lossy, 7) && play(&lossy, 7) != play(&lossy, 8));
     for seed in 0..100 {
         assert_eq!([&lossy, &duel].map(|story| play(story, seed).report.outcome), [Outcome::Decide; 2], "seed {seed}");
@@ -53,7 +53,7 @@ fn a_value_is_chosen_before_any_node_knows_and_survives_its_proposer() {
     let mut winners = Vec::new();
     for after in 0..play(&story, "basic-paxos").report.sweep.unwrap().outcomes.len() {
         let experiment = Experiment { after: Some(after), ..Experiment::new(&story) };
-        let Run { report, trace } = experiment.play(Protocol::find("basic-paxos").unwrap());
+        let Run { report, trace } = experiment.play(Protocol::find("basic-paxos").unwrap()).unwrap();
         let chosen = trace.steps.iter().position(|step| step.chosen.is_some()).unwrap();
         assert!(chosen < trace.steps.iter().position(|step| !step.decisions.is_empty()).unwrap());
         assert_eq!(trace.steps[chosen].chosen, report.winner);
@@ -66,10 +66,7 @@ fn a_value_is_chosen_before_any_node_knows_and_survives_its_proposer() {
 #[test]
 fn raft_replaces_a_deposed_leader_s_entry_and_steps_back_for_a_follower_that_lacks_entries() {
     let requests = r#"request = [{ player = "anna", node = "n1" }, { player = "ben", node = "n2" }]"#;
-    let log = |run: &Run, node: u32| {
-        let last = run.trace.steps.iter().rfind(|step| step.node.is_some_and(|it| it.0 == node)).unwrap();
-        last.state.as_ref().unwrap().variables.iter().find(|(name, _)| *name == "log").unwrap().1.clone()
-    };
+    let log = |run: &Run, node| variable(&run.trace, node, "log").to_owned();
     let deposed = play(&story(&format!("{requests}\nfault = [{{ partition = ['n1'], lasts = 40 }}]")), "raft");
     assert_eq!(log(&deposed, 1), log(&deposed, 2));
     assert!(log(&deposed, 1).starts_with("no-op/2"), "n1 had anna/1 there");
@@ -113,7 +110,7 @@ fn consensus_waits_for_the_nearest_majority_and_two_phase_commit_for_the_farthes
                 [rtt_ms]\na = { b = 200, c = 30 }\nb = { c = 190 }";
     let (story, latencies) = (story(ANNA), Latencies::new(&Regions::parse("regions", file).unwrap()));
     let experiment = Experiment { latencies: Some(&latencies), ..Experiment::new(&story) };
-    let time = |name| experiment.play(Protocol::find(name).unwrap()).report.time_ms;
+    let time = |name| experiment.play(Protocol::find(name).unwrap()).unwrap().report.time_ms;
     assert_eq!(["multi-paxos", "basic-paxos", "2pc", "3pc"].map(time), [30.0, 60.0, 200.0, 400.0].map(Some));
 }
 
@@ -122,7 +119,7 @@ fn an_edit_changes_only_what_follows_its_step() {
     let (story, two_phase) = (story(ANNA), Protocol::find("2pc").unwrap());
     let edited = |edits: &[&str]| {
         let edits = edits.iter().map(|edit| edit.parse().unwrap()).collect();
-        Experiment { edits, ..Experiment::new(&story) }.play(two_phase)
+        Experiment { edits, ..Experiment::new(&story) }.play(two_phase).unwrap()
     };
     let (plain, killed) = (edited(&[]), edited(&["3.kill.1"]));
     assert_eq!(killed.trace.steps[..3], plain.trace.steps[..3]);

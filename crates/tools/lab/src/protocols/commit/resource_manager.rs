@@ -87,8 +87,13 @@ impl ResourceManager {
 
     /// Votes on the next queued transaction if the lock is free: yes unless the field has an owner.
     pub fn vote<M: model::Message>(&mut self, cx: &mut Context<M>) -> Option<(Transaction, bool)> {
-        let transaction = self.find(State::Queued).filter(|_| self.holder().is_none())?;
-        let yes = self.find(State::Committed).is_none();
+        if self.holder().is_some() { None } else { self.vote_at_once(cx) }
+    }
+
+    /// Votes on the next queued transaction without waiting: yes unless another is prepared or has committed.
+    pub fn vote_at_once<M: model::Message>(&mut self, cx: &mut Context<M>) -> Option<(Transaction, bool)> {
+        let transaction = self.find(State::Queued)?;
+        let yes = self.holder().or(self.find(State::Committed)).is_none();
         if yes {
             self.transactions.insert(transaction.player, Transaction { state: State::Prepared, ..transaction });
         } else {
@@ -134,7 +139,7 @@ impl ResourceManager {
     }
 
     pub fn variables(&self) -> Variables {
-        let show = |it: &Transaction| format!("{} {:?}", it.player, it.state).to_lowercase();
+        let show = |it: &Transaction| format!("{} {}", it.player, format!("{:?}", it.state).to_lowercase());
         vec![
             ("lock", optional(self.holder().map(|holder| holder.player))),
             ("transactions", list(self.transactions.values().map(show))),

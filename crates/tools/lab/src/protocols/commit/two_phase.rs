@@ -3,13 +3,25 @@
 //!
 //! A prepared participant that times out asks all other nodes for the outcome. If all that it can reach are prepared
 //! too, it blocks. The coordinator's time-out also breaks deadlocks between transactions.
+//!
+//! Commits are not acknowledged. Acknowledgements only let a coordinator forget a transaction, and here it never does.
 
 use super::resource_manager::{Outcome, ResourceManager};
 use crate::model::{self, Context, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list};
 use std::{collections::BTreeMap, fmt};
 
-#[derive(Clone, Debug, Default)]
+/// What a participant does with a transaction while another is prepared.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Conflicts {
+    /// The transaction queues for the lock. Two transactions can deadlock.
+    Wait,
+    /// There are no locks to wait for, so there is no deadlock. Two transactions can abort each other.
+    VoteNo,
+}
+
+#[derive(Clone, Debug)]
 pub struct TwoPhase {
+    conflicts: Conflicts,
     participant: ResourceManager,
     /// The yes votes of each undecided transaction that this node coordinates.
     votes: BTreeMap<Player, NodeSet>,
@@ -24,8 +36,19 @@ pub enum Message {
 }
 
 impl TwoPhase {
+    pub fn new(conflicts: Conflicts) -> Self {
+        Self { conflicts, participant: ResourceManager::default(), votes: BTreeMap::new() }
+    }
+
     fn cast_votes(&mut self, cx: &mut Context<Message>) {
-        while let Some((transaction, yes)) = self.participant.vote(cx) {
+        let vote = match self.conflicts {
+            Conflicts::Wait => ResourceManager::vote,
+            Conflicts::VoteNo => ResourceManager::vote_at_once,
+        };
+        while let Some((transaction, yes)) = vote(&mut self.participant, cx) {
+            if self.conflicts == Conflicts::VoteNo {
+                cx.note(format!("votes {} {}", if yes { "for" } else { "against" }, transaction.player));
+            }
             cx.send(transaction.coordinator, Message::Vote(transaction.player, yes));
         }
     }
@@ -95,7 +118,7 @@ impl Protocol for TwoPhase {
     }
 
     fn durable(&self) -> Self {
-        Self { participant: self.participant.durable(), votes: BTreeMap::new() }
+        Self { participant: self.participant.durable(), ..Self::new(self.conflicts) }
     }
 
     fn recover(&mut self, cx: &mut Context<Message>) {
@@ -110,7 +133,10 @@ impl Protocol for TwoPhase {
 
     fn variables(&self) -> Variables {
         let votes = list(self.votes.iter().map(|(player, votes)| format!("{player}: {votes}")));
-        [self.participant.variables(), vec![("yes votes", votes)]].concat()
+        let mut variables = self.participant.variables();
+        variables.retain(|(name, _)| *name != "lock" || self.conflicts == Conflicts::Wait);
+        variables.push(("yes votes", votes));
+        variables
     }
 }
 

@@ -69,6 +69,7 @@ impl BasicPaxos {
         let Some(player) = self.candidate() else { return };
         let prepare = self.proposer.prepare(player, self.acceptor.state().promised);
         (self.used, self.acceptors) = (prepare.ballot, acceptors);
+        cx.note(format!("starts ballot {}", prepare.ballot));
         cx.sync();
         cx.multicast(acceptors, Message::Synod(prepare.message()));
     }
@@ -87,6 +88,9 @@ impl BasicPaxos {
         }
         if let synod::Message::Accepted(Proposal { ballot, value }) = message {
             cx.weighted_vote(quorums::vote(&self.quorums, self.me, ballot, value));
+            if proposer == self.me {
+                cx.note(format!("accepts {value} itself"));
+            }
         }
         cx.send(proposer, Message::Synod(message));
     }
@@ -99,6 +103,8 @@ impl BasicPaxos {
             },
             synod::Message::Promise { ballot, accepted } => {
                 if let Some(proposal) = self.proposer.handle_promise(from, ballot, accepted) {
+                    let verb = if self.request == Some(proposal.value) { "proposes" } else { "must propose" };
+                    cx.note(format!("{verb} {}", proposal.value));
                     cx.multicast(self.acceptors, Message::Synod(synod::Message::Accept(proposal)));
                 }
             }

@@ -40,6 +40,7 @@ impl Flooding {
 
     fn begin_round(&mut self, proposals: BTreeSet<Player>, cx: &mut Context<Message>) {
         self.round += 1;
+        cx.note(format!("begins round {}", self.round));
         cx.broadcast(Message::Proposal(self.round, proposals));
     }
 

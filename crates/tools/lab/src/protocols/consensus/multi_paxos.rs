@@ -1,9 +1,9 @@
 //! Multi-Paxos (*Paxos Made Simple*, section 3): the [`paxos::Replica`] that runs every shard in production.
 //!
 //! This file is only the embedder. It forwards claims to the leader, carries out the replica's effects, and starts an
-//! election on a time-out. The first claim in the log gets the field. A run starts with n1 as the established leader.
+//! election on a time-out. A run starts with n1 as the established leader.
 
-use super::quorums;
+use super::{claims, quorums};
 use crate::model::{
     self, Context, Decision, FIRST, NodeId, Player, Protocol, Status, Timer, Variables, View, index, list, optional,
 };
@@ -18,9 +18,9 @@ pub struct MultiPaxos {
     replica: Replica,
     /// The replica's records, folded as a restart would find them.
     log: Recovered,
-    /// Claims that this node has received, until the field has an owner.
+    /// Claims that this node has received, until their field has an owner.
     pending: BTreeSet<Player>,
-    owner: Option<Player>,
+    owners: Vec<Player>,
     /// See [`Self::exposes_lie`].
     among_liars: bool,
     /// Among liars: what the promises of this node's current campaign have reported.
@@ -65,7 +65,7 @@ impl MultiPaxos {
             replica,
             log,
             pending: BTreeSet::new(),
-            owner: None,
+            owners: Vec::new(),
             among_liars: false,
             reported: Vec::new(),
             overdue: false,
@@ -77,9 +77,11 @@ impl MultiPaxos {
         let (mut sent, mut records) = (Vec::new(), Vec::new());
         loop {
             while let Some((_, value)) = self.replica.poll_chosen() {
-                self.owner = self.owner.or(decode(&value));
+                if let Some(player) = decode(&value) {
+                    claims::apply(&mut self.owners, player);
+                }
             }
-            if self.owner.is_some() {
+            if !self.owners.is_empty() {
                 self.replica.flush_watermark(&|_| true);
             }
             match self.replica.poll_effect() {
@@ -100,19 +102,20 @@ impl MultiPaxos {
         }
     }
 
-    /// Ends a step: proposes a pending claim if this node leads and the field is free, and passes the replica's effects on.
+    /// Ends a step: if this node leads, proposes a pending claim for each free field. Passes the replica's effects on.
     fn finish_step(&mut self, cx: &mut Context<Message>) {
         self.pass_on_effects(cx);
-        if let Some(&player) = self.pending.first().filter(|_| self.claims().next().is_none())
-            && self.replica.propose(encode(player)).is_ok()
-        {
-            self.pass_on_effects(cx);
+        for player in self.pending.clone() {
+            if !claims::is_claimed(&self.first_claims(), player) && self.replica.propose(encode(player)).is_ok() {
+                self.pass_on_effects(cx);
+            }
         }
+
         if !self.replica.is_campaigning() {
             (self.reported, self.overdue) = (Vec::new(), false);
         }
-        if let Some(owner) = self.owner {
-            self.pending.clear();
+        self.pending.retain(|&player| !claims::is_claimed(&self.owners, player));
+        for &owner in &self.owners {
             cx.decide(Decision::owner(owner));
         }
     }
@@ -122,7 +125,7 @@ impl MultiPaxos {
         for record in records {
             cx.sync();
             if let Record::Accept { ballot, value, .. } = record
-                && let Some(player) = decode(&value)
+                && let Some(player) = decode(&value).filter(|player| self.first_claims().contains(player))
             {
                 cx.weighted_vote(quorums::vote(self.replica.quorum(), cx.me, ballot, player));
             }
@@ -132,9 +135,10 @@ impl MultiPaxos {
         }
     }
 
-    fn forward_pending(&self, cx: &mut Context<Message>) {
+    /// Sends the leader the pending claims: all, or only those to the field that `asking` wants.
+    fn forward_pending(&self, asking: Option<Player>, cx: &mut Context<Message>) {
         if let Some(leader) = self.replica.leader().filter(|leader| leader.node != cx.me) {
-            for &player in &self.pending {
+            for &player in self.pending.iter().filter(|&&it| asking.is_none_or(|asking| asking.is_rival_of(it))) {
                 cx.send(leader.node, Message::Claim(player));
             }
         }
@@ -156,8 +160,8 @@ impl MultiPaxos {
         }
     }
 
-    fn claims(&self) -> impl Iterator<Item = Player> {
-        self.log.entries.values().filter_map(|(_, value)| decode(value))
+    fn first_claims(&self) -> Vec<Player> {
+        claims::owners(self.log.entries.values().filter_map(|(_, value)| decode(value)))
     }
 }
 
@@ -167,7 +171,7 @@ impl Protocol for MultiPaxos {
     fn request(&mut self, player: Player, cx: &mut Context<Message>) {
         self.pending.insert(player);
         self.finish_step(cx);
-        self.forward_pending(cx);
+        self.forward_pending(Some(player), cx);
     }
 
     fn receive(&mut self, from: NodeId, message: Message, cx: &mut Context<Message>) {
@@ -190,7 +194,7 @@ impl Protocol for MultiPaxos {
         }
         self.finish_step(cx);
         if self.replica.leader() != leader {
-            self.forward_pending(cx);
+            self.forward_pending(None, cx);
         }
     }
 
@@ -218,7 +222,7 @@ impl Protocol for MultiPaxos {
     }
 
     fn status(&self) -> Status {
-        Status::of(self.owner.is_some(), !self.pending.is_empty() || self.claims().next().is_some())
+        claims::status(&self.owners, self.pending.iter().copied().chain(self.first_claims()))
     }
 
     /// A leader that is refused stands again at once.
@@ -238,15 +242,16 @@ impl Protocol for MultiPaxos {
 }
 
 fn encode(player: Player) -> Value {
-    Value::Command(player.name().into())
+    Value::Command(player.encode().into())
 }
 
 fn decode(value: &Value) -> Option<Player> {
-    Player::ALL.into_iter().find(|&player| encode(player) == *value)
+    let Value::Command(bytes) = value else { return None };
+    Player::decode(bytes)
 }
 
-fn show(value: &Value) -> &'static str {
-    decode(value).map_or("no-op", Player::name)
+fn show(value: &Value) -> String {
+    decode(value).as_ref().map_or("no-op", Player::name).to_owned()
 }
 
 impl model::Message for Message {

@@ -1,4 +1,4 @@
-//! Majority and weighted quorums for the `paxos` crate.
+//! Majority, weighted and flexible quorums for the `paxos` crate.
 
 use crate::model::{Cluster, NodeId, Player, protocol::Vote};
 use paxos::{Ballot, QuorumSystem, quorum::QuorumSpec};
@@ -12,6 +12,12 @@ pub fn weighted(cluster: &Cluster) -> QuorumSystem {
     let total: u64 = cluster.weights.iter().copied().map(u64::from).sum();
     QuorumSystem::weighted(cluster.nodes.iter().zip(cluster.weights.iter().copied()), total / 2 + 1)
         .expect("a story's weights are positive")
+}
+
+/// Any f + 1 nodes accept, and any n - f promise (Howard, Malkhi and Spiegelman, *Flexible Paxos*, 2016).
+pub fn flexible(cluster: &Cluster) -> QuorumSystem {
+    QuorumSystem::flexible(cluster.nodes.iter(), cluster.nodes.len() - cluster.f, cluster.f + 1)
+        .expect("a story has more than f nodes")
 }
 
 /// The vote that `node` casts by accepting `player` under `ballot`.

@@ -1,8 +1,9 @@
 //! Raft (Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm*, 2014, figure 2).
 //!
-//! The first claim in the log gets the field. A run starts with n1 as the leader of term 1. There are no periodic
-//! heartbeats: a follower's election timer runs while it waits for a claim or knows no leader.
+//! A run starts with n1 as the leader of term 1. There are no periodic heartbeats: a follower's election timer runs while
+//! it waits for a claim or knows no leader.
 
+use super::claims;
 use crate::model::{
     self, Cluster, Context, Decision, FIRST, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list,
     optional,
@@ -87,20 +88,25 @@ impl Raft {
         Position { term: self.log[..index].last().map_or(0, |entry| entry.term), index }
     }
 
-    fn first_claim(&self, through: usize) -> Option<Player> {
-        self.log[..through].iter().find_map(|entry| entry.claim)
+    /// The first claim to each field in the log up to this index.
+    fn first_claims(&self, through: usize) -> Vec<Player> {
+        claims::owners(self.log[..through].iter().filter_map(|entry| entry.claim))
     }
 
-    /// As the leader, appends a pending claim if the field is free. As a follower, forwards the claims to the leader.
-    fn submit_pending(&mut self, cx: &mut Context<Message>) {
+    /// As the leader, appends a pending claim for each free field. As a follower, forwards the pending claims to the
+    /// leader: all, or only those to the field that `asking` wants.
+    fn submit_pending(&mut self, asking: Option<Player>, cx: &mut Context<Message>) {
         match self.role {
             Role::Leader { .. } => {
-                if let Some(&player) = self.pending.first().filter(|_| self.first_claim(self.log.len()).is_none()) {
-                    self.append(Some(player), cx);
+                let mut claimed = self.first_claims(self.log.len());
+                let new = self.pending.iter().copied().filter(|&player| claims::apply(&mut claimed, player));
+                let new: Vec<_> = new.map(Some).collect();
+                if !new.is_empty() {
+                    self.append(&new, cx);
                 }
             }
             Role::Follower { leader: Some(leader) } => {
-                for &player in &self.pending {
+                for &player in self.pending.iter().filter(|&&it| asking.is_none_or(|asking| asking.is_rival_of(it))) {
                     cx.send(leader, Message::Claim(player));
                 }
             }
@@ -108,8 +114,8 @@ impl Raft {
         }
     }
 
-    fn append(&mut self, claim: Option<Player>, cx: &mut Context<Message>) {
-        self.log.push(Entry { term: self.term, claim });
+    fn append(&mut self, claims: &[Option<Player>], cx: &mut Context<Message>) {
+        self.log.extend(claims.iter().map(|&claim| Entry { term: self.term, claim }));
         cx.sync();
         self.record_vote(self.log.len(), cx);
         self.replicate(cx.peers(), cx);
@@ -117,8 +123,10 @@ impl Raft {
 
     /// A claim is committed once a majority has it below an entry of the current term (section 5.4.2).
     fn record_vote(&self, through: usize, cx: &mut Context<Message>) {
-        if let Some(player) = self.first_claim(through).filter(|_| self.position(through).term == self.term) {
-            cx.vote((self.term as u64, 0), player, cx.majority());
+        if self.position(through).term == self.term {
+            for player in self.first_claims(through) {
+                cx.vote((self.term as u64, 0), player, cx.majority());
+            }
         }
     }
 
@@ -141,8 +149,8 @@ impl Raft {
 
     fn commit_through(&mut self, index: usize, cx: &mut Context<Message>) {
         self.commit = self.commit.max(index);
-        if let Some(owner) = self.first_claim(self.commit) {
-            self.pending.clear();
+        for owner in self.first_claims(self.commit) {
+            self.pending.retain(|player| !player.is_rival_of(owner));
             cx.decide(Decision::owner(owner));
         }
     }
@@ -162,8 +170,9 @@ impl Raft {
         votes.insert(from);
         if votes.len() >= cx.majority() {
             self.role = leader(cx.peers(), self.log.len());
-            self.append(None, cx);
-            self.submit_pending(cx);
+            cx.note(format!("leads term {}", self.term));
+            self.append(&[None], cx);
+            self.submit_pending(None, cx);
         }
     }
 
@@ -174,6 +183,9 @@ impl Raft {
         for (at, entry) in (previous.index..).zip(entries) {
             // An entry that is already here stays, so that a delayed message cannot shorten the log.
             if self.log.get(at).is_none_or(|known| known.term != entry.term) {
+                if at < self.log.len() {
+                    cx.note(format!("discards {}", list(&self.log[at..])));
+                }
                 self.log.truncate(at);
                 self.log.push(*entry);
                 cx.sync();
@@ -214,8 +226,8 @@ impl Protocol for Raft {
     type Message = Message;
 
     fn request(&mut self, player: Player, cx: &mut Context<Message>) {
-        if self.status() != Status::Done && self.pending.insert(player) {
-            self.submit_pending(cx);
+        if !claims::is_claimed(&self.first_claims(self.commit), player) && self.pending.insert(player) {
+            self.submit_pending(Some(player), cx);
         }
     }
 
@@ -238,7 +250,7 @@ impl Protocol for Raft {
                 let reply = self.on_append(previous, &entries, commit, cx);
                 cx.send(from, Message::Rpc(self.term, reply));
                 if !known {
-                    self.submit_pending(cx);
+                    self.submit_pending(None, cx);
                 }
             }
             _ if term < self.term => {}
@@ -271,8 +283,8 @@ impl Protocol for Raft {
     }
 
     fn status(&self) -> Status {
-        let involved = !self.pending.is_empty() || self.first_claim(self.log.len()).is_some();
-        Status::of(self.first_claim(self.commit).is_some(), involved)
+        let known = self.pending.iter().copied().chain(self.first_claims(self.log.len()));
+        claims::status(&self.first_claims(self.commit), known)
     }
 
     fn variables(&self) -> Variables {
@@ -305,7 +317,7 @@ impl model::Message for Message {
 
 impl fmt::Display for Entry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.claim.map_or("no-op", Player::name), self.term)
+        write!(f, "{}/{}", self.claim.as_ref().map_or("no-op", Player::name), self.term)
     }
 }
 
