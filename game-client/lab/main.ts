@@ -128,7 +128,9 @@ function selectProtocol(protocol: string): void {
 storyMenu.addEventListener("change", () => {
   const name = storyMenu.value;
   // A story may name messages that only its own protocols send.
-  const protocol = catalogue?.stories.find((it) => it.name === name)?.protocols.find((it) => it === shown?.link.protocol);
+  const protocol = catalogue?.stories
+    .find((it) => it.name === name)
+    ?.protocols.find((it) => it === shown?.link.protocol);
   const kept = parse(format({ story: name, protocol, seed: shown?.link.seed }));
   void load(name.startsWith(MISTAKE) ? { mistake: name.slice(MISTAKE.length) } : kept, "new");
 });

@@ -2,7 +2,7 @@
 
 use crate::{
     model::{
-        Decision, Field, NodeId, NodeSet, Player, Timer,
+        Decision, Field, Map, NodeId, NodeSet, Player, Timer,
         agreement::Snapshot,
         index, list,
         machine::{Input, Machine, MessageId, State, StateId},
@@ -10,7 +10,7 @@ use crate::{
     },
     trace::{Condition, Envelope, Fate, Kind, NodeState, Step, Trace},
 };
-use std::{collections::BTreeMap, ops::Range};
+use std::ops::Range;
 
 /// A decision of an honest node.
 #[derive(Clone, Copy, Debug)]
@@ -34,7 +34,7 @@ pub struct Execution<'a> {
     /// For each of the trace's messages, its content and the length of the chain that it ends.
     contents: Vec<(MessageId, usize)>,
     /// The voters, with their weights, for each player in each round.
-    votes: BTreeMap<((u64, u32), Player), BTreeMap<NodeId, u64>>,
+    votes: Map<((u64, u32), Player), Map<NodeId, u64>>,
     liars: NodeSet,
     /// The values that have been marked as chosen, each with its field.
     chosen: Vec<(Field, String)>,
@@ -57,7 +57,7 @@ impl<'a> Execution<'a> {
             conditions: vec![Condition::Up; nodes.len()],
             depths: vec![0; nodes.len()],
             contents: Vec::new(),
-            votes: BTreeMap::new(),
+            votes: Map::new(),
             liars,
             chosen: Vec::new(),
             diverged: false,
@@ -172,7 +172,7 @@ impl<'a> Execution<'a> {
     fn newly_chosen(&mut self, node: NodeId, votes: &[Vote], decisions: &[Decision]) -> Option<String> {
         let before = self.chosen.len();
         for vote in votes {
-            let voters = self.votes.entry((vote.round, vote.player)).or_default();
+            let voters = self.votes.get_or_default((vote.round, vote.player));
             voters.insert(node, vote.weight);
             let value = (vote.player.field(), vote.player.to_string());
             if voters.values().sum::<u64>() >= vote.quorum && !self.chosen.contains(&value) {

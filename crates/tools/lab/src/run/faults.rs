@@ -2,11 +2,10 @@
 
 use super::Micros;
 use crate::{
-    model::{NodeId, NodeSet},
+    model::{Map, NodeId, NodeSet},
     story::FaultKind,
     trace::Condition,
 };
-use std::collections::BTreeMap;
 
 #[derive(Debug)]
 pub struct Faults {
@@ -14,12 +13,12 @@ pub struct Faults {
     /// Faults may overlap, so a kind can be here more than once.
     active: Vec<FaultKind>,
     /// Since when the first node of each pair has heard nothing from the second.
-    silent_since: BTreeMap<(NodeId, NodeId), Micros>,
+    silent_since: Map<(NodeId, NodeId), Micros>,
 }
 
 impl Faults {
     pub fn new(nodes: NodeSet) -> Self {
-        Self { nodes, active: Vec::new(), silent_since: BTreeMap::new() }
+        Self { nodes, active: Vec::new(), silent_since: Map::new() }
     }
 
     pub fn start(&mut self, fault: FaultKind, now: Micros) {
@@ -39,7 +38,7 @@ impl Faults {
             if self.condition(peer) == Condition::Up && self.connected(node, peer) {
                 self.silent_since.remove(&(node, peer));
             } else {
-                self.silent_since.entry((node, peer)).or_insert(now);
+                self.silent_since.get_or_insert((node, peer), now);
             }
         }
     }

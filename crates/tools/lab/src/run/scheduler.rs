@@ -9,7 +9,7 @@ use super::{
 use crate::{
     Outcome, Story,
     model::{
-        Decision, NodeId, NodeSet, Player, Status, Timer,
+        Decision, Map, NodeId, NodeSet, Player, Set, Status, Timer,
         agreement::Snapshot,
         index,
         machine::{Input, Machine},
@@ -20,11 +20,7 @@ use crate::{
 };
 use rand_core::{Rng, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    ops::Range,
-    time::Duration,
-};
+use std::{collections::BTreeMap, ops::Range, time::Duration};
 
 /// A run that has not ended after this many steps is cut off.
 const MAX_STEPS: usize = 5_000;
@@ -88,9 +84,9 @@ pub struct Scheduler<'a> {
     /// The faults that start after a node's actions: the node, the actions still to come, and the fault.
     countdowns: Vec<(NodeId, usize, usize)>,
     /// For each request that has been made, the node that its player waits for.
-    asked: BTreeMap<usize, NodeId>,
+    asked: Map<usize, NodeId>,
     /// The requests that a node has handled. Another attempt is a retry.
-    handled: BTreeSet<usize>,
+    handled: Set<usize>,
     /// The time of each step.
     times: Vec<Micros>,
     /// The story's, until [`Self::would_decide`] replaces it.
@@ -116,8 +112,8 @@ impl<'a> Scheduler<'a> {
             held: Vec::new(),
             alarms: vec![Alarm::default(); nodes.len()],
             countdowns: Vec::new(),
-            asked: BTreeMap::new(),
-            handled: BTreeSet::new(),
+            asked: Map::new(),
+            handled: Set::new(),
             timing: story.timing,
             times: Vec::new(),
         };
@@ -252,7 +248,7 @@ impl<'a> Scheduler<'a> {
             Event::EndFault(fault) => self.end(self.story.faults[fault].kind),
             Event::Request(at) => {
                 let request = self.story.requests[at];
-                self.asked.entry(at).or_insert(request.node);
+                self.asked.get_or_insert(at, request.node);
                 self.schedule(self.story.timing.timeout, Event::Failover(at));
                 if self.is_ready(request.node, event) {
                     self.handled.insert(at);

@@ -4,15 +4,15 @@
 //! f + 1 rounds all loyal generals have the same orders, however many are traitors. Two orders expose the commander.
 
 use crate::model::{
-    self, Context, Decision, FIRST, NodeId, NodeSet, Owner, Player, Protocol, Status, Timer, Variables, View, list,
+    self, Context, Decision, FIRST, NodeId, NodeSet, Owner, Player, Protocol, Set, Status, Timer, Variables, View, list,
 };
-use std::{collections::BTreeSet, fmt};
+use std::fmt;
 
 #[derive(Clone, Debug, Default)]
 pub struct DolevStrong {
     round: usize,
     /// At most two orders, since a third would prove nothing new.
-    extracted: BTreeSet<Player>,
+    extracted: Set<Player>,
     /// The orders extracted in this round.
     to_relay: Vec<Order>,
     decided: bool,

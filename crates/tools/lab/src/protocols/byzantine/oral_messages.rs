@@ -4,9 +4,9 @@
 //! rounds: a message carries the path of generals that the order has passed through. Agreement needs 3f + 1 generals.
 
 use crate::model::{
-    self, Context, Decision, FIRST, NodeId, NodeSet, Owner, Player, Protocol, Status, Timer, Variables, View, list,
+    self, Context, Decision, FIRST, Map, NodeId, NodeSet, Owner, Player, Protocol, Status, Timer, Variables, View, list,
 };
-use std::{collections::BTreeMap, fmt};
+use std::fmt;
 
 type Path = Vec<NodeId>;
 
@@ -14,7 +14,7 @@ type Path = Vec<NodeId>;
 pub struct OralMessages {
     round: usize,
     /// The order received along each path. The commander keeps its own under the empty path.
-    orders: BTreeMap<Path, Owner>,
+    orders: Map<Path, Owner>,
     decided: bool,
 }
 
@@ -65,13 +65,13 @@ impl Protocol for OralMessages {
 
     fn request(&mut self, player: Player, cx: &mut Context<Order>) {
         if cx.me == FIRST && self.round == 0 {
-            self.orders.entry(Vec::new()).or_insert(Owner::Player(player));
+            self.orders.get_or_insert(Vec::new(), Owner::Player(player));
         }
     }
 
     fn receive(&mut self, _: NodeId, Order(path, order): Order, _: &mut Context<Order>) {
         if path.len() == self.round && !self.decided {
-            self.orders.entry(path).or_insert(order);
+            self.orders.get_or_insert(path, order);
         }
     }
 

@@ -5,9 +5,9 @@
 //! request's signature, so a story is faithful only if its liars name players who have asked.
 
 use crate::model::{
-    self, Context, Decision, FIRST, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, optional,
+    self, Context, Decision, FIRST, Map, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, optional,
 };
-use std::{collections::BTreeMap, fmt};
+use std::fmt;
 
 /// A request in a view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,13 +26,13 @@ pub struct Pbft {
     changing: bool,
     request: Option<Player>,
     pre_prepared: Option<Player>,
-    prepares: BTreeMap<NodeId, Player>,
-    commits: BTreeMap<NodeId, Player>,
+    prepares: Map<NodeId, Player>,
+    commits: Map<NodeId, Player>,
     prepared: Certificate,
     /// The latest view-change message of each replica.
-    view_changes: BTreeMap<NodeId, (usize, Certificate)>,
+    view_changes: Map<NodeId, (usize, Certificate)>,
     /// The results that other replicas report to one that is left behind.
-    results: BTreeMap<NodeId, Player>,
+    results: Map<NodeId, Player>,
     owner: Option<Player>,
 }
 
@@ -58,7 +58,7 @@ fn quorum(view: &View) -> usize {
     (view.nodes.len() + view.f + 1).div_ceil(2)
 }
 
-fn count(votes: &BTreeMap<NodeId, Player>, player: Player) -> usize {
+fn count(votes: &Map<NodeId, Player>, player: Player) -> usize {
     votes.values().filter(|&&vote| vote == player).count()
 }
 
@@ -174,12 +174,12 @@ impl Protocol for Pbft {
             }
             Message::Prepare(Proposal { view, player }) => {
                 if view == self.view && !from_primary(view) && !self.is_prepared() {
-                    self.prepares.entry(from).or_insert(player);
+                    self.prepares.get_or_insert(from, player);
                 }
             }
             Message::Commit(Proposal { view, player }) => {
                 if view == self.view && self.owner.is_none() {
-                    self.commits.entry(from).or_insert(player);
+                    self.commits.get_or_insert(from, player);
                 }
             }
             Message::ViewChange(view, certificate) => self.on_view_change(from, view, certificate, cx),
@@ -195,7 +195,7 @@ impl Protocol for Pbft {
             }
             Message::Executed(player) => {
                 if self.owner.is_none() {
-                    self.results.entry(from).or_insert(player);
+                    self.results.get_or_insert(from, player);
                     if count(&self.results, player) > cx.f {
                         self.execute(player, cx);
                     }
@@ -229,9 +229,8 @@ impl Protocol for Pbft {
     }
 
     fn variables(&self) -> Variables {
-        let senders = |votes: &BTreeMap<NodeId, Player>| {
-            model::list(votes.iter().map(|(node, player)| format!("{node}: {player}")))
-        };
+        let senders =
+            |votes: &Map<NodeId, Player>| model::list(votes.iter().map(|(node, player)| format!("{node}: {player}")));
         vec![
             ("view", format!("{}{}", self.view, if self.changing { " (changing)" } else { "" })),
             ("pre-prepared", optional(self.pre_prepared)),

@@ -8,9 +8,9 @@
 //! carries all instances: a set of participants stands for "prepared" in their instances and "aborted" in the rest.
 
 use super::resource_manager::{Outcome, ResourceManager};
-use crate::model::{self, Context, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list};
+use crate::model::{self, Context, Map, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list};
 use paxos::Ballot;
-use std::{collections::BTreeMap, fmt};
+use std::fmt;
 
 /// The participants that are prepared according to a ballot.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -34,8 +34,8 @@ enum Leader {
 #[derive(Clone, Debug, Default)]
 pub struct PaxosCommit {
     participant: ResourceManager,
-    acceptors: BTreeMap<Player, Acceptor>,
-    leading: BTreeMap<Player, Leader>,
+    acceptors: Map<Player, Acceptor>,
+    leading: Map<Player, Leader>,
 }
 
 #[derive(Clone, Debug)]
@@ -74,7 +74,7 @@ impl PaxosCommit {
     }
 
     fn acceptor(&mut self, player: Player) -> &mut Acceptor {
-        self.acceptors.entry(player).or_default()
+        self.acceptors.get_or_default(player)
     }
 
     fn on_phase1b(&mut self, from: NodeId, player: Player, of: Ballot, accepted: Proposal, cx: &mut Context<Message>) {
@@ -178,7 +178,7 @@ impl Protocol for PaxosCommit {
     }
 
     fn durable(&self) -> Self {
-        Self { participant: self.participant.durable(), acceptors: self.acceptors.clone(), leading: BTreeMap::new() }
+        Self { participant: self.participant.durable(), acceptors: self.acceptors.clone(), leading: Map::new() }
     }
 
     fn status(&self) -> Status {

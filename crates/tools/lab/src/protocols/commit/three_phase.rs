@@ -5,11 +5,8 @@
 //! finish from the states of the live nodes alone. The rule is safe only if every suspected node is really dead.
 
 use super::resource_manager::{Outcome, ResourceManager};
-use crate::model::{self, Context, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt,
-};
+use crate::model::{self, Context, Map, NodeId, NodeSet, Player, Protocol, Set, Status, Timer, Variables, View, list};
+use std::fmt;
 
 /// What a coordinator waits for, and which nodes have answered.
 #[derive(Clone, Copy, Debug)]
@@ -22,12 +19,12 @@ enum Phase {
 #[derive(Clone, Debug, Default)]
 pub struct ThreePhase {
     participant: ResourceManager,
-    precommitted: BTreeSet<Player>,
+    precommitted: Set<Player>,
     /// The backup coordinator that has asked for this node's state. Earlier coordinators are ignored from then on.
-    backups: BTreeMap<Player, NodeId>,
-    coordinating: BTreeMap<Player, Phase>,
+    backups: Map<Player, NodeId>,
+    coordinating: Map<Player, Phase>,
     /// The transactions whose coordinator has restarted, and so has forgotten its phase.
-    orphaned: BTreeSet<Player>,
+    orphaned: Set<Player>,
 }
 
 #[derive(Clone, Debug)]

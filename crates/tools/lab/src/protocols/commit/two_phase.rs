@@ -7,8 +7,8 @@
 //! Commits are not acknowledged. Acknowledgements only let a coordinator forget a transaction, and here it never does.
 
 use super::resource_manager::{Outcome, ResourceManager};
-use crate::model::{self, Context, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list};
-use std::{collections::BTreeMap, fmt};
+use crate::model::{self, Context, Map, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list};
+use std::fmt;
 
 /// What a participant does with a transaction while another is prepared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub struct TwoPhase {
     conflicts: Conflicts,
     participant: ResourceManager,
     /// The yes votes of each undecided transaction that this node coordinates.
-    votes: BTreeMap<Player, NodeSet>,
+    votes: Map<Player, NodeSet>,
 }
 
 #[derive(Clone, Debug)]
@@ -37,7 +37,7 @@ pub enum Message {
 
 impl TwoPhase {
     pub fn new(conflicts: Conflicts) -> Self {
-        Self { conflicts, participant: ResourceManager::default(), votes: BTreeMap::new() }
+        Self { conflicts, participant: ResourceManager::default(), votes: Map::new() }
     }
 
     fn cast_votes(&mut self, cx: &mut Context<Message>) {

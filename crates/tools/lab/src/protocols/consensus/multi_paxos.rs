@@ -5,13 +5,11 @@
 
 use super::{claims, quorums};
 use crate::model::{
-    self, Context, Decision, FIRST, NodeId, Player, Protocol, Status, Timer, Variables, View, index, list, optional,
+    self, Context, Decision, FIRST, NodeId, Player, Protocol, Set, Status, Timer, Variables, View, index, list,
+    optional,
 };
 use paxos::{Accepted, Configuration, Effect, QuorumSystem, Record, Recovered, Replica, Value, liveness::nobody};
-use std::{
-    collections::{BTreeSet, VecDeque},
-    fmt,
-};
+use std::{collections::VecDeque, fmt};
 
 #[derive(Clone, Debug)]
 pub struct MultiPaxos {
@@ -19,7 +17,7 @@ pub struct MultiPaxos {
     /// The replica's records, folded as a restart would find them.
     log: Recovered,
     /// Claims that this node has received, until their field has an owner.
-    pending: BTreeSet<Player>,
+    pending: Set<Player>,
     owners: Vec<Player>,
     /// See [`Self::exposes_lie`].
     among_liars: bool,
@@ -64,7 +62,7 @@ impl MultiPaxos {
         Self {
             replica,
             log,
-            pending: BTreeSet::new(),
+            pending: Set::new(),
             owners: Vec::new(),
             among_liars: false,
             reported: Vec::new(),

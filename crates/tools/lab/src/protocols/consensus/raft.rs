@@ -5,13 +5,10 @@
 
 use super::claims;
 use crate::model::{
-    self, Cluster, Context, Decision, FIRST, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list,
-    optional,
+    self, Cluster, Context, Decision, FIRST, Map, NodeId, NodeSet, Player, Protocol, Set, Status, Timer, Variables,
+    View, list, optional,
 };
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt,
-};
+use std::fmt;
 
 type Term = usize;
 
@@ -39,7 +36,7 @@ struct Progress {
 enum Role {
     Follower { leader: Option<NodeId> },
     Candidate { votes: NodeSet },
-    Leader { followers: BTreeMap<NodeId, Progress> },
+    Leader { followers: Map<NodeId, Progress> },
 }
 
 #[derive(Clone, Debug)]
@@ -49,7 +46,7 @@ pub struct Raft {
     log: Vec<Entry>,
     commit: usize,
     role: Role,
-    pending: BTreeSet<Player>,
+    pending: Set<Player>,
 }
 
 #[derive(Clone, Debug)]
@@ -81,7 +78,7 @@ impl Raft {
     pub fn new(me: NodeId, cluster: &Cluster) -> Self {
         let role =
             if me == FIRST { leader(cluster.nodes.without(me), 0) } else { Role::Follower { leader: Some(FIRST) } };
-        Self { term: 1, voted_for: Some(FIRST), log: Vec::new(), commit: 0, role, pending: BTreeSet::new() }
+        Self { term: 1, voted_for: Some(FIRST), log: Vec::new(), commit: 0, role, pending: Set::new() }
     }
 
     fn position(&self, index: usize) -> Position {
@@ -279,7 +276,7 @@ impl Protocol for Raft {
     }
 
     fn durable(&self) -> Self {
-        Self { commit: 0, role: Role::Follower { leader: None }, pending: BTreeSet::new(), ..self.clone() }
+        Self { commit: 0, role: Role::Follower { leader: None }, pending: Set::new(), ..self.clone() }
     }
 
     fn status(&self) -> Status {

@@ -1,11 +1,10 @@
 //! The players of one node, shared by the three protocols for mutual exclusion.
 
-use crate::model::{self, Context, Decision, Player, Status, Timer, Variables, list, optional};
-use std::collections::BTreeSet;
+use crate::model::{self, Context, Decision, Player, Set, Status, Timer, Variables, list, optional};
 
 #[derive(Clone, Debug, Default)]
 pub struct Players {
-    waiting: BTreeSet<Player>,
+    waiting: Set<Player>,
     inside: Option<Player>,
     served: bool,
 }

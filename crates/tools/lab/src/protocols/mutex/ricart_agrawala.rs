@@ -4,8 +4,10 @@
 //! earlier sequence number.
 
 use super::players::Players;
-use crate::model::{self, Context, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list, optional};
-use std::{collections::BTreeSet, fmt};
+use crate::model::{
+    self, Context, NodeId, NodeSet, Player, Protocol, Set, Status, Timer, Variables, View, list, optional,
+};
+use std::fmt;
 
 #[derive(Clone, Debug, Default)]
 pub struct RicartAgrawala {
@@ -15,7 +17,7 @@ pub struct RicartAgrawala {
     /// The sequence number of this node's request, until its player has left the critical section.
     own: Option<usize>,
     replies: NodeSet,
-    deferred: BTreeSet<(usize, NodeId)>,
+    deferred: Set<(usize, NodeId)>,
 }
 
 #[derive(Clone, Debug)]

@@ -4,21 +4,19 @@
 //! all updates, and one that fails while it holds the locks blocks the others.
 
 use crate::model::{
-    self, Context, Decision, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list, optional,
+    self, Context, Decision, Map, NodeId, NodeSet, Player, Protocol, Set, Status, Timer, Variables, View, list,
+    optional,
 };
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt,
-};
+use std::fmt;
 
 #[derive(Clone, Debug, Default)]
 pub struct EagerAnywhere {
     /// The transactions that want this replica's lock, each with its origin. The first one holds the lock.
     queue: Vec<(Player, NodeId)>,
     owner: Option<Player>,
-    aborted: BTreeSet<Player>,
+    aborted: Set<Player>,
     /// The locks that each of this replica's own transactions has been granted.
-    locks: BTreeMap<Player, NodeSet>,
+    locks: Map<Player, NodeSet>,
 }
 
 #[derive(Clone, Debug)]
