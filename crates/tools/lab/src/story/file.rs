@@ -114,7 +114,11 @@ impl Story {
     /// Reads the story called `name`. `file` is only used in errors.
     pub fn parse(name: &str, file: &str, text: &str) -> Result<Self, StoryError> {
         let parsed = toml::from_str::<StoryFile>(text).map_err(|error| {
-            Problem(error.span().unwrap_or_default().start, error.message().trim().replace('\n', "; "))
+            let offset = error.span().unwrap_or_default().start;
+            // Text that is copied from a web page or a slide often has these, and they look like spaces.
+            let line = text.lines().nth(line_at(text, offset) - 1).unwrap_or_default();
+            let hint = if line.contains('\u{a0}') { "; the line has a no-break space (U+00A0)" } else { "" };
+            Problem(offset, error.message().trim().replace('\n', "; ") + hint)
         });
         parsed.and_then(|story| story.check(name, file, text)).map_err(|Problem(offset, problem)| StoryError {
             file: file.to_owned(),
@@ -148,7 +152,11 @@ impl StoryFile {
         let second_field = requests.iter().position(|request| !request.player.is_rival_of(requests[0].player));
         Ok(Story {
             name: name.to_owned(),
-            title: self.title.as_ref().map_or(Ok(name.to_owned()), prose)?,
+            title: self
+                .title
+                .as_ref()
+                .filter(|title| !title.get_ref().trim().is_empty())
+                .map_or(Ok(name.to_owned()), prose)?,
             about: self.about.as_ref().map_or(Ok(String::new()), prose)?,
             textbook: false,
             file: file.to_owned(),

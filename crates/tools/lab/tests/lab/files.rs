@@ -33,6 +33,7 @@ fn a_mistake_names_its_file_its_line_and_its_cause() {
         ("[expect]\ndecide = ['raft',\n'zab']", 4, "'zab' is not a protocol"),
         ("[expect]\ndecide = ['raft']\nblock = ['Raft']", 4, "raft is already expected to decide"),
         ("[expect]\nwin = ['raft']", 3, "unknown variant `win`"),
+        ("nodes\u{a0}= 3", 2, "no-break space"),
         ("[expect", 2, "unclosed table"),
     ];
     for (text, line, cause) in cases {
@@ -52,4 +53,9 @@ fn a_story_needs_a_request_and_has_one_for_each_player_at_most() {
 #[test]
 fn case_and_spaces_in_names_do_not_matter() {
     assert_eq!(story("request = [{ player = ' Anna', node = 'N1 ', at = 0 }]"), story(ANNA));
+}
+
+#[test]
+fn a_blank_title_gives_way_to_the_story_s_name() {
+    assert_eq!(story(&format!("title = ' '\n{ANNA}")).title, "test");
 }
