@@ -18,7 +18,7 @@ pub(super) struct PlotRules {
     radius: u32,
     capacity: usize,
     camp: Option<BuildingId>,
-    /// The terrains that the middle of a plot may have.
+    /// The terrains that the middle of a plot, and two thirds of the fields around it, must have.
     soil: TerrainSet,
     /// A town has at least one part in this many of the lattice's plots.
     min_part: usize,
@@ -53,15 +53,21 @@ impl PlotRules {
         // Terrain is costly to compute, and a scan may cross an ocean.
         lattice(chunk, CHUNK / 2).find(has_soil)?;
 
-        let is_dry = |middle: &FieldId| {
-            let around = |middle: u32| middle - self.radius.min(OPEN_RADIUS)..=middle + self.radius.min(OPEN_RADIUS);
-            around(middle.y()).all(|y| {
-                around(middle.x()).all(|x| FieldId::new(x, y).is_ok_and(|field| terrain.at(field).claimable()))
-            })
-        };
         let all = || lattice(chunk, 2 * self.radius + 2);
-        let plots: Arc<[FieldId]> = all().filter(has_soil).filter(is_dry).collect();
+        let plots: Arc<[FieldId]> = all().filter(has_soil).filter(|middle| self.is_usable(terrain, *middle)).collect();
         (plots.len() * self.min_part >= all().count()).then_some(plots)
+    }
+
+    /// Whether every field around `middle` can be claimed, and most have the right soil.
+    fn is_usable(&self, terrain: &TerrainMap, middle: FieldId) -> bool {
+        let radius = self.radius.min(OPEN_RADIUS);
+        let around = |middle: u32| middle - radius..=middle + radius;
+        let mut other_soil = 0;
+        around(middle.y()).flat_map(|y| around(middle.x()).map(move |x| FieldId::new(x, y))).all(|field| {
+            let Ok(here) = field.map(|field| terrain.at(field)) else { return false };
+            other_soil += u32::from(!self.soil.contains(here));
+            here.claimable() && 3 * other_soil <= (2 * radius + 1).pow(2)
+        })
     }
 
     /// Which `plots` are free among the `fields` of their chunk.

@@ -147,7 +147,10 @@ async fn every_terrain_is_found_whatever_the_seed() {
         commons.world.seed = world::WorldSeed::new(landscape, number).unwrap();
         for terrain in Terrain::ALL.into_iter().filter(|terrain| terrain.claimable()) {
             let site = commons.ask(&commons.gateway(0, Some(terrain))).await;
-            assert_eq!(world::TerrainMap::new(commons.world.seed).at(site), terrain);
+            let map = world::TerrainMap::new(commons.world.seed);
+            let reserve = (0..49).map(|nth| FieldId::new(site.x() + nth % 7 - 3, site.y() + nth / 7 - 3).unwrap());
+            assert_eq!(map.at(site), terrain);
+            assert!(reserve.filter(|field| map.at(*field) == terrain).count() >= 33, "{site} is mostly {terrain}");
         }
     }
 }
