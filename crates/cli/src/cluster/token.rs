@@ -36,7 +36,7 @@ pub struct TokenArgs {
     /// It is for a studio's server, which the audit log calls NAME
     #[arg(long, value_name = "NAME", conflicts_with_all = ["player", "operator", "backup"], requires = "may", value_parser = parse_label)]
     pub service: Option<String>,
-    /// What the service may do: grant, charge, take, spoil, login, show, export, ban, unban, revoke, delete, audit, events
+    /// What the service may do: grant, charge, take, spoil, login, show, export, ban, unban, revoke, delete, audit, events, unlink, read, write
     #[arg(long, value_name = "VERB,...", value_delimiter = ',', requires = "service")]
     pub may: Vec<Permission>,
     /// The most acorns in one grant or charge of the service [default: 1000000000]

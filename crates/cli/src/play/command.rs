@@ -215,9 +215,15 @@ async fn register(player: &Player) -> Result<(), Error> {
 /// Registers the player while `work` runs. An unavailable wallet delays the result by at most [`REGISTER_GRACE`].
 async fn register_during<T>(player: &Player, work: impl Future<Output = T>) -> T {
     let registration = async {
-        if let Err(error) = register(player).await {
-            let name = player.name();
-            eprintln!("nobody could say whether {name} has a wallet ({error}); the next command asks again");
+        match register(player).await {
+            // The work is refused for the same reason, and says so.
+            Ok(()) | Err(Error::NotAllowed { .. }) => {}
+            Err(error) => {
+                eprintln!(
+                    "nobody could say whether {} has a wallet ({error}); the next command asks again",
+                    player.name()
+                );
+            }
         }
     };
     tokio::pin!(registration, work);

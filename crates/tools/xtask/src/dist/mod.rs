@@ -23,7 +23,7 @@ use std::{
 const MAX_BYTES: u64 = 14_000_000;
 
 /// Files that are included unchanged: the path in the workspace, and the path in the archive.
-const FILES: [(&str, &str); 24] = [
+const FILES: [(&str, &str); 14] = [
     ("crates/icefarm/package/README.md", "README.md"),
     ("crates/icefarm/package/Containerfile", "Containerfile"),
     ("crates/icefarm/package/compose.yaml", "compose.yaml"),
@@ -33,17 +33,7 @@ const FILES: [(&str, &str); 24] = [
     ("crates/icefarm/package/icefarm-gateway@.service", "icefarm-gateway@.service"),
     ("crates/icefarm/package/icefarm-history.service", "icefarm-history.service"),
     ("crates/icefarm/package/monitoring", "share/icefarm/monitoring"),
-    ("docs/consistency.md", "docs/consistency.md"),
-    ("docs/database.md", "docs/database.md"),
-    ("docs/events.md", "docs/events.md"),
-    ("docs/protocol.md", "docs/protocol.md"),
-    ("docs/reference", "docs/reference"),
-    ("docs/operations.md", "docs/operations.md"),
-    ("docs/gateways.md", "docs/gateways.md"),
-    ("docs/kubernetes.md", "docs/kubernetes.md"),
-    ("docs/regions.md", "docs/regions.md"),
-    ("docs/runbook.md", "docs/runbook.md"),
-    ("docs/upgrading.md", "docs/upgrading.md"),
+    ("docs", "docs"),
     ("LICENSE", "LICENSE"),
     ("maps/worlds", "share/icefarm/worlds"),
     ("maps/policies", "share/icefarm/policies"),
