@@ -26,8 +26,9 @@ pub use world::journal::EntryId;
 pub use world::rules::Mechanics;
 pub use world::{
     AccountStatus, Acorns, Bargain, Block, BuildingId, CharacterId, ChunkId, Command, CropId, CropView, DailyOrder,
-    Deed, EntryKind, Estate, EventKind, FieldId, FieldView, Goods, LoginId, Millis, Offer, Outcome, PlayerName,
-    PlayerView, Rect, Rejection, RuleBook, Terrain, TokenId, Trade, TradeId, TradeState, Verb, WorldEvent, Zoom,
+    Deed, EntryKind, Estate, EventKind, FieldId, FieldView, FirstOrder, Goods, LoginId, Millis, Offer, Outcome,
+    PlayerName, PlayerView, Rect, Rejection, RuleBook, Terrain, TokenId, Trade, TradeId, TradeState, Verb, WorldEvent,
+    Zoom,
 };
 
 /// A studio's own data: see [`Client::document`], [`Player::edit`] and [`Service::change`]. Calls and guarded verbs need a gateway.

@@ -187,7 +187,9 @@ impl Population {
             return Err("[contest]: there is no such field for each generator: give it more".to_owned());
         }
         let crops = Terrain::ALL.into_iter().filter_map(|terrain| {
-            let soonest = (0_u8..).zip(&rules.crops).filter(|(_, crop)| crop.grows_on.contains(terrain));
+            let needs_nothing = |id: u8| !rules.mechanics.required_buildings.contains_key(&CropId(id));
+            let soonest =
+                (0_u8..).zip(&rules.crops).filter(|(id, crop)| crop.grows_on.contains(terrain) && needs_nothing(*id));
             let (id, crop) = soonest.min_by_key(|(_, crop)| crop.ripens_after_ms)?;
             Some((terrain, CropId(id), crop.ripens_after_ms))
         });

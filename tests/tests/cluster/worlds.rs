@@ -8,6 +8,7 @@ use std::path::Path;
 
 const ICE_AGE: &str = include_str!("../../../maps/worlds/ice-age.toml");
 const COMMONS: &str = include_str!("../../../maps/worlds/commons.toml");
+const THAW: &str = include_str!("../../../maps/worlds/thaw.toml");
 
 /// Writes `text`, with each `from` replaced by its `to`, and returns the file's path.
 fn write(folder: &Path, text: &str, changes: &[(&str, &str)]) -> String {
@@ -103,6 +104,35 @@ fn in_the_commons_land_needs_a_camp_and_starting_acorns_stay() {
 }
 
 #[test]
+fn in_the_thaw_a_first_order_leads_to_a_level_a_building_and_its_crop() {
+    let mut cluster = start("thaw", (THAW, &[("\"20s\"", "\"1s\"")]), &[]);
+    let cli = cluster.cli();
+    cli.json("build 30980,8190 camp --as scrat", 0);
+    let refused = cli.json("plant 30980,8190 snow-moss --as scrat", 3);
+    assert_eq!((&refused["reason"], &refused["building"]), (&json!("needs_building"), &json!("hut")));
+    let _ = cli.words("plant 30980,8190 snow-moss --as scrat").expect(3).mentions(&["icefarm build 30980,8190 hut"]);
+    assert_eq!(cli.json("build 30980,8190 hut --as scrat", 3)["reason"], "locked");
+
+    for _ in 0..4 {
+        cli.json("plant 30980,8190 lichen --as scrat", 0);
+        harvest_when_ripe(&cli, "30980,8190", "scrat");
+    }
+    let delivered = until("the first order is delivered", LONG, || {
+        let progress = cli.json("deliver --as scrat", 0)["progress"].take();
+        if progress["first_order"]["number"] == 2 { Ok(progress) } else { Err(progress.to_string()) }
+    });
+    assert_eq!((&delivered["level"], &delivered["first_order"]["crop"]), (&json!(2), &json!("snow-moss")));
+
+    cluster.kill_together(&cluster.nodes().collect::<Vec<_>>());
+    cluster.down();
+    cluster.up();
+    assert_eq!(cli.json("deliver --as scrat", 0)["progress"]["points"], 4 * 2 + 40);
+    cli.json("build 30980,8190 hut --as scrat", 0);
+    cli.json("plant 30980,8190 snow-moss --as scrat", 0);
+    cluster.down();
+}
+
+#[test]
 fn bots_found_camps_and_farm_in_the_commons() {
     let mut cluster = start("commons-bots", (COMMONS, &[]), &["--bots", "8"]);
     let cli = cluster.cli();
@@ -121,7 +151,12 @@ fn a_dry_run_says_what_happens_to_existing_land_and_a_retired_crop_can_be_harves
     cli.json("claim 30980,8190 --as scrat", 0);
     cli.json("plant 30980,8190 lichen --as scrat", 0);
     let order = "[[orders]]\ncrop = \"lichen\"\nterrain = \"pine\"\ncount = 48\npays = 2000\n";
-    let changes = [("version = 3", "version = 4"), ("yields = 2\n", "yields = 50\nretired = true\n"), (order, "")];
+    let changes = [
+        ("version = 4", "version = 5"),
+        ("yields = 2\n", "yields = 50\nretired = true\n"),
+        (order, ""),
+        ("crop = \"lichen\"", "crop = \"snow-moss\""),
+    ];
     let next = write(cluster.folder(), ICE_AGE, &changes);
     let planned = cli.words(&format!("admin rules apply {next} --dry-run")).expect(0);
     for consequence in ["lichen that is growing or ripe now will yield 50, not 2", "can still be harvested"] {
@@ -137,12 +172,20 @@ fn a_dry_run_says_what_happens_to_existing_land_and_a_retired_crop_can_be_harves
 fn rules_check_needs_no_cluster_and_fails_for_a_choice_that_is_never_the_best() {
     let folder = must(TempDir::new("rules-check"));
     let cli = Cli::new(&folder.path().join("none.toml"), folder.path());
-    for world in [ICE_AGE, COMMONS] {
+    for world in [ICE_AGE, COMMONS, THAW] {
         let report = cli.json(&format!("rules check {}", write(folder.path(), world, &[])), 0);
         let per_hour = [0, 1, 2].map(|nth| report["income"][nth]["per_hour"].as_u64());
         assert!(per_hour[1] < per_hour[0] && per_hour[0] < per_hour[2], "daily, attentive, script: {report}");
         assert_eq!((&report["levels"][0]["level"], &report["never_best"]), (&json!(2), &json!([])));
     }
+    let thaw = cli.json(&format!("rules check {}", write(folder.path(), THAW, &[])), 0);
+    let waits = [0, 1].map(|farm| thaw["first_hour"][farm]["longest_wait_minutes"].as_u64());
+    assert!(waits.iter().all(|wait| wait.is_some_and(|minutes| minutes <= 10)), "{thaw}");
+    assert_eq!(
+        (&thaw["levels"][0]["unlocks"], &thaw["levels"][0]["unlocks_crops"]),
+        (&json!(["hut"]), &json!(["snow-moss"]))
+    );
+
     let poor = write(folder.path(), ICE_AGE, &[("yields = 8\n", "yields = 2\n")]);
     assert_eq!(cli.json(&format!("rules check {poor}"), 3)["never_best"][0]["name"], "snow-moss");
 }

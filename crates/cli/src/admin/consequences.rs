@@ -24,6 +24,7 @@ fn consequence(Difference { what, before, after }: &Difference, all: &[Differenc
         }
         (["crops", name, "ripens_after"], ..) => format!("{name} that is growing now keeps its time to ripen"),
         (["crops", name, "grows_on"], ..) => format!("{name} that is growing now stays, on any terrain"),
+        (["crops", name, "needs"], _, Some(_)) => format!("{name} that is growing now stays, without the building"),
         (["crops", name, "retired"], _, Some(_)) => format!("{name} that is growing now can still be harvested"),
         ([_, name, "retired"], _, Some(_)) => format!("fields keep their {name}, with its effects"),
         ([_, name, "effects" | "thrives" | "around"], ..) => {
@@ -48,6 +49,10 @@ fn consequence(Difference { what, before, after }: &Difference, all: &[Differenc
         }
         (["camps", "building"], _, None) => "camps stay as ordinary buildings, and reserve nothing".to_owned(),
         (["levels", "points"], Some(_), _) => "players keep their points, so their levels may rise or fall".to_owned(),
+        (["first_orders", ..], None, _) => "existing players get the new first orders too".to_owned(),
+        (["first_orders", ..], Some(_), _) => {
+            "players keep their position in the first orders, and their counts of harvests".to_owned()
+        }
         (["orders", ..], Some(_), _) => "today's orders may change, and keep their counts of harvests".to_owned(),
         _ => return None,
     })

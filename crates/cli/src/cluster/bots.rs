@@ -12,8 +12,8 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 use world::{
-    Acorns, Bargain, BuildingId, CharacterId, Command, CropId, FieldId, FieldView, Goods, Millis, Rect, Rejection,
-    RuleBook, TradeState,
+    Acorns, Bargain, BuildingId, CharacterId, ChunkId, Command, CropId, FieldId, FieldView, Goods, Millis, Rect,
+    Rejection, RuleBook, TradeState,
 };
 use world::{EntryKind, Outcome};
 
@@ -58,6 +58,8 @@ struct Bot {
     has_camp: bool,
     /// What it owns, and when what grows there is ripe.
     land: BTreeMap<FieldId, Option<Millis>>,
+    /// The buildings that it has seen on its land, by chunk. Some crops need one.
+    buildings: BTreeSet<(ChunkId, BuildingId)>,
     rng: u64,
 }
 
@@ -65,7 +67,17 @@ impl Bot {
     fn new(client: Client, player: Player, region: String, number: u64) -> Self {
         // Each start gives a different walk; the client's clock is random enough for that.
         let (rng, rules) = (client.time().0 ^ (number << 32) | 1, client.rules());
-        Self { rng, client, player, rules, region, home: (0, 0), has_camp: false, land: BTreeMap::new() }
+        Self {
+            rng,
+            client,
+            player,
+            rules,
+            region,
+            home: (0, 0),
+            has_camp: false,
+            land: BTreeMap::new(),
+            buildings: BTreeSet::new(),
+        }
     }
 
     /// Moves to a suggested site, and returns the command that takes it.
@@ -155,6 +167,7 @@ impl Bot {
             self.home = (view.field.x().into(), view.field.y().into());
         }
         self.land.insert(view.field, view.crop.map(|crop| crop.ripe));
+        self.buildings.extend(view.structures.iter().map(|building| (view.field.chunk(), *building)));
         if view.structures.iter().any(|building| self.rules.mechanics.camp(*building).is_some()) {
             (self.has_camp, self.home) = (true, (view.field.x().into(), view.field.y().into()));
         }
@@ -177,13 +190,15 @@ impl Bot {
     }
 
     async fn deliver(&self) {
-        if self.rules.mechanics.orders.is_empty() {
+        if self.rules.mechanics.orders.is_empty() && self.rules.mechanics.first_orders.is_empty() {
             return;
         }
         let Ok(progress) = self.player.progress().await else { return };
-        for order in progress.orders.iter().filter(|order| order.done == order.count && !order.is_delivered) {
+        let first = progress.first_order.filter(|order| order.done == order.count).map(|order| order.id);
+        let daily = progress.orders.iter().filter(|order| order.done == order.count && !order.is_delivered);
+        for id in first.into_iter().chain(daily.map(|order| order.id)) {
             // A later turn tries again.
-            drop(self.player.deliver(order.id).await);
+            drop(self.player.deliver(id).await);
         }
     }
 
@@ -204,9 +219,8 @@ impl Bot {
         let any = self.land.keys().nth(usize::try_from(self.rng >> 8).unwrap_or(0) % self.land.len().max(1)).copied();
         match (self.random_below(10), empty, any) {
             (0..=3 | 8, Some(field), _) => {
-                let (terrain, rules) = (self.client.terrain().at(field), self.rules.clone());
-                let grows = |id| rules.crop(CropId(id)).is_some_and(|crop| crop.grows_on.contains(terrain));
-                Some(Command::Plant { field, crop: CropId(self.entry(EntryKind::Crop, grows)?) })
+                let crops: Vec<u8> = (0..=u8::MAX).filter(|id| self.can_plant(field, CropId(*id))).collect();
+                Some(Command::Plant { field, crop: CropId(self.entry(EntryKind::Crop, |id| crops.contains(&id))?) })
             }
             (4, _, Some(field)) => Some(Command::Tend { field }),
             (5, _, Some(field)) => {
@@ -227,6 +241,12 @@ impl Bot {
                 Some(Command::Claim { field, character })
             }
         }
+    }
+
+    fn can_plant(&self, field: FieldId, crop: CropId) -> bool {
+        let needs = self.rules.mechanics.required_buildings.get(&crop);
+        self.rules.crop(crop).is_some_and(|crop| crop.grows_on.contains(self.client.terrain().at(field)))
+            && needs.is_none_or(|building| self.buildings.contains(&(field.chunk(), *building)))
     }
 
     /// Looks for the cheapest field that a neighbour sells.
@@ -285,6 +305,7 @@ impl Bot {
     /// Corrects the bot's knowledge of its land after a rejection.
     fn learn(&mut self, rejection: Rejection) {
         match rejection {
+            Rejection::NeedsBuilding { field, building } => _ = self.buildings.remove(&(field.chunk(), building)),
             // Its camp has lapsed, or an operator has taken it.
             Rejection::NoCamp { field, .. } if self.is_in_home_chunk(field) => {
                 self.has_camp = false;

@@ -57,14 +57,17 @@ fn character(rules: &RuleBook, id: u8) -> Option<String> {
 }
 
 /// A crop must earn more than every other on some terrain, for a player who comes just when it is ripe, or in some other style.
+/// A crop that needs a higher level is no rival.
 fn crop(rules: &RuleBook, id: u8) -> Option<String> {
     let (entry, none) = (&rules.crops[usize::from(id)], TotalEffects::default());
     let own_pace = [entry.ripens_after_ms, none.left_when_tended(entry, entry.ripens_after_ms)].map(u64::from);
+    let level = |crop| rules.mechanics.level_to_plant(crop);
     let mut rivals = Vec::new();
     for terrain in entry.grows_on.iter() {
         for interval in own_pace.into_iter().chain(Style::ALL.map(Style::interval_ms)) {
             let earns = |crop: &CropId| Cycle::new(rules, *crop, none, interval).rate();
-            let others = sowings(rules).filter(|(crop, on)| *on == terrain && crop.0 != id);
+            let others =
+                sowings(rules).filter(|(crop, on)| *on == terrain && crop.0 != id && level(*crop) <= level(CropId(id)));
             let best = others.map(|(crop, _)| crop).max_by_key(earns);
             rivals.push(crop_name(rules, best.filter(|best| earns(best) >= earns(&CropId(id)))?));
         }
@@ -72,10 +75,11 @@ fn crop(rules: &RuleBook, id: u8) -> Option<String> {
     Some(format!("wherever it grows and however often a player comes, {} earns as much or more", either(rivals)))
 }
 
-/// Buildings add up, so a building competes only with keeping its price.
+/// Buildings add up, so a building competes only with keeping its price. The camp, and a building that a crop needs, have their use.
 fn building(rules: &RuleBook, id: u8) -> Option<String> {
     let (id, mechanics) = (BuildingId(id), &rules.mechanics);
-    if mechanics.camp(id).is_some() {
+    let is_needed = |crop: u8| mechanics.required_buildings.get(&CropId(crop)) == Some(&id);
+    if mechanics.camp(id).is_some() || offered(rules, EntryKind::Crop).any(is_needed) {
         return None;
     }
     let side = mechanics.auras.get(&id).map_or(1, |aura| 2 * u32::from(aura.radius) + 1);
@@ -113,9 +117,10 @@ mod tests {
     }
 
     #[test]
-    fn both_shipped_worlds_have_no_choice_that_is_never_the_best() {
+    fn no_shipped_world_has_a_choice_that_is_never_the_best() {
         let commons = World::parse("commons", include_str!("../../../../maps/worlds/commons.toml")).unwrap();
         assert_eq!(findings(&commons.rules), []);
+        assert_eq!(findings(&crate::economy::thaw()), []);
         assert_eq!(findings(&World::ice_age().rules), []);
     }
 

@@ -45,8 +45,8 @@ impl Style {
 /// The harvest of one field, and the time from one harvest to the next.
 #[derive(Clone, Copy, Debug)]
 pub struct Cycle {
-    acorns: u64,
-    ms: u64,
+    pub acorns: u64,
+    pub ms: u64,
 }
 
 impl Cycle {
@@ -96,40 +96,58 @@ pub struct Income {
     pub bare: u64,
     /// The same with every building on every field, and the best choice for that.
     pub built: u64,
-    cycle: Cycle,
-    fields: u32,
+}
+
+/// A crop, where it is sown, and with whom.
+#[derive(Clone, Copy, Debug)]
+pub struct Choice {
+    pub crop: CropId,
+    pub terrain: Terrain,
+    pub character: CharacterId,
+    pub cycle: Cycle,
+}
+
+/// The one of `sowings` that earns most, with these buildings on every field.
+fn best_choice(
+    rules: &RuleBook,
+    sowings: impl Iterator<Item = (CropId, Terrain)>,
+    buildings: &[BuildingId],
+    interval_ms: u64,
+) -> Option<Choice> {
+    let choices = sowings.flat_map(|(crop, terrain)| {
+        offered(rules, EntryKind::Character).map(CharacterId).map(move |character| {
+            let effects = rules.effects_on((crop, terrain), (character, buildings), buildings);
+            Choice { crop, terrain, character, cycle: Cycle::new(rules, crop, effects, interval_ms) }
+        })
+    });
+    choices.max_by_key(|choice| choice.cycle.rate())
 }
 
 impl Income {
     /// `None` if nothing can be sown.
     pub fn of(rules: &RuleBook, style: Style) -> Option<Self> {
-        let best = |buildings: &[BuildingId]| {
-            let characters = offered(rules, EntryKind::Character).map(CharacterId);
-            let choices =
-                sowings(rules).flat_map(|sowing| characters.clone().map(move |character| (sowing, character)));
-            let cycles = choices.map(|(sowing, character)| {
-                let effects = rules.effects_on(sowing, (character, buildings), buildings);
-                (Cycle::new(rules, sowing.0, effects, style.interval_ms()), sowing, character)
-            });
-            cycles.max_by_key(|(cycle, ..)| cycle.rate())
-        };
+        let best = |buildings: &[BuildingId]| best_choice(rules, sowings(rules), buildings, style.interval_ms());
         let all = offered(rules, EntryKind::Building).map(BuildingId).filter(|id| rules.mechanics.camp(*id).is_none());
-        let (fields, built) = (rules.fields_per_chunk, best(&all.collect::<Vec<_>>())?.0);
-        let (cycle, (crop, terrain), character) = best(&[])?;
-        Some(Self {
-            style,
-            terrain,
-            crop,
-            character,
-            bare: cycle.per_hour(fields),
-            built: built.per_hour(fields),
-            cycle,
-            fields,
-        })
-    }
+        let built = best(&all.collect::<Vec<_>>())?.cycle.per_hour(rules.fields_per_chunk);
 
-    /// The time of the harvest with which the player has earned this much, in milliseconds.
-    pub fn time_to_earn(&self, acorns: u64) -> u64 {
-        acorns.div_ceil(self.cycle.acorns * u64::from(self.fields)).saturating_mul(self.cycle.ms)
+        let Choice { crop, terrain, character, cycle } = best(&[])?;
+        Some(Self { style, terrain, crop, character, bare: cycle.per_hour(rules.fields_per_chunk), built })
     }
+}
+
+/// When a player reaches level 2 and each level above, in milliseconds, with the best crop that the level before allows.
+pub fn times_to_levels(rules: &RuleBook, style: Style) -> Vec<u64> {
+    let (mut earned, mut time) = (0_u64, 0_u64);
+    let needed = rules.mechanics.levels.iter().flat_map(|levels| &levels.points);
+    let reach = |(level, points): (u32, &u64)| {
+        let allowed = sowings(rules).filter(|(crop, _)| rules.mechanics.level_to_plant(*crop) <= level);
+        let cycle = best_choice(rules, allowed, &[], style.interval_ms())?.cycle;
+        let harvest = cycle.acorns * u64::from(rules.fields_per_chunk);
+        let cycles = points.saturating_sub(earned).div_ceil(harvest);
+
+        earned += cycles * harvest;
+        time = time.saturating_add(cycles.saturating_mul(cycle.ms));
+        Some(time)
+    };
+    (1..).zip(needed).map_while(reach).collect()
 }

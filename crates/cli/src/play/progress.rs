@@ -5,7 +5,7 @@ use crate::session::Session;
 use api_json::crop_name;
 use client::{Error, Player, ProgressReport, ReadOptions};
 use std::time::Duration;
-use world::{Acorns, DailyOrder, PlayerName};
+use world::{Acorns, DailyOrder, FirstOrder, PlayerName};
 
 /// How often, and at which interval, to check whether the player's harvests have been credited.
 const SETTLE_CHECKS: (u32, Duration) = (20, Duration::from_millis(50));
@@ -23,7 +23,15 @@ pub async fn deliver(session: &Session<'_>) -> Result<(), Failure> {
     for order in &finished {
         report = player.deliver(order.id).await.map_err(|error| session.explain("deliver", &error))?;
     }
-    let delivered = text::count(finished.len() as u64, "order");
+
+    // The next first order may be finished already, because harvests count from the start.
+    let mut delivered = finished.len() as u64;
+    while let Some(order) = report.first_order.filter(|order| order.done == order.count) {
+        report = player.deliver(order.id).await.map_err(|error| session.explain("deliver", &error))?;
+        delivered += 1;
+    }
+
+    let delivered = text::count(delivered, "order");
     print(session, &report, &format!("delivered {delivered}\n{}", describe(session, &report)))
 }
 
@@ -75,7 +83,15 @@ fn describe(session: &Session<'_>, report: &ProgressReport) -> String {
     if !report.blocked.is_empty() {
         lines.push(format!("blocked: {}", text::list(report.blocked.iter())));
     }
-    let Some(first) = report.orders.first() else { return lines.join("\n") + "\nthis world has no orders\n" };
+    if let Some(FirstOrder { number, crop, count, done, pays, .. }) = report.first_order {
+        let (crop, pays) = (crop_name(&session.rules(), crop), text::count(pays.0, "acorn"));
+        let state = if done == count { "finished: icefarm deliver".to_owned() } else { format!("{done} so far") };
+        lines.push(format!("first order {number}: {count} of {crop}, on any terrain, for {pays}; {state}"));
+    }
+    let Some(first) = report.orders.first() else {
+        let none = if report.first_order.is_some() { "no daily orders" } else { "no orders" };
+        return format!("{}\nthis world has {none}\n", lines.join("\n"));
+    };
     let row = |order: &DailyOrder| {
         let state = match order {
             _ if order.is_delivered => "delivered".to_owned(),

@@ -5,7 +5,7 @@ use crate::session::Session;
 use api_json::{building_name, crop_name};
 use world::EntryKind;
 use world::rules::Effects;
-use world::{BuildingId, CharacterId, RuleBook};
+use world::{BuildingId, CharacterId, CropId, RuleBook};
 
 pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
     let rules = &session.latest_rules().await;
@@ -62,8 +62,12 @@ fn characters(rules: &RuleBook) -> impl Iterator<Item = Vec<String>> {
 }
 
 fn crops(rules: &RuleBook) -> impl Iterator<Item = Vec<String>> {
-    rules.crops.iter().map(|crop| {
+    (0..=u8::MAX).map(CropId).zip(&rules.crops).map(|(id, crop)| {
         let (time, terrains) = (text::duration(crop.ripens_after_ms.into()), text::list(crop.grows_on.iter()));
+        let terrains = match rules.mechanics.required_buildings.get(&id) {
+            Some(building) => format!("{terrains}; needs your {} in the chunk", building_name(rules, *building)),
+            None => terrains,
+        };
         vec![crop.name.clone(), crop.glyph.to_string(), time, crop.yields.to_string(), terrains, crop.about.clone()]
     })
 }

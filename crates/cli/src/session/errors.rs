@@ -139,6 +139,9 @@ fn mechanics_hint(rejection: Rejection, rules: &RuleBook) -> Option<String> {
             format!("look for land further from the camps: icefarm view {}", text::around(field))
         }
         Rejection::Locked { .. } => "harvests and orders raise the level: icefarm orders".to_owned(),
+        Rejection::NeedsBuilding { field, building } => {
+            format!("build it on any of your fields there: icefarm build {field} {}", building_name(rules, building))
+        }
         Rejection::Retired { .. } => "`icefarm rules` lists what can be chosen".to_owned(),
         _ => return None,
     })

@@ -22,7 +22,7 @@ const VERSIONED: [&str; 1] = ["Head"];
 
 /// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
 /// defaults, so that the first release can still read such values.
-const EXTENDED: [(&str, usize); 35] = [
+const EXTENDED: [(&str, usize); 37] = [
     ("AccountStanding", 3),
     ("Answer", 2),
     ("Answers", 3),
@@ -46,6 +46,8 @@ const EXTENDED: [(&str, usize); 35] = [
     ("PolicyEntry", 6),
     ("PolicyReport", 7),
     ("Profile", 3),
+    ("Progress", 6),
+    ("ProgressTally", 4),
     ("RegionReport", 6),
     ("Report", 3),
     ("RequestBody::Read", 4),

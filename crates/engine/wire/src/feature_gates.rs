@@ -186,7 +186,8 @@ impl RecordReply {
             Self::Player(_) | Self::Documents(_) | Self::Rejected(_) => FeatureLevel::FOURTH,
             Self::Standing(standing) if !standing.terms.is_empty() => FeatureLevel::FOURTH,
             Self::Journal(entries, _) => entries.iter().map(JournalEntry::since).fold(FeatureLevel::THIRD, Ord::max),
-            Self::Standing(_) | Self::Profile(..) | Self::Binding(_) | Self::Progress(_) => FeatureLevel::THIRD,
+            Self::Progress(progress) => progress.since(),
+            Self::Standing(_) | Self::Profile(..) | Self::Binding(_) => FeatureLevel::THIRD,
         }
     }
 }

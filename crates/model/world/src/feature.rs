@@ -68,6 +68,7 @@ impl ActionOutcome {
     pub fn since(&self) -> FeatureLevel {
         match self {
             Self::Standing(standing) if !standing.terms.is_empty() => FeatureLevel::FOURTH,
+            Self::Progress(progress) => progress.since(),
             Self::Charged(..) | Self::Removed(_) | Self::Changed(_) | Self::UnderWay(_) => FeatureLevel::FOURTH,
             Self::Wallet(_)
             | Self::Field(..)
@@ -75,7 +76,6 @@ impl ActionOutcome {
             | Self::Enrolled(_)
             | Self::Bound(_)
             | Self::Pending
-            | Self::Progress(_)
             | Self::Done => FeatureLevel::THIRD,
         }
     }
@@ -135,6 +135,7 @@ impl Rejection {
             | Self::Refused
             | Self::GuardSilent
             | Self::NoVerdict
+            | Self::NeedsBuilding { .. }
             | Self::StaleField { .. }
             | Self::FieldChanged { .. } => FeatureLevel::FOURTH,
         }

@@ -17,7 +17,7 @@
 //! | [`trade`] | offers to trade fields and acorns |
 //! | [`document`], [`json`] | a studio's own data on players and fields |
 //! | [`change`] | atomic changes of a wallet and documents; the answers to calls |
-//! | [`progress`] | a player's level, daily orders and camps |
+//! | [`progress`], [`first_orders`] | a player's level, daily orders and camps; the orders for newcomers |
 //! | [`player_state`] | what a player's own shard knows of the player |
 //! | [`rejection`] | why the rules reject a command |
 //! | [`action`], [`journal`] | the writes of operators and services, and their record |
@@ -33,6 +33,7 @@ pub mod document;
 pub mod errand;
 pub mod event;
 pub mod feature;
+pub mod first_orders;
 pub mod journal;
 pub mod json;
 pub mod land;
@@ -55,6 +56,7 @@ pub use document::{CollectionName, Document, Holder};
 pub use errand::{Asker, Concluded, Errand, ErrandId, Mark, Report, Run};
 pub use event::{EventKind, WorldEvent};
 pub use feature::FeatureLevel;
+pub use first_orders::FirstOrder;
 pub use grid::{ChunkId, FieldId, Rect};
 pub use json::Json;
 pub use land::{Land, LazyPage, PageError, PageKey, Payment, Readiness, Totals};

@@ -1,12 +1,13 @@
-//! A player's progress: points and level, daily orders, and the number of camps. It lives in the player's shard.
+//! A player's progress: points and level, orders, and the number of camps. It lives in the player's shard.
 //!
 //! A field's shard reports to it with a [`Tally`] that travels in a payment, and so arrives exactly once. A player's orders are a function
 //! of the name and the day. So the field's shard knows which order a harvest fills, and a tally has a fixed size.
 
 use crate::action::{ActionRejection, MAX_BLOCKED};
+use crate::first_orders::{FirstHarvests, FirstOrder, FirstProgress};
 use crate::rules::Mechanics;
 use crate::rules::mechanics::OrderTemplate;
-use crate::{Acorns, CropId, Millis, PlayerName, Terrain};
+use crate::{Acorns, CropId, FeatureLevel, Millis, PlayerName, Terrain};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -55,11 +56,15 @@ pub struct Tally {
     /// The harvests for each of that day's orders.
     harvests: [u16; DAILY_ORDERS],
     camps_lost: u16,
+    /// Omitted in a world without first orders, so that feature level 3 reads the rest.
+    #[serde(default, skip_serializing_if = "FirstHarvests::is_empty")]
+    first: FirstHarvests,
 }
 
 impl Tally {
     /// The tally that changes nothing.
-    pub const NONE: Self = Self { points: 0, day: 0, harvests: [0; DAILY_ORDERS], camps_lost: 0 };
+    pub const NONE: Self =
+        Self { points: 0, day: 0, harvests: [0; DAILY_ORDERS], camps_lost: 0, first: FirstHarvests::NONE };
     pub(crate) const CAMP_LOST: Self = Self { camps_lost: 1, ..Self::NONE };
 
     /// Whether this is [`Tally::NONE`].
@@ -76,7 +81,7 @@ impl Tally {
         Self { points: if mechanics.levels.is_some() { acorns.0 } else { 0 }, ..Self::NONE }
     }
 
-    /// Adds a harvest at `now` to the player's order that it fills, if there is one.
+    /// Adds a harvest at `now` to the player's orders that it fills.
     #[must_use]
     pub(crate) fn with_harvest(
         mut self,
@@ -84,6 +89,8 @@ impl Tally {
         (player, now): (&PlayerName, Millis),
         harvest: (CropId, Terrain),
     ) -> Self {
+        self.first = FirstHarvests::of(mechanics, harvest.0);
+
         let is_filled = |order: &OrderTemplate| (order.crop, order.terrain) == harvest;
         if mechanics.orders.iter().any(is_filled)
             && let Some(slot) = mechanics.orders_of(player, day_of(now)).and_then(|all| all.iter().position(is_filled))
@@ -97,6 +104,7 @@ impl Tally {
     pub(crate) fn add(&mut self, later: Self) {
         self.points = self.points.saturating_add(later.points);
         self.camps_lost = self.camps_lost.saturating_add(later.camps_lost);
+        self.first.add(later.first);
         if later.day > self.day {
             (self.day, self.harvests) = (later.day, later.harvests);
         } else if later.day == self.day {
@@ -121,6 +129,9 @@ pub struct Progress {
     day: u32,
     harvests: [u16; DAILY_ORDERS],
     delivered: [bool; DAILY_ORDERS],
+    /// Omitted in a world without first orders, so that feature level 3 reads the rest.
+    #[serde(default, skip_serializing_if = "FirstProgress::is_empty")]
+    first: FirstProgress,
 }
 
 /// One of a player's daily orders.
@@ -165,19 +176,35 @@ impl Progress {
     pub fn orders(&self, mechanics: &Mechanics, player: &PlayerName, now: Millis) -> Vec<DailyOrder> {
         let day = day_of(now).max(self.day);
         let (harvests, delivered) = if day == self.day { (self.harvests, self.delivered) } else { Default::default() };
-        let per_level = mechanics.levels.as_ref().map_or(0, |levels| u64::from(levels.order_bonus));
-        let percent = 100 + per_level * u64::from(mechanics.level(self.points) - 1);
         let order = |(slot, OrderTemplate { crop, terrain, count, pays }): (usize, OrderTemplate)| DailyOrder {
             id: u64::from(day) * DAILY_ORDERS as u64 + slot as u64,
             crop,
             terrain,
             count,
             done: harvests[slot].min(count),
-            pays: Acorns(pays.0.saturating_mul(percent) / 100),
+            pays: mechanics.order_pay(pays, self.points),
             is_delivered: delivered[slot],
             until: Millis((u64::from(day) + 1) * DAY_MS),
         };
         mechanics.orders_of(player, day).into_iter().flatten().enumerate().map(order).collect()
+    }
+
+    /// The next of the world's first orders; `None` once the player has delivered them all.
+    pub fn first_order(&self, mechanics: &Mechanics) -> Option<FirstOrder> {
+        self.first.next(mechanics, self.points)
+    }
+
+    /// The feature level that a program must read to decode this.
+    #[doc(hidden)]
+    pub fn since(&self) -> FeatureLevel {
+        if self.first.is_empty() { FeatureLevel::THIRD } else { FeatureLevel::FOURTH }
+    }
+
+    /// The progress as feature level 3 reads it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_first_orders(self) -> Self {
+        Self { first: FirstProgress::default(), ..self }
     }
 
     /// The price of the player's next camp; `None` if the world has no camps, or the player has as many as it allows.
@@ -189,6 +216,7 @@ impl Progress {
     pub(crate) fn add(&mut self, now: Millis, tally: Tally) {
         self.points = self.points.saturating_add(tally.points).min(Acorns::MAX_TRADED.0);
         self.uncount_camps(tally.camps_lost);
+        self.first.add(tally.first);
         if (self.day.saturating_add(1)..=day_of(now).saturating_add(1)).contains(&tally.day) {
             (self.day, self.harvests, self.delivered) = (tally.day, Default::default(), Default::default());
         }
@@ -219,8 +247,34 @@ impl Progress {
         self.blocked.retain(|name| *name != other);
     }
 
-    /// Marks an order of the current day as delivered.
-    pub(crate) fn mark_delivered(&mut self, id: u64) {
-        self.delivered[usize::try_from(id % DAILY_ORDERS as u64).expect("below three")] = true;
+    /// Marks the player's finished order `id` as delivered. Returns its crop and pay, unless it was delivered before.
+    pub(crate) fn deliver(
+        &mut self,
+        mechanics: &Mechanics,
+        (player, now): (&PlayerName, Millis),
+        id: u64,
+    ) -> Result<Option<(CropId, Acorns)>, ActionRejection> {
+        if self.first.has_delivered(id) {
+            return Ok(None);
+        }
+        if let Some(order) = self.first_order(mechanics).filter(|order| order.id == id) {
+            if order.done < order.count {
+                return Err(ActionRejection::OrderUnfinished((order.count - order.done).into()));
+            }
+            self.first.advance();
+            return Ok(Some((order.crop, order.pays)));
+        }
+
+        let mut orders = self.orders(mechanics, player, now).into_iter().enumerate();
+        let (slot, order) = orders.find(|(_, order)| order.id == id).ok_or(ActionRejection::NoSuchOrder)?;
+        if order.is_delivered {
+            return Ok(None);
+        }
+        // An order of no harvests would be delivered on a day that the progress has not begun.
+        if order.done < order.count.max(1) {
+            return Err(ActionRejection::OrderUnfinished(order.count - order.done));
+        }
+        self.delivered[slot] = true;
+        Ok(Some((order.crop, order.pays)))
     }
 }

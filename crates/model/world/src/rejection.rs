@@ -339,6 +339,14 @@ pub enum Rejection {
     /// The command has a guard, and came without a verdict.
     #[error("the game's server must allow this: send the command to a gateway, by HTTP or WebSocket")]
     NoVerdict,
+    /// The crop needs a building that the player does not own in the field's chunk.
+    #[error("that crop needs a building that the player does not have in the chunk of {field}")]
+    NeedsBuilding {
+        /// Which field.
+        field: FieldId,
+        /// The building that the crop needs.
+        building: BuildingId,
+    },
 }
 
 impl Rejection {
@@ -383,6 +391,7 @@ impl Rejection {
             Self::CampStays { .. } => "camp_stays",
             Self::TooManyCamps { .. } => "too_many_camps",
             Self::Locked { .. } => "locked",
+            Self::NeedsBuilding { .. } => "needs_building",
             Self::Retired { .. } => "retired",
             Self::StartingAcorns { .. } => "starting_acorns",
             Self::Blocked { .. } => "blocked",
@@ -414,6 +423,7 @@ impl Rejection {
             | Self::Ripe { field }
             | Self::WrongTerrain { field, .. }
             | Self::AlreadyBuilt { field, .. }
+            | Self::NeedsBuilding { field, .. }
             | Self::NotForSale { field, .. }
             | Self::CostsMore { field, .. }
             | Self::NoCamp { field, .. }

@@ -82,6 +82,15 @@ pub struct OrderTemplate {
     pays: u64,
 }
 
+/// An order that each player gets once: `count` harvests of a crop, on any terrain.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct FirstOrderTemplate {
+    crop: String,
+    count: u8,
+    #[ts(type = "number")]
+    pays: u64,
+}
+
 /// A player gets land only in a chunk where the player has a camp, which may be built on a free field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct Camps {
@@ -104,6 +113,12 @@ impl OrderTemplate {
             count: order.count,
             pays: order.pays.0,
         }
+    }
+}
+
+impl FirstOrderTemplate {
+    pub fn new(order: &mechanics::FirstOrderTemplate, rules: &RuleBook) -> Self {
+        Self { crop: crop_name(rules, order.crop), count: order.count, pays: order.pays.0 }
     }
 }
 

@@ -34,6 +34,10 @@ pub struct Progress {
     /// When the orders are replaced; `null` if there are none.
     #[ts(type = "number | null")]
     orders_until_ms: Option<u64>,
+    /// The next of the world's first orders. Absent once the player has delivered them all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    first_order: Option<FirstOrder>,
     camps: u16,
     /// `null` if the player cannot found a further camp.
     #[ts(type = "number | null")]
@@ -57,6 +61,23 @@ struct DailyOrder {
     delivered: bool,
 }
 
+/// An order that each player gets once: `count` harvests of a crop, on any terrain and at any time.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+struct FirstOrder {
+    #[ts(type = "number")]
+    id: u64,
+    crop: String,
+    count: u8,
+    /// The harvests so far.
+    done: u8,
+    #[ts(type = "number")]
+    pays: u64,
+    /// Its position among the world's first orders, from 1.
+    number: u8,
+    /// The number of the world's first orders.
+    of: u8,
+}
+
 impl Progress {
     pub(crate) fn new(report: &ProgressReport, rules: &RuleBook) -> Self {
         let order = |it: &world::DailyOrder| DailyOrder {
@@ -68,6 +89,16 @@ impl Progress {
             pays: it.pays.0,
             delivered: it.is_delivered,
         };
+        let first_order = |it: world::FirstOrder| FirstOrder {
+            id: it.id,
+            crop: crop_name(rules, it.crop),
+            count: it.count,
+            done: it.done,
+            pays: it.pays.0,
+            number: it.number,
+            of: u8::try_from(rules.mechanics.first_orders.len()).unwrap_or(u8::MAX),
+        };
+
         Self {
             level: report.level,
             points: report.points,
@@ -75,6 +106,7 @@ impl Progress {
             next_level_points: report.next_level_points,
             orders: report.orders.iter().map(order).collect(),
             orders_until_ms: report.orders.first().map(|order| order.until.0),
+            first_order: report.first_order.map(first_order),
             camps: report.camps,
             next_camp_costs: report.next_camp_costs.map(|price| price.0),
             blocked: report.blocked.iter().map(ToString::to_string).collect(),

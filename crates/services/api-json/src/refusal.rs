@@ -281,7 +281,9 @@ impl Rejected {
             }
             Rejection::AlreadyPlanted { crop, .. } => Self { crop: Some(crop_name(book, crop)), ..self },
             Rejection::NotRipe { at, .. } => Self { ripe_ms: Some(at.0), ..self },
-            Rejection::AlreadyBuilt { building, .. } => Self { building: Some(building_name(book, building)), ..self },
+            Rejection::AlreadyBuilt { building, .. } | Rejection::NeedsBuilding { building, .. } => {
+                Self { building: Some(building_name(book, building)), ..self }
+            }
             Rejection::Unknown { kind, id, rules } => {
                 Self { kind: Some(kind.to_string()), id: Some(id), rules: Some(rules), ..self }
             }

@@ -1,7 +1,7 @@
 //! The rule book.
 
 use crate::documents::Collection;
-use crate::mechanics::{Affinity, Aura, Camps, Helping, Levels, OrderTemplate, Theme};
+use crate::mechanics::{Affinity, Aura, Camps, FirstOrderTemplate, Helping, Levels, OrderTemplate, Theme};
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
@@ -41,6 +41,10 @@ pub struct Rules {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     orders: Option<Vec<OrderTemplate>>,
+    /// The orders that each player gets once, one after the other.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    first_orders: Option<Vec<FirstOrderTemplate>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     camps: Option<Camps>,
@@ -104,6 +108,10 @@ pub struct CropEntry {
     tending: u8,
     /// The kinds of terrain that it grows on.
     grows_on: Vec<&'static str>,
+    /// The building that a player must own in a chunk to plant the crop there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    needs: Option<String>,
     /// Present if the entry can no longer be chosen.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
@@ -163,10 +171,12 @@ impl Rules {
             yields: crop.yields.0,
             tending: crop.tending,
             grows_on: crop.grows_on.iter().map(world::Terrain::word).collect(),
+            needs: mechanics.required_buildings.get(&CropId(id)).map(|building| building_name(rules, *building)),
             retired: retired(EntryKind::Crop, id),
         });
         let (collections, guards) = (&mechanics.logic.collections, &mechanics.logic.guards);
         let orders: Vec<_> = mechanics.orders.iter().map(|order| OrderTemplate::new(order, rules)).collect();
+        let first: Vec<_> = mechanics.first_orders.iter().map(|order| FirstOrderTemplate::new(order, rules)).collect();
         Self {
             name: rules.name.clone(),
             version: rules.version,
@@ -180,6 +190,7 @@ impl Rules {
             helping: mechanics.helping.map(Helping::from),
             levels: mechanics.levels.as_ref().map(Levels::from),
             orders: (!orders.is_empty()).then_some(orders),
+            first_orders: (!first.is_empty()).then_some(first),
             camps: mechanics.camps.as_ref().map(|camps| Camps::new(camps, rules)),
             lapses_after_h: mechanics.lapses_after_h,
             binds_starting_acorns: mechanics.binds_starting_acorns.then_some(true),

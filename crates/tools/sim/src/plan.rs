@@ -395,6 +395,9 @@ impl Plan {
         if self.changes {
             rules.mechanics.logic = test_world::logic();
         }
+        if self.changes && self.commons.is_some() {
+            test_world::add_first_orders(&mut rules);
+        }
         rules
     }
 

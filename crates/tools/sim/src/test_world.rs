@@ -13,6 +13,8 @@ use world::{
 pub const SEED: WorldSeed = WorldSeed(20_020_315);
 /// The building that is a camp in the [`commons`].
 pub const CAMP: BuildingId = BuildingId(1);
+/// The crop of the [first orders](add_first_orders).
+pub const CLOVER: CropId = CropId(3);
 /// Fields taken from each chunk.
 const FIELDS: usize = 24;
 /// Chunks taken for each shard, so that every one sees many commands.
@@ -156,6 +158,16 @@ pub fn commons(lapses_after_h: u32) -> RuleBook {
     mechanics.binds_starting_acorns = shipped.binds_starting_acorns;
     mechanics.lapses_after_h = Some(lapses_after_h);
     book
+}
+
+/// Adds two first orders to the [`commons`]. No daily order has their crop, so the oracle can tell the deliveries apart.
+pub fn add_first_orders(book: &mut RuleBook) {
+    book.crops.push(Crop { name: "clover".to_owned(), ..book.crops[0].clone() });
+    let mut order = World::ice_age().rules.mechanics.first_orders[0];
+    for count in [1, 3] {
+        (order.crop, order.count) = (CLOVER, count);
+        book.mechanics.first_orders.push(order);
+    }
 }
 
 fn all() -> &'static [(Bucket, Vec<FieldId>)] {

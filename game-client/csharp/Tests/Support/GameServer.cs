@@ -27,13 +27,6 @@ namespace IceFarm.Tests
             write = 'owner'
             max_bytes = 1024
 
-            [[collections]]
-            name = 'sign'
-            on = 'field'
-            read = 'public'
-            write = 'owner'
-            max_bytes = 256
-
             [[guards]]
             verbs = ['claim']
             when_silent = 'refuse'

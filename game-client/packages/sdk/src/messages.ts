@@ -498,6 +498,10 @@ tending: number,
  */
 grows_on: Array<string>, 
 /**
+ * The building that a player must own in a chunk to plant the crop there.
+ */
+needs?: string, 
+/**
  * Present if the entry can no longer be chosen.
  */
 retired?: boolean, };
@@ -782,6 +786,28 @@ memory_bytes: number,
  * How many slots the slowest follower is behind, in the worst of the shards that this node leads.
  */
 lag: number, };
+
+/**
+ * An order that each player gets once: `count` harvests of a crop, on any terrain and at any time.
+ */
+export type FirstOrder = { id: number, crop: string, count: number, 
+/**
+ * The harvests so far.
+ */
+done: number, pays: number, 
+/**
+ * Its position among the world's first orders, from 1.
+ */
+number: number, 
+/**
+ * The number of the world's first orders.
+ */
+of: number, };
+
+/**
+ * An order that each player gets once: `count` harvests of a crop, on any terrain.
+ */
+export type FirstOrderTemplate = { crop: string, count: number, pays: number, };
 
 /**
  * One frame of a bulk message.
@@ -1486,7 +1512,11 @@ orders: Array<DailyOrder>,
 /**
  * When the orders are replaced; `null` if there are none.
  */
-orders_until_ms: number | null, camps: number, 
+orders_until_ms: number | null, 
+/**
+ * The next of the world's first orders. Absent once the player has delivered them all.
+ */
+first_order?: FirstOrder, camps: number, 
 /**
  * `null` if the player cannot found a further camp.
  */
@@ -1826,7 +1856,11 @@ export type Rules = { name: string, version: number, starting_acorns: number, fi
 /**
  * The pool from which each player's daily orders are drawn.
  */
-orders?: Array<OrderTemplate>, camps?: Camps, 
+orders?: Array<OrderTemplate>, 
+/**
+ * The orders that each player gets once, one after the other.
+ */
+first_orders?: Array<FirstOrderTemplate>, camps?: Camps, 
 /**
  * A player's land in a chunk becomes free after this many hours without a command of the player there.
  */

@@ -70,6 +70,25 @@ fn release_3_skips_later_events_and_understands_later_rejections() {
 }
 
 #[test]
+fn release_3_plays_in_a_world_with_first_orders_and_crops_that_need_buildings() {
+    let mut cluster = Cluster::prepare("release-thaw", SMALL);
+    let world = cluster.folder().join("thaw.toml");
+    must(std::fs::write(&world, include_str!("../../../../maps/worlds/thaw.toml").replace("\"20s\"", "\"1s\"")));
+    cluster.up_with(&["--world", &world.display().to_string()]);
+    let old = cluster.cli().with(&released(3, "icefarm"));
+
+    old.json("build 30980,8190 camp --as sid", 0);
+    let _ = old.words("plant 30980,8190 snow-moss --as sid").expect(5).mentions(&["that crop needs a building"]);
+    old.json("plant 30980,8190 lichen --as sid", 0);
+    cluster_tests::until("the harvest has counted", cluster_tests::LONG, || {
+        let _ = old.words("harvest 30980,8190 --as sid");
+        let progress = old.json("orders --as sid", 0);
+        if progress["progress"]["points"] == 2 { Ok(()) } else { Err(progress.to_string()) }
+    });
+    assert_eq!(old.json("trade block manny --as sid", 0)["progress"]["points"], 2);
+}
+
+#[test]
 fn a_cluster_of_each_release_is_upgraded_node_by_node_under_claims_with_one_rollback() {
     for level in RELEASES {
         upgrade_node_by_node(level);

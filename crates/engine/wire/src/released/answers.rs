@@ -18,9 +18,10 @@ impl Answer {
     pub fn for_level(self, level: FeatureLevel) -> Self {
         let body = match self.body {
             body if body.since() <= level => body,
-            AnswerBody::Applied { outcome: Outcome::Rejected(why @ Rejection::NoVerdict), .. } => {
-                AnswerBody::Refused(Refusal::NotAllowed { reason: why.to_string() })
-            }
+            AnswerBody::Applied {
+                outcome: Outcome::Rejected(why @ (Rejection::NoVerdict | Rejection::NeedsBuilding { .. })),
+                ..
+            } => AnswerBody::Refused(Refusal::NotAllowed { reason: why.to_string() }),
             AnswerBody::Applied { outcome, receipt } => {
                 AnswerBody::Applied { outcome: outcome.for_level(level), receipt }
             }
@@ -85,6 +86,7 @@ fn remove_zones(answer: &mut DirectoryAnswer) {
 fn adapt_record(record: RecordReply) -> RecordReply {
     match record {
         RecordReply::Standing(standing) => RecordReply::Standing(actions::standing(standing)),
+        RecordReply::Progress(progress) => RecordReply::Progress(progress.without_first_orders()),
         RecordReply::Journal(entries, last) => {
             RecordReply::Journal(entries.into_iter().map(actions::entry).collect(), last)
         }

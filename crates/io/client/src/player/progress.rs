@@ -1,10 +1,10 @@
-//! A player's level, daily orders and blocked names.
+//! A player's level, orders and blocked names.
 
 use super::{Player, mismatched_answer};
 use crate::error::Error;
 use wire::accounts::{RecordQuery, RecordReply};
 use world::action::{Action, ActionOutcome, OwnAction};
-use world::{Acorns, DailyOrder, PlayerName, Progress};
+use world::{Acorns, DailyOrder, FirstOrder, PlayerName, Progress};
 
 /// A player's progress, by the rules in force and the cluster's clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,6 +20,8 @@ pub struct ProgressReport {
     pub next_level_points: Option<u64>,
     /// Today's three orders; none in a world without orders.
     pub orders: Vec<DailyOrder>,
+    /// The next of the world's first orders, until the player has delivered them all.
+    pub first_order: Option<FirstOrder>,
     /// The number of the player's camps.
     pub camps: u16,
     /// The price of the next camp; `None` if the player cannot found one.
@@ -38,7 +40,7 @@ impl Player {
         }
     }
 
-    /// Collects the pay for the finished order with this [`id`](DailyOrder::id).
+    /// Collects the pay for the finished daily or first order with this [`id`](DailyOrder::id).
     pub async fn deliver(&self, order: u64) -> Result<ProgressReport, Error> {
         self.act(OwnAction::Deliver(order)).await
     }
@@ -69,6 +71,7 @@ impl Player {
             level_points: mechanics.points_for(level).unwrap_or(0),
             next_level_points: mechanics.points_for(level + 1),
             orders: progress.orders(mechanics, &self.name, self.client.time()),
+            first_order: progress.first_order(mechanics),
             camps: progress.camps(),
             next_camp_costs: progress.next_camp_costs(mechanics),
             blocked: progress.blocked().to_vec(),

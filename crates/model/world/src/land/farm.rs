@@ -157,6 +157,11 @@ impl Land {
         if !entry.grows_on.contains(terrain) {
             return Err(Rejection::WrongTerrain { field, terrain });
         }
+        if let Some(&building) = self.rules.mechanics.required_buildings.get(&crop)
+            && !chunk.sites_of(building).any(|(_, owner)| owner == context.player)
+        {
+            return Err(Rejection::NeedsBuilding { field, building });
+        }
 
         let sown = Sown { crop, planted: context.now, ripens_after_ms: effects.ripens_after(entry), tended: false };
         let plot = chunk.at_mut(index);

@@ -38,23 +38,16 @@ impl Land {
 
     /// Pays for a finished order, once. The totals book the pay like a grant.
     fn deliver(&mut self, now: Millis, player: PlayerName, id: u64) -> Result<(), ActionRejection> {
-        let orders = self.progress(&player).orders(&self.rules.mechanics, &player, now);
-        let order = orders.into_iter().find(|order| order.id == id).ok_or(ActionRejection::NoSuchOrder)?;
-        if order.is_delivered {
-            return Ok(());
-        }
-        // An order of no harvests would be delivered on a day that the progress has not begun.
-        if order.done < order.count.max(1) {
-            return Err(ActionRejection::OrderUnfinished(order.count - order.done));
-        }
-        let tally = Tally::of_earnings(&self.rules.mechanics, order.pays);
-        let progress = self.progress_mut(player);
-        progress.mark_delivered(id);
-        progress.add(now, tally);
-        self.grant(player, order.pays);
+        // A copy, because a refusal must not create a profile.
+        let mut progress = self.progress(&player);
+        let Some((crop, pays)) = progress.deliver(&self.rules.mechanics, (&player, now), id)? else { return Ok(()) };
+        progress.add(now, Tally::of_earnings(&self.rules.mechanics, pays));
+        *self.progress_mut(player) = progress;
+
+        self.grant(player, pays);
         self.emit(|_| WorldEvent {
-            crop: Some(order.crop),
-            ..WorldEvent::of_wallet(EventKind::OrderDelivered, player, order.pays)
+            crop: Some(crop),
+            ..WorldEvent::of_wallet(EventKind::OrderDelivered, player, pays)
         });
         Ok(())
     }

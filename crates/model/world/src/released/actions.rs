@@ -12,7 +12,11 @@ pub fn standing(standing: Standing) -> Standing {
 
 /// The outcome of an action that feature level 3 has.
 pub fn outcome(outcome: ActionOutcome) -> ActionOutcome {
-    if let ActionOutcome::Standing(after) = outcome { ActionOutcome::Standing(standing(after)) } else { outcome }
+    match outcome {
+        ActionOutcome::Standing(after) => ActionOutcome::Standing(standing(after)),
+        ActionOutcome::Progress(progress) => ActionOutcome::Progress(Box::new(progress.without_first_orders())),
+        outcome => outcome,
+    }
 }
 
 /// A later action becomes a note with the same words.

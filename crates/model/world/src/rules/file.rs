@@ -122,6 +122,8 @@ struct WorldFile {
     helping: Option<mechanics::HelpingTable>,
     levels: Option<mechanics::LevelsTable>,
     orders: Option<Spanned<Vec<mechanics::OrderRow>>>,
+    #[serde(default)]
+    first_orders: Vec<mechanics::FirstOrderRow>,
     camps: Option<mechanics::CampsTable>,
     #[serde(default)]
     collections: Vec<logic::CollectionRow>,
@@ -187,6 +189,7 @@ struct CropRow {
     yields: Spanned<u64>,
     tending: Spanned<u64>,
     grows_on: Spanned<Vec<Spanned<String>>>,
+    needs: Option<Spanned<String>>,
     #[serde(default)]
     retired: bool,
 }

@@ -1,4 +1,5 @@
-//! The optional mechanics of a world. Each is off unless the world file names it. They need feature level 3.
+//! The optional mechanics of a world. Each is off unless the world file names it. They need feature level 3, or 4 where
+//! [`Mechanics`] says so.
 //!
 //! An operator's program can send any values, so the code that applies them must not rely on the limits of a world file.
 
@@ -6,11 +7,12 @@ use super::logic::GameLogic;
 use super::{BuildingId, CharacterId, CropId, Effects, TerrainSet};
 use crate::EntryKind;
 use crate::{Acorns, Terrain};
-use serde::{Deserialize, Serialize};
+use serde::ser::SerializeStruct;
+use serde::{Deserialize, Serialize, Serializer};
 use std::collections::BTreeMap;
 
 /// The optional part of a [`RuleBook`](super::RuleBook).
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[non_exhaustive]
 pub struct Mechanics {
     /// The world's own words and colours.
@@ -35,9 +37,49 @@ pub struct Mechanics {
     pub lapses_after_h: Option<u32>,
     /// Whether purchases and trades must leave the starting acorns in the wallet.
     pub binds_starting_acorns: bool,
-    /// Collections, guards and calls. Omitted when there are none, so that feature level 3 reads the rest.
-    #[serde(default, skip_serializing_if = "GameLogic::is_empty")]
+    /// Collections, guards and calls. Needs feature level 4.
+    #[serde(default)]
     pub logic: GameLogic,
+    /// The building that a player must own in a chunk to plant a crop there. Needs feature level 4.
+    #[serde(default)]
+    pub required_buildings: BTreeMap<CropId, BuildingId>,
+    /// The orders that each player gets once, one after the other. Needs feature level 4.
+    #[serde(default)]
+    pub first_orders: Vec<FirstOrderTemplate>,
+}
+
+/// Fields are encoded by position. Those of feature level 4 are omitted together when all are empty, so that level 3 reads the rest.
+impl Serialize for Mechanics {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        macro_rules! encode {
+            ([$($released:ident),*], [$($later:ident),*]) => {{
+                let Self { $($released,)* $($later),* } = self;
+                let later = if self.needs_level_4() { [$(stringify!($later)),*].len() } else { 0 };
+                let mut fields = serializer.serialize_struct("Mechanics", [$(stringify!($released)),*].len() + later)?;
+                $(fields.serialize_field(stringify!($released), $released)?;)*
+                if later > 0 {
+                    $(fields.serialize_field(stringify!($later), $later)?;)*
+                }
+                fields.end()
+            }};
+        }
+        encode!(
+            [
+                theme,
+                retired,
+                affinities,
+                auras,
+                required_levels,
+                helping,
+                levels,
+                orders,
+                camps,
+                lapses_after_h,
+                binds_starting_acorns
+            ],
+            [logic, required_buildings, first_orders]
+        )
+    }
 }
 
 /// Effects that a character has only on some terrains, or with some crops.
@@ -96,6 +138,18 @@ pub struct OrderTemplate {
     pub pays: Acorns,
 }
 
+/// An order for a newcomer: so many harvests of a crop, on any terrain and at any time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FirstOrderTemplate {
+    /// The crop.
+    pub crop: CropId,
+    /// The number of harvests.
+    pub count: u8,
+    /// The pay at level 1.
+    pub pays: Acorns,
+}
+
 /// A player can get land only in a chunk where the player has a camp.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -140,6 +194,14 @@ impl Mechanics {
         *self == Self::default()
     }
 
+    pub(super) fn needs_level_4(&self) -> bool {
+        !(self.logic.is_empty() && self.required_buildings.is_empty() && self.first_orders.is_empty())
+    }
+
+    pub(super) fn without_level_4(self) -> Self {
+        Self { logic: GameLogic::default(), required_buildings: BTreeMap::new(), first_orders: Vec::new(), ..self }
+    }
+
     /// Whether an entry can no longer be chosen.
     pub fn is_retired(&self, kind: EntryKind, id: u8) -> bool {
         self.retired.contains(&(kind, id))
@@ -154,6 +216,23 @@ impl Mechanics {
     pub fn level(&self, points: u64) -> u32 {
         let reached = self.levels.iter().flat_map(|levels| &levels.points).take_while(|needed| **needed <= points);
         reached.fold(1, |level, _| level + 1)
+    }
+
+    /// The level from which a player can build `building`.
+    pub fn level_to_build(&self, building: BuildingId) -> u32 {
+        self.required_levels.get(&building).map_or(1, |level| (*level).into())
+    }
+
+    /// The level from which a player can build what `crop` needs.
+    pub fn level_to_plant(&self, crop: CropId) -> u32 {
+        self.required_buildings.get(&crop).map_or(1, |building| self.level_to_build(*building))
+    }
+
+    /// What an order that `pays` so much at level 1 pays a player with these points.
+    pub fn order_pay(&self, pays: Acorns, points: u64) -> Acorns {
+        let per_level = self.levels.as_ref().map_or(0, |levels| u64::from(levels.order_bonus));
+        let percent = 100 + per_level * u64::from(self.level(points) - 1);
+        Acorns(pays.0.saturating_mul(percent) / 100)
     }
 
     /// The points at which a level begins; `None` if there is no such level.

@@ -1,6 +1,7 @@
 //! The mechanics as the keys of a world file. Writing a file and comparing two rule books both use this list.
 
 use super::logic::{GameLogic, HolderKind};
+use super::mechanics::{FirstOrderTemplate, OrderTemplate};
 use super::render::{effects, quoted};
 use super::{CropId, Mechanics, RuleBook};
 use crate::EntryKind;
@@ -35,6 +36,8 @@ impl RuleBook {
             lapses_after_h,
             binds_starting_acorns,
             logic,
+            required_buildings,
+            first_orders,
         } = &self.mechanics;
         let mut settings = Vec::new();
         let mut set = |owner: &str, key: &str, value: String| {
@@ -68,6 +71,9 @@ impl RuleBook {
         for (id, level) in required_levels {
             set(&entry(EntryKind::Building, id.0), "level", level.to_string());
         }
+        for (id, building) in required_buildings {
+            set(&entry(EntryKind::Crop, id.0), "needs", quoted(self.entry_name(EntryKind::Building, building.0)));
+        }
         if let Some(theme) = theme {
             theme.title.iter().for_each(|title| set("theme", "title", quoted(title)));
             if let Some((one, many)) = &theme.currency {
@@ -95,15 +101,32 @@ impl RuleBook {
             set("camps", "reserves", camps.reserves.to_string());
             set("camps", "per_chunk", camps.per_chunk.to_string());
         }
-        for (number, order) in (1..).zip(orders) {
+        self.describe_orders(orders, first_orders, &mut set);
+        describe_logic(logic, &mut set);
+        settings
+    }
+
+    fn describe_orders(
+        &self,
+        daily: &[OrderTemplate],
+        first: &[FirstOrderTemplate],
+        set: &mut impl FnMut(&str, &str, String),
+    ) {
+        let crop = |id: CropId| quoted(self.entry_name(EntryKind::Crop, id.0));
+        for (number, order) in (1..).zip(daily) {
             let owner = format!("orders.{number}");
             set(&owner, "crop", crop(order.crop));
-            set(&owner, "terrain", terrain(order.terrain));
+            set(&owner, "terrain", quoted(order.terrain.word()));
             set(&owner, "count", order.count.to_string());
             set(&owner, "pays", order.pays.to_string());
         }
-        describe_logic(logic, &mut set);
-        settings
+
+        for (number, order) in (1..).zip(first) {
+            let owner = format!("first_orders.{number}");
+            set(&owner, "crop", crop(order.crop));
+            set(&owner, "count", order.count.to_string());
+            set(&owner, "pays", order.pays.to_string());
+        }
     }
 }
 

@@ -151,7 +151,7 @@ pub struct NoSuchEntry {
 impl RuleBook {
     /// The feature level that a program must read to decode these rules.
     pub fn since(&self) -> FeatureLevel {
-        if !self.mechanics.logic.is_empty() {
+        if self.mechanics.needs_level_4() {
             FeatureLevel::FOURTH
         } else if !self.mechanics.is_empty() {
             FeatureLevel::THIRD
@@ -167,7 +167,7 @@ impl RuleBook {
         if level < FeatureLevel::THIRD {
             self.mechanics = Mechanics::default();
         } else if level < FeatureLevel::FOURTH {
-            self.mechanics.logic = logic::GameLogic::default();
+            self.mechanics = self.mechanics.without_level_4();
         }
         self
     }

@@ -200,6 +200,37 @@ fn a_rule_book_survives_its_travel() {
 }
 
 const COMMONS: &str = include_str!("../../../../../maps/worlds/commons.toml");
+const THAW: &str = include_str!("../../../../../maps/worlds/thaw.toml");
+
+/// Checks that `world`, with `from` replaced by `to`, is refused at that line.
+fn assert_refused(world: &str, from: &str, to: &str, problem: &str) {
+    assert_eq!(world.matches(from).count(), 1, "{from}");
+    let line = world[..world.find(from).unwrap()].matches('\n').count() + 1;
+    let error = World::parse("w.toml", &world.replace(from, to)).unwrap_err();
+    assert!(error.line == line && error.problem.contains(problem), "{to}, line {line}: {error}");
+}
+
+#[test]
+fn a_crop_that_nobody_could_plant_and_a_bad_first_order_are_refused_at_their_lines() {
+    assert_refused(THAW, "needs = \"hut\"", "needs = \"shed\"", "no building called 'shed'");
+    assert_refused(
+        &THAW.replace("level = 2\n", "level = 2\nretired = true\n"),
+        "needs = \"hut\"",
+        "needs = 'hut'",
+        "retired",
+    );
+    assert_refused(THAW, "yields = 2\n", "needs = 'igloo'\nyields = 2\n", "newcomers cannot build");
+    assert_refused(THAW, "count = 72", "count = 256", "count = 256 is out of range: 1 to 255");
+    let fifth = format!("{THAW}[[first_orders]]\ncrop = 'oak'\ncount = 1\npays = 1\n");
+    assert_refused(&fifth, "crop = 'oak'", "crop = 'oak'", "more than 4 first orders");
+}
+
+#[test]
+fn the_released_worlds_allow_every_crop_from_the_start() {
+    for world in [World::ice_age(), World::parse("commons", COMMONS).unwrap()] {
+        assert!(world.rules.mechanics.required_buildings.is_empty(), "{}", world.name);
+    }
+}
 
 #[test]
 fn every_mistake_in_a_mechanic_is_refused_at_its_line() {
@@ -218,10 +249,7 @@ fn every_mistake_in_a_mechanic_is_refused_at_its_line() {
         ("title = \"Ice Age Commons\"", "terrains.snow = { colour = \"red\" }", "write it like"),
         ("title = \"Ice Age Commons\"", "terrains.sand = { name = \"dust\" }", "sand"),
     ] {
-        assert_eq!(COMMONS.matches(from).count(), 1, "{from}");
-        let line = COMMONS[..COMMONS.find(from).unwrap()].matches('\n').count() + 1;
-        let error = World::parse("w.toml", &COMMONS.replace(from, to)).unwrap_err();
-        assert!(error.line == line && error.problem.contains(problem), "{to}, line {line}: {error}");
+        assert_refused(COMMONS, from, to, problem);
     }
 }
 
@@ -230,7 +258,7 @@ fn mechanics_survive_rendering_and_encoding() {
     let theme = "title = 'Mars \"1\"'\nhints = ['Dig.']\nterrains.snow = { name = 'dust', colour = '#C41' }";
     let own =
         COMMONS.replace("title = \"Ice Age Commons\"", theme).replace("yields = 2500", "yields = 2500\nretired = true");
-    for world in [World::ice_age(), World::parse("own", &own).unwrap()] {
+    for world in [World::ice_age(), World::parse("own", &own).unwrap(), World::parse("thaw", THAW).unwrap()] {
         assert_eq!(World::parse("rendered", &world.to_string()).as_ref(), Ok(&world));
         assert_eq!(rmp_serde::from_slice::<RuleBook>(&rmp_serde::to_vec(&world.rules).unwrap()).unwrap(), world.rules);
     }

@@ -8,7 +8,7 @@ use crate::oracle::PlayerNo;
 use crate::player::Operation;
 use crate::random::Random;
 use crate::test_world::{CAMP, SEED, bucket_of};
-use world::{Acorns, Bucket, CharacterId, Command, CropId, DailyOrder, FieldView, Millis, PlayerName};
+use world::{Acorns, Bucket, CharacterId, Command, CropId, DailyOrder, FieldView, FirstOrder, Millis, PlayerName};
 
 /// The fields of a chunk that are farmed. The probes' fields come after them.
 const FARMED_FIELDS: usize = 14;
@@ -26,7 +26,11 @@ impl Cluster {
 
         let player = self.players[number].name();
         let Some((home, now)) = self.oracle.land_at(Bucket::of_player(SEED, &player)) else { return };
-        let orders = home.progress(&player).orders(&home.rules().mechanics, &player, now);
+        let (progress, mechanics) = (home.progress(&player), &home.rules().mechanics);
+        let (orders, first_order) = (progress.orders(mechanics, &player, now), progress.first_order(mechanics));
+        if let Some(order) = first_order.filter(|it| it.done == it.count || self.random.chance(FUTILE_DELIVERY_PPM)) {
+            self.enqueue_op(number, Operation::Deliver(order.id), None);
+        }
         for order in &orders {
             if order.done == order.count && !order.is_delivered || self.random.chance(FUTILE_DELIVERY_PPM) {
                 self.enqueue_op(number, Operation::Deliver(order.id), None);
@@ -37,7 +41,7 @@ impl Cluster {
         let Some((land, now)) = self.oracle.land_at(bucket_of(centre)) else { return };
         let fields = self.pools.iter().find_map(|pool| pool.fields_in(centre.chunk())).expect("it is from a pool");
         let views: Vec<FieldView> = fields[..FARMED_FIELDS].iter().map(|field| land.field(*field)).collect();
-        let command = Farmer { player, orders, now }.choose(&views, &mut self.random);
+        let command = Farmer { player, orders, first_order, now }.choose(&views, &mut self.random);
         self.enqueue_op(number, Operation::Command(command), None);
     }
 
@@ -56,6 +60,7 @@ impl Cluster {
 struct Farmer {
     player: PlayerName,
     orders: Vec<DailyOrder>,
+    first_order: Option<FirstOrder>,
     /// The log time of the chunk's shard.
     now: Millis,
 }
@@ -81,8 +86,9 @@ impl Farmer {
             Some(crop) if self.now < crop.ripe => (!is_own).then_some(Command::Tend { field }),
             Some(_) => is_own.then_some(Command::Harvest { field }),
             None => {
-                let order = self.orders.iter().find(|order| order.terrain == view.terrain);
-                is_own.then_some(Command::Plant { field, crop: order.map_or(CropId(0), |order| order.crop) })
+                let first = self.first_order.map(|order| order.crop);
+                let daily = self.orders.iter().find(|order| order.terrain == view.terrain).map(|order| order.crop);
+                is_own.then_some(Command::Plant { field, crop: first.or(daily).unwrap_or(CropId(0)) })
             }
         }
     }

@@ -7,7 +7,7 @@
 
 use super::Oracle;
 use crate::clock::Time;
-use crate::test_world::{CAMP, SEED};
+use crate::test_world::{CAMP, CLOVER, SEED};
 use checker::{FieldOp, FieldRet};
 use placement::ShardId;
 use shard::state::State;
@@ -27,6 +27,7 @@ pub(super) struct CommonsModel {
     helpers: BTreeMap<FieldId, PlayerName>,
     harvests: BTreeMap<OrderKey, u16>,
     delivered: BTreeSet<OrderKey>,
+    first_orders: BTreeMap<PlayerName, FirstOrders>,
     /// The days that any log has shown. A wrong clock adds some.
     days: BTreeSet<u64>,
     /// The hours since a player last changed a field in a chunk.
@@ -41,6 +42,13 @@ struct OrderKey {
     day: u64,
     crop: CropId,
     terrain: Terrain,
+}
+
+/// A player's harvests for the first orders, and the deliveries.
+#[derive(Clone, Copy, Debug, Default)]
+struct FirstOrders {
+    harvests: u8,
+    delivered: usize,
 }
 
 #[derive(Debug)]
@@ -82,6 +90,8 @@ impl CommonsModel {
             EventKind::Harvested => {
                 let crop = event.crop?;
                 *self.harvests.entry(OrderKey { player, day, crop, terrain: view.terrain }).or_default() += 1;
+                let first = self.first_orders.entry(player).or_default();
+                first.harvests = first.harvests.saturating_add(u8::from(crop == CLOVER));
                 let reward = rules.mechanics.helping?.reward(rules.crop(crop)?.yields);
                 return Some((self.helpers.remove(&view.field)?, reward));
             }
@@ -92,6 +102,10 @@ impl CommonsModel {
 
     /// Marks a finished order for `crop` as delivered. The shards may disagree on the day, so any day counts.
     fn deliver(&mut self, player: PlayerName, crop: CropId, rules: &RuleBook) -> Result<(), String> {
+        if crop == CLOVER {
+            return self.deliver_first(player, rules);
+        }
+
         let finished = self.days.iter().find_map(|&day| {
             let orders = world::Progress::default().orders(&rules.mechanics, &player, Millis(day * DAY_MS));
             let order = orders.iter().find(|order| order.crop == crop)?;
@@ -101,6 +115,24 @@ impl CommonsModel {
         let key = finished.ok_or_else(|| format!("{player} was paid for {crop:?} without a finished, open order"))?;
         self.delivered.insert(key);
         Ok(())
+    }
+
+    fn deliver_first(&mut self, player: PlayerName, rules: &RuleBook) -> Result<(), String> {
+        let first = self.first_orders.entry(player).or_default();
+        if rules.mechanics.first_orders.get(first.delivered).is_none_or(|order| first.harvests < order.count) {
+            return Err(format!("{player} was paid for a first order after {first:?}"));
+        }
+        first.delivered += 1;
+        Ok(())
+    }
+
+    fn miscounted_first_order(&self, player: PlayerName, home: &Land) -> Option<String> {
+        let (first, mechanics) = (self.first_orders.get(&player).copied().unwrap_or_default(), &home.rules().mechanics);
+        let next = mechanics.first_orders.get(first.delivered);
+        let expected = next.map(|order| (first.delivered + 1, first.harvests.min(order.count)));
+        let order = home.progress(&player).first_order(mechanics);
+        (order.map(|order| (order.number.into(), order.done)) != expected)
+            .then(|| format!("{player} has {order:?} after {first:?}"))
     }
 
     fn lapse(&mut self, lapse: Lapse, rules: &RuleBook) -> Result<(), String> {
@@ -216,7 +248,8 @@ impl Oracle {
             if counted > chunks || is_exact && counted < chunks {
                 return Some(format!("{player} has land in {chunks} chunks, but {counted} camps are counted"));
             }
-            self.commons.miscounted_order(player, home).filter(|_| is_exact)
+            let first = || self.commons.miscounted_first_order(player, home);
+            self.commons.miscounted_order(player, home).or_else(first).filter(|_| is_exact)
         })
     }
 }

@@ -1,6 +1,7 @@
 //! The optional mechanics, on a land with the fields and another with the wallets.
 
 mod camps;
+mod first_orders;
 mod neighbours;
 mod offers;
 mod orders;
@@ -158,6 +159,32 @@ fn denial<T: std::fmt::Debug>(result: Result<T, Rejection>) -> Rejection {
     let rejection = result.unwrap_err();
     assert_eq!(rejection.for_level(FeatureLevel::THIRD), rejection, "level 3 stores the released form");
     rejection.upgraded(None)
+}
+
+#[test]
+fn a_crop_needs_the_planters_own_building_in_the_same_chunk() {
+    let mut valley = Valley::new(&ruleset(&[("Anywhere.\"", "Anywhere.\"\nneeds = \"barn\"")], ""));
+    let (field, beside, neighbours) = (valley.at(0, 0), valley.at(63, 1), valley.at(1, 0));
+    let far = good_corners().nth(1).unwrap();
+    for (player, field) in [("sid", field), ("sid", beside), ("sid", far), ("scrat", neighbours)] {
+        valley.claim(player, field).unwrap();
+    }
+    let plant = Command::Plant { field, crop: MOSS };
+    let refused = Err(Rejection::NeedsBuilding { field, building: BARN });
+
+    valley.build("scrat", neighbours, BARN).unwrap();
+    valley.build("sid", far, BARN).unwrap();
+    valley.build("sid", field, TOTEM).unwrap();
+    assert_eq!(valley.play("sid", &plant), refused);
+
+    valley.build("sid", beside, BARN).unwrap();
+    assert_eq!(valley.play("sid", &plant), Ok(Deed::Planted));
+
+    // What grows stays when the building is gone.
+    valley.play("sid", &Command::Abandon { field: beside }).unwrap();
+    valley.now = valley.now.plus(120_000);
+    assert!(matches!(valley.play("sid", &Command::Harvest { field }), Ok(Deed::Harvested(_))));
+    assert_eq!(valley.play("sid", &plant), refused);
 }
 
 #[test]

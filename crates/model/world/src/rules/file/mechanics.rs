@@ -4,10 +4,12 @@ use super::theme::ThemeTable;
 use super::{BuildingRow, Fault, MAX_ACORNS, Percentages, WorldFile, claimable, effects, fault, number};
 use crate::Acorns;
 use crate::EntryKind;
+use crate::first_orders::MAX_FIRST_ORDERS;
 use crate::progress::draw_orders;
-use crate::rules::mechanics::{Affinity, Aura, Camps, Helping, Levels, OrderTemplate};
+use crate::rules::mechanics::{Affinity, Aura, Camps, FirstOrderTemplate, Helping, Levels, OrderTemplate};
 use crate::rules::{BuildingId, CharacterId, CropId, MAX_CUT, MAX_ENTRIES, Mechanics, RuleBook, duration};
 use serde::Deserialize;
+use std::collections::BTreeMap;
 use toml::Spanned;
 
 /// Every command on a crop scans this many rows of its chunk in each direction.
@@ -57,6 +59,14 @@ pub(super) struct OrderRow {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
+pub(super) struct FirstOrderRow {
+    crop: Spanned<String>,
+    count: Spanned<u64>,
+    pays: Spanned<u64>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(super) struct CampsTable {
     building: Spanned<String>,
     costs: Spanned<Vec<Spanned<u64>>>,
@@ -94,6 +104,8 @@ impl WorldFile {
                 mechanics.required_levels.insert(id, required_level(row, level, mechanics.levels.as_ref())?);
             }
         }
+        mechanics.required_buildings = self.required_buildings(&book, &mechanics)?;
+        mechanics.first_orders = first_orders(&self.first_orders, &book, &mechanics)?;
         if let Some(rows) = self.orders.as_ref().filter(|rows| !rows.get_ref().is_empty()) {
             mechanics.orders = orders(rows, &book, &mechanics)?;
         }
@@ -105,6 +117,40 @@ impl WorldFile {
             mechanics.camps = Some(camps);
         }
         Ok(RuleBook { mechanics, ..book })
+    }
+
+    fn required_buildings(
+        &self,
+        book: &RuleBook,
+        mechanics: &Mechanics,
+    ) -> Result<BTreeMap<CropId, BuildingId>, Fault> {
+        let (mut required, mut has_first_crop, mut first_locked) = (BTreeMap::new(), false, None);
+        for (id, row) in (0..).map(CropId).zip(self.crops.get_ref()) {
+            let Some(needs) = &row.needs else {
+                has_first_crop |= !row.retired;
+                continue;
+            };
+            let building = book.building_named(needs.get_ref()).map_err(|error| fault(needs, error.to_string()))?;
+            required.insert(id, building);
+            if row.retired {
+                continue;
+            }
+
+            if mechanics.is_retired(EntryKind::Building, building.0) {
+                let (building, crop) = (needs.get_ref(), row.name.get_ref());
+                return Err(fault(needs, format!("'{building}' is retired, so newcomers could never plant '{crop}'")));
+            }
+            let is_affordable = book.building(building).is_some_and(|entry| entry.costs <= book.starting_acorns);
+            has_first_crop |= is_affordable && mechanics.level_to_build(building) == 1;
+            first_locked.get_or_insert(needs);
+        }
+
+        match first_locked {
+            Some(needs) if !has_first_crop => {
+                Err(fault(needs, "every crop needs a building that newcomers cannot build: leave one free".to_owned()))
+            }
+            _ => Ok(required),
+        }
     }
 
     fn retired(&self) -> Result<Vec<(EntryKind, u8)>, Fault> {
@@ -163,18 +209,41 @@ fn required_level(row: &BuildingRow, level: &Spanned<u64>, levels: Option<&Level
     number("level", level, 1, u8::try_from(levels.points.len() + 1).unwrap_or(u8::MAX))
 }
 
+fn ordered_crop(name: &Spanned<String>, book: &RuleBook, mechanics: &Mechanics) -> Result<CropId, Fault> {
+    let crop = crop(book, name)?;
+    if mechanics.is_retired(EntryKind::Crop, crop.0) {
+        let problem = format!("'{}' is retired, so nobody can fill this order: remove the order", name.get_ref());
+        return Err(fault(name, problem));
+    }
+    Ok(crop)
+}
+
+fn first_orders(
+    rows: &[FirstOrderRow],
+    book: &RuleBook,
+    mechanics: &Mechanics,
+) -> Result<Vec<FirstOrderTemplate>, Fault> {
+    if let Some(surplus) = rows.get(MAX_FIRST_ORDERS) {
+        return Err(fault(&surplus.crop, format!("there are more than {MAX_FIRST_ORDERS} first orders")));
+    }
+
+    let template = |row: &FirstOrderRow| {
+        Ok(FirstOrderTemplate {
+            crop: ordered_crop(&row.crop, book, mechanics)?,
+            count: number("count", &row.count, 1, u8::MAX)?,
+            pays: Acorns(number("pays", &row.pays, 1, MAX_ACORNS)?),
+        })
+    };
+    rows.iter().map(template).collect()
+}
+
 fn orders(rows: &Spanned<Vec<OrderRow>>, book: &RuleBook, mechanics: &Mechanics) -> Result<Vec<OrderTemplate>, Fault> {
     if let Some(surplus) = rows.get_ref().get(MAX_ENTRIES) {
         return Err(fault(&surplus.crop, format!("there are more than {MAX_ENTRIES} orders")));
     }
     let template = |row: &OrderRow| {
-        let (crop, terrain, name) = (crop(book, &row.crop)?, claimable(&row.terrain)?, row.crop.get_ref());
-        if mechanics.is_retired(EntryKind::Crop, crop.0) {
-            return Err(fault(
-                &row.crop,
-                format!("'{name}' is retired, so nobody can fill this order: remove the order"),
-            ));
-        }
+        let crop = ordered_crop(&row.crop, book, mechanics)?;
+        let (terrain, name) = (claimable(&row.terrain)?, row.crop.get_ref());
         if book.crop(crop).is_some_and(|crop| !crop.grows_on.contains(terrain)) {
             return Err(fault(
                 &row.terrain,
