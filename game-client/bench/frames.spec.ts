@@ -1,16 +1,16 @@
 /**
  * How long a frame takes while the view pans over 60,000 cells of which 2,000 change a second. `ZOOM=32` pans close up instead, with
- * that many pixels per field. `PROFILE=FILE` writes where the time goes, for a browser's developer tools.
+ * that many pixels per field and 100 changes. `PROFILE=FILE` writes where the time goes, for a browser's developer tools.
  */
 
 import { writeFileSync } from "node:fs";
 import { expect, test } from "@playwright/test";
 import { StrawGateway } from "./gateway.ts";
 
-const CHANGES = 2_000;
 const SECONDS = 20;
 const AFAR = 3.75;
 const ZOOM = Number(process.env["ZOOM"] ?? AFAR);
+const CHANGES = ZOOM === AFAR ? 2_000 : 100;
 const PROFILE = process.env["PROFILE"];
 
 test("frames while panning", async ({ page }) => {

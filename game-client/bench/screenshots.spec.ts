@@ -1,28 +1,36 @@
-/** Pictures of the page for `docs/`, of a village of bots that has grown for a while. */
+/** Pictures of the page for `docs/`, of scripted farms, and of a village of bots that has grown for a while. */
 
 import { fileURLToPath } from "node:url";
 import { expect, test } from "@playwright/test";
-import { Cluster } from "../e2e/cluster.ts";
-import { chooseMiddle, sit, sitAs } from "../e2e/seat.ts";
-import { settle } from "./village.ts";
+import { Cluster, ONE_NODE } from "../e2e/cluster.ts";
+import { sit, sitAs } from "../e2e/seat.ts";
+import { settle, VILLAGE_WORLD } from "./village.ts";
 
 const to = (name: string) => fileURLToPath(new URL(`../docs/${name}.jpg`, import.meta.url));
 const ZOOMS = [64, 24, 8, 1.2, 0.05] as const;
 
 test("the game at a glance", async ({ browser }) => {
-  test.setTimeout(180_000);
-  const cluster = await Cluster.start("--bots", "80");
+  test.setTimeout(360_000);
+  const cluster = await Cluster.of(VILLAGE_WORLD, ...ONE_NODE);
   try {
-    const player = await settle(cluster);
-    const context = await browser.newContext({ viewport: { width: 1440, height: 860 } });
-    const page = await sitAs(context, cluster, 1, player, "#30987,8215,31");
-    // The village grows, and the moss ripens.
-    await page.waitForTimeout(120_000);
-    await chooseMiddle(page);
-    await page.locator(":focus").blur();
-    await page.waitForTimeout(2_500);
-    await page.screenshot({ path: to("game"), type: "jpeg", quality: 80 });
-    await context.close();
+    const { player, grow } = await settle(cluster);
+    const desktop = await browser.newContext({ viewport: { width: 1440, height: 860 } });
+    const phone = await browser.newContext({
+      viewport: { width: 390, height: 664 },
+      hasTouch: true,
+      isMobile: true,
+      deviceScaleFactor: 2,
+    });
+    const pages = {
+      game: await sitAs(desktop, cluster, 1, player, "#31517,10783,54"),
+      phone: await sitAs(phone, cluster, 1, player, "#31516,10784,48"),
+    };
+
+    await grow();
+    await pages.game.waitForTimeout(1_500);
+    for (const [name, page] of Object.entries(pages))
+      await page.screenshot({ path: to(name), type: "jpeg", quality: 88 });
+    await Promise.all([desktop.close(), phone.close()]);
   } finally {
     await cluster.stop();
   }
@@ -57,19 +65,6 @@ test("screenshots", async ({ browser }) => {
     await page.locator("svg.shards rect").nth(5).click();
     await page.screenshot({ path: to("console"), type: "jpeg", quality: 84 });
     await context.close();
-
-    const phone = await browser.newContext({
-      viewport: { width: 390, height: 844 },
-      hasTouch: true,
-      isMobile: true,
-      deviceScaleFactor: 2,
-    });
-    const small = await sit(phone, cluster, 1, "thumbs", "#30979,8188,40");
-    const map = await small.locator("#map").boundingBox();
-    await small.locator("#map").tap({ position: { x: (map?.width ?? 0) / 2, y: (map?.height ?? 0) / 2 } });
-    await small.waitForTimeout(1_500);
-    await small.screenshot({ path: to("phone"), type: "jpeg", quality: 84 });
-    await phone.close();
   } finally {
     await cluster.stop();
   }

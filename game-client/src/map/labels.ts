@@ -1,6 +1,6 @@
 /** The names on the map: of owners where fields are known, and of settlements further out. */
 
-import type { Rect } from "@icefarm/sdk";
+import type { FieldState, Rect } from "@icefarm/sdk";
 import { visible } from "./camera.ts";
 import { isCloseUp } from "./detail.ts";
 import { type Chunk, type Farm, largestFirst } from "./farms.ts";
@@ -45,7 +45,7 @@ export interface Obstacles {
   readonly chosen: At | undefined;
   /** The signboards, in CSS pixels. */
   readonly signs: readonly Rect[];
-  isBuiltOn(x: number, y: number): boolean;
+  field(x: number, y: number): FieldState | undefined;
 }
 
 /** Where a farm's name stands, if it is in view. */
@@ -72,11 +72,15 @@ function firstSeen(farms: readonly Farm[], seen: Rect, most: number): (Farm & { 
   return found;
 }
 
-/** The places along a gate where a name hides no roof, the middle first; and then one above the roofs. In fields. */
-function placesAt({ x, y, wide }: Gate, { isBuiltOn }: Obstacles): At[] {
+/** The places for a name, in fields: along the gate where it hides no roof, the middle first; then above roofs, and above a sign. */
+function placesAt({ x, y, wide }: Gate, { field }: Obstacles): At[] {
   const steps = [0, -0.5, 0.5, -1, 1, -1.5, 1.5, -2, 2, -2.5, 2.5].filter((step) => Math.abs(step) <= (wide - 1) / 2);
-  const isClear = (step: number) => [-0.6, 0, 0.6].every((side) => !isBuiltOn(Math.floor(x + step + side), y));
-  return [...steps.filter(isClear).map((step) => ({ x: x + step, y })), { x, y: y - 0.5 }, { x, y: y - 1.2 }];
+  const isClear = (step: number) =>
+    [-0.6, 0, 0.6].every((side) => !field(Math.floor(x + step + side), y)?.structures.length);
+
+  // Up there, it would seem to be the name of the next farm.
+  const lifts = field(Math.floor(x), y - 2)?.owner ? [0.5] : [0.5, 1.2];
+  return [...steps.filter(isClear).map((step) => ({ x: x + step, y })), ...lifts.map((lift) => ({ x, y: y - lift }))];
 }
 
 /** The names on the map. */

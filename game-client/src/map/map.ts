@@ -279,7 +279,7 @@ export class WorldMap {
     this.labels.paintFarms(view, chunks, this.#game.player, {
       chosen,
       signs: this.#signs?.paint(view, blocksIn(0, cells), chosen) ?? [],
-      isBuiltOn: (x, y) => Boolean(this.#game.land.field(x, y)?.structures.length),
+      field: (x, y) => this.#game.land.field(x, y),
     });
   }
 

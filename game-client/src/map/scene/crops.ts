@@ -144,6 +144,7 @@ const CONIFER: Form = {
 
 const TREE: Form = {
   draw(to, { leaf, fruit, swell }) {
+    to.translate(0, 1.5);
     shape(to, BARK, "M-3.4 0q1.8-2 1.6-11h3.6q-.2 9 1.6 11z");
     crown(to, leaf, [
       [-6.5, -13, 5.6],
