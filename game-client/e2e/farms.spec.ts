@@ -5,7 +5,7 @@ import { plate, plates, watchPlates } from "./canvas.ts";
 import { Cluster, ONE_NODE } from "./cluster.ts";
 import { Farmer, link, patch, type Spot } from "./farmer.ts";
 import { ALONE, chooseMiddle, painted, sit } from "./seat.ts";
-import { SIGNS } from "./worlds.ts";
+import { ICE_AGE } from "./worlds.ts";
 
 /** Sheets have this size too, so nothing is stretched. */
 const SIZE = 64;
@@ -14,7 +14,7 @@ const [FUR, PLANKS] = ["165,105,83", "182,124,72"];
 
 let cluster: Cluster;
 test.beforeAll(async () => {
-  cluster = await Cluster.of(SIGNS, ...ONE_NODE);
+  cluster = await Cluster.of(ICE_AGE, ...ONE_NODE);
 });
 test.afterAll(() => cluster.stop());
 test.beforeEach(({ context }) => watchPlates(context));

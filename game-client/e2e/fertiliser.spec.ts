@@ -18,7 +18,7 @@ import {
 import { json, type Reply, RULES, Studio } from "./fertiliser.ts";
 import { steps } from "./programs.ts";
 import { press } from "./seat.ts";
-import { SIGNS } from "./worlds.ts";
+import { ICE_AGE } from "./worlds.ts";
 
 const PRICE = 5;
 const STARTING_ACORNS = 100;
@@ -37,7 +37,7 @@ let documents: Documents;
 let claimed = 0;
 
 test.beforeAll(async () => {
-  studio = await Studio.open(SIGNS + NOTES + RULES);
+  studio = await Studio.open(ICE_AGE + NOTES + RULES);
   documents = new Documents({ gateways: studio.cluster.http, token: studio.cluster.service("auditor", "read") });
 });
 test.beforeEach(() => studio.start());

@@ -111,7 +111,14 @@ test("the recovery code is offered after the first harvest, and the first drag l
   await press(page, "Claim 24");
   await expect(page.locator("#purse")).toContainText("25 fields");
   await expect(page.locator("#several")).toContainText("you have 64 of 64 fields in this area.");
-  await expect(page.locator("#guide")).toBeHidden();
+
+  await page.getByRole("button", { name: /^Plant lichen on 25/ }).click();
+  await page.getByRole("button", { name: /^Harvest 25/ }).click();
+  await press(page, "Deliver");
+  // Harvests count from the start, so the second order is complete too.
+  await expect(page.locator("#guide")).toContainText("Your next order is 24 × lichen");
+  await press(page, "Got it");
+  await expect(page.locator("#orders .first")).toContainText(/24 of 24.*Deliver/);
 });
 
 test("the first field may be bought, with what grows on it", async ({ browser }) => {

@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { expect, test } from "@playwright/test";
 import { Cluster } from "./cluster.ts";
 import { installSdk, SDK } from "./programs.ts";
-import { SIGNS } from "./worlds.ts";
+import { ICE_AGE } from "./worlds.ts";
 
 const run = promisify(execFile);
 
@@ -34,7 +34,7 @@ test("every example of the SDK's README does what it says", async () => {
   const examples = [...readme.matchAll(/(?:`(\S+)`:\n\n)?```[jt]s\n(.*?)```/gs)];
   expect(examples.map(([, file]) => file)).toEqual(Object.keys(PRINTS));
 
-  const cluster = await Cluster.of(SIGNS, "--nodes", "1", "--voters", "1", "--history");
+  const cluster = await Cluster.of(ICE_AGE, "--nodes", "1", "--voters", "1", "--history");
   const cwd = mkdtempSync(join(tmpdir(), "icefarm-readme-"));
   try {
     await installSdk(cwd);

@@ -6,11 +6,11 @@ import { Documents, Service } from "../packages/sdk/src/index.ts";
 import { Cluster, ONE_NODE } from "./cluster.ts";
 import { Farmer, link, type Spot } from "./farmer.ts";
 import { chooseMiddle, press, sitAs } from "./seat.ts";
-import { SIGNS } from "./worlds.ts";
+import { ICE_AGE } from "./worlds.ts";
 
 let cluster: Cluster;
 test.beforeAll(async () => {
-  cluster = await Cluster.of(SIGNS, ...ONE_NODE);
+  cluster = await Cluster.of(ICE_AGE, ...ONE_NODE);
 });
 test.afterAll(() => cluster.stop());
 

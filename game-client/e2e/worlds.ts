@@ -22,15 +22,11 @@ export const HASTIEST = shipped("ice-age", lichenTakes("1s"));
 /** The world for public servers, with lichen that is as fast. */
 export const COMMONS = shipped("commons", lichenTakes("1s"));
 
-/** The default world, with a public document that a field's owner writes. */
-export const SIGNS = `${shipped("ice-age")}
-[[collections]]
-name = "sign"
-on = "field"
-read = "public"
-write = "owner"
-max_bytes = 160
-`;
+/** The paced world, with its first two crops as fast. */
+export const THAW = shipped("thaw", lichenTakes("1s"), ['ripens_after = "2m"', 'ripens_after = "1s"']);
+
+/** The default world. */
+export const ICE_AGE = shipped("ice-age");
 
 const THEME = `[theme]
 title = "Red <b>Acres</b>"
@@ -46,11 +42,12 @@ const ORDERS = [
   ["pine-nut", "pine"],
 ].map(([crop, terrain]) => `[[orders]]\ncrop = "${crop}"\nterrain = "${terrain}"\ncount = 2\npays = 400\n`);
 
-/** A team's own world: it has a theme, a retired crop, short orders, and room for only six fields in a chunk. */
+/** A team's own world: it has a theme, a retired crop, short daily orders but no first ones, and room for only six fields in a chunk. */
 export const MARS = shipped(
   "ice-age",
   lichenTakes("1s"),
   [/^\[theme\]\n(.+\n)+/m, THEME],
+  [/^\[\[first_orders\]\]\n(.+\n)+/gm, ""],
   [/^\[\[orders\]\].*/ms, ORDERS.join("\n")],
   ['name = "snow-moss"', 'name = "snow-moss"\nretired = true'],
   ["fields_per_chunk = 64", "fields_per_chunk = 6"],

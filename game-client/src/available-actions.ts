@@ -60,3 +60,14 @@ export function buildable({ buildings, camps }: messages.Rules): messages.Entry[
 export function levelLacked({ level = 1 }: messages.Entry, progress: Progress | undefined): string {
   return level > (progress?.level ?? 1) ? text.needsLevel(level) : "";
 }
+
+/** What the player lacks to build `count` of a building, in a few words; otherwise empty. */
+export function whyNotBuild(
+  building: messages.Entry,
+  count: number,
+  acorns: number | undefined,
+  progress: Progress | undefined,
+): string {
+  const short = (building.costs ?? 0) * count - (acorns ?? Number.POSITIVE_INFINITY);
+  return levelLacked(building, progress) || (short > 0 ? text.short(grouped(short)) : "");
+}

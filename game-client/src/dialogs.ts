@@ -3,6 +3,7 @@
 export { ChosenSign } from "./chosen-sign.ts";
 export { showDirectory, visitPlayer } from "./neighbours/directory.ts";
 export { showTimelapse } from "./neighbours/timelapse.ts";
+export { orderNeeds } from "./order-needs.ts";
 export * as account from "./ui/account-actions.ts";
 export { showHelp } from "./ui/help.ts";
 export { showMyLand } from "./ui/my-land.ts";

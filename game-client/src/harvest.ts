@@ -1,20 +1,34 @@
 /** *Harvest all*: brings in what is ripe in all of the player's chunks, and offers to sow the same again. */
 
-import type { Game, messages } from "@icefarm/sdk";
+import { type Game, type messages, missingBuilding } from "@icefarm/sdk";
 import type { Giving, Job } from "./commands.ts";
 import type { Estate } from "./estate.ts";
 import type { Holdings } from "./holdings.ts";
-import { grouped, text } from "./text/index.ts";
+import type { At } from "./map/marks.ts";
+import { grouped, named, text } from "./text/index.ts";
 import type { Notices } from "./ui/notices.ts";
 import type { Result } from "./unknown-outcomes.ts";
 
-/** What sows the same crops again on the fields that were harvested. A retired crop is left out. */
-export function sowingAgain(harvests: readonly Result[], { crops }: messages.Rules): Job[] {
-  return crops.flatMap(({ name, retired }, kind) => {
-    const places = harvests.filter(({ done, before }) => done && before?.crop?.kind === kind);
-    const deed = { do: "plant", crop: name } as const;
-    return retired || places.length === 0 ? [] : [{ places: places.map(({ x, y }) => ({ x, y })), deed }];
-  });
+/** What sows the same crops again on the fields that were harvested, and what a missing building forbids. A retired crop is left out. */
+export function sowingAgain(
+  harvests: readonly Result[],
+  { crops }: messages.Rules,
+  lockOf: (at: At, crop: string) => messages.Entry | undefined,
+): { readonly jobs: Job[]; readonly locked: string[] } {
+  const [jobs, locked]: [Job[], string[]] = [[], []];
+  for (const [kind, { name, retired }] of crops.entries()) {
+    const same = harvests.filter(({ done, before }) => done && !retired && before?.crop?.kind === kind);
+    const locks = same.map((at) => lockOf(at, name));
+    const places = same.filter((_, nth) => !locks[nth]).map(({ x, y }) => ({ x, y }));
+    if (places.length > 0) jobs.push({ places, deed: { do: "plant", crop: name } });
+
+    const lock = locks.find(Boolean);
+    if (lock)
+      locked.push(
+        text.notSown(grouped(same.length - places.length), named(name), text.needsBuilding(named(lock.name))),
+      );
+  }
+  return { jobs, locked };
 }
 
 /** What a harvest needs from the page. */
@@ -63,10 +77,14 @@ export class Harvest {
     const places = holdings.ripe.map(({ x, y }) => ({ x, y }));
     if (places.length === 0) return say(text.nothingRipe, false);
     const harvests = await giving.each([{ places, deed: { do: "harvest" } }]);
-    const jobs = game.rules ? sowingAgain(harvests, game.rules) : [];
+    const { rules, player = "" } = game;
+    if (!rules) return;
+
+    const lockOf = (at: At, crop: string) => missingBuilding(holdings.of(at)?.fields ?? new Map(), player, crop, rules);
+    const { jobs, locked } = sowingAgain(harvests, rules, lockOf);
     const count = jobs.reduce((sum, { places }) => sum + places.length, 0);
-    if (count === 0) return;
+    if (count === 0) return locked.length > 0 ? say(locked.join(" "), true) : undefined;
     const sow = { label: text.sowAgainYes, does: () => void giving.each(jobs) };
-    notices.show("sow", { title: text.sowAgain(grouped(count)), action: sow, closes: text.later });
+    notices.show("sow", { title: text.sowAgain(grouped(count)), lines: locked, action: sow, closes: text.later });
   }
 }

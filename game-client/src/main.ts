@@ -46,7 +46,7 @@ import type { At, Patch } from "./map/marks.ts";
 import { mountNeighbours } from "./neighbours/mount.ts";
 import { words } from "./neighbours/words.ts";
 import { News } from "./news.ts";
-import { Career, levelNotice } from "./progress.ts";
+import { Career, levelNews } from "./progress.ts";
 import { watchSales } from "./sales.ts";
 import { Sites } from "./sites.ts";
 import { type Start, startLocation } from "./start-location.ts";
@@ -64,6 +64,7 @@ import { watchPresses } from "./ui/press.ts";
 import { Purse } from "./ui/purse.ts";
 import { Sight } from "./ui/reveal.ts";
 import { Toasts } from "./ui/toasts.ts";
+import { lockOf } from "./unlocks.ts";
 import { described, isUnknownToken, whyNothing, whyVoid } from "./words.ts";
 
 /** How far the link in the address bar lags behind the view, in milliseconds. */
@@ -133,7 +134,7 @@ const purse = new Purse(byId("purse", HTMLElement), game, career, {
         harvestAll,
       }),
     ),
-  orders: () => withDialogs((dialogs) => lateCards(dialogs).orders.open()),
+  career: (at) => withDialogs((dialogs) => lateCards(dialogs).orders.open(at)),
   playElsewhere: () => void playElsewhere(),
   account: openAccount,
 });
@@ -154,6 +155,7 @@ const panel = new Panel(byId("panel", HTMLElement), game, sprites, {
   acorns: () => purse.wallet?.acorns,
   progress: () => career.progress,
   mayTend: (at, state) => care.mayTend(at, state),
+  isLearning: (): boolean => guide.isLeading,
   showWhere,
   showSite,
   farHome: (at) => {
@@ -168,7 +170,7 @@ const panel = new Panel(byId("panel", HTMLElement), game, sprites, {
     describeChosen();
   },
 });
-const guide = new Guide(byId("guide", HTMLElement), game, sites, (at, before) => {
+const guide = new Guide(byId("guide", HTMLElement), game, sites, career, (at, before) => {
   map.marks.hint = at;
   // If the player has chosen another field in the meantime, keep it.
   const chosen = map.marks.cursor;
@@ -200,8 +202,12 @@ let late: LateCards | undefined;
 
 type LateCards = ReturnType<typeof mountCards>;
 
-function mountCards({ ChosenSign, Orders, Several, SignEditor, Trades }: Dialogs) {
-  const orders = new Orders(byId("orders", HTMLElement), game, sprites, career, { dialog, showWhere });
+function mountCards({ ChosenSign, orderNeeds, Orders, Several, SignEditor, Trades }: Dialogs) {
+  const orders = new Orders(byId("orders", HTMLElement), game, sprites, career, {
+    dialog,
+    showWhere,
+    needs: (order, progress) => orderNeeds(order, game, holdings, progress),
+  });
   const trades = new Trades(byId("trades", HTMLElement), game, holdings, {
     token: () => playing?.token,
     say: toast,
@@ -229,6 +235,8 @@ function mountCards({ ChosenSign, Orders, Several, SignEditor, Trades }: Dialogs
     fields: () => estate.fields,
     progress: () => career.progress,
     mayTend: (at, state) => care.mayTend(at, state),
+    isLearning: () => guide.isLeading,
+    lockOf: (at, crop) => lockOf(game, at, crop),
     showSite,
     farHome: (at) => sites.farHome(at),
   });
@@ -299,6 +307,15 @@ function showSite(near: At): void {
 function visitSite(site: At | undefined): void {
   visit(site);
   if (site) guide.follow(site);
+}
+
+/** Opens the list of buildings: on the chosen field if that is the player's, or else on one that has none. */
+async function showBuildings(): Promise<void> {
+  const at = map.marks.cursor;
+  const vacant = holdings.own.find(({ state }) => state.structures.length === 0);
+  if (at && game.shown(at.x, at.y).state?.owner === game.player) show(at);
+  else visit(vacant ? { x: vacant.x, y: vacant.y } : await estate.next());
+  panel.showBuildings();
 }
 
 function openAccount(): void {
@@ -441,7 +458,9 @@ sites.on("home", () => {
 career.on("changed", () => panel.refresh());
 career.on("levelled", ({ from, to }) => {
   late?.orders.close();
-  if (game.rules) notices.show("level", levelNotice(game.rules, from, to));
+  const lines = game.rules ? levelNews(game.rules, from, to) : [];
+  const action = lines.length > 0 ? { label: text.build, does: () => void showBuildings() } : undefined;
+  notices.show("level", { title: text.levelUp(to), lines, action, closes: text.gotIt, isUrgent: true });
   // Any other dialog stays open, because the player may be typing in it.
   if (document.querySelector("dialog[open]")) toast(text.levelUp(to), false);
 });

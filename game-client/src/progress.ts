@@ -1,45 +1,53 @@
 /** Follows the player's level, orders, camps and blocked names, and changes them. */
 
-import { type Api, Emitter, type Game, type messages, type Order, type Progress } from "@icefarm/sdk";
-import { buildable } from "./available-actions.ts";
-import { groundNamed, grouped, listed, named, text } from "./text/index.ts";
-import type { Notice } from "./ui/notices.ts";
+import { type Api, Emitter, type FirstOrder, type Game, type messages, type Order, type Progress } from "@icefarm/sdk";
+import { groundNamed, grouped, named, text } from "./text/index.ts";
+import { cropsNeeding, namesOf, unlocksOf } from "./unlocks.ts";
 import { whyNot } from "./words.ts";
 
+export type AnyOrder = Order | FirstOrder;
+
+/** The first order, if one is left, and the day's. */
+export function ordersOf(progress: Progress | undefined): AnyOrder[] {
+  return [...(progress?.first_order ? [progress.first_order] : []), ...(progress?.orders ?? [])];
+}
+
 /** An order in words. */
-export function orderNamed({ crop, terrain }: Order): string {
-  return text.order(named(crop), groundNamed(terrain));
+export function orderNamed(order: AnyOrder): string {
+  const crop = named(order.crop);
+  return "terrain" in order ? text.order(crop, groundNamed(order.terrain)) : `${grouped(order.count)} × ${crop}`;
+}
+
+export function isDelivered(order: AnyOrder): boolean {
+  return "delivered" in order && order.delivered;
 }
 
 /** Whether an order can be delivered now. */
-export function isReady({ done, count, delivered }: Order): boolean {
-  return done >= count && !delivered;
+export function isReady(order: AnyOrder): boolean {
+  return order.done >= order.count && !isDelivered(order);
 }
 
 /** Whether a harvest of this crop on this terrain still counts for an order. */
 export function isOrdered(progress: Progress | undefined, crop: string, terrain: string | undefined): boolean {
-  return (progress?.orders ?? []).some((it) => it.crop === crop && it.terrain === terrain && it.done < it.count);
+  const fits = (order: AnyOrder) => order.crop === crop && (!("terrain" in order) || order.terrain === terrain);
+  return ordersOf(progress).some((order) => fits(order) && order.done < order.count);
 }
 
 /** The orders that have become ready between two states of a player's progress. */
 export function progressNews(before: Progress, now: Progress): string[] {
-  const isNew = ({ id }: Order) => before.orders.some((order) => order.id === id && order.done < order.count);
-  const ready = now.orders.filter((order) => isReady(order) && isNew(order));
+  const isNew = ({ id }: AnyOrder) => ordersOf(before).some((order) => order.id === id && order.done < order.count);
+  const ready = ordersOf(now).filter((order) => isReady(order) && isNew(order));
   return ready.map((order) => text.orderReady(orderNamed(order)));
 }
 
-/** The next level that unlocks buildings, with those buildings. */
-export function nextUnlock(rules: messages.Rules, level: number): { level: number; buildings: messages.Entry[] } {
-  const locked = rules.buildings.filter((building) => !building.retired && (building.level ?? 1) > level);
-  const next = Math.min(...locked.map((building) => building.level ?? 1));
-  return { level: next, buildings: locked.filter((building) => building.level === next) };
-}
-
-/** The notice of a level-up, with what the new levels unlock. */
-export function levelNotice(rules: messages.Rules, from: number, to: number): Notice {
-  const buildings = buildable(rules).filter(({ level = 1 }) => from < level && level <= to);
-  const lines = buildings.length > 0 ? [text.unlocked(listed(buildings.map(({ name }) => named(name))))] : [];
-  return { title: text.levelUp(to), lines, closes: text.gotIt, isUrgent: true };
+/** What a level-up has unlocked, in sentences. */
+export function levelNews(rules: messages.Rules, from: number, to: number): string[] {
+  return unlocksOf(rules, from, to).buildings.map((building) => {
+    const crops = cropsNeeding(building, rules);
+    const price = building.costs ? text.price(grouped(building.costs)) : text.forFree;
+    const unlocked = text.unlocked(named(building.name), price);
+    return crops.length > 0 ? `${unlocked} ${text.thenPlant(namesOf(crops))}` : unlocked;
+  });
 }
 
 /** See the module. */
@@ -72,7 +80,7 @@ export class Career extends Emitter<{ changed: undefined; levelled: { readonly f
     return this.#known?.whose === this.#whose ? this.#known.progress : undefined;
   }
 
-  deliver(order: Order): Promise<void> {
+  deliver(order: AnyOrder): Promise<void> {
     return this.#change((api, token) => api.deliver(token, order.id), text.deliveredFor(grouped(order.pays)));
   }
 

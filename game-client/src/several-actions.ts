@@ -15,10 +15,11 @@ import {
   type Site,
   yieldOf,
 } from "@icefarm/sdk";
-import { buildable, levelLacked } from "./available-actions.ts";
-import { isOrdered } from "./progress.ts";
+import { buildable, current, levelLacked, whyNotBuild } from "./available-actions.ts";
+import { tagOf } from "./hints.ts";
 import { says } from "./text/cards/index.ts";
-import { grouped, named, span, text } from "./text/index.ts";
+import { grouped, named, span } from "./text/index.ts";
+import { byReach, lockWords } from "./unlocks.ts";
 import { aboutBuilding } from "./words.ts";
 
 /** A field of the selection. */
@@ -35,6 +36,10 @@ type Owned = Found & { readonly state: FieldState };
 export interface Means {
   acorns(): number | undefined;
   progress(): Progress | undefined;
+  /** Whether the player is in the tutorial. */
+  isLearning(): boolean;
+  /** The building that the player lacks for a crop on a field. */
+  lockOf(at: Place, crop: string): messages.Entry | undefined;
   mayTend(at: Place, state: FieldState): boolean;
 }
 
@@ -52,6 +57,10 @@ export interface Action {
   readonly tag?: string;
   /** Whether it is only listed, because the player lacks something. */
   readonly isBarred?: boolean;
+  /** For a locked crop, what unlocks it. */
+  readonly needs?: string;
+  /** Whether it builds what the crop before it needs. */
+  readonly unlocks?: boolean;
   /** What to ask first, because something is lost. */
   readonly sure?: { readonly question: string; readonly yes: string };
 }
@@ -89,21 +98,56 @@ export function tending(own: readonly Owned[], { rules, nowMs, mayTend }: Settin
   ];
 }
 
-export function planting(own: readonly Owned[], { rules, progress }: Setting): Action[] {
-  return rules.crops.flatMap((crop, kind) => {
-    const suited = own.filter(
-      ({ state, site }) => !crop.retired && !state.crop && crop.grows_on.includes(site?.terrain ?? ""),
-    );
-    const longest = Math.max(0, ...suited.map(({ state, site }) => ripensIn(state, kind, rules, site)));
-    const brings = total(suited, ({ state, site }) => yieldOf(state, kind, rules, site));
-    const isWanted = suited.some(({ site }) => isOrdered(progress(), crop.name, site?.terrain));
-    return on(suited, (count) => ({
-      label: says.plantSeveral(count, named(crop.name), brings, span(longest)),
-      deed: { do: "plant", crop: crop.name },
-      shows: crop,
-      tag: isWanted ? text.forOrder : "",
-    }));
+/** The crops that can be planted or are within reach, each locked one with the building that unlocks it; and the later ones. */
+export function planting(own: readonly Owned[], setting: Setting): { now: Action[]; later: Action[] } {
+  const { rules, progress } = setting;
+  const crops = current(rules.crops).map((crop) => {
+    const suited = own.filter(({ state, site }) => !state.crop && crop.grows_on.includes(site?.terrain ?? ""));
+    // The selection may reach into a chunk that lacks the building.
+    const barred = suited.filter((field) => setting.lockOf(field, crop.name));
+    return { crop, barred, open: suited.filter((field) => !barred.includes(field)) };
   });
+
+  const locks = crops.flatMap(({ crop, barred }) => {
+    const lock = barred[0] && setting.lockOf(barred[0], crop.name);
+    if (!lock) return [];
+    const actions = sowing(crop, barred, setting).map((it) => ({ ...it, tag: "", needs: lockWords(lock, progress()) }));
+    return { lock, actions, barred };
+  });
+  const { near, later } = byReach(locks, progress());
+  const next = near.flatMap(({ lock, actions, barred }, nth) => {
+    const isOffered = !lock.retired && levelLacked(lock, progress()) === "" && near[nth + 1]?.lock !== lock;
+    const label = says.buildOnce(named(lock.name), aboutBuilding(lock, rules));
+    const emptiest = [...barred].sort((one, other) => one.state.structures.length - other.state.structures.length);
+    const unlock = on(isOffered ? emptiest.slice(0, 1) : [], () => ({
+      ...built(lock, 1, setting),
+      label,
+      unlocks: true,
+    }));
+    return [...actions, ...unlock];
+  });
+
+  const now = [...crops.flatMap(({ crop, open }) => sowing(crop, open, setting)), ...next];
+  return { now, later: later.flatMap(({ actions }) => actions) };
+}
+
+function sowing(
+  crop: messages.CropEntry,
+  fields: readonly Owned[],
+  { rules, progress, isLearning }: Setting,
+): Action[] {
+  const kind = rules.crops.indexOf(crop);
+  const longest = Math.max(0, ...fields.map(({ state, site }) => ripensIn(state, kind, rules, site)));
+  const brings = total(fields, ({ state, site }) => yieldOf(state, kind, rules, site));
+  const tags = fields.map(({ site }) =>
+    tagOf(crop, site?.terrain, { rules, progress: progress(), isLearning: isLearning() }),
+  );
+  return on(fields, (count) => ({
+    label: says.plantSeveral(count, named(crop.name), brings, span(longest)),
+    deed: { do: "plant", crop: crop.name },
+    shows: crop,
+    tag: tags.find(Boolean) ?? "",
+  }));
 }
 
 export function helping(foreign: readonly Owned[], { rules, nowMs, mayTend }: Setting): Action[] {
@@ -114,19 +158,21 @@ export function helping(foreign: readonly Owned[], { rules, nowMs, mayTend }: Se
   return on(needy, (count) => ({ label: says.helpSeveral(count, pays), deed: { do: "tend" } }));
 }
 
-export function building(own: readonly Owned[], { rules, acorns, progress }: Setting): Action[] {
+export function building(own: readonly Owned[], setting: Setting): Action[] {
+  const { rules } = setting;
   return buildable(rules).flatMap((entry) => {
     const without = own.filter(({ state }) => !state.structures.includes(rules.buildings.indexOf(entry)));
-    const tag = levelLacked(entry, progress());
-    const isTooDear = (entry.costs ?? 0) * without.length > (acorns() ?? Number.POSITIVE_INFINITY);
+    const about = aboutBuilding(entry, rules, without.length);
     return on(without, (count) => ({
-      label: says.buildSeveral(count, named(entry.name), aboutBuilding(entry, without.length)),
-      deed: { do: "build", building: entry.name },
-      shows: entry,
-      tag,
-      isBarred: tag !== "" || isTooDear,
+      ...built(entry, without.length, setting),
+      label: says.buildSeveral(count, named(entry.name), about),
     }));
   });
+}
+
+function built(entry: messages.Entry, count: number, { acorns, progress }: Setting): Omit<Action, "places" | "label"> {
+  const tag = whyNotBuild(entry, count, acorns(), progress());
+  return { deed: { do: "build", building: entry.name }, shows: entry, tag, isBarred: tag !== "" };
 }
 
 export function uprooting(own: readonly Owned[], { nowMs }: Setting): Action[] {

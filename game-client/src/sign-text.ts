@@ -1,6 +1,7 @@
 /** A sign is a JSON string in the field collection `sign`. These are its rules, for the page and the console. */
 
 import type { messages } from "@icefarm/sdk";
+import { textOf } from "./map/signs/lines.ts";
 
 export const SIGN = "sign";
 
@@ -11,10 +12,10 @@ export function signLimit(rules: messages.Rules | undefined): number | undefined
   return rules?.collections?.find(isSigns)?.max_bytes;
 }
 
-/** The text of a sign, in one line. Owners may write any JSON, so all but a string with something in it counts as no sign. */
+/** The text of a sign as the map shows it, which is also what the page writes. */
 export function signText(value: unknown): string | undefined {
   // Half of a surrogate pair is no valid JSON string for the server.
-  return typeof value === "string" ? value.replace(/[\s\p{Cc}\p{Cs}]+/gu, " ").trim() || undefined : undefined;
+  return textOf(typeof value === "string" ? value.replace(/\p{Cs}/gu, "") : value);
 }
 
 /** The size that the server counts: UTF-8, with quotes and escapes. */

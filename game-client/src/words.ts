@@ -4,6 +4,7 @@ import type { AnyDeed, FieldState, messages, Shown } from "@icefarm/sdk";
 import { ApiError, bannerOf, claimable, growth } from "@icefarm/sdk";
 import { groundNamed, grouped, listed, named, playerNamed, text } from "./text/index.ts";
 import { isUnsure, type Result } from "./unknown-outcomes.ts";
+import { cropsNeeding, namesOf } from "./unlocks.ts";
 
 /** Whether the problem is that the gateway does not know the token. */
 export function isUnknownToken(problem: messages.ProblemDetails): boolean {
@@ -24,6 +25,9 @@ function brought({ answer, brings = 0 }: Result): number {
 export function outcome(result: Result, player: string | undefined, rules?: messages.Rules): string {
   const { x, y, deed, answer, done, before } = result;
   if (done && deed.do === "build" && deed.building === rules?.camps?.building) return text.founded;
+  const building = deed.do === "build" ? rules?.buildings.find(({ name }) => name === deed.building) : undefined;
+  const crops = rules && building ? cropsNeeding(building, rules) : [];
+  if (done && crops.length > 0) return `${text.done.build(text.field(x, y))} ${text.thenPlant(namesOf(crops))}`;
   const helped = deed.do === "tend" && before?.owner !== player ? before?.owner : undefined;
   if (done && helped) return text.helpDone(helped, grouped(result.brings ?? 0));
   if (done) return text.done[deedOf(deed)](text.field(x, y), grouped(brought(result)));
@@ -50,8 +54,12 @@ function deedOf(deed: AnyDeed): keyof typeof text.done {
   return deed.do === "offer" && deed.price === null ? "withdraw" : deed.do;
 }
 
-function refused({ reason, owner, limit, level, message }: messages.Rejected, player: string | undefined): string {
+function refused(
+  { reason, owner, limit, level, building, message }: messages.Rejected,
+  player: string | undefined,
+): string {
   if (reason === "refused" && message) return message;
+  if (reason === "needs_building" && building) return text.lockedHere(named(building));
   if (reason === "locked" && level !== undefined) return `${text.needsLevel(level)}.`;
   if (reason === "too_many_in_chunk" && limit !== undefined) return text.areaFull(grouped(limit));
   if (reason === "already_owned" && owner !== player) return text.tooLate(owner ?? text.somebody);
@@ -125,10 +133,15 @@ export function thriving({ thrives }: messages.Entry): string {
   return text.thrives(listed(where, "disjunction"), effects(thrives, ""));
 }
 
-/** What `count` of a building cost, and what one does on its field and around it. */
-export function aboutBuilding(building: messages.Entry, count = 1): string {
+/** What `count` of a building cost, and what one unlocks, and does on its field and around it. */
+export function aboutBuilding(building: messages.Entry, rules: messages.Rules, count = 1): string {
   const { costs, around } = building;
-  const does = [effects(building, ""), around ? text.around(around.radius, effects(around, "")) : ""];
+  const crops = cropsNeeding(building, rules);
+  const does = [
+    crops.length > 0 ? text.unlocksCrops(namesOf(crops)) : "",
+    effects(building, ""),
+    around ? text.around(around.radius, effects(around, "")) : "",
+  ];
   return `${costs ? `${text.price(grouped(costs * count))}: ` : ""}${does.filter(Boolean).join("; ") || text.noUse}`;
 }
 

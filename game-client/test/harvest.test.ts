@@ -5,10 +5,21 @@ import { partsOf } from "../src/commands.ts";
 import { sowingAgain } from "../src/harvest.ts";
 import type { Result } from "../src/unknown-outcomes.ts";
 
+const harvest = (x: number, kind: number, done = true) =>
+  ({ x, y: 0, done, before: owned("scrat", { crop: { kind, plantedMs: 0, ripeMs: 1 } }) }) as Result;
+
+it("a crop whose building is gone is left out of sowing again, with the reason", () => {
+  const lockOf = ({ x }: { x: number }) => (x > 0 ? rules.buildings[1] : undefined);
+  expect(sowingAgain([harvest(0, 0), harvest(64, 0), harvest(65, 0)], rules, lockOf)).toEqual({
+    jobs: [{ places: [{ x: 0, y: 0 }], deed: { do: "plant", crop: "moss" } }],
+    locked: ["No moss on 2 fields. Needs a building: spring."],
+  });
+});
+
 it("only what was harvested is sown again, and no retired crop", () => {
-  const harvest = (x: number, kind: number, done = true) =>
-    ({ x, y: 0, done, before: owned("scrat", { crop: { kind, plantedMs: 0, ripeMs: 1 } }) }) as Result;
-  expect(sowingAgain([harvest(0, 1), harvest(1, 0), harvest(2, 0, false), harvest(3, 2)], rules)).toEqual([
+  expect(
+    sowingAgain([harvest(0, 1), harvest(1, 0), harvest(2, 0, false), harvest(3, 2)], rules, () => undefined).jobs,
+  ).toEqual([
     { places: [{ x: 1, y: 0 }], deed: { do: "plant", crop: "moss" } },
     { places: [{ x: 0, y: 0 }], deed: { do: "plant", crop: "oak" } },
   ]);

@@ -1,7 +1,7 @@
 import type { Game, Progress } from "@icefarm/sdk";
 import { expect, it } from "vitest";
-import { fullRules as rules } from "../packages/sdk/test/fakes.ts";
-import { Career, nextUnlock, progressNews } from "../src/progress.ts";
+import { pacedRules } from "../packages/sdk/test/fakes.ts";
+import { Career, isOrdered, levelNews, progressNews } from "../src/progress.ts";
 
 const at = (level: number, done: number, id = 1) =>
   ({ level, orders: [{ id, crop: "moss", terrain: "snow", count: 2, done, pays: 5, delivered: false }] }) as Progress;
@@ -11,9 +11,18 @@ it("a finished order is told once", () => {
   expect(progressNews(at(2, 2), at(2, 2))).toEqual([]);
 });
 
-it("the next unlock may be some levels away, and there is none after the last", () => {
-  expect(nextUnlock(rules, 1)).toMatchObject({ level: 3, buildings: [{ name: "spring" }] });
-  expect(nextUnlock(rules, 3).buildings).toEqual([]);
+it("a first order counts on any terrain, and is told when it is complete", () => {
+  const first = (done: number) => ({
+    ...at(1, 0),
+    first_order: { id: 9, crop: "oak", count: 2, done, pays: 5, number: 1, of: 2 },
+  });
+  expect([isOrdered(first(1), "oak", "pine"), isOrdered(first(2), "oak", "pine")]).toEqual([true, false]);
+  expect(progressNews(first(1), first(2))).toEqual(["An order is ready to deliver: 2 × oak."]);
+});
+
+it("a level-up tells what all levels that were passed unlock, crops included", () => {
+  expect(levelNews(pacedRules, 1, 4)).toEqual(["New to build: spring (200 acorns). With it, you can plant moss."]);
+  expect(levelNews(pacedRules, 3, 4)).toEqual([]);
 });
 
 it("progress follows `me`, tells only of changes, and is not another player's", () => {

@@ -119,11 +119,12 @@ export class Marks {
       to.strokeRect(px - out, py - out, size + 2 * out, size + 2 * out);
     };
     if (scale < 2) this.#paintHomes(to, corner, screen, ratio);
-    // The card of trades has the same colours and lines.
-    for (const at of [...this.#traded.gives, ...this.#traded.gets]) frame(at, "#0b1a2b", 5 * ratio);
-    for (const at of this.#traded.gets) frame(at, "#8fe39b", 3 * ratio);
+    // The card of trades has the same colours and lines. They lie inside the field, where the cursor does not cover them.
+    const inset = -Math.min(3 * ratio, size / 4);
+    for (const at of [...this.#traded.gives, ...this.#traded.gets]) frame(at, "#0b1a2b", 5 * ratio, inset);
+    for (const at of this.#traded.gets) frame(at, "#8fe39b", 3 * ratio, inset);
     to.setLineDash([6 * ratio, 3 * ratio]);
-    for (const at of this.#traded.gives) frame(at, "#ff9d8f", 3 * ratio);
+    for (const at of this.#traded.gives) frame(at, "#ff9d8f", 3 * ratio, inset);
     to.setLineDash([]);
     if (this.#hover && scale >= 6) frame(this.#hover, "rgba(255,255,255,.65)", ratio);
     const wave = reducedMotion() ? 0.5 : 0.5 + 0.5 * Math.sin(now / 160);

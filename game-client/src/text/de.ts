@@ -6,6 +6,7 @@ import { currency, terrainName, theme } from "./theme.ts";
 const TITLES = new Map([
   ["Ice Age Farmland", "Eiszeit-Farmland"],
   ["Ice Age Commons", "Eiszeit-Allmende"],
+  ["The Great Thaw", "Das große Tauwetter"],
 ]);
 const ACORN = { one: "Eichel", many: "Eicheln" };
 export const money = () => currency(ACORN).many;
@@ -105,6 +106,14 @@ export const de: Text = {
     plant: "Es gehört dir! Jetzt pflanz etwas an.",
     harvest: "Pflege es einmal, dann reift es schneller. Danach erntest du.",
   },
+  firstOrder: (order, pays) => `Dein erster Auftrag: ${order}, für ${acorns(pays)}.`,
+  nextOrder: (order, pays) => `Dein nächster Auftrag: ${order}, für ${acorns(pays)}.`,
+  orderSoFar: (done, count) =>
+    `${done} von ${count} hast du geerntet. Drück „Mehrere wählen“ und zieh über mehr Felder.`,
+  orderComplete: "Dein erster Auftrag ist erfüllt!",
+  deliver: "Liefern",
+  tooSlow: (time, crop) => `Das dauert ${time} – nimm dir solange ein weiteres Feld und pflanze ${crop}.`,
+  startHere: "fang damit an",
   stepOf: (step, steps) => `${step} von ${steps}`,
   stepsDone: "Drück jetzt „Mehrere wählen“, zieh und nimm dir mehr Felder.",
   keepFarm: "Sichere deinen Hof",
@@ -158,7 +167,16 @@ export const de: Text = {
   walletLate: "Dein Guthaben ist gerade nicht erreichbar. Du kannst weiter säen und ernten.",
   level: (level) => `Stufe ${level}`,
   levelUp: (level) => `Du hast Stufe ${level} erreicht!`,
-  unlocked: (things) => `Neu zu bauen: ${things}.`,
+  unlocked: (building, price) => `Neu zu bauen: ${building} (${price}).`,
+  thenPlant: (crops) => `Damit kannst du ${crops} pflanzen.`,
+  nextLevel: (level, things) => `Stufe ${level} bringt ${things}.`,
+  needsBuilding: (building) => `Braucht ein Gebäude: ${building}`,
+  needsBuildingAt: (building, level) => `Braucht ein Gebäude: ${building}, ab Stufe ${level}`,
+  unlocksCrops: (crops) => `schaltet ${crops} in diesem Gebiet frei`,
+  laterCrops: "Spätere Pflanzen",
+  lockedHere: (building) => `Diese Pflanze braucht ein Gebäude von dir in diesem Gebiet: ${building}.`,
+  notSown: (count, crop, needs) => `${crop} geht auf ${count} ${count === "1" ? "Feld" : "Feldern"} nicht. ${needs}.`,
+  short: (count) => `${count} zu wenig`,
   needsLevel: (level) => `Ab Stufe ${level}`,
 
   found: "Hier dein Lager gründen",
@@ -351,6 +369,7 @@ export const de: Text = {
     camp_stays:
       "Ein Lager lässt sich weder verkaufen noch tauschen. Aufgeben kannst du es als dein letztes Feld im Gebiet.",
     too_many_camps: "Du hast schon so viele Lager wie erlaubt.",
+    needs_building: "Diese Pflanze braucht ein Gebäude von dir in diesem Gebiet.",
     locked: "Dafür brauchst du eine höhere Stufe.",
     retired: "Das gibt es in dieser Welt nicht mehr.",
     order_unfinished: "Dieser Auftrag ist noch nicht erfüllt.",

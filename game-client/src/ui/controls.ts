@@ -72,3 +72,19 @@ export function characterPicker(sprites: Sprites, { rules, terrains, chosen, cha
   });
   return h("fieldset", { class: "choices" }, h("legend", {}, text.whoLives), ...choices, about);
 }
+
+/** Turns a crop's button into that of a locked crop, which says what it `needs`. */
+export function locked(choice: HTMLButtonElement, needs: string): HTMLButtonElement {
+  choice.disabled = true;
+  choice.classList.add("locked");
+  choice.ariaLabel = `${choice.ariaLabel}. ${needs}`;
+  choice.lastElementChild?.append(h("small", { class: "needs" }, needs));
+  return choice;
+}
+
+/** Marks a building's button as the way to the locked crop above it. The same building may be listed again further down. */
+export function unlocking(choice: HTMLButtonElement): HTMLButtonElement {
+  choice.classList.add("unlocking");
+  choice.dataset["do"] = "unlock";
+  return choice;
+}

@@ -53,7 +53,7 @@ export function factsOf(game: Game, sprites: Sprites, rules: messages.Rules, at:
   }
   let meter: Meter | undefined;
   if (crop && state) {
-    const worth = h("small", {}, text.worth(grouped(harvestOf(state, rules, game.site(at.x, at.y)))));
+    const worth = h("small", { class: "worth" }, text.worth(grouped(harvestOf(state, rules, game.site(at.x, at.y)))));
     meter = { bar: h("progress", { max: "1", "aria-label": named(crop.name) }), says: h("span", { class: "aside" }) };
     fact(text.growing, picture(sprites, crop), named(crop.name), " ", meter.says, meter.bar, worth);
   }

@@ -1,13 +1,14 @@
-/** The first minute: guides a new player through a first claim or camp, planting and harvest, and points at what to press. */
+/** Guides a new player through a first claim or camp, planting, harvest and the first order, and points at what to press. */
 
-import { BLOCK, type Game, TERRAINS } from "@icefarm/sdk";
+import { BLOCK, type FirstOrder, type Game, TERRAINS } from "@icefarm/sdk";
 import { allows, freeNear } from "../free-field.ts";
-import { fastestHint } from "../hints.ts";
+import { firstCrop } from "../hints.ts";
 import { keepLesson, lesson } from "../keep.ts";
 import type { At } from "../map/marks.ts";
+import { type Career, isReady, orderNamed } from "../progress.ts";
 import type { Sites } from "../sites.ts";
 import type { Start } from "../start-location.ts";
-import { text } from "../text/index.ts";
+import { grouped, named, span, text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
 import { isPressed } from "./press.ts";
 
@@ -38,14 +39,17 @@ export function askSure(
   });
 }
 
-/** The steps of the first minute. */
-const STEPS = ["claim", "plant", "harvest"] as const;
+/** The steps of the first minutes. A world without first orders has no last step. */
+const STEPS = ["claim", "plant", "harvest", "order"] as const;
+/** A newcomer is not asked to wait longer than this for a harvest, in milliseconds. */
+const PATIENCE_MS = 180_000;
 
 /** Guides a new player through these steps. */
 export class Guide {
   readonly #root: HTMLElement;
   readonly #game: Game;
   readonly #sites: Sites;
+  readonly #career: Career;
   readonly #point: (at: At | undefined, before: At | undefined) => void;
   #step = STEPS.length as number;
   #at: At | undefined;
@@ -54,22 +58,26 @@ export class Guide {
   /** Whether the gateway chose the place. A player who chose it stays there, as long as it has room. */
   #followsSites = false;
   #isAsking = false;
+  #shown = "";
 
   /** `point` is called when the guide points at another field than `before`, or at none. */
   constructor(
     root: HTMLElement,
     game: Game,
     sites: Sites,
+    career: Career,
     point: (at: At | undefined, before: At | undefined) => void,
   ) {
     this.#root = root;
     this.#game = game;
     this.#sites = sites;
+    this.#career = career;
     this.#point = point;
+    career.on("changed", () => this.#draw());
     game.on("land", ({ block, offsets }) => {
       const at = this.#at;
       const step = STEPS[this.#step];
-      if (!step || block.level > 0) return;
+      if (!step || step === "order" || block.level > 0) return;
       if (!at) {
         // Land that was unknown has arrived.
         if (this.#near && offsets === undefined) void this.#lookAround(this.#near);
@@ -82,7 +90,7 @@ export class Guide {
       if (owner === game.player) this.#own(at);
       // A new camp nearby takes the place too.
       const isOpen = owner === null && step === "claim" && allows(game.room(at.x, at.y), at);
-      if (owner === game.player || isOpen) return;
+      if (owner === game.player || isOpen) return this.#draw();
       // Another player was faster, or the player has sold the field or given it up, so look for another one.
       this.#step = 0;
       this.#draw();
@@ -91,15 +99,27 @@ export class Guide {
     game.on("settled", ({ deed, done, x, y }) => {
       const step = STEPS[this.#step];
       // The last card has been followed.
-      if (!step) return done && deed.do === "claim" && !root.hidden ? this.end() : undefined;
+      if (!step) return done && (deed.do === "claim" || deed.do === "build") && !root.hidden ? this.end() : undefined;
       const gains = deed.do === "claim" || (deed.do === "build" && deed.building === game.rules?.camps?.building);
       if (done && (gains || deed.do === "buy")) this.#own({ x, y });
       else if (done && deed.do === step) {
         this.#step += 1;
         this.#pointAt(this.#step < STEPS.length ? { x, y } : undefined);
-      } else if (!done && gains && step === "claim") void this.#lookAround({ x, y });
+      } else if (done && deed.do === "plant" && step === "harvest") this.#pointAt(this.#sooner({ x, y }));
+      else if (!done && gains && step === "claim") void this.#lookAround({ x, y });
       this.#draw();
     });
+  }
+
+  /** Whether the player is still to be told what to do. */
+  get isLeading(): boolean {
+    return this.#step < STEPS.length;
+  }
+
+  /** Of the field that the guide points at and another one, the one that is ripe first. */
+  #sooner(other: At): At {
+    const ripeMs = ({ x, y }: At) => this.#game.shown(x, y).state?.crop?.ripeMs ?? Number.POSITIVE_INFINITY;
+    return this.#at && ripeMs(this.#at) <= ripeMs(other) ? this.#at : other;
   }
 
   /** The first step is done once the player has a field, however it was acquired. Something may grow there already. */
@@ -134,7 +154,9 @@ export class Guide {
     const before = this.#at;
     this.#at = at;
     keepLesson(at && { step: this.#step, at });
-    if (at?.x !== before?.x || at?.y !== before?.y) this.#point(at, before);
+    // The order is about no particular field.
+    if (STEPS[this.#step] === "order") this.#point(undefined, before);
+    else if (at?.x !== before?.x || at?.y !== before?.y) this.#point(at, before);
   }
 
   /** Continues where the player was before the page was loaded again; returns the field that the guide points at, if it does. */
@@ -144,7 +166,7 @@ export class Guide {
     this.#step = kept.step;
     this.#at = kept.at;
     this.#draw();
-    return kept.at;
+    return STEPS[this.#step] === "order" ? undefined : kept.at;
   }
 
   /** Starts at a site, or at a free field near another place. */
@@ -166,6 +188,7 @@ export class Guide {
   /** Ends the first steps. */
   end(): void {
     this.#step = STEPS.length;
+    this.#shown = "";
     this.#root.hidden = true;
     this.#root.dataset["step"] = "done";
     this.#pointAt(undefined);
@@ -173,30 +196,63 @@ export class Guide {
 
   #draw(): void {
     if (isPressed(this.#root, () => this.#draw())) return;
+    const { progress } = this.#career;
+    const first = progress?.first_order;
+    if (STEPS[this.#step] === "order" && progress && first?.number !== 1) {
+      this.#step += 1;
+      this.#pointAt(undefined);
+    }
+
     const step = STEPS[this.#step];
     if (!step) {
-      if (!this.#root.hidden && this.#root.dataset["step"] !== "done") {
-        this.#say("done", text.stepsDone, text.gotIt);
-      }
+      const next = first && text.nextOrder(orderNamed(first), grouped(first.pays));
+      if (!this.#root.hidden) this.#say("done", next ?? text.stepsDone, text.gotIt);
       return;
     }
     this.#root.hidden = false;
-    this.#say(step, this.#words(step), text.skip, text.stepOf(this.#step + 1, STEPS.length));
+    const steps = this.#game.rules?.first_orders?.length ? STEPS.length : STEPS.length - 1;
+    const ready = step === "order" && first && isReady(first) ? first : undefined;
+    this.#say(step, this.#words(step), text.skip, text.stepOf(Math.min(steps, this.#step + 1), steps), ready);
   }
 
   #words(step: (typeof STEPS)[number]): string {
-    const { rules, terrain } = this.#game;
-    if (step === "claim" && rules?.camps) return text.steps.camp;
-    if (step !== "plant" || !rules) return text.steps[step];
-    const ground = this.#at && TERRAINS[terrain?.at(this.#at.x, this.#at.y) ?? -1];
-    return [text.steps.plant, ...fastestHint(rules, ground)].join(" ");
+    const [{ rules, terrain }, { progress }, at] = [this.#game, this.#career, this.#at];
+    const first = progress?.first_order;
+    if (step === "order") {
+      if (!first) return text.stepsDone;
+      return isReady(first) ? text.orderComplete : text.orderSoFar(grouped(first.done), grouped(first.count));
+    }
+    if (step === "claim" || !rules || !at) return step === "claim" && rules?.camps ? text.steps.camp : text.steps[step];
+
+    const crop = firstCrop(rules, TERRAINS[terrain?.at(at.x, at.y) ?? -1], progress);
+    if (!crop) return text.steps[step];
+    if (step === "plant") {
+      const isOrdered = first?.crop === crop.name;
+      const why = isOrdered ? text.firstOrder(orderNamed(first), grouped(first.pays)) : text.fastest(named(crop.name));
+      return `${text.steps.plant} ${why}`;
+    }
+
+    // The player may have planted something else than was advised.
+    const leftMs = (this.#game.shown(at.x, at.y).state?.crop?.ripeMs ?? 0) - this.#game.now();
+    const isSlow = leftMs > Math.max(PATIENCE_MS, crop.ripens_after_ms);
+    return isSlow ? text.tooSlow(span(leftMs), named(crop.name)) : text.steps.harvest;
   }
 
-  #say(step: string, says: string, ends: string, count = ""): void {
+  #say(step: string, says: string, ends: string, count = "", ready?: FirstOrder): void {
+    // Every rebuild is read out.
+    const shown = JSON.stringify([step, says, count, ready?.id]);
+    if (shown === this.#shown) return;
+    this.#shown = shown;
+
+    const deliver = button(text.deliver, { class: "primary" }, async () => {
+      deliver.disabled = true;
+      if (ready) await this.#career.deliver(ready);
+      deliver.disabled = false;
+    });
     this.#root.dataset["step"] = step;
     this.#root.replaceChildren(
       h("p", {}, count !== "" && h("b", {}, `${count} `), says),
-      button(ends, { class: "quiet" }, () => this.end()),
+      ready ? deliver : button(ends, { class: "quiet" }, () => this.end()),
     );
   }
 }

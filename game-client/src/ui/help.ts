@@ -40,7 +40,8 @@ export function hintsOf(rules: messages.Rules): string[] {
     .filter(({ ripens_after_ms }) => ripens_after_ms >= LONG_MS)
     .sort((one, other) => misses(one) - misses(other));
   const beforeBed = (crop: messages.CropEntry) =>
-    text.beforeBed(named(crop.name), span(crop.ripens_after_ms), groundsOf(crop));
+    text.beforeBed(named(crop.name), span(crop.ripens_after_ms), groundsOf(crop)) +
+    (crop.needs === undefined ? "" : ` ${text.needsBuilding(named(crop.needs))}.`);
   return [...fastestHint(rules), ...long.slice(0, 1).map(beforeBed)];
 }
 
@@ -49,6 +50,7 @@ export function rulesOf(rules: messages.Rules): string[] {
   return [
     ...(rules.camps ? [text.campRule] : []),
     ...text.rules(grouped(rules.fields_per_chunk)),
+    ...(rules.crops.some(({ needs }) => needs) ? [says.needsRule] : []),
     ...(rules.helping ? [says.helpRule] : []),
     ...(rules.orders ? [says.ordersRule] : []),
     ...limitsOf(rules),

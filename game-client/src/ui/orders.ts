@@ -1,19 +1,22 @@
-/** The day's orders: a strip along the map on large screens, and a dialog that also shows the level and what comes with the next ones. */
+/** The first order and the day's: a strip along the map on large screens, and a dialog that also shows the level and what comes with the next ones. */
 
-import type { Game, messages, Order, Progress } from "@icefarm/sdk";
+import type { Game, messages, Progress } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
-import { type Career, isReady, nextUnlock, orderNamed } from "../progress.ts";
+import { type AnyOrder, type Career, isDelivered, isReady, orderNamed, ordersOf } from "../progress.ts";
 import { says } from "../text/cards/index.ts";
 import { grouped, named, span, text } from "../text/index.ts";
+import { nextUnlock } from "../unlocks.ts";
 import { aboutBuilding } from "../words.ts";
+import { note, rebuild, section } from "./controls.ts";
 import { button, h, picture } from "./dom.ts";
-import { focusIn, refocus } from "./focus.ts";
 import { isPressed, pressOnce } from "./press.ts";
 
 /** What the orders need from the page. */
 export interface Wishes {
   readonly dialog: HTMLDialogElement;
   showWhere(terrains: readonly string[]): void;
+  /** What the player lacks for an order, in words. */
+  needs(order: AnyOrder, progress: Progress): readonly string[];
 }
 
 /** See the module. */
@@ -46,44 +49,65 @@ export class Orders {
     if (this.#inDialog.isConnected) this.#wishes.dialog.close();
   }
 
-  open(): void {
+  /** Opens the dialog, at the orders or at the level. */
+  open(at: "orders" | "level"): void {
     const { dialog } = this.#wishes;
     const close = button(text.close, { autofocus: true }, () => dialog.close());
     dialog.replaceChildren(this.#inDialog, h("div", { class: "buttons" }, close));
     this.#shown = "";
     this.draw();
     dialog.showModal();
-    dialog.scrollTop = 0;
+    dialog.scrollTop = at === "level" ? dialog.scrollHeight : 0;
   }
 
   draw(): void {
     const [{ progress }, { rules }] = [this.#career, this.#game];
-    this.#root.hidden = !progress?.orders.length;
+    const orders = ordersOf(progress);
+    this.#root.hidden = orders.length === 0;
     if (!progress || !rules) return;
-    const { orders_until_ms: until } = progress;
+
+    const { orders_until_ms: until, first_order: first, orders: daily } = progress;
     const left = until === null ? "" : says.newOrdersIn(span(until - this.#game.now()));
-    const shown = JSON.stringify([progress, left, rules.version, this.#sprites.loaded, [...this.#delivering]]);
+    const needs = new Map(orders.map((order) => [order, this.#wishes.needs(order, progress)]));
+    const shown = JSON.stringify([
+      progress,
+      left,
+      [...needs.values()],
+      rules.version,
+      this.#sprites.loaded,
+      [...this.#delivering],
+    ]);
     const cards = [this.#root, this.#inDialog];
     if (shown === this.#shown || cards.some((card) => isPressed(card, () => this.draw()))) return;
     this.#shown = shown;
-    const focus = cards.map(focusIn);
-    const tickets = () => h("ul", { class: "tickets" }, ...progress.orders.map((order) => this.#ticket(order, rules)));
-    const title = () => h("header", {}, h("h2", {}, text.todaysOrders), h("small", {}, left));
-    this.#root.replaceChildren(title(), tickets());
-    this.#inDialog.replaceChildren(
-      ...(progress.orders.length > 0 ? [title(), h("p", { class: "aside" }, says.orderHow), tickets()] : []),
-      ...this.#level(progress, rules),
-    );
-    for (const [nth, card] of cards.entries()) refocus(card, focus[nth]);
+
+    const title = (name: string, aside: string) => h("header", {}, h("h2", {}, name), h("small", {}, aside));
+    const tickets = (kind: string, orders: readonly AnyOrder[]) =>
+      h(
+        "ul",
+        { class: `tickets ${kind}` },
+        ...orders.map((order) => this.#ticket(order, needs.get(order) ?? [], rules)),
+      );
+    const firsts = () =>
+      first ? [title(says.firstOrders(first.number, first.of), says.anyGround), tickets("first", [first])] : [];
+    const dailies = (...how: readonly Node[]) =>
+      daily.length > 0 ? [title(text.todaysOrders, left), ...how, tickets("daily", daily)] : [];
+
+    // Both kinds together would cover half of the map.
+    const folds = first && daily.length > 0 && !daily.some(isReady);
+    const strip = folds ? [section(text.todaysOrders, tickets("daily", daily))] : dailies();
+    rebuild(this.#root, true, () => this.#root.replaceChildren(...firsts(), ...strip));
+    const all = [...firsts(), ...dailies(note(says.orderHow)), ...this.#level(progress, rules)];
+    rebuild(this.#inDialog, true, () => this.#inDialog.replaceChildren(...all));
   }
 
-  #ticket(order: Order, { crops }: messages.Rules): HTMLElement {
+  #ticket(order: AnyOrder, needs: readonly string[], { crops }: messages.Rules): HTMLElement {
     const crop = crops.find(({ name }) => name === order.crop);
     const done = Math.min(order.done, order.count);
     const name = orderNamed(order);
     return h(
       "li",
-      { class: order.delivered ? "delivered" : isReady(order) ? "ready" : "" },
+      { class: isDelivered(order) ? "delivered" : isReady(order) ? "ready" : "" },
       crop && picture(this.#sprites, crop),
       h(
         "div",
@@ -95,27 +119,29 @@ export class Orders {
           {},
           h("span", {}, says.ofLimit(grouped(done), grouped(order.count))),
           // `pays` follows the level, so it may be more than what was paid.
-          !order.delivered && h("span", { class: "pays" }, text.price(grouped(order.pays))),
+          !isDelivered(order) && h("span", { class: "pays" }, text.price(grouped(order.pays))),
         ),
+        ...needs.map((need) => h("small", { class: "needs" }, need)),
       ),
       this.#action(order),
     );
   }
 
-  #action(order: Order): HTMLElement {
-    if (order.delivered) return h("span", { class: "done" }, `✓ ${says.delivered}`);
+  #action(order: AnyOrder): HTMLElement | undefined {
+    if (isDelivered(order)) return h("span", { class: "done" }, `✓ ${says.delivered}`);
     const what = String(order.id);
     if (isReady(order)) {
       const attributes = { class: "primary", "data-what": what, disabled: this.#delivering.has(order.id) };
-      return button(says.deliver, attributes, () => void this.#deliver(order));
+      return button(text.deliver, attributes, () => void this.#deliver(order));
     }
+    if (!("terrain" in order)) return undefined;
     return button(text.showWhere, { "data-what": what }, () => {
       this.#wishes.dialog.close();
       this.#wishes.showWhere([order.terrain]);
     });
   }
 
-  async #deliver(order: Order): Promise<void> {
+  async #deliver(order: AnyOrder): Promise<void> {
     this.#delivering.add(order.id);
     this.draw();
     await this.#career.deliver(order);
@@ -128,24 +154,22 @@ export class Orders {
     const title = h("h2", {}, text.level(level));
     if (to === null) return [title, h("p", {}, says.topLevel)];
     const unlock = nextUnlock(rules, level);
-    const buildings = unlock.buildings.map((building) =>
-      h(
-        "li",
-        { class: "row" },
-        picture(this.#sprites, building),
-        h("span", {}, named(building.name), h("small", {}, aboutBuilding(building))),
-      ),
-    );
+    const row = (entry: messages.Entry | messages.CropEntry, about: string) =>
+      h("li", { class: "row" }, picture(this.#sprites, entry), h("span", {}, named(entry.name), h("small", {}, about)));
+    const things = [
+      ...(unlock?.buildings ?? []).map((building) => row(building, aboutBuilding(building, rules))),
+      ...(unlock?.crops ?? []).map((crop) => row(crop, text.brings(grouped(crop.yields), span(crop.ripens_after_ms)))),
+    ];
     const bonus = rules.orders ? rules.levels.order_bonus * level : 0;
     const brings = (at: number, items: readonly HTMLElement[]) =>
       items.length > 0 ? [h("h3", {}, says.unlocks(at)), h("ul", { class: "list" }, ...items)] : [];
-    const isNext = unlock.level === level + 1;
+    const isNext = unlock?.level === level + 1;
     return [
       title,
       h("progress", { max: String(to - from), value: String(points - from), "aria-label": text.level(level) }),
       h("p", { class: "aside" }, says.toLevel(grouped(to - points), level + 1)),
-      ...brings(level + 1, [...(isNext ? buildings : []), ...(bonus > 0 ? [h("li", {}, says.orderBonus(bonus))] : [])]),
-      ...brings(unlock.level, isNext ? [] : buildings),
+      ...brings(level + 1, [...(isNext ? things : []), ...(bonus > 0 ? [h("li", {}, says.orderBonus(bonus))] : [])]),
+      ...(unlock && !isNext ? brings(unlock.level, things) : []),
     ];
   }
 }

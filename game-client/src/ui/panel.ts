@@ -20,19 +20,28 @@ import {
   yieldOf,
 } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
-import { buildable, current, hindered, levelLacked, resident, whyNotAbandon, whyNotPay } from "../available-actions.ts";
+import {
+  buildable,
+  current,
+  hindered,
+  levelLacked,
+  resident,
+  whyNotAbandon,
+  whyNotBuild,
+  whyNotPay,
+} from "../available-actions.ts";
 import type { CheerState } from "../cheering.ts";
-import { groundsOf, limitsOf } from "../hints.ts";
+import { groundsOf, limitsOf, tagOf } from "../hints.ts";
 import { character } from "../keep.ts";
 import type { At } from "../map/marks.ts";
 import { words } from "../neighbours/words.ts";
-import { isOrdered } from "../progress.ts";
 import type { FarHome } from "../sites.ts";
 import { grouped, named, span, text } from "../text/index.ts";
+import { byReach, cropsNeeding, lockOf, lockWords } from "../unlocks.ts";
 import { aboutBuilding } from "../words.ts";
 import { amountInput, readAmount } from "./amount.ts";
 import { Bid } from "./bid.ts";
-import { characterPicker, note, rebuild, section } from "./controls.ts";
+import { characterPicker, locked, note, rebuild, section, unlocking } from "./controls.ts";
 import { button, form, h, picture, put } from "./dom.ts";
 import { factsOf, heart, type Meter } from "./facts.ts";
 import { farHomeNote } from "./far-home.ts";
@@ -54,6 +63,8 @@ export interface Wishes {
   /** The player's acorns, if they are known. */
   acorns(): number | undefined;
   progress(): Progress | undefined;
+  /** Whether the player is in the tutorial. */
+  isLearning(): boolean;
   mayTend(at: At, state: FieldState): boolean;
   /** Goes to the nearest land on one of these terrains. */
   showWhere(terrains: readonly string[]): void;
@@ -132,6 +143,19 @@ export class Panel {
     return first !== null;
   }
 
+  /** Unfolds the buildings that the player can choose from. */
+  showBuildings(): void {
+    const buildings = this.#root.querySelector(".buildings")?.parentElement;
+    buildings?.setAttribute("open", "");
+    buildings?.scrollIntoView({ block: "start" });
+  }
+
+  #hideBuildings(): void {
+    const buildings = this.#root.querySelector(".buildings")?.parentElement;
+    buildings?.removeAttribute("open");
+    this.#root.querySelector(".actions")?.scrollIntoView({ block: "nearest" });
+  }
+
   /** Presses the first button for the action `name`; returns whether there is one now. */
   press(name: string): boolean {
     const wanted = this.#root.querySelector<HTMLButtonElement>(`.actions button[data-do="${name}"]:not(:disabled)`);
@@ -166,6 +190,8 @@ export class Panel {
         this.#wishes.progress(),
         this.#game.site(at.x, at.y),
         mayTend,
+        this.#wishes.isLearning(),
+        rules.crops.map(({ name }) => lockOf(this.#game, at, name)?.name),
         this.#wishes.sign(),
         this.#farHome(at, terrain.at(at.x, at.y)),
         room && [room, room.toClaim(offset), room.toFound(offset)],
@@ -235,7 +261,7 @@ export class Panel {
     if (state.owner !== this.#game.player) return this.#foreign(spot, state, state.owner, ripe);
     const farming = state.crop
       ? [this.#growing(spot, state, ripe), !ripe && this.#uproot(spot.at)]
-      : [this.#planting(spot, state)];
+      : this.#planting(spot, state);
     const founding = room.needsCamp ? this.#founding(spot) : [];
     return [...farming, ...founding, this.#building(spot, state), this.#selling(spot, state, state.owner)];
   }
@@ -373,16 +399,45 @@ export class Panel {
     return [claim, characterPicker(this.#sprites, { rules, terrains: [site.terrain], chosen, changed })];
   }
 
-  #planting({ at, rules, site }: Spot, state: FieldState): Part {
-    const choices = rules.crops.flatMap((crop, nth) => {
-      if (crop.retired || !crop.grows_on.includes(site.terrain)) return [];
-      const time = span(ripensIn(state, nth, rules, site));
-      const brings = grouped(yieldOf(state, nth, rules, site));
-      const label = text.plant(named(crop.name), brings, time);
-      const tag = isOrdered(this.#wishes.progress(), crop.name, site.terrain) ? text.forOrder : "";
-      return this.#choice(at, crop, label, text.brings(brings, time), { do: "plant", crop: crop.name }, tag);
+  #planting(spot: Spot, state: FieldState): Part[] {
+    const { at, rules, site } = spot;
+    const progress = this.#wishes.progress();
+    const player = { rules, progress, isLearning: this.#wishes.isLearning() };
+
+    const crops = current(rules.crops)
+      .filter(({ grows_on }) => grows_on.includes(site.terrain))
+      .map((crop) => {
+        const nth = rules.crops.indexOf(crop);
+        const [time, brings] = [span(ripensIn(state, nth, rules, site)), grouped(yieldOf(state, nth, rules, site))];
+        const lock = lockOf(this.#game, at, crop.name);
+        const label = text.plant(named(crop.name), brings, time);
+        const deed = { do: "plant", crop: crop.name } as const;
+        const choice = this.#choice(
+          at,
+          crop,
+          label,
+          text.brings(brings, time),
+          deed,
+          lock ? "" : tagOf(crop, site.terrain, player),
+        );
+        return { lock, choice: lock ? locked(choice, lockWords(lock, progress)) : choice };
+      });
+    const open = crops.flatMap(({ lock, choice }) => (lock ? [] : choice));
+    const { near, later } = byReach(
+      crops.flatMap(({ lock, choice }) => (lock ? { lock, choice } : [])),
+      progress,
+    );
+
+    // The building that unlocks a crop is offered right below it.
+    const next = near.flatMap(({ lock, choice }, nth) => {
+      const isOffered = !lock.retired && levelLacked(lock, progress) === "" && near[nth + 1]?.lock !== lock;
+      return isOffered ? [choice, unlocking(this.#buildingChoice(spot, lock))] : [choice];
     });
-    return h("div", { class: "list", role: "group" }, ...choices);
+    const rest = h("div", { class: "list" }, ...later.map(({ choice }) => choice));
+    return [
+      h("div", { class: "list", role: "group" }, ...open, ...next),
+      later.length > 0 && section(text.laterCrops, rest),
+    ];
   }
 
   /** The crops that need other ground, each with the way there. */
@@ -391,8 +446,16 @@ export class Panel {
       .filter(({ grows_on }) => !grows_on.includes(site.terrain))
       .map((crop) => {
         const brings = text.brings(grouped(crop.yields), span(crop.ripens_after_ms));
-        const about = h("span", {}, `${named(crop.name)}: ${groundsOf(crop)}`, h("small", {}, brings));
-        const label = text.growsOn(named(crop.name), groundsOf(crop));
+        const lock = rules.buildings.find(({ name }) => name === crop.needs);
+        const needs = lock ? lockWords(lock, this.#wishes.progress()) : "";
+        const about = h(
+          "span",
+          {},
+          `${named(crop.name)}: ${groundsOf(crop)}`,
+          h("small", {}, brings),
+          needs !== "" && h("small", {}, needs),
+        );
+        const label = (needs && `${needs}. `) + text.growsOn(named(crop.name), groundsOf(crop));
         const go = () => this.#wishes.showWhere(crop.grows_on);
         return button(
           label,
@@ -405,18 +468,22 @@ export class Panel {
     return rows.length > 0 && h("div", { class: "elsewhere" }, h("h3", {}, text.elsewhere), ...rows);
   }
 
-  #building({ at, rules }: Spot, state: FieldState): Part {
-    const choices = buildable(rules)
-      .filter((building) => !state.structures.includes(rules.buildings.indexOf(building)))
-      .map((building) => {
-        const brings = aboutBuilding(building);
-        const needs = levelLacked(building, this.#wishes.progress());
-        const label = text.buildThis(named(building.name), brings);
-        const choice = this.#choice(at, building, label, brings, { do: "build", building: building.name }, needs);
-        choice.disabled ||= needs !== "" || (building.costs ?? 0) > (this.#wishes.acorns() ?? Number.POSITIVE_INFINITY);
-        return choice;
-      });
-    return choices.length > 0 && section(text.build, h("div", { class: "list" }, ...choices));
+  #building(spot: Spot, state: FieldState): Part {
+    const choices = buildable(spot.rules)
+      .filter((building) => !state.structures.includes(spot.rules.buildings.indexOf(building)))
+      .map((building) => this.#buildingChoice(spot, building));
+    return choices.length > 0 && section(text.build, h("div", { class: "list buildings" }, ...choices));
+  }
+
+  #buildingChoice({ at, rules }: Spot, building: messages.Entry): HTMLButtonElement {
+    const brings = aboutBuilding(building, rules);
+    const lacks = whyNotBuild(building, 1, this.#wishes.acorns(), this.#wishes.progress());
+    const label = text.buildThis(named(building.name), brings);
+    const choice = this.#choice(at, building, label, brings, { do: "build", building: building.name }, lacks);
+    choice.disabled ||= lacks !== "";
+    // The list would hide the crop that the building unlocks.
+    if (cropsNeeding(building, rules).length > 0) choice.addEventListener("click", () => this.#hideBuildings());
+    return choice;
   }
 
   #selling({ at, rules, room }: Spot, state: FieldState, owner: string): Part {

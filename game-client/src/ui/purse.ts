@@ -1,8 +1,9 @@
 /** The player's card: name, wallet and level, and the ways to the player's land, orders and account. */
 
 import type { Game, Me } from "@icefarm/sdk";
-import { type Career, isReady } from "../progress.ts";
+import { type Career, isReady, ordersOf } from "../progress.ts";
 import { grouped, text } from "../text/index.ts";
+import { namesOf, nextUnlock } from "../unlocks.ts";
 import { button, chip, h, put } from "./dom.ts";
 
 /** Stands in until the player's wallet is known. */
@@ -22,7 +23,8 @@ export interface Errands {
   mayHarvest(): boolean;
   harvestAll(): void;
   myLand(): void;
-  orders(): void;
+  /** Opens the dialog of the orders and the level. */
+  career(at: "orders" | "level"): void;
   /** Continues on another device. */
   playElsewhere(): void;
   account(): void;
@@ -48,14 +50,18 @@ export class Purse {
   readonly #harvest = button("", { class: "primary reap" }, () => this.#errands.harvestAll());
   readonly #jump = button(text.toMyLand, { class: "home" }, () => this.#errands.home());
   readonly #land = button(text.myLand, {}, () => this.#errands.myLand());
-  readonly #orders = button("", { class: "orders" }, () => this.#errands.orders());
+  readonly #next = h("small", { class: "next" });
+  readonly #ordersLabel = h("span", {});
+  readonly #firstOrder = h("progress", { max: "1", "aria-hidden": "true" });
+  readonly #orders = h("button", { type: "button", class: "orders" }, this.#ordersLabel, this.#firstOrder);
 
   constructor(root: HTMLElement, game: Game, career: Career, errands: Errands) {
     this.#root = root;
     this.#game = game;
     this.#career = career;
     this.#errands = errands;
-    this.#level.addEventListener("click", () => errands.orders());
+    this.#level.addEventListener("click", () => errands.career("level"));
+    this.#orders.addEventListener("click", () => errands.career("orders"));
     root.replaceChildren(
       h("div", { class: "who" }, chip("own"), this.#name, this.#level),
       h(
@@ -65,6 +71,7 @@ export class Purse {
         h("span", { class: "figure" }, this.#fields, this.#unit),
         this.#pending,
       ),
+      this.#next,
       this.#overdue,
       h("div", { class: "ways" }, this.#harvest, this.#jump, this.#land, this.#orders),
       button(text.otherDevice, { class: "quiet leave" }, () => errands.playElsewhere()),
@@ -108,13 +115,19 @@ export class Purse {
   #drawProgress(): void {
     const { progress } = this.#career;
     this.#level.hidden = !progress || !this.#game.rules?.levels;
-    this.#orders.hidden = !progress?.orders.length;
+    const orders = ordersOf(progress);
+    this.#orders.hidden = orders.length === 0;
+    const unlock = progress && this.#game.rules && nextUnlock(this.#game.rules, progress.level);
+    this.#next.hidden = !unlock;
+    put(this.#next, unlock ? text.nextLevel(unlock.level, namesOf([...unlock.buildings, ...unlock.crops])) : "");
     if (!progress) return;
-    const { level, points, level_points: from, next_level_points: to, orders } = progress;
+    const { level, points, level_points: from, next_level_points: to, first_order: first } = progress;
     put(this.#rank, text.level(level));
     this.#bar.value = to === null ? 1 : (points - from) / Math.max(1, to - from);
     const ready = orders.filter(isReady).length;
-    put(this.#orders, ready > 0 ? `${text.orders} (${ready})` : text.orders);
+    this.#firstOrder.hidden = !first;
+    this.#firstOrder.value = first ? first.done / first.count : 0;
+    put(this.#ordersLabel, ready > 0 ? `${text.orders} (${ready})` : text.orders);
     this.#orders.classList.toggle("ready", ready > 0);
   }
 }

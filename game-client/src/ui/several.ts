@@ -32,7 +32,7 @@ import type { FarHome } from "../sites.ts";
 import { says } from "../text/cards/index.ts";
 import { grouped, text } from "../text/index.ts";
 import { amountInput, readAmount } from "./amount.ts";
-import { characterPicker, note, rebuild, section } from "./controls.ts";
+import { characterPicker, locked, note, rebuild, section, unlocking } from "./controls.ts";
 import { button, form, h, picture } from "./dom.ts";
 import { farHomeNote } from "./far-home.ts";
 import { isPressed, pressOnce } from "./press.ts";
@@ -113,15 +113,17 @@ export class Several {
     const own = owned.filter(({ state }) => state.owner === player);
     const chosen = resident(rules, this.#character ?? character());
     const setting = { rules, nowMs: this.#game.now(), ...this.#wishes };
+    const crops = planting(own, setting);
     const groups = {
       first: [...tending(own, setting), ...claiming(open, chosen)],
       farming: [
-        ...planting(own, setting),
+        ...crops.now,
         ...helping(
           owned.filter(({ state }) => state.owner !== player),
           setting,
         ),
       ],
+      later: crops.later,
       building: building(own, setting),
       uprooting: uprooting(own, setting),
       parting: parting(own, setting),
@@ -147,6 +149,7 @@ export class Several {
       ...buttons(groups.first),
       open.length > 0 && characterPicker(this.#sprites, { rules, terrains, chosen, changed }),
       ...buttons(groups.farming),
+      folded(text.laterCrops, groups.later),
       folded(text.build, groups.building),
       folded(text.changeCrop, groups.uprooting),
       forSale.length > 0 && section(text.sell, ...this.#selling(forSale, buttons(groups.parting), rules)),
@@ -170,7 +173,7 @@ export class Several {
     this.#builtFor = patch;
   }
 
-  #button({ label, places, deed, shows, tag = "", isBarred = false, sure }: Action): HTMLElement {
+  #button({ label, places, deed, shows, tag = "", isBarred = false, needs, unlocks, sure }: Action): HTMLElement {
     const give = async () => {
       if (!sure || (await this.#wishes.confirm(sure.question, sure.yes))) this.#wishes.give(places, deed);
     };
@@ -181,7 +184,9 @@ export class Several {
       disabled: isBarred || !this.#wishes.possible(),
     };
     const name = tag ? `${label}, ${tag}` : label;
-    return button(name, attributes, give, shows && picture(this.#sprites, shows), caption(label, tag));
+    const choice = button(name, attributes, give, shows && picture(this.#sprites, shows), caption(label, tag));
+    if (needs) return locked(choice, needs);
+    return unlocks ? unlocking(choice) : choice;
   }
 
   #selling(places: readonly Place[], others: readonly HTMLElement[], rules: messages.Rules): HTMLElement[] {

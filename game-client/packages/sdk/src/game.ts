@@ -582,7 +582,7 @@ export class Game extends Emitter<Events> {
   /** Shows what a command will most likely lead to. */
   #expect({ x, y }: Place, deed: AnyDeed, { player, rules }: Giver): FieldState {
     const key = fieldKey(x, y);
-    const state = predict(this.shown(x, y).state, deed, player, rules, this.now(), this.site(x, y));
+    const state = predict(this.shown(x, y).state, deed, player, rules, this.now(), this.site(x, y), this.#chunk(x, y));
     this.#pending.set(key, [...(this.#pending.get(key) ?? []), state]);
     this.#touched(x, y);
     return state;

@@ -54,6 +54,8 @@ export interface ViewAnswer {
 export type Progress = ProgressAnswer["progress"];
 /** One of the day's orders. */
 export type Order = Progress["orders"][number];
+/** An order that each player gets once, on any terrain. */
+export type FirstOrder = NonNullable<Progress["first_order"]>;
 
 /** Proves that the caller is an existing player. */
 export interface Proof {

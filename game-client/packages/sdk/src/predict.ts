@@ -1,12 +1,13 @@
 /** Predicts the most likely result of a command, which is shown at once and taken back if the world decides otherwise. */
 
+import type { ChunkFields } from "./camps.ts";
 import type { FieldState } from "./codec.ts";
 import type { AnyDeed, Rules } from "./messages.ts";
-import { helpedLeft, ripensIn, type Site, tendedLeft } from "./rules.ts";
+import { helpedLeft, missingBuilding, ripensIn, type Site, tendedLeft } from "./rules.ts";
 
 const FREE: FieldState = { version: 0, owner: null, character: null, crop: null, structures: [], price: null };
 
-/** The state of the field after `player` has done `deed`. */
+/** The state of the field after `player` has done `deed`. A crop that needs a building is sown only if the field or its `chunk` has it. */
 export function predict(
   field: FieldState | undefined,
   deed: AnyDeed,
@@ -14,6 +15,7 @@ export function predict(
   rules: Rules,
   nowMs: number,
   site?: Site,
+  chunk: ChunkFields = new Map(),
 ): FieldState {
   const before = field ?? FREE;
   const indexOf = (entries: readonly { name: string }[], name: string | undefined) =>
@@ -29,6 +31,9 @@ export function predict(
     case "abandon":
       return { ...FREE, version: before.version };
     case "plant": {
+      const lacks = (fields: ChunkFields) => missingBuilding(fields, player, deed.crop, rules);
+      if (lacks(chunk) && lacks(new Map([[0, before]]))) return { ...before };
+
       const kind = indexOf(rules.crops, deed.crop);
       return { ...before, crop: { kind, plantedMs: nowMs, ripeMs: nowMs + ripensIn(before, kind, rules, site) } };
     }

@@ -49,6 +49,17 @@ export function siteOf(fields: ChunkFields, offset: number, terrain: string, rul
   return { terrain, around: [...kinds].sort((one, other) => one - other) };
 }
 
+/** The building that a crop needs, unless the player has it on one of these fields of a chunk. The crop goes by its name. */
+export function missingBuilding(fields: ChunkFields, player: string, crop: string, rules: Rules): Entry | undefined {
+  const needs = rules.crops.find(({ name }) => name === crop)?.needs;
+  const kind = rules.buildings.findIndex(({ name }) => name === needs);
+  if (kind < 0) return undefined;
+
+  for (const { owner, structures } of fields.values())
+    if (owner === player && structures.includes(kind)) return undefined;
+  return rules.buildings[kind];
+}
+
 /** Whether a character thrives on a terrain, or else with a crop; both by name. */
 export function thrives({ thrives }: Entry, terrain: string | undefined, crop: string | undefined): boolean {
   return thrives !== undefined && (thrives.on.includes(terrain ?? "") || thrives.with.includes(crop ?? ""));

@@ -72,6 +72,12 @@ export const fullRules: Rules = {
   binds_starting_acorns: true,
 };
 
+/** The same, in which moss needs the spring. */
+export const pacedRules: Rules = {
+  ...fullRules,
+  crops: fullRules.crops.map((crop) => (crop.name === "moss" ? { ...crop, needs: "spring" } : crop)),
+};
+
 /** A field of `owner` under `fullRules`, on which a mammoth lives. */
 export function owned(owner: string, more: Partial<FieldState> = {}): FieldState {
   return { version: 1, owner, character: 1, crop: null, structures: [], price: null, ...more };

@@ -6,8 +6,8 @@ import { Game } from "../src/game.ts";
 import { offsetOf } from "../src/grid.ts";
 import { Api } from "../src/http.ts";
 import { predict } from "../src/predict.ts";
-import { harvestOf, helpPays, ripensIn, siteOf, yieldOf } from "../src/rules.ts";
-import { opener, owned, rules as plain, fullRules as rules } from "./fakes.ts";
+import { harvestOf, helpPays, missingBuilding, ripensIn, siteOf, yieldOf } from "../src/rules.ts";
+import { opener, owned, pacedRules, rules as plain, fullRules as rules } from "./fakes.ts";
 
 const [CAMP, SPRING] = [0, 1];
 const [MOSS, OAK] = [0, 1];
@@ -109,4 +109,41 @@ it("progress is read and changed with the player's token, and a name is escaped 
     "POST http://one/v1/players/a%2Fb/block Bearer t",
     "POST http://one/v1/players/sid/unblock Bearer t",
   ]);
+});
+
+describe("a crop that needs a building", () => {
+  const moss = { do: "plant", crop: "moss" } as const;
+  const springOf = (owner: string) => new Map([[9, owned(owner, { structures: [SPRING] })]]);
+
+  it("lacks it unless the planter owns one in the chunk", () => {
+    const missing = (owner: string, crop = "moss") => missingBuilding(springOf(owner), "scrat", crop, pacedRules)?.name;
+    expect([missing("scrat"), missing("sid"), missing("sid", "oak")]).toEqual([undefined, "spring", undefined]);
+  });
+
+  it("is predicted only with that building, in the chunk or on the field itself", () => {
+    const sown = (field = owned("scrat"), chunk = springOf("sid")) =>
+      predict(field, moss, "scrat", pacedRules, 0, undefined, chunk).crop?.kind;
+    expect(sown()).toBeUndefined();
+    expect(sown(owned("scrat"), springOf("scrat"))).toBe(MOSS);
+    expect(sown(owned("scrat", { structures: [SPRING] }))).toBe(MOSS);
+  });
+
+  it("is shown by a game only once its chunk has the building", () => {
+    const { open, sockets } = opener();
+    const game = new Game({ gateways: ["http://one"], client: "c", open });
+    game.start("token");
+    sockets[0]?.welcomes({ rules: pacedRules });
+    const learn = (x: number, structures: number[]) =>
+      game.land.learn(x, 0, owned("scrat", { structures }), { shard: 1, slot: 9n });
+    game.look(0, { x: 0, y: 0, w: 8, h: 8 });
+    sockets[0]?.says([[0, 0, 0, true, [1, "n1", 1, "session", 0], [], []]]);
+    learn(0, []);
+
+    void game.give(0, 0, moss);
+    expect(game.shown(0, 0)).toMatchObject({ pending: true, state: { crop: null } });
+    learn(1, [SPRING]);
+    void game.give(0, 0, moss);
+    expect(game.shown(0, 0).state?.crop?.kind).toBe(MOSS);
+    game.close();
+  });
 });
