@@ -11,7 +11,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::ops::{Deref, DerefMut};
 use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use wire::NodeFigures;
 
@@ -114,6 +114,21 @@ impl World {
     }
 }
 
+/// Whether `program` is of a release that refuses the world files of feature level 4.
+fn is_before_level_4(program: &Path) -> bool {
+    let output = std::process::Command::new(program).arg("--version").output();
+    output.is_ok_and(|output| {
+        ["0.1.", "0.2.", "0.3."].iter().any(|old| output.stdout.starts_with(format!("icefarm {old}").as_bytes()))
+    })
+}
+
+/// A shipped world's file without its signs and first orders. Each table is a paragraph there.
+fn for_level_3(file: &str) -> String {
+    let is_later =
+        |paragraph: &str| ["[[collections]]", "[[first_orders]]"].iter().any(|table| paragraph.starts_with(table));
+    file.split("\n\n").filter(|paragraph| !is_later(paragraph)).collect::<Vec<_>>().join("\n\n")
+}
+
 /// The resources that the nodes and this process have used so far.
 #[derive(Clone, Debug, Default)]
 pub struct Resources {
@@ -167,7 +182,9 @@ impl Cluster {
         let mut arguments = vec!["--voters".into(), shape.voters.to_string().into()];
         // An older program may not read this tree's file, so it gets none if its own default will do.
         if !matches!((shape.world, &shape.world_edit), (World::IceAge, None)) {
-            let file = folder.write("world.toml", shape.world.file(shape.world_edit)?)?;
+            let text = shape.world.file(shape.world_edit)?;
+            let file =
+                folder.write("world.toml", if is_before_level_4(&program) { for_level_3(&text) } else { text })?;
             arguments.extend(["--world".into(), file.into()]);
         }
         if shape.gateways > 0 {
@@ -354,5 +371,14 @@ mod tests {
         data.write("client.toml", "").unwrap();
         let started = Cluster::start(Some(data.path().to_owned()), Shape::default());
         assert!(started.is_err_and(|failure| failure.is::<Usage>()));
+    }
+
+    #[test]
+    fn an_older_program_gets_each_world_without_what_needs_level_4() {
+        for world in [World::IceAge, World::Commons] {
+            let rules = |text: &str| world::World::parse("w", text).unwrap().rules;
+            let file = world.file(None).unwrap();
+            assert_eq!(rules(&for_level_3(&file)), rules(&file).for_level(world::FeatureLevel::THIRD));
+        }
     }
 }

@@ -41,6 +41,13 @@ impl DerefMut for Cluster {
     }
 }
 
+/// The default world's file with more top-level keys, and without its own collection, so that `keys` may list them all.
+pub fn world_with(keys: &str) -> String {
+    let paragraphs = include_str!("../../maps/worlds/ice-age.toml").split("\n\n");
+    let kept = paragraphs.filter(|paragraph| !paragraph.starts_with("[[collections]]"));
+    [keys].into_iter().chain(kept).collect::<Vec<_>>().join("\n\n")
+}
+
 impl Cluster {
     /// Founds a cluster and waits until it is ready. `name` becomes part of its directory's name.
     pub fn start(name: &str, size: Size) -> Self {
@@ -76,10 +83,10 @@ impl Cluster {
         must(self.init(&self.nodes().map(|node| must(self.site(node))).collect::<Vec<_>>(), &[]));
     }
 
-    /// Like [`Cluster::found`], with more top-level keys in the default world's file.
+    /// Like [`Cluster::found`], with the file of [`world_with`].
     pub fn found_with(&self, keys: &str) {
         let world = self.folder().join("world.toml");
-        must(std::fs::write(&world, format!("{keys}\n{}", include_str!("../../maps/worlds/ice-age.toml"))));
+        must(std::fs::write(&world, world_with(keys)));
 
         let sites: Vec<String> = self.nodes().map(|node| must(self.site(node))).collect();
         must(self.init(&sites, &["--world", &world.display().to_string()]));

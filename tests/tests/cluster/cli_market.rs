@@ -122,7 +122,7 @@ fn a_running_world_goes_on_with_other_rules_in_every_shard() {
     viewer.look((30_976, 8_192, 64, 64), &json!([]));
     assert_eq!(cli.json(&format!("admin rules apply {new}"), 0)["outcome"], "changed");
     assert_eq!(cli.json("rules", 0)["rules"]["version"], 5);
-    viewer.until("the rules have changed for somebody who looks", |viewer| viewer.seen().rules == Some(4));
+    viewer.until("the rules have changed for somebody who looks", |viewer| viewer.seen().rules == Some(5));
     assert_eq!(cli.json(&format!("admin rules apply {new}"), 0)["changes"], json!([]));
     let _ = cli.words(&format!("admin rules apply {old}")).expect(2).mentions(&["version"]);
     let _ = cli.words(&format!("admin rules apply {last}")).expect(2).mentions(&["at most 4000000000"]);

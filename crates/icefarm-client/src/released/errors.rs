@@ -131,6 +131,11 @@ impl HistoryError {
 impl From<client::Error> for Error {
     fn from(error: client::Error) -> Self {
         match error {
+            // A released program gets the same from a node.
+            client::Error::Rejected(
+                why @ (world::Rejection::NeedsBuilding { .. } | world::Rejection::NoVerdict),
+                _,
+            ) => Self::NotAllowed { reason: why.to_string() },
             client::Error::Rejected(rejection, receipts) => match (Rejection::downgrade(rejection), receipts.last()) {
                 (Some(rejection), Some(&receipt)) => Self::Rejected(rejection, receipt),
                 _ => too_new().into(),

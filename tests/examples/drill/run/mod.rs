@@ -55,11 +55,7 @@ impl Drill {
     pub fn start(seed: u64, program: &Path) -> Self {
         let (folder, program) = (must(TempDir::new(&format!("drill-{seed}"))), must(program.canonicalize()));
         let mut site = Site::new(&program, folder.path().join("founded"), Store::of_seed(seed));
-        let world =
-            must(folder.write(
-                "world.toml",
-                format!("{COLLECTIONS}\n{}", include_str!("../../../../maps/worlds/ice-age.toml")),
-            ));
+        let world = must(folder.write("world.toml", cluster_tests::world_with(COLLECTIONS)));
         must(site.cluster().init(&site.addresses(), &["--world", &world.display().to_string()]));
         site.open();
         // The feed begins with the service, and the consumer expects every claim.

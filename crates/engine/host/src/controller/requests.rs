@@ -51,7 +51,7 @@ impl Controller {
             let what = if ask.since() <= FeatureLevel::THIRD {
                 "its policy, its keys and optional mechanics"
             } else if matches!(ask, DirectoryAsk::Adopt(_)) {
-                "collections, guards and calls"
+                "collections, guards, calls, first orders and crops that need buildings"
             } else {
                 "zones, shares, budgets and limits for splits"
             };

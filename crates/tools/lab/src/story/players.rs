@@ -55,7 +55,7 @@ fn name(text: &Text) -> Result<String, Problem> {
     let lower = name.to_lowercase();
     let problem = if name.is_empty() {
         "a player needs a name".to_owned()
-    } else if name.contains(is_invisible) {
+    } else if name.contains(is_invisible) || name.trim_matches(JOINERS) != name {
         format!("the name '{}' has an invisible character", name.escape_debug())
     } else if name.len() > Player::MAX_NAME_BYTES {
         format!("a player's name has at most {} bytes, and this one has {}", Player::MAX_NAME_BYTES, name.len())
@@ -70,7 +70,10 @@ fn name(text: &Text) -> Result<String, Problem> {
     refuse(text, problem)
 }
 
+/// Some scripts and emoji need these between two characters.
+const JOINERS: [char; 2] = ['\u{200c}', '\u{200d}'];
+
 /// Characters that make two names look alike, or reorder the rest of a diagram's row.
 fn is_invisible(character: char) -> bool {
-    matches!(character, '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}')
+    matches!(character, '\u{ad}' | '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}')
 }
