@@ -54,9 +54,9 @@ test("from the name to the first harvest", async ({ browser }) => {
     await press("harvest");
     await page.getByRole("button", { name: "Tend it" }).click();
     await panel.locator('button[data-do="harvest"]').click({ timeout: 60_000 });
-    await expect(page.locator("#guide")).toHaveAttribute("data-step", "done");
+    await expect(page.locator("#guide")).toHaveAttribute("data-step", "order");
     const seconds = (performance.now() - began) / 1_000;
-    await page.screenshot({ path: to("step-done") });
+    await page.screenshot({ path: to("step-order") });
     console.info(`the first harvest came after ${seconds.toFixed(1)} s`);
     expect(seconds).toBeLessThan(60);
   } finally {

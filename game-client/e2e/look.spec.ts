@@ -103,7 +103,7 @@ test("one can play with keys alone, and is told what others see", async ({ page 
   await page.keyboard.type("keys-only");
   await page.keyboard.press("Enter");
   await expect(page.locator("#purse")).toContainText("keys-only");
-  await expect(page.locator("#guide")).toContainText("1 of 3");
+  await expect(page.locator("#guide")).toContainText("1 of 4");
   const before = await page.locator("#panel h2").textContent();
   await page.locator("#map").focus();
   await expect(page.locator("#cursor")).toContainText(/free/);
@@ -112,7 +112,7 @@ test("one can play with keys alone, and is told what others see", async ({ page 
   await page.keyboard.press("Enter");
   await expect(claim).toBeFocused();
   await page.keyboard.press("Enter");
-  await expect(page.locator("#guide")).toContainText("2 of 3");
+  await expect(page.locator("#guide")).toContainText("2 of 4");
   await expect(owner(page)).toContainText("you");
   // Pressing Enter once too often has no effect, and the next action is only one Tab away.
   await page.keyboard.press("Enter");
@@ -120,7 +120,7 @@ test("one can play with keys alone, and is told what others see", async ({ page 
   await expect(page.getByRole("button", { name: /^Plant lichen/ })).toBeFocused();
   await page.locator("#map").focus();
   await page.keyboard.press("p");
-  await expect(page.locator("#guide")).toContainText("3 of 3");
+  await expect(page.locator("#guide")).toContainText("3 of 4");
   await page.keyboard.press("t");
   await expect(page.locator("#toasts")).toContainText("is tended");
   // Until the crop is ripe, everything that can be done with this field is folded.
@@ -162,7 +162,7 @@ test("one plays as well where the world has a name and no TLS, as in a house's o
   await page.getByRole("button", { name: "Start playing" }).click();
   await expect(page.locator("#purse")).toContainText("housemate");
   await page.getByRole("button", { name: "Claim this field" }).click();
-  await expect(page.locator("#guide")).toContainText("2 of 3");
+  await expect(page.locator("#guide")).toContainText("2 of 4");
 });
 
 test("newcomers begin where there is life, found with one request and no wait in vain", ALONE, async ({ browser }) => {

@@ -125,5 +125,5 @@ test("a timelapse shows a farm from its first field to now, and its code is not 
   await page.getByRole("slider").press("End");
   await expect(caption).toHaveText("Now · 12 fields");
   expect(await picture()).not.toBe(first);
-  expect(loaded.join()).toMatch(/drawings.*dialogs/);
+  expect(loaded.join()).toMatch(/artwork.*dialogs/);
 });

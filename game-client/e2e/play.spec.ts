@@ -354,11 +354,11 @@ test("a newcomer is shown a free field, and another one when somebody is faster"
   expect(claimed.status).toBe(200);
   await expect(heading).not.toHaveText(`Field ${x}, ${y}`);
   await page.getByRole("button", { name: "Claim this field" }).click();
-  await expect(page.locator("#guide")).toContainText("2 of 3");
+  await expect(page.locator("#guide")).toContainText("2 of 4");
   await expect(owner(page)).toContainText("you");
   // Nothing can be planted on a field that the player has no longer.
   await page.getByText("Sell or give up").click();
   await page.getByRole("button", { name: "Give up this field" }).click();
   await page.getByRole("button", { name: "Give it up" }).click();
-  await expect(page.locator("#guide")).toContainText("1 of 3");
+  await expect(page.locator("#guide")).toContainText("1 of 4");
 });
