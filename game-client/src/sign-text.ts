@@ -1,9 +1,11 @@
 /** A sign is a JSON string in the field collection `sign`. These are its rules, for the page and the console. */
 
 import type { messages } from "@icefarm/sdk";
-import { textOf } from "./map/signs/lines.ts";
 
 export const SIGN = "sign";
+
+/** Scripts need up to three marks on a letter; more only pile up. */
+const EXCESS_MARKS = /(\p{M}{3})\p{M}+/gu;
 
 /** The most bytes that a sign's JSON may have; `undefined` in a world without signs. */
 export function signLimit(rules: messages.Rules | undefined): number | undefined {
@@ -12,10 +14,17 @@ export function signLimit(rules: messages.Rules | undefined): number | undefined
   return rules?.collections?.find(isSigns)?.max_bytes;
 }
 
-/** The text of a sign as the map shows it, which is also what the page writes. */
+/** The text of a sign as the page shows and writes it, on one line; `undefined` unless it is a string with something to see. */
 export function signText(value: unknown): string | undefined {
+  if (typeof value !== "string") return undefined;
+
   // Half of a surrogate pair is no valid JSON string for the server.
-  return textOf(typeof value === "string" ? value.replace(/\p{Cs}/gu, "") : value);
+  const text = value
+    .replace(/[\p{Cs}\p{Bidi_Control}]/gu, "")
+    .replace(/[\s\p{Cc}]+/gu, " ")
+    .replace(EXCESS_MARKS, "$1")
+    .trim();
+  return /[^\s\p{M}\p{DI}]/u.test(text) ? text : undefined;
 }
 
 /** The size that the server counts: UTF-8, with quotes and escapes. */

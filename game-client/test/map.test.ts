@@ -94,7 +94,7 @@ it("a theme recolours only the terrains that it names, and only with a colour", 
   expect(sceneryOf(undefined).colours).toEqual(GROUND);
 });
 
-it.each(["ice-age", "commons"])("everything in the world %s has a drawing", (world) => {
+it.each(["ice-age", "commons", "thaw"])("everything in the world %s has a drawing", (world) => {
   const file = readFileSync(new URL(`../../maps/worlds/${world}.toml`, import.meta.url), "utf8");
   const names = [...file.matchAll(/^\[\[(?:characters|crops|buildings)\]\].*\nname = "(.+?)"/gm)].map(
     ([, name]) => name,

@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { touches } from "../src/map/plates.ts";
 import { BOARDS, layOut } from "../src/map/signs/layout.ts";
-import { directionOf, textOf, wrap } from "../src/map/signs/lines.ts";
+import { directionOf, wrap } from "../src/map/signs/lines.ts";
+import { signText } from "../src/sign-text.ts";
 import { chunkOf, type Plot, plots } from "./land.ts";
 
 describe("a sign's text", () => {
@@ -9,13 +10,13 @@ describe("a sign's text", () => {
 
   it.each([[7], [null], [{ text: "hi" }], [["hi"]], [""], [" \n"], ["\u200b\u202e\u3164"], ["\u0301"]])(
     "is not made of %j",
-    (value) => expect(textOf(value)).toBeUndefined(),
+    (value) => expect(signText(value)).toBeUndefined(),
   );
 
   it("loses line breaks, direction overrides and piles of marks, and keeps everything else", () => {
-    expect(textOf(" <b>a</b>\n\n\u202eb\0c ")).toBe("<b>a</b> b c");
-    expect(textOf(`Z${"\u0301".repeat(70)}`)).toBe("Z\u0301\u0301\u0301");
-    expect(textOf("Vie\u0323\u0302t 👩‍🌾")).toBe("Vie\u0323\u0302t 👩‍🌾");
+    expect(signText(" <b>a</b>\n\n\u202eb\0c ")).toBe("<b>a</b> b c");
+    expect(signText(`Z${"\u0301".repeat(70)}`)).toBe("Z\u0301\u0301\u0301");
+    expect(signText("Vie\u0323\u0302t 👩‍🌾")).toBe("Vie\u0323\u0302t 👩‍🌾");
   });
 
   it("runs in the direction of its first letter", () => {

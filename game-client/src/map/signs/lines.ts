@@ -2,20 +2,7 @@
 
 /** A letter with its marks, a flag, or emoji that are joined into one. */
 const LETTER = /(?:\p{RI}{2}|\P{M})[\p{M}\p{EMod}]*(?:\u200d\P{M}[\p{M}\p{EMod}]*)*/gu;
-/** Scripts need up to three marks on a letter; more only pile up. */
-const EXCESS_MARKS = /(\p{M}{3})\p{M}+/gu;
 const RIGHT_TO_LEFT = /^\P{L}*[\p{sc=Arabic}\p{sc=Hebrew}\p{sc=Syriac}\p{sc=Thaana}\p{sc=Nko}\p{sc=Adlam}]/u;
-
-/** The text of a sign's document, on one line; `undefined` unless it is a string with something to see. */
-export function textOf(value: unknown): string | undefined {
-  if (typeof value !== "string") return undefined;
-  const text = value
-    .replace(/\p{Bidi_Control}/gu, "")
-    .replace(/[\s\p{Cc}]+/gu, " ")
-    .replace(EXCESS_MARKS, "$1")
-    .trim();
-  return /[^\s\p{M}\p{DI}]/u.test(text) ? text : undefined;
-}
 
 /** The direction of a text, which is that of its first letter. */
 export function directionOf(text: string): "ltr" | "rtl" {

@@ -1,15 +1,14 @@
 /** Draws the signs that owners have written. They are not on the sheets, where their text would be stretched. */
 
 import { BLOCK, type BlockAt, blockKey, type FieldDocuments, type Game, type Rect } from "@icefarm/sdk";
+import { SIGN, signLimit, signText } from "../../sign-text.ts";
 import { visible } from "../camera.ts";
 import type { At } from "../marks.ts";
 import { css, ownerColour } from "../palette.ts";
 import { onScreen, touches, type View } from "../plates.ts";
 import { board, FRAME, INK, PLANK } from "./board.ts";
 import { layOut, type Sign, widthFor } from "./layout.ts";
-import { textOf } from "./lines.ts";
 
-const COLLECTION = "sign";
 /** The size of a field from which signs are drawn, in CSS pixels. */
 const SIGNS_FROM = 24;
 /** Boards grow in steps of this many CSS pixels per field, so that zooming does not set their text in every frame. */
@@ -31,7 +30,7 @@ export class Signs {
 
     game.on("land", ({ block }) => this.#laidOut.delete(blockKey(block)));
     documents.on("change", (changed) => {
-      if (!changed.some(({ collection }) => collection === COLLECTION)) return;
+      if (!changed.some(({ collection }) => collection === SIGN)) return;
       this.#laidOut.clear();
       draw();
     });
@@ -39,8 +38,7 @@ export class Signs {
 
   /** Draws the signs of these chunks; returns where their boards are, in CSS pixels. */
   paint(view: View, blocks: readonly BlockAt[], chosen: At | undefined): Rect[] {
-    const isOffered = this.#game.rules?.collections?.some(({ name, on }) => name === COLLECTION && on === "field");
-    if (!isOffered || view.camera.z < SIGNS_FROM) return [];
+    if (signLimit(this.#game.rules) === undefined || view.camera.z < SIGNS_FROM) return [];
 
     const before = this.#laidOut;
     this.#laidOut = new Map(blocks.map((block) => [blockKey(block), before.get(blockKey(block)) ?? this.#of(block)]));
@@ -67,7 +65,7 @@ export class Signs {
 
   #of({ bx, by }: BlockAt): Sign[] {
     const written = this.#documents.inChunk(bx * BLOCK, by * BLOCK).flatMap(({ collection, value, ...sign }) => {
-      const text = collection === COLLECTION ? textOf(value) : undefined;
+      const text = collection === SIGN ? signText(value) : undefined;
       return text === undefined ? [] : [{ ...sign, text }];
     });
     return layOut(written, this.#game.land.fields(bx, by) ?? new Map());
