@@ -35,6 +35,14 @@ export class Easel {
   /** Paints a row of a sheet. */
   row(sheet: Sheet, ground: Uint8Array, row: number): void {
     const { sheet: side, scale, level } = sheet.detail;
+    if (scale > PIXELS && this.painter) {
+      const job = this.#job(sheet, ground);
+      const y = job.top + row;
+      for (let x = job.left; x < job.left + side; x += 1) {
+        if ((ground[offsetOf(x, y)] ?? 255) < GROUND.length) this.painter.field(job, x, y);
+      }
+      return;
+    }
     if (scale > PIXELS) {
       for (let column = 0; column < side; column += 1) this.cell(sheet, ground, row * side + column);
       return;
@@ -126,8 +134,10 @@ export class Easel {
 
     // The worker may not have computed the next block yet.
     const terrain = (x: number, y: number) => {
-      const isHere = isInWorld(x, y) && Math.floor(x / BLOCK) === bx && Math.floor(y / BLOCK) === by;
-      return (isHere ? ground[offsetOf(x, y)] : game.terrain?.at(inside(x), inside(y))) ?? 0;
+      const column = x - bx * BLOCK;
+      const row = y - by * BLOCK;
+      const known = column >= 0 && row >= 0 && column < BLOCK && row < BLOCK ? ground[row * BLOCK + column] : undefined;
+      return known !== undefined && known < GROUND.length ? known : (game.terrain?.at(inside(x), inside(y)) ?? 0);
     };
     const state = (x: number, y: number) => (isInWorld(x, y) ? game.shown(x, y).state : undefined);
 

@@ -173,7 +173,7 @@ interface Species {
 }
 
 const SPECIES = new Map<string, Species>([
-  ["lichen", { form: ROSETTE, leaf: [150, 200, 150], fruit: [250, 176, 52] }],
+  ["lichen", { form: ROSETTE, leaf: [150, 200, 150], fruit: [238, 92, 76] }],
   ["snow-moss", { form: CUSHION, leaf: [104, 184, 72], fruit: WHITE }],
   ["frost-berry", { form: BUSH, leaf: [70, 156, 104], fruit: [104, 124, 255] }],
   ["tundra-root", { form: ROOT, leaf: [104, 190, 66], fruit: [255, 132, 36] }],

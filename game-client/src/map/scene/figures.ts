@@ -58,32 +58,31 @@ export class Figures {
     const draw = (to: Context) => {
       to.scale(wide / SIDE, wide / SIDE);
       to.translate(-SIDE / 2, -SIDE);
-      oval(to, "rgba(20,30,50,.2)", 16, 29.2, 13.5, 2.7);
 
       const image = this.#sprites.image(name);
-      if (!image) standIn(to);
-      else if (wide > SIDE) to.drawImage(image, 0, 0, SIDE, SIDE);
-      else outlined(to, image);
+      if (image) to.drawImage(image, 0, 0, SIDE, SIDE);
+      else standIn(to);
+
+      // The rest goes behind it.
+      to.globalCompositeOperation = "destination-over";
+      if (wide <= SIDE) outline(to);
+      oval(to, "rgba(20,30,50,.2)", 16, 29.2, 13.5, 2.7);
     };
     return { key, box: { x: -wide / 2, y: -wide, w: wide, h: wide }, draw };
   }
 }
 
-/** Draws an image with a thin outline, without which a small figure is lost among crops. */
-function outlined(to: Context, image: HTMLImageElement): void {
-  // Shadows are measured in pixels, whatever the transform.
+/** Gives what is on the canvas a thin outline, without which a small figure is lost among crops. */
+function outline(to: Context): void {
   const thin = Math.abs(to.getTransform().a) * 0.4;
-  to.shadowColor = css(INK, 0.7);
-  for (const [dx, dy] of [
-    [-thin, 0],
-    [thin, 0],
-    [0, -thin],
-    [0, thin],
-  ] as const) {
-    to.shadowOffsetX = dx;
-    to.shadowOffsetY = dy;
-    to.drawImage(image, 0, 0, SIDE, SIDE);
-  }
+  if (thin < 0.4) return;
+
+  to.save();
+  to.resetTransform();
+  to.shadowColor = css(INK, 0.8);
+  to.shadowBlur = thin * 2;
+  for (let nth = 0; nth < 2; nth += 1) to.drawImage(to.canvas, 0, 0);
+  to.restore();
 }
 
 function cottage(to: Context, { name, glyph }: Entry): void {

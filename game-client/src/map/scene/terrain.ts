@@ -11,15 +11,22 @@ const BLACK: Rgb = [0, 0, 0];
 const HALF = SIDE / 2;
 /** The number of patterns of tufts, drifts or waves for each terrain. */
 const VARIANTS = 12;
+/** The pixels per field from which those can be made out. */
+const COVER_FROM = 20;
 
 /** Paints the terrain of a world. */
 export class Terrain {
   readonly #scenery: Scenery;
   readonly #figures: Figures;
+  /** By terrain. */
+  readonly #shades: readonly (readonly string[])[];
 
   constructor(scenery: Scenery, figures: Figures) {
     this.#scenery = scenery;
     this.#figures = figures;
+    this.#shades = scenery.colours.map(([red, green, blue]) =>
+      [-3, -2, 1, 2].map((lift) => css([red + lift, green + lift, blue + lift])),
+    );
   }
 
   /** Paints the ground of a field. Trees stand only on `wild` land. */
@@ -28,10 +35,20 @@ export class Terrain {
     const dice = speckle(x, y);
 
     // Fields differ just enough to be counted.
-    const [red, green, blue] = this.#colour(terrain);
-    const lift = terrain === LAKE ? 0 : ((x + y) & 1) * 4 - 3 + (dice & 1);
-    brush.fill(css([red + lift, green + lift, blue + lift]));
+    const lift = terrain === LAKE ? 0 : ((x + y) & 1) * 2 + (dice & 1);
+    brush.fill(this.#shades[terrain]?.[lift] ?? "#000");
+    if (isAtBorder(land, x, y, terrain)) this.#paintBorders(brush, land, x, y);
 
+    const isForeign = this.#scenery.foreign[terrain] ?? false;
+    const hasTree = terrain === PINE && !isForeign && (dice & 3) !== 0;
+    if (wild && (hasTree || terrain === ROCK)) {
+      const figure = this.#figures.scenery(hasTree ? "land-pine" : "land-rock", 22 + ((dice >> 2) & 3) * 2);
+      brush.stamp(figure, 14 + ((dice >> 4) & 1) * 4, 30);
+    } else if (brush.size >= COVER_FROM && (dice >> 2) % 5 < (terrain === SNOW ? 1 : 3))
+      brush.stamp(this.#cover(terrain, isForeign, (dice >> 6) % VARIANTS));
+  }
+
+  #paintBorders(brush: Brush, land: Land, x: number, y: number): void {
     for (let corner = 0; corner < 4; corner += 1) {
       const [cx, cy] = [x + (corner & 1), y + (corner >> 1)];
       const four = [
@@ -40,16 +57,8 @@ export class Terrain {
         land.terrain(cx - 1, cy),
         land.terrain(cx, cy),
       ];
-      if (four.some((other) => other !== terrain)) brush.stamp(this.#border(four), (cx - x) * SIDE, (cy - y) * SIDE);
+      if (four.some((other) => other !== four[0])) brush.stamp(this.#border(four), (cx - x) * SIDE, (cy - y) * SIDE);
     }
-
-    const isForeign = this.#scenery.foreign[terrain] ?? false;
-    const hasTree = terrain === PINE && !isForeign && (dice & 3) !== 0;
-    if (wild && (hasTree || terrain === ROCK)) {
-      const figure = this.#figures.scenery(hasTree ? "land-pine" : "land-rock", 22 + ((dice >> 2) & 3) * 2);
-      brush.stamp(figure, 14 + ((dice >> 4) & 1) * 4, 30);
-    } else if ((dice >> 2) % 5 < (terrain === SNOW ? 1 : 3))
-      brush.stamp(this.#cover(terrain, isForeign, (dice >> 6) % VARIANTS));
   }
 
   #colour(terrain: number): Rgb {
@@ -108,6 +117,13 @@ export class Terrain {
     };
     return { key: `cover ${terrain} ${isForeign} ${variant} ${ground}`, box: FIELD, draw };
   }
+}
+
+function isAtBorder(land: Land, x: number, y: number, terrain: number): boolean {
+  for (let dy = -1; dy <= 1; dy += 1) {
+    for (let dx = -1; dx <= 1; dx += 1) if (land.terrain(x + dx, y + dy) !== terrain) return true;
+  }
+  return false;
 }
 
 function drift(to: Context, x: number, y: number): void {
