@@ -14,7 +14,7 @@ test("the game at a glance", async ({ browser }) => {
   const cluster = await Cluster.of(VILLAGE_WORLD, ...ONE_NODE);
   try {
     const { player, grow } = await settle(cluster);
-    const desktop = await browser.newContext({ viewport: { width: 1440, height: 860 } });
+    const desktop = await browser.newContext({ viewport: { width: 1440, height: 1024 } });
     const phone = await browser.newContext({
       viewport: { width: 390, height: 664 },
       hasTouch: true,
@@ -22,7 +22,7 @@ test("the game at a glance", async ({ browser }) => {
       deviceScaleFactor: 2,
     });
     const pages = {
-      game: await sitAs(desktop, cluster, 1, player, "#31517,10783,54"),
+      game: await sitAs(desktop, cluster, 1, player, "#31517,10784,54"),
       phone: await sitAs(phone, cluster, 1, player, "#31516,10784,48"),
     };
 
@@ -37,7 +37,7 @@ test("the game at a glance", async ({ browser }) => {
 });
 
 test("screenshots", async ({ browser }) => {
-  test.setTimeout(180_000);
+  test.setTimeout(240_000);
   const cluster = await Cluster.start("--bots", "60");
   try {
     const context = await browser.newContext({ viewport: { width: 1280, height: 720 } });
@@ -55,9 +55,9 @@ test("screenshots", async ({ browser }) => {
     await page.waitForTimeout(60_000);
     for (const [nth, zoom] of ZOOMS.entries()) {
       await page.evaluate((zoom) => {
-        location.hash = `#30976,8189,${zoom}`;
+        location.hash = `#30982,8188,${zoom}`;
       }, zoom);
-      await page.waitForTimeout(2_500);
+      await page.waitForTimeout(6_000);
       await page.screenshot({ path: to(`zoom-${nth + 1}`), type: "jpeg", quality: 84 });
     }
     await page.goto(`${cluster.at(1)}/console`);
