@@ -34,7 +34,6 @@ export class SignEditor {
   readonly #remove = button(says.signRemove, { class: "danger" }, () => void this.#write(undefined));
   /** The field that the input is for, and the text that it was last filled with. */
   #filled = { field: "", text: "" };
-  #refusal = "";
   #isBusy = false;
 
   constructor(root: HTMLElement, game: Game, sign: ChosenSign, wishes: Wishes) {
@@ -47,10 +46,7 @@ export class SignEditor {
     const parts = [this.#input, this.#room, this.#problem, this.#save, this.#remove];
     root.className = "sign-editor";
     root.replaceChildren(section(says.signSection, form({ class: "selling" }, send, ...parts)));
-    this.#input.addEventListener("input", () => {
-      this.#refusal = "";
-      this.refresh();
-    });
+    this.#input.addEventListener("input", () => this.refresh());
     this.refresh();
   }
 
@@ -62,7 +58,6 @@ export class SignEditor {
 
     // What the player has typed stays, also if the sign changes meanwhile.
     const field = `${at.x},${at.y}`;
-    if (field !== this.#filled.field) this.#refusal = "";
     const isUntouched = field !== this.#filled.field || this.#input.value === this.#filled.text;
     if (isUntouched && this.#input.value !== text) this.#input.value = text;
     this.#filled = { field, text };
@@ -70,7 +65,7 @@ export class SignEditor {
     const typed = signText(this.#input.value) ?? "";
     const over = excess(typed, limit);
     put(this.#room, over > 0 ? says.signOver(grouped(over)) : says.signRoom(grouped(limit - signBytes(typed))));
-    put(this.#problem, this.#refusal || (over > 0 ? says.signTooLong : ""));
+    put(this.#problem, over > 0 ? says.signTooLong : "");
     this.#input.ariaInvalid = String(over > 0);
 
     // A sign goes over HTTP, and could overtake the claim of its field.
@@ -85,18 +80,16 @@ export class SignEditor {
     if (!at) return;
     const [sent, hadFocus] = [this.#input.value, this.#root.querySelector("button:focus") !== null];
     this.#isBusy = true;
-    this.#refusal = "";
     this.refresh();
     // The pressed button is disabled now, and may go away.
     if (hadFocus) this.#root.querySelector("summary")?.focus();
 
     const refusal = await this.#sign.write(at, sign).then(() => "", whyNoSign);
-    const isStillHere = this.#filled.field === `${at.x},${at.y}` && this.#sign.at !== undefined && !this.#root.hidden;
-    if (refusal === "") this.#wishes.say(sign === undefined ? says.signRemoved : says.signWritten, false);
-    else if (isStillHere) this.#refusal = refusal;
-    else this.#wishes.say(refusal, true);
+    // A refusal is not shown in the editor, which goes away if the field is no longer the player's.
+    this.#wishes.say(refusal || (sign === undefined ? says.signRemoved : says.signWritten), refusal !== "");
 
-    if (refusal === "" && isStillHere && this.#input.value === sent) this.#input.value = sign ?? "";
+    const isUnchanged = this.#filled.field === `${at.x},${at.y}` && this.#input.value === sent;
+    if (refusal === "" && isUnchanged) this.#input.value = sign ?? "";
     this.#isBusy = false;
     this.refresh();
   }
