@@ -65,6 +65,20 @@ test("an owner writes and removes a sign, and a visitor reads its markup as text
   await other.close();
 });
 
+test("a sign is also read in a view that gets no pushes", async ({ context }) => {
+  const spot = [31_008, 8_149] as const;
+  const { farmer, writes } = await owning("diego", spot);
+  await writes("Keep out");
+  const page = await sitAs(context, cluster, 1, farmer, link(spot));
+  const settings = await context.newPage();
+  await settings.goto(`${cluster.at(1)}/console`);
+  await settings.locator("#read").selectOption("strong");
+  await page.reload();
+  await expect(page.locator("#badge")).toHaveAttribute("data-state", "live");
+  await chooseMiddle(page);
+  await expect(signOf(page)).toHaveText("Keep out");
+});
+
 test("the page counts bytes as the server does, and explains a refusal", async ({ context }) => {
   const spot = [31_008, 8_143] as const;
   const { farmer, writes } = await owning("manny", spot);

@@ -48,11 +48,17 @@ export class ChosenSign {
   }
 
   /** Follows another field. Unless the view `isPushed`, its sign is read once. */
-  choose(at: At | undefined, isPushed: boolean): void {
+  choose(at: At | undefined, isPushed: () => boolean): void {
     this.#at = at;
     this.#latest = (at && this.#pushed.at(at.x, at.y, SIGN)) ?? NONE;
-    if (!at || isPushed || signLimit(this.#game.rules) === undefined) return;
 
+    // The page often chooses a field from afar, and zooms in on it right afterwards.
+    queueMicrotask(() => {
+      if (at && at === this.#at && !isPushed() && signLimit(this.#game.rules) !== undefined) this.#read(at);
+    });
+  }
+
+  #read(at: At): void {
     // If this read fails, the panel shows what was last seen.
     const before = this.#latest;
     this.#documents.read(at, SIGN).then(

@@ -245,7 +245,7 @@ function mountCards({ ChosenSign, orderNeeds, Orders, Several, SignEditor, Trade
   const signEditor = new SignEditor(panel.signSlot, game, sign, { possible, say: toast });
 
   // The player may have chosen fields meanwhile.
-  sign.choose(map.marks.cursor, isViewPushed());
+  sign.choose(map.marks.cursor, isViewPushed);
   several.show(map.marks.patch);
   return { orders, trades, several, sign, signEditor };
 }
@@ -257,7 +257,7 @@ function lateCards(dialogs: Dialogs): LateCards {
 
 /** Whether the gateway pushes the documents of the fields in view. */
 function isViewPushed(): boolean {
-  return map.camera.z >= HEARTS_FROM && (map.read === "session" || map.read === "eventual");
+  return map.level === 0 && ["session", "eventual"].includes(readLevel() ?? "session");
 }
 
 /** Whether commands can be given now. */
@@ -362,7 +362,7 @@ function choose(at: At | undefined, act: boolean): void {
   late?.several.show(undefined);
   map.marks.cursor = at;
   if (at) giveWay();
-  late?.sign.choose(at, isViewPushed());
+  late?.sign.choose(at, isViewPushed);
   lastDescribed = "";
   if (!at) spoken.textContent = "";
   panel.show(at);
