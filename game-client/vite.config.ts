@@ -20,7 +20,11 @@ export default defineConfig({
     rolldownOptions: {
       input: ["index.html", "console.html"],
       // A lazy chunk must import no other lazy chunk, because a retry can change only its own URL (`src/lazy.ts`).
-      output: { codeSplitting: { groups: [{ name: "shared", test: /\/src\/(ui\/(dom|download)|sign-text)\.ts$/ }] } },
+      output: {
+        codeSplitting: {
+          groups: [{ name: "shared", test: /(\/src\/(ui\/(dom|download)|sign-text)|\/sdk\/src\/documents)\.ts$/ }],
+        },
+      },
     },
   },
   worker: { format: "es" },

@@ -1,4 +1,4 @@
-/** Fails the build when the page has become too heavy: somebody far away waits for every kilobyte. */
+/** Fails the build if the first load is too heavy, because somebody far away waits for every kilobyte, or if lazy chunks import each other. */
 
 import { gzipSync } from "node:zlib";
 import type { Plugin } from "vite";
@@ -18,6 +18,12 @@ export function budget(): Plugin {
       for (const name of first) {
         for (const imported of chunks.find(({ fileName }) => fileName === name)?.imports ?? []) first.add(imported);
       }
+      for (const { fileName, imports } of chunks) {
+        const lazy = imports.find((name) => !first.has(name));
+        if (lazy)
+          throw new Error(`${fileName} imports the lazy chunk ${lazy}: see \`codeSplitting\` in vite.config.ts`);
+      }
+
       const weights = files
         .filter((file) => (file.type === "chunk" ? first.has(file.fileName) : /\.(js|css|html)$/.test(file.fileName)))
         .map((file) => gzipSync(file.type === "chunk" ? file.code : file.source).length);

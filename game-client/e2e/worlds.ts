@@ -23,7 +23,11 @@ export const HASTIEST = shipped("ice-age", lichenTakes("1s"));
 export const COMMONS = shipped("commons", lichenTakes("1s"));
 
 /** The paced world, with its first two crops as fast. */
-export const THAW = shipped("thaw", lichenTakes("1s"), ['ripens_after = "2m"', 'ripens_after = "1s"']);
+export const THAW = shipped(
+  "thaw",
+  ['ripens_after = "40s"', 'ripens_after = "1s"'],
+  ['ripens_after = "2m"', 'ripens_after = "1s"'],
+);
 
 /** The default world. */
 export const ICE_AGE = shipped("ice-age");

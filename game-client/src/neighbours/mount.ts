@@ -39,7 +39,7 @@ export interface Neighbours {
 export type Setting = Page & Around & Pick<Neighbours, "timelapse">;
 
 /** The size of a field on arrival in a settlement, in CSS pixels: several farms fit on the screen. */
-const ARRIVAL_Z = 20;
+const ARRIVAL_Z = 28;
 
 export function mountNeighbours(page: Page): Neighbours {
   const { game, map } = page;

@@ -104,8 +104,8 @@ impl Link {
     fn hello(&self, token: Option<&str>) -> Message<'static> {
         let follows: &[&str] = match (self.crowd.polls(), token) {
             (true, _) => &[],
-            (false, None) => &["cheers"],
-            (false, Some(_)) => &["me", "cheers", "news"],
+            (false, None) => &["cheers", "documents"],
+            (false, Some(_)) => &["me", "cheers", "news", "documents"],
         };
         let resumes = self.route.borrow().was_welcomed();
         Message::Hello { protocol: 1, client: self.client.clone(), token: token.map(str::to_owned), follows, resumes }

@@ -105,7 +105,7 @@ fn in_the_commons_land_needs_a_camp_and_starting_acorns_stay() {
 
 #[test]
 fn in_the_thaw_a_first_order_leads_to_a_level_a_building_and_its_crop() {
-    let mut cluster = start("thaw", (THAW, &[("\"20s\"", "\"1s\"")]), &[]);
+    let mut cluster = start("thaw", (THAW, &[("\"40s\"", "\"1s\"")]), &[]);
     let cli = cluster.cli();
     cli.json("build 30980,8190 camp --as scrat", 0);
     let refused = cli.json("plant 30980,8190 snow-moss --as scrat", 3);

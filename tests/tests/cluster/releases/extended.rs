@@ -73,7 +73,7 @@ fn release_3_skips_later_events_and_understands_later_rejections() {
 fn release_3_plays_in_a_world_with_first_orders_and_crops_that_need_buildings() {
     let mut cluster = Cluster::prepare("release-thaw", SMALL);
     let world = cluster.folder().join("thaw.toml");
-    must(std::fs::write(&world, include_str!("../../../../maps/worlds/thaw.toml").replace("\"20s\"", "\"1s\"")));
+    must(std::fs::write(&world, include_str!("../../../../maps/worlds/thaw.toml").replace("\"40s\"", "\"1s\"")));
     cluster.up_with(&["--world", &world.display().to_string()]);
     let old = cluster.cli().with(&released(3, "icefarm"));
 
