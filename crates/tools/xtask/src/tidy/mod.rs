@@ -9,6 +9,7 @@
 //! | [`cycles`] | the top-level modules of the large crates import each other in one direction only |
 //! | [`encapsulation`] | a type with `&mut self` methods has no public fields |
 //! | [`modules`] | tables of modules list exactly the modules that exist |
+//! | [`manual`] | links lead somewhere; every reason of a rejection is explained |
 //! | [`builds`] | the simulator has assertions; testing one crate does not change the features of its dependencies |
 //! | [`commits`] | the subjects of commits |
 //! | [`style`] | file lengths, manifests, to-do notes, ignored or sleeping tests, paths that exist only on one machine |
@@ -23,6 +24,7 @@ mod encapsulation;
 mod frozen_types;
 mod game_interface;
 mod layers;
+mod manual;
 mod modules;
 mod purity;
 mod style;
@@ -99,6 +101,8 @@ fn check(tree: &Tree) -> Vec<Finding> {
         frozen_types::check,
         game_interface::verbs,
         style::check,
+        manual::links,
+        manual::reasons,
         builds::assertions,
     ];
     let mut findings: Vec<_> = rules.iter().flat_map(|rule| rule(tree)).collect();
