@@ -113,12 +113,6 @@ fn in_the_thaw_a_first_order_leads_to_a_level_a_building_and_its_crop() {
     let _ = cli.words("plant 30980,8190 snow-moss --as scrat").expect(3).mentions(&["icefarm build 30980,8190 hut"]);
     assert_eq!(cli.json("build 30980,8190 hut --as scrat", 3)["reason"], "locked");
 
-    let operator = cluster.operator();
-    let released = icefarm_client::Client::from(operator.client().clone()).player("scrat").unwrap();
-    let planted = operator.run(released.plant("30980,8190".parse().unwrap(), world::CropId(1)));
-    assert!(matches!(planted, Err(icefarm_client::Error::NotAllowed { .. })), "{planted:?}");
-    drop((released, operator));
-
     for _ in 0..4 {
         cli.json("plant 30980,8190 lichen --as scrat", 0);
         harvest_when_ripe(&cli, "30980,8190", "scrat");

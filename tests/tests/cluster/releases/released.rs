@@ -38,6 +38,22 @@ fn released_methods_keep_their_results_and_errors() {
     assert!(matches!(operator.run(completions.recv()).result, Ok(Success::Command { .. })));
 }
 
+#[test]
+fn a_crop_whose_building_is_missing_is_not_allowed() {
+    let mut cluster = Cluster::prepare("released-needs", SMALL);
+    cluster.up_with(&["--world", concat!(env!("CARGO_MANIFEST_DIR"), "/../maps/worlds/thaw.toml")]);
+    cluster.cli().json("build 30980,8190 camp --as sid", 0);
+
+    let operator = cluster.operator();
+    let client = Client::from(operator.client().clone());
+    let (sid, moss) = (client.player("sid").unwrap(), client.ruleset().crop_named("snow-moss").unwrap());
+    let planted = operator.run(sid.plant("30980,8190".parse().unwrap(), moss));
+    assert!(
+        matches!(&planted, Err(Error::NotAllowed { reason }) if reason.contains("needs a building")),
+        "{planted:?}"
+    );
+}
+
 /// Released programs spawn these futures.
 const _: fn(icefarm_client::Player, Client, &'static [Command]) = |player, client, commands| {
     icefarm_client::tokio::spawn(async move {

@@ -8,11 +8,13 @@ const REFUSALS: &str = "docs/reference/refusals.md";
 const REASONS: [&str; 2] = ["crates/model/world/src/rejection.rs", "crates/model/world/src/action/outcome.rs"];
 /// The links to files with these extensions are checked.
 const CHECKED: [&str; 4] = [".md", ".rs", ".toml", ".ts"];
+/// Pages whose links are meant for another folder: the archive's README, templates, and a copy that `npm pack` makes.
+const MOVED: [&str; 3] =
+    ["crates/icefarm/package/README.md", "load/figures/tables.md", "game-client/packages/sdk/protocol.md"];
 
 pub fn links(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
-    // The archive's README links to the archive's own layout.
-    for page in tree.files.iter().filter(|file| file.extension() == "md" && !file.path.contains("/package/")) {
+    for page in tree.files.iter().filter(|file| file.extension() == "md" && !MOVED.contains(&file.path.as_str())) {
         for (number, line) in prose(&page.text) {
             let targets = line.split("](").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0));
             let problems = targets.filter_map(|target| broken(tree, page, target));
