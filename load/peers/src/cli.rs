@@ -17,7 +17,7 @@ Examples:
   race run --icefarm ... --rounds 1 --seconds 1            a first look
   race run --icefarm ... --peers ours,redis --works claims --in-flight 1024
   race show icefarm-race/race.json                         the table and the page again
-  race profile --icefarm target/release/icefarm            where the time of a claim goes: load/PERFORMANCE.md
+  race profile --icefarm target/release/icefarm            where the time of a claim goes: tables and flame graphs
   race paths --load target/release/icefarm-load            flame graphs of the hot pure paths
 
 The servers are those of the machine's packages: etcd, ZooKeeper (with Java), Redis, PostgreSQL. `cargo xtask race` installs
@@ -39,8 +39,7 @@ pub enum Verb {
     Run(RunArgs),
     /// Show the table and write the page of a race.json
     Show(ShowArgs),
-    /// Where the time of a claim goes: CPU, system calls and flame graphs of leader and follower; rewrites the figures of
-    /// PERFORMANCE.md
+    /// Where the time of a claim goes: CPU, system calls and flame graphs of leader and follower
     Profile(ProfileArgs),
     /// A flame graph of each of the hot pure paths: consensus, game, codec, terrain
     Paths(PathsArgs),
@@ -81,6 +80,9 @@ pub struct RunArgs {
     /// Leave out the consensus libraries
     #[arg(long)]
     pub no_cores: bool,
+    /// Print a summary as JSON instead of the table
+    #[arg(long)]
+    pub json: bool,
     /// Where race.json and race.html go
     #[arg(long, default_value = "icefarm-race", value_name = "DIR")]
     pub out: PathBuf,
@@ -106,13 +108,13 @@ pub struct ProfileArgs {
     /// Seconds of each measurement, after some warm-up
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=600))]
     pub seconds: u64,
-    /// Where PERFORMANCE.md is, and flame graphs go
-    #[arg(long, default_value = "load", value_name = "DIR")]
+    /// Where profile.md and the flame graphs go
+    #[arg(long, default_value = "icefarm-race", value_name = "DIR")]
     pub out: PathBuf,
-    /// What `race run` has written: its goals go into PERFORMANCE.md too
+    /// What `race run` has written: its goals go into profile.md too
     #[arg(long, value_name = "FILE")]
     pub race: Option<PathBuf>,
-    /// What `bench scale --json` has printed: it goes into PERFORMANCE.md too
+    /// What `bench scale --json` has printed: it goes into profile.md too
     #[arg(long, value_name = "FILE")]
     pub scale: Option<PathBuf>,
     /// Where the servers' data goes; this is the disk that is measured [default: the system's temporary directory]

@@ -34,7 +34,7 @@ pub async fn run(args: &RunArgs) -> Result<(), Failure> {
     }
     // Samples taken before an interruption or a failure are still worth a look.
     let race = Race::new(args, rounds.finished, rounds.samples);
-    report::write(&race, &args.out)?;
+    report::write(&race, &args.out, args.json)?;
     ended?;
     match rounds.missing.len() {
         0 => Ok(()),

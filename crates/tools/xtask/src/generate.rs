@@ -1,7 +1,7 @@
 //! Files that are generated from others, and kept in the repository so that reading or using them does not require this tool.
 
 use crate::{
-    Failure,
+    Failure, figures,
     workspace::{Workspace, capture, succeed},
 };
 use std::{fs, process::Command};
@@ -14,6 +14,8 @@ pub const TARGET: &str = "--example=typescript";
 /// `generate`
 pub fn run() -> Result<(), Failure> {
     let workspace = Workspace::find()?;
+    figures::generate(&workspace)?;
+
     build(&workspace)?;
     let made = messages(&workspace)?;
     let path = workspace.root.join(MESSAGES);
@@ -31,8 +33,10 @@ pub fn build(workspace: &Workspace) -> Result<(), Failure> {
     succeed(&mut workspace.cargo_for_all("build", &[TARGET]))
 }
 
-/// Fails unless the files in the repository are what the built generator prints.
+/// Fails unless the files in the repository are what the built generator prints, and the tables of figures those of the reports.
 pub fn verify(workspace: &Workspace) -> Result<(), Failure> {
+    figures::verify(workspace)?;
+
     let path = workspace.root.join(MESSAGES);
     if fs::read(&path).map_err(|source| Failure::Read { path, source })? == messages(workspace)? {
         return Ok(());

@@ -20,6 +20,7 @@
 //! | [`csharp`] | the C# SDK: its toolchain, checks and tests |
 //! | [`dist`] | makes the archive that operators unpack |
 //! | [`generate`] | generates files from others |
+//! | [`figures`] | measures the published figures, and writes their tables |
 //! | [`tidy`] | checks the house rules |
 //! | [`mutants`] | mutation testing |
 //! | [`failure`] | the reasons for a failure, and the exit status |
@@ -32,6 +33,7 @@ mod csharp;
 mod dist;
 mod executables;
 mod failure;
+mod figures;
 mod generate;
 mod lint;
 mod mutants;
@@ -60,7 +62,7 @@ Ice Age Farmland: set up, run, test.
   cargo xtask test [--all] [STEP ...]
                                     everything CI runs; --all adds the extended tests; `test --help` lists the steps
   cargo xtask tidy                  the house rules alone: layers, import cycles, lengths, leftovers
-  cargo xtask generate              the files that are made from others: TypeScript's types of the gateway's messages
+  cargo xtask generate              the files that are made from others: TypeScript's types of the gateway's messages, the tables of figures
   cargo xtask sim [--seeds N] [--minutes N] [--from S] [--trace] [--reshape] [--workers W]
                                     play clusters under faults, with assertions; the last line is `digest ...`
   cargo xtask drill [--seeds N] [--minutes N] [--from S]
@@ -71,11 +73,13 @@ Ice Age Farmland: set up, run, test.
                                     measured on this machine: claims, scale, reads, trades, calls, gateway, crowd, viewers, fanout, failover,
                                     slow-disk, rebuild, backup, events, rounds, growth, regions, sites, restart, workers, soak, idle, paths;
                                     in the simulator: slas, nodes. `bench WHAT --help` says what each does
+  cargo xtask figures [RUN ...]     measure every published figure on one build, and write the tables: about an hour, as root, on an
+                                    idle machine; if interrupted, the next run continues; the RUNs are measured again in any case
   cargo xtask load PROFILE [ARGS]   let the players of a profile loose on a cluster; see load/profiles: village, claims,
                                     contest, day. `load village --help` says what else it takes
   cargo xtask race [ARGS]           beside etcd, ZooKeeper, Redis and PostgreSQL, and consensus beside other libraries':
                                     half an hour; `race --rounds 1 --seconds 1` for a first look, `race --help` for more
-  cargo xtask race profile [ARGS]   where a claim's time goes: load/PERFORMANCE.md and flame graphs, in a minute
+  cargo xtask race profile [ARGS]   where a claim's time goes: tables and flame graphs, in a minute
   cargo xtask race paths [ARGS]     flame graphs of the hot pure paths: consensus, game, codec, terrain
   cargo xtask dist [--try]          the archive for operators, in target/dist: the program without the sources;
                                     --try, as root, follows its Containerfile in a bare Debian and plays there
@@ -125,7 +129,7 @@ fn command(arguments: &[String]) -> Result<(), Failure> {
             println!("{TEST_HELP}\n{}", test::describe_steps());
             Ok(())
         }
-        "check" | "tidy" | "generate" | "dist" | "mutants" if asks_for_help => {
+        "check" | "tidy" | "generate" | "figures" | "dist" | "mutants" if asks_for_help => {
             print!("{HELP}");
             Ok(())
         }
@@ -138,6 +142,7 @@ fn command(arguments: &[String]) -> Result<(), Failure> {
         "race" => run::race(rest),
         "check" => check::run(rest),
         "test" => test::run(rest),
+        "figures" => figures::run(rest),
         "dist" => dist::run(rest),
         "mutants" => mutants::run(rest),
         "tidy" if rest.is_empty() => tidy::run(),

@@ -5,7 +5,7 @@ use crate::{
     Failure, page, postgres, setup,
     workspace::{Workspace, succeed},
 };
-use std::{os::unix::process::CommandExt, process::Command};
+use std::{os::unix::process::CommandExt, path::PathBuf, process::Command};
 
 /// The arguments for `up` if the user gives none: with some bots in it, the world is lively from the start.
 const DEFAULT_UP_ARGUMENTS: [&str; 2] = ["--bots", "20"];
@@ -137,11 +137,7 @@ pub fn race(arguments: &[String]) -> Result<(), Failure> {
     needed()?;
     let workspace = Workspace::find()?;
     build_for_load(&workspace)?;
-    // The race is a workspace of its own, so that building the game does not build its peers.
-    let target = workspace.target.join("race");
-    let mut build = workspace.cargo(&["build", "--release", "--manifest-path", "load/peers/Cargo.toml"]);
-    succeed(build.arg("--target-dir").arg(&target))?;
-    let mut race = Command::new(target.join("release/race"));
+    let mut race = Command::new(build_race(&workspace)?);
     let icefarm = workspace.program("icefarm");
     let rest = match arguments {
         [show, ..] if show == "show" => arguments,
@@ -159,6 +155,25 @@ pub fn race(arguments: &[String]) -> Result<(), Failure> {
         }
     };
     Err(Failure::Start { program: "race".to_owned(), source: race.args(rest).exec() })
+}
+
+/// Returns the race's program. It is a workspace of its own, so that building the game does not build its peers.
+fn build_race(workspace: &Workspace) -> Result<PathBuf, Failure> {
+    let target = workspace.target.join("race");
+    let mut build = workspace.cargo(&["build", "--release", "--manifest-path", "load/peers/Cargo.toml"]);
+    succeed(build.arg("--target-dir").arg(&target))?;
+    Ok(target.join("release/race"))
+}
+
+/// Installs and builds all that the benchmarks and the race need.
+pub fn build_for_figures(workspace: &Workspace) -> Result<(), Failure> {
+    setup::race_programs()?;
+    setup::fanout_programs()?;
+    postgres::provide()?;
+
+    build_for_load(workspace)?;
+    build_simulator(workspace)?;
+    build_race(workspace).map(drop)
 }
 
 /// Builds the optimized node and load generator. Cargo's progress goes to stderr, so stdout is left to the program.

@@ -6,12 +6,15 @@ use crate::cli::Task;
 use crate::meter::Measured;
 use crate::work::{BYTES, RECORDS, VIEW, Work, key, record};
 use redis::aio::MultiplexedConnection;
-use redis::{Client, Pipeline, Value};
+use redis::{AsyncConnectionConfig, Client, Pipeline, Value};
 use std::ops::Range;
+use std::time::Duration;
 
 /// The fewest commands in a pipeline, where there are that many, and the most connections.
 const PIPELINE: usize = 16;
 const CONNECTIONS: usize = 64;
+/// The client's default is half a second, which one slow sync of Redis's log can exceed.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The hash and the packed string that views are read from.
 const HASH: &str = "view";
@@ -22,9 +25,11 @@ pub async fn run(task: &Task) -> Result<Measured, Failure> {
     // A view is a single command, so there is nothing to pipeline.
     let views = matches!(task.work, Work::Views | Work::PackedViews);
     let connections = if views { task.in_flight } else { task.in_flight.div_ceil(PIPELINE) }.min(CONNECTIONS);
+    let config = AsyncConnectionConfig::new().set_response_timeout(Some(RESPONSE_TIMEOUT));
     let mut all = Vec::new();
     for _ in 0..connections {
-        all.push(Connection { connection: when_ready(|| client.get_multiplexed_async_connection()).await? });
+        let connection = when_ready(|| client.get_multiplexed_async_connection_with_config(&config)).await?;
+        all.push(Connection { connection });
     }
     let mut pipeline = Pipeline::new();
     match task.work {

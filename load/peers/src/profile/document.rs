@@ -1,4 +1,4 @@
-//! Updates the tables between the marker comments of `PERFORMANCE.md`, and leaves its prose alone.
+//! The tables of a profile, as Markdown.
 
 use super::{Profiled, breakdown::parts};
 use crate::Failure;
@@ -6,49 +6,24 @@ use crate::report::Race;
 use serde_json::Value;
 use std::fmt::Write;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The budget for a claim in microseconds of CPU: client, leader, each follower, all together.
 const BUDGET: [f64; 4] = [2.0, 2.5, 1.0, 8.0];
 
-/// The document.
-pub struct Document {
-    path: PathBuf,
-    text: String,
-}
-
-impl Document {
-    /// Opens the document as it is.
-    pub fn open(path: &Path) -> Result<Self, Failure> {
+/// Writes `profile.md` into `folder`, with the goals of a race and the table of `bench scale` if they are given.
+pub fn write(folder: &Path, profiled: &Profiled, race: Option<&Race>, scale: Option<&Path>) -> Result<(), Failure> {
+    let mut tables = vec![budget(profiled), costs(profiled), calls(profiled)];
+    tables.extend(race.map(Race::goals_in_markdown));
+    if let Some(path) = scale {
         let text = fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))?;
-        Ok(Self { path: path.to_owned(), text })
+        tables.push(scale_table(&serde_json::from_str(&text)?)?);
     }
 
-    /// Writes the document with new figures.
-    pub fn write(mut self, profiled: &Profiled, race: Option<&Race>, scale: Option<&Path>) -> Result<(), Failure> {
-        self.put("budget", &budget(profiled))?;
-        self.put("costs", &costs(profiled))?;
-        self.put("calls", &calls(profiled))?;
-        if let Some(race) = race {
-            self.put("goals", &race.goals_in_markdown())?;
-        }
-        if let Some(path) = scale {
-            let text = fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))?;
-            self.put("scale", &scale_table(&serde_json::from_str(&text)?)?)?;
-        }
-        fs::write(&self.path, &self.text).map_err(|error| format!("{}: {error}", self.path.display()))?;
-        say!("{} has new figures, and two flame graphs are beside it", self.path.display());
-        Ok(())
-    }
-
-    fn put(&mut self, name: &str, figures: &str) -> Result<(), Failure> {
-        let (begin, end) = (format!("<!-- figures: {name} -->\n"), format!("<!-- end of {name} -->"));
-        let missing = || format!("{} has no place for {name}: {} ... {end}", self.path.display(), begin.trim());
-        let from = self.text.find(&begin).ok_or_else(missing)? + begin.len();
-        let to = from + self.text[from..].find(&end).ok_or_else(missing)?;
-        self.text.replace_range(from..to, figures);
-        Ok(())
-    }
+    let path = folder.join("profile.md");
+    fs::write(&path, tables.join("\n")).map_err(|error| format!("{}: {error}", path.display()))?;
+    say!("{} has the tables, and two flame graphs are beside it", path.display());
+    Ok(())
 }
 
 fn budget(profiled: &Profiled) -> String {
@@ -113,18 +88,4 @@ fn scale_table(scale: &Value) -> Result<String, Failure> {
         );
     }
     Ok(table)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn figures_go_between_their_marks_and_nowhere_else() {
-        let text = "Sentences.\n<!-- figures: a -->\nold\n<!-- end of a -->\nMore.\n".to_owned();
-        let mut document = Document { path: PathBuf::from("P.md"), text };
-        document.put("a", "new\n").unwrap();
-        assert_eq!(document.text, "Sentences.\n<!-- figures: a -->\nnew\n<!-- end of a -->\nMore.\n");
-        assert!(document.put("b", "").is_err_and(|error| error.to_string().contains("no place for b")));
-    }
 }

@@ -44,12 +44,12 @@ pub struct Profiled {
     graphs: Vec<(&'static str, Vec<String>)>,
 }
 
-/// Measures, draws the flame graphs, and writes the results into `PERFORMANCE.md`.
+/// Measures, draws the flame graphs, and writes the tables.
 pub async fn run(args: &ProfileArgs) -> Result<(), Failure> {
     perf::check()?;
     let icefarm = std::path::absolute(&args.icefarm)?;
     let race = args.race.as_deref().map(Race::read).transpose()?;
-    let document = document::Document::open(&args.out.join("PERFORMANCE.md"))?;
+    std::fs::create_dir_all(&args.out).map_err(|error| format!("{}: {error}", args.out.display()))?;
     let data = args.data.clone().unwrap_or_else(std::env::temp_dir);
     let mut signals = Signals::listen()?;
     let mut servers = Servers::start(Peer::Ours, &data, &icefarm)?;
@@ -59,7 +59,7 @@ pub async fn run(args: &ProfileArgs) -> Result<(), Failure> {
         let title = format!("{role}, claims, {} in flight", args.in_flight);
         perf::draw(stacks, &title, &args.out.join(format!("flame-{role}.svg")))?;
     }
-    document.write(&profiled, race.as_ref(), args.scale.as_deref())
+    document::write(&args.out, &profiled, race.as_ref(), args.scale.as_deref())
 }
 
 async fn measure(args: &ProfileArgs, servers: &mut Servers) -> Result<Profiled, Failure> {

@@ -111,7 +111,7 @@ pub fn goals(race: &Race) -> Vec<Goal> {
 
 impl Race {
     /// The highest rate at any depth in one round.
-    fn best(&self, round: u32, runner: System, subject: Subject) -> Option<f64> {
+    pub(super) fn best(&self, round: u32, runner: System, subject: Subject) -> Option<f64> {
         let own = self
             .samples
             .iter()

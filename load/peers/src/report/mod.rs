@@ -2,6 +2,7 @@
 
 mod goals;
 mod html;
+mod summary;
 mod table;
 
 use crate::Failure;
@@ -202,14 +203,20 @@ impl Race {
     }
 }
 
-/// Writes `race.json` and `race.html`, and prints the table. If nothing was measured, what is there stays.
-pub fn write(race: &Race, folder: &Path) -> Result<(), Failure> {
+/// Writes `race.json` and `race.html`, and prints the table or a summary. If nothing was measured, what is there stays.
+pub fn write(race: &Race, folder: &Path, as_json: bool) -> Result<(), Failure> {
     if race.samples.is_empty() {
         eprintln!("race: nothing was measured, so there is no report");
         return Ok(());
     }
     put(&race.file(folder, "json"), &serde_json::to_string_pretty(race)?)?;
-    present(race, folder)
+    if !as_json {
+        return present(race, folder);
+    }
+
+    put(&race.file(folder, "html"), &html::page(race))?;
+    say!("{}", summary::summary(race));
+    Ok(())
 }
 
 /// Prints the table, and writes the page.
@@ -244,7 +251,7 @@ mod tests {
         let (runner, measured) = (System::Peer(Peer::Ours), Measured::rate(1.0));
         let sample = Sample { round: 1, runner, subject: Subject::Work(Work::Claims), in_flight: 1, measured };
         for race in [race(2, vec![sample]), race(1, vec![sample]), race(0, Vec::new()), race(2, Vec::new())] {
-            write(&race, folder.path()).unwrap();
+            write(&race, folder.path(), false).unwrap();
         }
         let [whole, early] =
             ["race.json", "unfinished.json"].map(|name| Race::read(&folder.path().join(name)).unwrap());
