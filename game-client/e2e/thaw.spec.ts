@@ -43,7 +43,12 @@ for (const [screen, viewport] of [
     await action(/^Plant lichen on 4/).click();
     await action(/^Harvest 4/).click();
     await expect(guide).toContainText("Your first order is complete!");
-    await guide.getByRole("button", { name: "Deliver" }).click();
+    const deliver = guide.getByRole("button", { name: "Deliver" });
+    if (screen === "phone") await deliver.click();
+    else {
+      await deliver.press("Enter");
+      await expect(guide.getByRole("button", { name: "Got it" })).toBeFocused();
+    }
 
     await expect(notice).toContainText(/level 2!.*hut.*With it, you can plant snow moss\./);
     await notice.getByRole("button", { name: "Build" }).click();

@@ -17,6 +17,7 @@ import {
 } from "@icefarm/sdk";
 import { buildable, current, levelLacked, whyNotBuild } from "./available-actions.ts";
 import { tagOf } from "./hints.ts";
+import { keyOf } from "./holdings.ts";
 import { says } from "./text/cards/index.ts";
 import { grouped, named, span } from "./text/index.ts";
 import { byReach, lockWords } from "./unlocks.ts";
@@ -118,7 +119,12 @@ export function planting(own: readonly Owned[], setting: Setting): { now: Action
   const next = near.flatMap(({ lock, actions, barred }, nth) => {
     const isOffered = !lock.retired && levelLacked(lock, progress()) === "" && near[nth + 1]?.lock !== lock;
     const label = says.buildOnce(named(lock.name), aboutBuilding(lock, rules));
-    const emptiest = [...barred].sort((one, other) => one.state.structures.length - other.state.structures.length);
+    // A building that is still being paid for leaves the crop locked, but its chunk needs no second one.
+    const kind = rules.buildings.indexOf(lock);
+    const supplied = new Set(own.filter(({ state }) => state.structures.includes(kind)).map(keyOf));
+    const emptiest = barred
+      .filter((field) => !supplied.has(keyOf(field)))
+      .sort((one, other) => one.state.structures.length - other.state.structures.length);
     const unlock = on(isOffered ? emptiest.slice(0, 1) : [], () => ({
       ...built(lock, 1, setting),
       label,

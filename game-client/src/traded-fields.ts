@@ -1,42 +1,53 @@
 /** Knows what is on the fields of offers, which may lie anywhere. */
 
-import { type Game, harvestOf } from "@icefarm/sdk";
+import { Backoff, type Game, harvestOf } from "@icefarm/sdk";
 import { type Holdings, keyOf } from "./holdings.ts";
 import type { At } from "./map/marks.ts";
 import { groundNamed, grouped, named, text } from "./text/index.ts";
+
+/** The first pause after a read that has failed, in milliseconds. */
+const FAILED_MS = 2_000;
 
 /** One read for an offer is enough: the server ends an offer whose fields have lost anything since it was made. */
 export class TradedFields {
   readonly #game: Game;
   readonly #holdings: Holdings;
-  /** The chunks that were read or are being read, by offer. */
-  #asked = new Map<string, Set<number>>();
+  readonly #backoff = new Backoff(FAILED_MS);
+  /** The chunks of each offer that are out of view. */
+  #chunks = new Map<string, Map<number, "due" | "reading" | "read">>();
 
   constructor(game: Game, holdings: Holdings) {
     this.#game = game;
     this.#holdings = holdings;
   }
 
-  /** Reads the chunks of these offers that are out of view. One that does not answer is tried again by the next call. */
+  /** Reads the chunks of these offers that are out of view. One that does not answer is tried again by a call after a pause. */
   async read(offers: ReadonlyMap<string, readonly At[]>): Promise<void> {
-    this.#asked = new Map([...offers.keys()].map((name) => [name, this.#asked.get(name) ?? new Set()]));
+    this.#chunks = new Map([...offers.keys()].map((name) => [name, this.#chunks.get(name) ?? new Map()]));
 
-    const due = [...this.#asked].flatMap(([name, asked]) =>
+    const due = [...this.#chunks].flatMap(([name, chunks]) =>
       (offers.get(name) ?? [])
-        .filter((at) => !this.#isInView(at) && !asked.has(keyOf(at)))
-        .map((at) => ({ ...at, asked })),
+        .filter((at) => !this.#isInView(at) && (chunks.get(keyOf(at)) ?? "due") === "due")
+        .map((at) => ({ ...at, chunks })),
     );
-    if (due.length === 0) return;
-    for (const at of due) at.asked.add(keyOf(at));
+    const isPaused = this.#backoff.leftMs > 0;
+    for (const at of due) at.chunks.set(keyOf(at), isPaused ? "due" : "reading");
+    if (due.length === 0 || isPaused) return;
 
     const found = new Set((await this.#holdings.read(due)).map(({ corner }) => keyOf(corner)));
-    for (const at of due) if (!found.has(keyOf(at))) at.asked.delete(keyOf(at));
+    for (const at of due) at.chunks.set(keyOf(at), found.has(keyOf(at)) ? "read" : "due");
+    if (due.every((at) => found.has(keyOf(at)))) this.#backoff.reset();
+    else this.#backoff.failed();
   }
 
   /** A field's ground, character, crop and buildings, in words. */
   about(at: At): string {
     const [game, holdings] = [this.#game, this.#holdings];
     const ground = groundNamed(game.terrain?.at(at.x, at.y) ?? -1);
+    // What was seen before an offer was made may be gone.
+    const isAwaited = [...this.#chunks.values()].some((chunks) => (chunks.get(keyOf(at)) ?? "read") !== "read");
+    if (isAwaited && !this.#isInView(at)) return `${ground}, ${text.notKnown}`;
+
     const isRead = !this.#isInView(at) && holdings.of(at) !== undefined;
     const { state: viewed, seen } = game.shown(at.x, at.y);
     const state = isRead ? holdings.state(at) : viewed;

@@ -1,8 +1,9 @@
-import type { Progress, TerrainMap } from "@icefarm/sdk";
+import type { Progress, Site, TerrainMap } from "@icefarm/sdk";
 import { expect, it } from "vitest";
 import { fullRules, owned, pacedRules } from "../packages/sdk/test/fakes.ts";
 import { tagOf } from "../src/hints.ts";
 import { orderNeeds } from "../src/order-needs.ts";
+import { planting } from "../src/several-actions.ts";
 import { nextUnlock } from "../src/unlocks.ts";
 
 const order = (crop: string, terrain: string) => ({
@@ -45,4 +46,27 @@ it.each([
   const game = { rules: pacedRules, player: "scrat", terrain: { at: () => 1 } as unknown as TerrainMap };
   const chunks = [{ corner: { x: 0, y: 0 }, fields: new Map([[0, owned("scrat", { structures })]]), read: [] }];
   expect(orderNeeds(order("moss", terrain), game, { chunks }, progress(level))).toEqual(needs);
+});
+
+it("a chunk whose building is still being paid for is not offered a second one", () => {
+  const means = {
+    rules: pacedRules,
+    nowMs: 0,
+    acorns: () => 10_000,
+    progress: () => progress(3),
+    isLearning: () => false,
+    lockOf: (_: unknown, crop: string) => (crop === "moss" ? pacedRules.buildings[1] : undefined),
+    mayTend: () => false,
+  };
+  const site = { terrain: "snow", around: [] } as unknown as Site;
+  const field = (x: number, ...structures: number[]) => ({
+    ...{ x, y: 0, terrain: 1, site, room: undefined },
+    state: owned("scrat", { structures }),
+  });
+  const offered = (...own: ReturnType<typeof field>[]) =>
+    planting(own, means).now.flatMap(({ unlocks, places }) => (unlocks ? places.map(({ x }) => x) : []));
+
+  expect(offered(field(0), field(1))).toEqual([0]);
+  expect(offered(field(0, 1), field(1))).toEqual([]);
+  expect(offered(field(0, 1), field(1), field(64))).toEqual([64]);
 });

@@ -59,6 +59,7 @@ export class Guide {
   #followsSites = false;
   #isAsking = false;
   #shown = "";
+  #timer: ReturnType<typeof setTimeout> | undefined;
 
   /** `point` is called when the guide points at another field than `before`, or at none. */
   constructor(
@@ -234,8 +235,13 @@ export class Guide {
 
     // The player may have planted something else than was advised.
     const leftMs = (this.#game.shown(at.x, at.y).state?.crop?.ripeMs ?? 0) - this.#game.now();
-    const isSlow = leftMs > Math.max(PATIENCE_MS, crop.ripens_after_ms);
-    return isSlow ? text.tooSlow(span(leftMs), named(crop.name)) : text.steps.harvest;
+    const tooLongMs = leftMs - Math.max(PATIENCE_MS, crop.ripens_after_ms);
+    if (tooLongMs <= 0) return text.steps.harvest;
+
+    // No message tells that a crop has grown.
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#draw(), Math.min(tooLongMs, PATIENCE_MS));
+    return text.tooSlow(span(leftMs), named(crop.name));
   }
 
   #say(step: string, says: string, ends: string, count = "", ready?: FirstOrder): void {
@@ -245,14 +251,17 @@ export class Guide {
     this.#shown = shown;
 
     const deliver = button(text.deliver, { class: "primary" }, async () => {
-      deliver.disabled = true;
-      if (ready) await this.#career.deliver(ready);
-      deliver.disabled = false;
+      if (!ready || deliver.ariaDisabled) return;
+      // With `disabled`, the button would lose the focus.
+      deliver.ariaDisabled = "true";
+      await this.#career.deliver(ready);
+      deliver.ariaDisabled = null;
     });
+    const action = ready ? deliver : button(ends, { class: "quiet" }, () => this.end());
+
+    const hasFocus = this.#root.contains(document.activeElement);
     this.#root.dataset["step"] = step;
-    this.#root.replaceChildren(
-      h("p", {}, count !== "" && h("b", {}, `${count} `), says),
-      ready ? deliver : button(ends, { class: "quiet" }, () => this.end()),
-    );
+    this.#root.replaceChildren(h("p", {}, count !== "" && h("b", {}, `${count} `), says), action);
+    if (hasFocus) action.focus();
   }
 }

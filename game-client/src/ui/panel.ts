@@ -109,6 +109,8 @@ export class Panel {
   #at: At | undefined;
   #shape = "";
   #builtAt: At | undefined;
+  /** Whether the list of buildings is to be unfolded as soon as the field's land has arrived. */
+  #awaitsBuildings = false;
   #bid = new Bid();
   #meter: Meter | undefined;
   /** Update the texts that depend on the time that the crop still needs. */
@@ -130,6 +132,7 @@ export class Panel {
   /** Shows a field, or hides the panel. */
   show(at: At | undefined): void {
     this.#at = at;
+    this.#awaitsBuildings = false;
     this.#root.hidden = at === undefined;
     // Whoever comes back later sees a new price.
     if (!at) this.#bid = new Bid();
@@ -146,6 +149,7 @@ export class Panel {
   /** Unfolds the buildings that the player can choose from. */
   showBuildings(): void {
     const buildings = this.#root.querySelector(".buildings")?.parentElement;
+    this.#awaitsBuildings = !buildings;
     buildings?.setAttribute("open", "");
     buildings?.scrollIntoView({ block: "start" });
   }
@@ -248,6 +252,7 @@ export class Panel {
         owner ? button(words.timelapse, { class: "quiet more" }, () => this.#wishes.timelapse(owner, at)) : "",
       );
     });
+    if (this.#awaitsBuildings) this.showBuildings();
   }
 
   #actions(at: At, rules: messages.Rules, ripe: boolean): Part[] {

@@ -92,11 +92,11 @@ export class Trades {
     root.replaceChildren(this.#fold);
     pressOnce(root);
     for (const event of ["welcome", "me"] as const) game.on(event, () => this.#update());
-    this.#fold.addEventListener("toggle", () => void this.#read());
+    this.#fold.addEventListener("toggle", () => void this.#refresh());
     setInterval(() => {
       if (game.status.state === "open" && this.#known.some((trade) => hasRunOut(trade, game.now()))) this.#update();
       // What is on the fields changes without any news of the offer.
-      else if (!root.hidden) this.#draw();
+      else if (!root.hidden) void this.#refresh();
     }, 1_000);
     this.#update();
   }
@@ -156,8 +156,7 @@ export class Trades {
       all.filter(({ trade }) => ended.includes(trade)),
       player,
     );
-    this.#draw();
-    void this.#read();
+    void this.#refresh();
   }
 
   #tellEnded(ended: readonly messages.Trade[], player: string): void {
@@ -258,11 +257,13 @@ export class Trades {
     return { gives: side(true), gets: side(false) };
   }
 
-  /** Reads the fields of the offers, while the player can see the card. */
-  async #read(): Promise<void> {
-    if (!this.#fold.open) return;
+  /** Draws the card, and again when the fields of the offers have been read. A folded card reads none. */
+  async #refresh(): Promise<void> {
     const fieldsOf = ({ gives, wants }: messages.Trade) => placesOf([...gives.fields, ...wants.fields]);
-    await this.#fields.read(new Map(this.#known.map((offer) => [offer.trade, fieldsOf(offer)])));
+    const offers = new Map(this.#known.map((offer) => [offer.trade, fieldsOf(offer)]));
+    const read = this.#fold.open && this.#fields.read(offers);
+    this.#draw();
+    await read;
     this.#draw();
   }
 
