@@ -9,8 +9,8 @@ use std::{os::unix::process::CommandExt, path::PathBuf, process::Command};
 
 /// The arguments for `up` if the user gives none: with some bots in it, the world is lively from the start.
 const DEFAULT_UP_ARGUMENTS: [&str; 2] = ["--bots", "20"];
-/// Builds from an empty `target`, on the machine of CONTRIBUTING.md's figures.
-const FIRST_TEST_BUILD_MINUTES: u32 = 5;
+/// Builds from an empty `target`, on the machine of the README's figures.
+const FIRST_TEST_BUILD_MINUTES: u32 = 6;
 const FIRST_RELEASE_BUILD_MINUTES: u32 = 15;
 /// The cargo targets that the drill needs.
 pub const DRILL_TARGETS: &[&str] = &["--bin=icefarm", "--example=drill"];

@@ -25,13 +25,13 @@ const MAX_GATEWAYS: u32 = 2_048;
 const MAX_NODES: u32 = 1_000;
 const VOTERS: u32 = 3;
 
-/// From `load/PERFORMANCE.md`: the fastest replay into PostgreSQL, and the bytes of an event in the file, of a stored field, of a field in a
-/// node's memory, and of a player in the history service's.
-const HISTORY_EVENTS_PER_S: f64 = 79_000.0;
+/// From `load/PERFORMANCE.md`: the fastest replay into PostgreSQL, and the bytes of an event in the file, of a stored field, of each further
+/// field in a busy node's memory, and of a player in the history service's.
+const HISTORY_EVENTS_PER_S: f64 = 90_000.0;
 const EVENT_BYTES: f64 = 208.0;
-const STORED_FIELD_BYTES: f64 = 155.0;
-const RESIDENT_FIELD_BYTES: f64 = 55.0;
-const RANKED_PLAYER_BYTES: f64 = 790.0;
+const STORED_FIELD_BYTES: f64 = 154.0;
+const RESIDENT_FIELD_BYTES: f64 = 170.0;
+const RANKED_PLAYER_BYTES: f64 = 750.0;
 
 /// What can stop a cluster from taking more players.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

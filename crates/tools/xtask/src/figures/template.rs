@@ -56,6 +56,7 @@ struct Format {
     decimals: Option<usize>,
     is_cells: bool,
     is_range: bool,
+    is_version: bool,
 }
 
 impl Format {
@@ -68,6 +69,7 @@ impl Format {
                 Some(("decimals", count)) => format.decimals = Some(count.parse().map_err(|_| unknown())?),
                 None if filter == "cells" => format.is_cells = true,
                 None if filter == "range" => format.is_range = true,
+                None if filter == "version" => format.is_version = true,
                 _ => return Err(unknown()),
             }
         }
@@ -92,6 +94,8 @@ impl Format {
     /// A count is exact. Other numbers get two significant digits below 100, and three from there on.
     fn text(&self, value: &Value) -> Result<String, String> {
         if let Some(text) = value.as_str() {
+            let text =
+                if self.is_version { version(text).ok_or_else(|| format!("'{text}' has no version"))? } else { text };
             return Ok(text.to_owned());
         }
         let number = value.as_f64().ok_or_else(|| format!("{value} is no number"))? * self.factor.unwrap_or(1.0);
@@ -99,6 +103,7 @@ impl Format {
         let digits = match self.decimals {
             Some(decimals) => format!("{number:.decimals$}"),
             None if value.is_u64() && self.factor.is_none() => value.to_string(),
+            None if number == 0.0 => "0".to_owned(),
             None if number.abs() < 0.995 => format!("{number:.2}"),
             None if number.abs() < 9.95 => format!("{number:.1}"),
             None => {
@@ -108,6 +113,11 @@ impl Format {
         };
         Ok(with_commas(&digits))
     }
+}
+
+/// The first number with a dot in what a program says about itself.
+fn version(text: &str) -> Option<&str> {
+    text.split(|letter: char| !letter.is_ascii_digit() && letter != '.').find(|word| word.contains('.'))
 }
 
 fn with_commas(digits: &str) -> String {
@@ -128,7 +138,8 @@ mod tests {
 
     fn rendered(template: &str) -> Result<String, String> {
         let result = json!({
-            "count": 31_021, "rate": 110_381.4, "small": [0.743, 1.66, 9.97, 61.4, -123.4], "none": null,
+            "count": 31_021, "rate": 110_381.4, "small": [0.743, 1.66, 9.97, 61.4, -123.4, -0.0], "none": null,
+            "program": "postgresql-15\t15.18-0+deb12u1",
             "rows": [{"kind": "a", "size": 1, "ms": 206.2}, {"kind": "a", "size": 2, "ms": 111.0}, {"kind": "b", "size": 2, "ms": 3.0}],
         });
         let origin = Origin { build: String::new(), machine: "2 cores".to_owned() };
@@ -140,7 +151,8 @@ mod tests {
         for (template, text) in [
             ("On {{machine}}: {{r}}.", "On 2 cores: `bench r`."),
             ("{{r/count}} {{r/rate}} {{r/count | times 0.001}}", "31,021 110,000 31"),
-            ("{{r/small/*}}", "0.74, 1.7, 10, 61, -123"),
+            ("{{r/small/*}}", "0.74, 1.7, 10, 61, -123, 0"),
+            ("{{r/program | version}}", "15.18"),
             ("{{r/small/0 | times 100 | decimals 1}}", "74.3"),
             ("{{r/rows/kind=a/ms | range}}; {{r/rows/kind=b/ms | range}}", "111 to 206; 3.0"),
             ("{{r/rows/size=2/kind | cells}}", "a | b"),
