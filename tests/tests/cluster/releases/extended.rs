@@ -99,6 +99,7 @@ fn upgrade_node_by_node(level: u32) {
     let (old, new) = (released(level, "icefarm"), icefarm());
     let mut cluster = Cluster::prepare("release-rolling", SMALL);
     cluster.set_program(&old);
+    cluster.found();
     cluster.up();
     cluster.down();
     let nodes: Vec<NodeId> = cluster.nodes().collect();
@@ -189,7 +190,25 @@ fn missing(place: &str, old: &Value, new: &Value, found: &mut Vec<String>) {
             found.extend(old.iter().filter(|value| !covered(value)).map(|value| format!("{place}: {value}")));
         }
         _ if old == new => {}
+        // The releases call a `u32` an `int32`, which cannot hold it.
+        _ if place.ends_with("/format") && old == "int32" && new == "int64" => {}
         _ => found.push(format!("{place}: {old} is {new}")),
+    }
+}
+
+/// Keys each operation's parameters by name, so that a difference names its place. A parameter is text or absent, and never `null`.
+fn index_parameters(document: &mut Value) {
+    let paths = document["paths"].as_object_mut().expect("the document has paths").values_mut();
+    let operations = paths.filter_map(Value::as_object_mut).flat_map(|path| path.values_mut());
+    for parameters in operations.filter_map(|operation| operation.get_mut("parameters")) {
+        let list = parameters.as_array().cloned().expect("a list of parameters");
+        let entry = |mut parameter: Value| {
+            if let Some(kind) = parameter.pointer_mut("/schema/type").filter(|kind| kind[1] == "null") {
+                *kind = kind[0].take();
+            }
+            (parameter["name"].as_str().expect("a parameter has a name").to_owned(), parameter)
+        };
+        *parameters = list.into_iter().map(entry).collect();
     }
 }
 
@@ -213,10 +232,40 @@ fn demanded(old: &Value, new: &Value) -> Vec<String> {
     bodies.iter().flat_map(more).collect()
 }
 
-/// The places where the API's description differs from that of the first release although the API itself is the same: bodies that were
-/// always empty are no longer listed, and rejections by the rules have a schema of their own. The list is exact, so that no other
+/// The places where the API's description differs from a release's by a correction or an addition. The lists are exact, so that no other
 /// difference goes unnoticed.
-const DESCRIBED_ANEW: [&str; 19] = [
+fn described_anew(level: u32) -> Vec<&'static str> {
+    let mut places = match level {
+        1 => ANEW_SINCE_1.to_vec(),
+        2 => [&ANEW_SINCE_2[..], &DUPLICATE_IDS].concat(),
+        3 => [&ANEW_SINCE_3[..], &DUPLICATE_IDS].concat(),
+        _ => Vec::new(),
+    };
+    places.sort_unstable();
+    places
+}
+
+/// Operations that shared an id, which OpenAPI forbids.
+const DUPLICATE_IDS: [&str; 3] = [
+    r#"/paths//v1/cluster/jobs/get/operationId: "list" is "jobs""#,
+    r#"/paths//v1/cluster/regions/get/operationId: "list" is "regions""#,
+    r#"/paths//v1/trades/post/operationId: "offer" is "offerTrade""#,
+];
+
+/// A ban's body has one more optional member, and a ranking one more period.
+const ANEW_SINCE_3: [&str; 2] = [
+    r##"/paths//v1/players/{name}/ban/post/requestBody/content/application/json/schema/$ref: "#/components/schemas/Reason" is "#/components/schemas/Ban""##,
+    r#"/paths//v1/rankings/{board}/get/parameters/period/schema/pattern: "^(all|week)$" is "^(all|week|last_week)$""#,
+];
+
+/// Since release 3, a token that expires cannot obtain a recovery code, which would outlive it.
+const ANEW_SINCE_2: [&str; 2] = [
+    r#"/components/schemas/Registered/properties/recovery_code/type: "string" is ["string","null"]"#,
+    r#"/components/schemas/Registered/required: "recovery_code""#,
+];
+
+/// Bodies that were always empty are no longer listed, and rejections by the rules have a schema of their own.
+const ANEW_SINCE_1: [&str; 19] = [
     "/components/schemas/Details",
     "/components/schemas/Nothing",
     "/components/schemas/Problem",
@@ -251,8 +300,7 @@ fn every_verb_option_route_and_key_of_each_release_is_still_there() {
         let (old_document, mut gone) = (api_document(&old), Vec::new());
         missing("", &old_document, &document, &mut gone);
         gone.sort();
-        let accepted: &[&str] = if level == 1 { &DESCRIBED_ANEW } else { &[] };
-        assert_eq!(gone, accepted, "programs for release {level} rely on what is gone");
+        assert_eq!(gone, described_anew(level), "programs for release {level} rely on what is gone");
         assert_eq!(demanded(&old_document, &document), Vec::<String>::new(), "release {level} does without them");
     }
 }
@@ -261,9 +309,12 @@ fn every_verb_option_route_and_key_of_each_release_is_still_there() {
 fn api_document(program: &Path) -> Value {
     let mut cluster = Cluster::prepare("release-routes", SMALL);
     cluster.set_program(program);
+    cluster.found();
     cluster.up();
-    let document = http::ask(&cluster.http(NodeId(1)), "GET /openapi.json", &[], None).expect("an answer").expect(200);
+    let mut document =
+        http::ask(&cluster.http(NodeId(1)), "GET /openapi.json", &[], None).expect("an answer").expect(200);
     cluster.end();
+    index_parameters(&mut document);
     document
 }
 
@@ -280,4 +331,10 @@ fn parts_that_a_newer_document_lacks_are_found() {
     assert_eq!(found, Vec::<String>::new());
     missing("", &old, &serde_json::json!({ "a": { "type": "integer" }, "b": ["one"] }), &mut found);
     assert_eq!(found, [r#"/a/type: "string" is "integer""#, r#"/b: {"c":1}"#]);
+
+    let [narrow, wide] = ["int32", "int64"].map(|format| serde_json::json!({ "format": format }));
+    found.clear();
+    missing("", &narrow, &wide, &mut found);
+    missing("", &wide, &narrow, &mut found);
+    assert_eq!(found, [r#"/format: "int64" is "int32""#]);
 }
