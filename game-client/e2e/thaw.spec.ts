@@ -47,7 +47,7 @@ for (const [screen, viewport] of [
     if (screen === "phone") await deliver.click();
     else {
       await deliver.press("Enter");
-      await expect(guide.getByRole("button", { name: "Got it" })).toBeFocused();
+      await expect(page.locator("#map")).toBeFocused();
     }
 
     await expect(notice).toContainText(/level 2!.*hut.*With it, you can plant snow moss\./);

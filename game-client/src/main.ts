@@ -193,6 +193,8 @@ canvas.parentElement?.addEventListener("keydown", (event) => {
   if (!event.ctrlKey && !event.metaKey && !event.altKey && key(letterOf(event))) event.preventDefault();
 });
 returnFocus(canvas);
+// Each button of the guide goes away when it is pressed, and the keyboard's focus would go with it.
+byId("guide", HTMLElement).addEventListener("click", () => canvas.focus({ preventScroll: true }));
 watchPresses();
 watchUse();
 const sight = new Sight(map, canvas, cards);

@@ -251,17 +251,14 @@ export class Guide {
     this.#shown = shown;
 
     const deliver = button(text.deliver, { class: "primary" }, async () => {
-      if (!ready || deliver.ariaDisabled) return;
-      // With `disabled`, the button would lose the focus.
-      deliver.ariaDisabled = "true";
-      await this.#career.deliver(ready);
-      deliver.ariaDisabled = null;
+      deliver.disabled = true;
+      if (ready) await this.#career.deliver(ready);
+      deliver.disabled = false;
     });
-    const action = ready ? deliver : button(ends, { class: "quiet" }, () => this.end());
-
-    const hasFocus = this.#root.contains(document.activeElement);
     this.#root.dataset["step"] = step;
-    this.#root.replaceChildren(h("p", {}, count !== "" && h("b", {}, `${count} `), says), action);
-    if (hasFocus) action.focus();
+    this.#root.replaceChildren(
+      h("p", {}, count !== "" && h("b", {}, `${count} `), says),
+      ready ? deliver : button(ends, { class: "quiet" }, () => this.end()),
+    );
   }
 }
