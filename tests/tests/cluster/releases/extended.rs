@@ -169,9 +169,14 @@ fn typed(program: &Path) -> BTreeSet<String> {
 /// Finds what a program that reads `old` would miss in `new`, place by place. Texts for people may change.
 fn missing(place: &str, old: &Value, new: &Value, found: &mut Vec<String>) {
     const WORDS: [&str; 5] = ["description", "summary", "title", "example", "version"];
+    // The releases declare an unbounded `u32` as `int32`, which cannot hold it.
+    let is_corrected =
+        old["format"] == "int32" && old["minimum"] == 0 && old["maximum"].is_null() && new["format"] == "int64";
+    let is_compared = |key: &str| !(WORDS.contains(&key) || key == "format" && is_corrected);
+
     match (old, new) {
         (Value::Object(old), Value::Object(new)) => {
-            for (key, value) in old.iter().filter(|(key, _)| !WORDS.contains(&key.as_str())) {
+            for (key, value) in old.iter().filter(|(key, _)| is_compared(key)) {
                 let place = format!("{place}/{key}");
                 match new.get(key) {
                     Some(new) => missing(&place, value, new, found),
@@ -190,8 +195,6 @@ fn missing(place: &str, old: &Value, new: &Value, found: &mut Vec<String>) {
             found.extend(old.iter().filter(|value| !covered(value)).map(|value| format!("{place}: {value}")));
         }
         _ if old == new => {}
-        // The releases call a `u32` an `int32`, which cannot hold it.
-        _ if place.ends_with("/format") && old == "int32" && new == "int64" => {}
         _ => found.push(format!("{place}: {old} is {new}")),
     }
 }
@@ -332,9 +335,12 @@ fn parts_that_a_newer_document_lacks_are_found() {
     missing("", &old, &serde_json::json!({ "a": { "type": "integer" }, "b": ["one"] }), &mut found);
     assert_eq!(found, [r#"/a/type: "string" is "integer""#, r#"/b: {"c":1}"#]);
 
-    let [narrow, wide] = ["int32", "int64"].map(|format| serde_json::json!({ "format": format }));
-    found.clear();
-    missing("", &narrow, &wide, &mut found);
-    missing("", &wide, &narrow, &mut found);
-    assert_eq!(found, [r#"/format: "int64" is "int32""#]);
+    for (minimum, old, new, differences) in
+        [(0, "int32", "int64", 0), (-1, "int32", "int64", 1), (0, "int64", "int32", 1)]
+    {
+        let [old, new] = [old, new].map(|format| serde_json::json!({ "format": format, "minimum": minimum }));
+        found.clear();
+        missing("", &old, &new, &mut found);
+        assert_eq!(found.len(), differences, "{old} to {new}");
+    }
 }
