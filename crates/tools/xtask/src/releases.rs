@@ -5,7 +5,7 @@
 
 use crate::{
     Failure, setup,
-    workspace::{Workspace, create_folder, once, succeed, write},
+    workspace::{Workspace, create_folder, once, read, succeed, write},
 };
 use std::{fs, path::Path, process::Command};
 
@@ -35,7 +35,7 @@ pub fn prepare(workspace: &Workspace, with_programs: bool) -> Result<(), Failure
 }
 
 fn build(workspace: &Workspace, commit: &Path, home: &Path) -> Result<(), Failure> {
-    let commit = fs::read_to_string(commit).map_err(|source| Failure::Read { path: commit.to_owned(), source })?;
+    let commit = read(commit)?;
     println!("building the release {}", commit.trim());
     let source = home.join("source");
     let _ = fs::remove_dir_all(&source);

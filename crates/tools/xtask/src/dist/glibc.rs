@@ -2,9 +2,9 @@
 
 use crate::{
     Failure,
-    workspace::{capture, write},
+    workspace::{capture, read, write},
 };
-use std::{fs, path::Path, process::Command};
+use std::{path::Path, process::Command};
 
 /// What the README says in the repository: the result of a build on Debian 12.
 const STATED: &str = "glibc 2.34 or later";
@@ -12,7 +12,7 @@ const STATED: &str = "glibc 2.34 or later";
 /// Makes `readme` state the version that `program` needs.
 pub fn state(program: &Path, readme: &Path) -> Result<(), Failure> {
     let headers = capture(Command::new("objdump").arg("--private-headers").arg(program))?;
-    let text = fs::read_to_string(readme).map_err(|source| Failure::Read { path: readme.to_owned(), source })?;
+    let text = read(readme)?;
     let problem = || Failure::Missing(format!("objdump finds no glibc version in {}", program.display()));
     write(readme, stating(&text, &headers).ok_or_else(problem)?.as_bytes())
 }

@@ -3,7 +3,7 @@
 
 use crate::{
     Failure,
-    workspace::{capture, succeed},
+    workspace::{capture, read, succeed},
 };
 use std::{
     fs,
@@ -52,7 +52,7 @@ struct Image {
 impl Image {
     fn build(archive: &Path, root: &Path) -> Result<Self, Failure> {
         let path = archive.join("Containerfile");
-        let text = fs::read_to_string(&path).map_err(|source| Failure::Read { path: path.clone(), source })?;
+        let text = read(&path)?;
         let malformed = |problem: String| Failure::Malformed { path: path.display().to_string(), problem };
         let words = |list: &str| -> Result<Vec<String>, Failure> {
             serde_json::from_str(list).map_err(|error| malformed(format!("{list}: {error}")))

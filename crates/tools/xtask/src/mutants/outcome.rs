@@ -3,6 +3,7 @@
 
 use super::unwritable;
 use crate::Failure;
+use crate::workspace::read;
 use std::{collections::BTreeSet, fs, path::Path};
 
 /// The mutants of a crate by outcome, under the names that the tool gives them.
@@ -69,7 +70,7 @@ fn lines(path: &Path) -> Result<BTreeSet<String>, Failure> {
     if !path.exists() {
         return Ok(BTreeSet::new());
     }
-    let text = fs::read_to_string(path).map_err(|source| Failure::Read { path: path.to_owned(), source })?;
+    let text = read(path)?;
     Ok(text.lines().map(str::to_owned).collect())
 }
 
