@@ -9,6 +9,15 @@ use std::{
     time::{Duration, Instant},
 };
 
+/// A step that has run in the background.
+struct Finished {
+    name: &'static str,
+    time: Duration,
+    /// Its stdout and stderr together.
+    output: String,
+    result: Result<(), Failure>,
+}
+
 /// Runs `foreground`, and beside it `xtask test NAME` for each of `names` in turn. All steps run even if some fail. Their output is printed
 /// at the end, where it does not interleave with the foreground's. Returns how long each step took.
 pub fn run(
@@ -19,34 +28,43 @@ pub fn run(
     if !names.is_empty() {
         println!("\n(in the background, printed at the end: {})", names.join(", "));
     }
-    thread::scope(|scope| {
-        let timed = |name: &&'static str| {
-            let begun = Instant::now();
-            (*name, step(xtask, name), begun.elapsed())
-        };
-        let steps = scope.spawn(move || names.iter().map(timed).collect::<Vec<_>>());
-        let (mut result, mut times) = (foreground(), Vec::new());
-        for (name, ended, time) in steps.join().expect("it does not panic") {
-            times.push((name, time));
-            let cause = match ended {
-                Ok((status, output)) => {
-                    print!("{output}");
-                    if status.success() {
-                        continue;
-                    }
-                    Failure::Ended { command: format!("cargo xtask test {name}"), status }
-                }
-                Err(source) => Failure::Start { program: "chrt".to_owned(), source },
-            };
-            // Every failure has been printed; the last line names the first.
-            result = result.and(Err(Failure::Step { name, cause: Box::new(cause) }));
-        }
-        result.map(|()| times)
-    })
+    let (result, steps) = thread::scope(|scope| {
+        let steps = scope.spawn(|| names.iter().map(|name| step(xtask, name)).collect::<Vec<_>>());
+        (foreground(), steps.join().expect("it does not panic"))
+    });
+    print!("{}", report(&steps, result.is_err()));
+
+    // Every failure has been printed; the last line names the first.
+    result?;
+    let timed = |Finished { name, time, result, .. }| match result {
+        Ok(()) => Ok((name, time)),
+        Err(cause) => Err(Failure::Step { name, cause: Box::new(cause) }),
+    };
+    steps.into_iter().map(timed).collect()
+}
+
+/// The steps' output. After any failure, a step that passed gets one line, so that the end of the log shows the failure.
+fn report(steps: &[Finished], foreground_failed: bool) -> String {
+    let is_brief = foreground_failed || steps.iter().any(|step| step.result.is_err());
+    let text = |step: &Finished| match step.result {
+        Ok(()) if is_brief => format!("== {}: passed\n", step.name),
+        _ => step.output.clone(),
+    };
+    steps.iter().map(text).collect()
+}
+
+fn step(xtask: &Path, name: &'static str) -> Finished {
+    let begun = Instant::now();
+    let (output, result) = match run_idle(xtask, name) {
+        Ok((status, output)) if status.success() => (output, Ok(())),
+        Ok((status, output)) => (output, Err(Failure::Ended { command: format!("cargo xtask test {name}"), status })),
+        Err(source) => (String::new(), Err(Failure::Start { program: "chrt".to_owned(), source })),
+    };
+    Finished { name, time: begun.elapsed(), output, result }
 }
 
 /// Runs one step under `SCHED_IDLE`, and returns its stdout and stderr together.
-fn step(xtask: &Path, name: &str) -> io::Result<(ExitStatus, String)> {
+fn run_idle(xtask: &Path, name: &str) -> io::Result<(ExitStatus, String)> {
     let (mut output, writer) = io::pipe()?;
     let mut command = Command::new("chrt");
     command.args(["--idle", "0"]).arg(xtask).args(["test", name]);
@@ -81,5 +99,16 @@ mod tests {
         assert!(matches!(failure, Failure::Untidy(1)), "{failure}");
         assert_eq!(fs::read_to_string(steps).unwrap(), "sim\nclippy\ndoc\nclippy\ndoc\n");
         fs::remove_dir_all(&folder).unwrap();
+    }
+
+    #[test]
+    fn after_a_failure_only_the_failed_steps_output_is_printed() {
+        let step =
+            |name, result| Finished { name, time: Duration::ZERO, output: format!("output of {name}\n"), result };
+        assert_eq!(report(&[step("doc", Ok(())), step("sim", Ok(()))], false), "output of doc\noutput of sim\n");
+        assert_eq!(report(&[step("doc", Ok(())), step("sim", Ok(()))], true), "== doc: passed\n== sim: passed\n");
+
+        let one_failed = [step("doc", Err(Failure::Untidy(1))), step("sim", Ok(()))];
+        assert_eq!(report(&one_failed, false), "output of doc\n== sim: passed\n");
     }
 }
