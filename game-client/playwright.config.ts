@@ -19,7 +19,9 @@ export default defineConfig({
   expect: { timeout: 10_000 },
   use: {
     viewport: VIEWPORT,
-    trace: "retain-on-failure",
+    // A trace's film costs more than a core for each page that moves, and starves the other pages and their clusters.
+    trace: { mode: "retain-on-failure", screenshots: false },
+    screenshot: "only-on-failure",
     launchOptions: CHROMIUM,
   },
 });
