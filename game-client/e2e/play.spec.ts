@@ -260,9 +260,13 @@ test("an offer is for one player, who was meant, and its sender is told what cam
   };
   const decline = async () => {
     type All = { trades: { trade: string; state: string }[] };
-    const { trades: all } = (await (await ask("shira", "trades")).json()) as All;
-    const open = all.find(({ state }) => state === "open");
-    expect((await ask("shira", `trades/${open?.trade}/decline`, {})).status).toBe(200);
+    const open = async () => {
+      const { trades: all } = (await (await ask("shira", "trades")).json()) as All;
+      return all.find(({ state }) => state === "open")?.trade;
+    };
+    // Shira reads at another node and in another session, so the offer may appear a moment after its acknowledgement.
+    await expect.poll(open).toBeDefined();
+    expect((await ask("shira", `trades/${await open()}/decline`, {})).status).toBe(200);
   };
   await send();
   await decline();
