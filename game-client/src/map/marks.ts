@@ -21,13 +21,17 @@ type Happening = At & { readonly kind: "done" | "refused"; readonly since: numbe
 
 /** How long a recent event stays visible, in milliseconds. */
 const SEEN_MS = 900;
+/** The period of a pulsing mark, in milliseconds. */
+const PULSE_MS = 1_000;
+/** How long the guide's ring pulses, in milliseconds. Each step of an animation draws the whole map, so the ring must come to rest. */
+const HINT_MS = 3 * PULSE_MS;
 
 /** The marks on top of the land. */
 export class Marks {
   readonly #draw: () => void;
   #cursor: At | undefined;
   #hover: At | undefined;
-  #hint: At | undefined;
+  #hint: (At & { readonly since: number }) | undefined;
   #patch: Patch | undefined;
   #homes: readonly At[] = [];
   #traded: Traded = { gives: [], gets: [] };
@@ -67,7 +71,7 @@ export class Marks {
 
   /** The cell that the guide points at. */
   set hint(hint: At | undefined) {
-    this.#hint = hint;
+    this.#hint = hint && { ...hint, since: performance.now() };
     this.#draw();
   }
 
@@ -102,7 +106,8 @@ export class Marks {
   /** Whether the marks are animated, so that another frame is needed. */
   moving(now: number): boolean {
     this.#happenings = this.#happenings.filter(({ since }) => now - since < SEEN_MS);
-    return this.#happenings.length > 0 || (!reducedMotion() && (this.#pending.size > 0 || this.#hint !== undefined));
+    const isHintNew = this.#hint !== undefined && now - this.#hint.since < HINT_MS;
+    return this.#happenings.length > 0 || (!reducedMotion() && (this.#pending.size > 0 || isHintNew));
   }
 
   paint(to: CanvasRenderingContext2D, camera: Camera, screen: Screen, ratio: number, now: number): void {
@@ -127,14 +132,14 @@ export class Marks {
     for (const at of this.#traded.gives) frame(at, "#ff9d8f", 3 * ratio, inset);
     to.setLineDash([]);
     if (this.#hover && scale >= 6) frame(this.#hover, "rgba(255,255,255,.65)", ratio);
-    const wave = reducedMotion() ? 0.5 : 0.5 + 0.5 * Math.sin(now / 160);
     for (const at of this.#pending.values()) {
       to.setLineDash([4 * ratio, 3 * ratio]);
-      frame(at, `rgba(255,255,255,${0.5 + wave / 2})`, 2 * ratio);
+      frame(at, `rgba(255,255,255,${0.5 + wave(now) / 2})`, 2 * ratio);
       to.setLineDash([]);
     }
     if (this.#hint) {
-      frame(this.#hint, css(OWN, 0.95), 3 * ratio, (3 + wave * 5) * ratio);
+      const out = 3 + 5 * wave(Math.min(now - this.#hint.since, HINT_MS));
+      frame(this.#hint, css(OWN, 0.95), 3 * ratio, out * ratio);
     }
     for (const { kind, since, ...at } of this.#happenings) {
       const age = (now - since) / SEEN_MS;
@@ -182,4 +187,9 @@ export class Marks {
       to.stroke();
     }
   }
+}
+
+/** The extent of a pulsing mark at a time, from 0 to 1. */
+function wave(ms: number): number {
+  return reducedMotion() ? 0.5 : 0.5 + 0.5 * Math.sin((2 * Math.PI * ms) / PULSE_MS);
 }
