@@ -19,7 +19,7 @@ import type { At } from "./map/marks.ts";
 
 /** The most crops that are remembered. */
 const KEPT = 1_024;
-/** How far a view may lag behind the cluster, in milliseconds. */
+/** How far the page's view and its clock may lag behind the cluster, in milliseconds. */
 const LAG_MS = 5_000;
 
 /** Who has tended a crop. */
@@ -44,8 +44,8 @@ export function provenCare(
   if (!crop || crop.ripeMs - crop.plantedMs >= full) return { tended: false, helped: false };
   if (!rules.helping) return { tended: true, helped: false };
   const cut = full - (crop.ripeMs - crop.plantedMs);
-  // The page's clock may lag behind the cluster's.
-  const least = Math.max(0, full - (nowMs - crop.plantedMs) - 1_000);
+  // The clock is set by the welcome, which a page that is still loading may read seconds late.
+  const least = Math.max(0, full - (nowMs - crop.plantedMs) - LAG_MS);
   const most = full - Math.max(0, untouchedMs - crop.plantedMs - LAG_MS);
   const explains = (left: (ms: number) => number) => least - left(least) <= cut && cut <= most - left(most);
   return {

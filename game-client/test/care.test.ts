@@ -18,6 +18,11 @@ it.each([
   expect(provenCare(moss("sid", ripeMs), rules, undefined, nowMs)).toEqual({ tended, helped });
 });
 
+it("a helper is not taken for the owner while the page's clock is seconds behind the cluster's", () => {
+  // The helper came after 4 s, and took 19.2 s off.
+  expect(provenCare(moss("sid", 80_800), rules, undefined, 1_000)).toEqual({ tended: false, helped: true });
+});
+
 function seat(fields: readonly FieldState[], clock = { nowMs: 50_000 }) {
   const listeners: Record<string, (event?: unknown) => void> = {};
   const care = new Care({
