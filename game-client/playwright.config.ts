@@ -19,7 +19,7 @@ export default defineConfig({
   expect: { timeout: 10_000 },
   use: {
     viewport: VIEWPORT,
-    // A trace's film costs more than a core for each page that moves, and starves the other pages and their clusters.
+    // A trace's screencast costs more than a core for each page that moves, and starves the other pages and their clusters.
     trace: { mode: "retain-on-failure", screenshots: false },
     screenshot: "only-on-failure",
     launchOptions: CHROMIUM,

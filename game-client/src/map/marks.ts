@@ -23,20 +23,22 @@ type Happening = At & { readonly kind: "done" | "refused"; readonly since: numbe
 const SEEN_MS = 900;
 /** The period of a pulsing mark, in milliseconds. */
 const PULSE_MS = 1_000;
-/** How long the guide's ring pulses, in milliseconds. Each step of an animation draws the whole map, so the ring must come to rest. */
-const HINT_MS = 3 * PULSE_MS;
+/** How long marks pulse after one is added, in milliseconds. Each frame draws the whole map, so they must come to rest. */
+const PULSING_MS = 3 * PULSE_MS;
 
 /** The marks on top of the land. */
 export class Marks {
   readonly #draw: () => void;
   #cursor: At | undefined;
   #hover: At | undefined;
-  #hint: (At & { readonly since: number }) | undefined;
+  #hint: At | undefined;
   #patch: Patch | undefined;
   #homes: readonly At[] = [];
   #traded: Traded = { gives: [], gets: [] };
   #happenings: Happening[] = [];
   readonly #pending = new Map<string, At>();
+  /** When the guide's ring or the mark of an unanswered command was last added. */
+  #pulsingSince = 0;
 
   constructor(draw: () => void) {
     this.#draw = draw;
@@ -71,7 +73,8 @@ export class Marks {
 
   /** The cell that the guide points at. */
   set hint(hint: At | undefined) {
-    this.#hint = hint && { ...hint, since: performance.now() };
+    this.#hint = hint;
+    if (hint) this.#pulsingSince = performance.now();
     this.#draw();
   }
 
@@ -94,6 +97,7 @@ export class Marks {
   pending(at: At, under: boolean): void {
     if (under) this.#pending.set(`${at.x},${at.y}`, at);
     else this.#pending.delete(`${at.x},${at.y}`);
+    if (under) this.#pulsingSince = performance.now();
     this.#draw();
   }
 
@@ -106,8 +110,8 @@ export class Marks {
   /** Whether the marks are animated, so that another frame is needed. */
   moving(now: number): boolean {
     this.#happenings = this.#happenings.filter(({ since }) => now - since < SEEN_MS);
-    const isHintNew = this.#hint !== undefined && now - this.#hint.since < HINT_MS;
-    return this.#happenings.length > 0 || (!reducedMotion() && (this.#pending.size > 0 || isHintNew));
+    const pulses = (this.#pending.size > 0 || this.#hint !== undefined) && now - this.#pulsingSince < PULSING_MS;
+    return this.#happenings.length > 0 || (pulses && !reducedMotion());
   }
 
   paint(to: CanvasRenderingContext2D, camera: Camera, screen: Screen, ratio: number, now: number): void {
@@ -132,14 +136,15 @@ export class Marks {
     for (const at of this.#traded.gives) frame(at, "#ff9d8f", 3 * ratio, inset);
     to.setLineDash([]);
     if (this.#hover && scale >= 6) frame(this.#hover, "rgba(255,255,255,.65)", ratio);
+    const periods = Math.min(now - this.#pulsingSince, PULSING_MS) / PULSE_MS;
+    const wave = reducedMotion() ? 0.5 : 0.5 + 0.5 * Math.sin(2 * Math.PI * periods);
     for (const at of this.#pending.values()) {
       to.setLineDash([4 * ratio, 3 * ratio]);
-      frame(at, `rgba(255,255,255,${0.5 + wave(now) / 2})`, 2 * ratio);
+      frame(at, `rgba(255,255,255,${0.5 + wave / 2})`, 2 * ratio);
       to.setLineDash([]);
     }
     if (this.#hint) {
-      const out = 3 + 5 * wave(Math.min(now - this.#hint.since, HINT_MS));
-      frame(this.#hint, css(OWN, 0.95), 3 * ratio, out * ratio);
+      frame(this.#hint, css(OWN, 0.95), 3 * ratio, (3 + wave * 5) * ratio);
     }
     for (const { kind, since, ...at } of this.#happenings) {
       const age = (now - since) / SEEN_MS;
@@ -187,9 +192,4 @@ export class Marks {
       to.stroke();
     }
   }
-}
-
-/** The extent of a pulsing mark at a time, from 0 to 1. */
-function wave(ms: number): number {
-  return reducedMotion() ? 0.5 : 0.5 + 0.5 * Math.sin((2 * Math.PI * ms) / PULSE_MS);
 }
