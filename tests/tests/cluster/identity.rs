@@ -10,11 +10,17 @@ use std::time::Duration;
 
 const FIELD: &str = "30980,8190";
 
+/// A cluster in which Scrat owns a field, and whose nodes no longer write to their `keys` directories.
 fn running(name: &str) -> Cluster {
     let mut cluster = Cluster::prepare(name, Size { nodes: 3, shards: 2 });
     cluster.found();
     cluster.run_nodes(&THREE);
     cluster.cli().json(&format!("claim {FIELD} --as scrat"), 0);
+
+    // The world gets its id after the founding, and claims do not wait for it. Each node then replaces its marker for the last time.
+    for node in THREE {
+        until_contains("\nworld ", || fs::read_to_string(cluster.home(node).join("keys/founded")).unwrap_or_default());
+    }
     cluster
 }
 
