@@ -252,7 +252,10 @@ fn spare(
 }
 
 fn read_whole(segment: &Segment, bytes: &mut Vec<u8>) -> Result<(), LogError> {
-    bytes.resize(segment.capacity as usize, 0);
+    // Unlike `resize`, this takes zeroed pages from the allocator and does not write them.
+    if bytes.len() != segment.capacity as usize {
+        *bytes = vec![0; segment.capacity as usize];
+    }
     let failed = |source| LogError::Io { doing: "read", path: segment.path.clone(), source };
     segment.file.read_at(bytes, 0).map_err(failed)
 }
