@@ -42,6 +42,7 @@ pub enum Kind {
 /// A job to begin.
 #[derive(Clone, Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[schema(example = json!({"kind": "rebalance"}))]
 pub struct NewJob {
     kind: Kind,
     /// The node that it is about; `rebalance` is about all.
