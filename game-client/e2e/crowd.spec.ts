@@ -13,7 +13,7 @@ import { HASTIEST } from "./worlds.ts";
 
 /** How long both are idle, by their own clocks; in seconds. */
 const IDLE_S = 120;
-/** The size of a field when the page opens, in pixels. */
+/** The size of a field on the crowd's screens, in pixels. */
 const NEAR = 28;
 /** The kind of the frame that a gateway sends every second. */
 const FRESH = 2;

@@ -191,7 +191,9 @@ test("newcomers begin where there is life, found with one request and no wait in
     looks.push(look);
     if (look === DIRECT) {
       await page.getByRole("button", { name: "Just look around" }).click();
-      await expect(page.locator("#leaders")).toContainText("bot-");
+      await expect(page.locator("#leaders")).toContainText(
+        /Frost|Tusk|Moss|Flint|Reed|Drift|Birch|Floe|Antler|Ember|Sleet/,
+      );
     }
     await context.close();
   }

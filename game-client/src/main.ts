@@ -69,8 +69,10 @@ import { described, isUnknownToken, whyNothing, whyVoid } from "./words.ts";
 
 /** How far the link in the address bar lags behind the view, in milliseconds. */
 const LINK_MS = 250;
-/** The size of a field when the page opens, in CSS pixels. */
-const BEGIN_Z = 28;
+/** The smallest size of a field at which the page shows it to the player, in CSS pixels. */
+const NEAR_Z = 28;
+/** The size of a field when the page opens, in CSS pixels: as large as keeps the neighbours in sight. */
+const BEGIN_Z = Math.min(48, Math.max(NEAR_Z, Math.floor(innerWidth / 30)));
 /** How often the page checks whether land out of view has to be read, in milliseconds. */
 const ROUND_MS = 1_000;
 
@@ -338,7 +340,7 @@ function go(at: At, drags = false): void {
 /** Chooses a field and brings it into view, near enough to be seen. */
 function show(at: At): void {
   choose(at, false);
-  sight.reveal(at, BEGIN_Z);
+  sight.reveal(at, NEAR_Z);
 }
 
 /** Does the same for a field that may be far away. */

@@ -9,7 +9,7 @@ import { chunksOf, peek } from "./neighbours/peek.ts";
 import type { Sites } from "./sites.ts";
 import { within } from "./within.ts";
 
-/** Where gateways begin to settle a world. */
+/** Where to look if the gateway suggests no site and no player is found. */
 const FIRST_VILLAGE = { x: 30_990, y: 8_190 };
 /** So many active players in a chunk end the search. */
 const LIVELY = 2;

@@ -18,7 +18,7 @@ pub struct View {
 }
 
 impl View {
-    /// The screen around a field, at the 28 pixels for a field with which the page opens.
+    /// The screen around a field, at 28 pixels for a field. A Full HD screen shows about as much when the page opens.
     pub fn near(field: (u32, u32)) -> Self {
         Self::around(field, 0, 47, 25)
     }

@@ -5,6 +5,7 @@ use paxos::NodeId;
 use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;
+use world::FieldId;
 
 const ICE_AGE: &str = include_str!("../../../maps/worlds/ice-age.toml");
 const COMMONS: &str = include_str!("../../../maps/worlds/commons.toml");
@@ -137,11 +138,58 @@ fn bots_found_camps_and_farm_in_the_commons() {
     let mut cluster = start("commons-bots", (COMMONS, &[]), &["--bots", "8"]);
     let cli = cluster.cli();
     until("a bot has sown beside its camp", LONG, || {
-        let view = cli.json("view 30950,8170 --size 80x50", 0);
+        let view = cli.json("view 58432,2112 --size 64x64", 0);
         let is_farmed = |field: &Value| field["crop"].is_object() && field["structures"] == json!([]);
         if view["fields"].as_array().is_some_and(|all| all.iter().any(is_farmed)) { Ok(()) } else { Err(String::new()) }
     });
     cluster.down();
+}
+
+/// The sites that a newcomer is offered.
+fn sites(cli: &Cli) -> Vec<FieldId> {
+    let field = |site: &Value| must(format!("{},{}", site["x"], site["y"]).parse());
+    cli.json("sites", 0)["sites"].as_array().expect("sites").iter().map(field).collect()
+}
+
+#[test]
+fn each_site_of_a_new_world_has_a_shore_and_the_farms_of_bots_in_sight() {
+    let cluster = start("first-screen", (ICE_AGE, &[]), &["--bots", "20"]);
+    let cli = cluster.cli();
+    // 1,280 by 720 pixels, less the cards at the sides.
+    let screen = |site: FieldId| format!("view {},{} --size 21x15", site.x() - 10, site.y() - 7);
+    let has_farms = |site: &FieldId| {
+        let view = cli.json(&screen(*site), 0);
+        let farmed = view["fields"].as_array().unwrap().iter().filter(|field| field["crop"].is_object());
+        let owners: Vec<&str> = farmed.filter_map(|field| field["owner"].as_str()).collect();
+        owners.len() >= 20 && owners.iter().any(|owner| *owner != owners[0])
+    };
+
+    let offered = until("the bots have sown around all sites", LONG, || match sites(&cli) {
+        offered if offered.len() == 3 && offered.iter().all(has_farms) => Ok(offered),
+        offered => Err(format!("{offered:?}")),
+    });
+    for site in &offered {
+        let map = cli.words(&screen(*site)).expect(0).stdout;
+        assert!(["lake", "tundra", "snow"].iter().all(|terrain| map.contains(terrain)), "{map}");
+    }
+
+    cli.json("claim 30980,8190 --as scrat", 0);
+    assert_eq!(sites(&cli)[0].chunk(), offered[0].chunk(), "the tour does not move the village");
+}
+
+#[test]
+fn a_world_that_was_settled_on_the_plain_keeps_its_town() {
+    let cluster = start("old-town", (ICE_AGE, &[]), &[]);
+    let cli = cluster.cli();
+    let shore = sites(&cli)[0];
+
+    // Release 4 suggests this site first.
+    let plain: FieldId = "30993,8185".parse().unwrap();
+    cli.json(&format!("claim {plain} --as scrat"), 0);
+    cli.json(&format!("claim {shore} --as sid"), 0);
+    cluster.operator().wait_caught_up(LONG);
+    assert_ne!(shore.chunk(), plain.chunk());
+    assert_eq!(sites(&cli)[0].chunk(), plain.chunk());
 }
 
 #[test]

@@ -26,7 +26,7 @@ const SETTLER_WINDOW: Duration = Duration::from_secs(10);
 /// A suggested plot is avoided for this long, while its player decides.
 const HOLD: Duration = Duration::from_secs(30);
 /// A plot is drawn from this many of the best: while one town is open, and otherwise.
-const QUIET_DRAW: usize = 4;
+const QUIET_DRAW: usize = SAMPLE;
 const BUSY_DRAW: usize = 32;
 /// A town whose read has failed is passed over for this long.
 const SUSPENSION: Duration = Duration::from_secs(10);

@@ -6,6 +6,7 @@
 //! | module | content |
 //! |---|---|
 //! | `homes` | the client's copy of the lasting homes |
+//! | `origin` | where the sequence begins |
 //! | `towns` | the sequence of chunks |
 //! | `plots` | where a farm fits within one |
 //! | `frontier` | the towns that take newcomers now, and the choice among them |
@@ -13,6 +14,7 @@
 
 mod frontier;
 mod homes;
+mod origin;
 mod plots;
 mod search;
 #[cfg(test)]
@@ -24,7 +26,7 @@ pub use homes::ChunkHome;
 use crate::{Applied, Client, Error, ReadOptions, Reason, ViewRead};
 use frontier::Frontier;
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, join};
 use homes::HomesCache;
 use plots::PlotRules;
 use quick_cache::sync::Cache;
@@ -34,12 +36,15 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::Instant;
 use towns::{HomeFilter, Towns};
+use wire::HomesReport;
 use world::{Bucket, ChunkId, FieldId, Rect, Terrain};
 
 /// The most different queries whose progress a client remembers.
 const MAX_FRONTIERS: usize = 256;
 /// A town whose shard takes longer is passed over.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long the choice of an origin holds. Clients that have chosen differently agree after this time.
+const ORIGIN_TIME_TO_LIVE: Duration = Duration::from_mins(1);
 
 /// Which sites are wanted. By default: those where the newcomers of the client's region settle.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -80,12 +85,14 @@ struct FrontierKey {
 #[derive(Debug)]
 pub(crate) struct SiteFinder {
     homes: HomesCache,
+    /// Each with the time at which it expires.
+    origins: Cache<HomeFilter, (FieldId, Instant)>,
     frontiers: Cache<FrontierKey, Arc<Mutex<Frontier>>>,
 }
 
 impl Default for SiteFinder {
     fn default() -> Self {
-        Self { homes: HomesCache::default(), frontiers: Cache::new(MAX_FRONTIERS) }
+        Self { homes: HomesCache::default(), origins: Cache::new(MAX_FRONTIERS), frontiers: Cache::new(MAX_FRONTIERS) }
     }
 }
 
@@ -98,19 +105,13 @@ impl Client {
             });
         }
 
-        let (homes, rules) = (self.homes().await?, self.rules());
-        let anchor = query.near.unwrap_or_else(towns::first_village);
-        let key = FrontierKey {
-            anchor: anchor.chunk(),
-            terrain: query.terrain,
-            home: HomeFilter::nearest(&homes, query.region.as_deref()),
-            rules: rules.version,
+        let homes = self.homes().await?;
+        let home = HomeFilter::nearest(&homes, query.region.as_deref());
+        let anchor = match query.near {
+            Some(near) => near,
+            None => self.origin(&homes, &home).await,
         };
-        let Ok(frontier) = self.site_finder().frontiers.get_or_insert_with(&key, || {
-            let plots = PlotRules::new(&rules, key.terrain);
-            let towns = Towns::new(self.seed(), plots, homes.clone(), key.home.clone(), key.anchor);
-            Ok::<_, Infallible>(Arc::new(Mutex::new(Frontier::new(towns, fastrand::Rng::new()))))
-        });
+        let frontier = self.frontier(&homes, &home, anchor, query.terrain);
         let found = Search { frontier: &frontier, land: self, anchor }.run().await?;
 
         let nodes = self.known_nodes();
@@ -125,6 +126,45 @@ impl Client {
             }
         };
         Ok(found.into_iter().map(site).collect())
+    }
+
+    /// The field around which the players of `home` settle.
+    async fn origin(&self, homes: &Arc<HomesReport>, home: &HomeFilter) -> FieldId {
+        let Some(shore) = origin::shore(self.seed()) else { return origin::plain() };
+        let origins = &self.site_finder().origins;
+        if let Some((origin, _)) = origins.get(home).filter(|(_, expires)| Instant::now() < *expires) {
+            return origin;
+        }
+
+        let settlers = |anchor| async move {
+            Search { frontier: &self.frontier(homes, home, anchor, None), land: self, anchor }.first_settlers().await
+        };
+        let (on_plain, at_shore) = join(settlers(origin::plain()), settlers(shore)).await;
+        if on_plain + at_shore == 0 {
+            // The world is new, or its first towns cannot be read just now.
+            return origins.get(home).map_or(shore, |(origin, _)| origin);
+        }
+
+        let origin = if on_plain >= at_shore { origin::plain() } else { shore };
+        origins.insert(home.clone(), (origin, Instant::now() + ORIGIN_TIME_TO_LIVE));
+        origin
+    }
+
+    fn frontier(
+        &self,
+        homes: &Arc<HomesReport>,
+        home: &HomeFilter,
+        anchor: FieldId,
+        terrain: Option<Terrain>,
+    ) -> Arc<Mutex<Frontier>> {
+        let rules = self.rules();
+        let key = FrontierKey { anchor: anchor.chunk(), terrain, home: home.clone(), rules: rules.version };
+        let Ok(frontier) = self.site_finder().frontiers.get_or_insert_with(&key, || {
+            let towns =
+                Towns::new(self.seed(), PlotRules::new(&rules, terrain), homes.clone(), home.clone(), key.anchor);
+            Ok::<_, Infallible>(Arc::new(Mutex::new(Frontier::new(towns, fastrand::Rng::new()))))
+        });
+        frontier
     }
 }
 

@@ -63,6 +63,15 @@ impl Search<'_> {
         failure.map_or(Ok(Vec::new()), Err)
     }
 
+    /// The players in those of the first towns that can be read. One town alone may have lapsed, or its shard may be down.
+    pub async fn first_settlers(&self) -> usize {
+        let towns = self.lock().towns();
+        let first: Vec<Town> =
+            std::iter::successors(towns.first_from(0), |town| towns.first_from(town.index + 1)).take(3).collect();
+        let surveys = join_all(first.iter().map(|town| self.survey(&towns, town, ReadOptions::eventual()))).await;
+        surveys.iter().flatten().map(|survey| survey.occupancy.settlers.len()).sum()
+    }
+
     /// The position after the full towns from `start` on. Towns fill roughly in order, so an exponential search finds it.
     async fn end_of_full(&self, towns: &Towns, start: u64) -> u64 {
         let (mut low, mut high) = (start, start);

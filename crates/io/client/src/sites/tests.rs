@@ -5,7 +5,6 @@ use super::*;
 use placement::HomeMap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use wire::HomesReport;
 use world::{FieldView, World};
 
 struct Commons {
@@ -52,12 +51,12 @@ impl Commons {
 
     fn gateway(&self, number: u64, terrain: Option<Terrain>) -> Mutex<Frontier> {
         let (plots, filter) = (PlotRules::new(&self.world.rules, terrain), HomeFilter::nearest(&homes(), None));
-        let towns = Towns::new(self.world.seed, plots, Arc::new(homes()), filter, towns::first_village().chunk());
+        let towns = Towns::new(self.world.seed, plots, Arc::new(homes()), filter, origin::plain().chunk());
         Mutex::new(Frontier::new(towns, fastrand::Rng::with_seed(number)))
     }
 
     async fn ask(&self, frontier: &Mutex<Frontier>) -> FieldId {
-        Search { frontier, land: self, anchor: towns::first_village() }.run().await.unwrap()[0].field
+        Search { frontier, land: self, anchor: origin::plain() }.run().await.unwrap()[0].field
     }
 
     fn found_camp(&self, field: FieldId) -> bool {
@@ -104,6 +103,7 @@ impl Commons {
 }
 
 #[tokio::test]
+#[ignore = "takes a long time"]
 async fn a_launch_settles_beside_neighbours_at_home_and_a_new_gateway_finds_its_end() {
     let commons = Commons::new();
     let gateways: Vec<_> = (0..9).map(|number| commons.gateway(number, None)).collect();

@@ -14,11 +14,6 @@ const SPIRAL_LENGTH: u64 = (2 * CHUNKS as u64 + 1).pow(2);
 /// A scan takes longer steps after this many chunks, so it crosses the whole world with about 4,000 looks.
 const DENSE_SCAN: u64 = 256;
 
-/// The field around which a world is first settled. The tour and the help's examples show it.
-pub(super) fn first_village() -> FieldId {
-    FieldId::new(30_990, 8_190).expect("it is within the grid")
-}
-
 /// Which chunks are led nearby.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum HomeFilter {
