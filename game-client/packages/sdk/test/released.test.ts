@@ -10,6 +10,7 @@ import { PROTOCOL } from "../src/messages.ts";
 import * as first from "./released/1/messages.ts";
 import * as second from "./released/2/messages.ts";
 import * as third from "./released/3/messages.ts";
+import * as fourth from "./released/4/messages.ts";
 
 /** Of today's messages those that a release knows by their name; it passes over the others. */
 type Known<Message, Released> = Extract<Message, { type: Released extends { type: infer Name } ? Name : never }>;
@@ -47,6 +48,16 @@ it("messages of the third release are understood, and it understands what it is 
   ];
   expect(checked).toHaveLength(3);
   expect(PROTOCOL).toBe(third.PROTOCOL);
+});
+
+it("messages of the fourth release are understood, and it understands what it is sent", () => {
+  const checked = [
+    fits<ToGateway, fourth.ToGateway>("to the gateway"),
+    fits<fourth.FromGateway, Known<FromGateway, fourth.FromGateway>>("from the gateway"),
+    fits<fourth.Frame, Extract<Frame, readonly [fourth.Frame[0], ...unknown[]]>>("land"),
+  ];
+  expect(checked).toHaveLength(3);
+  expect(PROTOCOL).toBe(fourth.PROTOCOL);
 });
 
 it("an exhaustive switch over the deeds of the third release still compiles", () => {
