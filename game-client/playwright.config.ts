@@ -2,15 +2,16 @@ import { defineConfig } from "@playwright/test";
 import { CHROMIUM, VIEWPORT } from "./e2e/browser.ts";
 
 /**
- * The page in the system's Chromium, against clusters of real nodes. Two files at a time: they share two cores with their clusters, and wait
- * most of the time. What is marked as `ALONE` follows when they are done.
+ * The page in the system's Chromium, against clusters of real nodes. Three files at a time: they share two cores with their clusters, and wait
+ * much of the time. What is marked as `ALONE` follows when they are done.
  */
 export default defineConfig({
   testDir: "e2e",
   testMatch: "*.spec.ts",
-  workers: 2,
+  workers: 3,
   projects: [
-    { name: "together", grepInvert: /@alone/ },
+    // `--grep-invert` would not apply to a project that another depends on.
+    { name: "together", grepInvert: process.env["ICEFARM_SKIP_EXTENDED"] ? /@alone|@extended/ : /@alone/ },
     { name: "alone", grep: /@alone/, workers: 1, dependencies: ["together"] },
   ],
   forbidOnly: true,
@@ -19,8 +20,7 @@ export default defineConfig({
   expect: { timeout: 10_000 },
   use: {
     viewport: VIEWPORT,
-    // A trace's screencast costs more than a core for each page that moves, and starves the other pages and their clusters.
-    trace: { mode: "retain-on-failure", screenshots: false },
+    // A trace slows every step, so it is recorded only with `--trace on`.
     screenshot: "only-on-failure",
     launchOptions: CHROMIUM,
   },

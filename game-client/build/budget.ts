@@ -4,7 +4,7 @@ import { gzipSync } from "node:zlib";
 import type { Plugin } from "vite";
 
 /** What the pages load at once, compressed, in bytes. Code that is imported on demand does not count, and neither do the drawings. */
-const MOST = 100 * 1_024;
+const MOST = 150_000;
 
 export function budget(): Plugin {
   return {

@@ -5,7 +5,8 @@ import { NAMED } from "./cluster.ts";
 export const VIEWPORT = { width: 1280, height: 720 };
 
 export const CHROMIUM = {
-  executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium",
+  // The whole browser builds a window with its own renderers for each context, even when it is headless.
+  executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium-headless-shell",
   args: [
     "--no-sandbox",
     "--disable-gpu",

@@ -3,7 +3,7 @@
 import { type BrowserContext, expect, type Page, test } from "@playwright/test";
 import { Cluster, ONE_NODE } from "./cluster.ts";
 import { Farmer, link, patch, type Spot } from "./farmer.ts";
-import { chooseMiddle, drag, fact, painted, press, sitAs } from "./seat.ts";
+import { chooseMiddle, drag, EXTENDED, fact, painted, press, sitAs } from "./seat.ts";
 import { MARS } from "./worlds.ts";
 
 let cluster: Cluster;
@@ -58,7 +58,7 @@ test("an offer tells what is on its fields, also out of view, and the map marks 
   await expect.poll(() => painted(page, 26)).not.toBe(unmarked);
 });
 
-test("after Harvest all, half of a phone's screen is map, with one notice", async ({ browser }) => {
+test("after Harvest all, half of a phone's screen is map, with one notice", EXTENDED, async ({ browser }) => {
   const context = await browser.newContext(PHONE);
   const { page } = await settle(context, "manny", patch(snow(1), 3), "lichen");
   const harvestAll = page.locator("#purse").getByRole("button", { name: "Harvest all (3)" });

@@ -3,7 +3,7 @@
 import { expect, type Page, test } from "@playwright/test";
 import { Cluster, ONE_NODE } from "./cluster.ts";
 import { Farmer, link, patch, type Spot } from "./farmer.ts";
-import { drag, press, sit, sitAs, stored } from "./seat.ts";
+import { drag, EXTENDED, press, sit, sitAs, stored } from "./seat.ts";
 import { HASTIEST } from "./worlds.ts";
 
 const PHONE = { width: 390, height: 844 };
@@ -99,30 +99,34 @@ function hurriedClock(): void {
   };
 }
 
-test("what has no answer is not called undone, and is counted once the nodes are back", async ({ context }) => {
-  const cluster = await Cluster.start();
-  try {
-    await context.addInitScript(hurriedClock);
-    const page = await sit(context, cluster, 1, "manny", link([30_930, 8_170], 20));
-    await drag(page, 2, 20);
-    await press(page, "Claim 9");
-    await expect(toasts(page)).toContainText("9 fields claimed");
-    const plant = await page.getByRole("button", { name: /^Plant lichen on 9/ }).elementHandle();
-    for (const node of [2, 3]) cluster.pause(node);
-    // The button is disabled as soon as the page notices, so the click must not wait for anything.
-    await plant?.dispatchEvent("click");
-    await page.evaluate(() => dispatchEvent(new Event("hurry")));
-    const busy = page.locator("#busy");
-    await expect(busy).toContainText("No answer yet for 9 fields", { timeout: 40_000 });
-    await expect(toasts(page)).not.toContainText("Done on");
-    for (const node of [2, 3]) cluster.goOn(node);
-    await expect(toasts(page)).toContainText("The world has answered.", { timeout: 20_000 });
-    const view = await (await fetch(`${cluster.at(1)}/v1/view?x=30930&y=8170&w=3&h=3&read=strong`)).text();
-    const planted = view.split('"lichen"').length - 1;
-    await expect(toasts(page)).toContainText(planted === 9 ? "9 fields planted." : `Done on ${planted} of 9 fields.`);
-    await expect(busy).toBeEmpty();
-  } finally {
-    for (const node of [2, 3]) cluster.goOn(node);
-    await cluster.stop();
-  }
-});
+test(
+  "what has no answer is not called undone, and is counted once the nodes are back",
+  EXTENDED,
+  async ({ context }) => {
+    const cluster = await Cluster.start();
+    try {
+      await context.addInitScript(hurriedClock);
+      const page = await sit(context, cluster, 1, "manny", link([30_930, 8_170], 20));
+      await drag(page, 2, 20);
+      await press(page, "Claim 9");
+      await expect(toasts(page)).toContainText("9 fields claimed");
+      const plant = await page.getByRole("button", { name: /^Plant lichen on 9/ }).elementHandle();
+      for (const node of [2, 3]) cluster.pause(node);
+      // The button is disabled as soon as the page notices, so the click must not wait for anything.
+      await plant?.dispatchEvent("click");
+      await page.evaluate(() => dispatchEvent(new Event("hurry")));
+      const busy = page.locator("#busy");
+      await expect(busy).toContainText("No answer yet for 9 fields", { timeout: 40_000 });
+      await expect(toasts(page)).not.toContainText("Done on");
+      for (const node of [2, 3]) cluster.goOn(node);
+      await expect(toasts(page)).toContainText("The world has answered.", { timeout: 20_000 });
+      const view = await (await fetch(`${cluster.at(1)}/v1/view?x=30930&y=8170&w=3&h=3&read=strong`)).text();
+      const planted = view.split('"lichen"').length - 1;
+      await expect(toasts(page)).toContainText(planted === 9 ? "9 fields planted." : `Done on ${planted} of 9 fields.`);
+      await expect(busy).toBeEmpty();
+    } finally {
+      for (const node of [2, 3]) cluster.goOn(node);
+      await cluster.stop();
+    }
+  },
+);

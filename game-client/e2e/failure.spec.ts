@@ -3,7 +3,7 @@
 import { networkInterfaces } from "node:os";
 import { expect, test } from "@playwright/test";
 import { Cluster, gatewaysKnownAt } from "./cluster.ts";
-import { chooseMiddle, follow, owner, press, sit } from "./seat.ts";
+import { chooseMiddle, EXTENDED, follow, owner, press, sit } from "./seat.ts";
 
 test("when its node is killed a page goes on with another and has missed nothing", async ({ context }) => {
   const cluster = await Cluster.start();
@@ -47,34 +47,38 @@ test("when its node is killed a page goes on with another and has missed nothing
   }
 });
 
-test("a page fails over to a node that has moved to an IPv6 address since it was loaded", async ({ context }) => {
-  const cluster = await Cluster.start();
-  try {
-    const page = await sit(context, cluster, 1, "crash", "#30950,8190,40");
-    // Some containers have no IPv6. The move alone is then tested.
-    const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1"));
-    const moved = await cluster.move(3, hasIpv6 ? "::1" : "127.0.0.1");
-    // A running gateway would take up to a minute to learn the address.
-    await cluster.restart(2);
-    await expect.poll(() => gatewaysKnownAt(cluster.at(2))).toContain(moved);
-    // The page learns the address with its next welcome. Moving n1 takes it away from the page, and keeps a quorum.
-    await cluster.move(1, "127.0.0.1");
-    await expect(page.locator("#badge")).toHaveAttribute("title", /^n2 /);
-    cluster.kill(2);
-    await expect(page.locator("#badge")).toHaveAttribute("title", /^n3 /);
-    await chooseMiddle(page);
-    await page.getByRole("button", { name: "Claim this field" }).click();
-    await expect(page.locator("#purse")).toContainText("1 field", { timeout: 20_000 });
-    // The account dialog reads over HTTP, which the policy treats apart from the socket.
-    const [read] = await Promise.all([
-      page.waitForResponse((response) => response.url() === `${moved}/v1/me`),
-      press(page, "Account"),
-    ]);
-    expect(read.ok()).toBe(true);
-  } finally {
-    await cluster.stop();
-  }
-});
+test(
+  "a page fails over to a node that has moved to an IPv6 address since it was loaded",
+  EXTENDED,
+  async ({ context }) => {
+    const cluster = await Cluster.start();
+    try {
+      const page = await sit(context, cluster, 1, "crash", "#30950,8190,40");
+      // Some containers have no IPv6. The move alone is then tested.
+      const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1"));
+      const moved = await cluster.move(3, hasIpv6 ? "::1" : "127.0.0.1");
+      // A running gateway would take up to a minute to learn the address.
+      await cluster.restart(2);
+      await expect.poll(() => gatewaysKnownAt(cluster.at(2))).toContain(moved);
+      // The page learns the address with its next welcome. Moving n1 takes it away from the page, and keeps a quorum.
+      await cluster.move(1, "127.0.0.1");
+      await expect(page.locator("#badge")).toHaveAttribute("title", /^n2 /);
+      cluster.kill(2);
+      await expect(page.locator("#badge")).toHaveAttribute("title", /^n3 /);
+      await chooseMiddle(page);
+      await page.getByRole("button", { name: "Claim this field" }).click();
+      await expect(page.locator("#purse")).toContainText("1 field", { timeout: 20_000 });
+      // The account dialog reads over HTTP, which the policy treats apart from the socket.
+      const [read] = await Promise.all([
+        page.waitForResponse((response) => response.url() === `${moved}/v1/me`),
+        press(page, "Account"),
+      ]);
+      expect(read.ok()).toBe(true);
+    } finally {
+      await cluster.stop();
+    }
+  },
+);
 
 test("what is done while nobody answers is kept and done once a node does", async ({ context }) => {
   const cluster = await Cluster.start();
@@ -92,21 +96,25 @@ test("what is done while nobody answers is kept and done once a node does", asyn
   }
 });
 
-test("who plays with the keys goes on with the same button once the nodes answer again", async ({ context }) => {
-  const cluster = await Cluster.start();
-  try {
-    const page = await sit(context, cluster, 1, "diego", "#30950,8190,40");
-    await chooseMiddle(page);
-    const claim = page.getByRole("button", { name: "Claim this field" });
-    await claim.focus();
-    for (const node of [2, 3]) cluster.pause(node);
-    await expect(claim).toBeDisabled({ timeout: 20_000 });
-    for (const node of [2, 3]) cluster.goOn(node);
-    await expect(claim).toBeFocused({ timeout: 20_000 });
-  } finally {
-    await cluster.stop();
-  }
-});
+test(
+  "who plays with the keys goes on with the same button once the nodes answer again",
+  EXTENDED,
+  async ({ context }) => {
+    const cluster = await Cluster.start();
+    try {
+      const page = await sit(context, cluster, 1, "diego", "#30950,8190,40");
+      await chooseMiddle(page);
+      const claim = page.getByRole("button", { name: "Claim this field" });
+      await claim.focus();
+      for (const node of [2, 3]) cluster.pause(node);
+      await expect(claim).toBeDisabled({ timeout: 20_000 });
+      for (const node of [2, 3]) cluster.goOn(node);
+      await expect(claim).toBeFocused({ timeout: 20_000 });
+    } finally {
+      await cluster.stop();
+    }
+  },
+);
 
 test("what the badge says of age is true, also where nobody can prove what was asked for", async ({ context }) => {
   const cluster = await Cluster.start();

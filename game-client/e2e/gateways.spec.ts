@@ -3,7 +3,7 @@
 import { encode } from "@msgpack/msgpack";
 import { expect, type Page, test } from "@playwright/test";
 import { Cluster, gatewaysKnownAt, ONE_NODE } from "./cluster.ts";
-import { press, register, sit } from "./seat.ts";
+import { EXTENDED, press, register, sit } from "./seat.ts";
 
 const PLACE = "#30950,8190,40";
 
@@ -23,7 +23,7 @@ async function opensNeighbours(page: Page): Promise<void> {
   await expect(page.locator("#directory header")).toHaveCSS("display", "flex");
 }
 
-test("the dialogs open after the page's gateway was killed", async ({ context }) => {
+test("the dialogs open after the page's gateway was killed", EXTENDED, async ({ context }) => {
   const cluster = await Cluster.start();
   try {
     const page = await sit(context, cluster, 3, "sid", PLACE);

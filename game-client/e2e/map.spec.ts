@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, type Page, test } from "@playwright/test";
 import { Cluster } from "./cluster.ts";
-import { chooseMiddle, follow, painted, sit } from "./seat.ts";
+import { chooseMiddle, EXTENDED, follow, painted, sit } from "./seat.ts";
 import { HASTY } from "./worlds.ts";
 
 let folder: string;
@@ -29,7 +29,7 @@ async function isAsPaintedAfresh(page: Page, place: string, half: number): Promi
   await fresh.close();
 }
 
-test("a crop that ripened out of sight is ripe where it is seen again", async ({ context }) => {
+test("a crop that ripened out of sight is ripe where it is seen again", EXTENDED, async ({ context }) => {
   const place = "#30940,8190,40";
   const page = await sit(context, cluster, 1, "scrat", place);
   // The inside of the field: on its edge there are marks for a moment.

@@ -2,7 +2,7 @@
 
 import { expect, type Page, test } from "@playwright/test";
 import { Cluster } from "./cluster.ts";
-import { ALONE, chooseMiddle, drag, follow, owner, press, sit } from "./seat.ts";
+import { ALONE, chooseMiddle, drag, EXTENDED, follow, owner, press, sit } from "./seat.ts";
 import { SIZES, WIDE } from "./sizes.ts";
 import { HASTY } from "./worlds.ts";
 
@@ -73,27 +73,31 @@ test("the field that somebody has chosen stays chosen, whoever takes the one of 
   await expect(heading).toHaveText("Field 30940, 8190");
 });
 
-test("the first steps go on when the page is loaded again, and the view stays where it was", async ({ context }) => {
-  const page = await context.newPage();
-  const guide = page.locator("#guide");
-  await page.goto(`${cluster.at(1)}/#30970,8190,40`);
-  await enter(page, "louis");
-  await page.getByRole("button", { name: "Claim this field" }).click();
-  await expect(guide).toHaveAttribute("data-step", "plant");
-  await follow(page, "#30975,8195,40");
-  await page.reload();
-  await expect(guide).toHaveAttribute("data-step", "plant");
-  await expect(page.locator("#purse")).toContainText("1 field");
-  expect(new URL(page.url()).hash).toBe("#30975,8195,40");
-  await follow(page, "#30970,8190,40");
-  await chooseMiddle(page);
-  await page.locator('#panel button[data-do="plant"]').first().click();
-  await expect(guide).toHaveAttribute("data-step", "harvest");
-  await page.getByRole("button", { name: "Skip tutorial" }).click();
-  await page.reload();
-  await expect(page.locator("#purse")).toContainText("1 field");
-  await expect(guide).toBeHidden();
-});
+test(
+  "the first steps go on when the page is loaded again, and the view stays where it was",
+  EXTENDED,
+  async ({ context }) => {
+    const page = await context.newPage();
+    const guide = page.locator("#guide");
+    await page.goto(`${cluster.at(1)}/#30970,8190,40`);
+    await enter(page, "louis");
+    await page.getByRole("button", { name: "Claim this field" }).click();
+    await expect(guide).toHaveAttribute("data-step", "plant");
+    await follow(page, "#30975,8195,40");
+    await page.reload();
+    await expect(guide).toHaveAttribute("data-step", "plant");
+    await expect(page.locator("#purse")).toContainText("1 field");
+    expect(new URL(page.url()).hash).toBe("#30975,8195,40");
+    await follow(page, "#30970,8190,40");
+    await chooseMiddle(page);
+    await page.locator('#panel button[data-do="plant"]').first().click();
+    await expect(guide).toHaveAttribute("data-step", "harvest");
+    await page.getByRole("button", { name: "Skip tutorial" }).click();
+    await page.reload();
+    await expect(page.locator("#purse")).toContainText("1 field");
+    await expect(guide).toBeHidden();
+  },
+);
 
 test("the recovery code is offered after the first harvest, and the first drag leaves room", async ({ page }) => {
   await page.goto(`${cluster.at(1)}/#30730,8135,28`);
@@ -121,7 +125,7 @@ test("the recovery code is offered after the first harvest, and the first drag l
   await expect(page.locator("#orders .first")).toContainText(/24 of 24.*Deliver/);
 });
 
-test("the first field may be bought, with what grows on it", async ({ browser }) => {
+test("the first field may be bought, with what grows on it", EXTENDED, async ({ browser }) => {
   const seller = await cluster.player("gavin");
   for (const [x, crop, step] of [
     [30_980, undefined, "plant"],

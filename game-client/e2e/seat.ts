@@ -5,6 +5,8 @@ import type { Cluster } from "./cluster.ts";
 
 /** Marks a test that promises a time, or counts what is painted meanwhile: no other test runs beside it. */
 export const ALONE = { tag: "@alone" };
+/** Marks a slow variant of a feature that another test covers. CI skips it, and `cargo xtask test --all` runs it. */
+export const EXTENDED = { tag: "@extended" };
 
 /** Opens a node's page at a place, signed in as a player. */
 export async function sit(

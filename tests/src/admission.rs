@@ -1,28 +1,52 @@
 //! Decides which clusters of a test process run at the same time.
 //!
-//! Most tests wait for elections, leases and disks, so their clusters share the machine; `--test-threads` bounds their number. A test that
-//! saturates the processor or asserts a tight time limit runs exclusively.
+//! Most tests wait for elections, leases and disks, so their clusters share the machine. A test that saturates the processor or asserts a
+//! tight time limit runs exclusively. It lets the others go first, because draining the machine for each such test would idle it.
 
-use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
-// A failed test poisons the lock, but has stopped its nodes all the same.
-static MACHINE: RwLock<()> = RwLock::new(());
+const CLUSTERS_PER_CORE: usize = 3;
+
+static MACHINE: Mutex<Machine> = Mutex::new(Machine { running: 0, is_exclusive: false });
+static VACATED: Condvar = Condvar::new();
+
+struct Machine {
+    running: usize,
+    is_exclusive: bool,
+}
 
 /// Permission to run one cluster. A thread must not ask for a second one while it holds the first.
 #[derive(Debug)]
-pub struct Admission {
-    _shared: Option<RwLockReadGuard<'static, ()>>,
-    _exclusive: Option<RwLockWriteGuard<'static, ()>>,
-}
+pub struct Admission(());
 
 impl Admission {
-    /// Waits until no exclusive cluster runs.
+    /// Waits until there is room beside the clusters that run.
     pub fn shared() -> Self {
-        Self { _shared: Some(MACHINE.read().unwrap_or_else(PoisonError::into_inner)), _exclusive: None }
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        Self::enter(CLUSTERS_PER_CORE * cores, false)
     }
 
     /// Waits until no other cluster runs.
     pub fn exclusive() -> Self {
-        Self { _shared: None, _exclusive: Some(MACHINE.write().unwrap_or_else(PoisonError::into_inner)) }
+        Self::enter(1, true)
     }
+
+    fn enter(capacity: usize, is_exclusive: bool) -> Self {
+        let is_full = |machine: &mut Machine| machine.is_exclusive || machine.running >= capacity;
+        let mut machine = VACATED.wait_while(lock(), is_full).unwrap_or_else(PoisonError::into_inner);
+        *machine = Machine { running: machine.running + 1, is_exclusive };
+        Self(())
+    }
+}
+
+impl Drop for Admission {
+    fn drop(&mut self) {
+        let mut machine = lock();
+        *machine = Machine { running: machine.running - 1, is_exclusive: false };
+        VACATED.notify_all();
+    }
+}
+
+fn lock() -> MutexGuard<'static, Machine> {
+    MACHINE.lock().unwrap_or_else(PoisonError::into_inner)
 }

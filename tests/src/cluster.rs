@@ -74,6 +74,10 @@ impl Cluster {
     #[must_use]
     pub fn started(mut self) -> Self {
         self.found();
+        for node in self.nodes() {
+            // A node fills each segment with zeros, and reads it whole at a start.
+            self.configure(node, &["segment_mib = 4"]);
+        }
         self.up();
         self
     }

@@ -28,20 +28,16 @@ pub struct Engine {
 }
 
 impl Engine {
-    /// Returns `None`, and says so, if the user who runs the tests may not mount anything.
-    pub fn start(name: &str) -> Option<Self> {
-        let may_mount = Command::new("unshare").args(["--mount", "true"]).output();
-        if !may_mount.is_ok_and(|output| output.status.success()) {
-            println!("SKIPPED: only root can give a process mounts of its own");
-            return None;
-        }
+    /// Needs root.
+    pub fn start(name: &str) -> Self {
+        program::run_to_end("`unshare`, which needs root,", Command::new("unshare").args(["--mount", "true"]));
 
         let (admission, ports, folder) = (Admission::shared(), must(Ports::lease()), must(TempDir::new(name)));
         let [high, low] = must(ports.spare()).port().to_be_bytes();
         let engine = Self { folder, last_address: [127, high, low, 0], _ports: ports, _admission: admission };
         create_folder(&engine.folder().join("names"), 0o755);
         engine.publish(&BTreeMap::new());
-        Some(engine)
+        engine
     }
 
     /// A directory for the test's own files.

@@ -98,3 +98,12 @@ pub fn until_contains(wanted: &str, mut read: impl FnMut() -> String) -> String 
 pub fn copy(from: &Path, to: &Path) {
     program::run_to_end("cp", Command::new("cp").arg("-a").args([from, to]));
 }
+
+/// Unpacks a `.tar.xz` into a directory. The files are dated now, because a node retains its log for the history service only while its
+/// file `HISTORY` is less than a day old.
+pub fn unpack(archive: &Path, to: &Path) {
+    let packed = must(std::fs::read(archive));
+    let mut archive = tar::Archive::new(lzma_rust2::XzReader::new(packed.as_slice(), false));
+    archive.set_preserve_mtime(false);
+    must(archive.unpack(to));
+}

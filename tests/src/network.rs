@@ -24,25 +24,12 @@ pub struct Network {
 }
 
 impl Network {
-    /// Builds a network that connects this many nodes. Returns `None`, and says so, if the user who runs the tests may not create one.
-    pub fn build(nodes: u32) -> Option<Self> {
+    /// Builds a network that connects this many nodes. Needs root and iproute2.
+    pub fn build(nodes: u32) -> Self {
         let (pid, nth) = (std::process::id(), BUILT.fetch_add(1, Ordering::Relaxed));
         let network = Self { name: format!("icf{pid}-{nth}"), prefix: format!("10.213.{}", (pid + nth) % 256), nodes };
         let Self { name, prefix, .. } = &network;
-        match ip(&format!("link add {name}b type bridge")) {
-            Ok(output) if output.status.success() => {}
-            Ok(output) if !String::from_utf8_lossy(&output.stderr).contains("not permitted") => {
-                panic!("no bridge: {}", String::from_utf8_lossy(&output.stderr))
-            }
-            // Root may create networks, so a missing program is a mistake in the setup.
-            Err(error) if rustix::process::geteuid().is_root() => panic!("the program `ip` (iproute2): {error}"),
-            _ => {
-                println!("SKIPPED: networks can only be made by root, with the program `ip`");
-                // Nothing was created, so there is nothing to remove.
-                std::mem::forget(network);
-                return None;
-            }
-        }
+        must_ip(&format!("link add {name}b type bridge"));
         must_ip(&format!("addr add {prefix}.254/24 dev {name}b"));
         must_ip(&format!("link set {name}b up"));
         for node in network.nodes() {
@@ -54,7 +41,7 @@ impl Network {
             must_ip(&format!("-n {namespace} link set eth0 up"));
             must_ip(&format!("-n {namespace} link set lo up"));
         }
-        Some(network)
+        network
     }
 
     /// The nodes as `icefarm cluster init --node` takes them, n1 first.

@@ -1,31 +1,68 @@
-//! Finds the programs under test, and runs them as child processes that panic on every failure.
+//! Builds the programs under test, and runs them as child processes that panic on every failure.
 
 use crate::must;
 use harness::Process;
+use std::env;
 use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
+use std::sync::LazyLock;
 use std::time::Duration;
 
-/// The `icefarm` program that was built together with the tests.
+/// Set by a caller that has just built the programs, and may hold cargo's lock while the tests run.
+const ALREADY_BUILT: &str = "ICEFARM_PROGRAMS_BUILT";
+
+/// The `icefarm` program of the current sources.
 pub fn icefarm() -> PathBuf {
     built("icefarm")
 }
 
-/// One of our programs that was built together with the tests.
+/// One of the workspace's programs or examples, built from the current sources in the tests' profile.
 pub fn built(name: &str) -> PathBuf {
-    let tests = std::env::current_exe().expect("this program has a file");
-    let folder = tests.ancestors().nth(2).expect("test programs are in a folder of the build's");
-    let program = folder.join(name);
-    assert!(program.exists(), "{} is not there: run `cargo xtask test build` first", program.display());
-    program
+    static IS_BUILT: LazyLock<bool> = LazyLock::new(|| env::var_os(ALREADY_BUILT).is_some() || build().success());
+
+    assert!(*IS_BUILT, "the programs under test do not compile: see cargo's messages above");
+    profile_folder().join(name)
 }
 
-/// What `cargo xtask test releases` has prepared of the release that introduced feature level `level`: `sdk`, or with `--all` `icefarm`.
+/// Cargo builds only a package's own programs for its tests, so `cargo test -p cluster-tests` would find old ones.
+fn build() -> ExitStatus {
+    let folder = profile_folder();
+    let profile = folder.file_name().filter(|name| *name != "debug").unwrap_or("dev".as_ref());
+
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(env!("CARGO_MANIFEST_DIR"));
+    cargo.args(["build", "--workspace", "--bin=icefarm", "--bin=icefarm-load", "--example=release_*"]);
+    cargo.arg("--profile").arg(profile).arg("--target-dir").arg(target_folder());
+
+    // The build script of `ring` watches these variables, which cargo has set for this test.
+    for (name, _) in env::vars_os() {
+        if name.to_str().is_some_and(|name| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_")) {
+            cargo.env_remove(name);
+        }
+    }
+    must(cargo.status())
+}
+
+/// `target/debug`, for this executable in `target/debug/deps` or `target/debug/examples`.
+fn profile_folder() -> PathBuf {
+    must(env::current_exe()).ancestors().nth(2).expect("cargo has built this executable").to_owned()
+}
+
+fn target_folder() -> PathBuf {
+    profile_folder().parent().expect("cargo has built this executable").to_owned()
+}
+
+/// A file that `cargo xtask test` installs below `target`.
+pub fn installed(name: &str) -> PathBuf {
+    let path = target_folder().join(name);
+    assert!(path.exists(), "{} is missing: run this test through `cargo xtask test [--all] ignored`", path.display());
+    path
+}
+
+/// The `sdk` or the `icefarm` of the release that introduced feature level `level`.
 pub fn released(level: u32, name: &str) -> PathBuf {
-    let path = icefarm().with_file_name("../releases").join(level.to_string()).join(name);
-    let missing = |_| panic!("{} is not there: run `cargo xtask test --all releases` first", path.display());
-    path.canonicalize().unwrap_or_else(missing)
+    installed(&format!("releases/{level}/{name}"))
 }
 
 /// Runs a program that must succeed, and returns its stdout.

@@ -17,7 +17,7 @@ impl S3Server {
 
     /// Starts the server, and waits until it has created the bucket.
     pub fn start(address: SocketAddr) -> Self {
-        let mut command = Command::new(program::built("../s3/bin/moto_server"));
+        let mut command = Command::new(program::installed("s3/bin/moto_server"));
         command.args(["--host", &address.ip().to_string(), "--port", &address.port().to_string()]);
         let process = Program::start("the S3 server", &mut command);
         until("the bucket exists", LONG, || {

@@ -1,7 +1,6 @@
 //! A small disk for one node that can be filled up: a file system in memory.
 
 use rustix::fs::{FallocateFlags, fallocate, fstatvfs};
-use rustix::io::Errno;
 use rustix::mount::{MountFlags, UnmountFlags, mount, mount_remount, unmount};
 use std::ffi::CString;
 use std::fs::{self, File};
@@ -18,17 +17,12 @@ pub struct SmallDisk {
 }
 
 impl SmallDisk {
-    /// Mounts an empty disk of this size on the empty folder `path`, which is created if necessary. Returns `None`, and says so, if the
-    /// user who runs the tests may not mount anything.
-    pub fn mount(path: &Path, bytes: u64) -> Option<Self> {
+    /// Mounts an empty disk of this size on the empty folder `path`, which is created if necessary. Needs root.
+    pub fn mount(path: &Path, bytes: u64) -> Self {
         fs::create_dir_all(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         let options = CString::new(format!("size={bytes}")).expect("a number");
         match mount("icefarm-test", path, "tmpfs", MountFlags::empty(), options.as_c_str()) {
-            Ok(()) => Some(Self { path: path.to_owned() }),
-            Err(Errno::PERM | Errno::ACCESS) => {
-                println!("SKIPPED: a small disk can only be mounted by root");
-                None
-            }
+            Ok(()) => Self { path: path.to_owned() },
             Err(error) => panic!("cannot mount a small disk on {}: {error}", path.display()),
         }
     }

@@ -18,10 +18,13 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::time::{MissedTickBehavior, interval, sleep};
 use wire::Receipt;
 use world::grid::CHUNK;
 use world::{CharacterId, Command, FieldId, PlayerName, Rejection, TerrainMap};
+
+/// The time between two claims of one client in a [`Workload::throttled`].
+const THROTTLED_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The size of a workload.
 #[derive(Clone, Copy, Debug)]
@@ -79,6 +82,8 @@ struct Progress {
     answered: AtomicUsize,
     /// Whether the clients should make no further claims.
     stopping: AtomicBool,
+    /// Whether the clients pause between claims.
+    throttled: AtomicBool,
 }
 
 /// The claims of a finished workload, with their answers.
@@ -129,6 +134,14 @@ impl Workload {
         Self { progress, thread: thread.expect("a thread"), total: plan.distinct + 2 * plan.contested }
     }
 
+    /// Lets each client pause between claims, except while the test waits for answers. The load then lasts through a long procedure
+    /// without saturating the machine.
+    #[must_use]
+    pub fn throttled(self) -> Self {
+        self.progress.throttled.store(true, Ordering::Relaxed);
+        self
+    }
+
     /// The number of definite answers so far.
     pub fn answered(&self) -> usize {
         self.progress.answered.load(Ordering::Relaxed)
@@ -148,6 +161,7 @@ impl Workload {
     }
 
     fn wait_answered(&self, target: usize, within: Duration) {
+        let was_throttled = self.progress.throttled.swap(false, Ordering::Relaxed);
         crate::until(&format!("{target} claims are answered"), within, || {
             let answered = self.answered();
             assert!(answered < self.total, "the workload was over before anything happened to it");
@@ -156,6 +170,7 @@ impl Workload {
             }
             if answered >= target { Ok(()) } else { Err(format!("{answered} are")) }
         });
+        self.progress.throttled.store(was_throttled, Ordering::Relaxed);
     }
 
     /// Lets each client finish its current claim, and make no further ones.
@@ -168,6 +183,7 @@ impl Workload {
     /// # Panics
     /// If a client got no definite answer, or an impossible one.
     pub fn finish(self) -> History {
+        self.progress.throttled.store(false, Ordering::Relaxed);
         let claims = self.thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
         let claims = claims.unwrap_or_else(|why| panic!("{why}"));
         if !self.progress.stopping.load(Ordering::Relaxed) {
@@ -298,12 +314,17 @@ async fn run(profile: Profile, plan: Plan, taken: usize, progress: Arc<Progress>
         let (player, progress) = (player.clone(), progress.clone());
         tasks.spawn(async move {
             let mut claims = Vec::with_capacity(fields.len());
+            let mut pace = interval(THROTTLED_INTERVAL);
+            pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
             for (field, contested) in fields {
                 if progress.stopping.load(Ordering::Relaxed) {
                     break;
                 }
                 claims.push(claim(&player, field, contested, character, plan.timeout).await?);
                 progress.answered.fetch_add(1, Ordering::Relaxed);
+                if progress.throttled.load(Ordering::Relaxed) {
+                    pace.tick().await;
+                }
             }
             Ok::<_, String>(claims)
         });

@@ -1,7 +1,4 @@
 //! The program `icefarm`. Its commands are in `crates/cli`.
-//!
-//! They are a library so that a release build can optimize them for size. The level of this crate also applies to the link-time
-//! optimization of the engine, so it must stay the highest.
 
 /// Checkpoints allocate and free megabytes at a time, among millions of small long-lived values. The C library's allocator costs the
 /// servers 5 % more for the same claims.

@@ -15,8 +15,8 @@ use std::path::Path as FilePath;
 use std::process::{Command as Program, Stdio};
 use std::time::{Duration, Instant};
 
-/// The largest deviation that is accepted, as a fraction of the committed figure. CI counts in the `dev` profile, whose assertions and
-/// overflow checks add up to half to a count, so this is less than a tenth of the count without them.
+/// The largest deviation that is accepted, as a fraction of the committed figure. CI counts in the `dev` profile, which has assertions and
+/// little optimization, so the figures show changes and not what a release costs.
 const TOLERANCE: f64 = 0.06;
 /// The number of operations in each of the two counted runs.
 const FEW: u64 = 64;

@@ -41,7 +41,7 @@ struct Args {
     /// The number of procedures for each seed
     #[arg(long, value_name = "N", default_value_t = 12)]
     steps: usize,
-    /// How many seeds run at the same time
+    /// How many seeds run at the same time, up to three for each core
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=64))]
     jobs: u32,
     /// The `icefarm` to drill [default: the tests' build]

@@ -3,12 +3,11 @@
 use cluster_tests::viewer::Viewer;
 use cluster_tests::workload::{History, Plan, Workload};
 use cluster_tests::{
-    Cli, Cluster, LONG, N1, Program, S3Server, SMALL, Signal, SmallDisk, http, must, program, until, until_contains,
+    Cli, Cluster, LONG, N1, Program, S3Server, SMALL, Signal, SmallDisk, http, must, until, until_contains,
 };
 use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 use std::time::SystemTime;
 
 const CLAIMS: Plan = Plan { clients: 4, distinct: 600, contested: 40, timeout: LONG };
@@ -110,6 +109,7 @@ fn a_world_is_restored_to_a_time_and_only_its_own_players_get_back_in() {
 }
 
 #[test]
+#[ignore = "needs an S3 server"]
 fn backups_to_s3_upload_only_changes_and_are_pruned_and_restored_into_more_nodes() {
     let mut cluster = Cluster::start("s3", SMALL);
     let server = S3Server::start(cluster.spare_address());
@@ -134,9 +134,10 @@ fn backups_to_s3_upload_only_changes_and_are_pruned_and_restored_into_more_nodes
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_full_disk_is_named_and_leaves_nothing_that_counts_as_whole() {
     let cluster = Cluster::start("backup-full", SMALL);
-    let Some(disk) = SmallDisk::mount(&cluster.folder().join("small"), 16 << 20) else { return };
+    let disk = SmallDisk::mount(&cluster.folder().join("small"), 16 << 20);
     let cli = cluster.cli();
     claim_many(&cluster);
     disk.fill_but(8 << 10);
@@ -160,8 +161,7 @@ fn a_full_disk_is_named_and_leaves_nothing_that_counts_as_whole() {
 fn an_archive_of_the_first_format_opens_whole_and_damage_is_named() {
     let mut cluster = Cluster::start("first-archive", SMALL);
     let (cli, kept) = (cluster.cli(), Path::new(env!("CARGO_MANIFEST_DIR")).join("archives/1"));
-    let mut unpack = Command::new("tar");
-    program::run_to_end("tar", unpack.arg("-xf").arg(kept.join("archive.tar.xz")).arg("-C").arg(cluster.folder()));
+    cluster_tests::unpack(&kept.join("archive.tar.xz"), cluster.folder());
     let facts: Value = must(serde_json::from_slice(&must(fs::read(kept.join("facts.json")))));
     assert_eq!(restore(&mut cluster, &cli, "archive", 3)["world"], facts["world"]);
     for (words, expected) in facts["answers"].as_object().unwrap() {

@@ -48,6 +48,7 @@ fn cost_of_a_visit(size: Size) -> Cost {
 }
 
 #[test]
+#[ignore = "needs the machine for itself"]
 fn a_visit_costs_at_most_half_more_on_a_large_cluster_unless_it_polls() {
     let small = cost_of_a_visit(Size { nodes: 3, shards: 64 });
     let large = cost_of_a_visit(Size { nodes: 6, shards: 1_024 });
@@ -117,22 +118,7 @@ fn a_small_crowd_plays_in_the_ice_age() {
 }
 
 #[test]
-fn a_small_crowd_plays_in_the_commons() {
-    assert_eq!(plays_without_errors("--world commons")["layout"], "sites");
-}
-
-#[test]
-fn players_farm_through_a_cut_and_get_their_acorns_after_it() {
-    let place = Cluster::prepare_exclusive("crowd-cut", SMALL);
-    let size = "--players 4 --shards 8 --seconds 1";
-    let report = load(&format!("bench-regions --json --cut TO {size} --data {}", place.data().display()));
-
-    for count in [&report["wallets_abroad"], &report["reconnected"]["commands"], &report["outstanding"]] {
-        assert!(count.as_u64() > Some(0), "{report}");
-    }
-}
-
-#[test]
+#[ignore = "takes a long time"]
 fn a_killed_gateways_players_move_and_their_commands_take_effect_once() {
     let place = Cluster::prepare("crowd-kill", SMALL);
     let size = "--players 33 --nodes 3 --shards 8 --gateways 2 --seconds 1";
@@ -145,5 +131,27 @@ fn a_killed_gateways_players_move_and_their_commands_take_effect_once() {
     }
     for count in [&outage["stranded"], &audit["lost"], &audit["doubled"], &audit["unanswered"]] {
         assert_eq!(count, 0, "{outage}");
+    }
+}
+
+mod extended {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes a long time"]
+    fn players_farm_through_a_cut_and_get_their_acorns_after_it() {
+        let place = Cluster::prepare_exclusive("crowd-cut", SMALL);
+        let size = "--players 4 --shards 8 --seconds 1";
+        let report = load(&format!("bench-regions --json --cut TO {size} --data {}", place.data().display()));
+
+        for count in [&report["wallets_abroad"], &report["reconnected"]["commands"], &report["outstanding"]] {
+            assert!(count.as_u64() > Some(0), "{report}");
+        }
+    }
+
+    #[test]
+    #[ignore = "takes a long time"]
+    fn a_small_crowd_plays_in_the_commons() {
+        assert_eq!(plays_without_errors("--world commons")["layout"], "sites");
     }
 }

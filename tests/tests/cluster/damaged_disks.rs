@@ -92,29 +92,6 @@ fn data_directories_that_were_mixed_up_are_refused() {
     cluster.down();
 }
 
-#[test]
-fn a_hundred_thousand_fields_are_served_soon_after_kill_nine() {
-    const FIELDS: usize = 100_000;
-    let mut cluster = Cluster::prepare_exclusive("many", Size::default()).started();
-    let operator = cluster.operator();
-    let fields = land(operator.client().terrain(), FIELDS, 32);
-    let begin = Instant::now();
-    operator.run(claim_all(&operator, &fields));
-    println!("{FIELDS} fields claimed in {:?}", begin.elapsed());
-    drop(operator);
-    cluster.kill_together(&THREE);
-    let log: u64 = THREE.iter().map(|node| size(&cluster.home(*node).join("data/log"))).sum();
-    cluster.down();
-    let took = cluster.up();
-    println!("serving {took:?} after the start, from {} MiB of log segments over three nodes", log >> 20);
-    assert!(took < Duration::from_secs(15), "a restart with {FIELDS} fields took {took:?}");
-    let operator = cluster.operator();
-    operator.wait_caught_up(LONG);
-    let held: u64 = operator.shards().shards.iter().map(|shard| shard.fields).sum();
-    assert_eq!(held, FIELDS as u64);
-    cluster.down();
-}
-
 /// Damages a log segment.
 type Tear = fn(&log_damage::Segment);
 
@@ -161,4 +138,32 @@ fn replace(from: &Path, to: &Path) {
 fn size(folder: &Path) -> u64 {
     let entries = fs::read_dir(folder).expect("a folder");
     entries.map(|entry| entry.and_then(|entry| entry.metadata()).map_or(0, |metadata| metadata.len())).sum()
+}
+
+mod extended {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes a long time"]
+    fn a_hundred_thousand_fields_are_served_soon_after_kill_nine() {
+        const FIELDS: usize = 100_000;
+        let mut cluster = Cluster::prepare_exclusive("many", Size::default()).started();
+        let operator = cluster.operator();
+        let fields = land(operator.client().terrain(), FIELDS, 32);
+        let begin = Instant::now();
+        operator.run(claim_all(&operator, &fields));
+        println!("{FIELDS} fields claimed in {:?}", begin.elapsed());
+        drop(operator);
+        cluster.kill_together(&THREE);
+        let log: u64 = THREE.iter().map(|node| size(&cluster.home(*node).join("data/log"))).sum();
+        cluster.down();
+        let took = cluster.up();
+        println!("serving {took:?} after the start, from {} MiB of log segments over three nodes", log >> 20);
+        assert!(took < Duration::from_secs(15), "a restart with {FIELDS} fields took {took:?}");
+        let operator = cluster.operator();
+        operator.wait_caught_up(LONG);
+        let held: u64 = operator.shards().shards.iter().map(|shard| shard.fields).sum();
+        assert_eq!(held, FIELDS as u64);
+        cluster.down();
+    }
 }

@@ -17,13 +17,13 @@ const DISK: u64 = 24 << 20;
 /// Early checkpoints and small segments, so that a small load has the effects of a large one.
 const SMALL_SEGMENTS: [&str; 2] = ["segment_mib = 1", "checkpoint_kib = 64"];
 
-/// A cluster, not started yet, in which `node` has a small disk of its own. `None` if the user may not mount one.
-fn cluster_with_small_disk(name: &str, nodes: u32, node: NodeId) -> Option<(Cluster, SmallDisk)> {
+/// A cluster, not started yet, in which `node` has a small disk of its own.
+fn cluster_with_small_disk(name: &str, nodes: u32, node: NodeId) -> (Cluster, SmallDisk) {
     let cluster = Cluster::prepare(name, Size { nodes, shards: 8 });
     cluster.found();
     cluster.configure(node, &SMALL_SEGMENTS);
-    let disk = SmallDisk::mount(&cluster.home(node).join("data"), DISK)?;
-    Some((cluster, disk))
+    let disk = SmallDisk::mount(&cluster.home(node).join("data"), DISK);
+    (cluster, disk)
 }
 
 /// Waits until the node reports its full disk to load balancers, to Prometheus and in its log. At first it may find space again for a moment,
@@ -47,8 +47,9 @@ fn wait_full(cluster: &Cluster, node: NodeId) {
 /// n2 leads a third of the shards when its disk fills up. It stops leading, the others serve its shards, and with space
 /// it catches up.
 #[test]
+#[ignore = "needs root"]
 fn a_leader_whose_disk_fills_up_gives_way_and_comes_back_when_there_is_space() {
-    let Some((mut cluster, disk)) = cluster_with_small_disk("full-leader", 3, N2) else { return };
+    let (mut cluster, disk) = cluster_with_small_disk("full-leader", 3, N2);
     cluster.up();
     let operator = cluster.operator();
     let led = operator.wait_leads(N2);
@@ -90,8 +91,9 @@ fn a_leader_whose_disk_fills_up_gives_way_and_comes_back_when_there_is_space() {
 /// In a cluster of one node no other node can take over. The node reports the full disk, also after it was killed, and keeps what it
 /// acknowledged.
 #[test]
+#[ignore = "needs root"]
 fn one_node_alone_refuses_claims_while_its_disk_is_full_also_after_kill_nine_and_then_goes_on() {
-    let Some((mut cluster, disk)) = cluster_with_small_disk("full-alone", 1, N1) else { return };
+    let (mut cluster, disk) = cluster_with_small_disk("full-alone", 1, N1);
     cluster.up();
     let operator = cluster.operator();
     let workload = Workload::start(cluster.profile(), ENDLESS);
@@ -132,33 +134,38 @@ fn one_node_alone_refuses_claims_while_its_disk_is_full_also_after_kill_nine_and
     assert!(node.stderr().contains("Read-only file system"), "{}", node.stderr());
 }
 
-/// n3 is down, so n1 and n2 keep their logs for it, and these fill n1's disk. No operator frees any space: n1 writes checkpoints, and drops
-/// the log that n3 can replace with a checkpoint. Every claim needs both n1 and n2, so the workload can end only if n1 continues.
-#[test]
-fn a_disk_full_of_log_kept_for_a_dead_node_is_cleaned_up_by_its_own_node() {
-    let Some((mut cluster, disk)) = cluster_with_small_disk("full-log", 3, N1) else { return };
-    cluster.up();
-    cluster.kill(N3);
-    // The space must be too small for the log, and hold the land and its index twice: a checkpoint copies the pages that it replaces. So
-    // the fields are contested, which puts two claims for each into the log, and the workload stops once n1 has recovered.
-    disk.fill_but(3_328 << 10);
-    let workload =
-        Workload::start(cluster.profile(), Plan { clients: 64, distinct: 2_000, contested: 34_000, ..ENDLESS });
-    while !cluster.log(N1).contains("there is space on the disk again") {
-        workload.wait_more(SOME, LONG);
-    }
-    workload.wait_more(SOME, LONG);
-    workload.stop_claiming();
-    let history = workload.finish();
+mod extended {
+    use super::*;
 
-    assert!(cluster.log(N1).contains("the disk is full"));
-    println!("{} claims; the slowest took {:?}", history.claims.len(), history.slowest());
-    let operator = cluster.operator();
-    history.assert_equal_at(&operator, [N1, N2].into_iter());
-    disk.clear();
-    cluster.restart(N3);
-    cluster.wait_ready(&THREE, LONG);
-    operator.wait_caught_up(LONG);
-    history.assert_equal_at(&operator, [N3].into_iter());
-    cluster.down();
+    /// n3 is down, so n1 and n2 keep their logs for it, and these fill n1's disk. No operator frees any space: n1 writes checkpoints, and drops
+    /// the log that n3 can replace with a checkpoint. Every claim needs both n1 and n2, so the workload can end only if n1 continues.
+    #[test]
+    #[ignore = "needs root, and takes a long time"]
+    fn a_disk_full_of_log_kept_for_a_dead_node_is_cleaned_up_by_its_own_node() {
+        let (mut cluster, disk) = cluster_with_small_disk("full-log", 3, N1);
+        cluster.up();
+        cluster.kill(N3);
+        // The space must be too small for the log, and hold the land and its index twice: a checkpoint copies the pages that it replaces. So
+        // the fields are contested, which puts two claims for each into the log, and the workload stops once n1 has recovered.
+        disk.fill_but(3_328 << 10);
+        let workload =
+            Workload::start(cluster.profile(), Plan { clients: 64, distinct: 2_000, contested: 34_000, ..ENDLESS });
+        while !cluster.log(N1).contains("there is space on the disk again") {
+            workload.wait_more(SOME, LONG);
+        }
+        workload.wait_more(SOME, LONG);
+        workload.stop_claiming();
+        let history = workload.finish();
+
+        assert!(cluster.log(N1).contains("the disk is full"));
+        println!("{} claims; the slowest took {:?}", history.claims.len(), history.slowest());
+        let operator = cluster.operator();
+        history.assert_equal_at(&operator, [N1, N2].into_iter());
+        disk.clear();
+        cluster.restart(N3);
+        cluster.wait_ready(&THREE, LONG);
+        operator.wait_caught_up(LONG);
+        history.assert_equal_at(&operator, [N3].into_iter());
+        cluster.down();
+    }
 }

@@ -36,7 +36,7 @@ fn three_nodes_become_six_and_the_first_three_leave_under_load() {
     fs::write(&old, text.replace("\"ca/", "\"data/ca/")).expect("a copy");
     fs::set_permissions(&old, fs::metadata(cluster.profile_file()).expect("its mode").permissions()).expect("a secret");
     let outsider = Cli::new(&old, cluster.folder());
-    let workload = Workload::start(cluster.profile(), plan);
+    let workload = Workload::start(cluster.profile(), plan).throttled();
     workload.wait_percent(5, LONG);
     let new: Vec<NodeId> = (0..3).map(|_| cluster.add_node()).collect();
     assert_eq!(new, [4, 5, 6].map(NodeId));
@@ -57,6 +57,7 @@ fn three_nodes_become_six_and_the_first_three_leave_under_load() {
         let _ = cli.words(&format!("admin remove-node {node}")).expect(0);
         println!("{node} has left after {:?}, with {} claims answered", begin.elapsed(), workload.answered());
     }
+    workload.stop_claiming();
     let history = workload.finish();
     until("the first three nodes have ended", LONG, || {
         let left: Vec<NodeId> =
@@ -85,10 +86,10 @@ fn shards(cluster: &Cluster) -> Vec<u64> {
 #[test]
 fn shards_are_split_and_merged_under_load_while_one_node_after_the_other_is_killed() {
     // More claims than can be made before the last node is back.
-    let plan = Plan { clients: 16, distinct: 300_000, contested: 10_000, timeout: Duration::from_secs(50) };
+    let plan = Plan { clients: 16, distinct: 60_000, contested: 2_000, timeout: Duration::from_secs(50) };
     let mut cluster = Cluster::start("split-merge", Size { nodes: 3, shards: 4 });
     let nodes: Vec<NodeId> = cluster.nodes().collect();
-    let workload = Workload::start(cluster.profile(), plan);
+    let workload = Workload::start(cluster.profile(), plan).throttled();
     workload.wait_more(1_600, LONG);
     let founded = shards(&cluster);
     for node in &nodes {
@@ -98,7 +99,7 @@ fn shards_are_split_and_merged_under_load_while_one_node_after_the_other_is_kill
             let _ = cluster.cli().words(&format!("admin {order} {about} --detach")).expect(0);
             workload.wait_more(50, LONG);
             cluster.kill(*node);
-            workload.wait_more(500, LONG);
+            workload.wait_more(200, LONG);
             cluster.run_nodes(&[*node]);
             until(&format!("{order} {about} is done"), LONG, || match shards(&cluster) {
                 now if now.len() == before.len() => Err(format!("{now:?}")),

@@ -94,25 +94,6 @@ fn founders_that_have_lost_their_marks_found_no_second_world_with_one_that_has_k
 }
 
 #[test]
-fn a_second_world_that_is_begun_on_purpose_and_the_first_refuse_each_other() {
-    let (mut cluster, others) = outgrown("two-worlds");
-    for node in THREE {
-        fs::remove_file(cluster.home(node).join("keys/founded")).expect("the node has left its mark");
-    }
-    cluster.run_nodes(&THREE);
-    cluster.cli().json(&format!("claim {FIELD} --as sid"), 0);
-    cluster.run_nodes(&others);
-    for node in [N1, others[0]] {
-        until_contains("belong to different worlds", || cluster.log(node));
-    }
-    cluster.wait_ready(&[THREE, others].concat(), LONG);
-    for node in THREE {
-        cluster.stop(node);
-    }
-    assert_eq!(owner(&cluster), "scrat");
-}
-
-#[test]
 fn founders_whose_files_have_different_rules_found_nothing() {
     let mut cluster = Cluster::prepare("other-rules", Size { nodes: 3, shards: 2 });
     cluster.found();
@@ -128,39 +109,6 @@ fn founders_whose_files_have_different_rules_found_nothing() {
     cluster.configure(N2, &[r#"world = "../world.toml""#]);
     cluster.run_nodes(&[N2]);
     cluster.wait_ready(&THREE, LONG);
-}
-
-#[test]
-fn a_node_that_joined_after_the_copy_from_which_the_cluster_was_restored_is_refused() {
-    let mut cluster = running("stray");
-    wait_recorded(&cluster, &THREE);
-    let kept = |cluster: &Cluster, node: NodeId| cluster.folder().join(format!("kept-{node}"));
-    for node in THREE {
-        cluster.stop(node);
-    }
-    for node in THREE {
-        copy(&cluster.home(node).join("data"), &kept(&cluster, node));
-    }
-    cluster.run_nodes(&THREE);
-    let n4 = cluster.add_node();
-    wait_recorded(&cluster, &[N1, N2, N3, n4]);
-    let _ = cluster.cli().words("admin remove-node n3").expect(0);
-    cluster.cli().json("claim 30981,8190 --as scrat", 0);
-    until("n3 has ended", LONG, || cluster.running(N3).map_or(Ok(()), |pid| Err(pid.to_string())));
-    for node in [N1, N2, n4] {
-        cluster.stop(node);
-    }
-    for node in THREE {
-        cluster.wipe(node);
-        copy(&kept(&cluster, node), &cluster.home(node).join("data"));
-    }
-    // The stray is there first.
-    cluster.restart(n4);
-    cluster.run_nodes(&THREE);
-    cluster.wait_unready(n4, "joined after the copy");
-    cluster.wait_metric(N1, r#"icefarm_peers_refused_total{reason="stray"}"#, |count| count > 0);
-    cluster.cli().json("claim 30981,8190 --as sid", 0);
-    cluster.wait_ready(&THREE, Duration::ZERO);
 }
 
 #[test]
@@ -221,4 +169,62 @@ fn a_lost_node_is_replaced_by_a_new_one_at_the_same_address() {
     cli.retry("admin remove-node n3");
     cluster.stop(N1);
     assert_eq!(owner(&cluster), "scrat");
+}
+
+mod extended {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes a long time"]
+    fn a_second_world_that_is_begun_on_purpose_and_the_first_refuse_each_other() {
+        let (mut cluster, others) = outgrown("two-worlds");
+        for node in THREE {
+            fs::remove_file(cluster.home(node).join("keys/founded")).expect("the node has left its mark");
+        }
+        cluster.run_nodes(&THREE);
+        cluster.cli().json(&format!("claim {FIELD} --as sid"), 0);
+        cluster.run_nodes(&others);
+        for node in [N1, others[0]] {
+            until_contains("belong to different worlds", || cluster.log(node));
+        }
+        cluster.wait_ready(&[THREE, others].concat(), LONG);
+        for node in THREE {
+            cluster.stop(node);
+        }
+        assert_eq!(owner(&cluster), "scrat");
+    }
+
+    #[test]
+    #[ignore = "takes a long time"]
+    fn a_node_that_joined_after_the_copy_from_which_the_cluster_was_restored_is_refused() {
+        let mut cluster = running("stray");
+        wait_recorded(&cluster, &THREE);
+        let kept = |cluster: &Cluster, node: NodeId| cluster.folder().join(format!("kept-{node}"));
+        for node in THREE {
+            cluster.stop(node);
+        }
+        for node in THREE {
+            copy(&cluster.home(node).join("data"), &kept(&cluster, node));
+        }
+        cluster.run_nodes(&THREE);
+        let n4 = cluster.add_node();
+        wait_recorded(&cluster, &[N1, N2, N3, n4]);
+        let _ = cluster.cli().words("admin remove-node n3").expect(0);
+        cluster.cli().json("claim 30981,8190 --as scrat", 0);
+        until("n3 has ended", LONG, || cluster.running(N3).map_or(Ok(()), |pid| Err(pid.to_string())));
+        for node in [N1, N2, n4] {
+            cluster.stop(node);
+        }
+        for node in THREE {
+            cluster.wipe(node);
+            copy(&kept(&cluster, node), &cluster.home(node).join("data"));
+        }
+        // The stray is there first.
+        cluster.restart(n4);
+        cluster.run_nodes(&THREE);
+        cluster.wait_unready(n4, "joined after the copy");
+        cluster.wait_metric(N1, r#"icefarm_peers_refused_total{reason="stray"}"#, |count| count > 0);
+        cluster.cli().json("claim 30981,8190 --as sid", 0);
+        cluster.wait_ready(&THREE, Duration::ZERO);
+    }
 }

@@ -147,6 +147,7 @@ fn a_run_that_is_interrupted_reports_what_it_has_measured() {
 }
 
 #[test]
+#[ignore = "needs the machine for itself"]
 fn a_stall_is_attributed_to_the_cluster_and_not_to_the_generator() {
     let cluster = Cluster::prepare_exclusive("load-stalled", SMALL).started();
     let nodes = ["n1", "n2", "n3"];
@@ -190,50 +191,8 @@ async fn claim_steadily(profile: client::Profile, every: Duration, count: u32) -
     took
 }
 
-/// A node that stands still for two seconds delays every claim that was due then, also those that a client would have made only after an
-/// answer. Both must count them. (After a longer pause clients connect anew, each at a moment of its own.)
 #[test]
-fn the_generator_and_a_client_of_its_own_see_the_same_pause() {
-    const PAUSE: &str = r#"
-about = "A pause."
-[players]
-count = 64
-homes = "fresh"
-enter = false
-[arrival]
-rate = 200
-[mix]
-claim = 1
-[run]
-warm_up = "1s"
-duration = "10s"
-[[faults]]
-at = "3s"
-do = "pause"
-node = "n1"
-[[faults]]
-at = "5s"
-do = "resume"
-node = "n1"
-"#;
-    let cluster = Cluster::prepare_exclusive("load-pause", Size { nodes: 1, shards: 8 }).started();
-    let mut running = Program::start("icefarm-load", &mut run(&cluster, PAUSE, &[]));
-    running.wait_stderr("/s");
-    let took = claim_steadily(cluster.profile(), Duration::from_millis(5), 2_000);
-    let status = running.wait_ended(LONG).code();
-    assert!(matches!(status, Some(0 | 3)), "{status:?}: {}", running.stderr());
-    let report = report(&cluster);
-    for (what, theirs) in [("p99", took[took.len() * 99 / 100]), ("max", took[took.len() - 1])] {
-        let ours = report["latency_ms"]["all"][what].as_f64().expect("a figure");
-        println!("{what}: the generator {ours:.0} ms, the other client {theirs:.0} ms");
-        // (Other tests keep this machine busy, and either process may wait for its turn.)
-        assert!((ours - theirs).abs() < 0.1 * theirs + 250.0, "{what}: {ours:.0} ms and {theirs:.0} ms");
-        assert!(ours > 1_700.0, "{what}: {ours:.0} ms, and the node was paused for 2 s");
-    }
-    cluster.end();
-}
-
-#[test]
+#[ignore = "takes a long time"]
 fn players_may_have_land_before_and_a_worse_report_fails_a_comparison() {
     let cluster = Cluster::start("load-settled", SMALL);
     let profile =
@@ -290,4 +249,52 @@ fn a_profile_that_cannot_be_run_is_refused_before_anything_is_started() {
     refused(VILLAGE, &["--in-flight", "5"], &["--in-flight", "closed"]);
     refused(VILLAGE, &["--out", "/dev/null/here"], &["/dev/null/here", "no report can be written"]);
     refused(VILLAGE, &[], &["client.toml"]);
+}
+
+mod extended {
+    use super::*;
+
+    /// A node that stands still for two seconds delays every claim that was due then, also those that a client would have made only after an
+    /// answer. Both must count them. (After a longer pause clients connect anew, each at a moment of its own.)
+    #[test]
+    #[ignore = "takes a long time"]
+    fn the_generator_and_a_client_of_its_own_see_the_same_pause() {
+        const PAUSE: &str = r#"
+about = "A pause."
+[players]
+count = 64
+homes = "fresh"
+enter = false
+[arrival]
+rate = 200
+[mix]
+claim = 1
+[run]
+warm_up = "1s"
+duration = "10s"
+[[faults]]
+at = "3s"
+do = "pause"
+node = "n1"
+[[faults]]
+at = "5s"
+do = "resume"
+node = "n1"
+"#;
+        let cluster = Cluster::prepare_exclusive("load-pause", Size { nodes: 1, shards: 8 }).started();
+        let mut running = Program::start("icefarm-load", &mut run(&cluster, PAUSE, &[]));
+        running.wait_stderr("/s");
+        let took = claim_steadily(cluster.profile(), Duration::from_millis(5), 2_000);
+        let status = running.wait_ended(LONG).code();
+        assert!(matches!(status, Some(0 | 3)), "{status:?}: {}", running.stderr());
+        let report = report(&cluster);
+        for (what, theirs) in [("p99", took[took.len() * 99 / 100]), ("max", took[took.len() - 1])] {
+            let ours = report["latency_ms"]["all"][what].as_f64().expect("a figure");
+            println!("{what}: the generator {ours:.0} ms, the other client {theirs:.0} ms");
+            // (Other tests keep this machine busy, and either process may wait for its turn.)
+            assert!((ours - theirs).abs() < 0.1 * theirs + 250.0, "{what}: {ours:.0} ms and {theirs:.0} ms");
+            assert!(ours > 1_700.0, "{what}: {ours:.0} ms, and the node was paused for 2 s");
+        }
+        cluster.end();
+    }
 }

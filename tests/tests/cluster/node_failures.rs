@@ -5,19 +5,23 @@ use cluster_tests::{Cluster, LONG, Operator, Signal, Size};
 use paxos::NodeId;
 use std::time::{Duration, Instant};
 
-/// 64 clients make 10,000 uncontested claims, and compete for 2,000 fields that two clients each want.
-const PLAN: Plan = Plan { clients: 64, distinct: 10_000, contested: 2_000, timeout: Duration::from_secs(50) };
+const SIZE: Size = Size { nodes: 3, shards: 16 };
+const PLAN: Plan = Plan { clients: 24, distinct: 2_400, contested: 400, timeout: Duration::from_secs(50) };
 /// The goal is 3 s; a machine that is busy with other work may take longer.
 const FAILOVER_LIMIT: Duration = Duration::from_secs(15);
 
 #[test]
-fn ten_thousand_claims_leader_killed_and_restarted() {
-    let mut cluster = Cluster::start("storm-leader", Size::default());
+fn claims_survive_the_death_of_their_leader() {
+    kill_the_leader(SIZE, PLAN);
+}
+
+fn kill_the_leader(size: Size, plan: Plan) {
+    let mut cluster = Cluster::start("storm-leader", size);
     let operator = cluster.operator();
-    let workload = Workload::start(cluster.profile(), PLAN);
+    let workload = Workload::start(cluster.profile(), plan);
     workload.wait_percent(30, LONG);
     let (victim, led) = operator.busiest();
-    assert!(led.len() > 64 / 4, "{victim} leads most shards, and these are only {}", led.len());
+    assert!(led.len() > size.shards as usize / 4, "{victim} leads most shards, and these are only {}", led.len());
     cluster.kill(victim);
     let killed = Instant::now();
     workload.wait_percent(70, LONG);
@@ -39,10 +43,14 @@ fn ten_thousand_claims_leader_killed_and_restarted() {
 }
 
 #[test]
-fn ten_thousand_claims_all_three_nodes_killed_at_once_and_restarted() {
-    let mut cluster = Cluster::start("storm-all", Size::default());
+fn claims_survive_the_death_of_all_nodes_at_once() {
+    kill_all_nodes(SIZE, PLAN);
+}
+
+fn kill_all_nodes(size: Size, plan: Plan) {
+    let mut cluster = Cluster::start("storm-all", size);
     let nodes: Vec<NodeId> = cluster.nodes().collect();
-    let workload = Workload::start(cluster.profile(), PLAN);
+    let workload = Workload::start(cluster.profile(), plan);
     workload.wait_percent(40, LONG);
     cluster.kill_together(&nodes);
     let before = workload.answered();
@@ -73,9 +81,9 @@ fn ten_thousand_claims_all_three_nodes_killed_at_once_and_restarted() {
 
 #[test]
 fn a_paused_leader_that_wakes_up_serves_nothing_stale() {
-    let mut cluster = Cluster::start("storm-pause", Size::default());
+    let mut cluster = Cluster::start("storm-pause", SIZE);
     let operator = cluster.operator();
-    let plan = Plan { clients: 16, distinct: 5_000, contested: 500, ..PLAN };
+    let plan = Plan { clients: 16, distinct: 2_000, contested: 200, ..PLAN };
     let workload = Workload::start(cluster.profile(), plan);
     workload.wait_percent(30, LONG);
     let (sleeper, led) = operator.busiest();
@@ -116,8 +124,9 @@ fn a_paused_leader_that_wakes_up_serves_nothing_stale() {
 
 /// A node that leads nothing gets SIGSTOP: no claim waits for it, no leader changes, and it catches up afterwards.
 #[test]
+#[ignore = "needs the machine for itself"]
 fn a_paused_follower_hurts_nobody() {
-    let mut cluster = Cluster::prepare_exclusive("storm-follower", Size::default());
+    let mut cluster = Cluster::prepare_exclusive("storm-follower", SIZE);
     cluster.found();
     for node in cluster.nodes() {
         // A leader resigns if a sync takes longer than this, and here none may.
@@ -129,7 +138,7 @@ fn a_paused_follower_hurts_nobody() {
     let (sleeper, led) = operator.busiest();
     // A node that has just come back leads nothing.
     cluster.kill(sleeper);
-    let plan = Plan { clients: 16, distinct: 3_000, contested: 300, ..PLAN };
+    let plan = Plan { clients: 16, distinct: 1_500, contested: 150, ..PLAN };
     let first = Workload::start(cluster.profile(), plan).finish();
     cluster.run_nodes(&[sleeper]);
     operator.wait_caught_up(LONG);
@@ -172,4 +181,16 @@ fn every_replica_has(cluster: &Cluster, operator: &Operator, history: &History) 
     let took = begin.elapsed();
     history.assert_equal_at(operator, cluster.nodes());
     took
+}
+
+mod extended {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes a long time"]
+    fn ten_thousand_claims_in_64_shards_survive_the_same_deaths() {
+        let plan = Plan { clients: 64, distinct: 10_000, contested: 2_000, ..PLAN };
+        kill_the_leader(Size::default(), plan);
+        kill_all_nodes(Size::default(), plan);
+    }
 }

@@ -5,6 +5,7 @@ use paxos::NodeId;
 use std::fs;
 
 #[test]
+#[ignore = "takes a long time"]
 fn every_verb_of_an_operator_ends_on_a_cluster_of_one_node_with_its_result_or_the_reason_against_it() {
     let mut cluster = Cluster::start("one-node", Size { nodes: 1, shards: 2 });
     let (cli, node) = (cluster.cli(), NodeId(1));

@@ -22,26 +22,6 @@ fn claim_everywhere(cluster: &Cluster) -> Vec<String> {
 }
 
 #[test]
-fn a_retired_nodes_row_is_deleted_from_every_file_and_every_claim_is_still_there() {
-    let mut cluster = Cluster::start("mistake-row", Size { nodes: 5, shards: 16 });
-    let claimed = claim_everywhere(&cluster);
-    cluster.down();
-    let others: Vec<NodeId> = (1..=4).map(NodeId).collect();
-    for node in &others {
-        let path = cluster.home(*node).join("node.toml");
-        let text = fs::read_to_string(&path).expect("it was founded");
-        let (before, row) = text.split_once("[[nodes]]\nnode = \"n5\"").expect("it lists n5");
-        assert!(!row.contains("[[nodes]]"), "n5 is the last");
-        fs::write(&path, before).expect("room");
-    }
-    cluster.run_nodes(&others);
-    let cli = cluster.cli();
-    for at in &claimed {
-        assert_eq!(cli.json(&format!("field {at}"), 0)["field"]["owner"], "sid", "{at}");
-    }
-}
-
-#[test]
 fn a_node_that_was_dead_when_it_was_removed_is_told_and_the_others_start_without_it() {
     let mut cluster = Cluster::start("mistake-removed", Size { nodes: 3, shards: 4 });
     let (dead, new) = (NodeId(3), cluster.add_node());
@@ -280,5 +260,30 @@ fn editing_the_world_file_after_founding_changes_nothing() {
     cluster.wait_ready(&[NodeId(3)], LONG);
     for at in &claimed {
         assert_eq!(cli.json(&format!("field {at} --from n3 --read eventual"), 0)["field"]["owner"], "sid", "{at}");
+    }
+}
+
+mod extended {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes a long time"]
+    fn a_retired_nodes_row_is_deleted_from_every_file_and_every_claim_is_still_there() {
+        let mut cluster = Cluster::start("mistake-row", Size { nodes: 5, shards: 16 });
+        let claimed = claim_everywhere(&cluster);
+        cluster.down();
+        let others: Vec<NodeId> = (1..=4).map(NodeId).collect();
+        for node in &others {
+            let path = cluster.home(*node).join("node.toml");
+            let text = fs::read_to_string(&path).expect("it was founded");
+            let (before, row) = text.split_once("[[nodes]]\nnode = \"n5\"").expect("it lists n5");
+            assert!(!row.contains("[[nodes]]"), "n5 is the last");
+            fs::write(&path, before).expect("room");
+        }
+        cluster.run_nodes(&others);
+        let cli = cluster.cli();
+        for at in &claimed {
+            assert_eq!(cli.json(&format!("field {at}"), 0)["field"]["owner"], "sid", "{at}");
+        }
     }
 }

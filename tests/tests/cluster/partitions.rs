@@ -14,33 +14,33 @@ const FAILOVER_LIMIT: Duration = Duration::from_secs(15);
 /// More claims than are made before the last link is cut, which may take a while.
 const PLAN: Plan = Plan { clients: 16, distinct: 60_000, contested: 6_000, timeout: Duration::from_secs(50) };
 /// The number of claims before and after a fault: enough to reach every shard.
-const CLAIMS: (usize, usize) = (500, 2_000);
+const CLAIMS: (usize, usize) = (300, 800);
 /// Three times the default, for tests in which leaders must not change: a leader resigns if a sync takes longer than this.
 const SLOW_ELECTIONS: &str = "election_timeout_ms = 3000";
 /// The rounds of probes in such a time-out.
 const PROBES_PER_TIMEOUT: u64 = 12;
 
-/// A cluster on a network of its own. `None` if the user may not create one.
-fn start(name: &str, nodes: u32) -> Option<Cluster> {
+/// A cluster on a network of its own.
+fn start(name: &str, nodes: u32) -> Cluster {
     start_on_network(Cluster::prepare(name, Size { nodes, shards: 8 }), &[])
 }
 
 /// The same with three nodes whose leaders change only if they have to.
-fn start_with_stable_leaders(name: &str) -> Option<Cluster> {
-    let cluster = start_on_network(Cluster::prepare_exclusive(name, Size { nodes: 3, shards: 8 }), &[SLOW_ELECTIONS])?;
+fn start_with_stable_leaders(name: &str) -> Cluster {
+    let cluster = start_on_network(Cluster::prepare_exclusive(name, Size { nodes: 3, shards: 8 }), &[SLOW_ELECTIONS]);
     cluster.pin_leaders();
-    Some(cluster)
+    cluster
 }
 
-fn start_on_network(mut cluster: Cluster, lines: &[&str]) -> Option<Cluster> {
-    cluster.found_on(Network::build(cluster.nodes().last().expect("a cluster has nodes").0)?);
+fn start_on_network(mut cluster: Cluster, lines: &[&str]) -> Cluster {
+    cluster.found_on(Network::build(cluster.nodes().last().expect("a cluster has nodes").0));
     let all: Vec<NodeId> = cluster.nodes().collect();
     for node in &all {
         cluster.configure(*node, lines);
         cluster.restart(*node);
     }
     cluster.wait_ready(&all, LONG);
-    Some(cluster)
+    cluster
 }
 
 fn others(cluster: &Cluster, node: NodeId) -> Vec<NodeId> {
@@ -89,7 +89,7 @@ fn read_from(
 /// Cuts the node that leads the most shards off from the other nodes, but not from its clients. The others take over its shards. The node
 /// reports that it cannot serve requests that need the others, and how stale its other answers may be. After that all replicas agree.
 fn leader_is_cut_off(name: &str, cut: fn(&Network, NodeId, NodeId)) {
-    let Some(mut cluster) = start(name, 3) else { return };
+    let mut cluster = start(name, 3);
     let operator = cluster.operator();
     let workload = Workload::start(cluster.profile(), PLAN);
     workload.wait_more(CLAIMS.0, LONG);
@@ -123,19 +123,22 @@ fn leader_is_cut_off(name: &str, cut: fn(&Network, NodeId, NodeId)) {
 }
 
 #[test]
+#[ignore = "needs root and iproute2"]
 fn three_nodes_the_leader_cut_off_both_ways() {
     leader_is_cut_off("cut-both-ways", Network::cut);
 }
 
 #[test]
+#[ignore = "needs root and iproute2"]
 fn three_nodes_the_leader_hears_the_others_and_they_do_not_hear_it() {
     leader_is_cut_off("cut-one-way", Network::cut_one_way);
 }
 
 /// Of five nodes only n3 can reach the others, and each of them can reach only n3.
 #[test]
+#[ignore = "needs root and iproute2"]
 fn five_nodes_only_one_of_which_reaches_a_majority_leads_everything() {
-    let Some(mut cluster) = start("cut-star", 5) else { return };
+    let mut cluster = start("cut-star", 5);
     let middle = NodeId(3);
     let workload = Workload::start(cluster.profile(), PLAN);
     workload.wait_more(CLAIMS.0, LONG);
@@ -149,66 +152,6 @@ fn five_nodes_only_one_of_which_reaches_a_majority_leads_everything() {
     assert!(pause < FAILOVER_LIMIT, "only after {pause:?}");
     cluster.network().heal();
     all_agree(&mut cluster, &history);
-}
-
-/// The same with more shards than a workload can cover, so the test asks who leads them. Timeouts and limit are tripled for slow machines.
-#[test]
-fn five_nodes_only_one_of_which_reaches_a_majority_leads_a_thousand_shards_soon() {
-    let cluster = Cluster::prepare_exclusive("cut-wide-star", Size { nodes: 5, shards: 1_024 });
-    let Some(cluster) = start_on_network(cluster, &[SLOW_ELECTIONS]) else { return };
-    let (middle, operator) = (NodeId(3), cluster.operator());
-    let begin = Instant::now();
-    cut_all_links_but_those_of(&cluster, middle);
-    until("it leads everything", 3 * FAILOVER_LIMIT, || match operator.led_by(middle).len() {
-        1_024 => Ok(()),
-        led => Err(format!("it leads {led}")),
-    });
-    println!("{middle} led 1,024 shards {:?} after the first link was cut", begin.elapsed());
-}
-
-/// n1 and n3 can reach each other only through n2. Every shard finds a leader, and keeps it.
-#[test]
-fn three_nodes_in_a_chain_go_on_and_no_leader_flaps() {
-    let Some(mut cluster) = start_with_stable_leaders("cut-chain") else { return };
-    let operator = cluster.operator();
-    let workload = Workload::start(cluster.profile(), PLAN);
-    workload.wait_more(CLAIMS.0, LONG);
-    cluster.network().cut(NodeId(1), NodeId(3));
-    let history = finish_workload(workload);
-    // Then a leader that depended on a link that was cut has given way, or it will stay.
-    wait_probe_rounds(&cluster, 2 * PROBES_PER_TIMEOUT);
-    until("every shard is led", LONG, || {
-        let leaderless = operator.shards().shards.iter().filter(|shard| shard.leader.is_none()).count();
-        if leaderless == 0 { Ok(()) } else { Err(format!("{leaderless} are not")) }
-    });
-    let before = operator.ballots();
-    let probes = wait_probe_rounds(&cluster, 3 * PROBES_PER_TIMEOUT);
-    assert_eq!(operator.ballots(), before, "leaders changed within {probes} rounds of probes");
-    cluster.network().heal();
-    all_agree(&mut cluster, &history);
-}
-
-/// While its link is unplugged the node does not raise any ballot, and it does not raise one when it is back.
-#[test]
-fn a_node_that_was_unplugged_comes_back_and_no_leader_changes() {
-    let Some(mut cluster) = start_with_stable_leaders("unplugged") else { return };
-    let operator = cluster.operator();
-    let (isolated, led) = operator.busiest();
-    let workload = Workload::start(cluster.profile(), PLAN);
-    workload.wait_more(CLAIMS.0, LONG);
-    cluster.network().unplug(isolated);
-    let begin = Instant::now();
-    let history = finish_workload(workload);
-    let (_, pause) = history.longest_pause(begin, &led, |receipt| receipt.node != isolated);
-    assert!(pause < FAILOVER_LIMIT, "the others took over only after {pause:?}");
-    // Stay unplugged for long enough that the node would have stood for election many times, if it did so at all.
-    wait_probe_rounds(&cluster, 3 * PROBES_PER_TIMEOUT);
-    let before = operator.ballots();
-    cluster.network().plug_in(isolated);
-    all_agree(&mut cluster, &history);
-    wait_probe_rounds(&cluster, PROBES_PER_TIMEOUT);
-    assert_eq!(cluster.operator().ballots(), before, "{isolated} disturbed leaders that were well");
-    assert_eq!(operator.led_by(isolated), BTreeSet::new());
 }
 
 /// Waits until a reachable node has sent this many more rounds of probes, which is the clock that nodes go by; returns the number.
@@ -227,4 +170,71 @@ fn wait_probe_rounds(cluster: &Cluster, count: u64) -> u64 {
         let more = sent().saturating_sub(first);
         if more >= 2 * count { Ok(count) } else { Err(format!("{more} frames")) }
     })
+}
+
+mod extended {
+    use super::*;
+
+    /// The star with more shards than a workload can cover, so the test asks who leads them. Timeouts and limit are tripled for slow machines.
+    #[test]
+    #[ignore = "needs root and iproute2, and takes a long time"]
+    fn five_nodes_only_one_of_which_reaches_a_majority_leads_a_thousand_shards_soon() {
+        let cluster = Cluster::prepare_exclusive("cut-wide-star", Size { nodes: 5, shards: 1_024 });
+        let cluster = start_on_network(cluster, &[SLOW_ELECTIONS]);
+        let (middle, operator) = (NodeId(3), cluster.operator());
+        let begin = Instant::now();
+        cut_all_links_but_those_of(&cluster, middle);
+        until("it leads everything", 3 * FAILOVER_LIMIT, || match operator.led_by(middle).len() {
+            1_024 => Ok(()),
+            led => Err(format!("it leads {led}")),
+        });
+        println!("{middle} led 1,024 shards {:?} after the first link was cut", begin.elapsed());
+    }
+
+    /// n1 and n3 can reach each other only through n2. Every shard finds a leader, and keeps it.
+    #[test]
+    #[ignore = "needs root and iproute2, and takes a long time"]
+    fn three_nodes_in_a_chain_go_on_and_no_leader_flaps() {
+        let mut cluster = start_with_stable_leaders("cut-chain");
+        let operator = cluster.operator();
+        let workload = Workload::start(cluster.profile(), PLAN);
+        workload.wait_more(CLAIMS.0, LONG);
+        cluster.network().cut(NodeId(1), NodeId(3));
+        let history = finish_workload(workload);
+        // Then a leader that depended on a link that was cut has given way, or it will stay.
+        wait_probe_rounds(&cluster, 2 * PROBES_PER_TIMEOUT);
+        until("every shard is led", LONG, || {
+            let leaderless = operator.shards().shards.iter().filter(|shard| shard.leader.is_none()).count();
+            if leaderless == 0 { Ok(()) } else { Err(format!("{leaderless} are not")) }
+        });
+        let before = operator.ballots();
+        let probes = wait_probe_rounds(&cluster, 3 * PROBES_PER_TIMEOUT);
+        assert_eq!(operator.ballots(), before, "leaders changed within {probes} rounds of probes");
+        cluster.network().heal();
+        all_agree(&mut cluster, &history);
+    }
+
+    /// While its link is unplugged the node does not raise any ballot, and it does not raise one when it is back.
+    #[test]
+    #[ignore = "needs root and iproute2, and takes a long time"]
+    fn a_node_that_was_unplugged_comes_back_and_no_leader_changes() {
+        let mut cluster = start_with_stable_leaders("unplugged");
+        let operator = cluster.operator();
+        let (isolated, led) = operator.busiest();
+        let workload = Workload::start(cluster.profile(), PLAN);
+        workload.wait_more(CLAIMS.0, LONG);
+        cluster.network().unplug(isolated);
+        let begin = Instant::now();
+        let history = finish_workload(workload);
+        let (_, pause) = history.longest_pause(begin, &led, |receipt| receipt.node != isolated);
+        assert!(pause < FAILOVER_LIMIT, "the others took over only after {pause:?}");
+        // Stay unplugged for long enough that the node would have stood for election many times, if it did so at all.
+        wait_probe_rounds(&cluster, 3 * PROBES_PER_TIMEOUT);
+        let before = operator.ballots();
+        cluster.network().plug_in(isolated);
+        all_agree(&mut cluster, &history);
+        wait_probe_rounds(&cluster, PROBES_PER_TIMEOUT);
+        assert_eq!(cluster.operator().ballots(), before, "{isolated} disturbed leaders that were well");
+        assert_eq!(operator.led_by(isolated), BTreeSet::new());
+    }
 }

@@ -73,7 +73,7 @@ fn shards_move_from_two_nodes_to_two_others_under_load() {
     cluster.up_with(&["--voters", "3"]);
     let operator = cluster.operator();
     let wanted: BTreeSet<NodeId> = [3, 4, 5].map(NodeId).into();
-    let workload = Workload::start(cluster.profile(), plan);
+    let workload = Workload::start(cluster.profile(), plan).throttled();
     workload.wait_percent(10, LONG);
     let cli = cluster.cli();
     let (begin, mut moves) = (Instant::now(), 0);
@@ -85,6 +85,7 @@ fn shards_move_from_two_nodes_to_two_others_under_load() {
     }
     assert!(moves >= SHARDS, "five nodes share the shards, so most have a replica on n1 or n2: {moves} moves");
     println!("{moves} replicas moved in {:?}, with {} claims answered", begin.elapsed(), workload.answered());
+    workload.stop_claiming();
     let history = workload.finish();
     assert!(voters(&operator).iter().all(|(_, has)| *has == wanted), "{:?}", voters(&operator));
     until("n1 and n2 are empty", LONG, || {

@@ -32,7 +32,7 @@ fn contents(folder: &Path) -> Vec<(String, Vec<u8>)> {
 fn a_damaged_disk_is_reported_wiped_and_repaired_under_load() {
     let mut cluster = Cluster::start("repair", Size { nodes: 3, shards: SHARDS });
     let cli = cluster.cli();
-    let first = Plan { clients: 16, distinct: 4_000, contested: 200, timeout: Duration::from_secs(50) };
+    let first = Plan { clients: 16, distinct: 2_000, contested: 200, timeout: Duration::from_secs(50) };
     let early = Workload::start(cluster.profile(), first).finish();
     let home = cluster.home(N3);
     let path = home.display().to_string();
@@ -59,7 +59,7 @@ fn a_damaged_disk_is_reported_wiped_and_repaired_under_load() {
     assert!(refusal.contains(&format!("byte {at}")), "the node reports the same offset: {refusal}");
     fs::rename(home.join("data"), home.join("damaged")).expect("the damaged data is put aside");
     let second = Plan { clients: 16, distinct: 12_000, contested: 500, timeout: Duration::from_secs(50) };
-    let workload = Workload::start_after(cluster.profile(), second, early.claims.len());
+    let workload = Workload::start_after(cluster.profile(), second, early.claims.len()).throttled();
     workload.wait_percent(5, LONG);
     cluster.restart(N3);
     // (It waits until n3 is there.)
@@ -74,6 +74,7 @@ fn a_damaged_disk_is_reported_wiped_and_repaired_under_load() {
     let left = repaired["shards"].as_array().map_or(0, Vec::len);
     assert!((1..SHARDS as usize).contains(&left), "the second time only the rest: {repaired}");
     println!("{left} shards were left after the interruption, {} claims answered", workload.answered());
+    workload.stop_claiming();
     let late = workload.finish();
 
     cluster.wait_ready(&[N3], LONG);

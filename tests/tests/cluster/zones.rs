@@ -49,6 +49,7 @@ fn settle(player: &Api) -> (u32, u32) {
 }
 
 #[test]
+#[ignore = "needs the machine for itself"]
 fn a_region_plays_while_it_is_cut_off_and_is_refused_after_its_land_was_recovered() {
     let mut cluster = Cluster::prepare_exclusive("zones", Size { nodes: 9, shards: 8 });
     let (file, cli) = (cluster.folder().join("regions.toml"), cluster.cli());

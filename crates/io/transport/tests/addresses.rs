@@ -12,11 +12,9 @@ use tokio::time::timeout;
 use transport::{ClientEndpoint, ClientTuning, Event, TransportConfig};
 
 #[tokio::test]
+#[ignore = "needs IPv6 on the loopback interface"]
 async fn an_ipv4_node_and_an_ipv6_node_connect_whichever_dials_and_keep_each_others_address() {
     let v6 = SocketAddr::from((Ipv6Addr::LOCALHOST, 0));
-    if UdpSocket::bind(v6).is_err() {
-        return println!("skipped: this machine has no IPv6");
-    }
     let ca = authority();
     for (dialled, dialling) in [(anywhere(), v6), (v6, anywhere())] {
         let (one, mut at_one, addr_one) = bind(TransportConfig { listen: dialled, ..config(&ca, N1, &[]) });

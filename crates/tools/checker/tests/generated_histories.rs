@@ -205,11 +205,6 @@ fn stale_reads_in_long_histories_are_caught() {
     stale_reads_are_caught(200, |seed| run(seed, 100, 6, 1_000));
 }
 
-#[test]
-fn stale_reads_among_twenty_clients_with_many_time_outs_are_caught() {
-    stale_reads_are_caught(20, |seed| run(seed, 300, 20, 15));
-}
-
 fn stale_reads_are_caught(seeds: u64, honest: impl Fn(u64) -> History<FieldOp, FieldRet>) {
     let (mut caught, mut tried) = (0, 0);
     for seed in 0..seeds {
@@ -234,4 +229,14 @@ fn stale_reads_are_caught(seeds: u64, honest: impl Fn(u64) -> History<FieldOp, F
     }
     assert!(tried > seeds / 2, "only {tried} histories had two different reads");
     assert_eq!(caught, tried, "versions only rise, so every stale read is a contradiction");
+}
+
+mod extended {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes a long time"]
+    fn stale_reads_among_twenty_clients_with_many_time_outs_are_caught() {
+        stale_reads_are_caught(20, |seed| run(seed, 300, 20, 15));
+    }
 }

@@ -28,6 +28,10 @@ use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
+/// The bounds of the pause between two checks of [`poll`].
+const MIN_PAUSE: Duration = Duration::from_millis(10);
+const MAX_PAUSE: Duration = Duration::from_millis(400);
+
 /// A failure of the harness or of a process that it started.
 #[derive(Debug, thiserror::Error)]
 #[allow(missing_docs, reason = "each message describes its variant")]
@@ -58,9 +62,11 @@ impl Error {
 pub fn poll<T>(condition: &str, timeout: Duration, mut check: impl FnMut() -> Result<T, String>) -> Result<T, Error> {
     let begin = Instant::now();
     loop {
+        let checking = Instant::now();
         match check() {
             Ok(found) => return Ok(found),
-            Err(_) if begin.elapsed() < timeout => thread::sleep(Duration::from_millis(10)),
+            // A check may start a process. Repeated without a pause, it would take a core from the cluster that it waits for.
+            Err(_) if begin.elapsed() < timeout => thread::sleep((8 * checking.elapsed()).clamp(MIN_PAUSE, MAX_PAUSE)),
             Err(last) => return Err(Error::TimedOut { condition: condition.to_owned(), timeout, last }),
         }
     }

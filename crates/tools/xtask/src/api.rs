@@ -10,18 +10,23 @@ use std::{fs, path::PathBuf, process::Command};
 /// The folder with the programs, and with the pinned versions of the tools that they need.
 const PROGRAMS: &str = "tests/programs";
 
-/// Runs the checks against clusters of this build. `extended` adds a Rust program outside the workspace, which compiles the SDK again.
+/// Runs the checks against clusters of this build. `extended` adds random requests, and a Rust program outside the workspace, which
+/// compiles the SDK again.
 pub fn check(workspace: &Workspace, extended: bool) -> Result<(), Failure> {
-    let python = python::install(workspace, "python")?;
-    let typescript = typescript(workspace)?;
-    succeed(
-        Command::new(workspace.tested_program("examples/openapi_conformance")).arg(python.join("bin/schemathesis")),
-    )?;
-    let mut programs = Command::new(workspace.tested_program("examples/programs"));
-    succeed(programs.args([python, typescript]).args(extended.then_some("--extended")))
+    let [python, typescript] = install(workspace)?;
+    crate::page::pack_sdk(workspace, &typescript)?;
+
+    let flag = extended.then_some("--extended");
+    succeed(workspace.example("openapi_conformance").arg(python.join("bin/schemathesis")).args(flag))?;
+    succeed(workspace.example("programs").args([python, typescript]).args(flag))
 }
 
-/// Installs the tools for `TypeScript`, and the SDK as it would be published.
+/// Returns the folders with the tools for Python and for TypeScript.
+pub fn install(workspace: &Workspace) -> Result<[PathBuf; 2], Failure> {
+    crate::page::npm_packages(workspace)?;
+    Ok([python::install(workspace, "python")?, typescript(workspace)?])
+}
+
 fn typescript(workspace: &Workspace) -> Result<PathBuf, Failure> {
     setup::page_programs()?;
     let from = workspace.root.join(PROGRAMS).join("typescript");
@@ -34,6 +39,5 @@ fn typescript(workspace: &Workspace) -> Result<PathBuf, Failure> {
         }
         succeed(Command::new("npm").current_dir(folder).args(["ci", "--no-audit", "--no-fund"]))
     })?;
-    crate::page::pack_sdk(workspace, &tools)?;
     Ok(tools)
 }

@@ -18,18 +18,19 @@ struct Finished {
     result: Result<(), Failure>,
 }
 
-/// Runs `foreground`, and beside it `xtask test NAME` for each of `names` in turn. All steps run even if some fail. Their output is printed
+/// Runs `foreground`, and beside it `xtask test NAME FLAGS` for each of `names` in turn. All steps run even if some fail. Their output is printed
 /// at the end, where it does not interleave with the foreground's. Returns how long each step took.
 pub fn run(
     xtask: &Path,
     names: &[&'static str],
+    flags: &[&str],
     foreground: impl FnOnce() -> Result<(), Failure>,
 ) -> Result<Vec<(&'static str, Duration)>, Failure> {
     if !names.is_empty() {
         println!("\n(in the background, printed at the end: {})", names.join(", "));
     }
     let (result, steps) = thread::scope(|scope| {
-        let steps = scope.spawn(|| names.iter().map(|name| step(xtask, name)).collect::<Vec<_>>());
+        let steps = scope.spawn(|| names.iter().map(|name| step(xtask, name, flags)).collect::<Vec<_>>());
         (foreground(), steps.join().expect("it does not panic"))
     });
     print!("{}", report(&steps, result.is_err()));
@@ -53,9 +54,9 @@ fn report(steps: &[Finished], foreground_failed: bool) -> String {
     steps.iter().map(text).collect()
 }
 
-fn step(xtask: &Path, name: &'static str) -> Finished {
+fn step(xtask: &Path, name: &'static str, flags: &[&str]) -> Finished {
     let begun = Instant::now();
-    let (output, result) = match run_idle(xtask, name) {
+    let (output, result) = match run_idle(xtask, name, flags) {
         Ok((status, output)) if status.success() => (output, Ok(())),
         Ok((status, output)) => (output, Err(Failure::Ended { command: format!("cargo xtask test {name}"), status })),
         Err(source) => (String::new(), Err(Failure::Start { program: "chrt".to_owned(), source })),
@@ -64,10 +65,10 @@ fn step(xtask: &Path, name: &'static str) -> Finished {
 }
 
 /// Runs one step under `SCHED_IDLE`, and returns its stdout and stderr together.
-fn run_idle(xtask: &Path, name: &str) -> io::Result<(ExitStatus, String)> {
+fn run_idle(xtask: &Path, name: &str, flags: &[&str]) -> io::Result<(ExitStatus, String)> {
     let (mut output, writer) = io::pipe()?;
     let mut command = Command::new("chrt");
-    command.args(["--idle", "0"]).arg(xtask).args(["test", name]);
+    command.args(["--idle", "0"]).arg(xtask).args(["test", name]).args(flags);
     let mut child = command.stdout(writer.try_clone()?).stderr(writer).spawn()?;
     // The command holds the pipe open until it is dropped.
     drop(command);
@@ -92,10 +93,10 @@ mod tests {
         // Another process writes the executable: a concurrent test's child could inherit our descriptor and cause ETXTBSY.
         succeed(Command::new("install").arg(&source).arg(&xtask)).unwrap();
 
-        assert_eq!(run(&xtask, &["sim"], || Ok(())).unwrap()[0].0, "sim");
-        let failure = run(&xtask, &["clippy", "doc"], || Ok(())).unwrap_err();
+        assert_eq!(run(&xtask, &["sim"], &[], || Ok(())).unwrap()[0].0, "sim");
+        let failure = run(&xtask, &["clippy", "doc"], &[], || Ok(())).unwrap_err();
         assert!(failure.to_string().ends_with("cargo xtask test clippy"), "{failure}");
-        let failure = run(&xtask, &["clippy", "doc"], || Err(Failure::Untidy(1))).unwrap_err();
+        let failure = run(&xtask, &["clippy", "doc"], &[], || Err(Failure::Untidy(1))).unwrap_err();
         assert!(matches!(failure, Failure::Untidy(1)), "{failure}");
         assert_eq!(fs::read_to_string(steps).unwrap(), "sim\nclippy\ndoc\nclippy\ndoc\n");
         fs::remove_dir_all(&folder).unwrap();

@@ -2,7 +2,7 @@
 
 use crate::{
     Failure, generate, lint, page, run, setup,
-    test::{CLUSTER_TESTS, SKIP_EXTENDED},
+    test::CLUSTER_TESTS,
     tidy::{
         self,
         tree::{Member, Tree},
@@ -65,17 +65,13 @@ fn step(name: &str, work: impl FnOnce() -> Result<(), Failure>) -> Result<(), Fa
     work()
 }
 
-/// Runs the tests of the changed crates, in the same profiles as `cargo xtask test` so that both share their builds.
+/// Runs the tests of the changed crates, in the build of `cargo test`.
 fn test(workspace: &Workspace, scope: &Scope<'_>) -> Result<(), Failure> {
-    let (integration, unit): (Vec<_>, Vec<_>) =
-        scope.test_targets().into_iter().partition(|target| target.starts_with("--test="));
-    for (profile, targets) in [("--profile=test", unit), ("--profile=dev", integration)] {
-        if !targets.is_empty() {
-            let mut cargo = workspace.cargo_for("test", &scope.names());
-            succeed(cargo.args(targets).args([profile, "--no-fail-fast", "--", "--quiet"]).args(SKIP_EXTENDED))?;
-        }
+    let targets = scope.test_targets();
+    if targets.is_empty() {
+        return Ok(());
     }
-    Ok(())
+    succeed(workspace.cargo_for("test", &scope.names()).args(targets).args(["--no-fail-fast", "--", "--quiet"]))
 }
 
 /// The files that differ from a revision, untracked ones included, relative to the workspace's root.

@@ -2,7 +2,7 @@
 
 use crate::{
     Failure,
-    workspace::{capture, succeed},
+    workspace::{PROGRAMS_BUILT, capture, succeed},
 };
 use serde_json::Value;
 use std::{
@@ -40,16 +40,16 @@ fn parse(message: &str) -> Option<TestExecutable> {
     })
 }
 
-/// Runs all executables even if some fail, so that one run reports every failure. `RUST_TEST_THREADS` overrides `threads`.
+/// Runs all executables even if some fail, so that one run reports every failure.
 pub fn run<'a>(
     executables: impl Iterator<Item = &'a TestExecutable>,
-    threads: usize,
+    threads: Option<&str>,
     arguments: &[&str],
 ) -> Result<(), Failure> {
-    let threads = std::env::var_os("RUST_TEST_THREADS").unwrap_or_else(|| threads.to_string().into());
+    let threads = threads.map(|count| ("RUST_TEST_THREADS", count));
     let run = |TestExecutable { folder, target, path }: &TestExecutable| {
         println!("-- {target} in {}", folder.file_name().unwrap_or_default().display());
-        succeed(Command::new(path).current_dir(folder).env("RUST_TEST_THREADS", &threads).args(arguments))
+        succeed(Command::new(path).current_dir(folder).env(PROGRAMS_BUILT, "1").envs(threads).args(arguments))
     };
     let result = executables.map(run).reduce(Result::and);
     result.unwrap_or_else(|| Err(Failure::Cargo("the build reported no test executable".to_owned())))
@@ -75,8 +75,8 @@ mod tests {
     #[test]
     fn a_run_fails_if_any_executable_fails_or_if_there_is_none() {
         let executable = |path: &str| TestExecutable { folder: "/".into(), target: path.into(), path: path.into() };
-        assert!(run([executable("true"), executable("true")].iter(), 1, &[]).is_ok());
-        assert!(run([executable("false"), executable("true")].iter(), 1, &[]).is_err());
-        assert!(run([].iter(), 1, &[]).is_err());
+        assert!(run([executable("true"), executable("true")].iter(), None, &[]).is_ok());
+        assert!(run([executable("false"), executable("true")].iter(), None, &[]).is_err());
+        assert!(run([].iter(), None, &[]).is_err());
     }
 }

@@ -13,7 +13,6 @@
 //! | [`background`] | runs steps at idle priority beside the tests |
 //! | [`executables`] | builds and runs test executables |
 //! | [`lint`] | rustfmt, clippy and rustdoc |
-//! | [`code_size`] | the budgets for the program's machine code |
 //! | [`api`] | checks the HTTP API against its OpenAPI document |
 //! | [`releases`] | prepares earlier releases, for the tests that compare this version with them |
 //! | [`page`] | the web page: its packages, checks and build |
@@ -28,7 +27,6 @@
 mod api;
 mod background;
 mod check;
-mod code_size;
 mod csharp;
 mod dist;
 mod executables;
@@ -73,6 +71,7 @@ Ice Age Farmland: set up, run, test.
                                     measured on this machine: claims, scale, reads, trades, calls, gateway, crowd, viewers, fanout, failover,
                                     slow-disk, rebuild, backup, events, rounds, growth, regions, sites, restart, workers, soak, idle, paths;
                                     in the simulator: slas, nodes. `bench WHAT --help` says what each does
+                                    --tuning, here and for `load`: an optimized build that follows an edit within minutes
   cargo xtask figures [RUN ...]     measure every published figure on one build, and write the tables: about an hour, as root, on an
                                     idle machine; if interrupted, the next run continues; the RUNs are measured again in any case
   cargo xtask load PROFILE [ARGS]   let the players of a profile loose on a cluster; see load/profiles: village, claims,
@@ -89,7 +88,7 @@ Ice Age Farmland: set up, run, test.
   cargo xtask mutants --in-diff [REV]
                                     only in lines that differ from REV (HEAD: what is not committed)
 
-New here? Run `cargo xtask up` in one terminal, then do what it says in another.
+New here? Run `cargo run -- up --bots 20 --history` in one terminal, then do what it says in another.
 docs/tour.md has a five-minute tour, ARCHITECTURE.md the map of the code.
 
 Exit status: 0 done, 1 failed, 2 wrong usage; `up`, `sim`, `drill`, `fuzz`, `bench`, `load` and `race` end as the program they start.
@@ -98,8 +97,8 @@ Exit status: 0 done, 1 failed, 2 wrong usage; `up`, `sim`, `drill`, `fuzz`, `ben
 const TEST_HELP: &str = "\
 cargo xtask test [--all] [STEP ...] [-- ARGS]
 
-Runs everything that CI runs, or only the named steps. --all adds the extended tests, which build earlier releases, and the
-step `csharp`. ARGS go to the tests of `unit`, `test` and `csharp`: `cargo xtask test test -- node_failures:: --nocapture`.
+Runs everything that CI runs, or only the named steps. --all adds the extended tests and the long steps. ARGS go to the tests of
+`cargo`, `ignored`, `unit`, `test` and `csharp`: `cargo xtask test test -- partitions:: --nocapture`.
 
 Steps:";
 

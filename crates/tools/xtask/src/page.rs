@@ -45,9 +45,10 @@ fn lint_and_test(workspace: &Workspace) -> Result<(), Failure> {
 }
 
 /// Tests the page in a browser, against clusters of this build.
-pub fn browse(workspace: &Workspace) -> Result<(), Failure> {
+pub fn browse(workspace: &Workspace, extended: bool) -> Result<(), Failure> {
     npm_packages(workspace)?;
-    succeed(command(workspace, &["run", "e2e"]).env("ICEFARM", workspace.tested_program("icefarm")))
+    let skip = (!extended).then_some(("ICEFARM_SKIP_EXTENDED", "1"));
+    succeed(command(workspace, &["run", "e2e"]).envs(skip).env("ICEFARM", workspace.tested_program("icefarm")))
 }
 
 /// Builds the game's page and the lab's for the program to embed; returns whether either has changed.
@@ -91,7 +92,7 @@ fn npm(workspace: &Workspace, arguments: &[&str]) -> Result<(), Failure> {
 }
 
 /// Installs the packages of the lock file, unless they are already there.
-fn npm_packages(workspace: &Workspace) -> Result<(), Failure> {
+pub fn npm_packages(workspace: &Workspace) -> Result<(), Failure> {
     setup::page_programs()?;
     let folder = folder(workspace);
     let install = |_: &Path| npm(workspace, &["ci", "--no-audit", "--no-fund"]);

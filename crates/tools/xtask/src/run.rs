@@ -9,9 +9,6 @@ use std::{os::unix::process::CommandExt, path::PathBuf, process::Command};
 
 /// The arguments for `up` if the user gives none: with some bots in it, the world is lively from the start.
 const DEFAULT_UP_ARGUMENTS: [&str; 2] = ["--bots", "20"];
-/// Builds from an empty `target`, on the machine of the README's figures.
-const FIRST_TEST_BUILD_MINUTES: u32 = 6;
-const FIRST_RELEASE_BUILD_MINUTES: u32 = 15;
 /// The cargo targets that the drill needs.
 pub const DRILL_TARGETS: &[&str] = &["--bin=icefarm", "--example=drill"];
 
@@ -33,20 +30,12 @@ pub fn up(arguments: &[String]) -> Result<(), Failure> {
     eprintln!("[1/2] Building the web page: a few seconds, or about 20 the first time.");
     page::build(&workspace)?;
 
-    let (program, profile, minutes) = if is_release {
-        (workspace.program("icefarm"), "release", FIRST_RELEASE_BUILD_MINUTES)
+    let (program, profile) = if is_release {
+        (workspace.program("icefarm"), "release")
     } else {
-        (workspace.tested_program("icefarm"), "test", FIRST_TEST_BUILD_MINUTES)
+        (workspace.tested_program("icefarm"), "dev")
     };
-    let time = if program.exists() {
-        "only what has changed".to_owned()
-    } else {
-        format!("about {minutes} minutes on two cores")
-    };
-    eprintln!("[2/2] Building icefarm in the profile `{profile}`: {time}.");
-    if !is_release {
-        eprintln!("      The tests share this build. To put load on the cluster, use `cargo xtask up --release`.");
-    }
+    eprintln!("[2/2] Building icefarm in the profile `{profile}`.");
     succeed(&mut workspace.cargo_for_all("build", &["--profile", profile, "--bin=icefarm"]))?;
 
     let source = Command::new(program).arg("up").args(arguments).arg("--history").exec();
@@ -79,7 +68,7 @@ pub fn drill(arguments: &[String]) -> Result<(), Failure> {
     let workspace = Workspace::find()?;
     succeed(&mut workspace.cargo_for_all("build", DRILL_TARGETS))?;
 
-    let source = Command::new(workspace.tested_program("examples/drill")).args(arguments).exec();
+    let source = workspace.example("drill").args(arguments).exec();
     Err(Failure::Start { program: "drill".to_owned(), source })
 }
 
@@ -136,7 +125,7 @@ pub fn race(arguments: &[String]) -> Result<(), Failure> {
     let needed = if profiles { setup::profile_programs } else { setup::race_programs };
     needed()?;
     let workspace = Workspace::find()?;
-    build_for_load(&workspace)?;
+    build_for_load(&workspace, "release")?;
     let mut race = Command::new(build_race(&workspace)?);
     let icefarm = workspace.program("icefarm");
     let rest = match arguments {
@@ -165,26 +154,36 @@ fn build_race(workspace: &Workspace) -> Result<PathBuf, Failure> {
     Ok(target.join("release/race"))
 }
 
+/// Compiles the race without optimization, to see that it still fits the workspace's crates.
+pub fn compile_race(workspace: &Workspace) -> Result<(), Failure> {
+    setup::race_build_programs()?;
+    let mut build = workspace.cargo(&["build", "--locked", "--manifest-path", "load/peers/Cargo.toml"]);
+    succeed(build.env("CARGO_PROFILE_DEV_DEBUG", "false").arg("--target-dir").arg(workspace.target.join("race")))
+}
+
 /// Installs and builds all that the benchmarks and the race need.
 pub fn build_for_figures(workspace: &Workspace) -> Result<(), Failure> {
     setup::race_programs()?;
     setup::fanout_programs()?;
     postgres::provide()?;
 
-    build_for_load(workspace)?;
+    build_for_load(workspace, "release")?;
     build_simulator(workspace)?;
     build_race(workspace).map(drop)
 }
 
 /// Builds the optimized node and load generator. Cargo's progress goes to stderr, so stdout is left to the program.
-fn build_for_load(workspace: &Workspace) -> Result<(), Failure> {
-    succeed(&mut workspace.cargo_for_all("build", &["--release", "--bin=icefarm", "--bin=icefarm-load"]))
+fn build_for_load(workspace: &Workspace, profile: &str) -> Result<(), Failure> {
+    succeed(&mut workspace.cargo_for_all("build", &["--profile", profile, "--bin=icefarm", "--bin=icefarm-load"]))
 }
 
-/// Turns this process into `icefarm-load VERB ARGUMENTS`. Returns only on failure.
+/// Turns this process into `icefarm-load VERB ARGUMENTS`; `--tuning` among them selects that profile. Returns only on failure.
 fn exec_load_generator(verb: &str, arguments: &[String]) -> Result<(), Failure> {
+    let (tuning, arguments): (Vec<_>, Vec<_>) = arguments.iter().partition(|argument| *argument == "--tuning");
+    let profile = if tuning.is_empty() { "release" } else { "tuning" };
+
     let workspace = Workspace::find()?;
-    build_for_load(&workspace)?;
-    let source = Command::new(workspace.program("icefarm-load")).arg(verb).args(arguments).exec();
+    build_for_load(&workspace, profile)?;
+    let source = Command::new(workspace.target.join(profile).join("icefarm-load")).arg(verb).args(arguments).exec();
     Err(Failure::Start { program: "icefarm-load".to_owned(), source })
 }

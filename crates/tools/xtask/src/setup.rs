@@ -32,8 +32,11 @@ const FOR_THE_PAGE: [Needed; 2] = [
 const NODE: (u32, u32) = (20, 19);
 
 /// The browser that the web page is tested in.
-const FOR_BROWSING: [Needed; 1] =
-    [Needed { program: "chromium", why: "the web page is tested in it", packages: &["chromium"] }];
+const FOR_BROWSING: [Needed; 1] = [Needed {
+    program: "chromium-headless-shell",
+    why: "the web page is tested in it",
+    packages: &["chromium-headless-shell"],
+}];
 
 /// The programs for testing the gateway behind a proxy.
 const FOR_PROXYING: [Needed; 2] = [
@@ -47,15 +50,13 @@ const FOR_API_TESTS: [Needed; 1] =
 /// The packages with Python and its virtual environments.
 const PYTHON: &[&str] = &["python3", "python3-venv"];
 
-/// Programs that only root can use. Other users run the tests without those that need them.
+/// Programs that only root can use.
 const FOR_ROOT: [Needed; 1] =
     [Needed { program: "ip", why: "tests make networks of their own with it", packages: &["iproute2"] }];
 
-/// The programs that extract earlier releases from the repository, and their data from archives.
-const FOR_RELEASES: [Needed; 2] = [
-    Needed { program: "git", why: "earlier releases are built from the repository's history", packages: &["git"] },
-    Needed { program: "xz", why: "their data is packed with it", packages: &["xz-utils"] },
-];
+/// The programs that extract earlier releases from the repository.
+const FOR_RELEASES: [Needed; 1] =
+    [Needed { program: "git", why: "earlier releases are built from the repository's history", packages: &["git"] }];
 
 /// The programs that make the archive, and the bare Debian that it is tested in.
 const FOR_DIST: [Needed; 4] = [
@@ -73,13 +74,17 @@ const FOR_COUNTING: [Needed; 1] =
 const FOR_DRILLING: [Needed; 1] =
     [Needed { program: "faketime", why: "tests start nodes with a wrong clock", packages: &["faketime"] }];
 
-/// The peers that `race` compares with, and what building their clients needs.
-const FOR_THE_RACE: [Needed; 7] = [
+/// The peers that `race` compares with.
+const FOR_THE_RACE: [Needed; 5] = [
     Needed { program: "etcd", why: "a peer of the race", packages: &["etcd-server"] },
     Needed { program: "java", why: "ZooKeeper runs in it", packages: &["default-jre-headless"] },
     Needed { program: "/usr/share/java/zookeeper.jar", why: "a peer of the race", packages: &["zookeeper"] },
     Needed { program: "redis-server", why: "a peer of the race", packages: &["redis-server"] },
     Needed { program: "/usr/lib/postgresql/15/bin/postgres", why: "a peer of the race", packages: &["postgresql-15"] },
+];
+
+/// What building the peers' clients needs.
+const FOR_BUILDING_THE_RACE: [Needed; 2] = [
     Needed { program: "protoc", why: "etcd's client is built with it", packages: &["protobuf-compiler"] },
     Needed {
         program: "/usr/include/google/protobuf/descriptor.proto",
@@ -168,8 +173,14 @@ fn version(text: &str) -> Option<(u32, u32)> {
 
 /// Installs the programs that only the race needs.
 pub fn race_programs() -> Result<(), Failure> {
-    install(&NEEDED)?;
+    race_build_programs()?;
     install(&FOR_THE_RACE)
+}
+
+/// Installs the programs that compile the race.
+pub fn race_build_programs() -> Result<(), Failure> {
+    install(&NEEDED)?;
+    install(&FOR_BUILDING_THE_RACE)
 }
 
 /// Installs the peers of `bench fanout`.

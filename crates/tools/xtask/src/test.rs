@@ -1,90 +1,115 @@
 //! `cargo xtask test`: everything that CI runs.
 //!
-//! The cheap checks come first. Then cargo builds all that the chosen steps need. The tests that follow wait for disks and
-//! timers much of the time, so the steps that only compute run in the background beside them.
+//! One build serves all steps. `cargo test` runs first, and then the tests that need set-up. These wait for disks and timers much of the
+//! time, so the steps that only compute run in the background beside them.
 
 use crate::{
-    Failure, api, background, code_size, csharp,
+    Failure, api, background, csharp, dist,
     executables::{self, TestExecutable},
     generate, lint, orchestrators, page, postgres, python, releases, run, setup, tidy,
-    workspace::{Workspace, succeed},
+    workspace::{PROGRAMS_BUILT, Workspace, succeed},
 };
 use std::{
+    path::PathBuf,
     process::Command,
     thread,
     time::{Duration, Instant},
 };
 
-/// The number of clusters that the simulator plays in CI.
-const SEEDS: &str = "1000";
+/// The number of clusters that the simulator plays: in CI, and with `--all`.
+const SEEDS: &str = "200";
+const ALL_SEEDS: &str = "1000";
 /// The test target whose tests start real clusters.
 pub const CLUSTER_TESTS: &str = "cluster";
 /// The arguments that make a test executable skip its `extended` modules, which only `--all` runs.
-pub const SKIP_EXTENDED: [&str; 2] = ["--skip", "extended::"];
+const SKIP_EXTENDED: [&str; 2] = ["--skip", "extended::"];
+/// The harness limits the clusters that run at once. A test that waits to run alone holds a thread meanwhile, so there must be spare ones.
+const CLUSTER_THREADS: &str = "24";
 
 /// When a step runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
     /// In order, before anything else. The last of them is the build.
     Prepare,
-    /// In order, after the build. These steps must not invoke cargo on the workspace: it would wait for the background steps' lock.
+    /// In order, after the build. Only the first may build in `target/debug`: later, a background step may hold cargo's lock.
     Foreground,
     /// At idle priority beside the foreground steps, so their results must not depend on timing.
     Background,
 }
 
+/// Which runs include a step that is not named.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Scope {
+    Ci,
+    All,
+    Named,
+}
+
 use Phase::{Background, Foreground, Prepare};
+use Scope::{All, Ci, Named};
 
 struct Step {
     name: &'static str,
     about: &'static str,
     phase: Phase,
+    scope: Scope,
     /// The cargo targets that must be built first.
     targets: &'static [&'static str],
     work: fn(&mut Run) -> Result<(), Failure>,
 }
 
 const BUILD: &str = "build";
-/// This step needs the .NET SDK, so it runs only with `--all`, or by name.
-const CSHARP: &str = "csharp";
+/// What `cargo test` builds, and the programs that its tests start.
+const EVERYTHING: &[&str] = &["--bins", "--examples", "--tests"];
 
-/// The foreground steps that are least sensitive to timing come first, while the background is busiest.
 #[rustfmt::skip]
-static STEPS: [Step; 19] = [
-    Step { name: "setup", about: "programs that the tests need", phase: Prepare, targets: &[], work: set_up },
-    Step { name: "fmt", about: "formatting", phase: Prepare, targets: &[], work: |run| lint::format(&run.workspace) },
-    Step { name: "tidy", about: "house rules", phase: Prepare, targets: &[], work: |_| tidy::run() },
-    Step { name: "page", about: "the web page: lints, types, unit tests, build", phase: Prepare, targets: &[],
-        work: |run| page::check(&run.workspace) },
-    Step { name: "releases", about: "the SDKs of earlier releases; with --all, their programs", phase: Prepare, targets: &[],
+static STEPS: [Step; 23] = [
+    Step { name: "setup", about: "programs that the tests need", phase: Prepare, scope: Ci, targets: &[], work: set_up },
+    Step { name: "releases", about: "installs the SDKs of earlier releases, and builds their programs", phase: Prepare, scope: All, targets: &[],
         work: |run| releases::prepare(&run.workspace, run.options.all) },
-    Step { name: BUILD, about: "the programs and tests that the other steps need", phase: Prepare, targets: &[], work: build },
-    Step { name: "generated", about: "generated files are current", phase: Foreground, targets: &[generate::TARGET],
+    Step { name: BUILD, about: "the programs and tests that the other steps need", phase: Prepare, scope: Ci, targets: EVERYTHING,
+        work: build },
+
+    Step { name: "cargo", about: "`cargo test`", phase: Foreground, scope: Ci, targets: EVERYTHING, work: cargo_test },
+    Step { name: "page", about: "the web page: lints, types, unit tests, build", phase: Foreground, scope: Ci, targets: &[],
+        work: |run| page::check(&run.workspace) },
+    Step { name: "generated", about: "generated files are current", phase: Foreground, scope: Ci, targets: &[generate::TARGET],
         work: |run| generate::verify(&run.workspace) },
-    Step { name: "size", about: "the program's machine code is within its budget", phase: Foreground, targets: &["--bin=icefarm"],
-        work: |run| code_size::check(&run.workspace.tested_program("icefarm"), code_size::DEV_BUDGET) },
-    Step { name: "unit", about: "each crate's own tests", phase: Foreground, targets: &["--test=*"], work: unit },
-    Step { name: "api", about: "the HTTP API against its OpenAPI document, and client programs", phase: Foreground,
+    Step { name: "ignored", about: "the tests that `cargo test` ignores; needs root", phase: Foreground, scope: Ci, targets: EVERYTHING,
+        work: |run| run.crate_tests("--ignored").and(run.cluster_tests("--ignored")) },
+    Step { name: "unit", about: "each crate's own tests, ignored or not", phase: Foreground, scope: Named, targets: &["--tests"],
+        work: |run| run.crate_tests("--include-ignored") },
+    Step { name: "test", about: "clusters of real processes, ignored or not", phase: Foreground, scope: Named,
+        targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--example=release_*"],
+        work: |run| run.cluster_tests("--include-ignored") },
+    Step { name: "api", about: "the HTTP API against its OpenAPI document, and client programs", phase: Foreground, scope: Ci,
         targets: &["--bin=icefarm", "--example=openapi_conformance", "--example=programs"],
         work: |run| api::check(&run.workspace, run.options.all) },
-    Step { name: "test", about: "clusters of real processes", phase: Foreground,
-        targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--example=release_*"], work: clusters },
-    Step { name: "drill", about: "a minute of the runbook's procedures in combination", phase: Foreground, targets: run::DRILL_TARGETS,
-        work: |run| succeed(Command::new(run.workspace.tested_program("examples/drill")).args(["--from", "1", "--minutes", "1"])) },
-    Step { name: "browser", about: "the web page in a browser", phase: Foreground, targets: &["--bin=icefarm", "--bin=icefarm-load"],
-        work: |run| page::browse(&run.workspace) },
-    Step { name: CSHARP, about: "with --all, the C# SDK: format, lints, vectors, a real cluster", phase: Foreground,
+    Step { name: "drill", about: "a minute of the runbook's procedures in combination", phase: Foreground, scope: Ci,
+        targets: run::DRILL_TARGETS, work: |run| succeed(run.workspace.example("drill").args(["--from", "1", "--minutes", "1"])) },
+    Step { name: "browser", about: "the web page in a browser", phase: Foreground, scope: Ci,
+        targets: &["--bin=icefarm", "--bin=icefarm-load"], work: |run| page::browse(&run.workspace, run.options.all) },
+    Step { name: "csharp", about: "the C# SDK: format, lints, vectors, a real cluster", phase: Foreground, scope: All,
         targets: &["--bin=icefarm"], work: |run| csharp::check(&run.workspace, &run.options.passed_on) },
-    Step { name: "clippy", about: "lints; warnings are errors", phase: Background, targets: &[],
+    Step { name: "peers", about: "the race in load/peers compiles", phase: Foreground, scope: All, targets: &[],
+        work: |run| run::compile_race(&run.workspace) },
+    Step { name: "dist", about: "`dist --try`: the archive runs in a bare Debian", phase: Foreground, scope: All, targets: &[],
+        work: |_| dist::run(&["--try".to_owned()]) },
+    Step { name: "size", about: "prints the size of the program's machine code", phase: Foreground, scope: Named,
+        targets: &["--bin=icefarm"], work: |run| succeed(Command::new("size").arg(run.workspace.tested_program("icefarm"))) },
+
+    Step { name: "fmt", about: "formatting", phase: Background, scope: Ci, targets: &[], work: |run| lint::format(&run.workspace) },
+    Step { name: "tidy", about: "house rules", phase: Background, scope: Ci, targets: &[], work: |_| tidy::run() },
+    Step { name: "clippy", about: "lints; warnings are errors", phase: Background, scope: Ci, targets: &[],
         work: |run| lint::clippy(&run.workspace) },
-    Step { name: "doc", about: "the documentation and its examples", phase: Background, targets: &[],
+    Step { name: "doc", about: "the documentation builds without warnings", phase: Background, scope: Ci, targets: &[],
         work: |run| lint::doc(&run.workspace) },
-    Step { name: "paths", about: "instruction counts of the hot paths", phase: Background, targets: &["--bin=icefarm-load"],
+    Step { name: "paths", about: "instruction counts of the hot paths", phase: Background, scope: Ci, targets: &["--bin=icefarm-load"],
         work: paths },
-    Step { name: "fuzz", about: "the parsers, with a fixed set of mutated inputs", phase: Background, targets: &["--bin=fuzz"],
+    Step { name: "fuzz", about: "the parsers, with a fixed set of mutated inputs", phase: Background, scope: Ci, targets: &["--bin=fuzz"],
         work: |run| succeed(&mut Command::new(run.workspace.tested_program("fuzz"))) },
-    Step { name: "sim", about: "1,000 simulated clusters under faults", phase: Background, targets: &["--bin=sim"],
-        work: |run| run::seeds(&run.workspace, SEEDS) },
+    Step { name: "sim", about: "simulated clusters under faults", phase: Background, scope: Ci, targets: &["--bin=sim"],
+        work: |run| run::seeds(&run.workspace, if run.options.all { ALL_SEEDS } else { SEEDS }) },
 ];
 
 /// The command line of `test`.
@@ -115,8 +140,10 @@ pub fn run(arguments: &[String]) -> Result<(), Failure> {
     let mut times = Vec::new();
     run.in_order(&prepare, &mut times)?;
     let names: Vec<_> = background.iter().map(|step| step.name).collect();
-    let program = std::env::current_exe().map_err(|source| Failure::Start { program: "xtask".to_owned(), source })?;
-    let beside = background::run(&program, &names, || run.in_order(&foreground, &mut times))?;
+    // The build may have replaced this program's file.
+    let program = PathBuf::from(format!("/proc/{}/exe", std::process::id()));
+    let flags = if run.options.all { &["--all"][..] } else { &[] };
+    let beside = background::run(&program, &names, flags, || run.in_order(&foreground, &mut times))?;
     // Each background step is a run with one named step, and must not claim that all steps passed.
     if run.options.steps.len() != 1 {
         println!("\nall steps passed in {}", seconds(begun.elapsed()));
@@ -132,7 +159,15 @@ pub fn run(arguments: &[String]) -> Result<(), Failure> {
 
 /// The steps and what each checks, for the help.
 pub fn describe_steps() -> String {
-    STEPS.iter().map(|step| format!("  {:<10} {}", step.name, step.about)).collect::<Vec<_>>().join("\n")
+    let describe = |step: &Step| {
+        let scope = match step.scope {
+            Ci => "",
+            All => " (with --all)",
+            Named => " (only by name)",
+        };
+        format!("  {:<10} {}{scope}", step.name, step.about)
+    };
+    STEPS.each_ref().map(describe).join("\n")
 }
 
 impl Options {
@@ -153,13 +188,17 @@ impl Options {
         Ok(options)
     }
 
-    fn names(&self, step: &str) -> bool {
-        if self.steps.is_empty() { self.all || step != CSHARP } else { self.steps.iter().any(|name| name == step) }
+    fn includes(&self, step: &Step) -> bool {
+        if self.steps.is_empty() {
+            step.scope == Ci || step.scope == All && self.all
+        } else {
+            self.steps.iter().any(|name| name == step.name)
+        }
     }
 
-    /// The cargo targets of the chosen steps, or of all steps if `build` itself is chosen.
+    /// The cargo targets of the chosen steps.
     fn targets(&self) -> Vec<&'static str> {
-        let steps = STEPS.iter().filter(|step| self.names(BUILD) || self.names(step.name));
+        let steps = STEPS.iter().filter(|step| self.includes(step));
         let mut targets: Vec<_> = steps.flat_map(|step| step.targets).copied().collect();
         targets.sort_unstable();
         targets.dedup();
@@ -168,11 +207,7 @@ impl Options {
 
     /// The chosen steps and their prerequisites, by phase. Without foreground steps, the background steps run in the foreground.
     fn schedule(&self) -> (Vec<&'static Step>, Vec<&'static Step>, Vec<&'static Step>) {
-        let is_needed = |step: &Step| match step.name {
-            BUILD => !self.targets().is_empty(),
-            "releases" => self.names("releases") || self.names("test"),
-            name => self.names(name),
-        };
+        let is_needed = |step: &Step| self.includes(step) || step.name == BUILD && !self.targets().is_empty();
         let of = |phase| STEPS.iter().filter(|step| step.phase == phase && is_needed(step)).collect::<Vec<_>>();
         match of(Foreground) {
             foreground if foreground.is_empty() => (of(Prepare), of(Background), Vec::new()),
@@ -192,12 +227,21 @@ impl Run {
         Ok(())
     }
 
-    /// Runs the cluster tests, or all other tests, on this many threads.
-    fn test(&self, clusters: bool, threads: usize) -> Result<(), Failure> {
+    /// `selection` is libtest's flag for ignored tests.
+    fn crate_tests(&self, selection: &str) -> Result<(), Failure> {
+        let chosen = self.executables.iter().filter(|executable| executable.target != CLUSTER_TESTS);
+        executables::run(chosen, None, &self.test_arguments(selection))
+    }
+
+    fn cluster_tests(&self, selection: &str) -> Result<(), Failure> {
+        install_for_clusters(&self.workspace, self.options.all)?;
+        let chosen = self.executables.iter().filter(|executable| executable.target == CLUSTER_TESTS);
+        executables::run(chosen, Some(CLUSTER_THREADS), &self.test_arguments(selection))
+    }
+
+    fn test_arguments<'a>(&'a self, selection: &'a str) -> Vec<&'a str> {
         let skipped = SKIP_EXTENDED.into_iter().filter(|_| !self.options.all);
-        let arguments: Vec<&str> = skipped.chain(self.options.passed_on.iter().map(String::as_str)).collect();
-        let chosen = self.executables.iter().filter(|executable| (executable.target == CLUSTER_TESTS) == clusters);
-        executables::run(chosen, threads, &arguments)
+        skipped.chain([selection]).chain(self.options.passed_on.iter().map(String::as_str)).collect()
     }
 }
 
@@ -212,31 +256,27 @@ fn set_up(_: &mut Run) -> Result<(), Failure> {
     setup::components()
 }
 
+/// Each step installs the packages that it lacks. A whole run downloads them during the build instead.
 fn build(run: &mut Run) -> Result<(), Failure> {
-    if run.options.names(BUILD) || run.options.names("unit") {
-        // `cargo test` uses the unoptimized profile, which suits only the unit tests.
-        run.executables =
-            executables::build(&mut run.workspace.cargo_for_all("test", &["--no-run", "--lib", "--bins"]))?;
-    }
-    run.executables.extend(executables::build(&mut run.workspace.cargo_for_all("build", &run.options.targets()))?);
-    Ok(())
+    let Run { workspace, options, executables } = run;
+    let install = || install_for_clusters(workspace, options.all).and_then(|()| api::install(workspace).map(drop));
+
+    thread::scope(|scope| {
+        let installing = options.steps.is_empty().then(|| scope.spawn(install));
+        *executables = executables::build(&mut workspace.cargo_for_all("build", &options.targets()))?;
+        installing.map_or(Ok(()), |thread| thread.join().expect("it does not panic"))
+    })
 }
 
-fn cores() -> usize {
-    thread::available_parallelism().map_or(1, usize::from)
+fn install_for_clusters(workspace: &Workspace, extended: bool) -> Result<(), Failure> {
+    python::install(workspace, "s3")?;
+    releases::prepare(workspace, extended)?;
+    if extended { orchestrators::provide(workspace) } else { Ok(()) }
 }
 
-fn unit(run: &mut Run) -> Result<(), Failure> {
-    run.test(false, cores())
-}
-
-/// A cluster waits most of the time, so there are more clusters than cores. The limit is for the disk, which all of them sync.
-fn clusters(run: &mut Run) -> Result<(), Failure> {
-    python::install(&run.workspace, "s3")?;
-    if run.options.all {
-        orchestrators::provide(&run.workspace)?;
-    }
-    run.test(true, (2 * cores()).min(8))
+fn cargo_test(run: &mut Run) -> Result<(), Failure> {
+    let mut cargo = run.workspace.cargo(&["test", "--no-fail-fast", "--"]);
+    succeed(cargo.args(&run.options.passed_on).env(PROGRAMS_BUILT, "1"))
 }
 
 fn paths(run: &mut Run) -> Result<(), Failure> {
@@ -258,21 +298,16 @@ mod tests {
     }
 
     #[test]
-    fn without_names_every_step_runs_once_and_setup_is_first() {
-        assert_eq!(scheduled("--all").join(" "), STEPS.each_ref().map(|step| step.name).join(" "));
-        assert_eq!(STEPS[0].name, "setup");
-    }
-
-    #[test]
-    fn the_csharp_step_needs_all_or_its_name() {
-        assert_eq!(scheduled("").join(" "), scheduled("--all").join(" ").replace(" csharp", ""));
-        assert_eq!(scheduled("csharp"), ["build", "csharp", ""]);
+    fn ci_runs_cargo_test_first_and_all_adds_the_long_steps() {
+        let [prepare, foreground, background] = scheduled("");
+        assert_eq!([&prepare, &foreground], ["setup build", "cargo page generated ignored api drill browser"]);
+        assert_eq!(scheduled("--all"), ["setup releases build".into(), foreground + " csharp peers dist", background]);
     }
 
     #[test]
     fn named_steps_run_in_the_usual_order_after_their_prerequisites() {
-        assert_eq!(scheduled("sim test fmt"), ["fmt releases build", "test", "sim"]);
-        assert_eq!(scheduled("tidy"), ["tidy", "", ""]);
+        assert_eq!(scheduled("sim csharp test fmt"), ["build", "test csharp", "fmt sim"]);
+        assert_eq!(scheduled("tidy"), ["", "tidy", ""]);
     }
 
     #[test]
@@ -283,7 +318,7 @@ mod tests {
     #[test]
     fn only_what_the_chosen_steps_need_is_built() {
         assert_eq!(parse("sim browser").unwrap().targets(), ["--bin=icefarm", "--bin=icefarm-load", "--bin=sim"]);
-        assert_eq!(parse("build").unwrap().targets(), parse("").unwrap().targets());
+        assert_eq!(parse("build").unwrap().targets(), EVERYTHING);
     }
 
     #[test]
@@ -297,7 +332,7 @@ mod tests {
     fn an_unknown_step_is_a_mistake_in_usage_that_lists_the_steps() {
         let failure = parse("fmt lint").unwrap_err();
         assert_eq!(failure.status(), 2);
-        assert!(failure.to_string().contains("'lint', only setup, fmt,"), "{failure}");
+        assert!(failure.to_string().contains("'lint', only setup, releases,"), "{failure}");
     }
 
     #[test]

@@ -12,6 +12,9 @@ use std::{
 /// features.
 pub const FEATURE_ANCHORS: [&str; 2] = ["icefarm", "icefarm-load"];
 
+/// Tells the cluster tests not to run cargo, because the programs that they start have just been built.
+pub const PROGRAMS_BUILT: &str = "ICEFARM_PROGRAMS_BUILT";
+
 /// The workspace that this tool belongs to.
 #[derive(Debug)]
 pub struct Workspace {
@@ -40,6 +43,13 @@ impl Workspace {
     /// The path of a program that is built for the tests.
     pub fn tested_program(&self, name: &str) -> PathBuf {
         self.target.join("debug").join(name)
+    }
+
+    /// The command for an example of the cluster tests. The caller has built it and `icefarm`.
+    pub fn example(&self, name: &str) -> Command {
+        let mut command = Command::new(self.tested_program("examples").join(name));
+        command.env(PROGRAMS_BUILT, "1");
+        command
     }
 
     /// The command `cargo ARGUMENTS` at the workspace's root.

@@ -223,6 +223,7 @@ mod extended {
     }
 
     #[test]
+    #[ignore = "takes a long time"]
     fn ten_million_entries_take_a_bounded_memory() {
         let folder = must(TempDir::new("ten-million"));
         let (path, world) = (folder.path().join("pages.redb"), World::ice_age());

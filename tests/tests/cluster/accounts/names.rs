@@ -74,6 +74,7 @@ fn names_and_codes_work_as_phones_and_japanese_keyboards_type_them() {
 }
 
 #[test]
+#[ignore = "needs faketime"]
 fn a_failed_registration_frees_its_lookalikes_after_ten_minutes_and_a_deleted_account_does_not() {
     let mut cluster = Cluster::start("reservations", SMALL);
     let (anybody, sdk) = (Api::of(&cluster, N1), cluster.operator());

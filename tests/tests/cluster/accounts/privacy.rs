@@ -93,6 +93,7 @@ fn a_deleted_name_is_hidden_from_players_with_the_feed_in_a_file() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_deleted_name_is_hidden_from_players_with_the_feed_in_a_database() {
     let (cluster, database) = (one_node("redaction-database"), must(Postgres::start()));
     assert_only_the_trusted_see_the_name(&cluster, &service(&cluster, &format!("--database {}", database.url())));

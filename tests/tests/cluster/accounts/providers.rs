@@ -153,6 +153,7 @@ fn token_answer(mock: &str, request: &Request) -> (&'static str, Value) {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn common_providers_work_without_further_settings() {
     let logins = Logins::start("providers");
     let mocks = ["plain", "apple", "twitch", "auth0", "zitadel", "firebase", "common"];
@@ -183,6 +184,7 @@ fn common_providers_work_without_further_settings() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn settings_cover_mobile_clients_signed_secrets_and_providers_without_discovery() {
     let logins = Logins::start("provider-settings");
     logins.openssl("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out apple.p8");
@@ -215,6 +217,7 @@ fn settings_cover_mobile_clients_signed_secrets_and_providers_without_discovery(
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn an_expired_secret_is_logged_and_does_not_blame_the_player() {
     let logins = Logins::start("provider-faults");
     logins.configure(&["plain", "twitch", "expired", "twitch-expired"].map(|mock| logins.with_secret(mock)), "plain");
@@ -235,6 +238,7 @@ fn an_expired_secret_is_logged_and_does_not_blame_the_player() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn a_token_for_another_time_audience_or_issuer_is_refused() {
     let logins = Logins::start("provider-checks");
     logins.configure(&[logins.entry("plain", "")], "plain");

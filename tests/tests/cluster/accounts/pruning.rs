@@ -173,6 +173,7 @@ fn a_record_goes_when_its_token_has_expired_or_lost_its_key_even_at_a_node_that_
 
 mod extended {
     #[test]
+    #[ignore = "takes a long time"]
     fn a_million_revocations_beside_five_thousand_sockets() {
         super::revoke_beside_sockets(1, 5_000, 1_000_000, 100_000);
     }

@@ -11,6 +11,7 @@ use std::time::Instant;
 use world::{CharacterId, FieldId};
 
 #[test]
+#[ignore = "needs the machine for itself"]
 fn a_ban_closes_open_connections_reaches_a_node_that_was_down_and_survives_restarts() {
     let mut cluster = Cluster::prepare_exclusive("ban", SMALL).started();
     let (cli, scrat, sid) = (cluster.cli(), register(&cluster, "scrat"), register(&cluster, "sid"));

@@ -114,6 +114,7 @@ fn clients_that_renew_their_tokens_see_no_failure_and_recovery_codes_last_unless
 }
 
 #[test]
+#[ignore = "takes a long time"]
 fn the_authority_is_replaced_while_a_node_sleeps_and_restarts_and_old_connections_end() {
     let mut cluster = start("rotate-authority");
     let (cli, scrat) = (cluster.cli(), register(&cluster, "scrat"));

@@ -29,8 +29,9 @@ fn sizes(pods: &mut Pods, name: &str, more: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn processes_size_themselves_from_their_containers_limits_unless_they_are_configured() {
-    let Some(mut pods) = Pods::prepare("limits", 1) else { return };
+    let mut pods = Pods::prepare("limits", 1);
     assert_eq!(sizes(&mut pods, "n1", ""), "memory_mib=128 sockets=4096 workers=1 gateway_threads=1");
     assert_eq!(sizes(&mut pods, "gateway", ""), "sockets=4096 gateway_threads=1");
     pods.found(&["n1"]);

@@ -5,8 +5,9 @@ use super::*;
 use cluster_tests::http_server::HttpServer;
 
 #[test]
+#[ignore = "needs root"]
 fn a_node_runs_from_a_read_only_folder_and_warns_once_that_it_leaves_no_marker() {
-    let Some(mut pods) = Pods::prepare("read-only", 1) else { return };
+    let mut pods = Pods::prepare("read-only", 1);
     pods.set_node_flags("");
     pods.start("n1");
     pods.await_ready(&["n1"]);
@@ -19,8 +20,9 @@ fn a_node_runs_from_a_read_only_folder_and_warns_once_that_it_leaves_no_marker()
 }
 
 #[test]
+#[ignore = "needs root"]
 fn secrets_that_everybody_may_read_or_the_group_may_write_are_still_refused() {
-    let Some(mut pods) = Pods::prepare("exposed", 1) else { return };
+    let mut pods = Pods::prepare("exposed", 1);
     for mode in [0o444, 0o460] {
         pods.set_mode(mode);
         for name in ["n1", "gateway", "history"] {
@@ -33,8 +35,9 @@ fn secrets_that_everybody_may_read_or_the_group_may_write_are_still_refused() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_swapped_live_toml_takes_effect_without_a_signal_unless_it_is_invalid() {
-    let Some(mut pods) = Pods::founded("swapped-live", &["n1"]) else { return };
+    let mut pods = Pods::founded("swapped-live", &["n1"]);
     pods.start("gateway");
     pods.await_ready(&["gateway"]);
     let servers = ["n1", "gateway"];
@@ -53,8 +56,9 @@ fn a_swapped_live_toml_takes_effect_without_a_signal_unless_it_is_invalid() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn all_processes_follow_key_rotations_through_swapped_secrets() {
-    let Some(mut pods) = Pods::founded("swapped-keys", &["n1"]) else { return };
+    let mut pods = Pods::founded("swapped-keys", &["n1"]);
     let (receiver, webhooks) = (HttpServer::start(), pods.engine().folder().join("webhooks"));
     let entry = format!("[[webhook]]\nname = 'all'\nurl = '{}'\nsecret = 'whsec_{}'", receiver.url, "QUJD".repeat(10));
     project(&webhooks, &[("webhooks.toml".to_owned(), entry.into())].into(), 0o440, USER);
@@ -114,8 +118,9 @@ fn the_charts_values_are_stable_and_lack_the_keys_of_the_authority_and_the_opera
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_saved_profile_has_only_its_own_rights_and_never_replaces_the_founders() {
-    let Some(mut pods) = Pods::founded("saved-profile", &["n1"]) else { return };
+    let mut pods = Pods::founded("saved-profile", &["n1"]);
     let operator = pods.operator();
     let _ = operator.icefarm("cluster token --backup --save /data").expect(2).mentions(&["founder's profile"]);
     let _ = operator.icefarm("cluster token --backup --save /data/backup").expect(0);

@@ -31,24 +31,24 @@ pub struct Pods {
 
 impl Pods {
     /// Creates the files of nodes whose host names are `n1`, `n2`, ...; starts nothing.
-    pub fn prepare(name: &str, nodes: u32) -> Option<Self> {
-        let (engine, node_flags) = (Engine::start(name)?, "--await-founding --watch-config");
+    pub fn prepare(name: &str, nodes: u32) -> Self {
+        let (engine, node_flags) = (Engine::start(name), "--await-founding --watch-config");
         let mut pods =
             Self { running: BTreeMap::new(), engine, node_flags, live: "", mode: 0o440, values: Value::Null };
         let sites: Vec<String> = (1..=nodes).map(|nth| format!("--node n{nth}:4400,8080")).collect();
         let _ = pods.cli().words(&format!("cluster init farm --shards 4 {}", sites.join(" "))).expect(0);
         pods.update_files();
-        Some(pods)
+        pods
     }
 
     /// A world of these nodes, in which `scrat` owns field 0.
-    pub fn founded(name: &str, nodes: &[&str]) -> Option<Self> {
-        let mut pods = Self::prepare(name, must(nodes.len().try_into()))?;
+    pub fn founded(name: &str, nodes: &[&str]) -> Self {
+        let mut pods = Self::prepare(name, must(nodes.len().try_into()));
         pods.start_nodes(nodes);
         pods.found(nodes);
         pods.await_ready(nodes);
         claim(&pods.http("n1"), "scrat", 0);
-        Some(pods)
+        pods
     }
 
     pub fn engine(&self) -> &Engine {

@@ -20,8 +20,9 @@ fn assert_waiting(pods: &mut Pods, nodes: &[&str]) {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn no_world_is_founded_until_every_founder_is_permitted() {
-    let Some(mut pods) = Pods::prepare("permits", 3) else { return };
+    let mut pods = Pods::prepare("permits", 3);
     let _ = pods.container("n3").icefarm("cluster found /data --timeout 1ms").expect(4).mentions(&["no founder"]);
     pods.start_nodes(&THREE);
     pods.found(&["n1", "n2"]);
@@ -39,8 +40,9 @@ fn no_world_is_founded_until_every_founder_is_permitted() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn all_pods_restart_at_new_addresses_and_a_gateway_finds_them() {
-    let Some(mut pods) = Pods::founded("new-addresses", &THREE) else { return };
+    let mut pods = Pods::founded("new-addresses", &THREE);
     pods.start("gateway");
     pods.await_ready(&["gateway"]);
 
@@ -52,8 +54,9 @@ fn all_pods_restart_at_new_addresses_and_a_gateway_finds_them() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_pod_that_returns_with_an_empty_volume_is_repaired_and_votes_again() {
-    let Some(mut pods) = Pods::founded("one-empty", &THREE) else { return };
+    let mut pods = Pods::founded("one-empty", &THREE);
     pods.kill(&["n2"]);
     pods.wipe(&["n2"]);
     pods.start("n2");
@@ -66,8 +69,9 @@ fn a_pod_that_returns_with_an_empty_volume_is_repaired_and_votes_again() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn all_pods_return_with_empty_volumes_and_wait_for_the_old_ones() {
-    let Some(mut pods) = Pods::founded("all-empty", &THREE) else { return };
+    let mut pods = Pods::founded("all-empty", &THREE);
     let volumes = THREE.map(|name| pods.engine().volume(name, USER));
     pods.kill(&THREE);
     for volume in &volumes {
@@ -87,8 +91,9 @@ fn all_pods_return_with_empty_volumes_and_wait_for_the_old_ones() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_single_node_keeps_its_world_and_founds_no_second_one() {
-    let Some(mut pods) = Pods::founded("single-empty", &["n1"]) else { return };
+    let mut pods = Pods::founded("single-empty", &["n1"]);
     let permit = pods.engine().volume("n1", USER).join("PERMIT");
     let spent = must(fs::read(&permit));
 
@@ -108,8 +113,9 @@ fn a_single_node_keeps_its_world_and_founds_no_second_one() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn an_added_node_joins_in_its_pods_zone_without_a_permit() {
-    let Some(mut pods) = Pods::founded("added-pod", &THREE) else { return };
+    let mut pods = Pods::founded("added-pod", &THREE);
     let _ = pods.cli().words("cluster add-node farm --node n4:4400,8080").expect(0);
     pods.update_files();
     let mut container = pods.container("n4");

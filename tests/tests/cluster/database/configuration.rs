@@ -25,6 +25,7 @@ fn issue(folder: &Path, name: &str, options: &str) {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_misconfigured_service_exits_with_the_cause_and_without_the_password() {
     let site = Site::start("database-mistakes");
     must(site.database().superuser_sql("CREATE DATABASE latin OWNER farmer ENCODING 'LATIN1' TEMPLATE template0"));
@@ -44,6 +45,7 @@ fn a_misconfigured_service_exits_with_the_cause_and_without_the_password() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and openssl"]
 fn verify_full_accepts_only_the_right_authority_and_host_name() {
     let mut site = Site::start("database-tls");
     let folder = site.cluster().folder();

@@ -3,13 +3,11 @@
 use super::site::{Site, await_deliveries, deliveries, end_of};
 use crate::history::{events, service, types};
 use cluster_tests::http_server::response;
-use cluster_tests::program::run_to_end;
 use cluster_tests::{Api, Cluster, LONG, N1, Program, SMALL, Signal, clock, must, until};
 use harness::Postgres;
 use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 fn stop(mut process: Program) {
     process.signal(Signal::TERM);
@@ -17,6 +15,7 @@ fn stop(mut process: Program) {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_directory_moves_with_its_cursors_scores_and_webhook_position() {
     let mut site = Site::start("database-import");
     let (cli, receiver, on_files) = (site.cluster().cli(), site.webhook("history"), service(site.cluster(), ""));
@@ -47,11 +46,12 @@ fn a_directory_moves_with_its_cursors_scores_and_webhook_position() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn the_directory_of_release_3_moves_and_its_feed_goes_on() {
-    // The release's data fixes the QUIC ports. `-m` dates its files now, so that the nodes still hold their logs.
+    // The release's data fixes the QUIC ports.
     let mut cluster = Cluster::prepare_exclusive("database-release", SMALL);
     let release = Path::new(env!("CARGO_MANIFEST_DIR")).join("releases/3");
-    run_to_end("tar", Command::new("tar").arg("-mxJf").arg(release.join("data.tar.xz")).current_dir(cluster.folder()));
+    cluster_tests::unpack(&release.join("data.tar.xz"), cluster.folder());
     let facts: Value = must(serde_json::from_slice(&must(fs::read(release.join("facts.json")))));
     cluster.up();
 
@@ -71,6 +71,7 @@ fn the_directory_of_release_3_moves_and_its_feed_goes_on() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and faketime"]
 fn the_week_that_has_ended_is_ranked_before_and_after_the_move() {
     let mut site = Site::start("database-last-week");
     let (cli, on_files) = (site.cluster().cli(), service(site.cluster(), ""));

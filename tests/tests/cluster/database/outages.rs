@@ -34,6 +34,7 @@ fn await_all_clear(site: &Site) {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_crashed_database_is_reported_and_the_feed_resumes_after_its_restart() {
     let mut site = Site::start("database-crash");
     let (receiver, mut holder) = (site.webhook("a"), site.holder("a"));
@@ -61,10 +62,11 @@ fn a_crashed_database_is_reported_and_the_feed_resumes_after_its_restart() {
 }
 
 #[test]
+#[ignore = "needs root and PostgreSQL"]
 fn a_full_database_is_reported_until_it_has_space_again() {
     // The server's user may be unable to reach `TMPDIR`.
     let (cluster, folder) = (small_cluster("database-full"), must(TempDir::new_in(Path::new("/tmp"), "small-disk")));
-    let Some(disk) = SmallDisk::mount(folder.path(), 96 << 20) else { return };
+    let disk = SmallDisk::mount(folder.path(), 96 << 20);
     let mut site = Site::new(cluster, must(Postgres::start_in(folder.path())));
     let (holder, _standby) = (site.holder("a"), site.standby("b"));
     site.claim(10);
@@ -89,6 +91,7 @@ fn a_full_database_is_reported_until_it_has_space_again() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_database_that_goes_back_in_time_gets_the_same_events_and_refuses_lost_cursors() {
     let mut site = Site::start("database-rewind");
     let (receiver, _holder) = (site.webhook("a"), site.holder("a"));
@@ -121,6 +124,7 @@ fn a_database_that_goes_back_in_time_gets_the_same_events_and_refuses_lost_curso
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_process_that_outlives_its_database_begins_the_new_feed_with_a_gap() {
     let mut site = Site::start("database-lost");
     let _holder = site.holder("a");

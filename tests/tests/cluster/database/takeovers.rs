@@ -62,6 +62,7 @@ fn await_checkpoints(site: &mut Site) {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn standbys_continue_the_feed_and_the_webhook_of_holders_that_lose_their_disks() {
     let mut site = Site::start("database-takeover");
     let cli = site.cluster().cli();
@@ -96,6 +97,7 @@ fn standbys_continue_the_feed_and_the_webhook_of_holders_that_lose_their_disks()
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_holder_that_wakes_after_its_lease_stands_by_and_can_take_over_again() {
     let mut site = Site::start("database-pause");
     let receiver = site.webhook("a");

@@ -5,6 +5,7 @@ use cluster_tests::clock;
 use cluster_tests::viewer::Viewer;
 
 #[test]
+#[ignore = "needs faketime"]
 fn a_wrong_clock_at_the_archiver_spoils_no_time_and_prunes_nothing() {
     let cluster = Cluster::start("archiver-clock", SINGLE);
     let ahead = cluster.cli().with_environment(clock::shifted("+400d"));
@@ -23,6 +24,7 @@ fn a_wrong_clock_at_the_archiver_spoils_no_time_and_prunes_nothing() {
 }
 
 #[test]
+#[ignore = "needs faketime"]
 fn after_a_start_40_days_ahead_countdowns_are_true_and_the_offset_is_reported() {
     let mut cluster = Cluster::start("clock-ahead", SINGLE);
     let cli = cluster.cli();
@@ -49,6 +51,7 @@ fn after_a_start_40_days_ahead_countdowns_are_true_and_the_offset_is_reported() 
 }
 
 #[test]
+#[ignore = "needs faketime"]
 fn a_history_service_whose_clock_is_a_year_ahead_keeps_its_events() {
     let cluster = Cluster::start("history-clock", SINGLE);
     let (cli, first) = (cluster.cli(), service(&cluster, ""));

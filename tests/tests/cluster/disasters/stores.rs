@@ -66,6 +66,7 @@ fn a_directory_needs_no_hard_links() {
 }
 
 #[test]
+#[ignore = "needs an S3 server"]
 fn s3_may_throttle_conflict_and_demand_checksums_but_needs_conditional_writes() {
     let cluster = Cluster::start("s3-faults", SINGLE);
     let (address, proxy) = (cluster.spare_address(), HttpServer::start());

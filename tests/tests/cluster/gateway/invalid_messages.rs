@@ -66,6 +66,7 @@ fn an_invalid_message_closes_only_its_socket_with_a_reason() {
 
 /// Random bytes, and messages of the protocol with random bytes in them.
 #[test]
+#[ignore = "takes a long time"]
 fn ten_thousand_broken_messages_break_nothing() {
     let cluster = Cluster::start("gateway-broken", SMALL);
     let http = cluster.http(N1);

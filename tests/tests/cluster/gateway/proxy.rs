@@ -39,6 +39,7 @@ fn configuration(port: u16, nodes: [&str; 2]) -> String {
 }
 
 #[test]
+#[ignore = "needs nginx and openssl"]
 fn requests_through_a_proxy_succeed_while_one_node_stops() {
     let mut cluster = Cluster::prepare("gateway-nginx", SMALL);
     cluster.found();

@@ -15,6 +15,7 @@ const HELD_BACK: &str = "icefarm_gateway_held_back_total";
 
 /// While a viewer on a narrow connection reads nothing, there are more changes than all the buffers on the way to it can hold.
 #[test]
+#[ignore = "takes a long time"]
 fn a_slow_viewer_gets_coalesced_updates_and_the_same_final_state() {
     let cluster = Cluster::start("gateway-slow", SMALL);
     let operator = cluster.operator();

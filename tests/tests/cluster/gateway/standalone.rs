@@ -113,6 +113,7 @@ fn a_ban_holds_at_a_gateway_that_was_down_or_cut_off() {
 }
 
 #[test]
+#[ignore = "takes a long time"]
 fn gateways_follow_rotations_whether_they_run_are_frozen_or_start_later() {
     let cluster = Cluster::start("standalone-keys", SMALL);
     let [running, mut frozen] = [(); 2].map(|()| StandaloneGateway::start(&cluster));

@@ -1,15 +1,15 @@
 //! The data that a killed cluster of an earlier release left behind opens whole: every fact in its `facts.json` still holds.
 
-use super::{assert_includes, kept, kept_json};
+use super::{assert_includes, includes, kept, kept_json};
 use crate::backups::restore;
-use crate::history::events;
-use cluster_tests::program::run_to_end;
+use crate::history::{events, types};
 use cluster_tests::viewer::Viewer;
-use cluster_tests::{Api, Cli, Cluster, LONG, SMALL, http, until};
+use cluster_tests::{Api, Cli, Cluster, LONG, Program, SMALL, Size, http, must, unpack, until};
+use harness::Postgres;
 use paxos::NodeId;
 use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
 use std::fs;
-use std::process::Command;
 use world::FeatureLevel;
 
 #[test]
@@ -37,26 +37,96 @@ fn the_data_of_release_2_opens_whole_with_trades_rules_splits_and_accounts() {
 }
 
 #[test]
+#[ignore = "takes a long time"]
 fn the_data_feed_and_backup_of_release_3_open_whole() {
-    let (mut cluster, facts) = open(3);
+    assert_data_feed_and_backup(3);
+}
+
+#[test]
+fn the_data_feed_and_backup_of_release_4_open_whole_with_documents_and_the_estate_index() {
+    assert_data_feed_and_backup(4);
+}
+
+#[test]
+fn the_zoned_cluster_of_release_4_keeps_its_homes_copies_and_towns() {
+    let mut cluster = Cluster::prepare("release-zones", Size { nodes: 9, shards: 8 });
+    unpack(&kept(4, "zoned/data.tar.xz"), cluster.folder());
+    cluster.up();
+
     let cli = cluster.cli();
-    assert_feed(&cli, &facts);
-    assert_trades_rules_and_shards(&cli, &facts);
-    assert_journal_and_access_list(&cluster, &facts);
-    assert_account(&cluster.http(NodeId(1)), &facts["account"]);
+    let facts = kept_json(4, "zoned/facts.json");
+    for (words, expected) in facts["answers"].as_object().expect("answers") {
+        // Leaders return to their homes a moment after the start.
+        until(&format!("`{words}` answers {expected}"), LONG, || match cli.words(&format!("{words} --json")) {
+            answer if answer.status == Some(0) && includes(&answer.json(), expected) => Ok(()),
+            answer => Err(format!("{answer:?}")),
+        });
+    }
+
+    for (region, town) in facts["towns"].as_object().expect("towns") {
+        let site = cli.json(&format!("sites --region {region}"), 0)["sites"][0].take();
+        assert_eq!(json!(["x", "y"].map(|axis| site[axis].as_u64().unwrap() / 64)), *town, "{region}");
+        cli.json(&format!("claim {},{} --as newcomer", site["x"], site["y"]), 0);
+    }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn the_database_of_release_4_keeps_its_feed_and_views_and_goes_on_without_a_gap() {
+    let mut cluster = Cluster::prepare("release-database", Size { nodes: 1, shards: 4 });
+    unpack(&kept(4, "postgres/data.tar.xz"), cluster.folder());
+    cluster.up();
+    let database = must(Postgres::start());
+    must(database.sql(&must(fs::read_to_string(cluster.folder().join("history.sql")))));
+
+    let cli = cluster.cli();
+    let facts = kept_json(4, "postgres/facts.json");
+    let _service = assert_feed(&cli, &facts, &format!("--data history --database {}", database.url()));
+    for (query, rows) in facts["queries"].as_object().expect("queries") {
+        assert_eq!(must(database.sql(query)).lines().collect::<Value>(), *rows, "{query}");
+    }
+
+    // Replaying this needs the field from the database's checkpoint.
+    cli.json("plant 30981,8190 lichen --as sid", 0);
+    let known = facts["events"].as_array().expect("events").len();
+    assert_eq!(types(&events(&cli, "")[known..]), ["planted"]);
+}
+
+fn assert_data_feed_and_backup(level: u32) {
+    let (mut cluster, facts) = open(level);
+    let cli = cluster.cli();
+    let assert_state = |cluster: &Cluster| {
+        assert_trades_rules_and_shards(&cli, &facts);
+        assert_journal_and_access_list(cluster, &facts);
+        if level >= 4 {
+            assert_documents_and_estate(cluster, &facts);
+        }
+        assert_account(&cluster.http(NodeId(1)), &facts["account"]);
+    };
+    assert_feed(&cli, &facts, "--data data/history");
+    assert_state(&cluster);
 
     restore(&mut cluster, &cli, "old/archive --keys old", 3);
     assert_fields_and_players(&cli, &facts);
-    assert_trades_rules_and_shards(&cli, &facts);
-    assert_journal_and_access_list(&cluster, &facts);
-    assert_account(&cluster.http(NodeId(1)), &facts["account"]);
+    assert_state(&cluster);
     cluster.end();
 }
 
-/// The history directory has the same events, cursors and rankings.
-fn assert_feed(cli: &Cli, facts: &Value) {
+fn assert_documents_and_estate(cluster: &Cluster, facts: &Value) {
+    let documents: Vec<(String, String, Value)> = must(serde_json::from_value(facts["documents"].clone()));
+    for (holder, collection, expected) in documents {
+        assert_includes(&holder, &cluster.cli().json(&format!("data read {holder} {collection}"), 0), &expected);
+    }
+
+    let mut me = Api::holding(cluster, NodeId(1), &facts["account"]).get("/v1/me").expect(200);
+    let chunks: BTreeSet<[u32; 2]> = must(serde_json::from_value(me["chunks"].take()));
+    assert_eq!(json!(chunks), facts["chunks"]);
+}
+
+/// Starts the history service on `store`, which must have the same events, cursors and rankings.
+fn assert_feed(cli: &Cli, facts: &Value, store: &str) -> Program {
     // With the default retention, the events would expire a month after the release.
-    let service = cli.spawn("history --data data/history --keep 36500d");
+    let service = cli.spawn(&format!("history {store} --keep 36500d"));
     service.wait_stderr("following the cluster");
 
     let ids_and_cursors = |options: &str| -> Vec<Value> {
@@ -71,6 +141,7 @@ fn assert_feed(cli: &Cli, facts: &Value) {
     for (board, expected) in facts["rankings"].as_object().expect("rankings") {
         assert_includes(board, &cli.json(&format!("ranking {board}"), 0), expected);
     }
+    service
 }
 
 /// A keyed command is not executed again, and banned or revoked tokens stay refused.
@@ -126,11 +197,10 @@ fn assert_a_page_can_buy(cluster: &Cluster) {
 
 /// Starts a cluster on a release's data, and checks the facts that every release has. Returns all of its facts.
 fn open(level: u32) -> (Cluster, Value) {
-    // The archive fixes the QUIC ports, and the clients of another cluster might bind them.
-    let mut cluster = Cluster::prepare_exclusive("release-data", SMALL);
-    // `-m` dates the files now: a node retains its log for the history service only while its `HISTORY` is less than a day old.
-    let mut unpack = Command::new("tar");
-    run_to_end("tar", unpack.arg("-mxJf").arg(kept(level, "data.tar.xz")).arg("-C").arg(cluster.folder()));
+    // The archive fixes the QUIC ports. Those of release 1 are ephemeral ports, which another cluster's clients might bind.
+    let prepare = if level == 1 { Cluster::prepare_exclusive } else { Cluster::prepare };
+    let mut cluster = prepare("release-data", SMALL);
+    unpack(&kept(level, "data.tar.xz"), cluster.folder());
     cluster.up();
     let (cli, facts) = (cluster.cli(), kept_json(level, "facts.json"));
     assert_fields_and_players(&cli, &facts);

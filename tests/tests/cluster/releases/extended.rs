@@ -18,6 +18,7 @@ const PLAN: Plan = Plan { clients: 8, distinct: 400_000, contested: 0, timeout: 
 const NEWEST: u32 = FeatureLevel::NEWEST.0;
 
 #[test]
+#[ignore = "needs the programs of earlier releases"]
 fn each_release_s_command_line_plays_on_a_cluster_of_today_and_today_s_on_a_cluster_of_the_release() {
     for level in RELEASES {
         let (old, new) = (released(level, "icefarm"), icefarm());
@@ -47,6 +48,7 @@ fn each_release_s_command_line_plays_on_a_cluster_of_today_and_today_s_on_a_clus
 }
 
 #[test]
+#[ignore = "needs the programs of earlier releases"]
 fn release_3_skips_later_events_and_understands_later_rejections() {
     let mut cluster = Cluster::prepare("release-events", SMALL);
     cluster.found();
@@ -70,6 +72,7 @@ fn release_3_skips_later_events_and_understands_later_rejections() {
 }
 
 #[test]
+#[ignore = "needs the programs of earlier releases"]
 fn release_3_plays_in_a_world_with_first_orders_and_crops_that_need_buildings() {
     let mut cluster = Cluster::prepare("release-thaw", SMALL);
     let world = cluster.folder().join("thaw.toml");
@@ -89,6 +92,7 @@ fn release_3_plays_in_a_world_with_first_orders_and_crops_that_need_buildings() 
 }
 
 #[test]
+#[ignore = "needs the programs of earlier releases"]
 fn a_cluster_of_each_release_is_upgraded_node_by_node_under_claims_with_one_rollback() {
     for level in RELEASES {
         upgrade_node_by_node(level);
@@ -291,6 +295,7 @@ const ANEW_SINCE_1: [&str; 19] = [
 ];
 
 #[test]
+#[ignore = "needs the programs of earlier releases"]
 fn every_verb_option_route_and_key_of_each_release_is_still_there() {
     let new = icefarm();
     let (now, document) = (typed(&new), api_document(&new));

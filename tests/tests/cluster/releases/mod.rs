@@ -2,7 +2,7 @@
 //!
 //! | module | what it tests |
 //! |---|---|
-//! | `data` | a release's data directory, feed and backup open whole |
+//! | `data` | a release's data directory, feed, backup, database and zones open whole |
 //! | `programs` | programs written for a release's SDKs run unchanged |
 //! | `released` | the wrappers of the released Rust interface |
 //! | `surface` | a release's flags, routes, JSON keys and metrics still exist |
@@ -21,7 +21,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The releases, by the feature level that each introduced.
-const RELEASES: [u32; 3] = [1, 2, 3];
+const RELEASES: [u32; 4] = [1, 2, 3, 4];
 
 /// A file that was kept from a release.
 fn kept(level: u32, name: &str) -> PathBuf {
@@ -32,12 +32,21 @@ fn kept_json(level: u32, name: &str) -> Value {
     serde_json::from_slice(&fs::read(kept(level, name)).expect("a kept file")).expect("JSON")
 }
 
-/// Checks that `got` has every entry of `expected` with the same value; it may have more entries.
-fn assert_includes(what: &str, got: &Value, expected: &Value) {
-    let Some(expected) = expected.as_object() else { return assert_eq!(got, expected, "{what}") };
-    for (key, value) in expected {
-        assert_eq!(got.get(key), Some(value), "{what}: {key} in {got}");
+/// Whether `got` has everything that `expected` has. Its objects may have more entries.
+fn includes(got: &Value, expected: &Value) -> bool {
+    match (got, expected) {
+        (Value::Object(got), Value::Object(expected)) => {
+            expected.iter().all(|(key, value)| got.get(key).is_some_and(|got| includes(got, value)))
+        }
+        (Value::Array(got), Value::Array(expected)) => {
+            got.len() == expected.len() && got.iter().zip(expected).all(|(got, value)| includes(got, value))
+        }
+        _ => got == expected,
     }
+}
+
+fn assert_includes(what: &str, got: &Value, expected: &Value) {
+    assert!(includes(got, expected), "{what}: {got} does not include {expected}");
 }
 
 #[test]

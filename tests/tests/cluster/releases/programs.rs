@@ -10,6 +10,7 @@ use std::fs;
 use std::process::Command;
 
 #[test]
+#[ignore = "needs Node.js"]
 fn the_typescript_sdk_of_each_release_enters_claims_and_sees_it() {
     for level in RELEASES {
         let cluster = start(level);

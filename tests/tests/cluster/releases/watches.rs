@@ -76,6 +76,7 @@ mod extended {
     use cluster_tests::program::released;
 
     #[test]
+    #[ignore = "needs the programs of earlier releases"]
     fn the_watch_of_release_1_shows_every_claim_across_a_split_and_a_merge() {
         let (cluster, seed) = one_shard("release-watch");
         let watch = |corner: FieldId, size: &str| {

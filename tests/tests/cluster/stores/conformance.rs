@@ -14,6 +14,7 @@ macro_rules! on_both_stores {
             }
 
             #[test]
+            #[ignore = "needs PostgreSQL"]
             fn postgres() {
                 let server = harness::Postgres::start().unwrap();
                 super::run(&super::Process::holder(&server, 1).feed, super::$case);

@@ -43,6 +43,7 @@ fn assert_same_world(ours: &mut dyn WorldStore, expected: &mut dyn WorldStore) {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn processes_that_start_together_migrate_once_and_refuse_a_later_schema() {
     let server = Postgres::start().unwrap();
     let url = server.url().parse().unwrap();
@@ -53,6 +54,7 @@ fn processes_that_start_together_migrate_once_and_refuse_a_later_schema() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_standby_answers_like_the_holder() {
     let server = Postgres::start().unwrap();
     let (holder, standby) = (Process::holder(&server, 1).feed, Process::standby(&server, 2).feed);
@@ -76,6 +78,7 @@ fn a_standby_answers_like_the_holder() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_lost_change_of_the_webhooks_is_restored_and_an_older_one_is_not() {
     let server = Postgres::start().unwrap();
     let database = Process::connect(&server, 1);
@@ -89,6 +92,7 @@ fn a_lost_change_of_the_webhooks_is_restored_and_an_older_one_is_not() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_holder_that_wakes_after_a_takeover_writes_nothing() {
     let server = Postgres::start().unwrap();
     let (old, standby) = (Process::holder(&server, 1), Process::standby(&server, 2));
@@ -122,6 +126,7 @@ fn hang_after(server: &Postgres, statement: &str, meanwhile: impl FnOnce()) {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_holder_that_hangs_inside_a_transaction_does_not_prevent_the_takeover() {
     let server = Postgres::start().unwrap();
     let (holder, standby) = (Process::holder(&server, 1), Process::standby(&server, 2));
@@ -133,6 +138,7 @@ fn a_holder_that_hangs_inside_a_transaction_does_not_prevent_the_takeover() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_database_that_has_gone_back_gives_no_cursor_another_meaning() {
     let mut server = Postgres::start().unwrap();
     let (holder, standby) = (Process::holder(&server, 1), Process::standby(&server, 2).feed);
@@ -153,6 +159,7 @@ fn a_database_that_has_gone_back_gives_no_cursor_another_meaning() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn retention_drops_a_partition_and_waits_for_no_analyst() {
     let server = Postgres::start().unwrap();
     let (feed, limits) = (Process::holder(&server, 1).feed, Retention { age: Duration::MAX, events: 2 });
@@ -170,6 +177,7 @@ fn retention_drops_a_partition_and_waits_for_no_analyst() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn checkpoints_come_through_compactions_a_split_and_a_merge_as_in_a_page_store() {
     let server = Postgres::start().unwrap();
     let (mut ours, mut expected) = (Process::holder(&server, 1).database.world(), MemoryPages::new());
@@ -202,6 +210,7 @@ fn checkpoints_come_through_compactions_a_split_and_a_merge_as_in_a_page_store()
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn an_interrupted_import_is_invisible_and_can_be_repeated() {
     let (server, file, mut world) = (Postgres::start().unwrap(), Feed::in_memory(5).unwrap(), MemoryPages::new());
     begin_at(&file, BOUNDARY - 2);

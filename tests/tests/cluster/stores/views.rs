@@ -7,6 +7,7 @@ use world::FieldId;
 const MANUAL: &str = include_str!("../../../../docs/database.md");
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn the_example_queries_of_the_manual_have_the_right_results() {
     let server = Postgres::start().unwrap();
     let feed = Process::holder(&server, 1).feed;
@@ -56,6 +57,7 @@ fn the_example_queries_of_the_manual_have_the_right_results() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn names_and_keys_stay_text() {
     let server = Postgres::start().unwrap();
     let feed = Process::holder(&server, 1).feed;

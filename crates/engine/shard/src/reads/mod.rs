@@ -46,7 +46,7 @@ const MAX_READS: usize = 16_384;
 /// How long a bounded or a session read waits for what it needs.
 pub const MAX_WAIT: Micros = Micros::from_ms(250);
 /// This many fields of a cached view cost as much of the budget as one field that must be encoded. Encoding a field takes 200
-/// instructions (see `load/instructions.toml`); a cached field only has to be sent.
+/// instructions when optimized; a cached field only has to be sent.
 const CACHED_FIELDS_PER_COST: usize = 32;
 /// The longest that a watcher waits for a change, in milliseconds, whatever it asks for.
 const MAX_WATCH_MS: u64 = 10_000;

@@ -167,17 +167,6 @@ mod tests {
     }
 
     #[test]
-    fn merging_steps_into_moves_keeps_each_fault_and_the_length_of_its_shortest_trace() {
-        for check in mistakes() {
-            let search = |reduction| {
-                let violation = shortest_violation(Space::new(&mut check.machine(), check.bound, reduction)).1.unwrap();
-                (violation.fault, violation.path.iter().map(space::Edge::length).sum::<usize>())
-            };
-            assert_eq!(search(Reduction::Moves), search(Reduction::None), "{}", check.name);
-        }
-    }
-
-    #[test]
     fn the_faster_search_rules_out_divergence_only_where_there_is_none() {
         for check in mistakes() {
             let ruled_out = rule_out_divergence(Space::new(
@@ -186,6 +175,23 @@ mod tests {
                 Reduction::Replies,
             ));
             assert_eq!(ruled_out.is_none(), matches!(check.mistake, Some((Outcome::Diverge, _))), "{}", check.name);
+        }
+    }
+
+    mod extended {
+        use super::*;
+
+        #[test]
+        #[ignore = "takes a long time"]
+        fn merging_steps_into_moves_keeps_each_fault_and_the_length_of_its_shortest_trace() {
+            for check in mistakes() {
+                let search = |reduction| {
+                    let violation =
+                        shortest_violation(Space::new(&mut check.machine(), check.bound, reduction)).1.unwrap();
+                    (violation.fault, violation.path.iter().map(space::Edge::length).sum::<usize>())
+                };
+                assert_eq!(search(Reduction::Moves), search(Reduction::None), "{}", check.name);
+            }
         }
     }
 }

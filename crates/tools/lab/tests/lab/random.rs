@@ -81,7 +81,7 @@ fn play_random_stories(seeds: Range<u64>) {
 
 #[test]
 fn no_story_crashes_the_lab_or_breaks_a_protocol_that_tolerates_its_faults() {
-    play_random_stories(0..150);
+    play_random_stories(0..40);
 }
 
 #[test]
@@ -107,7 +107,8 @@ fn a_log_gives_each_of_several_fields_one_owner_under_any_faults() {
 
 mod extended {
     #[test]
+    #[ignore = "takes a long time"]
     fn the_same_holds_for_many_more_seeds() {
-        super::play_random_stories(150..10_000);
+        super::play_random_stories(40..10_000);
     }
 }

@@ -94,9 +94,9 @@ fn the_traces_with_traitors_name_them_and_show_their_lies() {
     assert!(diagram::text(&replicas).lines().next().unwrap().ends_with("the traitors are n1, n2"));
 }
 
-fn finds_no_fault(in_family: impl Fn(Family) -> bool) {
+fn finds_no_fault(is_chosen: impl Fn(&Protocol) -> bool) {
     let sound = Check::all().iter().filter(|check| check.mistake.is_none());
-    for check in sound.filter(|check| in_family(Protocol::find(check.name).unwrap().family)) {
+    for check in sound.filter(|check| is_chosen(Protocol::find(check.name).unwrap())) {
         let finding = check.run();
         let diagram = finding.trace.as_ref().map(diagram::text).unwrap_or_default();
         assert_eq!(finding.fault, None, "{} with {}:\n{diagram}", check.name, finding.bound);
@@ -104,13 +104,8 @@ fn finds_no_fault(in_family: impl Fn(Family) -> bool) {
 }
 
 #[test]
-fn no_fault_is_found_in_a_sound_consensus_protocol() {
-    finds_no_fault(|family| family == Family::Consensus);
-}
-
-#[test]
-fn no_fault_is_found_in_the_other_sound_protocols() {
-    finds_no_fault(|family| family != Family::Consensus);
+fn no_fault_is_found_in_two_phase_commit() {
+    finds_no_fault(|protocol| protocol.name == "2pc");
 }
 
 #[test]
@@ -118,4 +113,20 @@ fn every_protocol_that_promises_agreement_has_a_search() {
     let searched = |protocol: &&Protocol| Check::all().iter().any(|check| check.name == protocol.name);
     let others = Protocol::all().iter().filter(|protocol| !searched(protocol) && protocol.family != Family::Mistake);
     assert_eq!(others.map(|protocol| protocol.name).collect::<Vec<_>>(), ["1pc", "lazy-anywhere"]);
+}
+
+mod extended {
+    use super::*;
+
+    #[test]
+    #[ignore = "takes a long time"]
+    fn no_fault_is_found_in_a_sound_consensus_protocol() {
+        finds_no_fault(|protocol| protocol.family == Family::Consensus);
+    }
+
+    #[test]
+    #[ignore = "takes a long time"]
+    fn no_fault_is_found_in_the_other_sound_protocols() {
+        finds_no_fault(|protocol| protocol.family != Family::Consensus);
+    }
 }

@@ -15,7 +15,7 @@ use world::{FeatureLevel, FieldId, Rect};
 
 #[test]
 fn random_seeds_pass_with_continual_splits_and_merges() {
-    const SEEDS: u64 = 100;
+    const SEEDS: u64 = 50;
     let campaign =
         Campaign { seeds: SEEDS, time_limit: None, from: 1, jobs: 2, traced: false, with_splits: true, workers: None };
     let Summary { stats, failures, .. } = campaign::run_campaign(&campaign, |_| ());

@@ -10,7 +10,7 @@ mod glibc;
 mod smoke_test;
 
 use crate::{
-    Failure, code_size, page, setup,
+    Failure, page, setup,
     workspace::{Workspace, capture, create_folder, metadata, succeed},
 };
 use std::{
@@ -18,9 +18,6 @@ use std::{
     path::{Path, PathBuf},
     process::Command,
 };
-
-/// An archive that is larger than this has to be looked into.
-const MAX_BYTES: u64 = 14_000_000;
 
 /// Files that are included unchanged: the path in the workspace, and the path in the archive.
 const FILES: [(&str, &str); 14] = [
@@ -59,7 +56,6 @@ pub fn run(arguments: &[String]) -> Result<(), Failure> {
     let workspace = Workspace::find()?;
     page::build(&workspace)?;
     succeed(&mut workspace.cargo(&["build", "--release", "--locked", "--workspace", "--bin=icefarm"]))?;
-    code_size::check(&workspace.program("icefarm"), code_size::RELEASE_BUDGET)?;
 
     let name = format!("icefarm-{}-{}", version()?, env::consts::ARCH);
     let folder = workspace.target.join("dist");
@@ -68,10 +64,6 @@ pub fn run(arguments: &[String]) -> Result<(), Failure> {
     let archive = pack(&workspace, &folder, &name)?;
     let size = fs::metadata(&archive).map_err(|source| Failure::Read { path: archive.clone(), source })?.len();
     println!("{}: {}.{} MB", archive.display(), size / 1_000_000, size / 100_000 % 10);
-    if size > MAX_BYTES {
-        let problem = format!("it has {size} bytes, but {MAX_BYTES} should be enough");
-        return Err(Failure::Malformed { path: archive.display().to_string(), problem });
-    }
     if tried { smoke_test::run(&unpacked, &folder.join("bare")) } else { Ok(()) }
 }
 

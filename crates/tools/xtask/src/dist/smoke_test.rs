@@ -12,7 +12,7 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-/// The land that the trial claims: on the coast where newcomers start.
+/// The land that the trial claims.
 const FIELD: &str = "30960,8180";
 
 /// Makes the image in `root` from the unpacked archive, and plays in it. Needs root, like the tools that it calls.

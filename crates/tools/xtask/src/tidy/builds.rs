@@ -1,4 +1,4 @@
-//! Checks the build settings that tests rely on: assertions are on, and testing one crate does not rebuild its dependencies.
+//! Checks the build settings that tests rely on: assertions are on, and `cargo run`, `cargo test` and `check` share one build.
 
 use super::{Finding, tree::Tree};
 use crate::{
@@ -36,7 +36,7 @@ pub fn assertions(tree: &Tree) -> Vec<Finding> {
     findings
 }
 
-/// The anchors enable every feature that the whole workspace enables in their dependencies.
+/// The anchors enable every feature that the whole workspace enables in their dependencies, and tests enable no further one.
 pub fn features(workspace: &Workspace) -> Result<Vec<Finding>, Failure> {
     let resolve = |packages: &[String]| {
         // Without a target, cargo merges a crate's copies for macros and for programs, and shows the dependencies of only one.
@@ -49,7 +49,14 @@ pub fn features(workspace: &Workspace) -> Result<Vec<Finding>, Failure> {
     let anchors = FEATURE_ANCHORS.join(" and ");
     let problem =
         |line| format!("{anchors} resolve {line}, but the workspace enables more features: enable them there");
-    Ok(anchored.difference(&whole).map(|line| Finding::error(MANIFEST, 0, problem(line))).collect())
+    let mut problems: Vec<String> = anchored.difference(&whole).map(problem).collect();
+
+    let without_tests = resolve(&["--workspace", "--edges=no-dev"].map(str::to_owned))?;
+    let problem = |line| {
+        format!("a dev-dependency adds features to {line}, so `cargo test` would compile it again after `cargo run`")
+    };
+    problems.extend(without_tests.difference(&whole).map(problem));
+    Ok(problems.into_iter().map(|problem| Finding::error(MANIFEST, 0, problem)).collect())
 }
 
 #[cfg(test)]

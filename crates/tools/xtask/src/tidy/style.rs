@@ -56,9 +56,12 @@ fn length(file: &File, findings: &mut Vec<Finding>) {
 
 fn leftovers(file: &File, findings: &mut Vec<Finding>) {
     for line in file.lines() {
-        let marks = MARKS.into_iter().filter(|mark| has_word(line.comment, mark));
-        for word in marks.chain(Some("#[ignore").filter(|ignore| has_word(&line.code, ignore))) {
+        for word in MARKS.into_iter().filter(|mark| has_word(line.comment, mark)) {
             findings.push(Finding::error(file.path.as_str(), line.number, format!("'{word}' is left over: finish it")));
+        }
+        if line.code.contains("#[ignore]") {
+            let problem = "an ignored test must say what it needs: #[ignore = \"needs root\"]";
+            findings.push(Finding::error(file.path.as_str(), line.number, problem.to_owned()));
         }
     }
 }
@@ -177,11 +180,9 @@ mod tests {
     }
 
     #[test]
-    fn an_ignored_test_is_found_in_code_and_not_in_literals() {
-        for leftover in ["#[ignore] fn t() {}", "#[ignore = \"slow\"]"] {
-            assert_found("crates/a/src/b.rs", &format!("fn f() {{\n    {leftover}\n}}\n"), 2, "left over");
-            assert_fine("crates/a/src/b.rs", &format!("// {leftover}\nlet s = {leftover:?};\n"));
-        }
+    fn a_test_that_is_ignored_without_a_reason_is_found_in_code_and_not_in_literals() {
+        assert_found("crates/a/src/b.rs", "#[test]\n#[ignore]\nfn t() {}\n", 2, "must say what it needs");
+        assert_fine("crates/a/src/b.rs", "// #[ignore]\nlet s = \"#[ignore]\";\n#[ignore = \"needs root\"]\n");
         assert_fine("crates/a/src/b.rs", "#[ignored]");
     }
 

@@ -133,8 +133,9 @@ impl Site {
 }
 
 #[test]
+#[ignore = "needs root, Kubernetes and Helm"]
 fn a_world_is_installed_grown_restarted_rotated_lost_and_restored() {
-    let Some(engine) = Engine::start("chart") else { return };
+    let engine = Engine::start("chart");
     let mut plane = ControlPlane::start();
     plane.start_controllers();
     let values = json!({
@@ -281,6 +282,7 @@ fn restore(site: &mut Site) {
 }
 
 #[test]
+#[ignore = "needs Kubernetes and Helm"]
 fn the_api_server_accepts_every_option_and_the_chart_refuses_mistakes() {
     let plane = ControlPlane::start();
     let _ = plane.cli().words("cluster init wrong --node 127.0.0.1:4400,8080").expect(0);

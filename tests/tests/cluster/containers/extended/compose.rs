@@ -100,8 +100,9 @@ fn unescape(line: &Value) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs root and docker-compose"]
 fn three_commands_lead_to_a_world_that_outlives_its_containers() {
-    let Some(engine) = Engine::start("compose") else { return };
+    let engine = Engine::start("compose");
     let mut compose = tool("docker-compose", engine.folder());
     compose.arg("--file").arg(packaged("compose.yaml")).args(["--profile=tools", "config", "--format=json"]);
     let services = must(serde_json::from_str::<Value>(&run_to_end("docker-compose", &mut compose)))["services"].take();

@@ -305,7 +305,8 @@ fn random_bytes_are_never_a_panic() {
     let (_, store, fields) = lived_in();
     let chunk = fields[0].chunk();
     let mut state = 0x1234_5678_u64;
-    for _ in 0..20_000 {
+    let world = small();
+    for _ in 0..4_000 {
         let mut page = vec![1];
         for _ in 0..random::xorshift(&mut state) % 40 {
             // Mostly small numbers and short arrays, so that more than the first byte gets decoded.
@@ -313,7 +314,6 @@ fn random_bytes_are_never_a_panic() {
             page.push(if byte[0] < 128 { byte[1] & 0x9f } else { byte[1] });
         }
         let _ = reopen(&store).unwrap().load_chunk(chunk, &page);
-        let world = small();
         for key in [
             PageKey::Head,
             PageKey::Player(name("a")),

@@ -7,6 +7,7 @@ use super::{
 use crate::errand::{Chore, Mark};
 use crate::{Asker, Banner, Bargain, BuildingId, Errand, FeatureLevel, Goods, Report, TradeState};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 /// xorshift64 (Marsaglia).
 pub(super) fn xorshift(state: &mut u64) -> u64 {
@@ -206,8 +207,12 @@ fn the_same_steps_give_the_same_land_and_the_same_pages() {
 
 #[test]
 fn checkpoints_recovery_and_eviction_show_in_no_answer() {
+    play_with_evictions(1..=5);
+}
+
+fn play_with_evictions(seeds: RangeInclusive<u64>) {
     let mut evicted = 0;
-    for seed in 1..=20 {
+    for seed in seeds {
         for steps in game(seed * 7_919, 600) {
             let mut dice = Dice(seed ^ 0xdead_beef);
             let [mut plain, mut restless] = [land(), land()];
@@ -271,8 +276,12 @@ fn bucket(step: &Step) -> Bucket {
 
 #[test]
 fn splits_and_merges_change_no_outcome() {
+    play_with_splits(1..=5);
+}
+
+fn play_with_splits(seeds: RangeInclusive<u64>) {
     let (mut held, mut merged) = (0, 0);
-    for seed in 1..=20 {
+    for seed in seeds {
         for steps in game(seed * 104_729, 600) {
             let mut dice = Dice(seed);
             let mut plain = land();
@@ -412,4 +421,13 @@ fn a_hundred_thousand_fields_of_many_owners_stay_under_twelve_megabytes() {
     }
     let bytes = land.heap_bytes();
     assert!(bytes < 12_000_000, "{bytes} bytes for 100,000 fields");
+}
+
+mod extended {
+    #[test]
+    #[ignore = "takes a long time"]
+    fn evictions_splits_and_merges_change_no_outcome_in_more_games() {
+        super::play_with_evictions(6..=20);
+        super::play_with_splits(6..=20);
+    }
 }
