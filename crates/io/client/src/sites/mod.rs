@@ -132,21 +132,20 @@ impl Client {
     async fn origin(&self, homes: &Arc<HomesReport>, home: &HomeFilter) -> FieldId {
         let Some(shore) = origin::shore(self.seed()) else { return origin::plain() };
         let origins = &self.site_finder().origins;
-        if let Some((origin, _)) = origins.get(home).filter(|(_, expires)| Instant::now() < *expires) {
+        let previous = origins.get(home);
+        if let Some((origin, _)) = previous.filter(|(_, expires)| Instant::now() < *expires) {
             return origin;
         }
 
-        let settlers = |anchor| async move {
-            Search { frontier: &self.frontier(homes, home, anchor, None), land: self, anchor }.first_settlers().await
+        let census = |anchor| async move {
+            Search { frontier: &self.frontier(homes, home, anchor, None), land: self, anchor }.census().await
         };
-        let (on_plain, at_shore) = join(settlers(origin::plain()), settlers(shore)).await;
-        if on_plain + at_shore == 0 {
-            // The world is new, or its first towns cannot be read just now.
-            return origins.get(home).map_or(shore, |(origin, _)| origin);
+        let (plain, shore) = join(census(origin::plain()), census(shore)).await;
+        let origin = origin::choose(&plain, &shore, previous.map(|(origin, _)| origin));
+        // In an empty world, the first settler decides.
+        if plain.settlers + shore.settlers > 0 {
+            origins.insert(home.clone(), (origin, Instant::now() + ORIGIN_TIME_TO_LIVE));
         }
-
-        let origin = if on_plain >= at_shore { origin::plain() } else { shore };
-        origins.insert(home.clone(), (origin, Instant::now() + ORIGIN_TIME_TO_LIVE));
         origin
     }
 

@@ -16,3 +16,23 @@ pub(super) fn plain() -> FieldId {
 pub(super) fn shore(seed: WorldSeed) -> Option<FieldId> {
     FieldId::new(58_448, 2_149).ok().filter(|_| WorldSeed::new(Landscape::Continents, SHIPPED_SEED) == Some(seed))
 }
+
+/// The players in a sample of the towns around an origin.
+#[derive(Debug)]
+pub(super) struct Census {
+    pub origin: FieldId,
+    pub settlers: usize,
+    /// Whether every town of the sample could be read.
+    pub is_complete: bool,
+}
+
+/// In doubt, the `previous` choice holds, or else the plain: an outage must not move an existing world.
+pub(super) fn choose(plain: &Census, shore: &Census, previous: Option<FieldId>) -> FieldId {
+    let is_conclusive = plain.is_complete && shore.is_complete && plain.settlers + shore.settlers > 0;
+    let is_plain_empty = plain.is_complete && plain.settlers == 0;
+    match previous {
+        Some(previous) if !is_conclusive => previous,
+        _ if is_plain_empty || shore.settlers > plain.settlers => shore.origin,
+        _ => plain.origin,
+    }
+}

@@ -1,6 +1,7 @@
 //! The reads of one request for sites. It reads a few open towns; if all are full, it first finds the end of the settled land.
 
 use super::frontier::{Choice, Frontier, Survey};
+use super::origin::Census;
 use super::towns::{Town, Towns};
 use crate::{Error, ReadOptions, ViewRead};
 use futures_util::future::{BoxFuture, join_all};
@@ -10,6 +11,8 @@ use world::{ChunkId, FieldId};
 
 /// The most samples of towns for one request.
 const MAX_ROUNDS: usize = 5;
+/// The towns that a census reads.
+const CENSUS_TOWNS: usize = 8;
 
 /// The land and the clock, which tests replace.
 pub(super) trait LandReader: Sync {
@@ -63,13 +66,18 @@ impl Search<'_> {
         failure.map_or(Ok(Vec::new()), Err)
     }
 
-    /// The players in those of the first towns that can be read. One town alone may have lapsed, or its shard may be down.
-    pub async fn first_settlers(&self) -> usize {
+    /// Counts the players in towns at doubling positions, because the land of the first towns may have lapsed.
+    pub async fn census(&self) -> Census {
         let towns = self.lock().towns();
-        let first: Vec<Town> =
-            std::iter::successors(towns.first_from(0), |town| towns.first_from(town.index + 1)).take(3).collect();
-        let surveys = join_all(first.iter().map(|town| self.survey(&towns, town, ReadOptions::eventual()))).await;
-        surveys.iter().flatten().map(|survey| survey.occupancy.settlers.len()).sum()
+        let next = |town: &Town| towns.first_from(2 * town.index + 1);
+        let sample: Vec<Town> = std::iter::successors(towns.first_from(0), next).take(CENSUS_TOWNS).collect();
+
+        let surveys = join_all(sample.iter().map(|town| self.survey(&towns, town, ReadOptions::eventual()))).await;
+        Census {
+            origin: self.anchor,
+            settlers: surveys.iter().flatten().map(|survey| survey.occupancy.settlers.len()).sum(),
+            is_complete: surveys.iter().all(Result::is_ok),
+        }
     }
 
     /// The position after the full towns from `start` on. Towns fill roughly in order, so an exponential search finds it.

@@ -97,6 +97,13 @@ impl Commons {
         failed
     }
 
+    /// The origin that a new client chooses, if the shore has `settlers`.
+    async fn origin(&self, settlers: usize, previous: Option<FieldId>) -> FieldId {
+        let plain = Search { frontier: &self.gateway(0, None), land: self, anchor: origin::plain() }.census().await;
+        let shore = origin::Census { origin: origin::shore(self.world.seed).unwrap(), settlers, is_complete: true };
+        origin::choose(&plain, &shore, previous)
+    }
+
     fn town_sizes(&self) -> Vec<usize> {
         self.camps.lock().unwrap().values().map(Vec::len).collect()
     }
@@ -168,4 +175,28 @@ fn a_region_gets_its_own_shards_or_the_nearest_that_are_reachable() {
 fn the_spiral_visits_each_chunk_once() {
     let visited: BTreeSet<_> = (0..49).filter_map(|index| towns::spiral(ChunkId::new(1, 3).unwrap(), index)).collect();
     assert_eq!(visited, (0..5).flat_map(|x| (0..7).map(move |y| ChunkId::new(x, y).unwrap())).collect());
+}
+
+#[tokio::test]
+async fn a_world_stays_on_the_plain_while_its_only_town_is_unavailable() {
+    let mut commons = Commons::new();
+    assert_ne!(commons.origin(0, None).await, origin::plain());
+
+    let site = commons.ask(&commons.gateway(0, None)).await;
+    assert!(commons.found_camp(site));
+    commons.unavailable = Some(site.chunk());
+    assert_eq!(commons.origin(0, None).await, origin::plain());
+    assert_eq!(commons.origin(1, Some(origin::plain())).await, origin::plain());
+}
+
+#[tokio::test]
+async fn a_world_stays_on_the_plain_after_its_first_towns_have_lapsed() {
+    let commons = Commons::new();
+    let gateways = [commons.gateway(0, None)];
+    commons.settle(&gateways, 64, 1, Duration::from_mins(1)).await;
+    let first_towns: Vec<ChunkId> = commons.camps.lock().unwrap().keys().copied().collect();
+    commons.settle(&gateways, 160, 1, Duration::from_mins(1)).await;
+
+    commons.camps.lock().unwrap().retain(|town, _| !first_towns.contains(town));
+    assert_eq!(commons.origin(0, None).await, origin::plain());
 }
