@@ -1,7 +1,7 @@
 //! One bot. It lays out its farm quickly, and then works on it with pauses, as a person would. Sometimes it helps a neighbour, delivers
 //! an order, or sells, buys or trades a field.
 
-use super::persona::{self, Patch, Persona};
+use super::persona::{Patch, Persona};
 use super::village::is_reserved;
 use client::{Client, Error, Player, ReadOptions, SiteQuery, Submission};
 use std::collections::BTreeMap;
@@ -56,7 +56,7 @@ impl Bot {
             self.lay_out(home).await;
 
             // A camp may lapse, and an operator may take land.
-            while self.home().is_some() {
+            while self.land.contains_key(&home) {
                 pause(THINK_MS).await;
                 let command = self.take_turn(home).await;
                 self.give(command).await;
@@ -70,7 +70,7 @@ impl Bot {
             Some(camps) => {
                 self.land.values().find(|view| view.structures.contains(&camps.building)).map(|view| view.field)
             }
-            None => persona::middle(&self.land.keys().copied().collect::<Vec<_>>()),
+            None => self.persona.home_of(&self.land.keys().copied().collect()),
         }
     }
 

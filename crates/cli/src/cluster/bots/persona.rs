@@ -1,5 +1,6 @@
 //! A bot's name, sign and farm layout. They follow from its number, so a bot keeps them across restarts.
 
+use std::collections::BTreeSet;
 use world::FieldId;
 
 /// The fields on each side of a farm's middle.
@@ -82,22 +83,20 @@ impl Persona {
         farm.sort_by_key(|(field, _)| field.x().abs_diff(home.x()) + field.y().abs_diff(home.y()));
         farm
     }
-}
 
-/// The middle of the farm that has these fields. The median ignores the few that were bought from neighbours.
-pub fn middle(fields: &[FieldId]) -> Option<FieldId> {
-    let median = |coordinate: fn(FieldId) -> u32| {
-        let mut values: Vec<u32> = fields.iter().copied().map(coordinate).collect();
-        values.sort_unstable();
-        values.get(values.len() / 2).copied()
-    };
-    FieldId::new(median(FieldId::x)?, median(FieldId::y)?).ok()
+    /// The home whose farm has most of the `owned` fields. Some may be missing, and others bought from neighbours.
+    pub fn home_of(&self, owned: &BTreeSet<FieldId>) -> Option<FieldId> {
+        owned.iter().copied().max_by_key(|home| {
+            let is_owned: Vec<bool> = self.farm(*home).iter().map(|(field, _)| owned.contains(field)).collect();
+            // An unfinished farm fits in several places, but its nearest fields were claimed first.
+            (is_owned.iter().filter(|is_owned| **is_owned).count(), is_owned)
+        })
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::collections::BTreeSet;
     use world::PlayerName;
 
     #[test]
@@ -109,11 +108,14 @@ mod tests {
     }
 
     #[test]
-    fn the_home_of_each_layout_is_found_again_from_its_fields() {
+    fn the_home_of_each_layout_is_found_again_however_few_fields_were_claimed() {
         let home = FieldId::new(100, 200).unwrap();
         for persona in (0..LAYOUTS.len()).map(Persona::numbered) {
             let fields: Vec<_> = persona.farm(home).into_iter().map(|(field, _)| field).collect();
-            assert_eq!((fields[0], middle(&fields)), (home, Some(home)), "{persona:?}");
+            for claimed in 1..=fields.len() {
+                let owned = fields[..claimed].iter().copied().collect();
+                assert_eq!(persona.home_of(&owned), Some(home), "{persona:?} with {claimed} fields");
+            }
         }
     }
 }
