@@ -65,6 +65,8 @@ impl Default for Received {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Expected {
     /// Within a CI run.
+    Constantly,
+    /// Within `cargo xtask test --all`.
     Often,
     /// Within a nightly run.
     Rarely,
@@ -75,6 +77,7 @@ enum Expected {
 impl Expected {
     fn within(self) -> u64 {
         match self {
+            Self::Constantly => 200,
             Self::Often => 1_000,
             Self::Rarely => 50_000,
             Self::Never => u64::MAX,
@@ -129,6 +132,25 @@ const KINDS: [(&str, &str); 41] = [
 
 /// Counters that are expected only in long campaigns.
 const RARE_COUNTERS: [&str; 2] = ["damage met", "starts part-way"];
+/// Counters that only a few of CI's seeds reach.
+const OCCASIONAL_COUNTERS: [&str; 16] = [
+    "waits for space",
+    "copies trusted",
+    "nodes taught",
+    "members replaced",
+    "nodes removed",
+    "replicas merged",
+    "half-torn tails",
+    "trades seen whole",
+    "outdated purchases",
+    "deals refused during a ban",
+    "whole feeds",
+    "archivers fenced",
+    "slots adopted",
+    "players concerned",
+    "expired",
+    "forgotten",
+];
 /// Counters that may stay zero: so few players overload no node, and clients' clocks are never far ahead of the log.
 const OPTIONAL_COUNTERS: [&str; 2] = ["overloaded", "too far ahead"];
 
@@ -229,7 +251,8 @@ pub fn missing(stats: &Stats, seeds: u64) -> Vec<String> {
         let frequency = match name {
             name if OPTIONAL_COUNTERS.contains(&name) => Expected::Never,
             name if RARE_COUNTERS.contains(&name) => Expected::Rarely,
-            _ => Expected::Often,
+            name if OCCASIONAL_COUNTERS.contains(&name) => Expected::Often,
+            _ => Expected::Constantly,
         };
         (name.to_owned(), count, frequency)
     });
@@ -239,7 +262,14 @@ pub fn missing(stats: &Stats, seeds: u64) -> Vec<String> {
             (format!("{name} received by a {role}"), count, expected(frequency))
         })
     });
-    let missed = counters.chain(messages).filter(|(_, count, frequency)| *count == 0 && seeds >= frequency.within());
+    let kinds = KINDS.iter().zip(stats.received.0.iter()).filter(|((_, frequency), _)| frequency.contains('o'));
+    let kinds =
+        kinds.map(|((name, _), counts)| (format!("{name} received"), counts.iter().sum(), Expected::Constantly));
+
+    let missed = counters
+        .chain(kinds)
+        .chain(messages)
+        .filter(|(_, count, frequency)| *count == 0 && seeds >= frequency.within());
     missed.map(|(what, ..)| what).collect()
 }
 
@@ -279,10 +309,16 @@ mod tests {
     #[test]
     fn an_absent_event_is_reported_once_the_campaign_is_long_enough() {
         let stats = Stats::default();
-        assert_eq!(missing(&stats, 999), Vec::<String>::new());
-        let missed = missing(&stats, 1_000);
-        assert!(missed.contains(&"crashes".to_owned()), "{missed:?}");
-        assert!(missed.contains(&"Accept received by a follower".to_owned()), "{missed:?}");
+        assert_eq!(missing(&stats, 199), Vec::<String>::new());
+        for (event, seeds) in [
+            ("crashes", 200),
+            ("Accept received", 200),
+            ("nodes removed", 1_000),
+            ("Accept received by a follower", 1_000),
+        ] {
+            let is_reported = |seeds| missing(&stats, seeds).iter().any(|what| what == event);
+            assert!(is_reported(seeds) && !is_reported(seeds - 1), "{event}");
+        }
     }
 
     #[test]

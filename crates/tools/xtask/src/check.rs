@@ -9,10 +9,10 @@ use crate::{
     },
     workspace::{Workspace, capture, succeed},
 };
-use std::{collections::BTreeSet, process::Command, time::Instant};
+use std::{collections::BTreeSet, ops::Range, process::Command, time::Instant};
 
-/// The number of clusters that the simulator plays.
-const SEEDS: &str = "100";
+/// The seeds that the simulator plays.
+const SEEDS: Range<u64> = 0..100;
 /// Files and folders outside the crates that any crate may depend on. (Crates embed the files in `maps`.)
 const SHARED: [&str; 5] = ["Cargo.toml", "Cargo.lock", ".cargo/config.toml", "clippy.toml", "maps/"];
 /// The crates that define the types of the generated files.

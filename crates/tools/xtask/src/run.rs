@@ -5,7 +5,7 @@ use crate::{
     Failure, page, postgres, setup,
     workspace::{Workspace, succeed},
 };
-use std::{os::unix::process::CommandExt, path::PathBuf, process::Command};
+use std::{ops::Range, os::unix::process::CommandExt, path::PathBuf, process::Command};
 
 /// The arguments for `up` if the user gives none: with some bots in it, the world is lively from the start.
 const DEFAULT_UP_ARGUMENTS: [&str; 2] = ["--bots", "20"];
@@ -55,9 +55,10 @@ pub fn build_simulator(workspace: &Workspace) -> Result<(), Failure> {
     succeed(&mut workspace.cargo_for_all("build", &["--bin=sim"]))
 }
 
-/// Has the built simulator play its first `count` seeds.
-pub fn seeds(workspace: &Workspace, count: &str) -> Result<(), Failure> {
-    succeed(Command::new(workspace.tested_program("sim")).args(["--seeds", count]))
+/// Has the built simulator play these seeds.
+pub fn seeds(workspace: &Workspace, seeds: Range<u64>) -> Result<(), Failure> {
+    let arguments = [format!("--from={}", seeds.start), format!("--seeds={}", seeds.end - seeds.start)];
+    succeed(Command::new(workspace.tested_program("sim")).args(arguments))
 }
 
 /// `drill ARGS`: runs on the tests' build, whose nodes have assertions.

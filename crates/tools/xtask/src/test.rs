@@ -10,21 +10,25 @@ use crate::{
     workspace::{PROGRAMS_BUILT, Workspace, succeed},
 };
 use std::{
+    env,
+    ops::Range,
     path::PathBuf,
     process::Command,
     thread,
     time::{Duration, Instant},
 };
 
-/// The number of clusters that the simulator plays: in CI, and with `--all`.
-const SEEDS: &str = "200";
-const ALL_SEEDS: &str = "1000";
+/// The seeds that the simulator plays: in CI, and with `--all`. Seed 999 has a large cluster.
+const SEEDS: Range<u64> = 800..1_000;
+const ALL_SEEDS: Range<u64> = 0..1_000;
 /// The test target whose tests start real clusters.
 pub const CLUSTER_TESTS: &str = "cluster";
 /// The arguments that make a test executable skip its `extended` modules, which only `--all` runs.
 const SKIP_EXTENDED: [&str; 2] = ["--skip", "extended::"];
 /// The harness limits the clusters that run at once. A test that waits to run alone holds a thread meanwhile, so there must be spare ones.
 const CLUSTER_THREADS: &str = "24";
+/// `RUST_TEST_THREADS` in `.cargo/config.toml`. Any other value is the user's, and is kept.
+const DEFAULT_THREADS: &str = "8";
 
 /// When a step runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -236,7 +240,8 @@ impl Run {
     fn cluster_tests(&self, selection: &str) -> Result<(), Failure> {
         install_for_clusters(&self.workspace, self.options.all)?;
         let chosen = self.executables.iter().filter(|executable| executable.target == CLUSTER_TESTS);
-        executables::run(chosen, Some(CLUSTER_THREADS), &self.test_arguments(selection))
+        let is_default = env::var_os("RUST_TEST_THREADS").is_none_or(|threads| threads == DEFAULT_THREADS);
+        executables::run(chosen, is_default.then_some(CLUSTER_THREADS), &self.test_arguments(selection))
     }
 
     fn test_arguments<'a>(&'a self, selection: &'a str) -> Vec<&'a str> {
