@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { expect, type Page, test } from "@playwright/test";
 import { Service } from "../packages/sdk/src/index.ts";
 import { Cluster } from "./cluster.ts";
-import { chooseMiddle, EXTENDED, follow, press, register, sitAs, stored } from "./seat.ts";
+import { chooseMiddle, follow, press, register, sitAs, stored } from "./seat.ts";
 
 const PLACE = "#30930,8190,32";
 const CODE = /^\w{4}(-\w{4}){3}$/;
@@ -53,31 +53,30 @@ test("signing out leaves nothing of the player in any tab, and the code brings t
   await recover(page, "scrat", code);
 });
 
-test(
-  "signing out everywhere shuts out the other device, even if the first answer is lost",
-  EXTENDED,
-  async ({ page, context }) => {
-    await arrive(page, "sid");
-    await press(page, "Play on another device");
-    const old = await shownCode(page);
-    await press(page, "Close");
-    const other = await context.newPage();
-    await other.goto(`${cluster.at(2)}/${PLACE}`);
-    await recover(other, "sid", old);
+test("signing out everywhere shuts out the other device, even if the first answer is lost", async ({
+  page,
+  context,
+}) => {
+  await arrive(page, "sid");
+  await press(page, "Play on another device");
+  const old = await shownCode(page);
+  await press(page, "Close");
+  const other = await context.newPage();
+  await other.goto(`${cluster.at(2)}/${PLACE}`);
+  await recover(other, "sid", old);
 
-    await page.route("**/sign-out", (route) => route.fetch().then(() => route.abort()), { times: 1 });
-    await press(page, "Account");
-    await press(page, "Sign out everywhere and get a new recovery code");
-    await press(page, "Sign out everywhere");
-    const code = await shownCode(page);
-    expect(code).not.toBe(old);
-    await expect(other.getByRole("alert")).toContainText("You’ve been signed out");
-    expect(await stored(other)).not.toContain("sid");
-    await recover(other, "sid", code);
-    await page.reload();
-    await expect(page.locator("#purse")).toContainText("sid");
-  },
-);
+  await page.route("**/sign-out", (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await press(page, "Account");
+  await press(page, "Sign out everywhere and get a new recovery code");
+  await press(page, "Sign out everywhere");
+  const code = await shownCode(page);
+  expect(code).not.toBe(old);
+  await expect(other.getByRole("alert")).toContainText("You’ve been signed out");
+  expect(await stored(other)).not.toContain("sid");
+  await recover(other, "sid", code);
+  await page.reload();
+  await expect(page.locator("#purse")).toContainText("sid");
+});
 
 test("a player downloads the data, and deletes the account", async ({ page, context }) => {
   await arrive(page, "diego");

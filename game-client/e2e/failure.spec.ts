@@ -1,6 +1,5 @@
 /** Nodes die and connections end, but players continue and miss nothing. */
 
-import { networkInterfaces } from "node:os";
 import { expect, test } from "@playwright/test";
 import { Cluster, gatewaysKnownAt } from "./cluster.ts";
 import { chooseMiddle, EXTENDED, follow, owner, press, sit } from "./seat.ts";
@@ -54,9 +53,7 @@ test(
     const cluster = await Cluster.start();
     try {
       const page = await sit(context, cluster, 1, "crash", "#30950,8190,40");
-      // Some containers have no IPv6. The move alone is then tested.
-      const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1"));
-      const moved = await cluster.move(3, hasIpv6 ? "::1" : "127.0.0.1");
+      const moved = await cluster.move(3, "::1");
       // A running gateway would take up to a minute to learn the address.
       await cluster.restart(2);
       await expect.poll(() => gatewaysKnownAt(cluster.at(2))).toContain(moved);

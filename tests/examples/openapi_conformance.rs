@@ -29,6 +29,9 @@ const SERVICE_VERBS: &str =
     "grant,charge,take,spoil,login,show,export,ban,unban,revoke,delete,audit,events,unlink,read,write";
 /// With these operations a player invalidates their own token, so each gets a player of its own.
 const SELF_REVOKING: [&str; 3] = ["signOut", "delete", "unlink"];
+/// Operations that show that a role's token works.
+const CLAIM: &str = "POST /v1/fields/{x}/{y}/claim";
+const GRANT: &str = "POST /v1/players/{name}/grant";
 
 #[derive(Debug, Parser)]
 struct Args {
@@ -60,6 +63,7 @@ enum Depth {
 
 /// The OpenAPI document, and Schemathesis's report on one role.
 struct RoleRun {
+    role: Role,
     document: Value,
     report: Value,
 }
@@ -95,6 +99,11 @@ fn main() {
     });
 
     let mut problems = Vec::new();
+    for (run, operation) in [(&player, CLAIM), (&service, GRANT), (&operator, GRANT)] {
+        if run.depth(operation) != Depth::Served {
+            problems.push(format!("{operation} was never served to {:?}", run.role));
+        }
+    }
     for operation in secured_operations(&anonymous.document) {
         let without_token = anonymous.depth(&operation);
         if without_token == Depth::Served {
@@ -110,7 +119,7 @@ fn main() {
 fn run(args: &Args, game_server: &HttpServer, role: Role) -> RoleRun {
     let mut cluster = start(game_server);
     let document = Api::of(&cluster, N1).get("/openapi.json").expect(200);
-    let run = RoleRun { document, report: fuzz(args, &cluster, role) };
+    let run = RoleRun { role, document, report: fuzz(args, &cluster, role) };
     cluster.wait_ready(&THREE, LONG);
     cluster.end();
 

@@ -6,6 +6,8 @@
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
 const CLUSTERS_PER_CORE: usize = 3;
+/// All clusters sync to one disk, however many cores there are.
+const MAX_CLUSTERS: usize = 8;
 
 static MACHINE: Mutex<Machine> = Mutex::new(Machine { running: 0, is_exclusive: false });
 static VACATED: Condvar = Condvar::new();
@@ -23,7 +25,7 @@ impl Admission {
     /// Waits until there is room beside the clusters that run.
     pub fn shared() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        Self::enter(CLUSTERS_PER_CORE * cores, false)
+        Self::enter(MAX_CLUSTERS.min(CLUSTERS_PER_CORE * cores), false)
     }
 
     /// Waits until no other cluster runs.

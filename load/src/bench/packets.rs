@@ -150,6 +150,7 @@ mod tests {
     use std::net::{TcpListener, TcpStream, UdpSocket};
 
     #[test]
+    #[ignore = "needs root"]
     fn only_packets_at_the_listed_ports_count_and_each_once() {
         let sockets = [(); 3].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
         let [from, to, _unlisted] = sockets.each_ref().map(|socket| socket.local_addr().unwrap().port());
@@ -157,8 +158,7 @@ mod tests {
         let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let server = listeners[0].local_addr().unwrap().port();
 
-        // The rest needs `CAP_NET_RAW`.
-        let Some(capture) = Capture::open(&[to], &[server]).unwrap() else { return };
+        let capture = Capture::open(&[to], &[server]).unwrap().expect("CAP_NET_RAW");
         for socket in &sockets {
             sockets[0].send_to(&[0; 100], socket.local_addr().unwrap()).unwrap();
             socket.recv(&mut [0; 100]).unwrap();

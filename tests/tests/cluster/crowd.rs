@@ -134,20 +134,20 @@ fn a_killed_gateways_players_move_and_their_commands_take_effect_once() {
     }
 }
 
+#[test]
+#[ignore = "takes a long time"]
+fn players_farm_through_a_cut_and_get_their_acorns_after_it() {
+    let place = Cluster::prepare_exclusive("crowd-cut", SMALL);
+    let size = "--players 4 --shards 8 --seconds 1";
+    let report = load(&format!("bench-regions --json --cut TO {size} --data {}", place.data().display()));
+
+    for count in [&report["wallets_abroad"], &report["reconnected"]["commands"], &report["outstanding"]] {
+        assert!(count.as_u64() > Some(0), "{report}");
+    }
+}
+
 mod extended {
     use super::*;
-
-    #[test]
-    #[ignore = "takes a long time"]
-    fn players_farm_through_a_cut_and_get_their_acorns_after_it() {
-        let place = Cluster::prepare_exclusive("crowd-cut", SMALL);
-        let size = "--players 4 --shards 8 --seconds 1";
-        let report = load(&format!("bench-regions --json --cut TO {size} --data {}", place.data().display()));
-
-        for count in [&report["wallets_abroad"], &report["reconnected"]["commands"], &report["outstanding"]] {
-            assert!(count.as_u64() > Some(0), "{report}");
-        }
-    }
 
     #[test]
     #[ignore = "takes a long time"]

@@ -142,43 +142,39 @@ fn the_balancer_spreads_shards_that_were_founded_in_one_region() {
     wait_policy(&cluster.cli(), "/unmet/spread", &json!([]));
 }
 
-mod extended {
-    use super::*;
-
-    #[test]
-    #[ignore = "takes a long time"]
-    fn an_edit_takes_effect_once_every_node_has_it_and_a_restart_does_not_undo_an_operators_policy() {
-        let mut cluster = Cluster::prepare("edited-files", Size { nodes: 3, shards: 4 });
-        cluster.found_in(&["A", "B", "C"]);
-        cluster.run_nodes(&THREE);
-        let cli = cluster.cli();
-        wait_policy(&cli, "/source", &json!("files"));
-        for node in THREE {
-            wait_policy(&cli, "/policy/policies", &json!([]));
-            own_file(&cluster, node, "[[policies]]\nhome = 'B'");
-            cluster.stop(node);
-            cluster.run_nodes(&[node]);
-            if node == N1 {
-                make_controller(&cli, N1);
-                assert_eq!(cli.json("admin why 2", 0)["home"], Value::Null);
-            }
+#[test]
+#[ignore = "takes a long time"]
+fn an_edit_takes_effect_once_every_node_has_it_and_a_restart_does_not_undo_an_operators_policy() {
+    let mut cluster = Cluster::prepare("edited-files", Size { nodes: 3, shards: 4 });
+    cluster.found_in(&["A", "B", "C"]);
+    cluster.run_nodes(&THREE);
+    let cli = cluster.cli();
+    wait_policy(&cli, "/source", &json!("files"));
+    for node in THREE {
+        wait_policy(&cli, "/policy/policies", &json!([]));
+        own_file(&cluster, node, "[[policies]]\nhome = 'B'");
+        cluster.stop(node);
+        cluster.run_nodes(&[node]);
+        if node == N1 {
+            make_controller(&cli, N1);
+            assert_eq!(cli.json("admin why 2", 0)["home"], Value::Null);
         }
-        wait_policy(&cli, "/policy/policies", &json!([{ "home": "B" }]));
-        until("n2 leads everything", LONG, || {
-            let status = cli.words("admin status --json").json();
-            if status["shards"]["leads"] == json!({ "n2": 4 }) { Ok(()) } else { Err(status.to_string()) }
-        });
-
-        let file = cluster.folder().join("policy.toml");
-        fs::write(&file, cli.words("admin policy show").expect(0).stdout.replace("\"B\"", "\"C\"")).unwrap();
-        cli.json(&format!("admin policy apply {}", file.display()), 0);
-        for node in THREE {
-            cluster.stop(node);
-        }
-        cluster.run_nodes(&[N1, N2]);
-        wait_policy(&cli, "/unmet/home", &json!([1, 2, 3, 4]));
-        cluster.run_nodes(&[N3]);
-        wait_policy(&cli, "/unmet/home", &json!([]));
-        wait_policy(&cli, "/policy/policies", &json!([{ "home": "C" }]));
     }
+    wait_policy(&cli, "/policy/policies", &json!([{ "home": "B" }]));
+    until("n2 leads everything", LONG, || {
+        let status = cli.words("admin status --json").json();
+        if status["shards"]["leads"] == json!({ "n2": 4 }) { Ok(()) } else { Err(status.to_string()) }
+    });
+
+    let file = cluster.folder().join("policy.toml");
+    fs::write(&file, cli.words("admin policy show").expect(0).stdout.replace("\"B\"", "\"C\"")).unwrap();
+    cli.json(&format!("admin policy apply {}", file.display()), 0);
+    for node in THREE {
+        cluster.stop(node);
+    }
+    cluster.run_nodes(&[N1, N2]);
+    wait_policy(&cli, "/unmet/home", &json!([1, 2, 3, 4]));
+    cluster.run_nodes(&[N3]);
+    wait_policy(&cli, "/unmet/home", &json!([]));
+    wait_policy(&cli, "/policy/policies", &json!([{ "home": "C" }]));
 }

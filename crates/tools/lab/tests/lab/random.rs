@@ -4,7 +4,7 @@ use crate::story;
 use lab::{Experiment, Outcome, Protocol, diagram};
 use rand_core::{Rng, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
-use std::{fmt::Write, ops::Range};
+use std::fmt::Write;
 
 /// These keep agreement under every fault but lies.
 const SAFE: &str = "basic-paxos multi-paxos weighted-paxos weighted-multi-paxos fast-paxos cheap-paxos raft 2pc \
@@ -49,7 +49,7 @@ fn random_story(dice: &mut Dice, nodes: u64, liars: u64) -> String {
     text
 }
 
-fn play_random_stories(seeds: Range<u64>) {
+fn play_random_stories(seeds: impl Iterator<Item = u64>) {
     for seed in seeds {
         let mut dice = Dice(Xoshiro256PlusPlus::seed_from_u64(seed));
         let (nodes, liars) = (2 + dice.below(4), dice.below(4).saturating_sub(1));
@@ -109,6 +109,11 @@ mod extended {
     #[test]
     #[ignore = "takes a long time"]
     fn the_same_holds_for_many_more_seeds() {
-        super::play_random_stories(40..10_000);
+        let cores = std::thread::available_parallelism().unwrap().get();
+        std::thread::scope(|scope| {
+            for core in 0..cores {
+                scope.spawn(move || super::play_random_stories((40..10_000).skip(core).step_by(cores)));
+            }
+        });
     }
 }

@@ -104,8 +104,8 @@ fn finds_no_fault(is_chosen: impl Fn(&Protocol) -> bool) {
 }
 
 #[test]
-fn no_fault_is_found_in_two_phase_commit() {
-    finds_no_fault(|protocol| protocol.name == "2pc");
+fn no_fault_is_found_in_two_phase_commit_or_multi_paxos() {
+    finds_no_fault(|protocol| ["2pc", "multi-paxos"].contains(&protocol.name));
 }
 
 #[test]
