@@ -108,6 +108,7 @@ fn a_log_gives_each_of_several_fields_one_owner_under_any_faults() {
 mod extended {
     #[test]
     #[ignore = "takes a long time"]
+    #[expect(clippy::disallowed_methods, reason = "each seed is played by one thread")]
     fn the_same_holds_for_many_more_seeds() {
         let cores = std::thread::available_parallelism().unwrap().get();
         std::thread::scope(|scope| {
