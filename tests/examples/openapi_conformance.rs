@@ -29,6 +29,8 @@ const SERVICE_VERBS: &str =
     "grant,charge,take,spoil,login,show,export,ban,unban,revoke,delete,audit,events,unlink,read,write";
 /// With these operations a player invalidates their own token, so each gets a player of its own.
 const SELF_REVOKING: [&str; 3] = ["signOut", "delete", "unlink"];
+/// The examples of these operations have the same idempotency key, so each gets a player of its own.
+const SHARING_A_KEY: [&str; 2] = ["grant", "charge"];
 /// Operations that show that a role's token works.
 const CLAIM: &str = "POST /v1/fields/{x}/{y}/claim";
 const GRANT: &str = "POST /v1/players/{name}/grant";
@@ -185,10 +187,12 @@ fn configuration(cluster: &Cluster, role: Role, caller: &Api) -> String {
 
     let mut lines = Vec::from_iter(headers(caller));
     lines.push(FIELD_COLLECTION.to_owned());
-    for operation in SELF_REVOKING.into_iter().filter(|_| role == Role::Player) {
+    let isolated: &[&str] = if role == Role::Player { &SELF_REVOKING } else { &SHARING_A_KEY };
+    for operation in isolated {
         let name = format!("{operation}-tester");
+        let player = Api::enter(cluster, N1, &name);
         lines.push(format!("[[operations]]\ninclude-operation-id = '{operation}'\nparameters.'path.name' = '{name}'"));
-        lines.extend(headers(&Api::enter(cluster, N1, &name)));
+        lines.extend(headers(if role == Role::Player { &player } else { caller }));
     }
     lines.join("\n")
 }
