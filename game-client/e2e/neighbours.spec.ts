@@ -51,13 +51,14 @@ test("a newcomer begins beside the village with room to grow, and sees whose far
   expect(Math.hypot(x - VILLAGE[0], y - VILLAGE[1])).toBeLessThan(20);
   const around = await fetch(`${cluster.at(1)}/v1/view?x=${x - 4}&y=${y - 4}&w=9&h=9`);
   expect(await around.json()).toMatchObject({ fields: [] });
-  await plate(page, "Manny");
+  // The gateway draws the site at random. Only this farm is in sight from every candidate.
   await plate(page, MARKUP);
   await page
     .locator("#leaders")
     .getByRole("button", { name: `Visit ${MARKUP}` })
     .click();
   await expect(owner(page)).toContainText(MARKUP);
+  await plate(page, "Manny");
 });
 
 test("settlements have names on the world map and the minimap, and a click lands on their land", async ({
