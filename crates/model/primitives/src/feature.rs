@@ -23,8 +23,10 @@ impl FeatureLevel {
     pub const THIRD: Self = Self(3);
     /// From this level on, all shards follow the one whose log time is furthest ahead.
     pub const FOURTH: Self = Self(4);
+    /// From this level on, nodes know each process that runs beside them, and its settings.
+    pub const FIFTH: Self = Self(5);
     /// The newest level that this program knows.
-    pub const NEWEST: Self = Self::FOURTH;
+    pub const NEWEST: Self = Self::FIFTH;
 
     /// The first version of the program that reads this level.
     pub fn first_version(self) -> &'static str {
@@ -32,7 +34,8 @@ impl FeatureLevel {
             Self::FIRST => "0.1.0",
             Self::LEVELLED => "0.2.0",
             Self::THIRD => "0.3.0",
-            _ => "0.4.0",
+            Self::FOURTH => "0.4.0",
+            _ => "0.5.0",
         }
     }
 }

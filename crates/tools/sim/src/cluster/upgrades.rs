@@ -18,8 +18,8 @@ impl Cluster {
             && !is_repaired
             && self.unmounted.is_none()
             && self.random.chance(400_000);
-        let old =
-            is_old.then(|| *self.random.pick(&[FeatureLevel::FIRST, FeatureLevel::LEVELLED, FeatureLevel::THIRD]));
+        let released = [FeatureLevel::FIRST, FeatureLevel::LEVELLED, FeatureLevel::THIRD, FeatureLevel::FOURTH];
+        let old = is_old.then(|| *self.random.pick(&released));
         let reads = old.filter(|old| self.may_run(node, *old)).unwrap_or(FeatureLevel::NEWEST);
         let reads = if releases == Releases::First { FeatureLevel::FIRST } else { reads };
         let levels = self.machines[index(node)].levels();
