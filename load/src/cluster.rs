@@ -40,7 +40,7 @@ pub struct Cluster {
     /// The arguments of `icefarm up` that follow from the shape.
     arguments: Vec<OsString>,
     gateways: Vec<Gateway>,
-    _folder: TempDir,
+    folder: TempDir,
 }
 
 /// The size, the world and the program of a cluster.
@@ -195,7 +195,7 @@ impl Cluster {
         let (data, size) =
             (data.unwrap_or_else(|| folder.path().join("data")), Size { nodes: shape.nodes, shards: shape.shards });
         let inner = harness::Cluster::new(program, data, size)?;
-        let mut cluster = Self { inner, arguments, gateways: Vec::new(), _folder: folder };
+        let mut cluster = Self { inner, arguments, gateways: Vec::new(), folder };
 
         cluster.up()?;
         if shape.gateways > 0 {
@@ -242,7 +242,7 @@ impl Cluster {
 
     /// Starts a stopped or killed cluster; returns how long it took until it was ready.
     pub fn up(&mut self) -> Result<Duration, Failure> {
-        Ok(self.inner.up(&self.arguments)?)
+        Ok(self.inner.up(&self.arguments).inspect_err(|_| self.folder.keep())?)
     }
 
     /// Connects a client to the cluster.
@@ -371,6 +371,18 @@ mod tests {
         data.write("client.toml", "").unwrap();
         let started = Cluster::start(Some(data.path().to_owned()), Shape::default());
         assert!(started.is_err_and(|failure| failure.is::<Usage>()));
+    }
+
+    #[test]
+    fn a_start_that_fails_keeps_its_files() {
+        let folder = TempDir::new("failed-start").unwrap();
+        let log = folder.write("node.log", "why").unwrap();
+        let inner =
+            harness::Cluster::new("false".into(), folder.path().join("data"), Size { nodes: 1, shards: 1 }).unwrap();
+
+        assert!(Cluster { inner, arguments: Vec::new(), gateways: Vec::new(), folder }.up().is_err());
+        assert!(log.exists());
+        std::fs::remove_dir_all(log.with_file_name("")).unwrap();
     }
 
     #[test]

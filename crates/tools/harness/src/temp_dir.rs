@@ -7,9 +7,12 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 static CREATED: AtomicU32 = AtomicU32::new(0);
 
-/// A new, empty directory; deleted when dropped, unless the thread is panicking.
+/// A new, empty directory; deleted when dropped, unless it is kept or the thread is panicking.
 #[derive(Debug)]
-pub struct TempDir(PathBuf);
+pub struct TempDir {
+    path: PathBuf,
+    is_kept: bool,
+}
 
 impl TempDir {
     /// Creates a directory among the system's temporary files. `name` becomes part of its name.
@@ -23,17 +26,22 @@ impl TempDir {
         let path = parent.join(format!("icefarm-{name}-{}-{nth}", std::process::id()));
         let created = fs::create_dir_all(parent).and_then(|()| fs::create_dir(&path));
         created.map_err(Error::io(format!("create {}", path.display())))?;
-        Ok(Self(path))
+        Ok(Self { path, is_kept: false })
     }
 
     /// The path of the directory.
     pub fn path(&self) -> &Path {
-        &self.0
+        &self.path
+    }
+
+    /// Keeps the directory for the diagnosis of a failure that is no panic.
+    pub fn keep(&mut self) {
+        self.is_kept = true;
     }
 
     /// Writes a file in the directory, and returns its path.
     pub fn write(&self, name: &str, contents: impl AsRef<[u8]>) -> Result<PathBuf, Error> {
-        let path = self.0.join(name);
+        let path = self.path.join(name);
         fs::write(&path, contents).map_err(Error::io(format!("write {}", path.display())))?;
         Ok(path)
     }
@@ -41,10 +49,10 @@ impl TempDir {
 
 impl Drop for TempDir {
     fn drop(&mut self) {
-        if std::thread::panicking() {
-            eprintln!("the files are kept in {}", self.0.display());
+        if self.is_kept || std::thread::panicking() {
+            eprintln!("the files are kept in {}", self.path.display());
         } else {
-            let _ = fs::remove_dir_all(&self.0);
+            let _ = fs::remove_dir_all(&self.path);
         }
     }
 }
