@@ -229,6 +229,8 @@ impl Driver {
                 LinkEvent::Answers { .. } => continue,
                 LinkEvent::Down { link, why } => (link, why),
             };
+            self.follow_seed(link, &why);
+            tried.resize_with(self.nodes.len(), || None);
             // The first problem says more than the later event that the connection was closed because of it.
             tried[link].get_or_insert(why);
             if tried.iter().all(Option::is_some) {
@@ -331,6 +333,7 @@ impl Driver {
                 }
             }
             LinkEvent::Down { link, why } => {
+                self.follow_seed(link, &why);
                 self.direct.disconnected(link);
                 if let WhyNot::Goodbye { version: wire::client::VERSION, reason } = &why {
                     self.refusal = Some(reason.clone());
@@ -346,9 +349,19 @@ impl Driver {
         }
     }
 
+    /// Without a connection, any node of the cluster will do: it may have taken the address of one that has left.
+    fn follow_seed(&mut self, link: usize, why: &WhyNot) {
+        if let WhyNot::Connect(error) = why
+            && self.senders.iter().all(Option::is_none)
+            && let Some((node, address)) = error.other_node()
+        {
+            // The seed may be a name with several addresses, so the one that has answered is dialled too.
+            self.learn_nodes([(node, self.nodes[link].quic.clone()), (node, address.to_string())]);
+        }
+    }
+
     /// Connects to the nodes that this client did not know, and dials the others at these addresses too.
     fn learn_nodes(&mut self, reported: impl IntoIterator<Item = (NodeId, String)>) {
-        let Some(shared) = &self.shared else { return };
         for (id, quic) in reported {
             if let Ok(at) = quic.parse() {
                 self.dialer.found.send_if_modified(|found| found.insert(id, at) != Some(at));
@@ -357,7 +370,9 @@ impl Driver {
                 continue;
             }
             let node = NodeEntry { id, quic, http: String::new(), region: String::new() };
-            shared.nodes.write().unwrap_or_else(PoisonError::into_inner).push(node.clone());
+            if let Some(shared) = &self.shared {
+                shared.nodes.write().unwrap_or_else(PoisonError::into_inner).push(node.clone());
+            }
             let task =
                 connection::maintain(self.nodes.len(), node.clone(), self.dialer.clone(), self.event_sender.clone());
             self.tasks.push(self.links.spawn(task));

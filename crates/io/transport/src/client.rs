@@ -1,7 +1,7 @@
 //! The client endpoint: connects to nodes, and sends and receives frames.
 
 use crate::alpn::{self, Protocol};
-use crate::cert_names::node_name;
+use crate::cert_names::{node_name, node_named};
 use crate::close::{CloseCode, Closed};
 use crate::config::{Limits, Tuning};
 use crate::connection::{FrameReader, Link, ReadEnd, await_close_reason, open};
@@ -105,6 +105,17 @@ pub enum ConnectError {
         /// Why the connection ended.
         closed: Closed,
     },
+}
+
+impl ConnectError {
+    /// The other node of the same cluster that has answered, and its address. This is a hint, which a connection to that node verifies.
+    #[doc(hidden)]
+    pub fn other_node(&self) -> Option<(NodeId, SocketAddr)> {
+        let Self::NotTheNode { node, cluster, addr, detail } = self else { return None };
+        // QUIC passes on only the text of a TLS error, in which rustls quotes the names of the certificate.
+        let mut named = detail.split('"').filter_map(|name| node_named(name, *cluster));
+        named.find(|other| other != node).map(|other| (other, *addr))
+    }
 }
 
 /// A socket from which a client connects to any number of nodes.
