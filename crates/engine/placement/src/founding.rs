@@ -38,6 +38,16 @@ pub fn interleave(nodes: &[(NodeId, &str)]) -> Vec<NodeId> {
     rounds.concat()
 }
 
+/// Like [`interleave`], for nodes with a region and a zone: the zones of each region take turns too.
+pub fn interleave_zones(nodes: &[(NodeId, &str, &str)]) -> Vec<NodeId> {
+    let mut regions: BTreeMap<&str, Vec<(NodeId, &str)>> = BTreeMap::new();
+    for &(node, region, zone) in nodes {
+        regions.entry(region).or_default().push((node, zone));
+    }
+    let ordered = regions.iter().flat_map(|(region, zones)| interleave(zones).into_iter().map(|node| (node, *region)));
+    interleave(&ordered.collect::<Vec<_>>())
+}
+
 impl Founding {
     /// The shard map that the world started with.
     pub fn map(&self) -> Result<ShardMap, LayoutError> {

@@ -9,7 +9,12 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A move must reduce write latency by at least this many microseconds, and by a fifth.
-pub(crate) const MIN_GAIN_US: u64 = 10_000;
+const MIN_GAIN_US: u64 = 10_000;
+
+/// Whether a round trip of `then` microseconds instead of `now` is worth a move.
+pub fn is_much_nearer(then: u64, now: u64) -> bool {
+    now.saturating_sub(then) >= MIN_GAIN_US.max(now / 5)
+}
 /// The squared gain must be this many times its variance, so that a small skewed sample moves nothing.
 const SIGNIFICANCE: u128 = 10;
 /// The round-trip time assumed between regions without a measurement, in microseconds.

@@ -10,6 +10,7 @@
 //! | [`homes`] | leader placement by latency |
 //! | [`home_map`] | lasting homes, assigned by shares |
 //! | [`topology`] | the regions and zones of a set of nodes |
+//! | [`labels`] | names of regions and zones that are probably typing errors |
 //! | [`layout`] | a compact form of the shard map |
 //! | [`read_level`] | the consistency levels of reads |
 //! | [`sla`] | consistency SLAs: ranked levels with latencies and utilities |
@@ -32,6 +33,7 @@ pub mod founding;
 pub mod home_map;
 pub mod homes;
 pub mod keyring;
+pub mod labels;
 pub mod layout;
 pub mod map;
 pub mod membership;

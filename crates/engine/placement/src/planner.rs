@@ -7,6 +7,7 @@
 //! 2. A shard with a home ([`crate::homes`]) gets a replica there, and others nearby if that makes its decisions much faster. One that
 //!    should survive only a zone gets all its voters there, and skips the next step.
 //! 3. Voters are spread over regions: at once for shards that must survive the loss of a region, otherwise whenever nodes are evened out.
+//!    They are then spread over zones too.
 //! 4. Nodes with more than their share give replicas to nodes with less. This never crowds a region or a zone, and takes no
 //!    replica further from its home. The replicas that must lead, as the only ones at home, are evened out first.
 //! 5. Leaders leave nodes that may not lead, move nearer to their shard's home, and are then evened out.
@@ -241,6 +242,7 @@ pub fn plan(
     planner.place_at_home(limits.moves);
     planner.cluster_near_home(limits.moves);
     planner.spread(limits);
+    planner.spread_over_zones(limits);
     planner.balance_home_voters(limits);
     planner.balance_replicas(limits);
     planner.hand_over(limits);

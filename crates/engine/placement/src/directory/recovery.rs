@@ -1,6 +1,6 @@
 //! What a restore from an archive, and a recovery without a majority, do to the directory.
 
-use super::{Directory, Level3State};
+use super::{Directory, Level3State, Roster};
 use crate::{ClusterRecord, HomeMap, Keyring, MergedShards};
 use paxos::NodeId;
 use primitives::Edition;
@@ -25,12 +25,29 @@ impl<R: Edition> Directory<R> {
         self.version += SKIPPED_VERSIONS;
     }
 
+    /// Adopts what a survivor's `roster` has of the lost end of the log: rotations, removed nodes, the policy and the rules.
+    pub fn salvage(&mut self, roster: Roster<R>) {
+        if roster.version <= self.version {
+            return;
+        }
+
+        self.version = roster.version;
+        self.rules = roster.rules.or(self.rules.take());
+        // The survivor's counter already includes this recovery's fence.
+        self.third.record = ClusterRecord { recoveries: self.third.record.recoveries, ..roster.record };
+        self.forget(&roster.removed.difference(&self.removed).copied().collect::<Vec<_>>());
+    }
+
     pub(super) fn expel(&mut self, nodes: &[NodeId]) {
+        self.forget(nodes);
+        self.third.record.recoveries = (self.third.record.recoveries | 1) + 1;
+    }
+
+    fn forget(&mut self, nodes: &[NodeId]) {
         for node in nodes {
             self.remove(*node);
         }
         self.moves.retain(|_, begun| !nodes.contains(&begun.from) && !nodes.contains(&begun.to));
         self.cancel_jobs(|task| task.node().is_some_and(|node| nodes.contains(&node)), "the node was declared lost");
-        self.third.record.recoveries = (self.third.record.recoveries | 1) + 1;
     }
 }

@@ -1,7 +1,7 @@
 //! The planner's pass that hands over leaderships.
 
 use super::{Handover, Limits, Planner, ShardState};
-use crate::homes::MIN_GAIN_US;
+use crate::homes::is_much_nearer;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Planner<'_> {
@@ -10,7 +10,7 @@ impl Planner<'_> {
     fn is_nearer(&self, row: &ShardState<'_>, to: usize, from: usize) -> bool {
         let (then, now) = (self.distance_from_home(row, to), self.distance_from_home(row, from));
         let is_named = then < row.homes.len() as u64;
-        then < now && (is_named || now >= then + MIN_GAIN_US.max(now / 5))
+        then < now && (is_named || is_much_nearer(then, now))
     }
 
     /// Hands leaderships over, away from the nodes that may not lead, and then from those that lead the most.

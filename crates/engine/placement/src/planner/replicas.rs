@@ -2,12 +2,12 @@
 
 use super::{Balancing, Limits, Planner, ShardState};
 use crate::directory::{Move, Reason};
-use crate::homes::MIN_GAIN_US;
+use crate::homes::is_much_nearer;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Planner<'_> {
     /// How many voters of `row` other than `except` are in `region`.
-    fn voters_in(&self, row: &ShardState<'_>, region: usize, except: usize) -> usize {
+    pub(super) fn voters_in(&self, row: &ShardState<'_>, region: usize, except: usize) -> usize {
         row.voters.iter().filter(|&&at| at != except && self.states[at].region == region).count()
     }
 
@@ -25,7 +25,12 @@ impl Planner<'_> {
     }
 
     /// The same, in the regions that are `allowed`.
-    fn target_in(&self, row: &ShardState<'_>, from: usize, allowed: impl Fn(usize) -> bool) -> Option<usize> {
+    pub(super) fn target_in(
+        &self,
+        row: &ShardState<'_>,
+        from: usize,
+        allowed: impl Fn(usize) -> bool,
+    ) -> Option<usize> {
         let in_zone = |at: &usize| self.voters_in_zone(row, *at, from);
         let best_of = |region: &BTreeSet<(u64, usize)>| {
             let free = || region.iter().map(|(_, at)| *at).filter(|at| !row.voters.contains(at));
@@ -113,7 +118,7 @@ impl Planner<'_> {
             let (Some((_, to)), Some(from)) = (near.min(), from) else { continue };
             let now = decides(shard.voters.iter().map(|at| distance(*at)).collect());
             let then = decides(shard.voters.iter().map(|at| distance(if *at == from { to } else { *at })).collect());
-            if now >= then + MIN_GAIN_US.max(now / 5) {
+            if is_much_nearer(then, now) {
                 self.relocate(row, from, to, Reason::Home);
             }
         }

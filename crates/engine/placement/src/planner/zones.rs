@@ -1,10 +1,10 @@
-//! The planner's pass for `survive = "zone"`: it gathers a shard's voters at home, in different zones.
+//! The planner's passes for zones. Every shard's voters are spread over them, and `survive = "zone"` also gathers the voters at home.
 //!
 //! Survival comes before latency. If the home has too few zones, a voter stays in the nearest other region.
 
-use super::{Planner, ShardState};
+use super::{Balancing, Limits, Planner, ShardState};
 use crate::directory::Reason;
-use crate::homes::MIN_GAIN_US;
+use crate::homes::is_much_nearer;
 
 /// How badly a node suits a voter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,6 +29,30 @@ impl Planner<'_> {
         }
     }
 
+    /// Moves replicas out of zones whose loss would cost a shard its quorum, without crowding a region.
+    pub(super) fn spread_over_zones(&mut self, limits: Limits) {
+        for row in 0..self.rows.len() {
+            if self.moves.len() >= limits.moves || limits.evens == Balancing::Nothing {
+                return;
+            }
+            if self.rows[row].may_spread()
+                && let Some((from, to)) = self.next_spreading_move(&self.rows[row])
+            {
+                self.relocate(row, from, to, Reason::Zones);
+            }
+        }
+    }
+
+    fn next_spreading_move(&self, row: &ShardState<'_>) -> Option<(usize, usize)> {
+        let crowding = |at: usize| self.misfit(row, at, at).crowding;
+        let crowded = row.voters.iter().copied().filter(|at| crowding(*at) > 0);
+        let from = crowded.max_by_key(|&at| (crowding(at), at != row.leader, self.states[at].replica_load, at))?;
+
+        let in_region = |region: usize| self.voters_in(row, region, from);
+        let to = self.target_in(row, from, |region| in_region(region) <= in_region(self.states[from].region))?;
+        (self.voters_in_zone(row, to, from) < crowding(from)).then_some((from, to))
+    }
+
     pub(super) fn gather(&mut self, most: usize) {
         for row in 0..self.rows.len() {
             let shard = &self.rows[row];
@@ -49,7 +73,7 @@ impl Planner<'_> {
         let improve = |&from: &usize| {
             let now = Some(self.misfit(row, from, from)).filter(|now| *now > Misfit::default())?;
             let distance = |at: usize| self.rtt[home][self.states[at].region];
-            let is_nearer = |to: usize| distance(from) >= distance(to) + MIN_GAIN_US.max(distance(from) / 5);
+            let is_nearer = |to: usize| is_much_nearer(distance(to), distance(from));
             let to =
                 self.target(row, from).filter(|to| (self.misfit(row, *to, from), !is_nearer(*to)) < (now, true))?;
             Some((now, !self.nodes[from].up, self.distance_from_home(row, from), from != row.leader, from, to))

@@ -2,6 +2,7 @@
 
 use super::file::{failover_value, home_value, quorum_value, survive_value};
 use super::{HomePolicy, Policy, PolicyBook, Survive, covered};
+use crate::labels::skeleton;
 use crate::map::ShardId;
 use crate::region::RegionName;
 use crate::splits::Load;
@@ -58,7 +59,11 @@ impl PolicyBook {
                 .into_iter()
                 .chain(&policy.failover)
                 .filter(|region| cluster.nodes_in(region.as_str()) == 0);
-            obstacles.extend(absent.map(|region| format!("name {region}, and no node is in that region")));
+            obstacles.extend(absent.map(|region| {
+                let alike = cluster.regions().find(|known| skeleton(known) == skeleton(region.as_str()));
+                let hint = alike.map(|known| format!(" (the nodes write {known})")).unwrap_or_default();
+                format!("name {region}, and no node is in that region{hint}")
+            }));
 
             let nodes = cluster.nodes();
             if let Some(replicas) = policy.replicas.filter(|replicas| *replicas > nodes) {
