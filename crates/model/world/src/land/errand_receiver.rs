@@ -59,6 +59,11 @@ impl ErrandHistory {
         self.reports.last().is_some_and(|(_, outcome, _)| matches!(outcome, Outcome::Rejected(_)))
     }
 
+    /// Whether an errand after the one with this number has committed a change.
+    pub fn has_change_after(&self, known: u64) -> bool {
+        self.reports.iter().any(|(number, outcome, _)| *number > known && matches!(outcome, Outcome::Changed(_)))
+    }
+
     /// The highest errand number that the sender is known to have used.
     pub fn highest_number(&self) -> u64 {
         self.reports.last().map_or(0, |(number, ..)| *number).max(self.floor.saturating_sub(1))

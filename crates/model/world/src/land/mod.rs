@@ -94,7 +94,10 @@ pub use page::{LazyPage, PageError, PageFault, PageKey};
 #[doc(hidden)]
 pub use page_formats::{IntentFormat, PageFormats, PhaseFormat};
 use primitives::{AccessKey, AccessList, ExpiringMap};
-pub use reconcile::{Discrepancy, Reconciliation, WorldPart, chunks_in_trades, rebuild_estate_index, reconcile};
+pub use reconcile::{
+    Discrepancy, Reconciliation, WorldPart, chunks_in_trades, players_with_half_a_change, rebuild_estate_index,
+    reconcile,
+};
 pub use residency::{ChunkAudit, Readiness};
 use std::collections::{BTreeMap, BTreeSet};
 use tenures::Tenures;

@@ -291,6 +291,14 @@ impl Land {
         })
     }
 
+    /// The owners in a chunk's page who have no camp there, if the rules ask for one.
+    pub fn owners_without_camp(&self, id: ChunkId, page: &[u8]) -> Result<Vec<PlayerName>, PageError> {
+        let Some(camps) = &self.rules.mechanics.camps else { return Ok(Vec::new()) };
+        let chunk = Chunk::from_page(id, page, &self.rules).map_err(refused(PageKey::Chunk(id)))?;
+        let campers: Vec<PlayerName> = chunk.sites_of(camps.building).map(|(_, owner)| owner).collect();
+        Ok(chunk.owners().map(|(owner, _)| *owner).filter(|owner| !campers.contains(owner)).collect())
+    }
+
     /// Evicts a chunk from memory, if it is there and has not changed since [`Land::take_changes`]; returns whether it did.
     ///
     /// Call this only when those changes are durable, since the store's page is all that is left.

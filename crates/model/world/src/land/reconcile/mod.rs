@@ -11,14 +11,17 @@
 //! | `trades` | transactions, forgotten votes, and intents without a transaction |
 //! | `payments` | the payment numbers of channels and wallets |
 //! | `camps` | the players' counts of their camps |
+//! | `changes` | nothing: it finds the changes that are kept in part |
 //! | `estates` | the estate index |
 
 mod camps;
+mod changes;
 mod errands;
 mod estates;
 mod payments;
 mod trades;
 
+pub use changes::players_with_half_a_change;
 pub use estates::rebuild_estate_index;
 pub use trades::chunks_in_trades;
 

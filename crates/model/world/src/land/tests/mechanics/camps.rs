@@ -183,6 +183,20 @@ fn a_loss_that_was_reported_but_not_acknowledged_does_not_hide_a_lost_camp() {
 }
 
 #[test]
+fn the_audit_of_a_page_names_the_owners_without_a_camp() {
+    let mut valley = Valley::new(&ruleset(&[], ""));
+    let field = valley.at(0, 0);
+    valley.claim("sid", field).unwrap();
+    valley.land.adopt(ruleset(&[], CAMPS));
+    valley.home.adopt(ruleset(&[], CAMPS));
+    valley.build("scrat", valley.at(20, 0), CAMP).unwrap();
+
+    let key = crate::PageKey::Chunk(field.chunk());
+    let page = valley.land.take_changes().into_iter().find(|page| page.0 == key).unwrap().1.unwrap();
+    assert_eq!(valley.land.owners_without_camp(field.chunk(), &page).unwrap(), [name("sid")]);
+}
+
+#[test]
 fn rules_without_the_camp_reset_the_counts() {
     let mut valley = valley();
     valley.build("sid", valley.at(0, 0), CAMP).unwrap();
