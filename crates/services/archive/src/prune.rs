@@ -5,11 +5,12 @@
 
 use crate::catalog::{Catalog, Generation};
 use crate::chain::{self, numbered};
-use crate::envelope::Sealed;
+use crate::envelope::{self, Sealed};
 use crate::error::Error;
 use crate::inventory;
-use crate::layout::{FOLDER_SIZE, PRUNED, PackId, RECORDS, record_path};
+use crate::layout::{FOLDER_SIZE, PRUNED, PackId, Point, RECORDS, record_path};
 use crate::store::Store;
+use futures_util::{TryStreamExt, future};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use world::Millis;
@@ -37,10 +38,19 @@ pub async fn prune(store: &dyn Store, now: Millis, keep: Duration) -> Result<Pru
     let is_recent = |it: &Generation| it.last.as_ref().is_some_and(|point| cutoff < point.ended && point.ended <= now);
     let reaches_back = |it: &Generation| it.first.as_ref().is_some_and(|point| point.ended <= cutoff);
     let candidates = catalog.generations.split_inclusive(is_recent).next().unwrap_or_default();
-    let (dropped, kept) = catalog.generations.split_at(candidates.iter().rposition(reaches_back).unwrap_or(0));
+    let mut first_kept = candidates.iter().rposition(reaches_back).unwrap_or(0);
+
+    // An expiry rule of the store takes the oldest files first. What it leaves of a generation restores nothing, and fails every `verify`.
+    let stored = inventory::stored_packs(store).await?;
+    while let Some(oldest) = catalog.generations.get(first_kept)
+        && catalog.last_point().is_some_and(|point| point.base > *oldest.records.end())
+        && !has_base(store, oldest, &stored).await?
+    {
+        first_kept += 1;
+    }
+    let (dropped, kept) = catalog.generations.split_at(first_kept);
 
     let bases: Vec<u64> = kept.iter().map(|generation| *generation.records.start()).collect();
-    let stored = inventory::stored_packs(store).await?;
     let mut needed = BTreeSet::new();
     for &base in &bases {
         let packs = inventory::packs_of(&chain::read_base(store, base).await?);
@@ -53,9 +63,15 @@ pub async fn prune(store: &dyn Store, now: Millis, keep: Duration) -> Result<Pru
     }
     let (first, newest) = (bases.first().copied().unwrap_or(1), bases.last().copied().unwrap_or(0));
     if first > *catalog.records.start() {
-        if !kept.first().is_some_and(reaches_back) {
+        let listed = catalog.generations.first().map_or(first, |oldest| *oldest.records.start());
+        if !catalog.generations.iter().take(first_kept + 1).any(reaches_back)
+            && has_record_before(store, listed).await?
+        {
             // The catalog ends at a long run of damage, and the generations before it may be recent.
             return Err(Error::damaged(&record_path(first - 1), "and the records before it are unreadable"));
+        }
+        if let Some(point) = catalog.last_point() {
+            check_intact(store, point).await?;
         }
         Sealed::new(format!("{PRUNED}/{first:012}"), &[]).write(store).await?;
     }
@@ -67,6 +83,32 @@ pub async fn prune(store: &dyn Store, now: Millis, keep: Duration) -> Result<Pru
     delete(store, markers.map(|(_, path)| path)).await?;
     let earliest = kept.iter().find_map(|generation| Some(generation.first.as_ref()?.ended));
     Ok(Pruned { generations: dropped.len(), files, earliest })
+}
+
+async fn has_base(store: &dyn Store, generation: &Generation, stored: &BTreeSet<PackId>) -> Result<bool, Error> {
+    match chain::read_base(store, *generation.records.start()).await {
+        Err(error) if error.is_damage() => Ok(false),
+        base => Ok(inventory::packs_of(&base?).is_subset(stored)),
+    }
+}
+
+async fn has_record_before(store: &dyn Store, number: u64) -> Result<bool, Error> {
+    for (_, folder) in numbered(store, RECORDS).await? {
+        for (_, folder) in numbered(store, &folder).await? {
+            if let Some((_, first)) = numbered(store, &folder).await?.first() {
+                return Ok(*first < record_path(number));
+            }
+        }
+    }
+    Ok(false)
+}
+
+/// Verifies the checksum of every file that `point` needs.
+async fn check_intact(store: &dyn Store, point: &Point) -> Result<(), Error> {
+    for pack in inventory::packs_of(&chain::read_base(store, point.base).await?) {
+        envelope::read(store, &pack.path()).await?;
+    }
+    chain::read_all(store, point.base..=point.record).try_for_each(|_| future::ok(())).await
 }
 
 /// The time that the archive must still reach back to.
