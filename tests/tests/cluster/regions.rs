@@ -51,6 +51,7 @@ fn three_regions_a_shard_moves_home_one_region_is_cut_off_and_the_others_go_on_u
     let _ = cli.words("claim 30980,8190 --as sid --region EAST --timeout 30s").expect(0);
     let seen = |level: &str| cli.json(&format!("field 30980,8190 --region WEST --read {level}"), 0);
     assert_eq!(seen("eventual")["field"]["owner"], serde_json::Value::Null, "nobody could tell it");
+    cluster_tests::until_contains("from n3 (WEST), although all of them run", || cli.words("admin status").stdout);
     let _ = cli.words("wan heal").expect(0);
     until("the region knows what it missed", LONG, || {
         let field = seen("eventual");

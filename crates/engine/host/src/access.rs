@@ -11,7 +11,7 @@ use wire::accounts::AccessMessage;
 use wire::peer::PeerMessage;
 
 /// The most records in one message, and the most that one turn copies from the local replica.
-const MAX_RECORDS: usize = 8_192;
+pub(crate) const MAX_RECORDS: usize = 8_192;
 
 #[derive(Debug)]
 pub(crate) struct AccessCopy {

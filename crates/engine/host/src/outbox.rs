@@ -74,6 +74,7 @@ impl Class {
             | PeerMessage::Cheer(_)
             | PeerMessage::LogTime(_)
             | PeerMessage::Services(_)
+            | PeerMessage::Expectations(_)
             | PeerMessage::Profile(_)
             | PeerMessage::Access(_) => Self::ReadOnly,
             PeerMessage::Paxos { .. }
@@ -151,6 +152,7 @@ fn weight(message: &PeerMessage) -> usize {
         | PeerMessage::Cheer(_)
         | PeerMessage::LogTime(_)
         | PeerMessage::Services(_)
+        | PeerMessage::Expectations(_)
         | PeerMessage::Access(AccessMessage::Version(_) | AccessMessage::Pull(_))
         | PeerMessage::Health(_) => 0,
     }

@@ -22,7 +22,7 @@ const VERSIONED: [&str; 1] = ["Head"];
 
 /// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
 /// defaults, so that the first release can still read such values.
-const EXTENDED: [(&str, usize); 37] = [
+const EXTENDED: [(&str, usize); 38] = [
     ("AccountStanding", 3),
     ("Answer", 2),
     ("Answers", 3),
@@ -56,6 +56,7 @@ const EXTENDED: [(&str, usize); 37] = [
     ("SownPage", 4),
     ("Surveyed", 9),
     ("TradeBook", 5),
+    ("Vitals", 9),
     ("Wallet", 3),
     ("Why", 5),
     ("Word", 4),
@@ -133,6 +134,7 @@ fn lines() -> BTreeSet<String> {
         accounts::RecordReply, accounts::FirstLogin, accounts::TokenAsk, accounts::TokenAnswer, accounts::AccessMessage,
         world::EventKind, history::PageStart, history::Board, history::Period, history::Audience, history::HistoryQuery,
         history::HistoryFailure, history::HistoryReply, history::HistoryAsk, history::HistoryAnswer,
+        wire::processes::ProcessKind, wire::processes::ProcessFault, wire::vitals::FailureDomain,
         wire::vitals::Service, wire::vitals::VitalsAsk, wire::stream::Topic, wire::stream::Update, world::land::Backfill,
         wire::gateways::GatewayState, wire::gateways::KeyStep, wire::gateways::GatewaysAsk, wire::gateways::GatewaysAnswer,
         placement::splits::Load, wire::splits::ProfileMessage, wire::splits::SplitState,

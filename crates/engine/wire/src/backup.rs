@@ -1,14 +1,16 @@
 //! The requests with which an archiver copies a world, and those of a recovery without a majority. Each is answered by the node that
 //! gets it, from that node's own replicas.
 
-use crate::AnswerBody;
 use crate::codec::{self, CodecError};
 use crate::peer::SnapshotPart;
+use crate::{AnswerBody, Roster};
 use bytes::Bytes;
 use paxos::{Accepted, Configuration, Incarnation, NodeId, Slot, Value};
-use placement::{Boot, MergedShards, ShardId, WorldId};
+use placement::{Boot, MergedShards, PeerBoots, ShardId, WorldId};
 use serde::{Deserialize, Serialize};
-use world::{Bucket, FeatureLevel, WorldSeed};
+use std::collections::BTreeMap;
+use world::access::AccessRecord;
+use world::{Bucket, FeatureLevel, Millis, WorldSeed};
 
 /// A request that reads a node's data, and changes nothing in the world.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,6 +54,10 @@ pub enum BackupAsk {
     Hold(u64),
     /// Reads of many shards. The answer has the results of the first few, up to about [`BATCH_BYTES`], and at least one.
     Batch(Vec<ShardRead>),
+    /// Asks what the node knows beyond its replicas' data.
+    Evidence,
+    /// Reads the node's copy of the access list after this version. The answer is empty after the last record.
+    Access(u64),
 }
 
 /// The size at which a node ends its answer to a [`BackupAsk::Batch`].
@@ -155,6 +161,32 @@ pub enum BackupAnswer {
     Hold(Option<u64>),
     /// The results of the first reads of a batch, in their order.
     Batch(Vec<ShardData>),
+    /// What the node knows beyond its replicas' data.
+    Evidence(Box<Evidence>),
+    /// The next records of the access list.
+    Access(Vec<AccessRecord>),
+}
+
+/// What a survivor can tell a recovery about the history that it belongs to.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Evidence {
+    /// Its copy of the roster, which may be ahead of every surviving replica of the directory.
+    pub roster: Roster,
+    /// Its own boots, oldest first.
+    pub boots: Vec<Boot>,
+    /// The last boots that it has seen of its peers.
+    pub peer_boots: BTreeMap<NodeId, PeerBoots>,
+    /// How far each of its replicas has got.
+    pub positions: BTreeMap<ShardId, LogPosition>,
+}
+
+/// A point in a shard's history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogPosition {
+    /// The last applied slot.
+    pub slot: Slot,
+    /// The log time there.
+    pub time: Millis,
 }
 
 impl From<BackupAnswer> for AnswerBody {

@@ -144,6 +144,11 @@ pub struct RegionReport {
     pub standbys: Option<StandbyUsage>,
 }
 
+impl RegionReport {
+    /// The age of replicas that cannot prove any staleness bound.
+    pub const UNKNOWN_AGE: u64 = u64::MAX;
+}
+
 /// The standbys that the controller keeps in a region.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StandbyUsage {

@@ -8,7 +8,8 @@ use crate::backup::{BackupAnswer, BackupAsk};
 use crate::client::{AnswerBody, Change, Query, Refusal, Reply, RequestBody};
 use crate::directory::{DirectoryAnswer, DirectoryAsk};
 use crate::history::{HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, Period};
-use crate::peer::{PeerMessage, Probe, ProbeReply};
+use crate::peer::{PeerMessage, Probe, ProbeReply, ShardChange};
+use crate::vitals::VitalsAsk;
 use paxos::{Message, Value};
 use placement::directory::Move;
 use world::action::ActionOutcome;
@@ -42,6 +43,8 @@ impl PeerMessage {
             | Self::Pay { .. }
             | Self::Paid { .. } => FeatureLevel::FIRST,
             Self::Roster(roster) => roster.since(),
+            Self::Expectations(_) | Self::Change { change: ShardChange::Demote { .. }, .. } => FeatureLevel::FIFTH,
+            Self::StatusReport(report) if report.standbys.is_some() => FeatureLevel::FIFTH,
             Self::StatusReport(report) if report.cheers.is_some() => report.location.since().max(FeatureLevel::THIRD),
             Self::StatusReport(report) => report.location.since(),
             Self::Version(_)
@@ -100,7 +103,8 @@ impl RequestBody {
             Self::Change { change, .. } => change.since(),
             Self::Directory(ask) => ask.since(),
             Self::Backup(ask) => ask.since(),
-            Self::Vitals(_) | Self::Gateways(_) | Self::Stream(_) | Self::Homes => FeatureLevel::FOURTH,
+            Self::Vitals(ask) => ask.since(),
+            Self::Gateways(_) | Self::Stream(_) | Self::Homes => FeatureLevel::FOURTH,
             Self::Token(ask) if matches!(**ask, TokenAsk::Unlink { .. }) => FeatureLevel::FOURTH,
             Self::Recovery(_) | Self::Audit | Self::Token(_) | Self::Keys => FeatureLevel::THIRD,
             Self::Node | Self::Shards => FeatureLevel::FIRST,
@@ -166,6 +170,7 @@ impl AnswerBody {
             Self::Directory(answer) => answer.since(),
             Self::Backup(answer) => answer.since(),
             Self::History(answer) => answer.since(),
+            Self::Vitals(vitals) if vitals.deployment.is_some() => FeatureLevel::FIFTH,
             Self::Vitals(_) | Self::Gateways(_) | Self::Time(_) | Self::Push(_) | Self::Homes(_) => {
                 FeatureLevel::FOURTH
             }
@@ -237,6 +242,16 @@ fn of_events(kinds: impl Iterator<Item = EventKind>) -> FeatureLevel {
     kinds.map(EventKind::since).fold(FeatureLevel::THIRD, Ord::max)
 }
 
+impl VitalsAsk {
+    /// The feature level with which this was introduced.
+    pub fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Read | Self::Heartbeat(..) | Self::Retire(_) => FeatureLevel::FOURTH,
+            Self::Process(_) | Self::RetireGateways => FeatureLevel::FIFTH,
+        }
+    }
+}
+
 impl BackupAsk {
     fn since(&self) -> FeatureLevel {
         match self {
@@ -248,6 +263,7 @@ impl BackupAsk {
             | Self::Members
             | Self::Accepted { .. } => FeatureLevel::THIRD,
             Self::Boots | Self::Hold(_) | Self::Batch(_) => FeatureLevel::FOURTH,
+            Self::Evidence | Self::Access(_) => FeatureLevel::FIFTH,
         }
     }
 }
@@ -259,6 +275,7 @@ impl BackupAnswer {
                 FeatureLevel::THIRD
             }
             Self::Boots(_) | Self::Hold(_) | Self::Batch(_) => FeatureLevel::FOURTH,
+            Self::Evidence(_) | Self::Access(_) => FeatureLevel::FIFTH,
         }
     }
 }

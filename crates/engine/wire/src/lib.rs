@@ -4,7 +4,7 @@
 //! |---|---|
 //! | [`client`] | the client protocol |
 //! | [`homes`] | the lasting homes, for clients |
-//! | [`directory`], [`policy`], [`upgrade`], [`checksums`], [`vitals`] | operators' requests and reports |
+//! | [`directory`], [`policy`], [`upgrade`], [`checksums`], [`vitals`], [`processes`] | operators' requests and reports |
 //! | [`splits`] | the load of shards that may be split |
 //! | [`gateways`] | the heartbeats of standalone gateways |
 //! | [`accounts`] | actions, their records, and requests for tokens |
@@ -42,6 +42,7 @@ mod node_runs;
 pub mod peer;
 pub mod peer_handshake;
 pub mod policy;
+pub mod processes;
 pub mod receipt;
 pub mod released;
 pub mod session;

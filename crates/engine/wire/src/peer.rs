@@ -28,6 +28,13 @@ pub enum ShardChange {
     Split(Bucket),
     /// Freezes the shard until it is merged into its left neighbour.
     Freeze,
+    /// Makes a voter a standby, which keeps its data.
+    Demote {
+        /// The voter.
+        old: NodeId,
+        /// The standby that gets its vote, if any.
+        new: Option<NodeId>,
+    },
 }
 
 impl From<Change> for ShardChange {
@@ -228,6 +235,8 @@ pub enum PeerMessage {
     LogTime(Millis),
     /// The services that the sender expects. A node that joins while a service is down must miss it too.
     Services(crate::vitals::ServiceCounts),
+    /// How many gateways, archivers and history processes the sender expects.
+    Expectations(crate::processes::Expectations),
     /// A report to the estate index.
     Estate {
         /// The replica that waits for the acknowledgement.
@@ -285,9 +294,21 @@ pub struct StatusReport {
     pub demand: Vec<ShardLoad>,
     /// The staleness bound of its replicas in milliseconds, by the leader's region.
     pub ages: Vec<(String, u64)>,
-    /// How many cheers its outbox holds; omitted if none, as below feature level 3.
+    /// How many cheers its outbox holds; omitted if none, as below feature level 3, unless `standbys` follows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cheers: Option<u32>,
+    /// Omitted if it is empty, or if the controller does not read feature level 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standbys: Option<StandbyReport>,
+}
+
+/// The standbys that need the controller's attention.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StandbyReport {
+    /// Those that have not caught up, in the shards that the node leads.
+    pub lagging: std::collections::BTreeMap<ShardId, Vec<NodeId>>,
+    /// The node's own remote copies that hear no leader. No leader may be left to report them.
+    pub leaderless: Vec<ShardId>,
 }
 
 /// The load on one shard from the clients near one node.

@@ -1,6 +1,8 @@
 //! What a node knows about the health of its cluster beyond the shards: clocks, keys, and the services that run beside the nodes.
 
+use crate::processes::{ProcessKind, ProcessReport, ProcessSummary};
 use crate::splits::HotSpot;
+use paxos::NodeId;
 use placement::KeyKind;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -25,9 +27,14 @@ impl Service {
 
     /// The word on the command line, and in metrics.
     pub fn word(self) -> &'static str {
+        self.kind().word()
+    }
+
+    /// The kind of its processes.
+    pub fn kind(self) -> ProcessKind {
         match self {
-            Self::Archiver => "archiver",
-            Self::History => "history",
+            Self::Archiver => ProcessKind::Archiver,
+            Self::History => ProcessKind::History,
         }
     }
 }
@@ -53,9 +60,13 @@ pub enum VitalsAsk {
     Heartbeat(Service, ServiceReport),
     /// The service was stopped on purpose, and is no longer expected.
     Retire(Service),
+    /// The sender is this process. The answer is [`AnswerBody::Changed`](crate::AnswerBody::Changed).
+    Process(ProcessReport),
+    /// The standalone gateways that are down now are no longer expected.
+    RetireGateways,
 }
 
-/// One node's view. Its size does not depend on the cluster.
+/// One node's view. Its size does not depend on the number of shards.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Vitals {
     /// The median of the wall clocks that the node hears.
@@ -76,4 +87,40 @@ pub struct Vitals {
     pub stale_keys: Vec<KeyKind>,
     /// The worst few shards that no split can help, if the node runs the controller.
     pub hot_spots: Vec<HotSpot>,
+    /// Only in the answer to [`VitalsAsk::Read`], from version 0.5.0 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deployment: Option<Box<Deployment>>,
+}
+
+/// One node's view of the network, the placement and the processes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Deployment {
+    /// The node's region.
+    pub region: String,
+    /// Its zone; empty if it names none.
+    pub zone: String,
+    /// The peers that it does not hear; `None` while it is still connecting after its start.
+    pub unheard: Option<Vec<NodeId>>,
+    /// Empty unless the node runs the controller.
+    pub risks: PlacementRisks,
+    /// The node itself, and the processes that report to it.
+    pub processes: ProcessSummary,
+}
+
+/// What a single loss would do to the shards.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlacementRisks {
+    /// How many shards would lose their majority with each domain.
+    pub stopped_by: BTreeMap<FailureDomain, u32>,
+    /// How many shards should have a current copy outside their voters' region, and have none.
+    pub without_remote_copy: u32,
+}
+
+/// Nodes that may fail together.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum FailureDomain {
+    /// Those of `REGION/ZONE`.
+    Zone(String),
+    /// Those whose addresses have this host.
+    Host(String),
 }

@@ -72,6 +72,27 @@ groups:
         annotations:
           summary: "A standby on {{ $labels.instance }} may lack the last {{ $value }} s of its shard"
           runbook: "A region is down"
+      - alert: IcefarmNoRemoteCopy
+        expr: max(icefarm_shards_without_remote_copy) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} shards would be lost with their region"
+          runbook: "No remote copy"
+      - alert: IcefarmZoneRisk
+        expr: max(icefarm_shards_at_risk) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "The loss of one zone or one host would stop {{ $value }} shards"
+          runbook: "Voters share a zone"
+      - alert: IcefarmPartition
+        expr: max(icefarm_peers_unheard) > 0 and min(up{job="icefarm"}) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "All nodes run, but some do not hear each other"
+          runbook: "A partition"
       - alert: IcefarmPolicyFilesDiffer
         expr: icefarm_policy_file_differs == 1
         for: 30m
@@ -160,6 +181,41 @@ groups:
         annotations:
           summary: "The history service is down, behind or without its database: events, rankings and webhooks wait"
           runbook: "The history service is down"
+      - alert: IcefarmServiceShort
+        expr: min by (kind) (icefarm_processes_missing{kind!="gateway"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} processes are down: {{ $labels.kind }}"
+          runbook: "Retiring a service"
+      - alert: IcefarmGatewayDown
+        expr: min(icefarm_processes_missing{kind="gateway"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} standalone gateways are down"
+          runbook: "A gateway is down"
+      - alert: IcefarmGatewayFault
+        expr: max by (fault) (icefarm_process_fault{fault=~"gateway_.*"}) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A standalone gateway refuses players, or could not start again: {{ $labels.fault }}"
+          runbook: "A gateway is down"
+      - alert: IcefarmGameServerFailing
+        expr: max(icefarm_process_fault{fault="game_server_failing"}) == 1
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "Calls or guards get no valid answer from the game's server"
+          runbook: "The game server fails"
+      - alert: IcefarmRetentionDelayed
+        expr: max(icefarm_process_fault{fault="retention_delayed"}) == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "Queries keep the history's database from dropping expired events"
+          runbook: "Retention is delayed"
       - alert: IcefarmWebhookFailing
         expr: max(icefarm_webhooks_failing) > 0
         for: 10m

@@ -26,7 +26,7 @@ pub struct Region {
     homes: u32,
     /// The measured round-trip time to each other region, in milliseconds.
     rtt_ms: BTreeMap<String, f64>,
-    /// The staleness bound of its replicas, in milliseconds, by the region of the shard's leader.
+    /// The staleness bound of its replicas, in milliseconds, by the region of the shard's leader. An unknown bound is left out.
     age_ms: BTreeMap<String, u32>,
     /// The standbys that the cluster keeps there by itself.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -57,7 +57,12 @@ impl From<&[RegionReport]> for Regions {
                 for_readers,
                 budget,
             }),
-            age_ms: report.ages.iter().map(|(led, ms)| (led.clone(), u32::try_from(*ms).unwrap_or(u32::MAX))).collect(),
+            age_ms: report
+                .ages
+                .iter()
+                .filter(|(_, ms)| *ms != RegionReport::UNKNOWN_AGE)
+                .map(|(led, ms)| (led.clone(), u32::try_from(*ms).unwrap_or(u32::MAX)))
+                .collect(),
             rtt_ms: report.round_trips.iter().map(|(to, micros)| (to.clone(), to_millis(*micros))).collect(),
         };
         Self { regions: reports.iter().map(region).collect() }

@@ -1,5 +1,8 @@
 //! Turns the nodes' vitals into warnings. `admin status` and the console show the same ones.
 
+mod deployment;
+
+use deployment::Views;
 use paxos::NodeId;
 use placement::KeyKind;
 use serde::Serialize;
@@ -27,10 +30,11 @@ pub struct Vitals {
 /// A problem, and its remedy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct Warning {
-    /// `service_down`, `service_stalled`, `webhook_failing`, `rotation_unfinished`, `stale_keys`, `clock_off`, `replicas_differ` or
-    /// `hot_spot`. Later versions may add more.
+    /// `service_down`, `service_stalled`, `webhook_failing`, `rotation_unfinished`, `stale_keys`, `clock_off`, `replicas_differ`,
+    /// `hot_spot`, `partition`, `gateway_down`, `gateway_not_serving`, `gateway_seeds_stale`, `game_server_failing`, `retention_delayed`,
+    /// `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect` or `unknown`. Later versions may add more.
     kind: &'static str,
-    /// The service, webhook, key, node or shard.
+    /// The service, webhook, key, node, shard, place or setting.
     about: String,
     /// What is wrong.
     problem: String,
@@ -41,7 +45,7 @@ pub struct Warning {
 impl Vitals {
     /// Combines the views of the nodes that have answered.
     pub fn new(nodes: &BTreeMap<NodeId, vitals::Vitals>) -> Self {
-        let mut warnings = Vec::new();
+        let mut warnings = Vec::from_iter(nodes.is_empty().then(Warning::unknown));
         for (&node, vitals) in nodes {
             warnings.extend((vitals.differing > 0).then(|| Warning::replicas_differ(node)));
             warnings.extend(vitals.stale_keys.iter().map(|kind| Warning::stale_keys(node, *kind)));
@@ -51,19 +55,23 @@ impl Vitals {
             }
         }
 
+        let mut down = Vec::new();
         for service in Service::ALL {
             let views = || nodes.values().filter_map(|vitals| vitals.services.get(&service));
-            match views().flatten().next() {
-                Some(ServiceReport { stalled, failing_webhooks }) => {
-                    warnings.extend(stalled.as_deref().map(|why| Warning::service_stalled(service, why)));
-                    warnings.extend(failing_webhooks.iter().map(|(name, why)| Warning::webhook_failing(name, why)));
-                }
-                None => warnings.extend(views().next().map(|_| Warning::service_down(service))),
+            if let Some(ServiceReport { stalled, failing_webhooks }) = views().flatten().next() {
+                warnings.extend(stalled.as_deref().map(|why| Warning::service_stalled(service, why)));
+                warnings.extend(failing_webhooks.iter().map(|(name, why)| Warning::webhook_failing(name, why)));
+            } else if views().next().is_some() {
+                down.push(service.kind());
+                warnings.push(Warning::service_down(service));
             }
         }
 
         let is_rotating = |kind: &KeyKind| nodes.values().any(|vitals| vitals.rotating.contains(kind));
         warnings.extend(KeyKind::ALL.into_iter().filter(is_rotating).map(Warning::rotation_unfinished));
+
+        let views = nodes.iter().filter_map(|(node, vitals)| Some((*node, vitals.deployment.as_deref()?)));
+        warnings.extend(Views(views.collect()).warnings(&down));
 
         Self {
             warnings,
@@ -87,6 +95,16 @@ impl Warning {
                 }
                 KeyKind::Authority => format!("{copy}; if that folder lacks them too, replace the node"),
             },
+        }
+    }
+
+    fn unknown() -> Self {
+        Self {
+            kind: "unknown",
+            about: "cluster".to_owned(),
+            problem: "the state of clocks, keys and services is unknown, because no node has reported it".to_owned(),
+            advice: "this needs a token for monitoring or of an operator, and nodes of version 0.4.0 or later"
+                .to_owned(),
         }
     }
 

@@ -1,12 +1,14 @@
 //! Posts signed requests to a studio's game server. They are bounded in time, size and number.
 
 use crate::access::rate_limits::RateLimit;
+use crate::cluster::game_server_health::GameServerHealth;
 use crate::config::{GameServerSettings, ReloadableSettings};
 use crate::meters::Meters;
 use crate::outbound::{self, LazyClient, SignedMessage, with_causes};
 use reqwest::StatusCode;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
@@ -42,6 +44,18 @@ pub enum Failure {
     BadAnswer(String),
 }
 
+impl Failure {
+    /// For reports that may be public: an answer may quote a player's documents.
+    fn summary(&self) -> &'static str {
+        match self {
+            Self::NotConfigured => "live.toml has no [game_server]",
+            Self::NotFound => "it answers 404",
+            Self::Silent(_) => "it does not answer",
+            Self::BadAnswer(_) => "its answers are invalid",
+        }
+    }
+}
+
 #[derive(Debug)]
 pub struct GameServer {
     settings: watch::Receiver<ReloadableSettings>,
@@ -49,12 +63,13 @@ pub struct GameServer {
     http: LazyClient,
     in_flight: [Semaphore; 2],
     warnings: RateLimit,
+    health: Arc<GameServerHealth>,
 }
 
 impl GameServer {
-    pub fn new(settings: watch::Receiver<ReloadableSettings>, meters: Meters) -> Self {
+    pub fn new(settings: watch::Receiver<ReloadableSettings>, meters: Meters, health: Arc<GameServerHealth>) -> Self {
         let (in_flight, warnings) = ([MAX_IN_FLIGHT; 2].map(Semaphore::new), RateLimit::new(1));
-        Self { settings, meters, http: LazyClient::default(), in_flight, warnings }
+        Self { settings, meters, http: LazyClient::default(), in_flight, warnings, health }
     }
 
     /// Posts `question` under the id `id`, and passes the answer to `check`.
@@ -70,6 +85,13 @@ impl GameServer {
         let answer = self.exchange(kind, &message).await.and_then(|answer| {
             parse(&answer).and_then(check).map_err(|why| Failure::BadAnswer(format!("answers nonsense: {why}")))
         });
+
+        match (kind, answer.as_ref().err()) {
+            // Any player can name a call that does not exist.
+            (RequestKind::Call, Some(Failure::NotFound | Failure::NotConfigured)) => {}
+            (RequestKind::Call, failure) => self.health.calls.record(failure.map(Failure::summary)),
+            (RequestKind::Guard, failure) => self.health.guards.record(failure.map(Failure::summary)),
+        }
 
         self.meters.game_server.record(began.elapsed());
         if let Err(failure) = &answer {

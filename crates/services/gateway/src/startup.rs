@@ -219,6 +219,7 @@ async fn run(
         leads_directory,
         samples,
         auditor,
+        game_server,
     } = tap;
     tokio::spawn(auditor.run(samples, slow_link.clone(), meters.audit.clone()));
     let hub =
@@ -238,7 +239,7 @@ async fn run(
         auth: Authenticator::new(settings.gate.clone(), gate_expiry, settings.secrets.clone()),
         births: BirthChecks::new(link.clone(), recoveries),
         oidc: RelyingParty::default(),
-        game_server: GameServer::new(settings.live.clone(), meters.clone()),
+        game_server: GameServer::new(settings.live.clone(), meters.clone(), game_server),
         settings: settings.live.clone(),
         gate_version,
         access_watchers,

@@ -7,6 +7,7 @@ use wire::accounts::{ActionCall, RecordQuery};
 use wire::client::FIRST_INTERNAL_ID;
 use wire::gateways::GatewaysAsk;
 use wire::history::{Audience, HistoryAsk, HistoryCall, HistoryQuery};
+use wire::processes::ProcessKind;
 use wire::stream::{StreamAsk, Topic};
 use wire::vitals::VitalsAsk;
 use wire::{DirectoryAsk, Envelope, Query, Request, RequestBody, Ticket, UpgradeOrder};
@@ -50,10 +51,7 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
         | RequestBody::Locate(_)
         | RequestBody::Homes
         | RequestBody::Token(_) => Ok(()),
-        RequestBody::Vitals(ask) if matches!(**ask, VitalsAsk::Retire(_)) => operator_only(subject, "retire a service"),
-        RequestBody::Vitals(ask) if matches!(**ask, VitalsAsk::Heartbeat(..)) && *subject != Subject::Archiver => {
-            operator_only(subject, "report as a service")
-        }
+        RequestBody::Vitals(ask) if **ask != VitalsAsk::Read => change_vitals(subject, ask),
         RequestBody::Gateways(ask)
             if matches!(**ask, GatewaysAsk::Heartbeat(_)) && *subject != Subject::Gateway(None) =>
         {
@@ -117,6 +115,17 @@ pub fn delay_deletion(request: &mut Request, wait: impl FnOnce() -> Option<Durat
     {
         call.request.action = Action::Access(AccessChange::delete(player, wait()));
     }
+}
+
+fn change_vitals(subject: &Subject, ask: &VitalsAsk) -> Result<(), String> {
+    let reporter = match ask {
+        VitalsAsk::Process(report) if report.group.kind == ProcessKind::Gateway => Subject::Gateway(None),
+        VitalsAsk::Process(_) | VitalsAsk::Heartbeat(..) => Subject::Archiver,
+        VitalsAsk::Read | VitalsAsk::Retire(_) | VitalsAsk::RetireGateways => {
+            return operator_only(subject, "retire a service");
+        }
+    };
+    if *subject == reporter { Ok(()) } else { operator_only(subject, "report as a service") }
 }
 
 fn operator_only(subject: &Subject, what: &str) -> Result<(), String> {

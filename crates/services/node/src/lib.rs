@@ -13,6 +13,7 @@
 //! | `edit_limit` | the rate at which a player's connection may write documents |
 //! | `keys` | the keys in use, and their rotation |
 //! | `history_relay`, `services` | queries on their way to the history service; its heartbeats, and the archiver's |
+//! | `process_registry`, `expectations_file` | the processes that report to the node, and how many it expects |
 //! | `legacy_clients` | a compatibility layer for clients that predate splits and merges |
 //! | `founding` | the cluster's initial parameters, checked against `node.toml` |
 //! | `founding_marker` | the file that keeps a wiped node from founding a second world |
@@ -32,6 +33,7 @@ pub mod config;
 mod driver;
 mod edit_limit;
 mod error;
+mod expectations_file;
 mod founding;
 mod founding_marker;
 mod founding_permit;
@@ -46,6 +48,7 @@ mod memory_limit;
 mod metadata_thread;
 mod open_file_limit;
 mod page_thread;
+mod process_registry;
 mod readiness;
 mod services;
 mod standalone;

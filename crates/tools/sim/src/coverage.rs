@@ -194,7 +194,9 @@ pub fn kind(message: &PeerMessage) -> usize {
         PeerMessage::Errand { .. } => 32,
         PeerMessage::Report { .. } => 33,
         PeerMessage::Introduction(_) | PeerMessage::Refused(_) => 34,
-        PeerMessage::Health(_) | PeerMessage::LogTime(_) | PeerMessage::Services(_) => 35,
+        PeerMessage::Health(_) | PeerMessage::LogTime(_) | PeerMessage::Services(_) | PeerMessage::Expectations(_) => {
+            35
+        }
         PeerMessage::Cheer(_) => 36,
         PeerMessage::Access(_) => 37,
         PeerMessage::Estate { .. } => 38,
@@ -240,6 +242,7 @@ pub fn shard(message: &PeerMessage) -> Option<placement::ShardId> {
         | PeerMessage::Cheer(_)
         | PeerMessage::LogTime(_)
         | PeerMessage::Services(_)
+        | PeerMessage::Expectations(_)
         | PeerMessage::Access(_)
         | PeerMessage::Health(_) => None,
     }

@@ -124,6 +124,7 @@ pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
         | PeerMessage::Cheer(_)
         | PeerMessage::LogTime(_)
         | PeerMessage::Services(_)
+        | PeerMessage::Expectations(_)
         | PeerMessage::Access(_)
         | PeerMessage::Change { .. } => false,
     };

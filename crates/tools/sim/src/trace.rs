@@ -80,6 +80,7 @@ fn peer(message: &PeerMessage) -> String {
         }
         PeerMessage::Refused(why) => format!("refuses: {}", why.word()),
         PeerMessage::Services(counts) => format!("{counts:?}"),
+        PeerMessage::Expectations(expected) => format!("{expected:?}"),
         PeerMessage::LogTime(time) => format!("{time:?}"),
         PeerMessage::Health(health) => format!("writable: {}, {:?}", health.writable, health.served),
         PeerMessage::Cheer(message) => format!("cheer: {message:?}"),

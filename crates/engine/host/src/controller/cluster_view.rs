@@ -26,6 +26,12 @@ pub(super) struct ClusterView<'a> {
     /// The nodes, by id.
     pub(super) nodes: Vec<NodeView>,
     pub(super) shards: BTreeMap<ShardId, &'a ShardView>,
+    /// The standbys that have not caught up, by shard.
+    pub(super) lagging: &'a BTreeMap<ShardId, Vec<NodeId>>,
+    /// The nodes that have been silent for so long that their remote copies get successors.
+    pub(super) absent: BTreeSet<NodeId>,
+    /// Whether the policy lets the replicas of silent nodes be replaced at all.
+    pub(super) replaces_silent: bool,
     /// Whether every shard's leader has reported.
     pub(super) is_complete: bool,
     /// Whether the directory lists every node that has reported.
@@ -123,7 +129,7 @@ impl ClusterView<'_> {
             let keeps_both = old && new && view.voters.len() > 2 && (is_optional || is_needed);
             let is_unwanted = !new && (self.must_be_empty(to) || is_needless || is_in_the_way);
             if !old || keeps_both || is_gone(to) || self.is_lost(to) || is_unwanted {
-                if !new && view.standbys.contains(&to) {
+                if !new && view.standbys.contains(&to) && !self.awaits_successor(view, to) {
                     // The request may be lost, so the move stays listed until the standby is gone.
                     actions.push(change(view, Change::Remove(to)));
                 } else {
@@ -201,7 +207,8 @@ impl ClusterView<'_> {
         let is_active = |moving: &Move| !self.is_paused(moving.from, moving.reason);
         let still = self.shards.values().filter(|view| !self.moves.get(&view.shard).is_some_and(is_active));
         let leaving = still.filter_map(|view| {
-            Some((view, view.standbys.iter().copied().filter(goes).find(|node| !self.outlasts_drain(view, *node))?))
+            let may_go = |node: &NodeId| !self.outlasts_drain(view, *node) && !self.awaits_successor(view, *node);
+            Some((view, view.standbys.iter().copied().filter(goes).find(may_go)?))
         });
         leaving.map(|(view, node)| change(view, Change::Remove(node))).collect()
     }
@@ -404,7 +411,7 @@ impl ClusterView<'_> {
     fn progress(&self, job: &Job) -> (JobState, u32, String) {
         let left = self.remaining(job.task);
         if let Task::Split { .. } | Task::Merge(_) = job.task {
-            return (JobState::Running, left, String::new());
+            return (JobState::Running, left, self.merge_obstacle(job.task).unwrap_or_default());
         }
         let concerns = |from: NodeId| job.task.node().is_none_or(|node| from == node);
         let moving = self.moves.values().filter(|moving| concerns(moving.from)).count();
@@ -415,9 +422,23 @@ impl ClusterView<'_> {
         let plan = self.plan(Limits { evens: Balancing::Everything, ..Limits::NONE });
         let mut next = plan.moves.iter().map(|next| next.from).chain(plan.handovers.iter().map(|next| next.from));
         if !next.any(concerns) {
-            return (JobState::Waiting, left, "no other node can take what is left: add a node".to_owned());
+            let (state, reason) = self.without_moves(job.task);
+            return (state, left, reason);
         }
         (JobState::Running, left, "the next moves are about to begin".to_owned())
+    }
+
+    /// Why a task is not done, although no voter or leader can move.
+    fn without_moves(&self, task: Task) -> (JobState, String) {
+        if let Task::Drain(node) | Task::Remove(node) | Task::Replace(node) = task {
+            if let Some(reason) = self.irreplaceable_copy(node) {
+                return (JobState::Waiting, reason);
+            }
+            if self.shards.values().any(|view| view.standbys.contains(&node)) {
+                return (JobState::Running, "its standbys leave when their successors have caught up".to_owned());
+            }
+        }
+        (JobState::Waiting, "no other node can take what is left: add a node".to_owned())
     }
 }
 

@@ -47,12 +47,9 @@ impl ClusterView<'_> {
         if self.homes.zoned.contains(&view.shard) {
             let home = self.homes.of.get(&view.shard).and_then(|homes| homes.first());
             let is_at_home = |home: &str| voters.nodes_in(home) >= cluster.room_in(home, count);
-            let lacks_copy = cluster.regions().len() > 1
-                && self.gathered_in(view).is_some()
-                && self.remote_copy(view).is_none_or(|copy| !self.is_up(copy));
             return voters.survives_zone(count)
                 && home.map_or_else(|| voters.regions().any(is_at_home), |home| is_at_home(home))
-                && !lacks_copy;
+                && !self.lacks_remote_copy(view);
         }
 
         let could_spread =
@@ -98,6 +95,13 @@ impl ClusterView<'_> {
         }
 
         let (Task::Drain(leaves) | Task::Remove(leaves)) = task else { return Ok(()) };
+        // A removal that waited would give the copy up as soon as the node restarts.
+        if let Some(reason) =
+            self.irreplaceable_copy(leaves).filter(|_| task == Task::Remove(leaves) && self.is_up(leaves))
+        {
+            return Err(reason);
+        }
+
         let rest = in_service(self.nodes.iter().filter(|view| view.node != leaves && view.up));
         for (shard, view) in &self.shards {
             let voters = view.voters.len();

@@ -61,8 +61,6 @@ pub(super) struct Locality {
     /// The region of each node, even of one that is gone: clients may still be near it.
     regions: BTreeMap<NodeId, String>,
     distances: Distances,
-    /// The staleness bound in milliseconds, by the region of the replica and then of its leader.
-    ages: BTreeMap<String, BTreeMap<String, u64>>,
     /// When this controller last chose each home.
     home_chosen_at: BTreeMap<ShardId, Mono>,
     checked: CheckedQuorums,
@@ -93,9 +91,6 @@ impl Locality {
         self.regions.insert(node, region.clone());
         for (to, micros) in &report.round_trips {
             self.distances.measured(region, to, *micros);
-        }
-        if !report.ages.is_empty() {
-            self.ages.insert(region.clone(), std::mem::take(&mut report.ages).into_iter().collect());
         }
         for ShardLoad { shard, near, decisions, looks } in std::mem::take(&mut report.demand) {
             // The region of `near` is known from its first report on.
@@ -177,11 +172,6 @@ impl Locality {
             }
         }
         homes
-    }
-
-    /// The staleness bounds of the replicas in `region`, by the region of their leaders.
-    pub fn ages(&self, region: &str) -> Vec<(String, u64)> {
-        self.ages.get(region).into_iter().flatten().map(|(led, ms)| (led.clone(), *ms)).collect()
     }
 
     /// Chooses homes for shards that the policy gives one, and for those whose players are elsewhere.

@@ -24,9 +24,9 @@
 //! | `move_budget` | how many replicas each node may send and receive at a time |
 //! | `locality` | where the players are: homes, voters and quorums by region |
 //! | `lasting_homes` | the homes that the policy assigns |
-//! | `standbys` | remote copies, and standbys for readers |
+//! | `remote_copies`, `standbys` | a shard's copy outside its home region; adding and removing those, and standbys for readers |
 //! | `auto_split`, `split_merge` | which shards to split; the steps of splits and merges |
-//! | `compliance` | which shards meet the policy |
+//! | `compliance`, `risks` | which shards meet the policy; which of them a single loss would stop |
 //! | `record` | the world's id, the nodes' keys and the policy in the directory |
 //! | `requests`, `reports` | operators' requests, and the reports on shards and regions |
 //! | `rehearsal` | a controller that runs on a model of the cluster, for `admin simulate` |
@@ -39,14 +39,16 @@ mod locality;
 mod move_budget;
 mod record;
 pub mod rehearsal;
+mod remote_copies;
 mod reports;
 mod requests;
+mod risks;
 mod split_merge;
 mod standbys;
 mod status_report;
 
 pub(crate) use requests::Reply;
-pub(crate) use status_report::status_report;
+pub(crate) use status_report::{standby_report, status_report};
 
 use crate::clock::{Micros, Mono};
 use crate::cluster::Cluster;
@@ -67,6 +69,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::{ShardChange, StatusReport};
 use wire::splits::HotSpot;
+use wire::vitals::PlacementRisks;
 use wire::{Directory, Order, Roster, Unmet};
 
 /// How long a status report stays valid.
@@ -85,6 +88,8 @@ const IDLE_PLAN_INTERVAL: Micros = Micros::from_secs(10);
 const SMALL_CLUSTER_SHARDS: usize = 1_024;
 /// A move to a node that is silent for this long is cancelled.
 const MOVE_TARGET_TIMEOUT: Micros = Micros::from_secs(30);
+/// A remote copy whose node is silent for this long gets a successor. A shard has only one, so this cannot wait as long as for a voter.
+const REMOTE_COPY_TIMEOUT: Micros = Micros::from_secs(15);
 
 /// The state of the directory's shard, if this node leads that shard and so runs the controller.
 pub(crate) fn led_directory<'a>(routing: &RoutingTable, replicas: &'a Replicas) -> Option<&'a State> {
@@ -127,10 +132,14 @@ pub(crate) struct Controller {
     level: FeatureLevel,
     /// When the shards were last checked against the policy, and those that did not meet it.
     unmet: (Mono, Unmet),
+    /// As of the same check.
+    risks: PlacementRisks,
     /// What each node has reported, except for the shards that it leads, and when.
     reports: BTreeMap<NodeId, (Mono, StatusReport)>,
     /// Each shard as its leader last reported it, and when. The entry bridges a change of leader, during which no node reports it.
     shards: BTreeMap<ShardId, (Mono, ShardView)>,
+    /// The standbys that had not caught up in those reports.
+    lagging: BTreeMap<ShardId, Vec<NodeId>>,
     locality: Locality,
     needless: Needless,
     profiles: Profiles,
@@ -175,6 +184,8 @@ impl Controller {
             homes_at: Millis(0),
             reports: BTreeMap::new(),
             shards: BTreeMap::new(),
+            lagging: BTreeMap::new(),
+            risks: PlacementRisks::default(),
             silent_since: BTreeMap::new(),
             up: BTreeSet::new(),
             recovered: BTreeMap::new(),
@@ -201,6 +212,11 @@ impl Controller {
     /// The shards that did not meet the policy at the last check; none if this node is not the controller.
     pub fn unmet(&self) -> &Unmet {
         &self.unmet.1
+    }
+
+    /// What a single loss would do, as of the last check; nothing if this node is not the controller.
+    pub fn risks(&self) -> &PlacementRisks {
+        &self.risks
     }
 
     /// The shards that no split can help, the worst first; none if this node is not the controller.
@@ -262,6 +278,10 @@ impl Controller {
             if known.is_none_or(|(_, known)| view.configuration >= known.configuration) {
                 // The former leaders of merged shards may have reported them a moment ago.
                 view.ended.iter().for_each(|child| _ = self.shards.remove(child));
+                match report.standbys.as_mut().and_then(|standbys| standbys.lagging.remove(&view.shard)) {
+                    Some(nodes) => self.lagging.insert(view.shard, nodes),
+                    None => self.lagging.remove(&view.shard),
+                };
                 self.shards.insert(view.shard, (now, view));
             }
         }
@@ -310,11 +330,12 @@ impl Controller {
             if cluster.moves.len() < directory.moves().len() && cluster.shards.len() <= SMALL_CLUSTER_SHARDS {
                 actions.extend(cluster.begin_moves(is_stable));
             }
+            cluster.demote_last_remote_voters(self.level, &mut actions);
             return actions;
         }
         actions.extend(cluster.replace_lost());
         actions.extend(cluster.evict_standbys());
-        let holds_data = |(_, report): &(Mono, StatusReport)| report.replicas > 0 || report.cheers.is_some();
+        let holds_data = |(_, report): &(Mono, StatusReport)| report.replicas > 0 || report.cheers > Some(0);
         // A new controller cannot yet tell a node that is down from one whose first report was lost.
         let is_new = self.first_poll.is_some_and(|since| now.since(since) <= REPORT_TTL);
         actions.extend(cluster.end_jobs(|node| self.reports.get(&node).map_or(is_new, holds_data)));
@@ -326,7 +347,7 @@ impl Controller {
         let (fits, checked) = self.locality.fit_quorums(&cluster, (is_stable, self.policy.book.is_some()), is_down);
         actions.extend(fits);
         let is_due = cluster.shards.len() <= SMALL_CLUSTER_SHARDS || now >= self.unmet.0.plus(IDLE_PLAN_INTERVAL);
-        let unmet = is_due.then(|| cluster.unmet(self.founded.1));
+        let unmet = is_due.then(|| (cluster.unmet(self.founded.1), cluster.risks()));
         let homes_at = directory.homes().values().map(|home| home.since).max().unwrap_or_default();
         let mut idle_until = self.idle_until;
         if directory.is_busy() || now >= self.idle_until || homes_at > self.homes_at {
@@ -338,6 +359,7 @@ impl Controller {
             actions.extend(begun);
         }
 
+        cluster.demote_last_remote_voters(self.level, &mut actions);
         if self.level >= FeatureLevel::FOURTH {
             let busy = |actions: &[Action]| actions.iter().flat_map(Action::shards).collect();
             let (splits, hot_spots) = cluster.plan_splits(now, &busy(&actions));
@@ -350,7 +372,8 @@ impl Controller {
 
         (self.homes_at, self.idle_until) = (homes_at, idle_until);
         self.planned_at = now;
-        if let Some(unmet) = unmet {
+        if let Some((unmet, risks)) = unmet {
+            self.risks = risks;
             self.unmet = (now, unmet);
         }
         self.locality.decay(now, &homes);
@@ -363,6 +386,7 @@ impl Controller {
     fn update_liveness(&mut self, now: Mono, directory: &Directory) {
         self.reports.retain(|_, (at, _)| now.since(*at) <= REPORT_TTL);
         self.shards.retain(|_, (at, _)| now.since(*at) <= REPORT_TTL);
+        self.lagging.retain(|shard, _| self.shards.contains_key(shard));
         let up: BTreeSet<NodeId> = self.reports.keys().copied().filter(|node| !directory.was_removed(*node)).collect();
         self.silent_since.retain(|node, _| !up.contains(node) && directory.nodes().contains_key(node));
         for &node in directory.nodes().keys().filter(|node| !up.contains(node)) {
@@ -437,7 +461,11 @@ impl Controller {
         let homes = self.locality.homes(directory, &nodes, &shards);
         let lists_all = self.up.iter().all(|node| directory.nodes().contains_key(node));
         let (moves, loads) = (directory.moves().clone(), OnceCell::new());
+        let is_absent = |since: &Mono| now.since(*since) >= REMOTE_COPY_TIMEOUT;
         ClusterView {
+            lagging: &self.lagging,
+            replaces_silent: self.replace_after() < Micros::MAX,
+            absent: self.silent_since.iter().filter(|(_, since)| is_absent(since)).map(|(node, _)| *node).collect(),
             directory,
             moves,
             nodes,

@@ -1,10 +1,12 @@
 //! The controller's reports on a shard's placement and on the regions.
 
 use super::ClusterView;
+use crate::clock::Mono;
 use paxos::NodeId;
 use placement::planner::ShardView;
 use placement::{FaultTolerance, ShardId, Survive};
 use std::collections::{BTreeMap, BTreeSet};
+use wire::peer::StatusReport;
 use wire::{PlacementReport, RegionReport, ReplicaPlace, ReplicaRole, ShardLayout, StandbyUsage};
 
 impl ClusterView<'_> {
@@ -48,16 +50,30 @@ impl ClusterView<'_> {
         ShardLayout { survive, replicas: replicas.collect(), splits: self.split_report(view) }
     }
 
-    /// A report on every region. `ages` gives the staleness bounds of a region's replicas.
-    pub(super) fn regions(&self, ages: impl Fn(&str) -> Vec<(String, u64)>) -> Vec<RegionReport> {
+    /// A report on every region, from the `reports` of the nodes that are up.
+    pub(super) fn regions(&self, reports: &BTreeMap<NodeId, (Mono, StatusReport)>) -> Vec<RegionReport> {
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         let mut standbys: BTreeMap<Option<&str>, StandbyUsage> = BTreeMap::new();
         for view in self.shards.values() {
-            if let Some(node) = self.remote_copy(view) {
+            let draining = || view.standbys.iter().copied().find(|node| self.awaits_successor(view, *node));
+            if let Some(node) = self.remote_copy(view).or_else(draining) {
                 standbys.entry(self.region(node)).or_default().remote_copies += 1;
             }
             for node in self.read_standbys(view) {
                 standbys.entry(self.region(node)).or_default().for_readers += 1;
+            }
+        }
+
+        let mut counted: BTreeSet<ShardId> = self.shards.keys().copied().collect();
+        let mut ages: BTreeMap<Option<&str>, BTreeMap<String, u64>> = BTreeMap::new();
+        for (node, (_, report)) in reports {
+            let region = self.region(*node);
+            let leaderless = report.standbys.iter().flat_map(|standbys| &standbys.leaderless);
+            standbys.entry(region).or_default().remote_copies +=
+                count(leaderless.filter(|it| counted.insert(**it)).count());
+            for (led_from, age) in &report.ages {
+                let worst = ages.entry(region).or_default().entry(led_from.clone()).or_default();
+                *worst = (*worst).max(*age);
             }
         }
 
@@ -72,7 +88,7 @@ impl ClusterView<'_> {
                 leads: count(self.shards.values().filter(|view| nodes.contains(&view.leader)).count()),
                 homes: count(homes().filter(|home| *home == region).count()),
                 round_trips: self.homes.distances.from(region).map(|(to, micros)| (to.to_owned(), micros)).collect(),
-                ages: ages(region),
+                ages: ages.remove(&Some(region)).into_iter().flatten().collect(),
                 standbys: Some(StandbyUsage { budget: count(self.read_standby_budget), ..usage }),
                 nodes,
             }

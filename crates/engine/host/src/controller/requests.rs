@@ -136,7 +136,7 @@ impl Controller {
                 return Err(format!("there is no shard {shard}"));
             }
             DirectoryAsk::Why(shard) => DirectoryAnswer::Why(cluster.why(shard)),
-            DirectoryAsk::Regions => DirectoryAnswer::Regions(cluster.regions(|region| self.locality.ages(region))),
+            DirectoryAsk::Regions => DirectoryAnswer::Regions(cluster.regions(&self.reports)),
             DirectoryAsk::Rules => cluster.rules(shards),
             DirectoryAsk::ApplyPolicy { policy, dry_run } => {
                 cluster.admit(&policy, self.founded)?;

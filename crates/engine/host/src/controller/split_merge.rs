@@ -40,7 +40,11 @@ impl ClusterView<'_> {
                         matches!(first.task, Task::Split { at, .. } if at == child.buckets.0)
                             || first.task == Task::Merge(parent.shard)
                     });
-                Some(change(child, self.next_to_merge(parent, child).filter(|_| !waits)?))
+                let next = self.next_to_merge(parent, child).filter(|_| !waits)?;
+                match self.missing_copy(parent, child).filter(|_| next == ShardChange::Freeze) {
+                    Some((view, copy)) => (!view.standbys.contains(&copy)).then(|| change(view, Change::Add(copy))),
+                    None => Some(change(child, next)),
+                }
             }
             Task::Split { .. }
             | Task::Drain(_)
@@ -83,6 +87,22 @@ impl ClusterView<'_> {
             (None, Some(_)) => return None,
         };
         Some(next.into())
+    }
+
+    /// The child's remote copy ends with the merge, so one node abroad must first have both shards. Returns the shard that it lacks.
+    fn missing_copy<'v>(&self, parent: &'v ShardView, child: &'v ShardView) -> Option<(&'v ShardView, NodeId)> {
+        let both = || [parent, child].into_iter();
+        let copy = both().filter_map(|view| self.remote_copy(view)).find(|copy| self.is_up(*copy) && !child.frozen)?;
+        let has_caught_up = |view: &ShardView| view.members().any(|node| node == copy) && self.is_current(view, copy);
+        both().find(|view| !has_caught_up(view)).map(|view| (view, copy))
+    }
+
+    /// What `task` waits for, if it is a merge.
+    pub(super) fn merge_obstacle(&self, task: Task) -> Option<String> {
+        let Task::Merge(child) = task else { return None };
+        let child = self.shards.get(&child)?;
+        let (view, copy) = self.missing_copy(self.left_neighbour(child)?, child)?;
+        Some(format!("the remote copy of shard {} on {copy} has yet to catch up", view.shard))
     }
 
     pub(super) fn is_merged(&self, child: ShardId) -> bool {

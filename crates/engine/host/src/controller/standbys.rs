@@ -108,7 +108,9 @@ impl ClusterView<'_> {
         // The standbys of a leaderless shard are unknown.
         unused.retain(|_| self.is_complete);
         for view in self.shards.values() {
-            view.standbys.iter().for_each(|node| _ = unused.remove(&self.mark(view, *node)));
+            // A voter of a shard that is changing may be about to be demoted.
+            let voters = view.voters.iter().filter(|_| !is_free(view.shard));
+            view.standbys.iter().chain(voters).for_each(|node| _ = unused.remove(&self.mark(view, *node)));
         }
 
         // With an even number of voters, a standby may be under repair.
@@ -118,7 +120,10 @@ impl ClusterView<'_> {
         let surplus = surplus.into_iter().filter(|(shard, _)| is_free(*shard) && is_whole(*shard));
         let needless =
             Needless { standbys: dated(surplus, &before.standbys, now), marks: dated(unused, &before.marks, now) };
-        let remove = |(shard, node)| Some(change(self.shards.get(&shard)?, Change::Remove(node)));
+        let remove = |(shard, node)| {
+            let view = self.shards.get(&shard).filter(|view| !self.awaits_successor(view, node))?;
+            Some(change(view, Change::Remove(node)))
+        };
         actions.extend(overdue(&needless.standbys, now).filter_map(remove));
         marks.extend(overdue(&needless.marks, now).map(|mark| (mark, false)));
 
@@ -131,13 +136,9 @@ impl ClusterView<'_> {
         let mut gaps = Gaps::default();
         let mut contenders: BTreeMap<&str, Vec<Contender<'_>>> = BTreeMap::new();
         for view in self.shards.values() {
-            if let Some(home) = self.gathered_in(view).filter(|_| self.remote_copy(view).is_none()) {
-                let others = open.iter().copied().filter(|region| *region != home);
-                let nearest = others.min_by_key(|region| self.homes.distances.between(home, region));
-                if let Some(region) = nearest {
-                    gaps.missing.push((view, region));
-                    continue;
-                }
+            if let Some(region) = self.region_for_copy(view, &open) {
+                gaps.missing.push((view, region));
+                continue;
             }
 
             let for_readers: Vec<NodeId> = self.read_standbys(view).collect();
@@ -189,34 +190,15 @@ impl ClusterView<'_> {
             .collect()
     }
 
-    fn open_nodes(&self) -> impl Iterator<Item = (NodeId, &str)> {
+    pub(super) fn open_nodes(&self) -> impl Iterator<Item = (NodeId, &str)> {
         self.nodes
             .iter()
             .filter(|node| node.up && node.duty != Duty::Nothing)
             .map(|node| (node.node, node.region.as_str()))
     }
 
-    /// The region that has all voters of a shard which should survive a zone, or has yet to spread over regions.
-    pub(super) fn gathered_in(&self, view: &ShardView) -> Option<&str> {
-        let needs_copy = self.homes.zoned.contains(&view.shard) || self.homes.spread.contains(&view.shard);
-        let home = needs_copy.then(|| self.region(view.leader))??;
-        view.voters.iter().all(|voter| self.region(*voter) == Some(home)).then_some(home)
-    }
-
-    /// The standby from which a gathered shard can be recovered: the nearest that is up.
-    pub(super) fn remote_copy(&self, view: &ShardView) -> Option<NodeId> {
-        let home = self.gathered_in(view)?;
-        let stays =
-            |node: &NodeId| self.region(*node) != Some(home) && !self.must_be_empty(*node) && !self.is_lost(*node);
-        let distance = |node| self.region(node).map(|region| self.homes.distances.between(home, region));
-        view.standbys
-            .iter()
-            .copied()
-            .filter(stays)
-            .min_by_key(|node| (!self.is_up(*node), distance(*node), !self.is_marked(view, *node)))
-    }
-
-    /// Whether the standby on a drained `node` stays for the grace period, in which a new remote copy catches up.
+    /// Whether the standby on a drained `node` stays for the grace period. A leader before version 0.5.0 does not report whether a
+    /// successor has caught up.
     pub(super) fn outlasts_drain(&self, view: &ShardView, node: NodeId) -> bool {
         self.is_up(node)
             && self.is_marked(view, node)
@@ -231,11 +213,11 @@ impl ClusterView<'_> {
         view.standbys.iter().copied().filter(move |node| Some(*node) != remote_copy && self.is_marked(view, *node))
     }
 
-    fn mark(&self, view: &ShardView, node: NodeId) -> StandbyMark {
+    pub(super) fn mark(&self, view: &ShardView, node: NodeId) -> StandbyMark {
         StandbyMark { founder: self.policies.founder(view.shard), node }
     }
 
-    fn is_marked(&self, view: &ShardView, node: NodeId) -> bool {
+    pub(super) fn is_marked(&self, view: &ShardView, node: NodeId) -> bool {
         self.directory.standby_marks().contains(&self.mark(view, node))
     }
 }

@@ -4,12 +4,14 @@ use crate::clock::{MS, Mono};
 use crate::cluster::Cluster;
 use crate::leadership::Leadership;
 use crate::replicas::Replicas;
+use paxos::NodeId;
 use placement::ShardId;
 use placement::planner::ShardView;
 use shard::Replica;
 use shard::game::Game;
 use std::collections::BTreeMap;
-use wire::peer::StatusReport;
+use wire::RegionReport;
+use wire::peer::{StandbyReport, StatusReport};
 
 /// How many replicas are sampled for their staleness.
 const STALENESS_SAMPLE: usize = 256;
@@ -44,8 +46,11 @@ pub(crate) fn status_report(
         .keys()
         .filter_map(|&node| Some((cluster.other_region(node)?, cluster.detector().round_trip(node)?.0)));
     let ages = replicas.iter().take(STALENESS_SAMPLE).filter_map(|(shard, replica)| {
-        let region = cluster.other_region(replica.leader()?)?;
-        Some((region, now.since(leadership.freshness().proven(shard, replica.applied())?) / MS))
+        let age = leadership.freshness().proven(shard, replica.applied()).map(|proven| now.since(proven) / MS);
+        match heard_leader(now, cluster, replica) {
+            Some(leader) => Some((cluster.other_region(leader)?, age?)),
+            None => Some((region_of_voters(cluster, replica)?, age.unwrap_or(RegionReport::UNKNOWN_AGE))),
+        }
     });
 
     let mut location = cluster.location().clone();
@@ -61,6 +66,40 @@ pub(crate) fn status_report(
         ages: per_region(ages, u64::max),
         ..StatusReport::default()
     }
+}
+
+/// `None` if there is nothing to report.
+pub(crate) fn standby_report(now: Mono, cluster: &Cluster, replicas: &Replicas) -> Option<StandbyReport> {
+    let mut report = StandbyReport::default();
+    for (shard, replica) in replicas.iter() {
+        let configuration = replica.paxos().configuration();
+        if replica.paxos().is_leader() {
+            let is_current = |node: NodeId| {
+                replica.has_caught_up(node)
+                    && cluster.is_reachable(now, node)
+                    && !cluster.has_stale_incarnation(configuration, node)
+            };
+            for &node in configuration.standbys.iter().filter(|node| !is_current(**node)) {
+                report.lagging.entry(shard).or_default().push(node);
+            }
+        } else if configuration.standbys.contains(&cluster.me())
+            && heard_leader(now, cluster, replica).is_none()
+            && region_of_voters(cluster, replica).is_some()
+        {
+            report.leaderless.push(shard);
+        }
+    }
+    (report != StandbyReport::default()).then_some(report)
+}
+
+fn heard_leader(now: Mono, cluster: &Cluster, replica: &Replica) -> Option<NodeId> {
+    replica.leader().filter(|leader| cluster.is_reachable(now, *leader))
+}
+
+/// The region that has all voters of the shard, unless it is this node's.
+fn region_of_voters<'a>(cluster: &'a Cluster, replica: &Replica) -> Option<&'a String> {
+    let mut regions = replica.paxos().quorum().voters().iter().map(|voter| cluster.other_region(*voter));
+    regions.next()?.filter(|first| regions.all(|region| region == Some(first)))
 }
 
 /// Reduces the figures of each region to one.

@@ -2,6 +2,7 @@
 
 mod auto_split;
 mod rehearsals;
+mod remote_copies;
 mod split_merge;
 mod zones;
 
@@ -11,7 +12,7 @@ use placement::directory::{Job, Move, Reason, Task};
 use placement::policy::PolicyEntry;
 use placement::{JobId, Location, PolicyBook, QuorumPolicy, Survive};
 use primitives::Bucket;
-use wire::peer::ShardLoad;
+use wire::peer::{ShardLoad, StandbyReport};
 use wire::{Change, DirectoryAnswer, DirectoryAsk, JobReport, JobState, PlacementReport};
 
 /// A directory, its controller, and the shards as their leaders would report them.
@@ -36,6 +37,8 @@ struct World {
     zones: BTreeMap<u32, String>,
     /// The one bucket that has all load of its shard.
     hot: Option<Bucket>,
+    /// The nodes whose standbys do not catch up.
+    lagging: Vec<NodeId>,
 }
 
 /// A new controller that replaces nodes after a minute, with this policy for shard 1.
@@ -85,6 +88,7 @@ impl World {
             reads: Vec::new(),
             zones: BTreeMap::new(),
             hot: None,
+            lagging: Vec::new(),
         };
         world.pass(2);
         world
@@ -131,6 +135,10 @@ impl World {
                     roster: u64::MAX,
                     in_doubt: false,
                     cheers: None,
+                    standbys: Some(StandbyReport {
+                        lagging: self.shards.iter().map(|view| (view.shard, self.lagging.clone())).collect(),
+                        leaderless: Vec::new(),
+                    }),
                     by_hand: self.by_hand,
                     replicas: u32::try_from(self.shards.iter().filter(holds).count()).unwrap(),
                     leads: self.shards.iter().filter(|view| view.leader == node).cloned().collect(),
@@ -207,6 +215,7 @@ fn apply(view: &mut ShardView, change: ShardChange) {
         ShardChange::Quorum(quorum) => quorum.voters() == view.voters,
         ShardChange::Members(Change::Lead(to)) => view.voters.contains(to),
         ShardChange::Members(Change::Replace { old, new }) => view.standbys.contains(new) && view.leader != *old,
+        ShardChange::Demote { old, new } => new.is_none_or(|new| view.standbys.contains(&new)) && view.leader != *old,
         ShardChange::Members(_) => true,
         ShardChange::Split(_) | ShardChange::Freeze => false,
     };

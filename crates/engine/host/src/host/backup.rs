@@ -1,6 +1,7 @@
 //! Answers the requests of archivers, and carries out the steps of a recovery without a majority.
 
 use super::Host;
+use crate::access::MAX_RECORDS;
 use crate::batch_reads::BatchStep;
 use crate::clock::Mono;
 use crate::controller::led_directory;
@@ -10,7 +11,9 @@ use paxos::{Accepted, NodeId, Slot};
 use placement::ShardId;
 use primitives::FeatureLevel;
 use shard::{Origin, Replica};
-use wire::backup::{Fragment, ReplicaSurvey, Retention, ShardData, ShardMembers, ShardRead, Survey};
+use wire::backup::{
+    Evidence, Fragment, LogPosition, ReplicaSurvey, Retention, ShardData, ShardMembers, ShardRead, Survey,
+};
 use wire::{AnswerBody, BackupAnswer, BackupAsk, Order, RecoveryAsk, Refusal};
 
 /// About how many bytes of accepted values one answer holds.
@@ -50,6 +53,10 @@ impl Host {
             BackupAsk::Boots => BackupAnswer::Boots(self.cluster.rollback().history().boots().to_vec()).into(),
             BackupAsk::Hold(archiver) => {
                 BackupAnswer::Hold(self.disk.retention().held_until(archiver).map(|until| until.0)).into()
+            }
+            BackupAsk::Evidence => BackupAnswer::Evidence(Box::new(self.evidence())).into(),
+            BackupAsk::Access(after) => {
+                BackupAnswer::Access(self.access().after(after).take(MAX_RECORDS).collect()).into()
             }
             BackupAsk::Members => self.shard_members().into(),
             BackupAsk::Accepted { shard, after } => BackupAnswer::Accepted(self.accepted(shard, after)).into(),
@@ -139,6 +146,16 @@ impl Host {
             lease_ms: self.leadership.grants().longest(now).ceil_ms(),
             replicas: self.replicas.iter().map(replica).collect(),
             merged: self.disk.retention().merged().collect(),
+        }
+    }
+
+    fn evidence(&self) -> Evidence {
+        let position = |replica: &Replica| LogPosition { slot: replica.applied(), time: replica.state().log_time() };
+        Evidence {
+            roster: self.cluster.roster().clone(),
+            boots: self.cluster.rollback().history().boots().to_vec(),
+            peer_boots: self.peer_boots().clone(),
+            positions: self.replicas.iter().map(|(shard, replica)| (shard, position(replica))).collect(),
         }
     }
 

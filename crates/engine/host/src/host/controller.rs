@@ -2,8 +2,9 @@
 
 use super::Host;
 use crate::clock::{Mono, Now};
-use crate::controller::{Action, led_directory, status_report};
+use crate::controller::{Action, led_directory, standby_report, status_report};
 use paxos::NodeId;
+use primitives::FeatureLevel;
 use wire::Roster;
 use wire::peer::{PeerMessage, StatusReport};
 use wire::splits::ProfileMessage;
@@ -22,24 +23,33 @@ impl Host {
         for &peer in self.cluster.peers() {
             self.outbox.send(peer, PeerMessage::StatusPoll);
         }
-        let own = self.status_report(now.mono);
+        let own = self.status_report(now.mono, self.cluster.upgrade().own_reads());
         self.handle_status_report(now, self.cluster.me(), own);
     }
 
     pub(super) fn answer_status_poll(&mut self, now: Mono, from: NodeId) {
         self.cluster.note_polled(now);
         let report = if self.cluster.rollback().may_vote() {
-            self.status_report(now)
+            self.status_report(now, self.cluster.upgrade().reads(from))
         } else {
             StatusReport { roster: self.cluster.roster().version, in_doubt: true, ..StatusReport::default() }
         };
         self.outbox.send(from, PeerMessage::StatusReport(Box::new(report)));
     }
 
-    pub(super) fn status_report(&mut self, now: Mono) -> StatusReport {
+    /// The report for a controller that `reads` this feature level.
+    pub(super) fn status_report(&mut self, now: Mono, reads: FeatureLevel) -> StatusReport {
         let (by_hand, demand) = (self.membership.placed_by_hand(), self.clients.take_demand());
-        let cheers = u32::try_from(self.cheers.held()).ok().filter(|held| *held > 0);
-        StatusReport { by_hand, demand, cheers, ..status_report(now, &self.cluster, &self.replicas, &self.leadership) }
+        let knows_standbys = reads.min(self.cluster.upgrade().own_reads()) >= FeatureLevel::FIFTH;
+        let standbys = knows_standbys.then(|| standby_report(now, &self.cluster, &self.replicas)).flatten();
+        let cheers = u32::try_from(self.cheers.held()).ok().filter(|held| *held > 0 || standbys.is_some());
+        StatusReport {
+            by_hand,
+            demand,
+            cheers,
+            standbys,
+            ..status_report(now, &self.cluster, &self.replicas, &self.leadership)
+        }
     }
 
     pub(super) fn handle_status_report(&mut self, now: Now, from: NodeId, report: StatusReport) {

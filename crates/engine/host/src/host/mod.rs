@@ -56,6 +56,7 @@ use std::collections::BTreeMap;
 pub struct Host {
     clock: WorldClock,
     services: wire::vitals::ServiceCounts,
+    expectations: wire::processes::Expectations,
     outbox: Outbox,
     replicas: Replicas,
     schedule: Schedule,
@@ -94,6 +95,7 @@ impl Host {
         let mut host = Self {
             clock: WorldClock::default(),
             services: wire::vitals::ServiceCounts::new(),
+            expectations: wire::processes::Expectations::default(),
             outbox: Outbox::default(),
             schedule: Schedule::new(config.probe_interval, config.turn_fields),
             disk: Disk::new(&config),

@@ -11,6 +11,7 @@ use placement::{Founding, KeyId, ShardId};
 use primitives::FeatureLevel;
 use shard::{Replica, ShardMessage};
 use wire::peer::{Frame, PeerMessage};
+use wire::processes::Expectations;
 use wire::vitals::ServiceCounts;
 
 impl Host {
@@ -51,6 +52,15 @@ impl Host {
             self.outbox.send(*peer, PeerMessage::Services(self.services.clone()));
         }
         &self.services
+    }
+
+    /// Like [`Host::gossip_services`], for the numbers of processes.
+    pub fn gossip_expectations(&mut self, own: &Expectations) -> &Expectations {
+        self.expectations.merge(own);
+        for peer in self.cluster.peers().iter().filter(|_| !self.expectations.is_empty()) {
+            self.outbox.send(*peer, PeerMessage::Expectations(self.expectations.clone()));
+        }
+        &self.expectations
     }
 
     fn merge_services(&mut self, counts: ServiceCounts) {
@@ -144,6 +154,7 @@ impl Host {
             PeerMessage::Cheer(message) => self.handle_cheer_message(now.mono, from, *message),
             PeerMessage::Access(message) => self.access.handle(from, message, outbox),
             PeerMessage::Services(counts) => self.merge_services(counts),
+            PeerMessage::Expectations(theirs) => self.expectations.merge(&theirs),
             PeerMessage::LogTime(time) => self.clock.observe(now.mono, time),
             PeerMessage::Health(report) => cluster.handle_health(from, *report),
             PeerMessage::Checksums(checksums) => cluster.handle_checksums(from, &checksums, replicas),

@@ -10,11 +10,14 @@ use primitives::FeatureLevel;
 use shard::Replica;
 use shard::game::Game;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::vitals::Vitals;
+use wire::vitals::{Deployment, Vitals};
 use wire::{PeerRefusal, Receipt, UpgradeReport};
 
 /// How long the greeting of clients waits for the founding to become certain.
 const FOUNDING_WAIT: Micros = Micros::from_secs(10);
+
+/// For this long after its start, a node may not have connected to all peers yet.
+const CONNECTING_TIME: Micros = Micros::from_secs(5);
 
 /// The most hot spots in a node's vitals.
 const MAX_HOT_SPOTS: usize = 8;
@@ -42,8 +45,8 @@ pub struct NodeStatus {
     pub leases: usize,
     /// How many of the replicas have no vote.
     pub standbys: usize,
-    /// The worst staleness bound among those.
-    pub standby_lag: Micros,
+    /// The worst staleness bound among those; `None` if one of them cannot prove any.
+    pub standby_lag: Option<Micros>,
     /// The chosen slots of the shards led here that their replicas in other regions lack.
     pub remote_lag: u64,
     /// Undecided cheers that depend on this disk.
@@ -395,6 +398,18 @@ impl Host {
         }
     }
 
+    /// The node's view of the network and the placement, without the processes, which only the driver knows.
+    pub fn deployment(&self, now: Mono) -> Deployment {
+        let unheard = self.cluster.peers().iter().copied().filter(|peer| !self.cluster.is_reachable(now, *peer));
+        Deployment {
+            region: self.cluster.location().region.clone(),
+            zone: self.cluster.location().zone.clone(),
+            unheard: (now.since(self.cluster.detector().started()) >= CONNECTING_TIME).then(|| unheard.collect()),
+            risks: self.controller.risks().clone(),
+            ..Deployment::default()
+        }
+    }
+
     /// The state of the node. Takes time linear in the number of replicas.
     pub fn status(&self, now: Now) -> NodeStatus {
         let shards: Vec<ReplicaStatus> =
@@ -406,8 +421,7 @@ impl Host {
                 || !self.cluster.stale_members(replica.paxos().configuration()).is_empty()
         };
         let standbys = self.replicas.iter().filter(|(_, replica)| stands_by(replica));
-        let proofs =
-            standbys.filter_map(|(shard, replica)| self.leadership.freshness().proven(shard, replica.applied()));
+        let proofs = standbys.map(|(shard, replica)| self.leadership.freshness().proven(shard, replica.applied()));
         let file_groups = self.cluster.policy_files().groups();
         NodeStatus {
             replicas: self.replicas.len(),
@@ -421,7 +435,7 @@ impl Host {
             degraded: self.replicas.iter().filter(|(_, replica)| is_degraded(replica)).count(),
             leases: shards.iter().filter(|shard| shard.lease > Micros::ZERO).count(),
             standbys: self.replicas.iter().filter(|(_, replica)| stands_by(replica)).count(),
-            standby_lag: proofs.min().map_or(Micros::ZERO, |proven| now.mono.since(proven)),
+            standby_lag: proofs.min().unwrap_or(Some(now.mono)).map(|proven| now.mono.since(proven)),
             remote_lag: self
                 .replicas
                 .among(self.leadership.leads())

@@ -65,6 +65,7 @@ fn is_placement(change: &ShardChange, configuration: &Configuration) -> bool {
         ShardChange::Members(Change::Add(node)) => !configuration.contains(*node),
         ShardChange::Members(Change::Promote(_)) => false,
         ShardChange::Members(Change::Remove(_) | Change::Replace { .. } | Change::Lead(_))
+        | ShardChange::Demote { .. }
         | ShardChange::Quorum(_)
         | ShardChange::Split(_)
         | ShardChange::Freeze => true,

@@ -59,6 +59,11 @@ impl Replica {
         is_possible
     }
 
+    /// Whether this replica leads, and knows `node` to have all but the last few slots.
+    pub fn has_caught_up(&self, node: NodeId) -> bool {
+        check_caught_up(&self.paxos, node).is_ok()
+    }
+
     /// Returns whether the client can be answered at once.
     fn change(
         &mut self,
@@ -90,10 +95,12 @@ impl Replica {
             }
             ShardChange::Freeze => _ = self.try_queue(Item::Freeze, Waiter::Nobody),
             // During a merge the voters must remain those of the frozen shard.
-            ShardChange::Members(_) | ShardChange::Quorum(_) if self.absorbing.is_some() => {
+            ShardChange::Members(_) | ShardChange::Demote { .. } | ShardChange::Quorum(_)
+                if self.absorbing.is_some() =>
+            {
                 return Err(Refusal::ChangeUnderWay);
             }
-            ShardChange::Members(_) | ShardChange::Quorum(_) => {
+            ShardChange::Members(_) | ShardChange::Demote { .. } | ShardChange::Quorum(_) => {
                 if let Some(next) = next_configuration(&self.paxos, change, incarnations, can_vote)? {
                     let slot = self.paxos.propose_reconfiguration(next).map_err(|error| match error {
                         ReconfigureError::InProgress => Refusal::ChangeUnderWay,
@@ -127,6 +134,13 @@ fn next_configuration(
     let current = paxos.configuration();
     let next = match change {
         ShardChange::Members(change) => with_members(paxos, change, incarnations, can_vote)?,
+        ShardChange::Demote { old, new } => {
+            let removal = new.map_or(Change::Remove(old), |new| Change::Replace { old, new });
+            let mut next = with_members(paxos, removal, incarnations, can_vote)?;
+            next.standbys.insert(old);
+            next.incarnations.extend(current.incarnations.get_key_value(&old));
+            next
+        }
         ShardChange::Quorum(quorum) if quorum.voters() == current.quorum.voters() => {
             // Such quorums tolerate fewer failures, so no voter may be lagging.
             if !quorum.is_majority() {
@@ -212,7 +226,19 @@ fn check_promotable(paxos: &paxos::Replica, node: NodeId, can_vote: &dyn Fn(Node
     if !can_vote(node) {
         return Err(unreachable_node(node));
     }
-    check_lag(paxos, node)
+    check_caught_up(paxos, node)
+}
+
+/// A small lag is not enough: in a short log, a standby without any data has one too.
+fn check_caught_up(paxos: &paxos::Replica, node: NodeId) -> Result<(), Refusal> {
+    check_lag(paxos, node)?;
+    let last = paxos.chosen().0 + paxos.in_flight();
+    match paxos.lag(node).zip(paxos.inherited()) {
+        Some((slots, inherited)) if last.saturating_sub(slots) < inherited.prev().0 => {
+            Err(Refusal::CatchingUp { slots })
+        }
+        _ => Ok(()),
+    }
 }
 
 fn check_lag(paxos: &paxos::Replica, node: NodeId) -> Result<(), Refusal> {

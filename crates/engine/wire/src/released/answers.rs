@@ -44,6 +44,10 @@ impl Answer {
                 AnswerBody::Read { reply: Reply::Record(Box::new(adapt_record(*record))), receipt }
             }
             AnswerBody::Node(report) => AnswerBody::Node(Box::new(NodeReport { zone: String::new(), ..*report })),
+            AnswerBody::Vitals(mut vitals) => {
+                vitals.deployment = None;
+                AnswerBody::Vitals(vitals)
+            }
             AnswerBody::Directory(mut answer) => {
                 remove_zones(&mut answer);
                 AnswerBody::Directory(answer)

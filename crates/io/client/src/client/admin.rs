@@ -18,6 +18,7 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use wire::audit::AuditReport;
 use wire::gateways::{GatewayReport, GatewaysAnswer, GatewaysAsk};
+use wire::processes::ProcessReport;
 use wire::vitals::{Vitals, VitalsAsk};
 use wire::{
     AnswerBody, Change, DirectoryAnswer, DirectoryAsk, Refusal, ReplicaChecksums, RequestBody, UpgradeOrder,
@@ -129,6 +130,16 @@ impl Client {
         let extract = |answer| if let AnswerBody::Vitals(it) = answer { Some(*it) } else { None };
         let reports = self.reports(RequestBody::Vitals(Box::new(ask)), extract).await?;
         Ok(reports.into_iter().filter_map(|(node, vitals)| Some((node, vitals.ok()?))).collect())
+    }
+
+    /// Sends the heartbeat of this process to every node, and waits for no answer: a frozen node must not delay the next one.
+    #[doc(hidden)]
+    pub fn report_process(&self, report: &ProcessReport) {
+        for NodeEntry { id, .. } in self.known_nodes() {
+            let client = self.clone();
+            let body = RequestBody::Vitals(Box::new(VitalsAsk::Process(report.clone())));
+            tokio::spawn(async move { client.ask_node(id, body, REPORT_TIMEOUT).await });
+        }
     }
 
     /// The standalone gateways that any node hears, by name.

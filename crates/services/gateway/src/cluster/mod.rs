@@ -4,6 +4,7 @@ pub mod access_watch;
 pub mod auditor;
 pub mod birth_checks;
 pub mod commands;
+pub mod game_server_health;
 pub mod idempotency;
 pub mod link;
 pub mod peer_gateways;

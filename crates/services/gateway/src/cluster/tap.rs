@@ -2,6 +2,7 @@
 
 use crate::cluster::access_watch::AccessWatchers;
 use crate::cluster::auditor::SharedAuditor;
+use crate::cluster::game_server_health::GameServerHealth;
 use auth::Verified;
 use std::sync::Arc;
 use std::time::Instant;
@@ -63,6 +64,7 @@ pub struct Tap {
     pub(crate) leads_directory: watch::Receiver<bool>,
     pub(crate) samples: mpsc::Receiver<Box<Sample>>,
     pub(crate) auditor: Arc<SharedAuditor>,
+    pub(crate) game_server: Arc<GameServerHealth>,
 }
 
 /// The node's end of the channel.
@@ -78,12 +80,14 @@ pub struct NodeTap {
     leads_directory: watch::Sender<bool>,
     samples: mpsc::Sender<Box<Sample>>,
     auditor: Arc<SharedAuditor>,
+    game_server: Arc<GameServerHealth>,
 }
 
 /// Creates the channel, and the auditor for a cluster whose clocks drift by at most `drift_ppm`.
 pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
     let (samples_tx, samples) = mpsc::channel(MAX_QUEUED_SAMPLES);
     let auditor = Arc::new(SharedAuditor::new(drift_ppm));
+    let game_server = Arc::<GameServerHealth>::default();
     let (level_tx, level) = watch::channel(FeatureLevel::FIRST);
     let (recoveries_tx, recoveries) = watch::channel(0);
     let (calls_tx, calls) = mpsc::channel(MAX_QUEUED_REQUESTS);
@@ -104,6 +108,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
             leads_directory,
             samples,
             auditor: auditor.clone(),
+            game_server: game_server.clone(),
         },
         NodeTap {
             level: level_tx,
@@ -116,6 +121,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
             leads_directory: leads_directory_tx,
             samples: samples_tx,
             auditor,
+            game_server,
         },
     )
 }
@@ -131,6 +137,11 @@ impl NodeTap {
     /// Passes a sample to the auditor, or drops it if the auditor is busy.
     pub fn audit(&self, sample: Box<Sample>) {
         let _ = self.samples.try_send(sample);
+    }
+
+    /// Why the latest call or guard has had no valid answer.
+    pub fn game_server_failure(&self) -> Option<&'static str> {
+        self.game_server.failure()
     }
 
     /// What the auditor has found recently.

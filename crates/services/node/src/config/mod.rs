@@ -6,6 +6,7 @@
 //! | `gateway_toml` | `gateway.toml`, for a standalone gateway |
 //! | `live_toml` | the settings that a running node reloads |
 //! | `accounts_table`, `game_server_table` | the tables `[accounts]` and `[game_server]` of `live.toml` |
+//! | `shared_settings` | the settings that should be equal in all processes |
 //! | `bounds` | the upper bound of numbers in both files |
 //! | `error` | errors in the files |
 
@@ -16,12 +17,14 @@ mod game_server_table;
 mod gateway_toml;
 mod live_toml;
 mod node_toml;
+mod shared_settings;
 
 pub use error::ConfigError;
 pub use game_server_table::GameServerTable;
 pub use gateway_toml::{GatewayConfig, GatewayFile};
 pub use live_toml::ServingConfig;
 pub use node_toml::{FormerRow, Http, Layout, NodeFile, NodeRow, Storage, Threads, Timing, read_text};
+pub(crate) use shared_settings::SharedSettings;
 
 use crate::MemoryLimit;
 use auth::{FormerCluster, PublicKeys, TokenKeys};

@@ -14,7 +14,9 @@
 
 use crate::client_sessions::{ClientSessions, Received, Session};
 use crate::clock::{self, micros};
+use crate::config::SharedSettings;
 use crate::error::NodeError;
+use crate::expectations_file::ExpectationsFile;
 use crate::gateway_registry::GatewayRegistry;
 use crate::gateway_setup::{GATEWAY_GRACE, PendingGateway};
 use crate::history_relay::HistoryRelay;
@@ -22,6 +24,7 @@ use crate::keys::KeyKeeper;
 use crate::legacy_clients::LegacyClients;
 use crate::log_thread::{LogDone, LogThread};
 use crate::page_thread::{PageDone, PageThread};
+use crate::process_registry::ProcessRegistry;
 use crate::readiness::{DataInfo, NodeReadiness};
 use crate::services::Services;
 use crate::telemetry::{Disk, Scrape, Telemetry};
@@ -86,6 +89,9 @@ pub struct Node {
     legacy_clients: LegacyClients,
     history: HistoryRelay,
     services: Services,
+    processes: ProcessRegistry,
+    expectations_file: ExpectationsFile,
+    shared_settings: SharedSettings,
     gateways: GatewayRegistry,
     /// The log time that the clients were last told.
     announced_time: host::Now,
@@ -200,7 +206,7 @@ impl Node {
                 let disk = Disk { reserve: self.reserve.bytes(), free: storage::free_bytes(&self.data.path) };
                 let (status, mut network) = (self.host.status(clock::now()), self.transport.stats());
                 network.bad_frames += self.bad_frames + self.clients.bad_frames();
-                self.telemetry.set_vitals(&self.vitals(clock::now()));
+                self.telemetry.set_vitals(&self.vitals_with_deployment(clock::now()));
                 self.telemetry.scrape(scrape, &status, network, self.clients.len(), disk);
             }
             Some(Ok((conn, checked))) = self.account_checks.join_next() => {
@@ -251,7 +257,7 @@ impl Node {
             self.sweep_connections(now);
             self.history.sweep(now.mono);
             self.gateways.sweep(now.mono);
-            self.services.merge(self.host.gossip_services(self.services.counts()));
+            self.sweep_processes(now.mono);
         }
         for (conn, answers) in self.history.take_answers(now.mono) {
             self.answer_all(conn, &answers);

@@ -4,8 +4,10 @@ use super::Node;
 use super::metadata::MetadataWriter;
 use crate::client_sessions::ClientSessions;
 use crate::clock::{self, micros};
+use crate::config::SharedSettings;
 use crate::config::{ConfigError, NodeConfig};
 use crate::error::NodeError;
+use crate::expectations_file::ExpectationsFile;
 use crate::founding;
 use crate::founding_marker::FoundingMarker;
 use crate::founding_permit::FoundingPermit;
@@ -17,6 +19,7 @@ use crate::log_thread::{LogConfig, LogLimits, LogThread};
 use crate::memory_limit::MemoryLimit;
 use crate::open_file_limit;
 use crate::page_thread::{self, PageThread};
+use crate::process_registry::ProcessRegistry;
 use crate::readiness::{DataInfo, NodeReadiness};
 use crate::services::Services;
 use crate::telemetry::{self, Telemetry};
@@ -237,6 +240,8 @@ impl Node {
         let (figures, scrapes) = telemetry::channel();
         let mut host = Host::new(host_config, shards, clock::now())?;
         let services = Services::open(data.path());
+        let expectations_file = ExpectationsFile::open(data.path());
+        let shared_settings = SharedSettings::of_node(&config, live.clone());
         if services.has_recent_history() {
             host.retain_for_history(clock::now().mono);
         }
@@ -302,6 +307,9 @@ impl Node {
             sweep_at: Mono(0),
             history: HistoryRelay::default(),
             services,
+            processes: ProcessRegistry::new(expectations_file.latest()),
+            expectations_file,
+            shared_settings,
             gateways: GatewayRegistry::default(),
             announced_time: clock::now(),
             legacy_clients: crate::legacy_clients::LegacyClients::default(),

@@ -20,13 +20,9 @@ pub(super) struct OperatorChanges(HashMap<(ConnId, u64), OperatorNote>);
 impl OperatorChanges {
     /// Remembers `request` if it changes the cluster.
     pub fn requested(&mut self, conn: ConnId, session: &Session, request: &Request) {
-        let Some((verb, mut detail)) = describe(&request.body) else { return };
-        detail.truncate(detail.floor_char_boundary(MAX_REASON));
-        let note = Note { verb: verb.to_owned(), detail, player: None };
-        self.0.insert(
-            (conn, request.id),
-            OperatorNote { actor: session.token.actor(), reason: session.reason.clone(), note },
-        );
+        if let Some((verb, detail)) = describe(&request.body) {
+            self.0.insert((conn, request.id), operator_note(session, verb, detail));
+        }
     }
 
     /// The notes of the changes that these answers confirm.
@@ -36,6 +32,12 @@ impl OperatorChanges {
             self.0.remove(&(conn, answer.id)).filter(|_| !matches!(answer.body, AnswerBody::Refused(_)))
         })
     }
+}
+
+pub(super) fn operator_note(session: &Session, verb: &str, mut detail: String) -> OperatorNote {
+    detail.truncate(detail.floor_char_boundary(MAX_REASON));
+    let note = Note { verb: verb.to_owned(), detail, player: None };
+    OperatorNote { actor: session.token.actor(), reason: session.reason.clone(), note }
 }
 
 /// The verb of the command line that makes this request, and its arguments.

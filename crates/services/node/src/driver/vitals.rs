@@ -1,10 +1,12 @@
 //! Completes the host's vitals with the keys and the services, and keeps the clients' clocks in step with log time.
 
 use super::Node;
-use host::Now;
+use super::operator_changes::operator_note;
+use host::{Mono, Now};
 use shard::{ConnId, MS};
 use transport::PeerStatus;
-use wire::vitals::{Vitals, VitalsAsk};
+use wire::processes::{ProcessFault, ProcessKind, ProcessState};
+use wire::vitals::{Deployment, Service, Vitals, VitalsAsk};
 use wire::{Answer, AnswerBody, Request, RequestBody};
 use world::FeatureLevel;
 
@@ -14,7 +16,7 @@ const MAX_CLIENT_DRIFT_MS: u64 = 500;
 const MAX_LEGACY_JUMP_MS: u64 = 60_000;
 
 impl Node {
-    pub(super) fn vitals(&self, now: Now) -> Vitals {
+    fn vitals(&self, now: Now) -> Vitals {
         Vitals {
             services: self.services.reports(now.mono),
             rotating: self.keys.rotating(),
@@ -23,20 +25,61 @@ impl Node {
         }
     }
 
+    pub(super) fn vitals_with_deployment(&self, now: Now) -> Vitals {
+        let game_server = self.tap.game_server_failure().map(|why| (ProcessFault::GameServer, why.to_owned()));
+        let own = ProcessState {
+            label: self.data.node.to_string(),
+            settings: self.shared_settings.current(),
+            faults: game_server.into_iter().collect(),
+        };
+        let deployment = Deployment { processes: self.processes.summary(own), ..self.host.deployment(now.mono) };
+        Vitals { deployment: Some(Box::new(deployment)), ..self.vitals(now) }
+    }
+
     /// Answers and removes the requests for the vitals.
     pub(super) fn answer_vitals(&mut self, now: Now, conn: ConnId, requests: &mut Vec<Request>) {
         for Request { id, body } in requests.extract_if(.., |request| matches!(request.body, RequestBody::Vitals(_))) {
             let RequestBody::Vitals(ask) = body else { continue };
-            match *ask {
-                VitalsAsk::Read => {}
-                VitalsAsk::Heartbeat(service, report) => self.services.heartbeat(now.mono, conn, service, report),
-                VitalsAsk::Retire(service) => {
-                    tracing::info!(service = service.word(), "an operator has retired a service");
-                    self.services.retire(service);
-                }
-            }
-            self.answer_all(conn, &[Answer::new(id, AnswerBody::Vitals(Box::new(self.vitals(now))))]);
+            let answer = self.handle_vitals(now, conn, *ask);
+            self.answer_all(conn, &[Answer::new(id, answer)]);
         }
+    }
+
+    fn handle_vitals(&mut self, now: Now, conn: ConnId, ask: VitalsAsk) -> AnswerBody {
+        match ask {
+            VitalsAsk::Read => return AnswerBody::Vitals(Box::new(self.vitals_with_deployment(now))),
+            VitalsAsk::Process(report) => {
+                self.processes.record(now.mono, report);
+                return AnswerBody::Changed;
+            }
+            VitalsAsk::Heartbeat(service, report) => self.services.heartbeat(now.mono, conn, service, report),
+            VitalsAsk::Retire(service) => self.retire(conn, service.kind()),
+            VitalsAsk::RetireGateways => self.retire(conn, ProcessKind::Gateway),
+        }
+        AnswerBody::Vitals(Box::new(self.vitals(now)))
+    }
+
+    fn retire(&mut self, conn: ConnId, kind: ProcessKind) {
+        tracing::info!(service = kind.word(), "an operator has retired a service");
+        self.processes.retire(kind);
+        if let Some(service) = Service::ALL.into_iter().find(|service| service.kind() == kind) {
+            self.services.retire(service);
+        }
+
+        // Every node gets the request, and the audit log needs one entry.
+        let is_lowest = self.host.reachable().iter().all(|peer| *peer > self.data.node);
+        if let Some(session) = self.clients.session(conn).filter(|_| is_lowest) {
+            self.tap.note(operator_note(session, "retire", kind.word().to_owned()));
+        }
+    }
+
+    /// Expires heartbeats, and exchanges with the peers which processes are expected.
+    pub(super) fn sweep_processes(&mut self, now: Mono) {
+        self.services.merge(self.host.gossip_services(self.services.counts()));
+
+        self.processes.sweep(now);
+        self.processes.expected = self.host.gossip_expectations(&self.processes.expected).clone();
+        self.expectations_file.store(&self.processes.expected);
     }
 
     /// Why the node's keys keep it from serving.

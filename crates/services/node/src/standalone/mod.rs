@@ -9,7 +9,7 @@
 mod access_lease;
 mod heartbeats;
 
-use crate::config::GatewayConfig;
+use crate::config::{GatewayConfig, SharedSettings};
 use crate::error::NodeError;
 use crate::gateway_setup::{self, Configured, GATEWAY_GRACE};
 use crate::keys::{KeyKeeper, KeySource, KeyUsers};
@@ -18,16 +18,19 @@ use crate::open_file_limit;
 use crate::telemetry::GatewayTelemetry;
 use access_lease::AccessLease;
 use auth::Gate;
+use client::NodeEntry;
 use gateway::{Link, LinkConfig, Listeners, LocalNode, Missing, NodeTap, Readiness, ReloadableSettings, Running};
 use heartbeats::{Answer, Heartbeats};
 use placement::Keyring;
+use std::collections::BTreeMap;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use transport::WanSite;
-use wire::gateways::{GatewayHeartbeat, GatewayReport, GatewayState, HEARTBEAT_INTERVAL};
+use wire::gateways::{GatewayHeartbeat, GatewayReport, GatewayState, HEARTBEAT_INTERVAL, HEARTBEAT_TIMEOUT};
+use wire::processes::{ProcessFault, ProcessGroup, ProcessKind, ProcessReport, ProcessState};
 use world::FeatureLevel;
 
 /// With the drain, a gateway stops within the ten seconds that container engines wait.
@@ -50,6 +53,10 @@ pub struct StandaloneGateway {
     nodes: usize,
     /// The parts of the report that never change.
     about: GatewayReport,
+    /// The random number in its name.
+    id: u32,
+    started: Instant,
+    shared_settings: SharedSettings,
     lease: AccessLease,
     level: FeatureLevel,
     key_source: KeySource,
@@ -102,7 +109,10 @@ impl StandaloneGateway {
             public: gateway::bind(config.listen_http)?,
             admin: config.public.http_admin.map(gateway::bind).transpose()?,
         };
-        let about = describe(&config, &listeners)?;
+        let id =
+            getrandom::u32().map_err(|error| NodeError::System { doing: "get random bits", source: error.into() })?;
+        let about = describe(id, &config, &listeners)?;
+        let shared_settings = SharedSettings::of_gateway(&config.public, live.clone());
 
         let GatewayConfig { region, nodes, public, threads, .. } = &config;
         let configured = Configured { node: None, name: about.name.clone(), region, nodes, public, threads: *threads };
@@ -142,6 +152,9 @@ impl StandaloneGateway {
             heartbeats: Heartbeats::default(),
             nodes: 0,
             about,
+            id,
+            started: Instant::now(),
+            shared_settings,
             lease: AccessLease::default(),
             level: FeatureLevel::FIRST,
             key_source,
@@ -224,10 +237,35 @@ impl StandaloneGateway {
         self.lease.heartbeat(report)
     }
 
+    fn process_report(&self, state: GatewayState, nodes: &[NodeEntry]) -> ProcessReport {
+        let mut faults = BTreeMap::new();
+        faults.extend(self.tap.game_server_failure().map(|why| (ProcessFault::GameServer, why.to_owned())));
+        if state == GatewayState::Starting && self.started.elapsed() > HEARTBEAT_TIMEOUT {
+            faults.insert(ProcessFault::NotServing, "it lacks a current access list".to_owned());
+        }
+
+        let is_seed = |node: &NodeEntry| self.config.nodes.iter().any(|(_, seed)| seed.quic.to_string() == node.quic);
+        if !nodes.iter().any(is_seed) {
+            faults.insert(ProcessFault::StaleSeeds, "every node in its gateway.toml has left".to_owned());
+        }
+
+        ProcessReport {
+            group: ProcessGroup { kind: ProcessKind::Gateway, name: self.config.region.clone() },
+            id: self.id.into(),
+            is_leaving: matches!(state, GatewayState::Draining | GatewayState::Stopped),
+            state: ProcessState {
+                label: format!("the gateway at {}", self.about.http),
+                settings: self.shared_settings.current(),
+                faults,
+            },
+        }
+    }
+
     fn broadcast(&mut self, state: GatewayState) {
         let Some(client) = self.link.try_client() else { return };
         let (heartbeat, nodes) = (self.heartbeat(state), client.known_nodes());
         self.nodes = nodes.len();
+        client.report_process(&self.process_report(state, &nodes));
         for node in nodes {
             self.heartbeats.send(client.clone(), node.id, heartbeat.clone());
         }
@@ -306,15 +344,13 @@ impl StandaloneGateway {
     }
 }
 
-fn describe(config: &GatewayConfig, listeners: &Listeners) -> Result<GatewayReport, NodeError> {
+fn describe(id: u32, config: &GatewayConfig, listeners: &Listeners) -> Result<GatewayReport, NodeError> {
     let bound =
         listeners.public.local_addr().map_err(|source| NodeError::System { doing: "ask for the HTTP port", source })?;
     let http = if config.http.port() == 0 { config.http.with_port(bound.port()) } else { config.http.clone() };
-    let random =
-        getrandom::u32().map_err(|error| NodeError::System { doing: "get random bits", source: error.into() })?;
 
     Ok(GatewayReport {
-        name: format!("g-{random:08x}"),
+        name: format!("g-{id:08x}"),
         http: http.to_string(),
         is_https: config.public.behind_https || config.public.live.certificate.is_some(),
         region: config.region.clone(),

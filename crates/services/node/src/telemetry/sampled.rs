@@ -4,7 +4,8 @@ use super::float;
 use host::{NodeStatus, ReplicaStatus};
 use metrics::{counter, gauge};
 use placement::KeyKind;
-use wire::vitals::{Service, Vitals};
+use wire::processes::{ProcessFault, ProcessKind};
+use wire::vitals::{Deployment, Service, Vitals};
 
 /// Disk space, in bytes.
 #[derive(Clone, Copy, Debug)]
@@ -19,6 +20,7 @@ pub(super) fn set_host(status: &NodeStatus, clients: usize) {
     let set = |name: &'static str, value: usize| gauge!(name).set(float(value as u64));
     let sum = |of: fn(&ReplicaStatus) -> usize| status.shards.iter().map(of).sum::<usize>();
     set("icefarm_replicas", status.replicas);
+    set("icefarm_peers_unheard", status.peers.iter().filter(|peer| !peer.heard).count());
     set("icefarm_shards_led", status.leads);
     set("icefarm_shards_leaderless", status.leaderless);
     set("icefarm_shards_without_quorum", status.without_quorum);
@@ -31,7 +33,7 @@ pub(super) fn set_host(status: &NodeStatus, clients: usize) {
     set("icefarm_leases_held", status.leases);
     set("icefarm_held_cheers", status.held_cheers);
     set("icefarm_standbys", status.standbys);
-    gauge!("icefarm_standby_lag_seconds").set(float(status.standby_lag.0) / 1e6);
+    gauge!("icefarm_standby_lag_seconds").set(status.standby_lag.map_or(f64::INFINITY, |lag| float(lag.0) / 1e6));
     gauge!("icefarm_remote_lag_slots").set(float(status.remote_lag));
     set("icefarm_watchers", sum(|shard| shard.watchers));
     set("icefarm_subscribed_topics", status.streams.topics);
@@ -77,6 +79,24 @@ pub(super) fn set_vitals(vitals: &Vitals) {
         gauge!("icefarm_rotation_unfinished", "key" => kind.word()).set(flag(vitals.rotating.contains(&kind)));
         gauge!("icefarm_key_stale", "key" => kind.word()).set(flag(vitals.stale_keys.contains(&kind)));
     }
+    if let Some(deployment) = &vitals.deployment {
+        set_deployment(deployment);
+    }
+}
+
+fn set_deployment(Deployment { processes, risks, .. }: &Deployment) {
+    for kind in ProcessKind::ALL {
+        let groups = processes.groups.iter().filter(|(group, _)| group.kind == kind);
+        let missing: u32 = groups.map(|(_, size)| size.expected.saturating_sub(size.running)).sum();
+        gauge!("icefarm_processes_missing", "kind" => kind.word()).set(missing);
+    }
+    for fault in ProcessFault::ALL {
+        let is_reported = processes.states.iter().any(|state| state.faults.contains_key(&fault));
+        gauge!("icefarm_process_fault", "fault" => fault.word()).set(u8::from(is_reported));
+    }
+
+    gauge!("icefarm_shards_without_remote_copy").set(risks.without_remote_copy);
+    gauge!("icefarm_shards_at_risk").set(risks.stopped_by.values().max().copied().unwrap_or(0));
 }
 
 fn seconds(ms: i64) -> f64 {

@@ -154,7 +154,9 @@ impl Model {
         match change {
             ShardChange::Split(at) => return self.split(view, at),
             ShardChange::Freeze => return self.merge(&view),
-            ShardChange::Quorum(_) | ShardChange::Members(_) => reconfigure(&mut view, change),
+            ShardChange::Quorum(_) | ShardChange::Members(_) | ShardChange::Demote { .. } => {
+                reconfigure(&mut view, change);
+            }
         }
 
         let joined = view.members().find(|node| !before.members().any(|member| member == *node));
@@ -292,6 +294,10 @@ pub(in crate::controller) fn reconfigure(view: &mut ShardView, change: ShardChan
         ShardChange::Members(Change::Add(node)) => {
             view.standbys.push(node);
             (None, None)
+        }
+        ShardChange::Demote { old, new } => {
+            reconfigure(view, new.map_or(Change::Remove(old), |new| Change::Replace { old, new }).into());
+            return view.standbys.push(old);
         }
         ShardChange::Members(Change::Promote(node)) => (None, Some(node)),
         ShardChange::Members(Change::Remove(node)) => (Some(node), None),

@@ -152,3 +152,18 @@ fn a_drain_never_leaves_a_shard_without_its_remote_copy() {
     }
     assert_eq!(world.job(job).state, JobState::Done);
 }
+
+#[test]
+fn voters_spread_over_known_zones_without_a_policy() {
+    let mut world = World::new(6, 8);
+    for (view, first) in world.shards.iter_mut().zip(0..) {
+        view.voters = (first..first + 3).map(|nth| NodeId(nth % 6 + 1)).collect();
+        view.leader = view.voters[0];
+    }
+    world.zones = (1..=6_u32).map(|node| (node, node.div_ceil(2).to_string())).collect();
+    world.pass(3);
+    assert_eq!(world.controller.risks().stopped_by.values().sum::<u32>(), 8);
+
+    world.pass(60);
+    assert_eq!(world.controller.risks(), &PlacementRisks::default());
+}

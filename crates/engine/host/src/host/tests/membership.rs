@@ -193,7 +193,7 @@ fn repairing_a_node_is_no_manual_placement() {
     nodes.advance(2 * SECOND);
     let placed = |nodes: &mut Nodes| {
         let now = nodes.now().mono;
-        nodes.host(leader).status_report(now).by_hand
+        nodes.host(leader).status_report(now, FeatureLevel::NEWEST).by_hand
     };
     assert_eq!(change(&mut nodes, Change::Add(back)), AnswerBody::Changed);
     assert_eq!(change(&mut nodes, Change::Promote(back)), AnswerBody::Changed);
