@@ -20,7 +20,7 @@
 //! | `consistency` | cheers, SLAs and the audit, in a region that is cut off |
 //! | `damaged_disks`, `full_disks`, `restored_copies`, `repair` | damaged, full and restored data directories |
 //! | `backups`, `lost_majority` | backup, restore, and recovery without a majority |
-//! | `disasters` | backups, keys, clocks and the history service, when their failures combine |
+//! | `disasters` | backups, recoveries, keys, clocks, services and the cluster's folder, when their failures combine |
 //! | `reconfiguration`, `growth` | replicas that move, nodes that join and leave, shards that split and merge |
 //! | `self_management` | automatic splits, and rehearsals with `admin simulate` |
 //! | `operator_errors` | operators' mistakes |

@@ -1,8 +1,11 @@
 //! `icefarm admin gateways`: lists the gateways that run without a node.
 
+use crate::cluster::files::gateway_dirs;
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use api_json::{Gateway, Gateways};
+use paxos::NodeId;
+use std::collections::BTreeSet;
 
 pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
     let all =
@@ -21,4 +24,15 @@ pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
         vec![name, http, region, pid.to_string(), sockets.to_string(), state, version]
     };
     stdout::text(&text::table(&std::iter::once(head).chain(all.gateways.into_iter().map(row)).collect::<Vec<_>>()))
+}
+
+/// Tells the operator of a cluster with standalone gateways that their files may name the `removed` nodes.
+pub async fn warn_of_seeds(session: &Session<'_>, removed: &BTreeSet<NodeId>) {
+    let has_folder = gateway_dirs(&session.globals.cluster.with_file_name(".")).is_ok_and(|all| !all.is_empty());
+    if has_folder || session.client.gateways().await.is_ok_and(|all| !all.is_empty()) {
+        stdout::note(format_args!(
+            "warning: a standalone gateway starts only if a node answers at an address in its gateway.toml: replace {} under [[nodes]] there",
+            text::list(removed)
+        ));
+    }
 }

@@ -1,6 +1,7 @@
 //! `icefarm admin drain`, `remove-node`, `rebalance`, `split`, `merge` and the commands that manage their jobs. The cluster runs a job by
 //! itself; these commands start it and report its progress, so they can be interrupted at any time.
 
+use super::gateways::warn_of_seeds;
 use super::query::{POLL_INTERVAL, query_directory, unexpected_answer};
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
@@ -20,7 +21,10 @@ pub async fn begin(session: &Session<'_>, task: Task, detach: bool) -> Result<()
 pub async fn remove(session: &Session<'_>, node: NodeId, detach: bool) -> Result<(), Failure> {
     let removed = begin(session, Task::Remove(node), detach).await;
     let is_known = session.client.known_nodes().iter().any(|entry| entry.id == node);
-    let Err(failure) = removed else { return Ok(()) };
+    let Err(failure) = removed else {
+        warn_of_seeds(session, &[node].into()).await;
+        return Ok(());
+    };
     match session.client.directory(DirectoryAsk::Plan).await {
         Ok(DirectoryAnswer::Plan(plan)) if is_known && !plan.effects.contains_key(&node) => Err(failure.hint(format!(
             "if {node} was added and never started, delete its folder, and its entry in {}",

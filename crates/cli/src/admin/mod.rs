@@ -13,7 +13,7 @@
 //! | `backup` | backup, restore, and recovery without a majority |
 //! | `verify_replicas` | compares the replicas of a running cluster |
 //! | `verify_data`, `adopt` | work on the data directories of stopped nodes |
-//! | `query`, `node_health`, `diff`, `consequences` | helpers of the above |
+//! | `query`, `node_health`, `places`, `diff`, `consequences` | helpers of the above |
 
 mod adopt;
 mod audit_log;
@@ -25,6 +25,7 @@ mod gateways;
 mod jobs;
 mod keyed;
 mod node_health;
+mod places;
 mod players;
 mod policy;
 mod query;
@@ -95,7 +96,7 @@ pub enum AdminVerb {
     Audit(audit_log::AuditArgs),
     /// Replace the cluster's authority or its token keys while players play
     Rotate(rotate::RotateArgs),
-    /// End the warnings about a service that was stopped on purpose
+    /// End the warnings about a service, or about gateways, that will not come back
     Retire {
         /// The service
         service: vitals::ServiceArg,
@@ -136,6 +137,9 @@ pub enum AdminVerb {
     Adopt {
         /// A node's data directory, its home, or the directory of a local cluster
         data: PathBuf,
+        /// Adopt the nodes of a local cluster even if their disks are of different moments
+        #[arg(long)]
+        yes: bool,
     },
     /// Change the rules of the running world
     #[command(subcommand)]
@@ -265,11 +269,17 @@ pub enum AdminVerb {
 pub fn run(globals: &Globals, verb: AdminVerb) -> Result<(), Failure> {
     match &verb {
         AdminVerb::Verify { data: Some(data) } => verify_data::run(globals, data),
-        AdminVerb::Adopt { data } => adopt::run(globals, data),
+        AdminVerb::Adopt { data, yes } => adopt::run(globals, data, *yes),
         AdminVerb::Backup(verb) => backup::run(globals, verb),
         AdminVerb::Restore(args) => backup::restore::run(globals, args),
         AdminVerb::Recover(args) => backup::recover::run(globals, args),
         AdminVerb::Rotate(args) => rotate::run(globals, args),
+        // Its own `--region` also fills the global one, which would ask for an emulated network.
+        AdminVerb::Simulate(args) => {
+            with_session(&Globals { region: None, ..globals.clone() }, false, async |session| {
+                simulate::run(session, args).await
+            })
+        }
         _ => with_session(globals, false, async |session| run_connected(session, verb).await),
     }
 }
@@ -293,7 +303,8 @@ async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Fai
         | AdminVerb::Backup(_)
         | AdminVerb::Restore(_)
         | AdminVerb::Rotate(_)
-        | AdminVerb::Recover(_) => unreachable!("`run` handles the verbs that work on files"),
+        | AdminVerb::Simulate(_)
+        | AdminVerb::Recover(_) => unreachable!("`run` handles the verbs that work on files, or connect by themselves"),
         AdminVerb::Player(verb) => players::run(session, verb).await,
         AdminVerb::Keyed(verb) => keyed::run(session, verb).await,
         AdminVerb::Token(verb) => players::revoke_token(session, verb).await,
@@ -311,7 +322,6 @@ async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Fai
         AdminVerb::Jobs => jobs::list(session).await,
         AdminVerb::Pause { job } => jobs::pause(session, job, true).await,
         AdminVerb::Resume { job } => jobs::pause(session, job, false).await,
-        AdminVerb::Simulate(args) => simulate::run(session, &args).await,
         AdminVerb::Why { shard } => why::run(session, shard).await,
         AdminVerb::Gateways => gateways::list(session).await,
         AdminVerb::Regions => regions::list(session).await,

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use wire::{DirectoryAnswer, DirectoryAsk};
 
 /// The directory may have no leader, and must not delay the report.
-const DIRECTORY_TIMEOUT: Duration = Duration::from_secs(2);
+pub const DIRECTORY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What keeps one node from serving fully.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]

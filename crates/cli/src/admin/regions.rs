@@ -37,6 +37,7 @@ pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
     let mut ages = vec![head.collect::<Vec<_>>()];
     for report in &regions {
         let age = |led: String| match report.ages.iter().find(|(region, _)| *region == led) {
+            Some((_, RegionReport::UNKNOWN_AGE)) => "unknown".to_owned(),
             Some((_, ms)) => format!("{ms} ms"),
             None => "-".to_owned(),
         };

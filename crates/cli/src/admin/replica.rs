@@ -1,5 +1,6 @@
 //! `icefarm admin replica` and `admin transfer-leader`: changes one shard's members or leader, and waits for the result.
 
+use super::node_health::DIRECTORY_TIMEOUT;
 use super::query::POLL_INTERVAL;
 use crate::args::parse_shard;
 use crate::output::{Exit, Failure, stdout};
@@ -8,11 +9,11 @@ use api_json::Refusal;
 use clap::Subcommand;
 use client::{Error, Reason};
 use paxos::NodeId;
-use placement::ShardId;
+use placement::{ShardId, Survive};
 use serde_json::json;
 use std::io::IsTerminal;
-use tokio::time::Instant;
-use wire::Change;
+use tokio::time::{Instant, timeout};
+use wire::{Change, DirectoryAnswer, DirectoryAsk, PlacementReport};
 
 /// Changes a shard's members. Each command can be interrupted and repeated.
 #[derive(Clone, Copy, Debug, Subcommand)]
@@ -43,6 +44,9 @@ pub enum ReplicaVerb {
         shard: ShardId,
         /// The node that loses it
         node: NodeId,
+        /// Also if it is the last copy outside the region of a shard that should survive a zone
+        #[arg(long)]
+        yes: bool,
     },
     /// Move a voter's replica to another node: add one there, wait until it has caught up, swap
     #[command(after_help = "Example:\n  icefarm admin replica replace 7 n1 n4")]
@@ -73,8 +77,9 @@ pub async fn run(session: &Session<'_>, verb: ReplicaVerb) -> Result<(), Failure
             change(session, &action, shard, Change::Promote(node)).await?;
             done(session, shard, &format!("{node} votes in shard {shard}"))
         }
-        ReplicaVerb::Remove { shard, node } => {
+        ReplicaVerb::Remove { shard, node, yes } => {
             let action = format!("removing {node} from shard {shard}");
+            check_remaining_copies(session, shard, node, yes).await?;
             change(session, &action, shard, Change::Remove(node)).await?;
             done(session, shard, &format!("{node} no longer holds shard {shard}"))
         }
@@ -89,6 +94,31 @@ pub async fn run(session: &Session<'_>, verb: ReplicaVerb) -> Result<(), Failure
             done(session, shard, &format!("{new} votes in shard {shard} in place of {old}"))
         }
     }
+}
+
+/// Says what the removal of the replica on `node` leaves. The last remote copy goes only if the operator `is_sure`.
+async fn check_remaining_copies(
+    session: &Session<'_>,
+    shard: ShardId,
+    node: NodeId,
+    is_sure: bool,
+) -> Result<(), Failure> {
+    // A shard must be repairable while the directory has no leader.
+    let answer = timeout(DIRECTORY_TIMEOUT, session.client.directory(DirectoryAsk::Why(shard))).await;
+    let Ok(Ok(DirectoryAnswer::Why(PlacementReport { layout: Some(layout), .. }))) = answer else { return Ok(()) };
+    let Some(leaving) = layout.replicas.iter().find(|replica| replica.node == node) else { return Ok(()) };
+    let rest: Vec<_> = layout.replicas.iter().filter(|replica| replica.node != node).collect();
+    let Some(first) = rest.first() else { return Ok(()) };
+
+    let is_last_abroad = leaving.region != first.region && rest.iter().all(|replica| replica.region == first.region);
+    if is_last_abroad && layout.survive == Survive::Zone && !is_sure {
+        return Err(Failure::usage(format!("{node} has the last copy of shard {shard} outside {}", first.region))
+            .hint("add a replica in another region first, or add --yes"));
+    }
+    if rest.len() == 1 {
+        stdout::note(format_args!("warning: this leaves the only copy of shard {shard} on {}", first.node));
+    }
+    Ok(())
 }
 
 /// Lets `node` lead `shard`, and waits until it does.

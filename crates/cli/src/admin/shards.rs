@@ -52,6 +52,12 @@ pub fn lag(status: &ShardStatus) -> u64 {
     status.chosen.0.saturating_sub(slowest)
 }
 
+/// Whether [`lag`] is only a lower bound, because a member does not answer, or no leader says how far the log goes.
+pub fn is_lag_unknown(status: &ShardStatus) -> bool {
+    status.leader.is_none()
+        || status.voters.iter().chain(&status.standbys).any(|node| !status.replicas.contains_key(node))
+}
+
 pub fn leader(status: &ShardStatus) -> String {
     status.leader.map_or_else(|| "none".to_owned(), |node| node.to_string())
 }
@@ -67,7 +73,7 @@ fn shard_table(shards: &[ShardStatus]) -> String {
             status.ballot.to_string(),
             text::list(&status.voters),
             status.chosen.to_string(),
-            lag(status).to_string(),
+            if is_lag_unknown(status) { "?".to_owned() } else { lag(status).to_string() },
             text::thousands(status.fields),
         ]
     }));

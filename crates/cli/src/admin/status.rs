@@ -2,7 +2,7 @@
 
 use super::node_health::NodeHealth;
 use super::query::{query_nodes, query_shards};
-use super::shards::{lag, leader};
+use super::shards::{is_lag_unknown, lag, leader};
 use super::{node_health, policy, vitals};
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
@@ -74,6 +74,7 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
     let fields: u64 = shards.shards.iter().map(|status| status.fields).sum();
     let lag = shards.shards.iter().map(lag).max().unwrap_or(0);
     let unseen = shards.unseen();
+    let is_lag_known = unseen == 0 && !shards.shards.iter().any(is_lag_unknown);
     let why = |node: &NodeStatus| match &node.state {
         NodeState::Down(why) => Some((node.entry.id.to_string(), why.clone())),
         NodeState::Up(_) => None,
@@ -97,6 +98,7 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
             "policy": policy.as_ref().map(policy::summary),
             "fields": fields,
             "max_lag": lag,
+            "lag_known": is_lag_known,
             "warnings": vitals.warnings,
             "time_offset_ms": vitals.time_offset_ms,
             "backup_age_ms": vitals.backup_age_ms,
@@ -142,8 +144,9 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
     if !warnings.is_empty() {
         lines.push(format!("policy  {}", warnings.join("\n        ")));
     }
-    lines.push(format!("land    {} owned", text::count(fields, "field")));
-    lines.push(format!("lag     the slowest replica is {} behind", text::count(lag, "slot")));
+    lines.push(format!("land    {}{} owned", if unseen > 0 { "at least " } else { "" }, text::count(fields, "field")));
+    let slowest = if is_lag_known { "the slowest replica" } else { "unknown; the slowest replica that answers" };
+    lines.push(format!("lag     {slowest} is {} behind", text::count(lag, "slot")));
     lines.extend(vitals::status_lines(&vitals));
     stdout::text(&(lines.join("\n") + "\n"))?;
     check_served(&leaderless, unseen, down.len())

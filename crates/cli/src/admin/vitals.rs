@@ -3,6 +3,7 @@
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use serde_json::json;
+use wire::processes::ProcessKind;
 use wire::vitals::{Service, VitalsAsk};
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
@@ -11,6 +12,9 @@ pub enum ServiceArg {
     Archiver,
     /// `icefarm history`
     History,
+    /// `icefarm gateway`
+    #[value(alias = "gateways")]
+    Gateway,
 }
 
 /// Nodes before version 0.4.0 report nothing, and neither does any node to a service's token.
@@ -35,26 +39,24 @@ pub fn time_offset(vitals: &api_json::Vitals) -> Option<String> {
 }
 
 pub async fn retire(session: &Session<'_>, service: ServiceArg) -> Result<(), Failure> {
-    let service = match service {
-        ServiceArg::Archiver => Service::Archiver,
-        ServiceArg::History => Service::History,
+    let (kind, ask) = match service {
+        ServiceArg::Archiver => (ProcessKind::Archiver, VitalsAsk::Retire(Service::Archiver)),
+        ServiceArg::History => (ProcessKind::History, VitalsAsk::Retire(Service::History)),
+        ServiceArg::Gateway => (ProcessKind::Gateway, VitalsAsk::RetireGateways),
     };
-    let told = session
-        .client
-        .vitals(VitalsAsk::Retire(service))
-        .await
-        .map_err(|error| session.explain("admin retire", &error))?;
+    let version = ask.since().first_version();
+    let told = session.client.vitals(ask).await.map_err(|error| session.explain("admin retire", &error))?;
 
     let missing: Vec<_> =
         session.client.known_nodes().iter().map(|node| node.id).filter(|id| !told.contains_key(id)).collect();
     if !missing.is_empty() {
         let message = format!("admin retire: no answer from {}", text::list(&missing));
         return Err(Failure::unavailable(message, client::Reason::Timeout, &missing)
-            .hint("run this again when every node is up, with version 0.4.0 or later"));
+            .hint(format!("run this again when every node is up, with version {version} or later")));
     }
 
     if session.globals.json {
-        return stdout::json(&json!({ "outcome": "retired", "service": service.word() }));
+        return stdout::json(&json!({ "outcome": "retired", "service": kind.word() }));
     }
-    stdout::text("the nodes no longer expect this service, until it runs again\n")
+    stdout::text("the nodes no longer expect what is down, until it runs again\n")
 }

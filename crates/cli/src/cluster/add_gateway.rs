@@ -1,19 +1,18 @@
 //! `icefarm cluster add-gateway`: creates the folder from which any number of standalone gateways start.
 
-use super::add_node::{known_nodes, last_node_and_template, own_rows};
+use super::add_node::{known_nodes, own_rows};
 use super::files::{gateway_dirs, read_cluster_file, was_removed, write};
 use super::key_files::KeyFiles;
+use super::labels;
+use super::template::{NODE_KEYS, Template};
 use crate::args::parse_http;
 use crate::output::{Failure, stdout, text};
 use client::Profile;
-use node::NodeFile;
-use node::config::{GatewayFile, NodeRow, Threads, read_text};
+use node::config::{GatewayFile, NodeRow, Threads};
 use placement::KeyKind;
 use serde_json::json;
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::{Component, Path, PathBuf};
-use toml::{Table, Value};
+use std::path::PathBuf;
 use transport::Address;
 
 /// `icefarm cluster add-gateway`.
@@ -31,6 +30,7 @@ pub struct AddGatewayArgs {
 
 pub fn run(args: &AddGatewayArgs, as_json: bool) -> Result<(), Failure> {
     let name = create(args)?;
+    Template::of_cluster(&args.dir)?.announce();
     let home = args.dir.join(&name).display().to_string();
     if as_json {
         return stdout::json(
@@ -39,7 +39,7 @@ pub fn run(args: &AddGatewayArgs, as_json: bool) -> Result<(), Failure> {
     }
 
     stdout::text(&format!(
-        "{home} is ready, with a node's settings for HTTP and accounts. Copy it to any number of machines, and start it there:\n\
+        "{home} is ready. Copy it to any number of machines, and start it there:\n\
         \x20 icefarm gateway --config {home}/gateway.toml [--http HOST:PORT]\n"
     ))
 }
@@ -50,40 +50,36 @@ pub fn create(AddGatewayArgs { dir, http, region }: &AddGatewayArgs) -> Result<S
         return Err(Failure::usage(format!("{} holds no cluster", dir.display()))
             .hint("name the folder that `icefarm cluster init` or `icefarm up` made"));
     }
-    let (_, (template_path, template)) = last_node_and_template(dir)?;
-    let template: NodeFile =
-        toml::from_str(&template).map_err(|error| Failure::machine(format!("{}: {error}", template_path.display())))?;
-    let cluster = template.cluster.parse().map_err(|error| Failure::cannot("read the cluster's id", error))?;
+    let template = Template::of_cluster(dir)?;
+    let cluster = template.file.cluster.parse().map_err(|error| Failure::cannot("read the cluster's id", error))?;
 
     let learned = Profile::load(&dir.join("client.toml")).map(|profile| profile.nodes).unwrap_or_default();
-    let mut nodes = known_nodes(&template.nodes, own_rows(dir)?, &learned);
+    let mut nodes = known_nodes(&template.file.nodes, own_rows(dir)?, &learned);
     nodes.retain(|node, _| !was_removed(dir, *node));
     let nodes: Vec<NodeRow> = nodes.into_values().collect();
     let region = choose_region(region.as_deref(), &nodes)?;
+    labels::check(&nodes.iter().map(|row| (row.region.as_str(), "")).collect::<Vec<_>>(), [(region.as_str(), "")])?;
 
     // A folder without `gateway.toml` was interrupted, and is filled again.
     let name = format!("g{}", gateway_dirs(dir)?.last().map_or(1, |last| last.number.saturating_add(1)));
     KeyFiles::at(dir, cluster, KeyKind::Authority).check_switched()?;
     let keys = KeyFiles::at(dir, cluster, KeyKind::Tokens).create_gateway_keys(&name)?;
 
-    let (node_home, home) = (template_path.with_file_name(""), dir.join(&name));
-    copy_live_settings(&node_home, &home)?;
-    for file in template.http.tls_certificate.iter().chain(&template.http.tls_key) {
-        copy_if_inside(file, &node_home, &home)?;
-    }
+    let home = dir.join(&name);
+    let http_table = template.copy_to(&home, NODE_KEYS)?;
 
     let file = GatewayFile {
-        cluster: template.cluster,
+        cluster: template.file.cluster,
         address: http.clone(),
         region,
         keys: "keys".into(),
         token_key: keys.operator,
         player_key: keys.players,
-        wan: template.wan,
-        http: template.http,
+        wan: template.file.wan,
+        http: http_table,
         threads: Threads::default(),
         nodes,
-        former: template.former,
+        former: template.file.former,
     };
     write(&home.join("gateway.toml"), &file.render())?;
     Ok(name)
@@ -103,43 +99,4 @@ fn choose_region(named: Option<&str>, nodes: &[NodeRow]) -> Result<String, Failu
         ))
         .hint("add `--region NAME`")),
     }
-}
-
-/// Copies a node's `live.toml`, so that a new gateway does not open what the nodes have closed, such as the registration.
-fn copy_live_settings(from: &Path, to: &Path) -> Result<(), Failure> {
-    let path = from.join("live.toml");
-    if !path.exists() {
-        return Ok(());
-    }
-    let text = read_text(&path).map_err(|error| Failure::io("read", &path, &error))?;
-    let mut live: Table = text.parse().map_err(|error| Failure::usage(format!("{}: {error}", path.display())))?;
-
-    // The operators' address is the node's own, but what it implies for the public one stays.
-    if live.remove("http_admin").is_some()
-        && let Value::Table(http) = live.entry("http").or_insert_with(|| Table::new().into())
-    {
-        http.entry("operators_only").or_insert(true.into());
-    }
-    live.retain(|key, _| !["replace_after_s", "audit_per_s"].contains(&key));
-
-    let mut values: Vec<&Value> = live.values().collect();
-    while let Some(value) = values.pop() {
-        values
-            .extend(value.as_table().into_iter().flat_map(Table::values).chain(value.as_array().into_iter().flatten()));
-        if let Some(text) = value.as_str() {
-            copy_if_inside(Path::new(text), from, to)?;
-        }
-    }
-    // It may hold a provider's secret.
-    transport::key_file::write_secret(&to.join("live.toml"), live.to_string().as_bytes()).map_err(Failure::machine)
-}
-
-/// Copies the `file` that a setting names, if it lies in the node's folder.
-fn copy_if_inside(file: &Path, from: &Path, to: &Path) -> Result<(), Failure> {
-    let (source, target) = (from.join(file), to.join(file));
-    if !file.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir)) || !source.is_file() {
-        return Ok(());
-    }
-    let copied = fs::create_dir_all(target.with_file_name("")).and_then(|()| fs::copy(&source, &target));
-    copied.map(drop).map_err(|error| Failure::io("copy", &source, &error))
 }

@@ -3,7 +3,8 @@
 use super::files::{NodeAddress, newest_node_keys, node_dirs, read_cluster_file, was_removed, write};
 use super::init::{Keys, create_node_dir, parse_node_address, profile_nodes};
 use super::key_files::KeyFiles;
-use super::wan;
+use super::template::Template;
+use super::{labels, wan};
 use crate::output::{Failure, stdout, text};
 use auth::TokenKey;
 use auth::secrets::PlayerKeys;
@@ -46,14 +47,14 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     }
     let address = parse_node_address(&args.node)?;
     let counter = dir.join("ca/last-node");
-    let (last, template) = last_node_and_template(dir)?;
+    let template = Template::of_cluster(dir)?;
+    let last = node_dirs(dir)?.last().map(|node| node.0);
     let counted = fs::read_to_string(&counter).ok().and_then(|text| text.trim().parse::<u32>().ok());
-    let id = NodeId(counted.map_or(last.0, |counted| counted.max(last.0)) + 1);
-    let mut file: NodeFile =
-        toml::from_str(&template.1).map_err(|error| Failure::machine(format!("{}: {error}", template.0.display())))?;
+    let id = NodeId(counted.max(last).unwrap_or(0) + 1);
+    let mut file = template.file.clone();
     let address = NodeAddress {
-        region: args.region.clone().unwrap_or(address.region),
-        zone: args.zone.clone().unwrap_or(address.zone),
+        region: args.region.as_deref().unwrap_or(&address.region).trim().to_owned(),
+        zone: args.zone.as_deref().unwrap_or(&address.zone).trim().to_owned(),
         ..address
     };
     let homes = own_rows(dir)?;
@@ -70,12 +71,7 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
         others.iter().filter(|(_, row)| row.quic == address.quic).map(|(node, _)| *node).collect();
     file.nodes = without_departed(others, file.layout.voters, |node| is_gone(node) || displaced.contains(&node));
     check_region(&file.nodes, &address, args.region.is_some() || args.node.matches(',').count() > 1)?;
-    if address.zone.is_empty() && file.nodes.iter().any(|row| row.region == address.region && !row.zone.is_empty()) {
-        stdout::note(format_args!(
-            "{id} names no zone, unlike others in {}: it counts as a zone of its own",
-            address.region
-        ));
-    }
+    check_labels(&file.nodes, id, &address)?;
 
     let cluster = file.cluster.parse().map_err(|error| Failure::cannot("read the cluster's id", error))?;
     let [authority, tokens] = [KeyKind::Authority, KeyKind::Tokens].map(|kind| KeyFiles::at(dir, cluster, kind));
@@ -107,6 +103,8 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     // A rotation does not rewrite the template.
     (file.token_key, file.player_key) = (keys.tokens.public(), keys.players.signing.public());
     write(&counter, &format!("{}\n", id.0))?;
+    file.http = template.copy_to(&dir.join(id.to_string()), &[])?;
+    template.announce();
     create_node_dir(dir, id, cluster, &keys, &file)?;
     // The number tells a restore how recent these keys are.
     if let Some(number) = rotation {
@@ -151,9 +149,19 @@ pub(super) fn known_nodes(
     homes: BTreeMap<NodeId, NodeRow>,
     learned: &[NodeEntry],
 ) -> BTreeMap<NodeId, NodeRow> {
+    let zone_of = |id: NodeId| Some(named.iter().find(|row| row.node == id.to_string())?.zone.clone());
     let learned = learned.iter().filter_map(|NodeEntry { id, quic, http, region }| {
         let (quic, http) = (quic.parse().ok()?, http.parse().ok()?);
-        Some((*id, NodeRow { node: id.to_string(), region: region.clone(), zone: String::new(), quic, http }))
+        Some((
+            *id,
+            NodeRow {
+                node: id.to_string(),
+                region: region.clone(),
+                zone: zone_of(*id).unwrap_or_default(),
+                quic,
+                http,
+            },
+        ))
     });
     let named = named.iter().filter_map(|row| Some((row.node.parse().ok()?, row.clone())));
     named.chain(learned).chain(homes).collect()
@@ -186,6 +194,25 @@ fn check_region(others: &[NodeRow], address: &NodeAddress, is_named: bool) -> Re
     .hint("add `--region NAME`"))
 }
 
+/// Refuses a second spelling of a known place, and points out a new place, which may be another typing error.
+fn check_labels(others: &[NodeRow], id: NodeId, address: &NodeAddress) -> Result<(), Failure> {
+    let known: Vec<_> = others.iter().map(|row| (row.region.as_str(), row.zone.as_str())).collect();
+    labels::check(&known, [address.place()])?;
+
+    let (region, zone) = address.place();
+    if zone.is_empty() && others.iter().any(|row| row.region == region && !row.zone.is_empty()) {
+        stdout::note(format_args!("{id} names no zone, unlike others in {region}: it counts as a zone of its own"));
+    } else if !known.is_empty() && !known.contains(&address.place()) {
+        let places: BTreeSet<String> = known.iter().map(|(region, zone)| text::place(region, zone)).collect();
+        stdout::note(format_args!(
+            "{id} is the first node in {}; the others are in {}",
+            text::place(region, zone),
+            text::list(places)
+        ));
+    }
+    Ok(())
+}
+
 /// Refuses the address of a node that has a folder.
 fn check_free<'a>(
     homes: impl Iterator<Item = (&'a NodeId, &'a NodeRow)>,
@@ -200,17 +227,6 @@ fn check_free<'a>(
         }
     }
     Ok(())
-}
-
-/// The highest node that has a folder, and the configuration of the lowest, to be copied.
-pub(super) fn last_node_and_template(dir: &Path) -> Result<(NodeId, (PathBuf, String)), Failure> {
-    let nodes = node_dirs(dir)?;
-    let configured = nodes.iter().find_map(|node| {
-        let path = dir.join(node.to_string()).join("node.toml");
-        Some((path.clone(), read_text(&path).ok()?))
-    });
-    let missing = || Failure::machine(format!("{} has no node's folder left to copy from", dir.display()));
-    Ok((*nodes.last().ok_or_else(missing)?, configured.ok_or_else(missing)?))
 }
 
 #[cfg(test)]

@@ -52,6 +52,18 @@ pub struct NodeAddress {
     pub zone: String,
 }
 
+impl NodeAddress {
+    /// Its region and its zone.
+    pub fn place(&self) -> (&str, &str) {
+        (&self.region, &self.zone)
+    }
+
+    /// Its zone, or else its host.
+    pub fn failure_domain(&self) -> String {
+        if self.zone.is_empty() { self.quic.with_port(0).to_string() } else { self.zone.clone() }
+    }
+}
+
 /// Reads `cluster.toml`; `None` if `dir` holds no cluster.
 pub fn read_cluster_file(dir: &Path) -> Result<Option<ClusterFile>, Failure> {
     let path = dir.join("cluster.toml");
@@ -81,14 +93,6 @@ pub fn visible_entries(dir: &Path) -> std::io::Result<Vec<fs::DirEntry>> {
     let mut entries = fs::read_dir(dir)?.collect::<Result<Vec<_>, _>>()?;
     entries.retain(|entry| !is_foreign(&entry.file_name().to_string_lossy()));
     Ok(entries)
-}
-
-/// Deletes the [visible entries](visible_entries) of `dir` except `kept`. The folder itself may be a mount point.
-pub fn clear(dir: &Path, kept: &str) -> std::io::Result<()> {
-    for entry in visible_entries(dir)?.into_iter().filter(|entry| entry.file_name() != kept) {
-        if entry.file_type()?.is_dir() { fs::remove_dir_all(entry.path()) } else { fs::remove_file(entry.path()) }?;
-    }
-    Ok(())
 }
 
 /// The nodes that have a folder in `dir`, the lowest first.

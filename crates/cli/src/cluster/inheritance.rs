@@ -2,9 +2,10 @@
 //!
 //! An archive holds only the public keys of rotations, and a folder may be an old copy. Whichever of the two is further along decides.
 
-use super::files::newest_node_keys;
+use super::files::{newest_node_keys, node_dirs};
 use super::init::TokenSecrets;
 use super::key_files::KeyFiles;
+use super::template::Template;
 use crate::output::Failure;
 use auth::PublicKeys;
 use auth::secrets::{PLAYERS_KEY, PlayerKeys, latest_number};
@@ -13,12 +14,16 @@ use node::config::{FormerRow, read_text};
 use placement::{ClusterId, KeyKind, Rotation};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use storage::AccessFile;
+use world::access::AccessList;
 
 /// What the folder of `--keys` holds.
 #[derive(Debug)]
 pub struct OldKeys {
     dir: PathBuf,
     config: NodeFile,
+    /// The folder of the node whose keys these are.
+    home: PathBuf,
     /// The folder may also be that of a cluster which was restored from the archived one.
     is_of_archive: bool,
     players: PlayerKeys,
@@ -76,12 +81,29 @@ impl OldKeys {
         };
         Ok(Self {
             dir: dir.to_owned(),
+            home: keys.parent().filter(|_| keys.ends_with("keys")).map_or_else(|| keys.join(".."), Path::to_owned),
             is_of_archive: config.cluster == cluster.to_string(),
             config,
             players,
             number,
             stage,
         })
+    }
+
+    /// The settings of the old nodes.
+    pub fn template(&self) -> Result<Template, Failure> {
+        if self.dir.join("cluster.toml").exists() {
+            Template::of_cluster(&self.dir)
+        } else {
+            Template::of_node(&self.home)
+        }
+    }
+
+    /// The latest copy of the access list in the old nodes' data, if the folder has any.
+    pub fn access(&self) -> Option<AccessList> {
+        let others = node_dirs(&self.dir).unwrap_or_default().into_iter().map(|node| self.dir.join(node.to_string()));
+        let homes = others.chain([self.home.clone()]);
+        homes.filter_map(|home| AccessFile::read(&home.join(&self.config.data)).ok()).max_by_key(AccessList::version)
     }
 
     /// The keys that the old cluster trusted last. `archived` is the archive's last rotation of the token keys.

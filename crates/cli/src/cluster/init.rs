@@ -1,6 +1,8 @@
 //! `icefarm cluster init`: creates a cluster's certificate authority, node identities, configurations and client profile.
 
 use super::files::{ClusterFile, NodeAddress, read_cluster_file, visible_entries, write};
+use super::labels;
+use super::template::Template;
 use super::wan::{self, RegionsText};
 use crate::output::{Failure, stdout};
 use auth::secrets::PlayerKeys;
@@ -9,7 +11,7 @@ use client::{NodeEntry, Profile};
 use node::NodeFile;
 use node::config::{FormerRow, Http, Layout, NodeRow, Storage, Threads, Timing, read_text};
 use paxos::NodeId;
-use placement::founding::interleave;
+use placement::founding::interleave_zones;
 use placement::{Founding, PolicyBook, Topology};
 use std::collections::BTreeSet;
 use std::fs;
@@ -51,6 +53,8 @@ pub struct Plan {
     pub world: WorldText,
     /// The regions whose distances are emulated, if they are.
     pub regions: Option<RegionsText>,
+    /// The node of an earlier cluster whose settings all nodes get.
+    pub template: Option<Template>,
 }
 
 /// A validated world file.
@@ -84,9 +88,16 @@ impl Plan {
 
     /// How the world is divided among the nodes.
     pub fn founding(&self) -> Founding {
-        let placed: Vec<(NodeId, &str)> =
-            self.ids().into_iter().zip(&self.addresses).map(|(id, address)| (id, address.region.as_str())).collect();
-        Founding { seed: self.world.world.seed, shards: self.shards, voters: self.voters, nodes: interleave(&placed) }
+        let nodes = self.ids().into_iter().zip(&self.addresses);
+        let placed: Vec<_> =
+            nodes.map(|(id, address)| (id, address.region.as_str(), address.failure_domain())).collect();
+        let placed: Vec<_> = placed.iter().map(|(id, region, domain)| (*id, *region, domain.as_str())).collect();
+        Founding {
+            seed: self.world.world.seed,
+            shards: self.shards,
+            voters: self.voters,
+            nodes: interleave_zones(&placed),
+        }
     }
 
     /// The same, as `node.toml` has it.
@@ -99,11 +110,16 @@ impl Plan {
 
 /// Makes a cluster's files in `dir`, which must be empty or not there.
 pub fn create(dir: &Path, plan: &Plan) -> Result<ClusterFile, Failure> {
-    world::rules::version::check(None, plan.world.world.rules.version)
-        .map_err(|error| Failure::usage(format!("{}: {error}", plan.world.file)))?;
-    check(plan)?;
+    check_new(plan)?;
     check_empty(dir)?;
     write_files(dir, plan, new_cluster_id()?, TokenSecrets::create()?)
+}
+
+/// Like [`check`], for a world without a past.
+pub fn check_new(plan: &Plan) -> Result<(), Failure> {
+    world::rules::version::check(None, plan.world.world.rules.version)
+        .map_err(|error| Failure::usage(format!("{}: {error}", plan.world.file)))?;
+    check(plan)
 }
 
 pub fn new_cluster_id() -> Result<ClusterId, Failure> {
@@ -114,8 +130,7 @@ pub fn new_cluster_id() -> Result<ClusterId, Failure> {
 pub fn check(plan: &Plan) -> Result<(), Failure> {
     plan.founding().map().map_err(Failure::usage)?;
     let policies = PolicyBook::parse(&plan.world.file, &plan.world.text, plan.shards).map_err(Failure::usage)?;
-    let topology: Topology<'_> =
-        plan.addresses.iter().map(|address| (address.region.as_str(), address.zone.as_str())).collect();
+    let topology: Topology<'_> = plan.addresses.iter().map(NodeAddress::place).collect();
     for caveat in policies.caveats(&topology, (plan.shards, plan.voters)) {
         stdout::note(format_args!("{}: {caveat}", plan.world.file));
     }
@@ -195,7 +210,7 @@ pub fn write_files(
         .collect();
     let keys = Keys { ca, cross_signed: None, tokens: key, players };
     for id in &ids {
-        let file = NodeFile {
+        let mut file = NodeFile {
             node: id.to_string(),
             cluster: cluster.to_string(),
             data: "data".into(),
@@ -212,6 +227,11 @@ pub fn write_files(
             nodes: rows.clone(),
             former: former.clone(),
         };
+        if let Some(template) = &plan.template {
+            let NodeFile { timing, storage, threads, .. } = template.file;
+            file =
+                NodeFile { timing, storage, threads, http: template.copy_to(&dir.join(id.to_string()), &[])?, ..file };
+        }
         create_node_dir(dir, *id, cluster, &keys, &file)?;
     }
     let key = keys.tokens;
@@ -276,6 +296,7 @@ pub fn parse_node_addresses(nodes: &[String]) -> Result<Vec<NodeAddress>, Failur
         return Err(Failure::usage(format!("--node: two nodes have the address {}", address.quic))
             .hint("nodes on the same machine need ports of their own"));
     }
+    labels::check(&[], addresses.iter().map(NodeAddress::place))?;
     Ok(addresses)
 }
 
@@ -283,7 +304,7 @@ pub fn run(args: &InitArgs) -> Result<(), Failure> {
     let addresses = parse_node_addresses(&args.nodes)?;
     let world = read_world(args.world.as_deref())?;
     let voters = args.voters.unwrap_or_else(|| default_voters(addresses.len()));
-    let plan = Plan { addresses, voters, shards: args.shards, world, regions: None };
+    let plan = Plan { addresses, voters, shards: args.shards, world, regions: None, template: None };
     let founded = create(&args.dir, &plan)?;
     let dir = args.dir.display();
     let folder =
@@ -311,7 +332,7 @@ pub fn parse_node_address(text: &str) -> Result<NodeAddress, Failure> {
         .ok_or_else(|| wrong("the HTTP port is missing"))?
         .parse()
         .map_err(|_| wrong("the second part is not a port"))?;
-    let region = parts.next().unwrap_or("local").to_owned();
+    let region = parts.next().unwrap_or("local").trim().to_owned();
     let zone = parts.next().map(str::trim);
     if parts.next().is_some() || region.is_empty() || zone == Some("") {
         return Err(wrong("there are too many parts, or an empty one"));

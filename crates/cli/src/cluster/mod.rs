@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `init`, `add_node`, `add_gateway`, `token` | `icefarm cluster`: creates configurations, certificates and tokens |
+//! | `template`, `labels` | the settings that a new folder inherits; the check of typed regions and zones |
 //! | `helm_values`, `found` | the same for containers: the files that the chart mounts; the permit to found a world |
 //! | `key_files`, `renewal` | the files of a key rotation; clients that follow one |
 //! | `inheritance` | the keys that a restored cluster takes over from the old one |
@@ -10,13 +11,14 @@
 //! | `up`, `supervisor`, `processes`, `local_gateways`, `bots` | `icefarm up`: a local cluster, its processes and its demo players |
 //! | `game_server` | `icefarm up --game-server` |
 //! | `wan` | `icefarm wan`: the emulated network between regions |
-//! | `files` | the layout of a cluster's directory |
+//! | `files`, `erase` | the layout of a cluster's directory; deleting a cluster from it |
 //! | `ports`, `public_address` | free local ports; the readiness probe of a node |
 
 mod add_gateway;
 mod add_node;
 mod bots;
 mod daemon;
+pub mod erase;
 pub mod files;
 mod found;
 mod game_server;
@@ -25,6 +27,7 @@ mod helm_values;
 pub mod inheritance;
 pub mod init;
 pub mod key_files;
+mod labels;
 mod local_gateways;
 pub mod node;
 mod ports;
@@ -32,6 +35,7 @@ mod processes;
 pub mod public_address;
 pub mod renewal;
 mod supervisor;
+pub mod template;
 mod token;
 pub mod up;
 pub mod wan;

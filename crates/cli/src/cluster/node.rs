@@ -67,6 +67,12 @@ fn serve(args: &NodeArgs, to_failure: ToFailure<'_>) -> Result<(), Failure> {
         zone.clone_into(&mut config.zone);
     }
 
+    let others = config.nodes().iter().filter(|(node, _)| *node != config.node);
+    let places = others.map(|(_, row)| (row.region.as_str(), row.zone.trim()));
+    for problem in placement::labels::problems(places.chain([(config.region.as_str(), config.zone.as_str())])) {
+        tracing::warn!("{problem}");
+    }
+
     let name = config.node;
     // This thread runs the turns and QUIC; the workers, the gateway and the two stores have threads of their own.
     runtime::block_on(async {

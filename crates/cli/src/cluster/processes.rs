@@ -50,6 +50,11 @@ impl ChildProcess {
         let logs = home.join("logs");
         fs::create_dir_all(&logs).map_err(|error| Failure::io("create", &logs, &error))?;
         let stderr_path = logs.join("stderr.log");
+        // The last words of a process that has failed outlast the next start.
+        if stderr_path.metadata().is_ok_and(|file| file.len() > 0) {
+            fs::rename(&stderr_path, logs.join("stderr.previous.log"))
+                .map_err(|error| Failure::io("rename", &stderr_path, &error))?;
+        }
         let stderr = File::create(&stderr_path).map_err(|error| Failure::io("create", &stderr_path, &error))?;
         let program = std::env::current_exe()
             .map_err(|error| Failure::machine(format!("cannot find this program's own file: {error}")))?;
@@ -126,6 +131,21 @@ pub fn running(home: &Path) -> Option<u32> {
     let command = fs::read(format!("/proc/{pid}/cmdline")).ok()?;
     let mut words = command.split(|&byte| byte == 0);
     words.any(|word| word == b"node").then_some(pid)
+}
+
+/// A node, a gateway or a history service whose arguments name `home`, or a file in it.
+pub fn started_from(home: &Path) -> Option<u32> {
+    let home = home.canonicalize().ok()?;
+    let uses_home = |pid: &u32| {
+        let command = fs::read_to_string(format!("/proc/{pid}/cmdline")).unwrap_or_default();
+        let words: Vec<&str> = command.split(['\0', '=']).collect();
+        let paths = words.windows(2).filter(|pair| ["--config", "--data"].contains(&pair[0]));
+        let mut paths =
+            paths.filter_map(|pair| Path::new(&format!("/proc/{pid}/cwd")).join(pair[1]).canonicalize().ok());
+        ["node", "gateway", "history"].iter().any(|verb| words.contains(verb))
+            && paths.any(|path| path.starts_with(&home))
+    };
+    fs::read_dir("/proc").ok()?.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).find(uses_home)
 }
 
 /// Whether any thread of the process is alive. A node removes its pid file before it unlocks its data, and a killed node holds the lock

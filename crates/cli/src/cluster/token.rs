@@ -7,6 +7,7 @@ use crate::runtime;
 use auth::{Permission, Service, Subject, Token, TokenDetails, TokenKey};
 use client::{Client, Options, Profile};
 use serde_json::json;
+use std::fs;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -90,6 +91,10 @@ pub fn run(globals: &Globals, args: &TokenArgs) -> Result<(), Failure> {
         Failure::machine(error)
             .hint("tokens are made where the cluster was founded, with its `ca` directory: name the profile there with --cluster")
     })?;
+    if let Some(folder) = &args.save {
+        check_replaceable(&profile, folder)?;
+    }
+
     runtime::block_on(async {
         let client = promptly(Client::connect(profile.clone(), Options::default())).await;
         let (player, details) = match (args.player, &client) {
@@ -126,13 +131,39 @@ pub fn run(globals: &Globals, args: &TokenArgs) -> Result<(), Failure> {
     })
 }
 
-/// Writes `client.toml` and `ca.crt` to `folder`, which can then be copied or mounted anywhere.
-pub fn save_profile(profile: &Profile, folder: &Path) -> Result<(), Failure> {
+/// Only a saved profile and its certificate may be replaced: they can be issued again.
+fn check_replaceable(profile: &Profile, folder: &Path) -> Result<(), Failure> {
     if folder.join("cluster.toml").exists() {
         return Err(Failure::usage(format!("{} is a cluster's folder, with the founder's profile", folder.display()))
             .hint("name another folder"));
     }
 
+    let path = folder.join("client.toml");
+    let ca = folder.join("ca.crt");
+    let refuse = |file: &Path| {
+        Err(Failure::usage(format!("{} is not from `token --save`, and would be replaced", file.display()))
+            .hint("name another folder, or delete that file"))
+    };
+    if path.exists() && !fs::read_to_string(&path).is_ok_and(|text| text.contains("token") && text.contains("ca.crt")) {
+        return refuse(&path);
+    }
+    if !path.exists() && ca.exists() && fs::read(&ca).ok() != fs::read(&profile.ca).ok() {
+        return refuse(&ca);
+    }
+
+    if let Ok(old) = Profile::load(&path) {
+        stdout::note(format_args!(
+            "replacing the token {} of cluster {} in {}",
+            old.token.id(),
+            old.cluster,
+            path.display()
+        ));
+    }
+    Ok(())
+}
+
+/// Writes `client.toml` and `ca.crt` to `folder`, which can then be copied or mounted anywhere.
+pub fn save_profile(profile: &Profile, folder: &Path) -> Result<(), Failure> {
     let ca = folder.join("ca.crt");
     let certificate = key_file::read_public(&profile.ca).map_err(Failure::machine)?;
     key_file::write_public(&ca, &certificate).map_err(Failure::machine)?;

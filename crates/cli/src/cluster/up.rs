@@ -2,16 +2,16 @@
 
 use super::add_gateway::{self, AddGatewayArgs};
 use super::add_node::own_rows;
+use super::erase::Contents;
 use super::files::{ClusterFile, NodeAddress};
-use super::init::Plan;
+use super::init::{Plan, TokenSecrets};
 use super::supervisor::{Extras, Supervisor};
-use super::{files, game_server, init, ports, processes, wan};
+use super::{files, game_server, init, ports, wan};
 use crate::args::parse_listen;
-use crate::output::{Failure, stdout};
+use crate::output::{Failure, stdout, text};
 use crate::runtime;
 use clap::builder::RangedU64ValueParser;
 use node::NodeConfig;
-use paxos::NodeId;
 use std::fs::{self, File, TryLockError};
 use std::io::{Read, Write};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -64,7 +64,7 @@ pub struct UpArgs {
     /// Send calls and guards to this server, signed with the secret in `ICEFARM_GAME_SECRET`; it is kept in each live.toml
     #[arg(long, value_name = "URL")]
     pub game_server: Option<String>,
-    /// Delete --data first, if it holds a cluster that is not running
+    /// Delete the cluster in --data first, unless it is running; other files there stay
     #[arg(long)]
     pub fresh: bool,
 }
@@ -73,36 +73,26 @@ pub struct UpArgs {
 pub fn run(args: &UpArgs) -> Result<(), Failure> {
     let world = init::read_world(args.world.as_deref())?;
     let game_server = args.game_server.as_deref().map(game_server::table).transpose()?;
-    let mut known = files::read_cluster_file(&args.data)?;
+    let known = files::read_cluster_file(&args.data)?;
     if let Some(node) = known.as_ref().and_then(|_| files::first_remote_node(&args.data)) {
         let (id, data) = (node.id, args.data.display());
         return Err(Failure::machine(format!("{id} of {data} runs on another machine, {}", node.quic))
             .hint(format!("start each node on its own machine: icefarm node --config {id}/node.toml")));
     }
-    let mut lock = known.as_ref().map(|_| lock_dir(&args.data)).transpose()?;
-    if args.fresh && lock.is_some() {
-        if let Some((name, pid)) = still_running(&args.data) {
-            return Err(Failure::machine(format!(
-                "--fresh: node {name} of {} is still running (process {pid})",
-                args.data.display()
-            ))
-            .hint(format!("stop it first: kill {pid}")));
-        }
-        // While this file is there, an interrupted `--fresh` can be repeated.
-        let cleared =
-            files::clear(&args.data, "cluster.toml").and_then(|()| fs::remove_file(args.data.join("cluster.toml")));
-        cleared.map_err(|error| Failure::io("delete", &args.data, &error))?;
-        known = None;
-        lock = None;
-    }
-    let is_new = known.is_none();
+    let lock = known.as_ref().map(|_| lock_dir(&args.data)).transpose()?;
+    let is_new = known.is_none() || args.fresh;
     let founded = match known {
+        Some(_) if args.fresh => found_again(args, world)?,
         Some(founded) => {
             check_same(args, &founded, &world)?;
             founded
         }
-        None => create(args, world)?,
+        None => init::create(&args.data, &plan(args, world)?)?,
     };
+    if is_new {
+        stdout::text(&format!("founded a cluster of {} nodes in {}\n", founded.nodes, args.data.display()))?;
+    }
+
     let lock = lock.map_or_else(|| lock_dir(&args.data), Ok)?;
     if let (Some(http), false) = (args.http, is_new) {
         files::set_http(&args.data, &ports::http_addrs(http, founded.nodes as usize)?)?;
@@ -163,12 +153,22 @@ fn lock_dir(data: &Path) -> Result<File, Failure> {
     }
 }
 
-/// A node that runs from a folder in `data`, and its process.
-fn still_running(data: &Path) -> Option<(NodeId, u32)> {
-    files::node_dirs(data)
-        .ok()?
-        .into_iter()
-        .find_map(|node| Some((node, processes::running(&data.join(node.to_string()))?)))
+/// Replaces the cluster in the locked folder, once the new one is known to be possible.
+fn found_again(args: &UpArgs, world: init::WorldText) -> Result<ClusterFile, Failure> {
+    // While cluster.toml is there, an interrupted `--fresh` can be repeated.
+    let contents = Contents::read(&args.data, &["cluster.toml", "LOCK"])?;
+    contents.check_unused()?;
+    let plan = plan(args, world)?;
+    init::check_new(&plan)?;
+
+    contents.erase()?;
+    if !contents.foreign.is_empty() {
+        stdout::note(format_args!(
+            "--fresh has kept {}",
+            text::list(contents.foreign.iter().map(|path| path.display()))
+        ));
+    }
+    init::write_files(&args.data, &plan, init::new_cluster_id()?, TokenSecrets::create()?)
 }
 
 /// Refuses options that contradict the existing cluster.
@@ -207,7 +207,7 @@ fn check_same(args: &UpArgs, founded: &ClusterFile, world: &init::WorldText) -> 
     Ok(())
 }
 
-fn create(args: &UpArgs, world: init::WorldText) -> Result<ClusterFile, Failure> {
+fn plan(args: &UpArgs, world: init::WorldText) -> Result<Plan, Failure> {
     let regions = args.regions.as_deref().map(wan::read_regions).transpose()?;
     let names: Vec<String> = match &regions {
         Some(read) => read.regions.iter().map(|(name, _)| name.to_string()).collect(),
@@ -223,10 +223,7 @@ fn create(args: &UpArgs, world: init::WorldText) -> Result<ClusterFile, Failure>
     }
 
     let voters = args.voters.unwrap_or_else(|| init::default_voters(count));
-    let plan = Plan { addresses, voters, shards: args.shards.unwrap_or(64), world, regions };
-    let founded = init::create(&args.data, &plan)?;
-    stdout::text(&format!("founded a cluster of {nodes} nodes in {}\n", args.data.display()))?;
-    Ok(founded)
+    Ok(Plan { addresses, voters, shards: args.shards.unwrap_or(64), world, regions, template: None })
 }
 
 /// Addresses on this machine for a new cluster, whose nodes take turns in `regions`.

@@ -4,9 +4,11 @@ use crate::cluster::init;
 use client::Client;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::hash::{BuildHasher, RandomState};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::time::MissedTickBehavior;
+use wire::processes::{ProcessFault, ProcessGroup, ProcessReport, ProcessState};
 use wire::vitals::{HEARTBEAT_INTERVAL, Service, ServiceReport, Vitals, VitalsAsk};
 use world::Millis;
 
@@ -27,17 +29,45 @@ struct State {
     current_until: Option<Instant>,
     obstacle: Option<String>,
     failing_webhooks: BTreeMap<String, String>,
+    faults: BTreeMap<ProcessFault, String>,
+    /// The last report on the process.
+    reported: Option<ProcessReport>,
 }
 
 impl Heartbeat {
-    /// Reports to every node, for as long as it is polled.
-    pub async fn run(&self, client: &Client, service: Service) -> Infallible {
+    /// Reports to every node, for as long as it is polled. Processes with the same `group` can replace each other.
+    pub async fn run(&self, client: &Client, service: Service, group: &str) -> Infallible {
+        let mut process = ProcessReport {
+            group: ProcessGroup { kind: service.kind(), name: shortened(group) },
+            id: RandomState::new().hash_one(()),
+            is_leaving: false,
+            state: ProcessState { label: service.word().to_owned(), ..ProcessState::default() },
+        };
+
         let mut interval = tokio::time::interval(HEARTBEAT_INTERVAL);
         interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             interval.tick().await;
+            process.state.faults.clone_from(&self.lock().faults);
+            client.report_process(&process);
+            self.lock().reported = Some(process.clone());
             self.exchange(client, VitalsAsk::Heartbeat(service, self.report())).await;
         }
+    }
+
+    /// Tells the nodes to expect one process fewer. They still miss the service if this was its last.
+    pub async fn leave(&self, client: &Client) {
+        let Some(last) = self.lock().reported.take() else { return };
+        let farewell = VitalsAsk::Process(ProcessReport { is_leaving: true, ..last });
+        let _ = tokio::time::timeout(HEARTBEAT_INTERVAL, client.vitals(farewell)).await;
+    }
+
+    /// Sets the cause of a fault; `None` if it has ended.
+    pub fn set_fault(&self, fault: ProcessFault, cause: Option<&str>) {
+        match cause {
+            Some(cause) => self.lock().faults.insert(fault, shortened(cause)),
+            None => self.lock().faults.remove(&fault),
+        };
     }
 
     /// Sends `ask` to every node, and sets the clock by their answers.

@@ -9,7 +9,7 @@ use crate::cut;
 use crate::error::Error;
 use crate::inventory;
 use crate::layout::{Body, PackId, Point, Run, Source};
-use crate::lineage::Lineage;
+use crate::lineage::{ClusterBoots, Lineage};
 use crate::nodes::{Nodes, retry};
 use crate::replay::Replay;
 use crate::store::Store;
@@ -30,6 +30,8 @@ const HOLD_MS: u64 = 120_000;
 const HOLD_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the archiver checks that its generation's files still exist.
 const INVENTORY_INTERVAL: Duration = Duration::from_secs(30);
+/// How often the boots are stored without a new one. They include each log's length, which reveals a snapshot of a running machine.
+const BOOTS_INTERVAL: Duration = Duration::from_secs(30);
 /// If the clock is set back by more than this, a new generation begins.
 const MAX_CLOCK_STEP_MS: u64 = 5_000;
 
@@ -87,6 +89,8 @@ pub enum Progress<'a> {
 struct Generation {
     skeleton: Replay,
     lineage: Lineage,
+    /// When the boots were last stored, and the lineage then.
+    boots_stored: Option<(Duration, Lineage)>,
     /// The packs of its base.
     packs: BTreeSet<PackId>,
     began: Duration,
@@ -96,6 +100,19 @@ struct Generation {
     has_gap: bool,
     /// The merged shards whose logs some node retains, although they are archived.
     merged: Vec<ShardId>,
+}
+
+impl Generation {
+    /// The part of `boots` that the next record must hold: all, or nothing.
+    fn boots_to_store(&mut self, now: Duration, boots: &ClusterBoots) -> ClusterBoots {
+        let is_recent =
+            |(at, then): &(Duration, Lineage)| now < *at + BOOTS_INTERVAL && then.has_same_boots(&self.lineage);
+        if boots.is_empty() || self.boots_stored.as_ref().is_some_and(is_recent) {
+            return ClusterBoots::default();
+        }
+        self.boots_stored = Some((now, self.lineage.clone()));
+        boots.clone()
+    }
 }
 
 /// Copies a running cluster into an archive.
@@ -321,6 +338,7 @@ impl<'a> Archiver<'a> {
         self.generation = Some(Generation {
             skeleton,
             lineage,
+            boots_stored: None,
             packs,
             began,
             stored: began,
@@ -369,7 +387,7 @@ impl<'a> Archiver<'a> {
             Point { began, ..last.clone() }
         } else {
             let point = chain.mark_point(began, nodes.now(), cut.silent);
-            chain.push(Body::Log(runs));
+            chain.push_with_boots(Body::Log(runs), generation.boots_to_store(began_at, &cut.survey.boots));
             chain.flush(store).await?;
             generation.stored = began_at;
             point

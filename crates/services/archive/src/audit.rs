@@ -5,8 +5,9 @@ use crate::replay::{Replay, inconsistent};
 use bytes::Bytes;
 use placement::ShardId;
 use shard::game::Game;
+use std::collections::BTreeSet;
 use world::land::{self, Totals};
-use world::{Bucket, PageKey};
+use world::{Bucket, PageKey, PlayerName};
 
 /// What a world that has passed the audit holds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -57,6 +58,26 @@ pub(crate) fn audit_fields(world: &mut Replay) -> Result<Audit, Error> {
         audit.shards += 1;
     }
     if next == Bucket::COUNT { Ok(audit) } else { Err(Error::Inconsistent(format!("no shard has bucket {next}"))) }
+}
+
+/// The players who own land of `shard` in a chunk where they have no camp, if the rules ask for one.
+pub(crate) fn owners_without_camp(world: &mut Replay, shard: ShardId) -> Result<BTreeSet<PlayerName>, Error> {
+    world.checkpoint_shards(&[shard])?;
+
+    let mut owners = BTreeSet::new();
+    let mut part = None;
+    while let Some(next) = world.part(shard, part.as_ref())?
+        && let Some(land) = world.get(shard).and_then(|it| it.state.game()).map(Game::land)
+        && land.rules().mechanics.camps.is_some()
+    {
+        for (key, page) in &next.pages {
+            if let Ok(PageKey::Chunk(chunk)) = PageKey::from_bytes(key) {
+                owners.extend(land.owners_without_camp(chunk, page).map_err(|error| inconsistent(shard, error))?);
+            }
+        }
+        part = Some(next);
+    }
+    Ok(owners)
 }
 
 fn audit_page(world: &Replay, shard: ShardId, (key, page): &(Bytes, Bytes), audit: &mut Audit) -> Result<(), Error> {

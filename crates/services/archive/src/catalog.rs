@@ -166,6 +166,7 @@ mod tests {
             source: SOURCE,
             summary,
             body: Body::Base(Vec::new()),
+            boots: crate::lineage::ClusterBoots::default(),
         };
         let (store, file) = (MemoryStore::default(), Sealed::new(record_path(1), &compress(&record)));
         store.files.borrow_mut().insert(file.path, file.bytes);
@@ -229,6 +230,27 @@ mod tests {
         ready(crate::prune(&store, hour(3), std::time::Duration::ZERO));
         store.files.borrow_mut().retain(|path, _| !path.starts_with("records/"));
         assert_eq!(ready(ChainWriter::open(&store, SOURCE, 2, false)).0.next(), 3);
+    }
+
+    #[test]
+    fn no_generation_is_pruned_while_the_last_point_is_damaged() {
+        let store = archive_of(&[&[(1, 1)], &[(2, 2), (3, 3)]]);
+        store.files.borrow_mut().insert(record_path(4), bytes::Bytes::new());
+        let pruned = crate::prune(&store, hour(4), std::time::Duration::ZERO).now_or_never();
+        assert!(matches!(pruned, Some(Err(Error::Damaged { .. }))), "{pruned:?}");
+        assert_eq!(found(&store, 1), hour(1));
+    }
+
+    #[test]
+    fn pruning_drops_what_an_expiry_rule_has_left_however_recent() {
+        for expired in 1..=2 {
+            let store = archive_of(&[&[(1, 1)], &[(2, 2)], &[(3, 3)]]);
+            (1..=expired).for_each(|record| _ = store.files.borrow_mut().remove(&record_path(record)));
+
+            let pruned = ready(crate::prune(&store, hour(4), std::time::Duration::from_hours(24)));
+            assert_eq!(pruned.earliest, Some(hour(2)));
+            assert_eq!(ready(check_files(&store, &ready(Catalog::read(&store)))), 4);
+        }
     }
 
     #[test]

@@ -5,6 +5,7 @@ use crate::error::Error;
 use crate::layout::{
     Body, FOLDER_SIZE, MARKER, PRUNED, Point, RECORDS, Record, ShardBase, Source, Summary, record_path,
 };
+use crate::lineage::ClusterBoots;
 use crate::store::Store;
 use futures_util::stream::{self, Stream, StreamExt};
 use placement::ShardId;
@@ -150,8 +151,12 @@ impl ChainWriter {
     }
 
     pub fn push(&mut self, body: Body) {
+        self.push_with_boots(body, ClusterBoots::default());
+    }
+
+    pub fn push_with_boots(&mut self, body: Body, boots: ClusterBoots) {
         let Self { previous, writer, is_following, source, .. } = *self;
-        let record = Record { previous, writer, is_following, source, summary: self.summary.clone(), body };
+        let record = Record { previous, writer, is_following, source, summary: self.summary.clone(), body, boots };
         let file = Sealed::new(record_path(self.next), &compress(&record));
         self.summary.log_bytes += file.bytes.len() as u64;
         self.previous = file.checksum;

@@ -60,6 +60,14 @@ pub enum Error {
     /// The logs no longer continue what was read from them.
     #[error("the cluster has gone back to an older copy of its data")]
     RolledBack,
+    /// The cluster has gone back to an older copy of its data since the archive was written, and has run on from there.
+    #[error(
+        "the archive holds a history that the cluster has abandoned: {by} has gone back to an older copy, and has run on from there"
+    )]
+    Abandoned {
+        /// The survivor that proves it.
+        by: paxos::NodeId,
+    },
     /// A recovery would be unsafe, or is impossible.
     #[error("{0}")]
     Refused(String),

@@ -6,7 +6,8 @@ use crate::error::Error;
 use crate::replay::{Replay, inconsistent};
 use paxos::{Configuration, Incarnation, NodeId, QuorumSystem, Slot};
 use placement::directory::HOME;
-use placement::{Founding, Keyring, Membership, PolicyBook, SKIPPED_SLOTS, ShardMap};
+use placement::homes::HomeSource;
+use placement::{Founding, Keyring, Membership, PolicyBook, SKIPPED_SLOTS, ShardId, ShardMap};
 use std::collections::{BTreeMap, BTreeSet};
 use storage::Pages;
 use world::land::rebuild_estate_index;
@@ -94,6 +95,14 @@ impl Replay {
     /// The latest rules that any shard has.
     pub fn rules(&self) -> Option<&RuleBook> {
         self.lands().into_iter().map(world::Land::rules).max_by_key(|rules| rules.version)
+    }
+
+    /// The homes that operators have chosen. A new cluster drops them, because it may have other regions.
+    pub fn pinned_homes(&self) -> BTreeMap<ShardId, &str> {
+        let homes =
+            self.shards().filter(|(.., state)| state.holds(HOME)).flat_map(|(.., state)| state.directory().homes());
+        let pinned = homes.filter(|(_, home)| home.chosen == HomeSource::Operator);
+        pinned.map(|(shard, home)| (*shard, home.region.as_str())).collect()
     }
 
     /// The policy in force.

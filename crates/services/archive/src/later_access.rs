@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::pin::pin;
 use wire::{Directory, Envelope, codec};
-use world::access::{AccessEntry, AccessRecord};
+use world::access::{AccessEntry, AccessList, AccessRecord};
 use world::action::{AccessChange, Action, ActionRequest};
 use world::standing::{LoginRemoval, Terms};
 use world::{AccountStatus, Land, Millis, PageKey, PlayerName, Standing};
@@ -55,18 +55,17 @@ pub struct LaterAccess {
     pub damage: Option<Error>,
 }
 
-/// Applies the changes of the access list that follow `point`. Deletions and removals of logins among them begin again, and the new cluster carries them out.
+/// Applies the changes of the access list that follow `point`: those in the archive, and then those in an old node's `copy`.
 pub async fn apply_later_access(
     store: &dyn Store,
     catalog: &Catalog,
     point: &Point,
     world: &mut Replay,
     skips: &Skipped,
+    copy: &AccessList,
 ) -> Result<LaterAccess, Error> {
-    let state = &mut world.get_mut(FIRST_SHARD)?.state;
-    let (now, directory) = (state.log_time(), state.directory().clone());
-    let (version, mut damage) = (first_land(world)?.access().version(), None);
-    let mut tail = Tail { store, skips, world, directory, now, skipped: BTreeSet::new(), removals: BTreeMap::new() };
+    let mut merge = AccessMerge::new(world, skips)?;
+    let mut damage = None;
 
     // A generation may follow damaged records, so each is read by itself.
     let starts = catalog
@@ -76,27 +75,14 @@ pub async fn apply_later_access(
         .filter(|start| *start > point.record + 1);
     let starts: Vec<u64> = std::iter::once(point.record + 1).chain(starts).chain([catalog.records.end() + 1]).collect();
     for range in starts.windows(2).filter(|range| range[0] < range[1]) {
-        match tail.apply_records(range[0]..=range[1] - 1).await {
+        match merge.apply_records(store, range[0]..=range[1] - 1).await {
             Err(error @ Error::Damaged { .. }) => _ = damage.get_or_insert(error),
             applied => applied?,
         }
     }
 
-    let Tail { world, directory, now, skipped, removals, .. } = tail;
-    let land = first_land(world)?;
-    let entries = land.access().after(version).map(|record| record.entry);
-    let changed: Vec<AccessEntry> = entries.filter(|entry| !matches!(entry, AccessEntry::Horizon(_))).collect();
-    for entry in &changed {
-        let AccessEntry::Player(player, standing) = *entry else { continue };
-        let status = if standing.status.is_deleted() { AccountStatus::Deleting } else { standing.status };
-        let removal = removals.get(&player).copied().or(standing.terms.removal);
-        let reopened = Standing { status, terms: Terms { removal, ..standing.terms }, ..standing };
-        if reopened != standing {
-            let entry = AccessEntry::Player(player, reopened);
-            land.insert_access(AccessRecord { seq: land.access().next_seq(now), entry });
-        }
-    }
-    Ok(LaterAccess { changed, skipped, keyring: directory.record().keyring.clone(), damage })
+    copy.after(merge.version).try_for_each(|record| merge.merge_record(record))?;
+    Ok(LaterAccess { damage, ..merge.finish()? })
 }
 
 fn first_land(world: &mut Replay) -> Result<&mut Land, Error> {
@@ -104,9 +90,10 @@ fn first_land(world: &mut Replay) -> Result<&mut Land, Error> {
     Ok(game.ok_or_else(|| inconsistent(FIRST_SHARD, "it has no land"))?.land_mut())
 }
 
-/// Follows the first shard through the records after the restore point.
-struct Tail<'a> {
-    store: &'a dyn Store,
+/// Adds later changes to the access list of the first shard.
+pub(crate) struct AccessMerge<'a> {
+    /// The version of the list at the beginning.
+    version: u64,
     skips: &'a Skipped,
     world: &'a mut Replay,
     /// A copy, of which only the keyring is used.
@@ -117,15 +104,46 @@ struct Tail<'a> {
     removals: BTreeMap<PlayerName, LoginRemoval>,
 }
 
-impl Tail<'_> {
-    async fn apply_records(&mut self, range: RangeInclusive<u64>) -> Result<(), Error> {
-        let mut records = pin!(chain::read_all(self.store, range));
+impl<'a> AccessMerge<'a> {
+    pub fn new(world: &'a mut Replay, skips: &'a Skipped) -> Result<Self, Error> {
+        let version = first_land(world)?.access().version();
+        let state = &world.get_mut(FIRST_SHARD)?.state;
+        let now = state.log_time();
+        let directory = state.directory().clone();
+        Ok(Self { version, skips, world, directory, now, skipped: BTreeSet::new(), removals: BTreeMap::new() })
+    }
+
+    pub fn version(&self) -> u64 {
+        self.version
+    }
+
+    /// Lets the deletions and the removals of logins among the changes begin again, because other shards may lack their effects.
+    pub fn finish(self) -> Result<LaterAccess, Error> {
+        let Self { version, world, directory, now, skipped, removals, .. } = self;
+        let land = first_land(world)?;
+        let entries = land.access().after(version).map(|record| record.entry);
+        let changed: Vec<AccessEntry> = entries.filter(|entry| !matches!(entry, AccessEntry::Horizon(_))).collect();
+        for entry in &changed {
+            let AccessEntry::Player(player, standing) = *entry else { continue };
+            let status = if standing.status.is_deleted() { AccountStatus::Deleting } else { standing.status };
+            let removal = removals.get(&player).copied().or(standing.terms.removal);
+            let reopened = Standing { status, terms: Terms { removal, ..standing.terms }, ..standing };
+            if reopened != standing {
+                let entry = AccessEntry::Player(player, reopened);
+                land.insert_access(AccessRecord { seq: land.access().next_seq(now), entry });
+            }
+        }
+        Ok(LaterAccess { changed, skipped, keyring: directory.record().keyring.clone(), damage: None })
+    }
+
+    async fn apply_records(&mut self, store: &dyn Store, range: RangeInclusive<u64>) -> Result<(), Error> {
+        let mut records = pin!(chain::read_all(store, range));
         while let Some(record) = records.try_next().await? {
             match record.body {
                 // A base covers any gap in the log before it.
                 Body::Base(shards) => {
                     for base in shards.iter().filter(|base| base.shard == FIRST_SHARD) {
-                        self.merge_base(base).await?;
+                        self.merge_base(store, base).await?;
                     }
                 }
                 Body::Log(runs) => {
@@ -136,8 +154,8 @@ impl Tail<'_> {
         Ok(())
     }
 
-    async fn merge_base(&mut self, base: &ShardBase) -> Result<(), Error> {
-        let (mut packs, mut reader) = (PackReader::new(self.store), LayerReader::new(&base.layers));
+    async fn merge_base(&mut self, store: &dyn Store, base: &ShardBase) -> Result<(), Error> {
+        let (mut packs, mut reader) = (PackReader::new(store), LayerReader::new(&base.layers));
         while let Some((key, page)) = reader.next(&mut packs, None).await? {
             if key[..] == [DIRECTORY_TAG] {
                 self.directory = codec::decode("directory", &page).map_err(|error| inconsistent(FIRST_SHARD, error))?;
@@ -148,10 +166,20 @@ impl Tail<'_> {
         Ok(())
     }
 
-    fn merge_record(&mut self, mut record: AccessRecord) -> Result<(), Error> {
+    pub fn merge_record(&mut self, mut record: AccessRecord) -> Result<(), Error> {
         if let AccessEntry::Player(player, standing) = &mut record.entry {
             let kept = first_land(self.world)?.access().standing(*player);
             self.note_removal(*player, &kept, standing);
+
+            // A record from after a rollback is later, and yet knows less.
+            if standing.generation < kept.generation {
+                standing.generation = kept.generation;
+                standing.request = kept.request;
+                standing.terms.removal = kept.terms.removal;
+            }
+            if kept.status.is_deleted() && !standing.status.is_deleted() {
+                return Ok(());
+            }
 
             let is_leaving = standing.terms.deletion.is_some() && kept.terms.deletion.is_none();
             if self.skip(*player, if is_leaving { AccountStatus::Deleting } else { standing.status })? {

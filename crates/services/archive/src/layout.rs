@@ -9,6 +9,7 @@
 //!
 //! These types are stored data. Fields are encoded by position, so only trailing fields with a default can be added.
 
+use crate::lineage::ClusterBoots;
 use bytes::Bytes;
 use paxos::{Slot, Value};
 use placement::{ClusterId, ShardId, WorldId};
@@ -45,6 +46,9 @@ pub(crate) struct Record {
     pub source: Source,
     pub summary: Summary,
     pub body: Body,
+    /// In some records of a cluster at feature level 5: the first point of a generation, and then after a boot or an interval.
+    #[serde(default, skip_serializing_if = "ClusterBoots::is_empty")]
+    pub boots: ClusterBoots,
 }
 
 /// The world that an archive holds.

@@ -10,12 +10,12 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | `error`, `store` | errors; the object store |
+//! | `error`, `store`, `lineage` | errors; the object store; a cluster's rollbacks |
 //! | `envelope`, `layout` | the format: the version and checksum of every file; records, packs and their paths |
 //! | `chain`, `inventory`, `catalog`, `prune` | appending and reading records; missing files; finding generations and points; deleting old ones |
 //! | `packs`, `layers` | the files with checkpoint pages; a shard's pages as layers of changes |
 //! | `world_store`, `replay`, `audit` | a store of checkpoints; a world outside any node; the check of its owners and acorns |
-//! | `nodes`, `lineage`, `survey` | requests to a cluster; its rollbacks; what its nodes hold |
+//! | `nodes`, `survey` | requests to a cluster; what its nodes hold |
 //! | `checkpoints`, `prefetch`, `logs`, `cut` | fetching one checkpoint, many small ones, logs, and a consistent cut |
 //! | `base`, `archiver` | uploading a base; the rounds of a backup |
 //! | `sequencer`, `follower` | the order of all shards' slots; a whole world that follows a cluster, for the history service |

@@ -6,6 +6,7 @@ use crate::envelope;
 use crate::error::Error;
 use crate::layers::LayerReader;
 use crate::layout::{Body, Point, Run, ShardBase};
+use crate::lineage::ClusterBoots;
 use crate::packs::PackReader;
 use crate::replay::{Replay, inconsistent};
 use crate::store::Store;
@@ -20,6 +21,14 @@ const PART_BYTES: usize = 1 << 20;
 
 /// Fills the empty `world` with the state at `point`.
 pub async fn restore(store: &dyn Store, point: &Point, world: &mut Replay) -> Result<(), Error> {
+    restore_with_boots(store, point, world).await.map(drop)
+}
+
+pub(crate) async fn restore_with_boots(
+    store: &dyn Store,
+    point: &Point,
+    world: &mut Replay,
+) -> Result<ClusterBoots, Error> {
     let mut intact_until = None;
     match replay(store, point, world, &mut intact_until).await {
         Err(Error::Damaged { path, what, .. }) => Err(Error::Damaged { path, what, intact_until }),
@@ -32,7 +41,8 @@ async fn replay(
     point: &Point,
     world: &mut Replay,
     intact_until: &mut Option<Millis>,
-) -> Result<(), Error> {
+) -> Result<ClusterBoots, Error> {
+    let mut boots = ClusterBoots::default();
     let mut records = pin!(chain::read_all(store, point.base..=point.record));
     while let Some(record) = records.try_next().await? {
         match record.body {
@@ -40,8 +50,9 @@ async fn replay(
             Body::Log(runs) => runs.iter().try_for_each(|run| apply(run, world))?,
         }
         *intact_until = record.summary.last.map(|point| point.ended);
+        boots.extend(record.boots);
     }
-    Ok(())
+    Ok(boots)
 }
 
 async fn load_base(store: &dyn Store, shards: &[ShardBase], world: &mut Replay) -> Result<(), Error> {

@@ -2,7 +2,7 @@
 
 use crate::error::Error;
 use crate::layout::Source;
-use crate::lineage::Lineage;
+use crate::lineage::{ClusterBoots, Lineage};
 use crate::nodes::{self, Nodes, QUICK, SLOW};
 use futures_util::future::{join, join_all};
 use paxos::{NodeId, Slot, Value};
@@ -26,6 +26,8 @@ pub(crate) struct ClusterSurvey {
     replicas: BTreeMap<ShardId, Vec<(NodeId, ReplicaSurvey)>>,
     /// Each shard's logs, including those of merged replicas: the node, the first slot and the last chosen one.
     logs: BTreeMap<ShardId, Vec<(NodeId, Slot, Slot)>>,
+    /// The boots of the nodes at feature level 5, after [`ClusterSurvey::continuing`].
+    pub boots: ClusterBoots,
 }
 
 impl ClusterSurvey {
@@ -44,10 +46,14 @@ impl ClusterSurvey {
         };
 
         let mut answers = Vec::new();
+        let mut all_boots = ClusterBoots::default();
         for (node, answer) in join_all(nodes.known().into_iter().map(ask)).await {
             let answer = match answer {
                 (Ok(BackupAnswer::Survey(survey)), Ok(BackupAnswer::Boots(boots))) => {
-                    if lineage.extend(node, survey.incarnation, boots) {
+                    if lineage.extend(node, survey.incarnation, boots.clone()) {
+                        if survey.level >= FeatureLevel::FIFTH {
+                            all_boots.insert(node, survey.incarnation, &boots);
+                        }
                         Ok(BackupAnswer::Survey(survey))
                     } else if survey.replicas.iter().any(|replica| replica.leads) {
                         return Err(Error::RolledBack);
@@ -61,7 +67,7 @@ impl ClusterSurvey {
             };
             answers.push((node, answer));
         }
-        Self::of(answers, Some(world))
+        Ok(Self { boots: all_boots, ..Self::of(answers, Some(world))? })
     }
 
     fn of(answers: Vec<(NodeId, Result<BackupAnswer, Error>)>, world: Option<WorldId>) -> Result<Self, Error> {

@@ -2,7 +2,10 @@
 
 mod clocks;
 mod feed;
+mod folders;
 mod keys;
+mod outages;
+mod recoveries;
 mod restores;
 mod stores;
 mod webhooks;

@@ -40,10 +40,11 @@ pub fn run(globals: &Globals, target: &Target, interval: Option<Duration>) -> Re
             return present::result(globals, &json!({ "outcome": "backed_up", "point": point_json(&point) }), &text);
         }
 
+        let group = target.canonical().to_string();
         let mut signals = StopSignals::install()?;
         tokio::select! {
             error = archiver.follow() => Err(failed(error)),
-            never = heartbeat.run(&session.client, Service::Archiver) => match never {},
+            never = heartbeat.run(&session.client, Service::Archiver, &group) => match never {},
             // Every file is written atomically, so the archiver can stop anywhere.
             () = signals.recv() => present::result(globals, &json!({ "outcome": "stopped" }), "stopped\n"),
         }

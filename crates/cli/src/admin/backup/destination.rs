@@ -1,5 +1,6 @@
 //! The directory that a restore fills. A locked marker file tells a running restore from an interrupted one, and both from a cluster.
 
+use crate::cluster::erase::Contents;
 use crate::cluster::{files, init};
 use crate::output::Failure;
 use paxos::NodeId;
@@ -8,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 const MARKER: &str = "RESTORING";
 
-/// A directory that belongs to this restore. Its content is removed on drop, unless it is kept.
+/// A directory that belongs to this restore. What the restore has written is removed on drop, unless it is kept.
 #[derive(Debug)]
 pub struct Destination {
     dir: PathBuf,
@@ -32,9 +33,9 @@ impl Destination {
             TryLockError::WouldBlock => Failure::machine(format!("another restore is writing to {}", dir.display())),
             TryLockError::Error(error) => Failure::io("lock", &path, &error),
         })?;
-        let destination = Self { dir: dir.to_owned(), existed, marker: Some(marker) };
-        files::clear(dir, MARKER).map_err(|error| Failure::io("empty", dir, &error))?;
-        Ok(destination)
+
+        Contents::read(dir, &[MARKER])?.erase()?;
+        Ok(Self { dir: dir.to_owned(), existed, marker: Some(marker) })
     }
 
     /// Declares the cluster's files complete.
@@ -50,7 +51,9 @@ impl Drop for Destination {
     fn drop(&mut self) {
         // The restore's own error is the one worth reporting.
         let is_empty = self.marker.is_some()
-            && files::clear(&self.dir, MARKER).and_then(|()| fs::remove_file(self.dir.join(MARKER))).is_ok();
+            && Contents::read(&self.dir, &[MARKER])
+                .is_ok_and(|contents| contents.erase().is_ok() && contents.foreign.is_empty())
+            && fs::remove_file(self.dir.join(MARKER)).is_ok();
         if is_empty && !self.existed {
             let _ = fs::remove_dir(&self.dir);
         }
@@ -64,7 +67,7 @@ mod tests {
     #[test]
     fn only_an_interrupted_restore_is_replaced() {
         let dir = std::env::temp_dir().join(format!("icefarm-destination-{}", std::process::id()));
-        let file = dir.join("file");
+        let file = dir.join("world.toml");
         let mut running = Destination::claim(&dir).unwrap();
         fs::write(&file, "").unwrap();
         assert!(Destination::claim(&dir).is_err() && file.exists());
@@ -72,8 +75,10 @@ mod tests {
         running.marker = None;
         drop(running);
 
+        fs::create_dir(dir.join("archive")).unwrap();
+        drop(Destination::claim(&dir).unwrap());
         let again = Destination::claim(&dir).unwrap();
-        assert!(!file.exists());
+        assert!(!file.exists() && dir.join("archive").exists());
         fs::write(&file, "").unwrap();
         again.keep().unwrap();
         assert!(Destination::claim(&dir).is_err() && file.exists());

@@ -77,7 +77,10 @@ pub async fn verify(globals: &Globals, target: &Target, at: Option<Millis>, dir:
         &json!({ "outcome": "audited", "point": point_json(&point), "world": audit_json(&audit) }),
         &text,
     );
-    let files = archive::check_files(&*store, &catalog).await.map_err(failed)?;
+    let files = archive::check_files(&*store, &catalog).await.map_err(|error| match error {
+        archive::Error::Damaged { .. } => failed(error).hint("that point does not need the file; `icefarm admin backup prune` drops the oldest points if their base is missing, and others after --keep"),
+        _ => failed(error),
+    })?;
     let json =
         json!({ "outcome": "verified", "files": files, "point": point_json(&point), "world": audit_json(&audit) });
     present::result(globals, &json, &format!("{target} is intact: {} checked\n", text::count(files, "file")))

@@ -8,6 +8,7 @@
 //! | `scratch` | a world in a temporary file |
 //! | `destination` | the directory that a restore fills |
 //! | `reapplied` | the bans and deletions that a restore applies again |
+//! | `lost_nodes` | the nodes that `recover --lost` means |
 //! | `create` | `backup create` |
 //! | `inspect` | `backup list`, `verify` and `prune` |
 //! | `restore`, `recover` | the verbs of these names |
@@ -17,6 +18,7 @@ mod create;
 mod destination;
 mod directory;
 mod inspect;
+mod lost_nodes;
 mod present;
 mod reapplied;
 pub mod recover;

@@ -91,6 +91,7 @@ pub fn failure(target: &Target, error: &Error) -> Failure {
         | Error::BelowLevel
         | Error::Unavailable(_)
         | Error::RolledBack
+        | Error::Abandoned { .. }
         | Error::Refused(_)
         | Error::Pages(_)
         | Error::Database(_)
@@ -106,6 +107,9 @@ pub fn cluster_failure(error: &Error) -> Failure {
         Error::Unavailable(_) | Error::RolledBack => {
             Failure::new(Exit::Unavailable, error.to_string()).hint("`icefarm admin status` shows what is down")
         }
+        Error::Abandoned { .. } => Failure::usage(error).hint(
+            "leave --archive out, or add --at with a time before that copy was made; `icefarm admin restore` returns to the abandoned history",
+        ),
         Error::Refused(_) | Error::OtherWorld => Failure::usage(error),
         Error::Pages(error) if error.is_full() => {
             Failure::machine("the disk is full").hint("free some space, and run this again")

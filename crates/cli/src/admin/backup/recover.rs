@@ -1,21 +1,25 @@
 //! `icefarm admin recover`: goes on without lost nodes, although shards have lost their majority.
 
+use super::lost_nodes;
 use super::present::{self, cluster_failure, parse_moment, point_json};
 use super::scratch::{self, random};
 use super::target::Target;
+use crate::admin::gateways::warn_of_seeds;
 use crate::args::Globals;
 use crate::output::text::moment;
 use crate::output::{Failure, stdout, text};
 use crate::runtime::block_on;
-use crate::session::ClusterNodes;
-use crate::session::with_session;
+use crate::session::{ClusterNodes, Session, with_session};
 use archive::recovery::{Archived, Concern, Recovery, Report, ShardLoss, Step};
 use archive::{Catalog, Point};
 use paxos::NodeId;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::io::IsTerminal;
 use std::path::PathBuf;
+use wire::processes::ProcessKind;
+use wire::vitals::{Service, VitalsAsk};
 use world::Millis;
 use world::land::Discrepancy;
 
@@ -29,15 +33,15 @@ Make sure that the lost nodes never start again, and read \"No quorum\" in docs/
 
 Examples:
   icefarm admin recover --lost n2 n3 --archive s3://backups/farm --dry-run
-  icefarm admin recover --lost n2 n3 --archive s3://backups/farm")]
+  icefarm admin recover --lost VA --archive s3://backups/farm")]
 pub struct RecoverArgs {
-    /// The nodes that are lost for good
-    #[arg(long, value_name = "NODE", required = true, num_args = 1.., value_delimiter = ',')]
-    pub lost: Vec<NodeId>,
+    /// What is lost for good: nodes, zones (REGION/ZONE) or regions
+    #[arg(long, value_name = "NODE|ZONE|REGION", required = true, num_args = 1.., value_delimiter = ',')]
+    pub lost: Vec<String>,
     /// An archive of this cluster, for what no survivor has
     #[arg(long, value_name = "TARGET")]
     pub archive: Option<Target>,
-    /// Use the archive only up to this time, because a later file is damaged
+    /// Use the archive only up to this time, because what follows is damaged or abandoned
     #[arg(long, value_name = "TIME", value_parser = parse_moment, requires = "archive")]
     pub at: Option<Millis>,
     /// Only say what may be lost, and who is concerned
@@ -59,14 +63,16 @@ pub fn run(globals: &Globals, args: &RecoverArgs) -> Result<(), Failure> {
     let loaded = args.archive.as_ref().map(|target| block_on(load_archive(target, args))).transpose()?;
     let (mut archived, last_point) = loaded.unzip();
     with_session(globals, false, async |session| {
-        let (nodes, lost) = (ClusterNodes::connect(&session.client).await, args.lost.iter().copied().collect());
+        let nodes = ClusterNodes::connect(&session.client).await;
+        let lost = lost_nodes::resolve(session, &nodes, &args.lost).await?;
         let recovery = Recovery { nodes: &nodes, cluster: session.cluster, lost, id: random()? };
         let (scratch, failed) = (|| scratch::world(args.scratch.as_deref()), |error| cluster_failure(&error));
         let last_point = last_point.flatten();
         // Fencing cannot be undone, so even with --yes the plan must first show that the recovery is possible.
         let report = recovery.plan(archived.as_mut(), scratch()?).await.map_err(failed)?;
+        warn_of_blind_spots(session, args, &report).await;
         if !args.yes {
-            let text = format!("{}\n{}", report_text(&report), choices(args, last_point.as_ref()));
+            let text = format!("{}\n{}", report_text(&report), choices(args, &recovery.lost, last_point.as_ref()));
             present::result(globals, &report_json("planned", &report, last_point.as_ref()), &text)?;
             if args.dry_run {
                 return Ok(());
@@ -75,6 +81,8 @@ pub fn run(globals: &Globals, args: &RecoverArgs) -> Result<(), Failure> {
         }
         let report =
             recovery.run(archived.as_mut(), scratch()?, &|step| print_step(globals, step)).await.map_err(failed)?;
+        warn_of_seeds(session, &recovery.lost).await;
+
         let summary = if args.yes { report_text(&report) + "\n" } else { String::new() };
         let text = format!(
             "{summary}recovered: the cluster goes on without {}\nAdd nodes with `icefarm cluster add-node`: the shards then regain their voters.\n",
@@ -93,9 +101,45 @@ async fn load_archive(target: &Target, args: &RecoverArgs) -> Result<(Archived, 
         None => catalog.find(&*store, args.at).await,
     };
     let last = last.map_err(failed)?;
-    let mut world = scratch::world(args.scratch.as_deref())?;
-    archive::restore(&*store, &last, &mut world).await.map_err(failed)?;
-    Ok(((catalog.source, world), catalog.last_point().cloned()))
+    let archived = Archived::load(&*store, catalog.source, &last, scratch::world(args.scratch.as_deref())?).await;
+    Ok((archived.map_err(failed)?, catalog.last_point().cloned()))
+}
+
+/// Says, before anything is changed, what the plan has not looked at.
+async fn warn_of_blind_spots(session: &Session<'_>, args: &RecoverArgs, report: &Report) {
+    if report.recovered.is_empty() {
+        return;
+    }
+    if !report.unchecked.is_empty() {
+        stdout::note(format_args!(
+            "warning: upgrade {} to version 0.5.0 first; otherwise revocations may be lost, and an abandoned history is not noticed",
+            text::list(&report.unchecked)
+        ));
+    }
+    if let Some(at) = args.at {
+        stdout::note(format_args!(
+            "warning: bans and revocations after {} are lost unless a survivor knows them",
+            moment(at)
+        ));
+    }
+    if args.archive.is_some() {
+        return;
+    }
+
+    let vitals = session.client.vitals(VitalsAsk::Read).await.unwrap_or_default();
+    let has_backups =
+        vitals.values().any(|node| node.services.contains_key(&Service::Archiver) || node.backup_age_ms.is_some());
+    let groups = vitals.values().filter_map(|node| node.deployment.as_ref()).flat_map(|it| it.processes.groups.keys());
+    let targets: BTreeSet<_> =
+        groups.filter(|it| it.kind == ProcessKind::Archiver).map(|it| text::printable(&it.name)).collect();
+    let archive = match (targets.is_empty(), has_backups) {
+        (false, _) => format!("the archive at {}", text::list(targets)),
+        (true, true) => "this cluster's archive".to_owned(),
+        (true, false) => "an archive, if there is one,".to_owned(),
+    };
+    stdout::note(format_args!(
+        "warning: {archive} may have changes that no survivor has; they are lost unless you add --archive"
+    ));
 }
 
 async fn confirm() -> Result<(), Failure> {
@@ -136,11 +180,18 @@ fn describe(concern: Concern) -> (&'static str, &'static str) {
         }
         Concern::Settled(Discrepancy::LostPayment) => ("lost_payment", "loses a payment"),
         Concern::Settled(Discrepancy::ForgottenErrand) => {
-            ("forgotten_errand", "a purchase, a building or a trade took effect without its record")
+            ("forgotten_errand", "a purchase, a building, a change or a trade took effect without its record")
         }
         Concern::Settled(Discrepancy::ForgottenOffer) => ("forgotten_offer", "an offer can no longer be accepted"),
         Concern::Settled(Discrepancy::InterruptedTrade) => ("interrupted_trade", "a trade is completed or called off"),
         Concern::Settled(Discrepancy::PartialTrade) => ("partial_trade", "a trade may have taken effect in part"),
+        Concern::HalfAChange => {
+            ("partial_change", "a change may have taken effect on only the player, or only the field")
+        }
+        Concern::LostPurchase => ("lost_purchase", "has paid for a field or a building that is lost"),
+        Concern::LandWithoutCamp => {
+            ("land_without_camp", "owns land without a camp, and gets no more there until it has one")
+        }
         Concern::Settled(Discrepancy::LostCamp) => ("lost_camp", "loses a camp, and can found another for its price"),
     }
 }
@@ -231,12 +282,12 @@ fn more(count: usize) -> String {
     if count > MAX_LISTED { format!("and {} more: --json lists all\n", count - MAX_LISTED) } else { String::new() }
 }
 
-fn choices(args: &RecoverArgs, last_point: Option<&Point>) -> String {
+fn choices(args: &RecoverArgs, lost: &BTreeSet<NodeId>, last_point: Option<&Point>) -> String {
     let other = match args.archive.as_ref().zip(last_point) {
         Some((target, point)) => {
             format!(" Or restore {target}: its last complete point, {}, needs no settling.", moment(point.ended))
         }
         None => String::new(),
     };
-    format!("Nothing was changed yet. A recovery removes {} for good.{other}\n", text::list(&args.lost))
+    format!("Nothing was changed yet. A recovery removes {} for good.{other}\n", text::list(lost))
 }

@@ -50,7 +50,7 @@ pub struct RestoreArgs {
     /// Restore the last point before this time, for example 2026-12-24T18:00:00Z [default: the last point]
     #[arg(long, value_name = "TIME", value_parser = parse_moment)]
     pub at: Option<Millis>,
-    /// The old cluster's folder, or one of its nodes', so that players keep their tokens and recovery codes
+    /// The old cluster's folder, or one of its nodes', so that players keep their tokens and recovery codes, and nodes their settings
     #[arg(long, value_name = "DIR")]
     pub keys: Option<PathBuf>,
     /// Restore the last point even if some shards did not answer; what other shards had from them since is settled as in `recover`
@@ -65,12 +65,20 @@ pub fn run(globals: &Globals, args: &RestoreArgs) -> Result<(), Failure> {
         [] => local_addresses(args.nodes.unwrap_or(3), (None, None), &["local".to_owned()])?,
         named => init::parse_node_addresses(named)?,
     };
+    let is_inside = |keys: &PathBuf| Some(keys.canonicalize().ok()?.starts_with(args.data.canonicalize().ok()?));
+    if args.keys.as_ref().and_then(is_inside) == Some(true) && !args.data.join("cluster.toml").exists() {
+        return Err(Failure::usage("--keys is inside --data, where it would be replaced").hint("name another --data"));
+    }
+
     let destination = Destination::claim(&args.data)?;
     let (point, audit, cluster) = block_on(restore(globals, args, addresses))?;
     destination.keep()?;
     if args.keys.is_none() {
         stdout::note(
             "without --keys, the players' tokens and recovery codes are void: `icefarm cluster token NAME` issues new ones",
+        );
+        stdout::note(
+            "all settings have their defaults, so registration is open: add the old live.toml, and the old edits of node.toml",
         );
     }
     let data = text::quoted(&args.data.display().to_string());
@@ -102,15 +110,32 @@ async fn restore(
         shards: catalog.source.founding_shards,
         world: init::read_world(None)?,
         regions: None,
+        template: old_keys.as_ref().map(OldKeys::template).transpose()?,
     };
     plan.founding().map().map_err(Failure::usage)?;
 
     let point = choose_point(&*store, &catalog, args).await.map_err(failed)?;
     let mut world = scratch::world(Some(&args.data))?;
     replay(globals, &*store, &point, &mut world).await.map_err(failed)?;
-    let later = archive::apply_later_access(&*store, &catalog, &point, &mut world, &args.skip.skipped())
-        .await
-        .map_err(failed)?;
+    report_pins(globals, &world);
+
+    let copy = old_keys.as_ref().and_then(OldKeys::access);
+    if let Some(end) = catalog.last_round() {
+        stdout::note(format_args!(
+            "repeat any ban, revocation or deletion after {}, where the archive ends, unless it is listed below",
+            moment(end.ended)
+        ));
+    }
+    let later = archive::apply_later_access(
+        &*store,
+        &catalog,
+        &point,
+        &mut world,
+        &args.skip.skipped(),
+        &copy.unwrap_or_default(),
+    )
+    .await
+    .map_err(failed)?;
     reapplied::report(globals, &args.skip, &later)?;
     let audit = archive::audit(&mut world).map_err(failed)?;
 
@@ -145,7 +170,23 @@ async fn restore(
         );
     }
     init::write_files(&args.data, &plan, cluster, secrets)?;
+    if let Some(template) = &plan.template {
+        template.announce();
+    }
     Ok((point, audit, cluster))
+}
+
+fn report_pins(globals: &Globals, world: &Replay) {
+    let pins = world.pinned_homes();
+    if pins.is_empty() {
+        return;
+    }
+
+    let json: Vec<_> = pins.iter().map(|(shard, region)| json!({ "shard": shard.0, "region": region })).collect();
+    let commands: Vec<_> =
+        pins.iter().map(|(shard, region)| format!("  icefarm admin move-home {shard} {region}")).collect();
+    let text = format!("dropped the homes that operators had pinned; to pin them again:\n{}", commands.join("\n"));
+    present::step(globals, &json!({ "outcome": "dropped_pins", "pins": json }), &text);
 }
 
 async fn choose_point(store: &dyn Store, catalog: &Catalog, args: &RestoreArgs) -> Result<Point, Error> {

@@ -51,6 +51,14 @@ impl fmt::Display for Target {
 }
 
 impl Target {
+    /// The same target, however its directory was written.
+    pub fn canonical(&self) -> Self {
+        match self {
+            Self::Directory(path) => Self::Directory(path.canonicalize().unwrap_or_else(|_| path.clone())),
+            Self::S3 { .. } => self.clone(),
+        }
+    }
+
     /// Opens the store, and creates its directory if there is none.
     pub fn create(&self, is_following: bool) -> Result<Box<dyn Store>, Failure> {
         if let Self::Directory(path) = self {

@@ -1,5 +1,6 @@
 //! Turns `--add` and `--lose` into nodes.
 
+use crate::admin::places;
 use crate::output::{Failure, text};
 use paxos::NodeId;
 use placement::Location;
@@ -38,36 +39,12 @@ pub fn lost(
     added: &BTreeMap<NodeId, Location>,
     names: &[String],
 ) -> Result<BTreeSet<NodeId>, Failure> {
-    let listed = directory.nodes().iter().map(|(node, listed)| (node, &listed.location));
-    let nodes: Vec<(&NodeId, &Location)> = listed.chain(added).collect();
+    let listed = directory.nodes().iter().map(|(node, listed)| (*node, listed.location.clone()));
+    let nodes = listed.chain(added.clone()).collect();
 
     let mut lost = BTreeSet::new();
     for name in names {
-        let is = |other: &str| !other.is_empty() && other.eq_ignore_ascii_case(name.trim());
-
-        // A zone may be named without its region, if nothing else has that name.
-        let mut meanings: BTreeMap<String, Vec<NodeId>> = BTreeMap::new();
-        for &(&node, Location { region, zone, .. }) in &nodes {
-            let place = text::place(region, zone);
-            let meant = [
-                (is(&node.to_string()), node.to_string()),
-                (is(region), region.clone()),
-                (is(zone) || is(&place), place),
-            ];
-            for (_, meaning) in meant.into_iter().filter(|(matches, _)| *matches) {
-                meanings.entry(meaning).or_default().push(node);
-            }
-        }
-
-        let name = text::printable(name);
-        if meanings.is_empty() {
-            let message = format!("--lose {name}: there is no such node, zone or region");
-            return Err(Failure::usage(message).hint("`icefarm admin nodes` lists them"));
-        }
-        match meanings.get(name.trim()).or_else(|| meanings.values().next().filter(|_| meanings.len() == 1)) {
-            Some(nodes) => lost.extend(nodes),
-            None => return Err(Failure::usage(format!("--lose {name}: name one of {}", text::list(meanings.keys())))),
-        }
+        lost.extend(places::nodes_in("--lose", name, &nodes)?);
     }
     Ok(lost)
 }

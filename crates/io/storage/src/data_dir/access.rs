@@ -23,7 +23,7 @@ use primitives::{
 };
 use std::fs::OpenOptions;
 use std::io::{self, Seek, SeekFrom, Write as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::xxh3_64;
 
 const HEADER: &str = "icefarm access 1\n";
@@ -48,6 +48,15 @@ pub struct AccessFile {
 }
 
 impl AccessFile {
+    /// Reads the list in the data directory `data`, and changes nothing. The node may be running.
+    pub fn read(data: &Path) -> io::Result<AccessList> {
+        let bytes = std::fs::read(data.join("ACCESS"))?;
+        let body = bytes.strip_prefix(HEADER.as_bytes()).unwrap_or_default();
+        let mut list: AccessList = body.split_inclusive(|byte| *byte == b'\n').map_while(parse).collect();
+        list.prune();
+        Ok(list)
+    }
+
     /// Reads the file, and compacts it if most of its records are superseded.
     pub(super) fn open(path: PathBuf) -> Result<(Self, AccessList), DataError> {
         let bytes = match std::fs::read(&path) {

@@ -3,12 +3,12 @@
 use super::{Archived, Recovery};
 use crate::error::Error;
 use crate::layout::Source;
-use crate::nodes::{self, SLOW};
+use crate::nodes::{self, Nodes, SLOW};
 use crate::survey::ClusterSurvey;
 use paxos::{Configuration, NodeId};
 use placement::{MergedShards, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
-use wire::backup::ShardMembers;
+use wire::backup::{Evidence, ShardMembers};
 use wire::{BackupAnswer, BackupAsk};
 use world::Bucket;
 
@@ -16,6 +16,8 @@ use world::Bucket;
 pub(super) struct Assessment {
     pub source: Source,
     pub survey: ClusterSurvey,
+    /// From the survivors of version 0.5.0 or later.
+    pub evidence: BTreeMap<NodeId, Evidence>,
     /// The latest configuration that a survivor knows of each shard.
     pub configurations: BTreeMap<ShardId, Configuration>,
     /// The child shards, and the merged ones, in the survivors' shard maps.
@@ -31,7 +33,7 @@ impl Assessment {
         let source = survey.source(recovery.cluster)?;
         check_nodes(&survey, &recovery.lost)?;
         match archived {
-            Some((archived, _)) if *archived != source => return Err(Error::OtherWorld),
+            Some(archived) if archived.source != source => return Err(Error::OtherWorld),
             Some(_) => {}
             None => check_coverage(&survey)?,
         }
@@ -67,12 +69,29 @@ impl Assessment {
             healthy.extend(is_healthy(&survey, members)?.then_some(members.shard));
         }
         let configurations = latest.into_iter().map(|(shard, members)| (shard, members.configuration)).collect();
-        Ok(Self { source, survey, configurations, heard_of, merged, healthy })
+        let evidence = gather_evidence(recovery.nodes, &survey).await?;
+        Ok(Self { source, survey, evidence, configurations, heard_of, merged, healthy })
     }
 
     pub fn is_healthy(&self, shard: ShardId) -> bool {
         self.healthy.contains(&shard)
     }
+}
+
+pub(super) async fn gather_evidence(
+    nodes: &dyn Nodes,
+    survey: &ClusterSurvey,
+) -> Result<BTreeMap<NodeId, Evidence>, Error> {
+    let mut all = BTreeMap::new();
+    for &node in survey.nodes().keys() {
+        match nodes::read(nodes, node, BackupAsk::Evidence, SLOW).await {
+            Ok(BackupAnswer::Evidence(evidence)) => _ = all.insert(node, *evidence),
+            Ok(other) => return Err(nodes::unexpected(node, &other.into())),
+            Err(Error::BelowLevel) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(all)
 }
 
 /// Every node must be either lost and silent, or answer.

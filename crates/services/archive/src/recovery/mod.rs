@@ -11,27 +11,43 @@
 //! | module | content |
 //! |---|---|
 //! | `assessment` | which shards have lost their quorum, and whether a recovery is safe |
+//! | `ancestry` | whether the survivors and the archive share one history |
 //! | `salvage` | loading the world from the survivors and the archive |
+//! | `revocations` | the bans, revocations and rotations that only the survivors' copies have |
 //! | `settlement` | reconciling the shards, and the report on what may be lost |
+//! | `lost_errands` | purchases and changes whose field's part is lost |
 //! | `lost_ranges` | splits and merges that are lost, although survivors know of them |
 //! | `install` | fencing, installing and expelling |
 
+mod ancestry;
 mod assessment;
 mod install;
+mod lost_errands;
 mod lost_ranges;
+mod revocations;
 mod salvage;
 mod settlement;
 
 pub use settlement::{Concern, Report, ShardLoss, settle_partial};
 
+use crate::checkpoints::FIRST_SHARD;
 use crate::error::Error;
-use crate::layout::Source;
+use crate::layout::{Point, Source};
+use crate::lineage::ClusterBoots;
 use crate::nodes::Nodes;
 use crate::replay::Replay;
+use crate::restore::restore_with_boots;
+use crate::store::Store;
+use crate::survey::{self, ClusterSurvey};
 use assessment::Assessment;
 use paxos::NodeId;
 use placement::{ClusterId, ShardId};
 use std::collections::BTreeSet;
+use wire::Roster;
+use wire::backup::Retention;
+
+/// The longest hold that a node grants. It is released when the logs have been read.
+const HOLD_MS: u64 = 3_600_000;
 
 /// A step of a recovery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +63,26 @@ pub enum Step {
 }
 
 /// The world of an archive, as of its last round.
-pub type Archived = (Source, Replay);
+#[derive(Debug)]
+pub struct Archived {
+    source: Source,
+    world: Replay,
+    boots: ClusterBoots,
+}
+
+impl Archived {
+    /// Replays the archive of `source` up to `point`, into the empty `world`.
+    pub async fn load(store: &dyn Store, source: Source, point: &Point, mut world: Replay) -> Result<Self, Error> {
+        let boots = restore_with_boots(store, point, &mut world).await?;
+        Ok(Self { source, world, boots })
+    }
+}
+
+/// The survivors' copies of the roster. They say where the nodes are, although the directory may have no quorum.
+pub async fn rosters(nodes: &dyn Nodes) -> Result<Vec<Roster>, Error> {
+    let evidence = assessment::gather_evidence(nodes, &ClusterSurvey::take(nodes, None).await?).await?;
+    Ok(evidence.into_values().map(|evidence| evidence.roster).collect())
+}
 
 /// The recovery of one cluster.
 pub struct Recovery<'a> {
@@ -101,9 +136,32 @@ impl Recovery<'_> {
         archived: Option<&mut Archived>,
         world: &mut Replay,
     ) -> Result<Report, Error> {
-        let archived = archived.map(|(_, archived)| archived);
-        let salvaged = salvage::load((self.nodes, self.id), assessment, archived, world).await?;
+        let hold = |keep_ms| Retention {
+            archiver: self.id,
+            archived: Vec::new(),
+            replaces: true,
+            keep_ms,
+            point_age_ms: None,
+        };
+        survey::retain(self.nodes, hold(HOLD_MS)).await;
+        let report = self.load_and_settle(assessment, archived, world).await;
+        survey::retain(self.nodes, hold(0)).await;
+        report
+    }
+
+    async fn load_and_settle(
+        &self,
+        assessment: &Assessment,
+        archived: Option<&mut Archived>,
+        world: &mut Replay,
+    ) -> Result<Report, Error> {
+        let salvaged = salvage::load(self.nodes, assessment, archived, world).await?;
+        if salvaged.contains_key(&FIRST_SHARD) {
+            revocations::carry_over(self.nodes, assessment, world).await?;
+        }
+
         let mut report = settlement::settle(world, assessment, &salvaged)?;
+        lost_errands::find(self.nodes, assessment, world, &mut report).await?;
         lost_ranges::conform(world, assessment, &mut report)?;
         Ok(report)
     }

@@ -1,27 +1,25 @@
 //! Loads the world from the survivors and the archive: a consistent cut of the healthy shards, and all that is left of the others.
 
 use super::assessment::Assessment;
+use super::{Archived, ancestry};
 use crate::checkpoints::{CheckpointReader, FIRST_SHARD, right_neighbour};
 use crate::cut;
 use crate::error::Error;
 use crate::lineage::Lineage;
 use crate::nodes::{self, Nodes, SLOW, retry};
 use crate::replay::{Replay, inconsistent};
-use crate::survey::{self, tell_all};
+use crate::survey::tell_all;
 use paxos::{Accepted, Configuration, QuorumSystem, Slot, Value};
 use placement::ShardId;
 use shard::Batch;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
-use wire::backup::Retention;
 use wire::{BackupAnswer, BackupAsk};
 use world::{Bucket, Millis, PlayerName};
 
 /// How long the healthy shards may take to elect their leaders.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// The longest hold that a node grants. It is released when the world is loaded.
-const HOLD_MS: u64 = 3_600_000;
 
 /// What is left of a shard without a quorum.
 #[derive(Clone, Debug, Default)]
@@ -38,16 +36,13 @@ pub(super) struct Salvaged {
 
 /// Fills the empty `world`. Returns the shards without a quorum.
 pub(super) async fn load(
-    (nodes, id): (&dyn Nodes, u64),
+    nodes: &dyn Nodes,
     assessment: &Assessment,
-    archived: Option<&mut Replay>,
+    archived: Option<&mut Archived>,
     world: &mut Replay,
 ) -> Result<BTreeMap<ShardId, Salvaged>, Error> {
-    let hold = |keep_ms| Retention { archiver: id, archived: Vec::new(), replaces: true, keep_ms, point_age_ms: None };
-    survey::retain(nodes, hold(HOLD_MS)).await;
-    let salvaged = Loader { nodes, assessment, world, running: Vec::new() }.load(archived).await;
-    survey::retain(nodes, hold(0)).await;
-    salvaged
+    ancestry::check_survivors(assessment)?;
+    Loader { nodes, assessment, world, running: Vec::new() }.load(archived).await
 }
 
 struct Loader<'a> {
@@ -59,7 +54,7 @@ struct Loader<'a> {
 }
 
 impl Loader<'_> {
-    async fn load(&mut self, archived: Option<&mut Replay>) -> Result<BTreeMap<ShardId, Salvaged>, Error> {
+    async fn load(&mut self, archived: Option<&mut Archived>) -> Result<BTreeMap<ShardId, Salvaged>, Error> {
         let from_archive = self.load_checkpoints(archived).await?;
         let healthy = self.world.ranges().into_iter().filter(|(shard, _)| self.is_healthy(*shard));
         self.running = healthy.map(|(_, (first, last))| first..=last).collect();
@@ -89,20 +84,23 @@ impl Loader<'_> {
     }
 
     /// Returns the shards that were taken from the archive.
-    async fn load_checkpoints(&mut self, mut archived: Option<&mut Replay>) -> Result<BTreeSet<ShardId>, Error> {
+    async fn load_checkpoints(&mut self, mut archived: Option<&mut Archived>) -> Result<BTreeSet<ShardId>, Error> {
         let Assessment { source, survey, .. } = self.assessment;
         tell_all(self.nodes, BackupAsk::Checkpoint).await;
-        archived.as_deref_mut().map(Replay::checkpoint).transpose()?;
+        archived.as_deref_mut().map(|archived| archived.world.checkpoint()).transpose()?;
         let (mut from_archive, mut next) = (BTreeSet::new(), Some(FIRST_SHARD));
         while let Some(shard) = next {
             let is_healthy = self.is_healthy(shard);
-            let is_ahead = |archived: &&mut Replay| {
-                !is_healthy && archived.get(shard).is_some_and(|it| it.slot > survey.chosen(shard))
+            let is_ahead = |archived: &&mut Archived| {
+                !is_healthy && archived.world.get(shard).is_some_and(|it| it.slot > survey.chosen(shard))
             };
             if let Some(archived) = archived.as_deref_mut().filter(is_ahead) {
+                if from_archive.is_empty() {
+                    ancestry::check_archive(self.assessment, archived)?;
+                }
                 from_archive.insert(shard);
                 let mut before = None;
-                while let Some(part) = archived.part(shard, before.as_ref())? {
+                while let Some(part) = archived.world.part(shard, before.as_ref())? {
                     self.world.write(part.clone())?;
                     before = Some(part);
                 }

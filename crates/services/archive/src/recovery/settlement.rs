@@ -2,13 +2,13 @@
 
 use super::assessment::Assessment;
 use super::salvage::Salvaged;
-use crate::audit::audit_fields;
+use crate::audit::{audit_fields, owners_without_camp};
 use crate::error::Error;
 use crate::replay::Replay;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
-use world::land::{Discrepancy, chunks_in_trades, reconcile};
+use world::land::{Discrepancy, chunks_in_trades, players_with_half_a_change, reconcile};
 use world::{Bucket, Millis, PlayerName};
 
 /// More changes of one field than a lost history can have had.
@@ -25,6 +25,8 @@ pub struct Report {
     pub players: BTreeMap<PlayerName, BTreeSet<Concern>>,
     /// The acorns that the world holds beyond what was granted and harvested; negative if some are missing.
     pub difference: i128,
+    /// The survivors whose program is too old to say which history it belongs to, and which revocations it knows.
+    pub unchecked: Vec<NodeId>,
 }
 
 /// What is left of one shard.
@@ -55,6 +57,12 @@ pub enum Concern {
     AdoptedCommand,
     /// Two shards disagreed about the player.
     Settled(Discrepancy),
+    /// A change of the player and a field has taken effect on only one of them.
+    HalfAChange,
+    /// The player has paid for a field or a building that is lost.
+    LostPurchase,
+    /// The player owns land in a chunk without having a camp there.
+    LandWithoutCamp,
 }
 
 pub(super) fn settle(
@@ -64,6 +72,9 @@ pub(super) fn settle(
 ) -> Result<Report, Error> {
     let recovered: BTreeSet<ShardId> = salvaged.keys().copied().collect();
     let mut report = reconcile_shards(world, &recovered)?;
+    report.unchecked =
+        assessment.survey.nodes().keys().copied().filter(|node| !assessment.evidence.contains_key(node)).collect();
+
     let mut causes = BTreeMap::<ShardId, Slot>::new();
     for (shard, slot) in world.shards().flat_map(|(.., state)| state.causes().iter()) {
         causes.insert(shard, causes.get(&shard).map_or(slot, |highest| slot.max(*highest)));
@@ -106,6 +117,7 @@ fn reconcile_shards(world: &mut Replay, recovered: &BTreeSet<ShardId>) -> Result
         world.load_chunk(holder(Bucket::of_chunk(seed, chunk)), chunk)?;
     }
     let mut parts = world.parts(|shard| recovered.contains(&shard));
+    let half_changes = players_with_half_a_change(&mut parts);
     // Trades are settled first: their participants may have applied the next version of a field.
     let reconciliation = reconcile(&mut parts);
     for part in parts.iter_mut().filter(|part| part.is_recovered) {
@@ -118,6 +130,14 @@ fn reconcile_shards(world: &mut Replay, recovered: &BTreeSet<ShardId>) -> Result
     let concerns = |(player, found): (PlayerName, BTreeSet<Discrepancy>)| {
         (player, found.into_iter().map(Concern::Settled).collect())
     };
-    let players = reconciliation.discrepancies.into_iter().map(concerns).collect();
-    Ok(Report { shards: ranges.len(), recovered: Vec::new(), players, difference: reconciliation.difference })
+    let mut players: BTreeMap<_, BTreeSet<_>> = reconciliation.discrepancies.into_iter().map(concerns).collect();
+    for player in half_changes {
+        players.entry(player).or_default().insert(Concern::HalfAChange);
+    }
+    for (shard, _) in ranges.iter().filter(|(shard, _)| recovered.contains(shard)) {
+        for player in owners_without_camp(world, *shard)? {
+            players.entry(player).or_default().insert(Concern::LandWithoutCamp);
+        }
+    }
+    Ok(Report { shards: ranges.len(), players, difference: reconciliation.difference, ..Report::default() })
 }

@@ -64,9 +64,7 @@ impl RecoveryTool {
     async fn load_archive(&self) -> Result<Option<Archived>, Error> {
         let Ok(catalog) = Catalog::read(&self.archive).await else { return Ok(None) };
         let Some(point) = catalog.last_round() else { return Ok(None) };
-        let mut world = scratch(self.memory_bytes);
-        archive::restore(&self.archive, point, &mut world).await?;
-        Ok(Some((catalog.source, world)))
+        Archived::load(&self.archive, catalog.source, point, scratch(self.memory_bytes)).await.map(Some)
     }
 }
 

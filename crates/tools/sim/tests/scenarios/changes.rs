@@ -231,3 +231,24 @@ fn documents_and_keys_come_through_splits_and_merges_and_reach_a_subscriber() {
     assert!(farm.cluster.run_until(10 * SECOND, |cluster| pushed(cluster) == [false]));
     recover_and_check(&mut farm.cluster);
 }
+
+#[test]
+fn a_recovery_that_loses_either_half_of_a_change_names_the_player() {
+    for loses_the_field in [true, false] {
+        let mut farm = Farm::new();
+        let behind = if loses_the_field { shard_of(&farm.cluster, farm.field) } else { wallet_of(&farm.cluster, 0) };
+        let is_withheld =
+            move |message: &PeerMessage| matches!(message, PeerMessage::Paxos { shard, .. } if *shard == behind);
+        farm.cluster.run_for(SECOND);
+        farm.cluster
+            .interceptor()
+            .frames(move |_, to, frame| drop_if(to == N3 && frame.messages.iter().any(is_withheld)));
+        let op = farm.begin(1, &farm.spend(true));
+        farm.answer(1, op).unwrap();
+        farm.cluster.run_for(500 * MS);
+
+        let report = crate::disasters::recover(&mut farm.cluster, &[N1, N2]);
+        let concerns = report.players.get(&name(&farm.cluster, 0));
+        assert!(concerns.is_some_and(|all| all.contains(&archive::recovery::Concern::HalfAChange)), "{report:?}");
+    }
+}

@@ -15,7 +15,7 @@ use world::land::Discrepancy;
 use world::{Command, CropId, FieldId, PlayerName, Rect};
 
 /// Recovers the cluster without `lost`, and waits until it serves.
-fn recover(cluster: &mut Cluster, lost: &[NodeId]) -> Report {
+pub fn recover(cluster: &mut Cluster, lost: &[NodeId]) -> Report {
     cluster.lose(lost);
     cluster.interceptor().clear();
     cluster.run_until(60 * SECOND, |cluster| cluster.salvage_report().is_some());
