@@ -65,6 +65,7 @@ pub use clock::{Micros, Mono, Now};
 pub use cluster::DiskDoubt;
 pub use config::{BootRecords, HostConfig, RecoveredShard, UpgradeConfig};
 pub use controller::{STABLE_PERIOD, rehearsal};
+pub use disk::RecoveredRetention;
 pub use effect::{Effect, LogRead, PartRead, Reader, StoredLevels, Write};
 pub use error::HostError;
 pub use host::{Host, NodeStatus, PeerStatus, ReplicaStatus};

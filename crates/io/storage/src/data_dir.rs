@@ -35,7 +35,9 @@ pub use error::DataError;
 pub use inspection::{InspectedShard, Inspection, Progress};
 pub use upgrade::Upgrade;
 
-use crate::{Checkpointed, FileLog, FilePages, Identity, Incarnation, Log, LogOptions, Pages, Reserve, fsops};
+use crate::{
+    Checkpointed, FileLog, FilePages, Identity, Incarnation, Log, LogOptions, MergedLogs, Pages, Reserve, fsops,
+};
 use boots::Boots;
 use paxos::{NodeId, Recovered};
 use peers::Peers;
@@ -100,6 +102,8 @@ pub struct Stores {
     pub recovered: BTreeMap<ShardId, Recovered>,
     /// Which shards this node has joined or left.
     pub memberships: BTreeMap<ShardId, Membership>,
+    /// What the log holds of merged shards. It stays until it is released.
+    pub merged: MergedLogs,
 }
 
 impl DataDir {
@@ -174,7 +178,8 @@ impl DataDir {
         self.reserve.resize(options.reserve_bytes);
         let pages = self.retry_without_reserve(|| Ok(FilePages::open(&pages, identity, options.cache_bytes)?))?;
         let pages = pages.with_reserve(self.reserve.clone());
-        let (known, memberships) = read_checkpointed(&pages)?;
+        let known = Checkpointed::read(&pages)?;
+        let memberships: BTreeMap<ShardId, Membership> = pages.memberships()?.into_iter().collect();
         let (log, mut recovered) =
             self.retry_without_reserve(|| Ok(FileLog::open(&log, identity, options.log, &known)?))?;
         let log = log.with_reserve(self.reserve.clone());
@@ -187,7 +192,8 @@ impl DataDir {
                 recovered.entry(*shard).or_insert_with(Recovered::fresh).floor = floor;
             }
         }
-        Ok(Stores { log, pages, recovered, memberships })
+        let merged = log.merged(&known);
+        Ok(Stores { log, pages, recovered, memberships, merged })
     }
 
     /// Opens a store, releasing the reserve if the disk is full. Recovery rewrites the previous process's last write, and some file systems
@@ -437,16 +443,6 @@ fn lock_and_identify(path: &Path) -> Result<(File, Option<Meta>), DataError> {
         }
         Err(error) => Err(failed("read", &version)(error)),
     }
-}
-
-/// What the checkpoints say about the shards: how much of the log must exist, and which shards the node has joined or
-/// left.
-fn read_checkpointed(pages: &FilePages) -> Result<(Checkpointed, BTreeMap<ShardId, Membership>), DataError> {
-    let memberships: BTreeMap<ShardId, Membership> = pages.memberships()?.into_iter().collect();
-    let left = memberships.iter().filter(|(_, membership)| matches!(membership, Membership::Left(_)));
-    let left = left.map(|(shard, _)| *shard).collect();
-    let (applied, bases) = (pages.shards()?.into_iter().collect(), pages.bases()?.into_iter().collect());
-    Ok((Checkpointed { applied, bases, left }, memberships))
 }
 
 /// The time in milliseconds, rounded up.

@@ -43,6 +43,7 @@ pub use fsops::{free_bytes, replace_durably};
 pub use identity::Identity;
 pub use log::{
     Checkpointed, Compaction, FileLog, Laggard, Log, LogContents, LogError, LogOptions, LogRecord, LogStats, MemoryLog,
+    MergedLogs,
 };
 pub use pages::{
     CheckpointDelta, CheckpointPart, FilePages, KeyedPage, MAX_PINNED, MemoryPages, NeededPrefix, PageCut, PageHomes,

@@ -70,9 +70,11 @@ pub use file::FileLog;
 pub use memory::MemoryLog;
 pub use recovery::read;
 
+use crate::{Pages, PagesError};
 use paxos::{Record, Slot, Value};
-use placement::ShardId;
+use placement::{Membership, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 /// A durable fact about one replica of this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -130,11 +132,41 @@ pub struct Checkpointed {
     pub bases: BTreeMap<ShardId, Slot>,
     /// Shards that this node has left: whatever the log still holds of them no longer counts.
     pub left: BTreeSet<ShardId>,
+    /// The exception: these slots of shards that were left by a merge stay readable until they are released.
+    pub merged: MergedLogs,
+}
+
+/// The chosen slots of shards that were merged into their neighbours. Archivers may still need them.
+pub type MergedLogs = BTreeMap<ShardId, RangeInclusive<Slot>>;
+
+impl Checkpointed {
+    /// What `pages` say.
+    pub fn read(pages: &dyn Pages) -> Result<Self, PagesError> {
+        let is_left = |(_, membership): &(ShardId, Membership)| matches!(membership, Membership::Left(_));
+        Ok(Self {
+            applied: pages.shards()?.into_iter().collect(),
+            bases: pages.bases()?.into_iter().collect(),
+            left: pages.memberships()?.into_iter().filter(is_left).map(|(shard, _)| shard).collect(),
+            merged: pages.merged()?,
+        })
+    }
+
+    /// The slots that stay readable of a shard that was left, if the log holds any.
+    fn remainder(&self, shard: ShardId, is_held: impl Fn(Slot) -> bool) -> Option<RangeInclusive<Slot>> {
+        let (first, last) = self.merged.get(&shard)?.clone().into_inner();
+        Some(index::first_held(last, first.prev(), is_held)..=last).filter(|slots| !slots.is_empty())
+    }
+
+    /// The same for all such shards.
+    fn remainders(&self, is_held: impl Fn(ShardId, Slot) -> bool) -> MergedLogs {
+        let remainder = |&shard| Some((shard, self.remainder(shard, |slot| is_held(shard, slot))?));
+        self.left.iter().filter_map(remainder).collect()
+    }
 }
 
 impl From<BTreeMap<ShardId, Slot>> for Checkpointed {
     fn from(applied: BTreeMap<ShardId, Slot>) -> Self {
-        Self { applied, bases: BTreeMap::new(), left: BTreeSet::new() }
+        Self { applied, ..Self::default() }
     }
 }
 

@@ -18,7 +18,7 @@ pub use file::FilePages;
 pub use memory::MemoryPages;
 pub use split::{KeyedPage, PageCut, PageHomes, PageSplit};
 
-use crate::{Identity, fsops};
+use crate::{Identity, MergedLogs, fsops};
 use bytes::Bytes;
 use paxos::Slot;
 use placement::{Membership, ShardId};
@@ -120,6 +120,9 @@ pub trait Pages {
     /// For the same shards, the slot of the last checkpoint that was [installed](Pages::install): what a log holds up
     /// to that slot need not have been chosen.
     fn bases(&self) -> Result<Vec<(ShardId, Slot)>, PagesError>;
+
+    /// The shards that [`Pages::merge`] has ended, each with the slots after its base and up to its last delta.
+    fn merged(&self) -> Result<MergedLogs, PagesError>;
 
     /// Pins the current checkpoint of `shard`, so that [`Pages::part`] can read it regardless of later commits. Returns its slot, or `None`
     /// if there is no checkpoint. Only a few are pinned at a time: a new one evicts the least recently read.

@@ -14,6 +14,8 @@ mod page_loads;
 mod retention;
 mod writes;
 
+pub use retention::RecoveredRetention;
+
 use crate::clock::Mono;
 use crate::config::HostConfig;
 use crate::effect::Effect;
@@ -146,6 +148,11 @@ impl Disk {
         for shard in self.retention.take_droppable(forced) {
             self.checkpoints.truncate_all(shard);
         }
+    }
+
+    pub fn resume_retention(&mut self, now: Mono, recovered: RecoveredRetention) {
+        self.retention.resume(now, recovered);
+        self.truncate_merged(None);
     }
 
     pub fn update_retention(&mut self, now: Mono, request: wire::backup::Retention, replicas: &mut Replicas) {

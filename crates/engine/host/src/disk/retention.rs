@@ -1,17 +1,33 @@
 //! The log that archivers still need. It is retained until their holds expire, or until the log exceeds its budget.
 //!
 //! Holds are not durable. An archiver renews its hold every second, and takes a new base if no replica has the slots that it lacks.
+//! A node that restarts retains everything for the services that it expects, until their holds would have expired.
 
 use crate::clock::{Micros, Mono};
 use paxos::Slot;
 use placement::ShardId;
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 /// The most archivers with a hold. A further one displaces the hold that expires first.
 const MAX_HOLDS: usize = 8;
 const MAX_HOLD_TIME: Micros = Micros::from_ms(wire::history::HOLD_MS);
+/// The hold that stands in for those of archivers after a restart. It lasts as long as theirs, whose ids are random.
+const BOOT_HOLD_ID: u64 = u64::MAX;
+const BOOT_HOLD_TIME: Micros = Micros::from_secs(120);
 /// A hold lists at most this many shards, which is more than a world can have.
 const MAX_SHARDS: usize = 1 << 18;
+
+/// What a node finds at boot in place of the holds that it has forgotten.
+#[derive(Clone, Debug, Default)]
+pub struct RecoveredRetention {
+    /// Whether the history service's hold would still be in force.
+    pub expects_history: bool,
+    /// Whether an archiver has followed the cluster, and was not retired.
+    pub expects_archiver: bool,
+    /// The chosen slots that the log has of merged shards.
+    pub merged: BTreeMap<ShardId, RangeInclusive<Slot>>,
+}
 
 #[derive(Debug)]
 struct Hold {
@@ -37,6 +53,20 @@ pub(crate) struct Retention {
 }
 
 impl Retention {
+    pub fn resume(&mut self, now: Mono, recovered: RecoveredRetention) {
+        let whole_log = |time| Hold { archived: BTreeMap::new(), until: now.plus(time) };
+        if recovered.expects_history {
+            self.holds.insert(wire::history::HOLD_ID, whole_log(MAX_HOLD_TIME));
+        }
+        if recovered.expects_archiver {
+            self.holds.insert(BOOT_HOLD_ID, whole_log(BOOT_HOLD_TIME));
+        }
+
+        for (shard, slots) in recovered.merged {
+            self.merged.insert(shard, MergedLog { first: *slots.start(), last: *slots.end(), is_durable: true });
+        }
+    }
+
     pub fn update(&mut self, now: Mono, request: wire::backup::Retention) {
         if let Some(age) = request.point_age_ms.map(Micros::from_ms)
             && self.point_age(now).is_none_or(|known| age < known)
@@ -134,6 +164,20 @@ mod tests {
         retention.note_merged(SHARD);
         assert_eq!(retention.take_droppable(None), []);
         retention.update(Mono(0), hold(1, &[(SHARD, 9)], None));
+        assert_eq!(retention.take_droppable(None), [SHARD]);
+    }
+
+    #[test]
+    fn after_a_restart_a_merged_log_goes_at_once_or_when_an_expected_archiver_stays_away() {
+        let merged = BTreeMap::from([(SHARD, Slot(1)..=Slot(9))]);
+        let recovered = RecoveredRetention { merged, ..RecoveredRetention::default() };
+        let mut retention = Retention::default();
+        retention.resume(Mono(0), recovered.clone());
+        assert_eq!(retention.take_droppable(None), [SHARD]);
+
+        retention.resume(Mono(0), RecoveredRetention { expects_archiver: true, ..recovered });
+        assert_eq!(retention.take_droppable(None), []);
+        retention.expire(Mono(0).plus(BOOT_HOLD_TIME));
         assert_eq!(retention.take_droppable(None), [SHARD]);
     }
 

@@ -5,26 +5,23 @@ use crate::access::MAX_RECORDS;
 use crate::batch_reads::BatchStep;
 use crate::clock::Mono;
 use crate::controller::led_directory;
+use crate::disk::RecoveredRetention;
 use crate::effect::{Effect, LogRead, PartRead, Reader};
 use crate::installer::BUSY;
 use paxos::{Accepted, NodeId, Slot};
 use placement::ShardId;
 use primitives::FeatureLevel;
 use shard::{Origin, Replica};
-use wire::backup::{
-    Evidence, Fragment, LogPosition, ReplicaSurvey, Retention, ShardData, ShardMembers, ShardRead, Survey,
-};
+use wire::backup::{Evidence, Fragment, LogPosition, ReplicaSurvey, ShardData, ShardMembers, ShardRead, Survey};
 use wire::{AnswerBody, BackupAnswer, BackupAsk, Order, RecoveryAsk, Refusal};
 
 /// About how many bytes of accepted values one answer holds.
 const MAX_ACCEPTED_BYTES: usize = 1 << 20;
 
 impl Host {
-    /// Retains the whole log until the history service says what it needs. Call it before the first turn, because holds are not durable.
-    pub fn retain_for_history(&mut self, now: Mono) {
-        let (archiver, keep_ms) = (wire::history::HOLD_ID, wire::history::HOLD_MS);
-        let hold = Retention { archiver, archived: Vec::new(), replaces: true, keep_ms, point_age_ms: None };
-        self.disk.update_retention(now, hold, &mut self.replicas);
+    /// Retains the log that the expected services may need. Call it before the first turn, because holds are not durable.
+    pub fn resume_retention(&mut self, now: Mono, recovered: RecoveredRetention) {
+        self.disk.resume_retention(now, recovered);
     }
 
     /// Returns the answer, unless it waits for the disk.

@@ -2,9 +2,9 @@
 
 use super::boots::Boots;
 use super::peers::Peers;
-use super::{DataDir, DataError, Upgrade, lock_and_identify, read_checkpointed, text_file};
+use super::{DataDir, DataError, Upgrade, lock_and_identify, text_file};
 use crate::log::{self, LogContents};
-use crate::{FilePages, Identity};
+use crate::{Checkpointed, FilePages, Identity, Pages};
 use paxos::Recovered;
 use placement::{Founding, Membership, Roster, ShardId};
 use std::collections::BTreeMap;
@@ -65,14 +65,14 @@ impl DataDir {
         Boots::read(path)?;
         // The pages come first, because they say how much of the log must exist.
         let store = FilePages::open_to_read(&super::pages_path(path), identity, CACHE)?;
-        let (known, memberships) = read_checkpointed(&store)?;
+        let known = Checkpointed::read(&store)?;
         let log_progress = |done, of| progress(Progress::Log(done, of));
         let (log, recovered) = log::read(&super::log_dir(path), identity, &known, log_progress)?;
         let mut shards: BTreeMap<ShardId, InspectedShard> = BTreeMap::new();
         for (shard, recovered) in recovered {
             shards.entry(shard).or_default().recovered = Some(recovered);
         }
-        for (shard, membership) in memberships {
+        for (shard, membership) in store.memberships()? {
             shards.entry(shard).or_default().membership = Some(membership);
         }
         let mut pages = 0;

@@ -359,3 +359,26 @@ fn a_reset_disk_is_empty_in_a_new_incarnation_and_remembers_peers_boots() {
     assert_eq!(data.peer_boots()[&NodeId(2)], peer_boots);
     assert!(matches!(DataDir::adopt(Scratch::new().path()), Err(DataError::Empty { .. })));
 }
+
+#[test]
+fn the_log_of_a_merged_shard_outlasts_a_restart_from_its_base_to_its_last_delta() {
+    let dir = Scratch::new();
+    let mut data = open(&dir, 7).expect("new");
+    let mut stores = data.open_stores(options()).expect("new");
+    stores.log.append(&[1, 2, 3, 4, 5].map(accept)).expect("room");
+    stores.log.sync().expect("sound");
+    stores.pages.install(SHARD, Slot(2), &Bytes::new()).expect("room");
+
+    let delta = |shard, slot| CheckpointDelta { shard, slot: Slot(slot), head: Bytes::new(), pages: Vec::new() };
+    // A merge that has met a full disk is repeated.
+    for _ in 0..2 {
+        stores.pages.merge(&delta(ShardId(3), 9), &delta(SHARD, 4), &|_| true).expect("room");
+    }
+    drop((stores, data));
+
+    let mut data = open(&dir, 8).expect("its own");
+    let mut stores = data.open_stores(options()).expect("sound");
+    assert_eq!(stores.merged, [(SHARD, Slot(3)..=Slot(4))].into(), "the other slots need not have been chosen");
+    assert!(!stores.recovered.contains_key(&SHARD));
+    assert_eq!(stores.log.read(SHARD, Slot(3), 1).expect("sound"), [Value::Command(Bytes::from_static(b"claim"))]);
+}

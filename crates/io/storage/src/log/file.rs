@@ -5,7 +5,9 @@ use super::index::{Index, IndexEntry, RecordLocation};
 use super::record::{self, Content};
 use super::segment::{self, Disk, RealDisk};
 use super::segments::Segments;
-use super::{Checkpointed, Compaction, Laggard, Log, LogError, LogOptions, LogRecord, LogStats, compaction, recovery};
+use super::{
+    Checkpointed, Compaction, Laggard, Log, LogError, LogOptions, LogRecord, LogStats, MergedLogs, compaction, recovery,
+};
 use crate::{Identity, Reserve, fsops};
 use paxos::{Ballot, Record, Recovered, Slot, Value};
 use placement::ShardId;
@@ -59,6 +61,11 @@ impl FileLog {
     pub fn with_reserve(mut self, reserve: Reserve) -> Self {
         self.segments.set_reserve(reserve);
         self
+    }
+
+    /// What the log holds of [`Checkpointed::merged`].
+    pub fn merged(&self, known: &Checkpointed) -> MergedLogs {
+        known.remainders(|shard, slot| self.index.holds(shard, slot))
     }
 
     pub(super) fn create_on(

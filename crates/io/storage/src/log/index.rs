@@ -218,6 +218,11 @@ impl Index {
         self.shards.get(&shard).map(|state| &state.slots)
     }
 
+    /// Whether the log holds a value for this slot.
+    pub fn holds(&self, shard: ShardId, slot: Slot) -> bool {
+        self.slots(shard).is_some_and(|slots| slots.get(slot).is_some())
+    }
+
     /// Bytes of the records in `segment` that are still needed.
     pub fn pinned(&self, segment: u32) -> u64 {
         self.segments.get(&segment).map_or(0, |usage| usage.pinned)

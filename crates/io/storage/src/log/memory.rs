@@ -1,6 +1,6 @@
 //! [`MemoryLog`]: an in-memory log with fault injection, for the simulator and tests.
 
-use super::{Checkpointed, Compaction, Laggard, Log, LogError, LogRecord, LogStats, index};
+use super::{Checkpointed, Compaction, Laggard, Log, LogError, LogRecord, LogStats, MergedLogs, index};
 use paxos::{Record, Recovered, Slot, Value};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,7 +52,7 @@ impl MemoryLog {
 
     /// What a restart finds, given how far each shard is checkpointed; like [`super::FileLog::open`].
     pub fn recover(&mut self, known: &Checkpointed) -> Result<BTreeMap<ShardId, Recovered>, LogError> {
-        let Checkpointed { applied, bases, left } = known;
+        let Checkpointed { applied, bases, left, .. } = known;
         if let Some((_, slot)) = self.flipped.first() {
             return Err(damaged(*slot));
         }
@@ -73,6 +73,12 @@ impl MemoryLog {
             found.insert(*shard, recovered);
         }
         Ok(found)
+    }
+
+    /// What the log holds of [`Checkpointed::merged`].
+    pub fn merged(&self, known: &Checkpointed) -> MergedLogs {
+        known
+            .remainders(|shard, slot| self.durable.get(&shard).is_some_and(|stored| stored.entries.contains_key(&slot)))
     }
 
     /// Sets whether the disk is full from now on.

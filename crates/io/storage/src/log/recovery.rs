@@ -110,7 +110,9 @@ fn scan_log(
     }
     for shard in &known.left {
         found.recovered.remove(shard);
-        found.index.retire(*shard);
+        if known.remainder(*shard, |slot| found.index.holds(*shard, slot)).is_none() {
+            found.index.retire(*shard);
+        }
     }
     for (shard, recovered) in &mut found.recovered {
         let base = known.bases.get(shard).copied().unwrap_or_default();

@@ -11,7 +11,7 @@ use super::tables::{
 use super::{
     CheckpointDelta, CheckpointPart, MAX_PINNED, NeededPrefix, PageSplit, Pages, PagesError, ShardPages, StagedSnapshot,
 };
-use crate::{Identity, Reserve, fsops};
+use crate::{Identity, MergedLogs, Reserve, fsops};
 use bytes::Bytes;
 use paxos::Slot;
 use placement::{Membership, ShardId};
@@ -291,6 +291,10 @@ impl Pages for FilePages {
 
     fn bases(&self) -> Result<Vec<(ShardId, Slot)>, PagesError> {
         Ok(self.heads()?.into_iter().map(|(shard, head)| (shard, head.base)).collect())
+    }
+
+    fn merged(&self) -> Result<MergedLogs, PagesError> {
+        self.read(|database| tables::merged(&database.begin_read()?))
     }
 
     fn pin(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError> {

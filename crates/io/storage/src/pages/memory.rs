@@ -3,6 +3,7 @@
 use super::{
     CheckpointDelta, CheckpointPart, NeededPrefix, PageSplit, Pages, PagesError, ShardPages, StagedSnapshot, ends_at,
 };
+use crate::MergedLogs;
 use bytes::Bytes;
 use paxos::Slot;
 use placement::{Membership, ShardId};
@@ -16,6 +17,7 @@ use std::{io, path::PathBuf};
 pub struct MemoryPages {
     shards: BTreeMap<ShardId, Checkpoint>,
     memberships: BTreeMap<ShardId, Membership>,
+    merged: MergedLogs,
     staged: BTreeMap<ShardId, Checkpoint>,
     /// Checkpoints pinned for snapshot transfers, in eviction order. A restart clears them.
     pinned: VecDeque<(ShardId, Checkpoint)>,
@@ -187,6 +189,9 @@ impl Pages for MemoryPages {
     ) -> Result<(), PagesError> {
         let before = self.clone();
         self.write(std::slice::from_ref(child))?;
+        if let Some(stored) = before.shards.get(&child.shard) {
+            self.merged.insert(child.shard, stored.base.next()..=child.slot);
+        }
         let merged = self.shards.remove(&child.shard).unwrap_or_default();
         let parent = self.shards.entry(delta.shard).or_default();
         for (key, page) in merged.pages.into_iter().filter(|(key, _)| goes(key)) {
@@ -233,6 +238,11 @@ impl Pages for MemoryPages {
     fn bases(&self) -> Result<Vec<(ShardId, Slot)>, PagesError> {
         self.check()?;
         Ok(self.shards.iter().map(|(shard, stored)| (*shard, stored.base)).collect())
+    }
+
+    fn merged(&self) -> Result<MergedLogs, PagesError> {
+        self.check()?;
+        Ok(self.merged.clone())
     }
 
     fn pin(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError> {

@@ -7,6 +7,9 @@
 //! | `pages` | shard (4 bytes, big-endian), generation, key | xxh3, page |
 //! | `staged` | shard | slot of a checkpoint that is being received from another node |
 //! | `members` | shard | 0 (left) or 1 (joined), and the number of the configuration |
+//! | `merged` | shard | the first and the last slot at which the log of a merged shard can only hold chosen values |
+//!
+//! The first merge creates `merged`. Versions up to 0.4 never open it, and nothing but archivers depends on it.
 //!
 //! A shard's pages have one of two generations. A checkpoint from another node is gathered in the unused generation,
 //! and becomes the shard's own when its head is changed.
@@ -15,6 +18,7 @@
 //! needed after a crash.
 
 use super::{CheckpointDelta, CheckpointPart, PageSplit, PagesError, ends_at};
+use crate::MergedLogs;
 use bytes::Bytes;
 use paxos::Slot;
 use placement::{Membership, ShardId};
@@ -28,6 +32,7 @@ pub(super) const HEADS: TableDefinition<'_, u32, &[u8]> = TableDefinition::new("
 pub(super) const PAGES: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("pages");
 pub(super) const STAGED: TableDefinition<'_, u32, u64> = TableDefinition::new("staged");
 pub(super) const MEMBERS: TableDefinition<'_, u32, (u8, u64)> = TableDefinition::new("members");
+pub(super) const MERGED: TableDefinition<'_, u32, (u64, u64)> = TableDefinition::new("merged");
 /// The version of the layout described above.
 pub(super) const FORMAT: u32 = 3;
 /// How many pages a split or a merge holds in memory at a time.
@@ -207,6 +212,7 @@ pub(super) fn merge(
 ) -> Result<Option<PagesError>, redb::Error> {
     let mut transaction = database.begin_write()?;
     transaction.set_quick_repair(true);
+    note_merged(&transaction, child)?;
     if let Some(refusal) = write(&transaction, std::slice::from_ref(child))? {
         return Ok(Some(refusal));
     }
@@ -233,6 +239,31 @@ pub(super) fn merge(
     }
     transaction.commit()?;
     Ok(None)
+}
+
+/// Keeps what the head of `child` says about its log. The retry of a merge that is durable finds no head, and changes nothing.
+fn note_merged(transaction: &WriteTransaction, child: &CheckpointDelta) -> Result<(), redb::Error> {
+    let heads = transaction.open_table(HEADS)?;
+    if let Some(head) = heads.get(child.shard.0)?.and_then(|head| Head::read(child.shard, head.value())) {
+        transaction.open_table(MERGED)?.insert(child.shard.0, (head.base.next().0, child.slot.0))?;
+    }
+    Ok(())
+}
+
+/// See [`super::Pages::merged`].
+pub(super) fn merged(transaction: &ReadTransaction) -> Result<MergedLogs, redb::Error> {
+    let table = match transaction.open_table(MERGED) {
+        Err(redb::TableError::TableDoesNotExist(_)) => return Ok(MergedLogs::new()),
+        table => table?,
+    };
+
+    let mut found = MergedLogs::new();
+    for entry in table.iter()? {
+        let (shard, slots) = entry?;
+        let (first, last) = slots.value();
+        found.insert(ShardId(shard.value()), Slot(first)..=Slot(last));
+    }
+    Ok(found)
 }
 
 /// Passes each key and value of a [range](key_range) to `visit`, which may change the table. A shard need not fit into memory.

@@ -26,7 +26,7 @@ use crate::telemetry::{self, Telemetry};
 use auth::Gate;
 use gateway::Listeners;
 use gateway::LocalNode;
-use host::{BootRecords, Host, HostConfig, Mono, RecoveredShard, UpgradeConfig};
+use host::{BootRecords, Host, HostConfig, Mono, RecoveredRetention, RecoveredShard, UpgradeConfig};
 use paxos::{NodeId, Recovered};
 use placement::Membership;
 use shard::Genesis;
@@ -38,6 +38,7 @@ use storage::{DataDir, DataError, Incarnation, LogOptions, Pages, StoreOptions, 
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use transport::{Address, Limits, Transport, TransportConfig, Tuning, WanSite};
+use wire::vitals::Service;
 use wire::{Hold, NodeFigures, NodeReport, codec};
 use world::FeatureLevel;
 
@@ -93,7 +94,7 @@ impl Node {
             reserve_bytes: config.reserve_bytes,
             ..StoreOptions::default()
         };
-        let Stores { log, pages, mut recovered, memberships } = data.open_stores(options)?;
+        let Stores { log, pages, mut recovered, memberships, merged } = data.open_stores(options)?;
         let mut known = map.clone();
         for (shard, membership) in &memberships {
             known.recall(*shard, *membership);
@@ -242,9 +243,13 @@ impl Node {
         let services = Services::open(data.path());
         let expectations_file = ExpectationsFile::open(data.path());
         let shared_settings = SharedSettings::of_node(&config, live.clone());
-        if services.has_recent_history() {
-            host.retain_for_history(clock::now().mono);
-        }
+        let now = clock::now().mono;
+        let retention = RecoveredRetention {
+            expects_history: services.has_recent_history(),
+            expects_archiver: services.reports(now).contains_key(&Service::Archiver),
+            merged,
+        };
+        host.resume_retention(now, retention);
         let limits = LogLimits::new(config.log_bytes, u64::from(config.segment_bytes));
         let reserve = data.reserve().clone();
         let log_config = LogConfig { limits, reserve: reserve.clone(), sync_delay: config.sync_delay };

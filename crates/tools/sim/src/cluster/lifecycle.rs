@@ -6,7 +6,9 @@ use crate::disk::DiskError;
 use crate::machine::BootState;
 use crate::network::index;
 use crate::plan::{MAX_RETUNING, Tuning};
-use paxos::NodeId;
+use host::RecoveredRetention;
+use paxos::{NodeId, Slot};
+use placement::ShardId;
 
 impl Cluster {
     /// Boots a machine. Its node refuses to start on a damaged disk.
@@ -47,6 +49,12 @@ impl Cluster {
             let leases = self.random.chance(900_000);
             self.machines[index(node)].tune(Tuning { election_timeout, lease_grant, leases });
         }
+        // A real node finds the marker files that the services' heartbeats have left.
+        let retention = RecoveredRetention {
+            expects_history: self.feed.is_some(),
+            expects_archiver: self.plan.backups.is_some(),
+            merged: std::mem::take(&mut found.merged),
+        };
         let reads = self.choose_release(node);
         let machine = &mut self.machines[index(node)];
         self.trace.note(time, || format!("{node}         starts, boot {}", machine.boots()));
@@ -54,9 +62,8 @@ impl Cluster {
             return self.oracle.report(time, "storage", format!("{node} cannot start: {error}"));
         }
         let (generation, now) = (machine.generation(), machine.now(time));
-        // A real node finds a marker file that the history service's holds have left.
-        if let Some(host) = machine.host_mut().filter(|_| self.feed.is_some()) {
-            host.retain_for_history(now.mono);
+        if let Some(host) = machine.host_mut() {
+            host.resume_retention(now.mono, retention);
         }
         self.introduce(node);
         self.notice_full_disk(node);
@@ -79,6 +86,14 @@ impl Cluster {
         self.stats.from_nothing += u64::from(machine.boots() == 1 && !machine.has_first_disk());
         self.stats.from_log += u64::from(shards.iter().any(|shard| !shard.recovered.entries.is_empty()));
         self.stats.from_left += u64::from(!left.is_empty());
+    }
+
+    /// Makes `node` truncate the log of `shard` in spite of all holds, as when its log exceeds the budget.
+    pub fn force_truncation(&mut self, node: NodeId, shard: ShardId) {
+        if let Some(host) = self.machines[index(node)].host_mut() {
+            host.handle_laggard(shard, Slot::ZERO, true);
+            self.wake_machine(node);
+        }
     }
 
     /// Cuts the power of a machine.

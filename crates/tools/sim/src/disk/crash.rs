@@ -9,7 +9,7 @@ use host::RecoveredShard;
 use paxos::{Record, Recovered, Slot};
 use placement::{Membership, ShardId, ShardMap};
 use std::collections::BTreeMap;
-use storage::{Checkpointed, MemoryLog, MemoryPages, Pages, PagesError};
+use storage::{Checkpointed, MemoryLog, MemoryPages, MergedLogs, Pages, PagesError};
 use world::land::PageKey;
 
 /// The effect of a power failure.
@@ -95,10 +95,7 @@ impl Disk {
     /// Recovers the node's shards at boot.
     pub fn recover(&mut self, map: &ShardMap, me: paxos::NodeId) -> Result<Vec<RecoveredShard>, DiskError> {
         let memberships: BTreeMap<ShardId, Membership> = self.pages.memberships()?.into_iter().collect();
-        let applied: BTreeMap<ShardId, Slot> = self.pages.shards()?.into_iter().collect();
-        let bases = self.pages.bases()?.into_iter().collect();
-        let left = self.left()?.into_keys().collect();
-        let mut logs = self.log.recover(&Checkpointed { applied, bases, left })?;
+        let mut logs = self.log.recover(&Checkpointed::read(&self.pages)?)?;
         let mut found = Vec::new();
         for info in map.shards() {
             let floor = match memberships.get(&info.shard) {
@@ -113,6 +110,11 @@ impl Disk {
             found.push(RecoveredShard { info: info.clone(), recovered, stored, staged });
         }
         Ok(found)
+    }
+
+    /// What the recovered log holds of merged shards.
+    pub fn merged(&self) -> Result<MergedLogs, PagesError> {
+        Ok(self.log.merged(&Checkpointed::read(&self.pages)?))
     }
 
     /// Adds to `map` the shards that this disk knows to have been split off.

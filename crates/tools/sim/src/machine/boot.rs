@@ -27,6 +27,8 @@ pub struct BootState {
     pub shards: Vec<RecoveredShard>,
     /// The shards that the node has left, each with the configuration in which it left.
     pub left: BTreeMap<ShardId, u64>,
+    /// What the log holds of merged shards.
+    pub merged: storage::MergedLogs,
 }
 
 impl Machine {
@@ -54,7 +56,9 @@ impl Machine {
         let mut known = map.clone();
         self.disk.complete(&mut known)?;
         match self.disk.recover(&known, self.id) {
-            Ok(shards) => Ok(BootState { founding, map, known, shards, left: self.disk.left()? }),
+            Ok(shards) => {
+                Ok(BootState { founding, map, known, shards, left: self.disk.left()?, merged: self.disk.merged()? })
+            }
             Err(error) => {
                 self.damaged |= error.is_damage();
                 Err(error)
@@ -76,7 +80,7 @@ impl Machine {
         reads: FeatureLevel,
         found: BootState,
     ) -> Result<(), HostError> {
-        let BootState { founding, map, known, shards, left } = found;
+        let BootState { founding, map, known, shards, left, .. } = found;
         let start = Boot { boot: self.metadata.boot, name: random.bits(), reached: self.disk.reached() };
         let Tuning { election_timeout, lease_grant, leases } = self.tuning;
         let quarantine = self.longest_grant;

@@ -192,7 +192,7 @@ fn a_log_that_was_truncated_too_early_leads_to_a_new_base() {
     let mut cluster = managed_cluster_of(Plan { checkpoint_bytes: 300, ..quiet(7, 3, 3, 1) });
     cluster.start_backups(BackupPlan::default());
     await_point(&mut cluster);
-    // A node forgets the hold when it restarts.
+    // A node that restarts waits two minutes for the hold.
     cluster.interceptor().calls(|_, _| Delivery::Drop);
     crash_all(&mut cluster, [N1, N2, N3]);
     start_all(&mut cluster, [N1, N2, N3]);
@@ -204,6 +204,29 @@ fn a_log_that_was_truncated_too_early_leads_to_a_new_base() {
     assert_eq!(archive::audit(&mut verify(cluster.archive()).unwrap()).unwrap().fields, 30);
     let (stats, _) = cluster.into_results();
     assert_eq!((stats.bases, stats.archive_gaps), (2, 1));
+}
+
+#[test]
+fn a_lagging_archiver_needs_no_new_base_after_a_merge_and_a_restart() {
+    let mut cluster = managed_cluster_of(Plan { checkpoint_bytes: 300, ..quiet(7, 3, 3, 1) });
+    let child = split(&mut cluster, SHARD);
+    cluster.start_backups(BackupPlan::default());
+    await_point(&mut cluster);
+
+    cluster.interceptor().calls(|_, _| Delivery::Drop);
+    claim_many(&mut cluster, 10);
+    merge(&mut cluster, child);
+    cluster.run_for(SECOND);
+    crash_all(&mut cluster, [N1, N2, N3]);
+    start_all(&mut cluster, [N1, N2, N3]);
+    cluster.run_for(5 * SECOND);
+    claim_nth(&mut cluster, 0, 10);
+    cluster.interceptor().clear();
+
+    await_point(&mut cluster);
+    assert_eq!(archive::audit(&mut verify(cluster.archive()).unwrap()).unwrap().fields, 11);
+    let (stats, _) = cluster.into_results();
+    assert_eq!((stats.bases, stats.archive_gaps), (1, 0));
 }
 
 #[test]

@@ -80,25 +80,44 @@ fn a_consumer_misses_nothing_across_splits_merges_and_restarts() {
     recover_and_check(&mut cluster);
 }
 
+/// A purchase, a merge of its two shards and a restart of all nodes, while the history service reaches no node. Returns the merged
+/// shard.
+fn merge_and_restart_ahead_of_the_feed(cluster: &mut Cluster) -> ShardId {
+    let parent = wallet_of(cluster, 1);
+    let child = split(cluster, parent);
+    let away = if wallet_of(cluster, 1) == parent { child } else { parent };
+    let field = field_of(cluster, away, 0);
+    must_claim(cluster, 0, field);
+    must_do(cluster, 0, Operation::Command(Command::Offer { field, price: Some(Acorns(5)) }));
+    catch_up(cluster);
+
+    // The purchase gives the parent a cause in the child.
+    cluster.interceptor().calls(|_, _| Delivery::Drop);
+    must_do(cluster, 1, Operation::Command(Command::Buy { field, at_most: Acorns(5), version: None }));
+    merge(cluster, child);
+    cluster.run_for(SECOND);
+    crash_all(cluster, [N1, N2, N3]);
+    start_all(cluster, [N1, N2, N3]);
+    cluster.run_for(SECOND);
+    cluster.interceptor().clear();
+    child
+}
+
+#[test]
+fn the_events_of_a_merged_shard_reach_a_lagging_feed_after_a_restart() {
+    let mut cluster = followed(Sabotage::None, None);
+    merge_and_restart_ahead_of_the_feed(&mut cluster);
+    assert_eq!([EventKind::Bought, EventKind::Gap].map(|kind| count(&mut cluster, kind)), [1, 0]);
+    recover_and_check(&mut cluster);
+}
+
 #[test]
 fn a_cause_in_a_merged_shard_whose_log_is_gone_is_announced_as_a_gap() {
     let mut cluster = followed(Sabotage::None, None);
-    let parent = wallet_of(&cluster, 1);
-    let child = split(&mut cluster, parent);
-    let away = if wallet_of(&cluster, 1) == parent { child } else { parent };
-    let field = field_of(&cluster, away, 0);
-    must_claim(&mut cluster, 0, field);
-    must_do(&mut cluster, 0, Operation::Command(Command::Offer { field, price: Some(Acorns(5)) }));
-    catch_up(&mut cluster);
-
-    // The purchase gives the parent a cause in the child. A node forgets the logs of merged shards when it restarts.
-    cluster.interceptor().calls(|_, _| Delivery::Drop);
-    must_do(&mut cluster, 1, Operation::Command(Command::Buy { field, at_most: Acorns(5), version: None }));
-    merge(&mut cluster, child);
-    cluster.run_for(SECOND);
-    crash_all(&mut cluster, [N1, N2, N3]);
-    start_all(&mut cluster, [N1, N2, N3]);
-    cluster.interceptor().clear();
+    let child = merge_and_restart_ahead_of_the_feed(&mut cluster);
+    for node in [N1, N2, N3] {
+        cluster.force_truncation(node, child);
+    }
 
     assert_eq!(count(&mut cluster, EventKind::Gap), 1);
     recover_and_check(&mut cluster);
