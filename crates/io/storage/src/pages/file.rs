@@ -38,6 +38,9 @@ pub struct FilePages {
     pinned: VecDeque<PinnedCheckpoint>,
     /// Parts staged since the last one that was made durable.
     unsynced: u32,
+    /// Whether every part is made durable, as it is once the disk has been full. A failed write rolls the other parts back, and a
+    /// transfer that starts over would meet the full disk at the same point.
+    syncs_every_part: bool,
     /// The shard that a failed split may have created. The file cannot tell it from one that this node had joined before.
     splitting: Option<ShardId>,
     reserve: Reserve,
@@ -111,6 +114,7 @@ impl FilePages {
             poisoned: None,
             pinned,
             unsynced: 0,
+            syncs_every_part: false,
             splitting: None,
             reserve: Reserve::default(),
         }
@@ -187,6 +191,7 @@ impl FilePages {
         self.pinned.clear();
         self.database = None;
         if error.is_full() {
+            self.syncs_every_part = true;
             self.database = open(&self.path, &self.opener).ok();
         } else {
             self.poisoned = Some(error.to_string());
@@ -347,11 +352,15 @@ impl Pages for FilePages {
         pages: &[(Bytes, Bytes)],
     ) -> Result<bool, PagesError> {
         self.unsynced += 1;
-        let durable = self.unsynced >= STAGE_SYNC;
+        let durable = self.syncs_every_part || self.unsynced >= STAGE_SYNC;
         if durable {
             self.unsynced = 0;
         }
-        self.write("put a checkpoint aside in", |database| tables::stage(database, shard, slot, after, pages, durable))
+        // The store's own retry follows a full disk too.
+        let durable = Cell::new(durable);
+        self.write("put a checkpoint aside in", |database| {
+            tables::stage(database, shard, slot, after, pages, durable.replace(true))
+        })
     }
 
     fn staged(&self, shard: ShardId) -> Result<Option<StagedSnapshot>, PagesError> {
@@ -373,17 +382,19 @@ impl Pages for FilePages {
 
     fn install(&mut self, shard: ShardId, slot: Slot, head: &Bytes) -> Result<(), PagesError> {
         self.unsynced = 0;
-        let installed =
-            self.try_write("install a checkpoint in", &|database| tables::install(database, shard, slot, head));
+        let doing = "install a checkpoint in";
+        let install = |database: &Database| tables::install(database, shard, slot, head);
+        if self.syncs_every_part {
+            return self.write(doing, install)?.map_or(Ok(()), Err);
+        }
+
+        let installed = self.try_write(doing, &install);
         // A full disk has rolled back the parts staged since the last sync. The caller must stage them again, using the reserve's space.
         if installed.as_ref().is_err_and(PagesError::is_full) && self.reserve.release_space() && self.database.is_none()
         {
             self.database = open(&self.path, &self.opener).ok();
         }
-        match installed? {
-            None => Ok(()),
-            Some(refusal) => Err(refusal),
-        }
+        installed?.map_or(Ok(()), Err)
     }
 
     fn set_memberships(&mut self, memberships: &[(ShardId, Membership)]) -> Result<(), PagesError> {

@@ -321,6 +321,49 @@ fn a_checkpoint_that_meets_a_full_disk_is_installed_whole_or_not_at_all() {
 }
 
 #[test]
+fn a_snapshot_that_needs_the_reserve_is_installed_although_the_reserve_is_restored_between_its_parts() {
+    let dir = Scratch::new();
+    let kept = Scratch::new();
+    let faults = Faults::default();
+    let (reserve, file) = reserve_in(&kept);
+    let mut pages = on_faulty_disk(&dir, &faults).with_reserve(reserve.clone());
+
+    let mut transfer = || {
+        *faults.ballast.lock().expect("free") = None;
+        for (key, after) in [("a", None), ("b", Some("a"))] {
+            assert!(reserve.restore(), "a node without its reserve ignores parts");
+            assert!(pages.stage(ShardId(1), Slot(5), after.map(str::as_bytes), &[(bytes(key), bytes("new"))])?);
+        }
+        *faults.ballast.lock().expect("free") = Some(file.clone());
+        pages.install(ShardId(1), Slot(5), &bytes("head"))
+    };
+    transfer().or_else(|_| transfer()).expect("the reserve has room");
+
+    for key in [b"a", b"b"] {
+        assert_eq!(pages.page(ShardId(1), key).expect("sound"), Some(bytes("new")));
+    }
+    assert!(reserve.restore());
+}
+
+#[test]
+fn a_part_that_was_staged_with_the_reserve_survives_a_full_disk_at_the_install() {
+    let dir = Scratch::new();
+    let kept = Scratch::new();
+    let faults = Faults::default();
+    let (reserve, file) = reserve_in(&kept);
+    let mut pages = on_faulty_disk(&dir, &faults).with_reserve(reserve.clone());
+    *faults.ballast.lock().expect("free") = Some(file);
+
+    let page = bytes(&"y".repeat(2 << 20));
+    assert!(pages.stage(ShardId(1), Slot(5), None, &[(bytes("a"), page.clone())]).expect("the reserve has room"));
+    assert!(!reserve.is_held(), "the file had to grow");
+    assert!(reserve.restore());
+
+    pages.install(ShardId(1), Slot(5), &bytes("head")).expect("the reserve has room");
+    assert!(pages.page(ShardId(1), b"a").expect("sound").is_some_and(|stored| stored == page));
+}
+
+#[test]
 fn a_failed_sync_poisons_the_pages_until_the_restart() {
     let (dir, faults) = (Scratch::new(), Faults::default());
     let mut pages = on_faulty_disk(&dir, &faults);
