@@ -5,6 +5,7 @@ use paxos::NodeId;
 use placement::directory::HOME;
 use placement::{ShardId, ShardMap};
 use primitives::FeatureLevel;
+use shard::game;
 use wire::{Level, Refusal, RequestBody};
 
 /// What this node knows at one moment about where shards are served.
@@ -17,6 +18,31 @@ pub(crate) struct Router<'a> {
 impl Router<'_> {
     /// Why this node cannot serve the request; `None` if it can.
     pub fn refusal(&self, body: &RequestBody) -> Option<Refusal> {
+        let refusal = self.shard_refusal(body)?;
+        // A leader redirects the requests for buckets that were split off. Without one, the client would wait for the wrong shard.
+        let is_unled =
+            matches!(refusal, Refusal::NoQuorum { .. } | Refusal::DiskFull | Refusal::NotLeader { leader: None });
+        if is_unled && self.is_misrouted(body) {
+            return Some(Refusal::Moved { hint: None, map_version: self.map.version() });
+        }
+        Some(refusal)
+    }
+
+    /// Whether the request needs a bucket that this node's map gives to another shard than the one that it names.
+    fn is_misrouted(&self, body: &RequestBody) -> bool {
+        let seed = self.service.cluster.founding().seed;
+        let holds = |shard: &ShardId, bucket| self.map.shard_of(bucket).shard == *shard;
+        if let RequestBody::Write { shard, envelope } = body {
+            return !holds(shard, envelope.bucket(seed));
+        }
+        if let RequestBody::Gather { shard, last, .. } = body {
+            return !holds(shard, *last);
+        }
+        body.read().is_some_and(|(shard, query, _)| !game::is_local(query, seed, |bucket| holds(&shard, bucket)))
+    }
+
+    /// Why this node cannot serve the shard that the request names.
+    fn shard_refusal(&self, body: &RequestBody) -> Option<Refusal> {
         match body {
             RequestBody::Write { shard, envelope } if envelope.needs_leader() => {
                 self.not_leading(*shard).or_else(|| self.level_pending(*shard, body.since()))

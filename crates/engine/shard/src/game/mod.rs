@@ -27,7 +27,8 @@ pub(crate) use cheers::outbox_cheers;
 pub use input::{Input, ShardSlot};
 pub(crate) use pages::PageHome;
 pub(crate) use pending::Channel;
-pub(crate) use queries::{is_local, scanned_chunks};
+pub use queries::is_local;
+pub(crate) use queries::scanned_chunks;
 // The values that the engine stores or carries without interpreting them.
 pub use world::land::{EstateReport, LazyPage, PageError, Payment};
 pub use world::rules::version::check as check_rules_version;

@@ -10,7 +10,7 @@ use world::document::Selection;
 use world::{Document, Holder, LazyPage, Zoom};
 
 /// Whether a shard that `holds` these buckets can answer `query`. For a rectangle or a player's land, each shard answers for its part.
-pub(crate) fn is_local(query: &Query, seed: WorldSeed, holds: impl Fn(Bucket) -> bool) -> bool {
+pub fn is_local(query: &Query, seed: WorldSeed, holds: impl Fn(Bucket) -> bool) -> bool {
     let holds_field = |field: &FieldId| holds(Bucket::of_chunk(seed, field.chunk()));
     match query {
         Query::Field(field) => holds_field(field),

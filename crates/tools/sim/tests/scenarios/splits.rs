@@ -275,3 +275,21 @@ fn a_merge_is_fetched_from_the_removed_voter_that_alone_has_stored_it() {
     assert!(cluster.run_until(10 * SECOND, |cluster| replica(cluster, standby).state().ended().has(child)));
     recover_and_check(&mut cluster);
 }
+
+#[test]
+fn clients_that_missed_a_split_reach_the_child_while_the_parent_has_no_quorum() {
+    let mut cluster = managed_cluster(7, 5, 1);
+    let child = split(&mut cluster, SHARD);
+    replace(&mut cluster, child, N1, N4);
+    replace(&mut cluster, child, N2, N5);
+    assert_eq!(voters(&cluster, SHARD), [N1, N2, N3]);
+    crash_all(&mut cluster, [N1, N2]);
+    cluster.run_for(12 * SECOND);
+
+    // Each player has a map of its own.
+    let field = field_of(&cluster, child, 0);
+    must_claim(&mut cluster, 2, field);
+    assert_owner(&mut cluster, 3, field, 2, 10);
+    let view = Read::View(Rect::of_chunk(field.chunk()));
+    must_do(&mut cluster, 4, Operation::Read(view, Level::Strong, None));
+}
