@@ -69,6 +69,11 @@ impl Overview {
         self.blocks.get(&block).filter(|count| count.uncounted.as_ref().is_some_and(BTreeSet::is_empty))
     }
 
+    /// Whether `block` waits for the count of `shard`.
+    pub fn awaits(&self, block: Block, shard: ShardId) -> bool {
+        self.blocks.get(&block).and_then(|count| count.uncounted.as_ref()).is_some_and(|shards| shards.contains(&shard))
+    }
+
     /// Adds a change of owner to `block`. Returns whether `shard` had counted that block.
     pub fn shift(&mut self, block: Block, shard: ShardId, field: FieldId, shift: Shift) -> bool {
         let Some(count) = self.blocks.get_mut(&block) else { return false };

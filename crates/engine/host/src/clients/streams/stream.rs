@@ -17,6 +17,8 @@ const PUSH_INTERVAL: Micros = Micros::from_ms(20);
 const PUSH_WEIGHT: usize = 4_096;
 /// A client asks for a heartbeat every second. Its stream ends after this long without an ask.
 const TIMEOUT: Micros = Micros::from_secs(10);
+/// How long a heartbeat waits for updates that cannot be read yet. The client's round waits 400 ms for the heartbeat.
+const STALL_TIMEOUT: Micros = Micros::from_ms(300);
 const MAX_SUBSCRIPTIONS: usize = 1 << 20;
 
 #[derive(Debug, Default)]
@@ -43,6 +45,8 @@ pub(super) struct Stream {
     /// See [`Push::moved`].
     moved: Vec<ShardId>,
     heartbeat: Option<u64>,
+    /// When the heartbeat stops waiting for parked topics.
+    stall_deadline: Option<Mono>,
 }
 
 /// The topics for which a push has no state.
@@ -157,8 +161,13 @@ impl Stream {
 
     /// When the next push is due, if there is something to push and the client has room for it.
     pub fn next_push(&self) -> Option<Mono> {
-        let has_work = !self.due.is_empty() || !self.moved.is_empty() || self.heartbeat.is_some() && self.behind == 0;
-        (has_work && self.pushed - self.consumed < WINDOW).then_some(self.next_push)
+        if self.pushed - self.consumed >= WINDOW {
+            return None;
+        }
+        if !self.due.is_empty() || !self.moved.is_empty() {
+            return Some(self.next_push);
+        }
+        self.heartbeat.map(|_| self.stall_deadline.filter(|_| self.behind > 0).unwrap_or(self.next_push))
     }
 
     pub fn push(&mut self, now: Mono, sources: &mut Sources<'_>, overview: &Overview) -> (Option<Push>, Leftovers) {
@@ -184,7 +193,7 @@ impl Stream {
             updates.extend(update.map(|update| (subscription.id(), update)));
         }
 
-        let heartbeat = self.heartbeat.take_if(|_| self.behind == 0).map(|asked| self.heartbeat(asked, sources));
+        let heartbeat = self.take_due_heartbeat(now).map(|asked| self.heartbeat(asked, sources, overview));
         if updates.is_empty() && self.moved.is_empty() && heartbeat.is_none() {
             return (None, leftovers);
         }
@@ -204,11 +213,54 @@ impl Stream {
         self.due.take(&topic)
     }
 
-    fn heartbeat(&self, asked: u64, sources: &Sources<'_>) -> Heartbeat {
+    /// A heartbeat follows the updates that it vouches for. If all that are missing are parked, it waits only for a short time.
+    fn take_due_heartbeat(&mut self, now: Mono) -> Option<u64> {
+        self.heartbeat?;
+        if self.behind > 0 {
+            if !self.due.is_empty() {
+                return None;
+            }
+            let deadline = *self.stall_deadline.get_or_insert(now.plus(STALL_TIMEOUT));
+            if now < deadline {
+                return None;
+            }
+        }
+
+        self.stall_deadline = None;
+        self.heartbeat.take()
+    }
+
+    /// The shards for which a heartbeat must not vouch, because the client lacks an update.
+    fn stalled_shards(&self, replicas: &Replicas, overview: &Overview) -> BTreeSet<ShardId> {
+        let mut stalled = BTreeSet::new();
+        let mut blocks = Vec::new();
+        for (topic, subscription) in self.subscriptions.iter().filter(|(_, it)| it.is_behind()).take(self.behind) {
+            match topic {
+                Topic::Tiles(block) => blocks.push(*block),
+                Topic::Chunk(_) | Topic::Player(_) => stalled.extend(subscription.shard()),
+            }
+        }
+        if blocks.is_empty() {
+            return stalled;
+        }
+
+        // Tiles count as fresh unless a shard of the share is named, and the replica that they wait for may be outside the share.
+        let is_awaited = |shard: &ShardId| {
+            self.has_moved(*shard, replicas) || blocks.iter().any(|block| overview.awaits(*block, *shard))
+        };
+        stalled.extend(self.share.keys().copied().filter(is_awaited));
+        if !stalled.iter().any(|shard| self.share.contains_key(shard)) {
+            stalled.extend(self.share.keys());
+        }
+        stalled
+    }
+
+    fn heartbeat(&self, asked: u64, sources: &Sources<'_>, overview: &Overview) -> Heartbeat {
+        let stalled = self.stalled_shards(sources.replicas(), overview);
         let mut heartbeat = Heartbeat { asked, ..Heartbeat::default() };
         let unshared = self.by_shard.keys().flatten().filter(|shard| !self.share.contains_key(shard));
         for &shard in self.share.keys().chain(unshared) {
-            match sources.receipt(shard).and_then(|receipt| receipt.bound_ms) {
+            match sources.receipt(shard).and_then(|receipt| receipt.bound_ms).filter(|_| !stalled.contains(&shard)) {
                 Some(bound) if bound <= LAGGING_MS => heartbeat.bound_ms = heartbeat.bound_ms.max(bound),
                 bound => heartbeat.lagging.push((shard, bound)),
             }

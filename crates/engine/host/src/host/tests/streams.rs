@@ -1,9 +1,10 @@
 //! A node's end of a subscription stream. The simulator checks the updates' content under faults.
 
 use super::*;
+use crate::disk::memory::Memory;
 use wire::Reply;
-use wire::stream::{Push, Resume, StreamAsk, Subscribe, Topic, Update, WINDOW};
-use world::{Block, Bucket, Command, FieldId, Zoom};
+use wire::stream::{Heartbeat, Push, Resume, StreamAsk, Subscribe, Topic, Update, WINDOW};
+use world::{Block, Bucket, Command, FieldId, WorldSeed, Zoom};
 
 fn ask(nodes: &mut Nodes, node: NodeId, ask: StreamAsk) -> Vec<Push> {
     nodes.ask(node, RequestBody::Stream(Box::new(ask)));
@@ -80,6 +81,49 @@ fn a_client_that_stops_reading_gets_the_latest_state_before_its_next_heartbeat()
     let resumed = ask(&mut nodes, leader, beat(2_001, weight));
     assert_eq!(versions(&resumed), [[2_000]]);
     assert_eq!(resumed[0].heartbeat.as_ref().map(|it| (it.asked, it.bound_ms)), Some((2_001, 0)));
+}
+
+/// The first heartbeat of a stream over two shards, after `topic` has come to need a chunk of the first that the disk never delivers.
+fn heartbeat_while_loading(topic: fn(FieldId) -> Topic) -> Heartbeat {
+    let mut nodes = Nodes::serving_by((1, 2, 1));
+    let share = nodes.host(N1).replicas.iter().map(|(shard, replica)| (shard, replica.buckets().1)).collect();
+    let fields = nodes.claim(N1, 4);
+    let is_here = |field: &FieldId| nodes.replica(N1).holds(Bucket::of_chunk(WorldSeed(7), field.chunk()));
+    let topic = topic(fields.into_iter().find(is_here).unwrap());
+
+    let resume = matches!(topic, Topic::Chunk(_)).then_some(Resume { shard: SHARD, seen: (SHARD, Slot::ZERO) });
+    let topics = vec![(topic, Some(Subscribe { id: 1, resume }))];
+    let first = ask(&mut nodes, N1, StreamAsk { seq: 1, topics, share: Some(share), ..StreamAsk::default() });
+    assert_eq!(first[0].updates.len(), 1);
+
+    nodes.host(N1).checkpoint_all();
+    nodes.run_until_idle();
+    let Host { replicas, clients, .. } = nodes.host(N1);
+    let mut memory = Memory::new(0);
+    for _ in 0..4 {
+        memory.select_evictors(replicas);
+        memory.note_step(SHARD, replicas.get_mut(SHARD).unwrap());
+    }
+    assert!(memory.evicted() > 0);
+    // As after a snapshot, the shard's changes are unknown.
+    clients.streams_mut().forget(SHARD);
+
+    let beat = StreamAsk { seq: 2, heartbeat: Some(2), ..StreamAsk::default() };
+    assert_eq!(ask(&mut nodes, N1, beat), [], "a short load delays the heartbeat");
+    nodes.advance(300 * MS);
+    pushes(&mut nodes).into_iter().find_map(|push| push.heartbeat).expect("a heartbeat within the client's round")
+}
+
+#[test]
+fn a_heartbeat_names_the_shard_of_a_chunk_that_waits_for_the_disk_and_vouches_for_the_others() {
+    let heartbeat = heartbeat_while_loading(|field| Topic::Chunk(field.chunk()));
+    assert_eq!(heartbeat.lagging, [(SHARD, None)]);
+}
+
+#[test]
+fn a_heartbeat_names_the_shard_whose_count_of_a_block_waits_for_the_disk() {
+    let heartbeat = heartbeat_while_loading(|field| Topic::Tiles(Block::of(Zoom::try_from(1).unwrap(), field)));
+    assert_eq!(heartbeat.lagging, [(SHARD, None)]);
 }
 
 #[test]
