@@ -11,7 +11,9 @@
 //! | `plots` | where a farm fits within one |
 //! | `frontier` | the towns that take newcomers now, and the choice among them |
 //! | `search` | which towns to read for one request |
+//! | `failover` | the next home, while the nearest is down |
 
+mod failover;
 mod frontier;
 mod homes;
 mod origin;
@@ -24,6 +26,7 @@ mod towns;
 pub use homes::ChunkHome;
 
 use crate::{Applied, Client, Error, ReadOptions, Reason, ViewRead};
+use failover::HomeFailover;
 use frontier::Frontier;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join};
@@ -85,6 +88,7 @@ struct FrontierKey {
 #[derive(Debug)]
 pub(crate) struct SiteFinder {
     homes: HomesCache,
+    failover: HomeFailover,
     /// Each with the time at which it expires.
     origins: Cache<HomeFilter, (FieldId, Instant)>,
     frontiers: Cache<FrontierKey, Arc<Mutex<Frontier>>>,
@@ -92,7 +96,12 @@ pub(crate) struct SiteFinder {
 
 impl Default for SiteFinder {
     fn default() -> Self {
-        Self { homes: HomesCache::default(), origins: Cache::new(MAX_FRONTIERS), frontiers: Cache::new(MAX_FRONTIERS) }
+        Self {
+            homes: HomesCache::default(),
+            failover: HomeFailover::default(),
+            origins: Cache::new(MAX_FRONTIERS),
+            frontiers: Cache::new(MAX_FRONTIERS),
+        }
     }
 }
 
@@ -106,13 +115,9 @@ impl Client {
         }
 
         let homes = self.homes().await?;
-        let home = HomeFilter::nearest(&homes, query.region.as_deref());
-        let anchor = match query.near {
-            Some(near) => near,
-            None => self.origin(&homes, &home).await,
-        };
-        let frontier = self.frontier(&homes, &home, anchor, query.terrain);
-        let found = Search { frontier: &frontier, land: self, anchor }.run().await?;
+        let ranked = HomeFilter::ranked(&homes, query.region.as_deref());
+        let search = |home, give_up_at| self.search_home(query, &homes, home, give_up_at);
+        let found = self.site_finder().failover.run(self, ranked, search).await?;
 
         let nodes = self.known_nodes();
         let site = |choice: frontier::Choice| {
@@ -126,6 +131,21 @@ impl Client {
             }
         };
         Ok(found.into_iter().map(site).collect())
+    }
+
+    async fn search_home(
+        &self,
+        query: &SiteQuery,
+        homes: &Arc<HomesReport>,
+        home: HomeFilter,
+        give_up_at: Option<Instant>,
+    ) -> Result<Vec<frontier::Choice>, Error> {
+        let anchor = match query.near {
+            Some(near) => near,
+            None => self.origin(homes, &home).await,
+        };
+        let frontier = self.frontier(homes, &home, anchor, query.terrain);
+        Search { frontier: &frontier, land: self, anchor }.run(give_up_at).await
     }
 
     /// The field around which the players of `home` settle.

@@ -30,7 +30,8 @@ pub(super) struct Search<'a> {
 }
 
 impl Search<'_> {
-    pub async fn run(&self) -> Result<Vec<Choice>, Error> {
+    /// From `give_up_at` on, a round in which no town could be read is the last.
+    pub async fn run(&self, give_up_at: Option<Instant>) -> Result<Vec<Choice>, Error> {
         self.lock().note_request(self.land.now());
         let (towns, mut failure) = (self.lock().towns(), None);
 
@@ -61,6 +62,8 @@ impl Search<'_> {
                 let start = self.lock().start();
                 let end = self.end_of_full(&towns, start).await;
                 self.lock().skip_to(end);
+            } else if give_up_at.is_some_and(|at| self.land.now() >= at) {
+                break;
             }
         }
         failure.map_or(Ok(Vec::new()), Err)

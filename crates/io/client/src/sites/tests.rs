@@ -13,6 +13,8 @@ struct Commons {
     camps: Mutex<BTreeMap<ChunkId, Vec<FieldView>>>,
     reads: AtomicUsize,
     unavailable: Option<ChunkId>,
+    /// The homes in which every read times out.
+    silent_homes: Vec<&'static str>,
 }
 
 impl LandReader for Commons {
@@ -22,6 +24,11 @@ impl LandReader for Commons {
 
     fn read(&self, chunk: ChunkId, _: ReadOptions) -> BoxFuture<'_, Result<ViewRead, Error>> {
         self.reads.fetch_add(1, Ordering::Relaxed);
+        if self.silent_homes.contains(&self.home_of(chunk).as_str()) {
+            *self.now.lock().unwrap() += READ_TIMEOUT;
+            return std::future::ready(Err(unavailable(Reason::Timeout))).boxed();
+        }
+
         let fields = self.camps.lock().unwrap().get(&chunk).cloned().unwrap_or_default();
         let view = (self.unavailable != Some(chunk)).then(|| ViewRead { fields, ..ViewRead::default() });
         std::future::ready(view.ok_or_else(|| unavailable(Reason::NoQuorum))).boxed()
@@ -46,17 +53,37 @@ impl Commons {
             camps: Mutex::default(),
             reads: AtomicUsize::new(0),
             unavailable: None,
+            silent_homes: Vec::new(),
         }
     }
 
     fn gateway(&self, number: u64, terrain: Option<Terrain>) -> Mutex<Frontier> {
-        let (plots, filter) = (PlotRules::new(&self.world.rules, terrain), HomeFilter::nearest(&homes(), None));
+        self.frontier(HomeFilter::ranked(&homes(), None).remove(0), number, terrain)
+    }
+
+    fn frontier(&self, filter: HomeFilter, number: u64, terrain: Option<Terrain>) -> Mutex<Frontier> {
+        let plots = PlotRules::new(&self.world.rules, terrain);
         let towns = Towns::new(self.world.seed, plots, Arc::new(homes()), filter, origin::plain().chunk());
         Mutex::new(Frontier::new(towns, fastrand::Rng::with_seed(number)))
     }
 
     async fn ask(&self, frontier: &Mutex<Frontier>) -> FieldId {
-        Search { frontier, land: self, anchor: origin::plain() }.run().await.unwrap()[0].field
+        Search { frontier, land: self, anchor: origin::plain() }.run(None).await.unwrap()[0].field
+    }
+
+    fn home_of(&self, chunk: ChunkId) -> String {
+        homes().map.of(Bucket::of_chunk(self.world.seed, chunk)).unwrap().to_owned()
+    }
+
+    /// The home of the site that a newcomer gets.
+    async fn suggested_home(&self, failover: &HomeFailover) -> Result<String, Error> {
+        let search = |home, give_up_at| async move {
+            Search { frontier: &self.frontier(home, 0, None), land: self, anchor: origin::plain() }
+                .run(give_up_at)
+                .await
+        };
+        let sites = failover.run(self, HomeFilter::ranked(&homes(), None), search).await?;
+        Ok(self.home_of(sites[0].field.chunk()))
     }
 
     fn found_camp(&self, field: FieldId) -> bool {
@@ -148,6 +175,24 @@ async fn a_town_whose_shard_is_down_is_passed_over() {
 }
 
 #[tokio::test]
+async fn newcomers_settle_in_the_next_home_while_theirs_has_no_quorum() {
+    let mut commons = Commons { silent_homes: vec!["VA"], ..Commons::new() };
+    let failover = HomeFailover::default();
+    let began = commons.now();
+    for _ in 0..2 {
+        assert_eq!(commons.suggested_home(&failover).await.unwrap(), "IR");
+        assert_eq!(commons.now() - began, 2 * READ_TIMEOUT, "only the first newcomer waits");
+    }
+
+    commons.silent_homes.clear();
+    *commons.now.lock().unwrap() += Duration::from_secs(10);
+    assert_eq!(commons.suggested_home(&failover).await.unwrap(), "VA");
+
+    commons.silent_homes = vec!["VA", "IR"];
+    assert!(matches!(commons.suggested_home(&failover).await, Err(Error::Unavailable { .. })));
+}
+
+#[tokio::test]
 async fn every_terrain_is_found_whatever_the_seed() {
     let mut commons = Commons::new();
     for (number, landscape) in (1..=8).zip([world::Landscape::Hills, world::Landscape::Continents].repeat(4)) {
@@ -165,10 +210,11 @@ async fn every_terrain_is_found_whatever_the_seed() {
 #[test]
 fn a_region_gets_its_own_shards_or_the_nearest_that_are_reachable() {
     let (mut homes, home) = (homes(), |region: &str| HomeFilter::Home(Some(region.to_owned())));
-    assert_eq!([Some("IR"), None].map(|region| HomeFilter::nearest(&homes, region)), [home("IR"), home("VA")]);
+    assert_eq!(HomeFilter::ranked(&homes, Some("IR")), [home("IR"), home("VA")]);
+    assert_eq!(HomeFilter::ranked(&homes, None), [home("VA"), home("IR")]);
     homes.round_trips.remove("VA");
-    assert_eq!(HomeFilter::nearest(&homes, Some("VA")), home("IR"));
-    assert_eq!(HomeFilter::nearest(&HomesReport::default(), None), HomeFilter::Any);
+    assert_eq!(HomeFilter::ranked(&homes, Some("VA")), [home("IR"), home("VA")]);
+    assert_eq!(HomeFilter::ranked(&HomesReport::default(), None), [HomeFilter::Any]);
 }
 
 #[test]

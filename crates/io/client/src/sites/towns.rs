@@ -23,18 +23,24 @@ pub(super) enum HomeFilter {
 }
 
 impl HomeFilter {
-    /// The best home for a player in `region`: that region, else shards that follow their players, else the nearest that is reachable.
-    pub fn nearest(homes: &HomesReport, region: Option<&str>) -> Self {
+    /// The homes for a player in `region`, the best first: that region, then shards that follow their players, then the others by
+    /// distance. Those that are not reachable come last. There is at least one.
+    pub fn ranked(homes: &HomesReport, region: Option<&str>) -> Vec<Self> {
         let founders =
             (1..).map(ShardId).take(homes.map.assigned.len()).filter(|shard| *shard != homes.map.founder(HOME));
         let choices: BTreeSet<Option<&str>> = founders.map(|shard| homes.map.assigned_to(shard)).collect();
+        if choices.is_empty() {
+            return vec![Self::Any];
+        }
 
         let wanted = region.unwrap_or(&homes.region);
         let rank = |home: Option<&str>| {
             let round_trip = home.map_or(Some(&0), |home| homes.round_trips.get(home));
             (round_trip.is_none(), home != Some(wanted), round_trip)
         };
-        choices.into_iter().min_by_key(|home| rank(*home)).map_or(Self::Any, |home| Self::Home(home.map(str::to_owned)))
+        let mut choices = Vec::from_iter(choices);
+        choices.sort_by_key(|home| rank(*home));
+        choices.into_iter().map(|home| Self::Home(home.map(str::to_owned))).collect()
     }
 
     fn admits(&self, map: &HomeMap, bucket: Bucket) -> bool {
