@@ -6,6 +6,7 @@
 //!
 //! Safety does not depend on this module. The probes also carry lease grants and commit watermarks; see [`crate::leadership`].
 
+use super::adaptive_timeout::AdaptiveTimeout;
 use super::reachable::{ClockOffset, Contact, Reachable};
 use crate::clock::{Micros, Mono, Now};
 use paxos::{Incarnation, NodeId, QuorumSystem};
@@ -21,6 +22,8 @@ const MIN_PROBE_GAP: Micros = Micros::from_ms(5);
 struct Peer {
     /// When the last probe that it answered was sent.
     answered: Option<Mono>,
+    /// Whether it has timed out since. Only an answer ends that, not a time-out that grows.
+    is_timed_out: bool,
     boot: Option<u64>,
     /// The sequence number of its latest heartbeat header.
     header_number: u64,
@@ -39,11 +42,11 @@ pub(crate) struct FailureDetector {
     boot: u64,
     started: Mono,
     probe_interval: Micros,
-    timeout: Micros,
+    timeout: AdaptiveTimeout,
     peers: BTreeMap<NodeId, Peer>,
     seq: u64,
     headers_sent: u64,
-    /// The send times of the probes of the last time-out. An answer to an older probe proves nothing.
+    /// The send times of the probes of the longest time-out. An answer to an older probe is ignored.
     sent: BTreeMap<u64, Mono>,
     next_probe: Mono,
     /// The peers that were reachable at the last check.
@@ -77,7 +80,7 @@ impl FailureDetector {
             boot,
             started: now,
             probe_interval,
-            timeout,
+            timeout: AdaptiveTimeout::new(timeout),
             peers,
             seq: first_probe,
             next_probe: now,
@@ -85,6 +88,11 @@ impl FailureDetector {
             sent: BTreeMap::new(),
             reachable: Reachable::default(),
         }
+    }
+
+    /// The election time-out in force.
+    pub fn timeout(&self) -> Micros {
+        self.timeout.current()
     }
 
     pub fn knows(&self, node: NodeId) -> bool {
@@ -109,6 +117,10 @@ impl FailureDetector {
         for peer in self.peers.values_mut() {
             peer.probed = Some(now);
         }
+
+        let longest = self.timeout.longest();
+        let answering = self.peers.values().filter(|peer| peer.answered.is_some_and(|at| now.since(at) <= longest));
+        self.timeout.update(answering.filter_map(|peer| peer.round_trip).collect());
         Some(self.next_seq(now))
     }
 
@@ -119,7 +131,7 @@ impl FailureDetector {
         Some(self.next_seq(now))
     }
 
-    /// A peer has answered probe `seq`. Returns when that probe was sent, unless that is forgotten or the answer is a late one from before
+    /// A peer has answered probe `seq`. Returns when that probe was sent, unless it has timed out or the answer is a late one from before
     /// the peer's restart.
     pub fn handle_reply(
         &mut self,
@@ -136,10 +148,11 @@ impl FailureDetector {
             (peer.answered, peer.round_trip) = (Some(answered), Some(now.since(sent)));
 
             let contact = Contact { answered, offset: peer.offset };
-            let is_new = now.since(answered) <= self.timeout && self.reachable.insert(from, contact);
+            peer.is_timed_out = now.since(answered) > self.timeout.current();
+            let is_new = !peer.is_timed_out && self.reachable.insert(from, contact);
             changes.recovered.extend(is_new.then_some(from));
             changes.view |= self.check(now).view || is_new;
-            return (Some(sent), changes);
+            return (Some(sent).filter(|sent| now.since(*sent) <= self.timeout()), changes);
         }
         (None, changes)
     }
@@ -158,8 +171,9 @@ impl FailureDetector {
     /// Drops the peers that have timed out from the reachable ones.
     pub fn check(&mut self, now: Mono) -> Changes {
         let mut changes = Changes::default();
-        while let Some((_, node)) = self.reachable.stalest().filter(|(at, _)| now.since(*at) > self.timeout) {
+        while let Some((_, node)) = self.reachable.stalest().filter(|(at, _)| now.since(*at) > self.timeout()) {
             self.reachable.remove(node);
+            self.peers.entry(node).and_modify(|peer| peer.is_timed_out = true);
             changes.view = true;
         }
         changes
@@ -167,14 +181,13 @@ impl FailureDetector {
 
     /// Whether `node` has answered recently. A node always reaches itself.
     pub fn is_reachable(&self, now: Mono, node: NodeId) -> bool {
-        node == self.me
-            || self.peers.get(&node).and_then(|p| p.answered).is_some_and(|at| now.since(at) <= self.timeout)
+        let answered = || self.peers.get(&node).filter(|peer| !peer.is_timed_out)?.answered;
+        node == self.me || answered().is_some_and(|at| now.since(at) <= self.timeout())
     }
 
     /// Whether `node` has been silent for a whole time-out, counted from this node's boot if it never answered.
     pub fn suspects(&self, now: Mono, node: NodeId) -> bool {
-        let last = self.peers.get(&node).and_then(|peer| peer.answered).unwrap_or(self.started);
-        node != self.me && now.since(last) > self.timeout
+        !self.is_reachable(now, node) && now.since(self.started) > self.timeout()
     }
 
     /// Whether `node` is fit to lead: it is reachable, and itself reaches a quorum.
@@ -245,13 +258,13 @@ impl FailureDetector {
     pub fn next_tick(&self) -> Mono {
         self.reachable
             .stalest()
-            .map_or(self.next_probe, |(at, _)| self.next_probe.min(at.plus(self.timeout + Micros(1))))
+            .map_or(self.next_probe, |(at, _)| self.next_probe.min(at.plus(self.timeout() + Micros(1))))
     }
 
     fn next_seq(&mut self, now: Mono) -> u64 {
         self.seq += 1;
         self.sent.insert(self.seq, now);
-        while self.sent.first_key_value().is_some_and(|(_, &sent)| now.since(sent) > self.timeout) {
+        while self.sent.first_key_value().is_some_and(|(_, &sent)| now.since(sent) > self.timeout.longest()) {
             self.sent.pop_first();
         }
         self.seq
@@ -345,6 +358,22 @@ mod tests {
         assert!(one.next_tick() <= Mono(SECOND + 1));
         assert!(one.check(Mono(SECOND + 1)).view);
         assert!(one.suspects(Mono(SECOND + 1), N2));
+    }
+
+    #[test]
+    fn late_answers_lengthen_the_time_out_but_do_not_revive_a_silent_peer() {
+        let mut one = detector(1, 1);
+        let first = one.poll_probe(Mono(0)).expect("a probe is due");
+        let second = one.poll_probe(Mono(SECOND)).expect("a probe is due");
+        for peer in [N2, N3] {
+            assert_eq!(one.handle_reply(Mono(2 * SECOND), peer, first, &header(1, 1, &[])).0, None);
+        }
+        one.poll_probe(Mono(2 * SECOND)).expect("a probe is due");
+
+        let now = Mono(3 * SECOND);
+        one.poll_probe(now).expect("a probe is due");
+        assert_eq!(one.handle_reply(now, N2, second, &header(1, 2, &[])).1.recovered, [N2]);
+        assert_eq!([N2, N3].map(|peer| one.is_reachable(now, peer)), [true, false]);
     }
 
     #[test]
@@ -461,11 +490,12 @@ mod tests {
         one.handle_reply(Mono(SECOND), N2, second, &two.next_header(at(0, 0), FeatureLevel::NEWEST));
         one.handle_reply(Mono(SECOND), N2, first, &two.next_header(at(0, 0), FeatureLevel::NEWEST));
         assert!(one.is_reachable(Mono(2 * SECOND), N2));
-        one.poll_probe(Mono(SECOND + 1 + SECOND / 4)).unwrap();
+        let later = Mono(SECOND + 1 + SECOND / 4);
+        one.poll_probe(later).unwrap();
         assert_eq!(
-            one.handle_reply(Mono(SECOND), N2, first, &two.next_header(at(0, 0), FeatureLevel::NEWEST)).0,
+            one.handle_reply(later, N2, first, &two.next_header(at(0, 0), FeatureLevel::NEWEST)).0,
             None,
-            "it is forgotten"
+            "it has timed out"
         );
         assert!(
             one.handle_reply(Mono(SECOND), N2, second, &two.next_header(at(0, 0), FeatureLevel::NEWEST)).0.is_some()

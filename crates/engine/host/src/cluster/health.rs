@@ -40,6 +40,10 @@ impl Health {
         Self { election_timeout, version: first_version, ..Self::default() }
     }
 
+    pub fn set_timeout(&mut self, election_timeout: Micros) {
+        self.election_timeout = election_timeout;
+    }
+
     /// Whether to measure the replicas now. A pass over many is made only once per election time-out.
     pub fn is_due(&mut self, now: Mono, replicas: usize) -> bool {
         const MAX_REPLICAS_PER_ROUND: usize = 4_096;

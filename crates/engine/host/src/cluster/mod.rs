@@ -3,6 +3,7 @@
 //! | module | content |
 //! |---|---|
 //! | `failure_detector`, `reachable` | which peers are reachable, and which have restarted |
+//! | `adaptive_timeout` | how long a peer may be silent |
 //! | `handshake`, `vetting` | introductions on a new connection; the verdict on a peer |
 //! | `incarnations` | which incarnation of a node's disk may vote |
 //! | `rollback` | detection of disks that were rolled back to an older copy |
@@ -13,6 +14,7 @@
 //! | `health`, `service` | the health reports of peers; which shards would choose a write now |
 //! | `checksum_audit` | whether replicas hold the same state |
 
+mod adaptive_timeout;
 mod bootstrap;
 mod checksum_audit;
 pub(crate) mod failure_detector;
@@ -265,6 +267,7 @@ impl Cluster {
     /// The number of the next round of probes, if one is due.
     pub fn begin_probe_round(&mut self, now: Mono, outbox: &mut Outbox) -> Option<u64> {
         let seq = self.detector.poll_probe(now)?;
+        self.health.set_timeout(self.detector.timeout());
         self.vet_pending(now, outbox);
         self.upgrade.check(now, self.detector.reachable());
         Some(seq)

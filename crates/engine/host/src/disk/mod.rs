@@ -16,7 +16,7 @@ mod writes;
 
 pub use retention::RecoveredRetention;
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::config::HostConfig;
 use crate::effect::Effect;
 use crate::outbox::Outbox;
@@ -71,6 +71,11 @@ impl Disk {
     /// Whether the disk is neither full nor stuck.
     pub fn is_writable(&self, now: Mono) -> bool {
         !self.writes.is_full() && !self.writes.is_stuck(now)
+    }
+
+    /// A write that takes longer marks the disk as stuck.
+    pub fn set_timeout(&mut self, timeout: Micros) {
+        self.writes.set_timeout(timeout);
     }
 
     pub fn set_full(&mut self, full: bool) {

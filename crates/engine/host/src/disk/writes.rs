@@ -48,6 +48,10 @@ impl Writes {
         Self { timeout, in_flight, records, tokens, held, next: 1, full: false }
     }
 
+    pub fn set_timeout(&mut self, timeout: Micros) {
+        self.timeout = timeout;
+    }
+
     /// Adds a record of `shard`, whose replica waits for `token`.
     pub fn persist(&mut self, shard: ShardId, record: Record, token: Token) {
         self.records.push((shard, record));

@@ -112,6 +112,9 @@ impl Host {
     /// Probes all peers, and sends everything that is periodic or repeated until it is acknowledged.
     fn probe_round(&mut self, now: Now, seq: u64) {
         let Self { cluster, leadership, replicas, routing, disk, outbox, .. } = self;
+        leadership.set_timeout(cluster.detector().timeout());
+        disk.set_timeout(cluster.detector().timeout());
+
         leadership.probe_all(now, seq, cluster, outbox);
         cluster.gossip(now.mono, leadership.leads(), replicas, outbox);
         for (shard, replica) in routing.unannounced().filter_map(|shard| Some((shard, replicas.get(shard)?))) {

@@ -34,6 +34,11 @@ impl ElectionTimers {
         Self { timeout, rng, drawn: None, waiting: BTreeMap::new(), due: BTreeSet::new() }
     }
 
+    /// Timers that are running keep their time.
+    pub fn set_timeout(&mut self, timeout: Micros) {
+        self.timeout = timeout;
+    }
+
     /// `rank` is `None` if `shard` has a leader, and otherwise the number of voters that campaign before this node.
     pub fn note(&mut self, now: Mono, shard: ShardId, rank: Option<usize>) {
         match rank {

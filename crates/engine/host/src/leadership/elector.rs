@@ -75,12 +75,16 @@ impl<'a> Elector<'a> {
         }
         for shard in self.replicas.ids() {
             let Some(paxos) = self.replicas.get(shard).map(Replica::paxos) else { continue };
+            let is_member_back = changes.recovered.iter().any(|node| paxos.configuration().contains(*node));
             if paxos.is_leader() && !self.cluster.reaches_quorum(self.now, paxos.configuration()) {
                 self.resign(shard);
             }
             self.check_leader(shard);
-            if !changes.recovered.is_empty() {
+            // In a large cluster some node often comes back, and candidates that duel need their back-off.
+            if is_member_back {
                 self.reset_backoff(shard);
+            }
+            if !changes.recovered.is_empty() {
                 // The node that is back may have missed messages.
                 self.replicas.wake([shard]);
             }

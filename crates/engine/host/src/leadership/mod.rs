@@ -90,6 +90,12 @@ impl Leadership {
         now.plus(self.election_timeout)
     }
 
+    /// Sets the pace of elections and handovers. Lease grants keep their length.
+    pub fn set_timeout(&mut self, election_timeout: Micros) {
+        self.election_timeout = election_timeout;
+        self.timers.set_timeout(election_timeout);
+    }
+
     /// The receipt that an eventual read of `replica` would get.
     pub fn receipt(&self, now: Mono, shard: ShardId, replica: &Replica) -> Receipt {
         let proven = |applied| self.freshness().proven(shard, applied);

@@ -2,8 +2,10 @@
 
 use crate::harness::*;
 use placement::QuorumPolicy;
+use sim::disk::DiskSpeed;
 use sim::player::Operation;
 use sim::releases::Releases;
+use std::time::Duration;
 use wire::Change;
 use world::{CharacterId, Command};
 
@@ -108,4 +110,21 @@ fn a_transfer_to_a_distant_node_takes_one_election() {
         assert_eq!((leader(&cluster), held), (Some(to), u64::from(to != leads)), "after {leads}");
     }
     recover_and_check(&mut cluster);
+}
+
+#[test]
+fn nine_nodes_on_a_starved_machine_found_a_world_and_take_a_claim() {
+    let mut plan = Plan { releases: Releases::Newest, turn_delay: 700 * MS, ..Plan::quiet(7, 9, 3, 8) }.with_zones();
+    set_latencies(&mut plan, |a, b| if a % 3 == b % 3 { MS } else { FAR });
+    plan.disks.fill(DiskSpeed { sync: 350 * MS, jitter: 700 * MS, pages: 2 });
+    plan.options.request_timeout = Duration::from_secs(15);
+    let mut cluster = Cluster::new(plan, false);
+
+    // `icefarm up` waits a minute for a moment at which all nodes are ready.
+    let is_ready = |cluster: &Cluster| {
+        let mut hosts = cluster.machines().iter().map(|machine| machine.host());
+        hosts.all(|host| host.is_some_and(host::Host::is_ready)) && leader(cluster).is_some()
+    };
+    assert!(cluster.run_until(60 * SECOND, is_ready), "{:?}", cluster.recovery_blocker());
+    claim_nth(&mut cluster, 0, 0);
 }
