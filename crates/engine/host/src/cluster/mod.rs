@@ -44,7 +44,7 @@ use founding::FoundingAgreement;
 use health::Health;
 use incarnations::Incarnations;
 use paxos::{Configuration, Incarnation, NodeId};
-use placement::{Boot, Founding, KeyId, Location, PeerBoots, ShardId, WorldId};
+use placement::{Boot, Founding, KeyId, Location, PeerBoots, ShardId, ShardMap, WorldId};
 use policy_files::PolicyFiles;
 use primitives::FeatureLevel;
 use rollback::RollbackDetector;
@@ -341,9 +341,37 @@ impl Cluster {
     }
 
     /// Re-evaluates whether this node may vote, and whether its disk must be discarded. Returns whether the former has changed.
-    pub fn check_rollback(&mut self, now: Mono, replicas: &Replicas, outbox: &mut Outbox) -> bool {
+    pub fn check_rollback(&mut self, now: Mono, replicas: &Replicas, map: &ShardMap, outbox: &mut Outbox) -> bool {
         let has_changed = self.rollback.check(now);
-        outbox.emit_all(self.rollback.poll_discard(replicas).map(Effect::DiscardDisk));
+
+        if let Some(witness) = self.rollback.witness_for_discard()
+            && replicas
+                .iter()
+                .all(|(shard, replica)| self.is_held_elsewhere(shard, replica.paxos().configuration(), map))
+        {
+            self.rollback.note_discarded();
+            outbox.emit(Effect::DiscardDisk(witness));
+        }
         has_changed
+    }
+
+    /// Whether the peers have everything of `shard`. The voters of the local `configuration` may have lost their disks or left the shard
+    /// since, so the proof is a peer that serves it.
+    fn is_held_elsewhere(&self, shard: ShardId, configuration: &Configuration, map: &ShardMap) -> bool {
+        let quorum = &configuration.quorum;
+        let has_quorums =
+            |counts: &dyn Fn(NodeId) -> bool| quorum.accept_quorum_where(counts) && quorum.prepare_quorum_where(counts);
+        let is_sound = |node| self.rollback.is_peer_confirmed(node) && self.detector.reachable().contains(&node);
+
+        // Programs below feature level 3 do not report what they serve.
+        let sends_no_reports = |voter: &NodeId| self.upgrade.is_known_to_lack(*voter, FeatureLevel::THIRD);
+        if quorum.voters().iter().any(sends_no_reports) {
+            return has_quorums(&|voter| is_sound(voter) && !self.has_stale_incarnation(configuration, voter));
+        }
+
+        // After a merge, another shard has the land.
+        let owner = shard.begins().map_or(shard, |first| map.shard_of(first).shard);
+        let serves = |peer| self.health.served_by(peer).is_some_and(|served| served.binary_search(&owner).is_ok());
+        has_quorums(&is_sound) && self.peers.iter().any(|&peer| is_sound(peer) && serves(peer))
     }
 }

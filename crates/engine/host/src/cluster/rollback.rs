@@ -6,8 +6,9 @@
 //!   waits for at most an election time-out: a disk that was rolled back as a whole, like a virtual machine's, shows no sign of it.
 //! * A vote counts only once its receiver has stored the voter's current boot. So if a disk took part in a decision after it was copied, at
 //!   least one of the deciding nodes knows the later boot.
-//! * A rolled-back disk takes part in nothing. If it has not voted in this boot and the other nodes have quorums without it, it is
-//!   discarded, and the node returns with an empty one. Otherwise an operator decides: data that a vote may depend on is never discarded.
+//! * A rolled-back disk takes part in nothing. If it has not voted in this boot and the other nodes serve all its shards without it, it is
+//!   discarded, and the node returns with an empty one. Otherwise an operator decides: the disk may have the last copy of a shard, or data
+//!   that a vote depends on.
 //!
 //! The first release does not store boots, and its nodes are not waited for.
 //!
@@ -16,11 +17,9 @@
 use crate::clock::{Micros, Mono};
 use crate::config::BootRecords;
 use crate::outbox::Outbox;
-use crate::replicas::Replicas;
 use paxos::{Incarnation, NodeId};
-use placement::{Boot, BootHistory, PeerBoots, ShardId};
+use placement::{Boot, BootHistory, PeerBoots};
 use primitives::FeatureLevel;
-use shard::Replica;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::PeerMessage;
 
@@ -211,22 +210,19 @@ impl RollbackDetector {
             .then(|| rolled_back.unwrap_or_else(|| DiskDoubt::Unconfirmed(self.awaited.iter().copied().collect())))
     }
 
-    /// Returns, once, a peer that proves the rollback, if the disk must be discarded: it has not voted in this boot, and no quorum needs
-    /// it.
-    pub fn poll_discard(&mut self, replicas: &Replicas) -> Option<NodeId> {
-        let confirmed = |voter: NodeId| self.confirmed.contains(&voter);
-        let is_needed = |(_, replica): (ShardId, &Replica)| {
-            let quorum = replica.paxos().quorum();
-            let others = |voter: NodeId| voter != replica.me() && confirmed(voter);
-            !quorum.accept_quorum_where(others) || !quorum.prepare_quorum_where(others)
-        };
-        let must_discard = !self.is_discarded
-            && !self.has_voted
-            && !self.conflicts.is_empty()
-            && self.awaited.is_empty()
-            && !replicas.iter().any(is_needed);
-        self.is_discarded |= must_discard;
-        self.conflicts.keys().next().copied().filter(|_| must_discard && !self.may_vote)
+    /// Whether `peer` has reported that its own disk is not rolled back. An empty disk reports that too.
+    pub fn is_peer_confirmed(&self, peer: NodeId) -> bool {
+        self.confirmed.contains(&peer)
+    }
+
+    /// A peer that proves the rollback, if only its replicas may still keep this disk from being discarded.
+    pub fn witness_for_discard(&self) -> Option<NodeId> {
+        let may_discard = !self.is_discarded && !self.has_voted && self.awaited.is_empty();
+        self.conflicts.keys().next().copied().filter(|_| may_discard)
+    }
+
+    pub fn note_discarded(&mut self) {
+        self.is_discarded = true;
     }
 
     /// Repeats unfinished exchanges with `peers`, and announces the log position if it has advanced.

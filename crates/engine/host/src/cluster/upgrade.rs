@@ -110,6 +110,11 @@ impl Upgrade {
         self.peers.get(&node).and_then(Peer::reads).unwrap_or_default()
     }
 
+    /// Whether `node` has reported a program that cannot read `level`. Until that report, [`Self::reads`] is only a lower bound.
+    pub fn is_known_to_lack(&self, node: NodeId, level: FeatureLevel) -> bool {
+        self.peers.get(&node).and_then(|peer| peer.version.as_ref()).is_some_and(|version| version.reads < level)
+    }
+
     pub fn add(&mut self, node: NodeId) {
         self.peers.entry(node).or_default();
     }

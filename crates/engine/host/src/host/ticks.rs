@@ -98,7 +98,7 @@ impl Host {
 
     /// Starts or stops voting, if the peers' reports on whether this disk was rolled back have changed.
     pub(super) fn check_rollback(&mut self, now: Now) {
-        if self.cluster.check_rollback(now.mono, &self.replicas, &mut self.outbox) {
+        if self.cluster.check_rollback(now.mono, &self.replicas, self.routing.map(), &mut self.outbox) {
             if !self.cluster.rollback().may_vote() {
                 self.step_down(now);
             }

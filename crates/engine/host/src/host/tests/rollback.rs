@@ -74,6 +74,19 @@ fn a_rolled_back_disk_never_votes_and_is_discarded_once_the_others_have_a_quorum
 }
 
 #[test]
+fn a_rolled_back_disk_is_kept_if_the_quorum_without_it_needs_an_empty_disk() {
+    let mut nodes = nodes(true, start(2, 99));
+    nodes.wipe(N2);
+    nodes.connect_both(N1, N2);
+    nodes.connect_both(N2, N3);
+
+    nodes.advance(5 * SECOND);
+    assert!(matches!(nodes.host(N3).doubt(), Some(DiskDoubt::RolledBack { by: N1, .. })));
+    assert!(nodes.host(N3).cluster().rollback().is_peer_confirmed(N2));
+    assert_eq!(verdicts(&nodes).1, []);
+}
+
+#[test]
 fn an_unsuspected_disk_votes_after_a_timeout_and_is_then_never_discarded() {
     let mut nodes = nodes(false, start(2, 99));
     nodes.partitioned = [N1].into();
