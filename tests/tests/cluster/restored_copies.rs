@@ -52,7 +52,7 @@ fn replicas_that_hold_something_else_are_named_with_the_field_and_counted() {
     restore(&cluster, N3, &kept);
     // An operator who knows that n2 is still there should never do this.
     let data = cluster.home(N3).join("data").display().to_string();
-    cli.json(&format!("admin adopt {data}"), 0);
+    let _ = cli.words(&format!("admin adopt {data}")).expect(0).mentions(&["n3 is older", "n2", "bans"]);
     cluster.restart(N1);
     cluster.restart(N3);
     cluster.wait_ready(&[N1, N3], LONG);
@@ -103,4 +103,28 @@ fn a_cluster_runs_on_copied_disks_and_on_an_old_copy_only_after_adopt() {
     for at in ["30980,8190", "30981,8190"] {
         assert_eq!(cli.json(&format!("field {at}"), 0)["field"]["owner"], "sid");
     }
+}
+
+#[test]
+fn adopt_changes_no_disk_while_a_node_runs_or_the_disks_are_of_different_moments() {
+    let mut cluster = Cluster::start("copy-mixed", Size { nodes: 3, shards: 1 });
+    let cli = cluster.cli();
+    let kept = cluster.folder().join("kept");
+    cluster.down();
+    copy(&cluster.home(N3).join("data"), &kept);
+    cluster.run_nodes(&THREE);
+    cluster.stop(N1);
+    cli.json("claim 30980,8190 --as sid", 0);
+
+    let starts = cluster.home(N1).join("data/STARTS");
+    let before = std::fs::read_to_string(&starts).unwrap();
+    assert_ne!(cli.words("admin adopt data").status, Some(0));
+
+    cluster.stop(N2);
+    cluster.stop(N3);
+    restore(&cluster, N3, &kept);
+    let _ = cli.words("admin adopt data").expect(2).mentions(&["n3 is older", "n2", "--yes"]);
+    assert_eq!(std::fs::read_to_string(&starts).unwrap(), before);
+
+    assert_eq!(cli.json("admin adopt data --yes", 0)["outcome"], "adopted");
 }

@@ -17,6 +17,7 @@
 //! | `pages.redb` | the checkpoints |
 
 mod access;
+mod adoption;
 mod boots;
 mod cheers;
 mod error;
@@ -31,6 +32,7 @@ mod upgrade;
 mod version;
 
 pub use access::AccessFile;
+pub use adoption::{Adoption, DiskBoots};
 pub use error::DataError;
 pub use inspection::{InspectedShard, Inspection, Progress};
 pub use upgrade::Upgrade;
@@ -266,19 +268,6 @@ impl DataDir {
         let identity = Identity { incarnation, ..self.meta.identity };
         self.meta = Meta { identity, boots: 0, stores: false, ..self.meta };
         self.write_meta()
-    }
-
-    /// Declares this directory the newest copy of its node's data, overriding the boots that peers remember. The node must not be running.
-    pub fn adopt(path: &Path) -> Result<Identity, DataError> {
-        let (_lock, meta) = lock_and_identify(path)?;
-        let mut meta = meta.filter(|meta| meta.stores).ok_or_else(|| DataError::Empty { path: path.to_owned() })?;
-        let (mut boot_file, _) = Boots::read(path)?;
-        meta.boots = boot_file.past.adopt(meta.boots);
-        // Write the boot count first: a crash after that only skips boot numbers. In the other order, a crash would leave later boots
-        // numbered below the adoption, where peers' records are ignored, so a later rollback would go undetected.
-        meta.write(&path.join("VERSION"))?;
-        boot_file.write(path, false)?;
-        Ok(meta.identity)
     }
 
     /// Closes a directory that was prepared offline. It may be copied to its machine without counting as a rolled-back disk.

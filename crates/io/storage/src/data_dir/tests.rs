@@ -44,6 +44,10 @@ fn used() -> Scratch {
     dir
 }
 
+fn adopt(path: &std::path::Path) -> Result<(), DataError> {
+    super::Adoption::prepare(path)?.commit()
+}
+
 #[test]
 fn a_restart_finds_checkpoint_and_log_counts_the_boot_and_keeps_the_incarnation() {
     let dir = used();
@@ -319,7 +323,7 @@ fn copied_files_are_told_from_those_that_were_written_until_they_are_trusted_or_
     copy(&part.path().join("kept"), &part.path().join("log"));
     assert!(is_copied(&part));
     let boots = open(&part, 9).expect("ours").boots();
-    DataDir::adopt(part.path()).expect("sound");
+    adopt(part.path()).expect("sound");
     assert!(!is_copied(&part));
     assert!(open(&part, 9).expect("ours").boots() > boots + 1_000_000, "later than all that others remember");
 }
@@ -331,13 +335,13 @@ fn an_interrupted_adoption_never_exempts_later_boots_from_checks() {
         // The new content of a file is prepared under this name.
         let taken = dir.path().join(format!("{file}.{}.tmp", std::process::id()));
         fs::create_dir(&taken).expect("room");
-        DataDir::adopt(dir.path()).expect_err("one file cannot be written");
+        adopt(dir.path()).expect_err("one file cannot be written");
         fs::remove_dir(&taken).expect("there");
         let data = open(&dir, 9).expect("ours");
         let (adopted, boots) = (data.boot_history().adopted(), data.boots());
         assert!(adopted <= boots, "without {file}: start {boots}, adopted from {adopted} on");
         drop(data);
-        DataDir::adopt(dir.path()).expect("nothing is in the way");
+        adopt(dir.path()).expect("nothing is in the way");
         let data = open(&dir, 9).expect("ours");
         assert!(data.boot_history().adopted() > boots && data.boot_history().adopted() < data.boots());
     }
@@ -357,7 +361,7 @@ fn a_reset_disk_is_empty_in_a_new_incarnation_and_remembers_peers_boots() {
     assert_eq!((data.identity().incarnation, data.boots(), data.is_copied()), (Incarnation(8), 1, false));
     assert_eq!((data.met().len(), data.boot_history().boots().len()), (0, 1));
     assert_eq!(data.peer_boots()[&NodeId(2)], peer_boots);
-    assert!(matches!(DataDir::adopt(Scratch::new().path()), Err(DataError::Empty { .. })));
+    assert!(matches!(adopt(Scratch::new().path()), Err(DataError::Empty { .. })));
 }
 
 #[test]
