@@ -9,7 +9,7 @@ use crate::output::Failure;
 use crate::session::Heartbeat;
 use archive::WorldStore;
 use history::store::Head;
-use history::{DatabaseFault, Error, Feed};
+use history::{DatabaseFault, Error, Feed, RetentionChoice};
 use history_postgres::{Database, DatabaseUrl};
 use ring::digest::{SHA256, digest};
 use std::cell::Cell;
@@ -27,6 +27,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 pub async fn open(
     url: &DatabaseUrl,
     directory: &Directory,
+    retention: RetentionChoice,
     heartbeat: &Heartbeat,
 ) -> Result<(Arc<Database>, Feed), Failure> {
     let file = if directory.has_feed() { Some(Arc::new(directory.open_feed().await?)) } else { None };
@@ -36,7 +37,7 @@ pub async fn open(
 
     let opened = loop {
         let (url, directory, file) = (url.clone(), directory.clone(), file.clone());
-        match blocking(move || connect(&url, &directory, file.as_deref())).await {
+        match blocking(move || connect(&url, &directory, file.as_deref(), retention)).await {
             Err(Error::Database(error)) if error.fault != DatabaseFault::Misconfigured => {
                 heartbeat.note_failure(&error.to_string());
             }
@@ -52,7 +53,12 @@ pub async fn open(
     Ok(opened)
 }
 
-fn connect(url: &DatabaseUrl, directory: &Directory, file: Option<&Feed>) -> Result<(Arc<Database>, Feed), Error> {
+fn connect(
+    url: &DatabaseUrl,
+    directory: &Directory,
+    file: Option<&Feed>,
+    retention: RetentionChoice,
+) -> Result<(Arc<Database>, Feed), Error> {
     let database = Arc::new(Database::connect(url, random())?);
     match file {
         Some(file) => import(&database, directory, file)?,
@@ -60,7 +66,10 @@ fn connect(url: &DatabaseUrl, directory: &Directory, file: Option<&Feed>) -> Res
     }
 
     let feed = Feed::new(database.clone())?;
-    feed.check_cluster(directory.cluster).map(|()| (database, feed))
+    feed.check_cluster(directory.cluster)?;
+    // This process may never get the lease, and the holder may have no limits of its own.
+    feed.store().save_retention(retention)?;
+    Ok((database, feed))
 }
 
 fn import(database: &Database, directory: &Directory, file: &Feed) -> Result<(), Error> {
@@ -79,19 +88,47 @@ fn import(database: &Database, directory: &Directory, file: &Feed) -> Result<(),
     database.import(file, world.as_mut().map(|world| world as &mut dyn WorldStore), random(), &report)
 }
 
+/// The `webhooks.toml` that was last read from this directory.
+#[derive(Clone)]
+struct SeenFile {
+    hash: Vec<u8>,
+    /// `None` if the database has refused the text as superseded.
+    version: Option<u64>,
+}
+
+impl SeenFile {
+    fn from_marker(bytes: &[u8]) -> Option<Self> {
+        let (hash, version) = bytes.split_last_chunk()?;
+        Some(Self { hash: hash.to_vec(), version: Some(u64::from_be_bytes(*version)) })
+    }
+
+    fn to_marker(&self) -> Option<Vec<u8>> {
+        Some([&self.hash[..], &self.version?.to_be_bytes()].concat())
+    }
+}
+
 /// Stores `webhooks.toml` whenever it changes. A missing file changes nothing: the disk may have been emptied.
 pub async fn store_webhooks(shared: &Arc<SharedFeed>, database: &Arc<Database>) -> Infallible {
     let marker = shared.directory.path.join(STORED_MARKER);
-    let (mut stored, mut reported) = (std::fs::read(&marker).unwrap_or_default(), None);
+    let mut seen = SeenFile::from_marker(&std::fs::read(&marker).unwrap_or_default());
+    let mut reported = None;
     loop {
-        let (database, known) = (database.clone(), stored.clone());
-        let result = shared.access(move |shared| store_if_changed(&shared.directory, &database, &known)).await;
+        let database = database.clone();
+        let known = seen.clone();
+        let result = shared.access(move |shared| store_if_changed(&shared.directory, &database, known.as_ref())).await;
         match &result {
             Ok(Some(changed)) => {
-                stored.clone_from(changed);
-                // From a read-only directory, each start stores the file.
-                let _ = std::fs::write(&marker, changed);
-                tracing::info!("stored webhooks.toml in the database");
+                seen = Some(changed.clone());
+                if let Some(bytes) = changed.to_marker() {
+                    // From a read-only directory, each start offers the file.
+                    let _ = std::fs::write(&marker, bytes);
+                    tracing::info!("stored webhooks.toml in the database");
+                } else {
+                    tracing::warn!(
+                        "webhooks.toml is ignored, because a later one has replaced it in the database; to go back to it, edit it \
+                         (a comment is enough)"
+                    );
+                }
             }
             Err(error) if reported.as_ref() != Some(error) => {
                 tracing::error!("{error}; the webhooks stay as they were");
@@ -103,13 +140,25 @@ pub async fn store_webhooks(shared: &Arc<SharedFeed>, database: &Arc<Database>) 
     }
 }
 
-/// Returns the new content of the marker.
-fn store_if_changed(directory: &Directory, database: &Database, known: &[u8]) -> Result<Option<Vec<u8>>, Failure> {
+/// Returns the file if it differs from the `known` one.
+fn store_if_changed(
+    directory: &Directory,
+    database: &Database,
+    known: Option<&SeenFile>,
+) -> Result<Option<SeenFile>, Failure> {
     let Some((text, _)) = webhook_file::read_with_text(&directory.webhooks_file())? else { return Ok(None) };
-    let hash = digest(&SHA256, text.as_bytes());
-    let stored = match known.strip_prefix(hash.as_ref()).and_then(<[u8]>::first_chunk) {
-        Some(version) => database.restore_webhooks(&text, u64::from_be_bytes(*version)).map(|()| None),
-        None => database.set_webhooks(&text).map(|version| Some([hash.as_ref(), &version.to_be_bytes()].concat())),
+    let hash = digest(&SHA256, text.as_bytes()).as_ref().to_vec();
+
+    let version = match known {
+        Some(known) if known.hash == hash => {
+            if let Some(version) = known.version {
+                database.restore_webhooks(&text, version).map_err(Failure::machine)?;
+            }
+            return Ok(None);
+        }
+        // An edit is deliberate, even if it goes back to an earlier text.
+        Some(_) => database.set_webhooks(&text).map(Some),
+        None => database.offer_webhooks(&text),
     };
-    stored.map_err(Failure::machine)
+    Ok(Some(SeenFile { hash, version: version.map_err(Failure::machine)? }))
 }

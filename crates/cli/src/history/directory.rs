@@ -4,7 +4,6 @@ use crate::output::{Exit, Failure};
 use history::{DatabaseFault, Error, Feed};
 use paxos::{Incarnation, NodeId};
 use placement::ClusterId;
-use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -12,6 +11,8 @@ use storage::{FilePages, Identity, PagesError};
 
 const FEED: &str = "events.redb";
 const WORLD: &str = "world.redb";
+/// The folder for the files of earlier imports.
+const EARLIER_IMPORTS: &str = "earlier.imported";
 const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 const WORLD_CACHE_BYTES: usize = 16 << 20;
 
@@ -80,14 +81,25 @@ impl Directory {
 
     /// Renames the files, so that no second service continues the feed from them.
     pub fn mark_imported(&self) -> Result<(), Failure> {
-        [WORLD, FEED].into_iter().try_for_each(|name| {
-            match std::fs::rename(self.path.join(name), self.imported(name)) {
-                Err(error) if error.kind() != ErrorKind::NotFound => {
-                    Err(Failure::io("rename", &self.path.join(name), &error))
-                }
-                _ => Ok(()),
+        for name in [WORLD, FEED] {
+            let path = self.path.join(name);
+            if path.exists() {
+                let renamed = self.keep_earlier_import(name).and_then(|()| std::fs::rename(&path, self.imported(name)));
+                renamed.map_err(|error| Failure::io("rename", &path, &error))?;
             }
-        })
+        }
+        Ok(())
+    }
+
+    /// An earlier import may have gone to a database that no longer exists.
+    fn keep_earlier_import(&self, name: &str) -> std::io::Result<()> {
+        if !self.imported(name).exists() {
+            return Ok(());
+        }
+
+        let folder = self.path.join(EARLIER_IMPORTS);
+        std::fs::create_dir_all(&folder)?;
+        std::fs::rename(self.imported(name), folder.join(format!("{:016x}-{name}", random())))
     }
 
     fn imported(&self, name: &str) -> PathBuf {

@@ -14,6 +14,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout_at};
+use wire::processes::ProcessFault;
 
 /// Another process may take a lease that was not renewed for this long.
 const TERM: Duration = Duration::from_secs(8);
@@ -50,6 +51,7 @@ impl Candidate<'_> {
             tracing::warn!("{error}");
         }
         self.shared.heartbeat.clear_webhooks();
+        self.shared.heartbeat.set_fault(ProcessFault::RetentionDelayed, None);
     }
 
     async fn term(&self) -> Result<Infallible, Error> {

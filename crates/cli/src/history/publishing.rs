@@ -4,13 +4,14 @@ use super::shared::{SharedFeed, blocking};
 use crate::session::ClusterNodes;
 use archive::{Followed, Horizon, Nodes, Replay, Workers, WorldStore};
 use client::Client;
-use history::{Error, Publisher, PublisherConfig, Retention, Step};
+use history::{Error, Publisher, PublisherConfig, RetentionChoice, Step};
 use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout_at};
+use wire::processes::ProcessFault;
 
 /// The interval of rounds. A query that waits for the feed to catch up starts one at once.
 const ROUND_INTERVAL: Duration = Duration::from_millis(500);
@@ -20,10 +21,13 @@ const MIN_PAUSE: Duration = Duration::from_millis(25);
 const CONFIRMATION_SPACING: Duration = Duration::from_millis(4);
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(30);
 const COMMIT_EVENTS: usize = 16_384;
+/// How often the stored retention is read again. A standby may have changed it.
+const RETENTION_INTERVAL: Duration = Duration::from_secs(30);
 
 #[derive(Clone)]
 pub struct Settings {
-    pub retention: Retention,
+    /// The limits on the command line.
+    pub retention: RetentionChoice,
     /// Whether the nodes knew of a history service before this one started.
     pub has_predecessor: bool,
     pub workers: Option<Arc<dyn Workers>>,
@@ -80,12 +84,25 @@ fn empty_world(shared: &SharedFeed) -> Result<Box<dyn WorldStore>, archive::Erro
     })
 }
 
+fn report_delayed_retention(shared: &SharedFeed) {
+    let is_delayed = shared.database.as_ref().is_some_and(|database| database.is_retention_delayed());
+    let cause = is_delayed.then_some("another session holds a lock on the events");
+    shared.heartbeat.set_fault(ProcessFault::RetentionDelayed, cause);
+}
+
 async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> Result<Infallible, Error> {
+    let default = shared.feed.default_retention();
+    let read_retention =
+        || shared.feed.store().retention().map(|stored| settings.retention.or(stored).resolve(default));
+    let retention = read_retention()?;
+    let mut retention_read = Instant::now();
+    tracing::info!(keep_s = retention.age.as_secs(), keep_events = retention.events, "retention");
+
     let nodes = ClusterNodes::connect(client).await.of_service(&shared.heartbeat);
     let replay = |store| Replay::new(store, settings.memory_bytes);
     let config = PublisherConfig {
         cluster: shared.directory.cluster,
-        retention: settings.retention,
+        retention,
         checkpoint_interval: CHECKPOINT_INTERVAL,
         commit_events: COMMIT_EVENTS,
         has_predecessor: settings.has_predecessor || shared.has_served(),
@@ -95,6 +112,7 @@ async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> R
     let mut publisher = Publisher::new(&nodes, &shared.feed, stored_world(shared).map(replay), config)?;
     // A lower retention frees a full disk, on which no round would succeed.
     publisher.maintain()?;
+    shared.feed.store().save_retention(settings.retention)?;
 
     let (mut logged, mut next_confirmation) = (String::new(), Instant::now());
     loop {
@@ -137,7 +155,13 @@ async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> R
             .synced
             .send_replace(publisher.synced().and_then(|synced| now.checked_sub(elapsed.saturating_sub(synced))));
 
+        if retention_read.elapsed() >= RETENTION_INTERVAL {
+            publisher.set_retention(read_retention()?);
+            retention_read = Instant::now();
+        }
         publisher.maintain()?;
+        report_delayed_retention(shared);
+
         sleep(MIN_PAUSE).await;
         if timeout_at((began + ROUND_INTERVAL).into(), shared.round_wanted.notified()).await.is_ok() {
             next_confirmation = began;

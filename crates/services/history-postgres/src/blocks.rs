@@ -1,9 +1,9 @@
 //! The events, in *blocks*: consecutive events of one commit in one row, with an array for each column.
 
 use crate::pool::Pool;
-use crate::statement::{Statement, altered, sql};
-use history::Error;
+use crate::statement::{Statement, altered, only, sql};
 use history::store::{Row, Segment, StoredRow};
+use history::{DatabaseError, Error};
 use std::ops::Range;
 use wire::history::EventId;
 use world::WorldEvent;
@@ -88,6 +88,12 @@ pub(crate) fn read(pool: &Pool, positions: &[u64]) -> Result<Vec<StoredRow>, Err
     }
     rows.sort_unstable_by_key(|row| row.position);
     Ok(rows)
+}
+
+/// The number of partitions before `first`.
+pub(crate) fn expired_partitions(pool: &Pool, first: u64) -> Result<u64, DatabaseError> {
+    only(pool.query(sql("SELECT count(*) FROM icefarm_store.partitions WHERE stop <= $1").number(first))?)?
+        .number("count")
 }
 
 /// Drops the partitions before `first`. A small world takes months to fill one, so a second transaction deletes some expired rows.

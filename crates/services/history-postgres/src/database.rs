@@ -9,9 +9,9 @@ use crate::world::World;
 use crate::{migrations, points, postings};
 use archive::WorldStore;
 use history::store::{Commit, Consumer, Found, Head, Loaded, Lookup, Store, StoredRow, Tip};
-use history::{DatabaseError, DatabaseFault, Error, Feed};
+use history::{DatabaseError, DatabaseFault, Error, Feed, RetentionChoice};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use wire::codec;
 
@@ -23,8 +23,16 @@ const RECLAIM_INTERVAL: Duration = Duration::from_secs(30);
 pub struct Database {
     pool: Arc<Pool>,
     lease: Arc<Lease>,
-    /// The last reclamation: its time, and the first partition that it has kept.
-    reclaimed: Mutex<Option<(Instant, u64)>>,
+    /// The last reclamation of this term.
+    reclaimed: Mutex<Option<Reclamation>>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Reclamation {
+    at: Instant,
+    /// The first partition that had not expired.
+    kept: u64,
+    is_delayed: bool,
 }
 
 impl Database {
@@ -57,7 +65,12 @@ impl Database {
             return Err(DatabaseFault::Misconfigured.because(why).into());
         }
         if !found.get::<bool>("is_importing")? {
-            return Ok(());
+            if feed.is_exported_to(self)? {
+                return Ok(());
+            }
+            let why = "it has an earlier copy of this feed, and lacks the later events of events.redb: use an empty database, or \
+                       another --data to give those events up";
+            return Err(DatabaseFault::Misconfigured.because(why).into());
         }
 
         if !self.lease.acquire(random, Duration::ZERO)? {
@@ -92,12 +105,15 @@ impl Database {
 
     /// Replaces that text, and returns its version. Any process may.
     pub fn set_webhooks(&self, text: &str) -> Result<u64, DatabaseError> {
-        // The clock keeps the versions ascending after a restore.
-        let upsert = sql("
-            INSERT INTO icefarm_store.webhooks (file, version) VALUES ($1, extract(epoch FROM now()) * 1000)
-            ON CONFLICT (is_only) DO UPDATE SET file = $1, version = greatest(excluded.version, webhooks.version + 1)
-            RETURNING version");
-        only(self.pool.query(upsert.bind(text.to_owned()))?)?.number("version")
+        only(self.pool.query(sql(SET_WEBHOOKS).bind(text.to_owned()).bind(true))?)?.number("version")
+    }
+
+    /// Like [`Database::set_webhooks`], for a text of unknown age. Returns `None`, and stores nothing, if another has replaced it before.
+    pub fn offer_webhooks(&self, text: &str) -> Result<Option<u64>, DatabaseError> {
+        // With the lock, the check sees a replacement that is being committed.
+        let lock = sql("SELECT FROM icefarm_store.webhooks FOR UPDATE");
+        let stored = self.pool.transaction(vec![lock, sql(SET_WEBHOOKS).bind(text.to_owned()).bind(false)])?;
+        stored.first().map(|record| record.number("version")).transpose()
     }
 
     /// Stores this version again if the database has gone back to before it.
@@ -108,7 +124,24 @@ impl Database {
             ON CONFLICT (is_only) DO UPDATE SET file = $1, version = $2 WHERE webhooks.version < $2");
         self.pool.query(upsert.bind(text.to_owned()).number(version)).map(drop)
     }
+
+    /// Whether another session's lock has kept this holder's last attempt from dropping expired partitions.
+    pub fn is_retention_delayed(&self) -> bool {
+        self.reclaimed().is_some_and(|last| last.is_delayed)
+    }
+
+    fn reclaimed(&self) -> MutexGuard<'_, Option<Reclamation>> {
+        self.reclaimed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
+
+/// `$2` allows a superseded text. The clock keeps the versions ascending after a restore.
+const SET_WEBHOOKS: &str = "
+    INSERT INTO icefarm_store.webhooks (file, version)
+    SELECT $1::text, extract(epoch FROM now()) * 1000
+    WHERE $2 OR NOT EXISTS (SELECT FROM icefarm_store.superseded_webhooks WHERE hash = sha256(convert_to($1, 'UTF8')))
+    ON CONFLICT (is_only) DO UPDATE SET file = $1, version = greatest(excluded.version, webhooks.version + 1)
+    RETURNING version";
 
 /// The check spares a process that starts the wait for the holder's transaction.
 const CREATE_FEED: &str = "
@@ -173,6 +206,9 @@ impl Store for Database {
         statements.extend(rankings.map_or_else(|| points::count(rows), points::replace));
 
         if let Some(epochs) = epochs {
+            // A term begins, and other holders may have reclaimed since the last one.
+            *self.reclaimed() = None;
+
             let insert = sql("INSERT INTO icefarm_store.epochs SELECT * FROM unnest($1::bigint[], $2::bigint[])");
             statements.push(sql("DELETE FROM icefarm_store.epochs"));
             statements.push(insert.numbers(epochs.keys().copied()).numbers(epochs.values().copied()));
@@ -194,13 +230,21 @@ impl Store for Database {
     }
 
     fn reclaim(&self, first: u64) -> Result<(), Error> {
-        let mut last = self.reclaimed.lock().unwrap_or_else(PoisonError::into_inner);
-        if first == 0 || last.is_some_and(|(at, kept)| at.elapsed() < RECLAIM_INTERVAL && kept == first / PARTITION) {
+        let kept = first / PARTITION;
+        if first == 0 || self.reclaimed().is_some_and(|last| last.at.elapsed() < RECLAIM_INTERVAL && last.kept == kept)
+        {
             return Ok(());
         }
 
-        *last = Some((Instant::now(), first / PARTITION));
-        Ok(blocks::reclaim(first).into_iter().try_for_each(|statement| self.lease.fenced(vec![statement]).map(drop))?)
+        let expired = blocks::expired_partitions(&self.pool, first)?;
+        for statement in blocks::reclaim(first) {
+            self.lease.fenced(vec![statement])?;
+        }
+
+        // One attempt drops a limited number, so a remainder alone is no delay.
+        let is_delayed = expired > 0 && blocks::expired_partitions(&self.pool, first)? == expired;
+        *self.reclaimed() = Some(Reclamation { at: Instant::now(), kept, is_delayed });
+        Ok(())
     }
 
     fn rows(&self, positions: &[u64]) -> Result<Vec<StoredRow>, Error> {
@@ -228,6 +272,19 @@ impl Store for Database {
             INSERT INTO icefarm_store.consumers VALUES ($1, $2, $3)
             ON CONFLICT (name) DO UPDATE SET next_position = $2, tag = $3");
         Ok(self.lease.fenced(vec![upsert.bind(Vec::from(name)).number(*position).bind(tag.clone())]).map(drop)?)
+    }
+
+    fn retention(&self) -> Result<RetentionChoice, Error> {
+        let stored = only(self.pool.query(sql("SELECT age_ms, events FROM icefarm_store.retention"))?)?;
+        let limit = |column| stored.get::<Option<i64>>(column).map(|limit| limit.map(i64::cast_unsigned));
+        Ok(RetentionChoice { age_ms: limit("age_ms")?, events: limit("events")? })
+    }
+
+    fn save_retention(&self, choice: RetentionChoice) -> Result<(), Error> {
+        let update =
+            sql("UPDATE icefarm_store.retention SET age_ms = coalesce($1, age_ms), events = coalesce($2, events)");
+        let update = update.bind(choice.age_ms.map(u64::cast_signed)).bind(choice.events.map(u64::cast_signed));
+        Ok(self.pool.query(update).map(drop)?)
     }
 }
 

@@ -1,10 +1,18 @@
-//! Copies a feed to another store, with its cursors, scores, ages and consumers.
+//! Copies a feed to another store, with its cursors, scores, ages, retention and consumers.
 
+use crate::epochs::Epochs;
 use crate::error::Error;
 use crate::feed::Feed;
-use crate::store::{self, Commit, Head, Rankings, Row, Segment, Store};
+use crate::store::{self, Commit, Head, Loaded, Rankings, Row, Segment, Store};
 
 impl Feed {
+    /// Whether `target` has got all events of this feed. The id does not tell: copies of a feed share it, and may have continued apart.
+    pub fn is_exported_to(&self, target: &dyn Store) -> Result<bool, Error> {
+        let Loaded { head, epochs, .. } = target.load(false)?;
+        let end = self.end();
+        Ok(end.position <= head.next && Epochs::new(head.id, epochs).has_issued(end, head.first))
+    }
+
     /// Fills the empty `target`, which is a feed only once this has succeeded. `on_progress` gets the number of events so far.
     pub fn export(&self, target: &dyn Store, on_progress: &dyn Fn(u64)) -> Result<(), Error> {
         let (source, kept, state) = (self.head(), self.kept(), self.read());
@@ -25,6 +33,7 @@ impl Feed {
             Ok(())
         })?;
 
+        target.save_retention(self.store().retention()?)?;
         for (name, consumer) in self.store().consumers()? {
             target.save_consumer(&name, &consumer)?;
         }

@@ -190,6 +190,12 @@ impl Feed {
         self.commit(&updating, self.head(), &[], true)
     }
 
+    /// The limits that apply where none is chosen.
+    pub fn default_retention(&self) -> Retention {
+        let State { head, ages, .. } = &*self.read();
+        Retention::default_for(ages, &(head.first..head.next))
+    }
+
     /// Drops the events that exceed `limits`. `uptime` is the time since this process became the writer.
     pub fn prune(&self, limits: Retention, uptime: Duration) -> Result<(), Error> {
         let (updating, kept) = (self.lock(), self.kept());

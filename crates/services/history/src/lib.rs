@@ -41,5 +41,5 @@ mod terms;
 pub use error::{DatabaseError, DatabaseFault, Error};
 pub use feed::Feed;
 pub use publisher::{Publisher, PublisherConfig, Step};
-pub use retention::Retention;
+pub use retention::{Retention, RetentionChoice};
 pub use store::Consumer;

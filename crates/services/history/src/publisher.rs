@@ -137,6 +137,11 @@ impl<'a> Publisher<'a> {
         Ok(Step::Round(followed))
     }
 
+    /// Replaces [`PublisherConfig::retention`].
+    pub fn set_retention(&mut self, retention: Retention) {
+        self.config.retention = retention;
+    }
+
     /// The work between two steps, for which no event has to wait: checkpoints and retention. Each call stores only a few shards.
     pub fn maintain(&mut self) -> Result<(), Error> {
         let (Some(follower), now) = (&mut self.follower, self.nodes.elapsed()) else { return Ok(()) };

@@ -3,6 +3,7 @@
 use crate::error::Error;
 pub use crate::rankings::Rankings;
 pub use crate::retention::Ages;
+use crate::retention::RetentionChoice;
 pub use crate::row::Row;
 pub use crate::scoring::Points;
 pub use crate::segment::Segment;
@@ -40,6 +41,12 @@ pub trait Store: Debug + Send + Sync {
 
     /// Saves a consumer. Any thread of the committing process may.
     fn save_consumer(&self, name: &str, consumer: &Consumer) -> Result<(), Error>;
+
+    /// The saved limits.
+    fn retention(&self) -> Result<RetentionChoice, Error>;
+
+    /// Saves the limits that `choice` has, and keeps the others. Any process may.
+    fn save_retention(&self, choice: RetentionChoice) -> Result<(), Error>;
 }
 
 /// The state of a feed, which every commit replaces. The type is encoded by position, and a store keeps the skipped fields beside it.

@@ -47,6 +47,30 @@ fn a_directory_moves_with_its_cursors_scores_and_webhook_position() {
 
 #[test]
 #[ignore = "needs PostgreSQL"]
+fn a_directory_that_has_continued_since_a_rehearsed_import_is_refused() {
+    let mut site = Site::start("database-rehearsal");
+    let cli = site.cluster().cli();
+    let real = site.cluster().folder().join("history");
+    let rehearsal = site.cluster().folder().join("rehearsal");
+    stop(service(site.cluster(), ""));
+    cluster_tests::copy(&real, &rehearsal);
+
+    let on_files = service(site.cluster(), "");
+    site.claim(2);
+    assert_eq!(events(&cli, "").len(), 2);
+    stop(on_files);
+
+    must(fs::write(rehearsal.join("events.redb.imported"), "an earlier import"));
+    stop(site.holder("rehearsal"));
+
+    let mut refused = site.process("history", "database");
+    assert!(real.join("events.redb").exists(), "{}", refused.stderr());
+    assert_eq!(refused.wait_ended(LONG).code(), Some(2));
+    assert_eq!(must(fs::read_dir(rehearsal.join("earlier.imported"))).count(), 1);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
 fn the_directory_of_release_3_moves_and_its_feed_goes_on() {
     // The release's data fixes the QUIC ports.
     let mut cluster = Cluster::prepare_exclusive("database-release", SMALL);

@@ -7,9 +7,11 @@
 //! | `outages` | a database that is down, full, or has gone back in time |
 //! | `configuration` | wrong URLs and databases, and TLS |
 //! | `imports` | directories that move into the database |
+//! | `settings` | processes whose webhooks or retention differ, and retention that is delayed |
 
 mod configuration;
 mod imports;
 mod outages;
+mod settings;
 mod site;
 mod takeovers;

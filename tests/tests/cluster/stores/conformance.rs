@@ -1,7 +1,7 @@
 //! One suite for both stores: order, cursors, filters, inboxes, privacy, gaps, retention and rankings.
 
 use super::*;
-use history::{Consumer, Retention};
+use history::{Consumer, Retention, RetentionChoice};
 use wire::history::News;
 use world::{FieldId, Rect};
 
@@ -30,6 +30,7 @@ on_both_stores! {
     ties_share_a_rank_and_a_restart_counts_nothing_twice,
     a_week_begins_on_monday_and_the_last_one_is_kept_with_its_late_events,
     cursors_and_consumers_outlast_their_writer,
+    a_limit_that_is_not_named_stays_and_the_default_covers_what_the_feed_holds,
     a_new_base_corrects_the_land_and_tells_gateways_that_anybody_may_have_news,
     a_ban_hides_a_player_until_it_is_lifted_and_a_cheer_for_oneself_does_not_count,
     a_clock_that_was_a_year_ahead_costs_no_event_and_no_weekly_score,
@@ -199,4 +200,19 @@ fn a_clock_that_was_a_year_ahead_costs_no_event_and_no_weekly_score(feed: &Feed)
 
     feed.prune(month, month.age).unwrap();
     assert_eq!(feed.kept(), 3..3, "the event from the future expires with the others");
+}
+
+fn a_limit_that_is_not_named_stays_and_the_default_covers_what_the_feed_holds(feed: &Feed) {
+    let days = |count: u64| Duration::from_hours(24 * count);
+    assert_eq!(feed.default_retention().age, days(30));
+    for day in [1, 101] {
+        append(feed, MONDAY, [claim("sid")]);
+        feed.prune(Retention { age: days(365), events: 9 }, days(day)).unwrap();
+    }
+    assert_eq!(feed.default_retention().age, days(100));
+
+    feed.store().save_retention(RetentionChoice::new(Some(days(365)), Some(u64::MAX))).unwrap();
+    feed.store().save_retention(RetentionChoice::new(Some(days(7)), None)).unwrap();
+    let limits = feed.store().retention().unwrap().resolve(feed.default_retention());
+    assert_eq!(limits, Retention { age: days(7), events: u64::MAX });
 }

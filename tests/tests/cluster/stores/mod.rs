@@ -11,7 +11,7 @@
 
 mod conformance;
 mod file;
-mod postgres;
+pub mod postgres;
 mod views;
 
 use archive::Source;

@@ -49,6 +49,11 @@ fn processes_that_start_together_migrate_once_and_refuse_a_later_schema() {
     let url = server.url().parse().unwrap();
     std::thread::scope(|scope| (0..4).for_each(|_| _ = scope.spawn(|| Database::connect(&url, 1).unwrap())));
 
+    let version = server.sql("SELECT max(version) FROM icefarm_store.migrations").unwrap();
+    assert_eq!(version, "2", "version 0.4.0 refuses any later one");
+    server.sql("INSERT INTO icefarm_store.compatible_migrations VALUES (1000)").unwrap();
+    Database::connect(&url, 1).unwrap();
+
     server.sql("INSERT INTO icefarm_store.migrations VALUES (1000)").unwrap();
     assert!(Database::connect(&url, 1).unwrap_err().cause.contains("upgrade this program"));
 }
@@ -113,7 +118,7 @@ fn a_holder_that_wakes_after_a_takeover_writes_nothing() {
 }
 
 /// Leaves a transaction open that has run `statement`, until its connection is terminated.
-fn hang_after(server: &Postgres, statement: &str, meanwhile: impl FnOnce()) {
+pub fn hang_after(server: &Postgres, statement: &str, meanwhile: impl FnOnce()) {
     const SLEEPERS: &str = "FROM pg_stat_activity WHERE wait_event = 'PgSleep'";
     std::thread::scope(|scope| {
         let hanging = scope.spawn(|| server.sql(&format!("BEGIN; {statement}; SELECT pg_sleep(60)")));

@@ -4,10 +4,11 @@ mod schema;
 
 use self::schema::{
     AGES, CONSUMER_TAGS, CONSUMERS, EPOCHS, EVENTS, FORMAT, FORMAT_KEY, HEAD_KEY, INDEX, LINEAGE_KEY, META,
-    OTHER_WEEKS, RANKINGS, SEGMENT,
+    OTHER_WEEKS, RANKINGS, RETENTION_KEY, SEGMENT,
 };
 use crate::error::Error;
 use crate::rankings::Boards;
+use crate::retention::RetentionChoice;
 use crate::store::{Commit, Consumer, Found, Head, Loaded, Lookup, Rankings, Row, Store, StoredRow, Term, Tip};
 use redb::backends::InMemoryBackend;
 use redb::{Database, ReadTransaction, ReadableDatabase, ReadableTable, WriteTransaction};
@@ -164,6 +165,18 @@ impl Store for FileStore {
         let transaction = begin_write(&self.0)?;
         transaction.open_table(CONSUMERS)?.insert(name, consumer.position)?;
         transaction.open_table(CONSUMER_TAGS)?.insert(name, consumer.tag.as_str())?;
+        Ok(transaction.commit()?)
+    }
+
+    fn retention(&self) -> Result<RetentionChoice, Error> {
+        let stored = self.0.begin_read()?.open_table(META)?.get(RETENTION_KEY)?;
+        Ok(stored.map(|bytes| codec::decode("retention", bytes.value())).transpose()?.unwrap_or_default())
+    }
+
+    fn save_retention(&self, choice: RetentionChoice) -> Result<(), Error> {
+        let merged = choice.or(self.retention()?);
+        let transaction = begin_write(&self.0)?;
+        transaction.open_table(META)?.insert(RETENTION_KEY, &*codec::encode(&merged))?;
         Ok(transaction.commit()?)
     }
 }

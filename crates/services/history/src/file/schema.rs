@@ -9,11 +9,13 @@ use redb::TableDefinition;
 
 pub(crate) const FORMAT: u32 = 1;
 
-/// The values of [`FORMAT_KEY`], [`HEAD_KEY`] and [`LINEAGE_KEY`].
+/// The values of [`FORMAT_KEY`], [`HEAD_KEY`], [`LINEAGE_KEY`] and [`RETENTION_KEY`].
 pub(crate) const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
 pub(crate) const FORMAT_KEY: &str = "format";
 pub(crate) const HEAD_KEY: &str = "head";
 pub(crate) const LINEAGE_KEY: &str = "lineage";
+/// Versions before 0.5.0 ignore it.
+pub(crate) const RETENTION_KEY: &str = "retention";
 /// The rankings as of `Head::ranked`. It is large, so it has a table of its own.
 pub(crate) const RANKINGS: TableDefinition<'_, (), &[u8]> = TableDefinition::new("rankings");
 /// The boards of all weeks but the current one, as of the same position.
