@@ -285,6 +285,14 @@ pub fn run(globals: &Globals, verb: AdminVerb) -> Result<(), Failure> {
 }
 
 async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Failure> {
+    if let AdminVerb::Drain { leaders: false, .. }
+    | AdminVerb::RemoveNode { .. }
+    | AdminVerb::Rebalance { .. }
+    | AdminVerb::Policy(PolicyVerb::Apply { .. }) = verb
+    {
+        vitals::warn_of_lagging_feed(session).await;
+    }
+
     match verb {
         AdminVerb::Status => status::status(session).await,
         AdminVerb::Nodes => status::nodes(session).await,

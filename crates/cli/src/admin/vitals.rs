@@ -22,6 +22,17 @@ pub async fn read(session: &Session<'_>) -> api_json::Vitals {
     api_json::Vitals::new(&session.client.vitals(VitalsAsk::Read).await.unwrap_or_default())
 }
 
+/// A replica that moves leaves its log behind, so moves may take the events that a history service has yet to read.
+pub async fn warn_of_lagging_feed(session: &Session<'_>) {
+    let nodes = session.client.vitals(VitalsAsk::Read).await.unwrap_or_default();
+    let views: Vec<_> = nodes.values().filter_map(|node| node.services.get(&Service::History)).collect();
+    if !views.is_empty() && views.into_iter().flatten().all(|report| report.stalled.is_some()) {
+        stdout::note(
+            "warning: the history service is down or behind; its feed gets a gap if all replicas of a shard move before it has caught up",
+        );
+    }
+}
+
 pub fn status_lines(vitals: &api_json::Vitals) -> impl Iterator<Item = String> {
     let backup =
         vitals.backup_age_ms.map(|age| format!("backup  the last restore point is {} old", text::duration(age)));

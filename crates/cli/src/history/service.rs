@@ -10,7 +10,7 @@ use crate::output::Failure;
 use crate::runtime;
 use crate::session::{Heartbeat, Session};
 use client::Client;
-use history::Retention;
+use history::RetentionChoice;
 use history_postgres::DatabaseUrl;
 use node::MemoryLimit;
 use std::io::IsTerminal;
@@ -50,12 +50,12 @@ pub struct ServiceArgs {
     /// The threads that replay the shards [default: one for each core]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1_024))]
     threads: Option<u16>,
-    /// Drop events once the service has run for this time since
-    #[arg(long, value_name = "TIME", default_value = "30d", value_parser = parse_time)]
-    keep: Duration,
-    /// Drop the oldest events beyond this number
-    #[arg(long, value_name = "N", default_value_t = 100_000_000, value_parser = clap::value_parser!(u64).range(1..))]
-    keep_events: u64,
+    /// Drop events once the service has run for this time since [default: as last given, or 30d]
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    keep: Option<Duration>,
+    /// Drop the oldest events beyond this number [default: as last given, or 100000000]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    keep_events: Option<u64>,
     /// Stop when stdin is closed (so that the service does not outlive the `up` that started it)
     #[arg(long, hide = true)]
     until_stdin_closes: bool,
@@ -90,7 +90,7 @@ pub async fn run(session: &Session<'_>, args: &ServiceArgs) -> Result<(), Failur
     tracing::info!(memory_limit_mib = limit.mib(), memory_mib = memory_bytes >> 20, threads, "sized");
 
     let (client, heartbeat) = (&session.client, Arc::new(Heartbeat::default()));
-    let retention = Retention { age: args.keep, events: args.keep_events };
+    let retention = RetentionChoice::new(args.keep, args.keep_events);
     let settings =
         Settings { retention, has_predecessor: has_predecessor(client, &heartbeat).await, workers, memory_bytes };
 
@@ -102,12 +102,14 @@ pub async fn run(session: &Session<'_>, args: &ServiceArgs) -> Result<(), Failur
         while !heartbeat.has_report() {
             sleep(HEARTBEAT_INTERVAL / 10).await;
         }
-        heartbeat.run(client, Service::History).await
+        heartbeat.run(client, Service::History, "").await
     };
     tokio::select! {
-        result = process.run_on_database(url.or_password(std::env::var("PGPASSWORD").ok().as_deref())) => result,
+        result = process.run_on_database(url.or_password(std::env::var("PGPASSWORD").ok().as_deref())) => result?,
         never = reporting => match never {},
     }
+    heartbeat.leave(client).await;
+    Ok(())
 }
 
 struct Process<'a> {
@@ -128,7 +130,7 @@ impl Process<'_> {
             tokio::select! {
                 failure = queries::serve(client, &shared) => Err(failure),
                 Err(error) = webhooks::serve(client, &shared) => Err(Failure::cannot("send webhooks", error)),
-                never = shared.heartbeat.run(client, Service::History) => match never {},
+                never = shared.heartbeat.run(client, Service::History, "") => match never {},
                 () = stop => Ok(()),
             }
         };
@@ -139,7 +141,7 @@ impl Process<'_> {
     async fn run_on_database(self, url: DatabaseUrl) -> Result<(), Failure> {
         let Self { client, directory, heartbeat, settings, mut stop } = self;
         let (database, feed) = tokio::select! {
-            opened = database::open(&url, &directory, &heartbeat) => opened?,
+            opened = database::open(&url, &directory, settings.retention, &heartbeat) => opened?,
             () = &mut stop => return Ok(()),
         };
         let shared = SharedFeed::new(feed, directory, Some(database.clone()), heartbeat);

@@ -72,7 +72,7 @@ fn a_revocation_a_ban_and_a_rotation_that_only_the_survivors_copies_have_stay_in
     cli.retry("admin player ban sid --reason check");
     cli.retry("admin player unban sid");
     cli.retry("admin player revoke manny");
-    assert_eq!([claim(&cluster, &sid, 30_930), recover(&cluster, &sid)], [401, 401]);
+    assert_eq!([claim(&cluster, &sid, 30_930), recover(&cluster, &sid)], [401, 403]);
     assert_ne!(cli.words("claim 30931,8190 --as manny").status, Some(0));
     await_warnings(&cluster, &["rotation_unfinished"]);
     cli.retry("admin rotate authority --finish");

@@ -4,6 +4,7 @@
 //! neighbour, and then freezes. From there on the two shards finish without the controller.
 
 use super::{Action, ClusterView, change};
+use paxos::NodeId;
 use placement::directory::{Job, Move, Reason, Task};
 use placement::planner::ShardView;
 use placement::{JobId, ShardId};
