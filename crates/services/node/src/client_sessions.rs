@@ -45,6 +45,8 @@ pub struct Session {
     /// The node nearest to the client, if the client knew one when it connected.
     near: Option<NodeId>,
     edits: EditLimit,
+    /// Its requests for tokens that have no answer yet.
+    token_requests: usize,
 }
 
 /// What to do with a client's frame.
@@ -92,13 +94,28 @@ impl ClientSessions {
     /// The connections whose tokens are no longer valid, each with the reason. They are not served any more.
     pub fn invalidated(&mut self, now: Millis) -> Vec<(ConnId, String)> {
         let check = |(conn, session): (&ConnId, &Option<Session>)| {
-            Some((*conn, self.gate.check(&session.as_ref()?.token, now).err()?.to_string()))
+            // Such a request may have revoked the token itself, and its answer has the only successor.
+            let session = session.as_ref().filter(|session| session.token_requests == 0)?;
+            Some((*conn, self.gate.check(&session.token, now).err()?.to_string()))
         };
         let invalid: Vec<(ConnId, String)> = self.sessions.iter().filter_map(check).collect();
         for (conn, _) in &invalid {
             self.sessions.remove(conn);
         }
         invalid
+    }
+
+    /// Keeps the connection open until [`ClientSessions::end_token_request`], even if its token is revoked meanwhile.
+    pub fn begin_token_request(&mut self, conn: ConnId) {
+        if let Some(Some(session)) = self.sessions.get_mut(&conn) {
+            session.token_requests += 1;
+        }
+    }
+
+    pub fn end_token_request(&mut self, conn: ConnId) {
+        if let Some(Some(session)) = self.sessions.get_mut(&conn) {
+            session.token_requests -= 1;
+        }
     }
 
     /// The session of an authenticated connection.
@@ -197,6 +214,7 @@ impl ClientSessions {
                             level: hello.reads,
                             near: hello.near,
                             edits: EditLimit::default(),
+                            token_requests: 0,
                         };
                         if let Some(account) = account {
                             return Received::CheckAccount(account, Box::new(authenticated));
@@ -249,9 +267,12 @@ fn goodbye(reason: String) -> Received {
 mod tests {
     use super::*;
 
-    fn gate() -> Arc<Gate> {
-        let key = || auth::TokenKey::create().expect("a key").public();
-        let current = auth::PublicKeys { operator: key(), players: key() };
+    fn key() -> auth::TokenKey {
+        auth::TokenKey::create().expect("a key")
+    }
+
+    fn gate(operator: &auth::TokenKey) -> Arc<Gate> {
+        let current = auth::PublicKeys { operator: operator.public(), players: key().public() };
         Arc::new(Gate::new(auth::TokenKeys {
             cluster: transport::ClusterId(1),
             current,
@@ -261,8 +282,32 @@ mod tests {
     }
 
     #[test]
+    fn a_revoked_connection_stays_open_until_its_request_for_a_token_is_answered() {
+        let key = key();
+        let token = key.issue(&auth::Token::new(transport::ClusterId(1), Subject::Observer, Millis(0)));
+        let hello = Hello {
+            version: VERSION,
+            token: token.as_bytes().to_vec(),
+            reads: FeatureLevel::NEWEST,
+            near: None,
+            reason: None,
+        };
+        let mut clients = ClientSessions::new(gate(&key));
+        clients.up(ConnId(1), Mono(0));
+        clients.receive(ConnId(1), &codec::encode_named(&hello), Millis(0));
+
+        clients.begin_token_request(ConnId(1));
+        clients
+            .gate
+            .enforce([world::access::AccessRecord { seq: 1, entry: world::access::AccessEntry::Token(token.id()) }]);
+        assert_eq!(clients.invalidated(Millis(0)), []);
+        clients.end_token_request(ConnId(1));
+        assert_eq!(clients.invalidated(Millis(0)).len(), 1);
+    }
+
+    #[test]
     fn a_client_that_does_not_greet_in_time_is_overdue_once() {
-        let mut clients = ClientSessions::new(gate());
+        let mut clients = ClientSessions::new(gate(&key()));
         let [silent, gone, late] = [1, 2, 3].map(ConnId);
         clients.up(silent, Mono(0));
         clients.up(gone, Mono(0));

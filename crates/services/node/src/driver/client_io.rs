@@ -105,6 +105,7 @@ impl Node {
             match (body, self.clients.session(conn)) {
                 (RequestBody::Token(ask), Some(session)) if self.token_requests.len() < MAX_TOKEN_REQUESTS => {
                     let answer = self.tap.ask_token(session.token.clone(), *ask);
+                    self.clients.begin_token_request(conn);
                     self.token_requests.spawn(async move { (conn, Answer::new(id, answer.await)) });
                 }
                 (RequestBody::Keys, _) => {

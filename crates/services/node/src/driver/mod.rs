@@ -213,7 +213,10 @@ impl Node {
                 let received = self.clients.admit(conn, checked);
                 self.received(clock::now(), conn, received);
             }
-            Some(Ok((conn, answer))) = self.token_requests.join_next() => self.answer_all(conn, &[answer]),
+            Some(Ok((conn, answer))) = self.token_requests.join_next() => {
+                self.answer_all(conn, &[answer]);
+                self.clients.end_token_request(conn);
+            }
             () = sleep_until(tick) => {}
             () = stop => return Ok(false),
         }
