@@ -105,6 +105,9 @@ impl GameServer {
 
     async fn exchange(&self, kind: RequestKind, message: &SignedMessage) -> Result<Vec<u8>, Failure> {
         let settings = self.settings.borrow().game_server.clone().ok_or(Failure::NotConfigured)?;
+        // The first request loads the root certificates, which must not count as the server's time.
+        self.http.get(CLIENT_TIMEOUT).map_err(Failure::Silent)?;
+
         let attempts = async {
             let _permit = self.in_flight[kind as usize].acquire().await;
             match self.post(&settings, message).await {

@@ -17,8 +17,9 @@ use crate::game_server::GameServer;
 use crate::handover::Handover;
 use crate::live::{Hub, Inboxes};
 use crate::meters::Meters;
+use crate::routes::health::{OnceConnected, Readiness};
 use crate::routes::operator_auth::AdminListener;
-use crate::routes::{self, health::Readiness, metrics::MetricsSource, middleware::cors};
+use crate::routes::{self, metrics::MetricsSource, middleware::cors};
 use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
 use crate::server::http::{serve, shutdown_signalled};
 use crate::server::tls::{Certificate, CertificateWatcher, acceptor};
@@ -198,6 +199,7 @@ async fn run(
     let listener = tokio::net::TcpListener::from_std(listeners.public).map_err(system("listen"))?;
     let admin = listeners.admin.map(tokio::net::TcpListener::from_std).transpose().map_err(system("listen"))?;
     let LocalNode { readiness, metrics, tap, meters } = node;
+    let readiness = Arc::new(OnceConnected { node: readiness, is_connected: controls.is_connected.subscribe() });
     let cluster = settings.gate.keys().cluster;
     let link = Link::connect(LinkConfig {
         cluster,

@@ -11,6 +11,7 @@ use axum::{
 };
 use serde_json::json;
 use std::sync::Arc;
+use tokio::sync::watch;
 
 /// Whether the node is ready; the gateway asks its node through this trait.
 pub trait Readiness: Send + Sync + 'static {
@@ -32,6 +33,26 @@ pub struct Missing {
     pub what: &'static str,
     /// An explanation for people.
     pub detail: String,
+}
+
+/// The readiness of a node whose gateway may not have connected to it yet, and would answer every player with 503.
+pub(crate) struct OnceConnected {
+    pub node: Arc<dyn Readiness>,
+    pub is_connected: watch::Receiver<bool>,
+}
+
+impl Readiness for OnceConnected {
+    fn missing(&self) -> Vec<Missing> {
+        let mut missing = self.node.missing();
+        if missing.is_empty() && !*self.is_connected.borrow() {
+            missing.push(Missing { what: "recovery", detail: "the gateway is connecting to the cluster".to_owned() });
+        }
+        missing
+    }
+
+    fn stops(&self) -> bool {
+        self.node.stops()
+    }
 }
 
 pub(crate) fn routes(readiness: Arc<dyn Readiness>) -> Router {
@@ -57,4 +78,20 @@ async fn readyz(State(readiness): State<Arc<dyn Readiness>>, untrusted: Option<E
     let list: Vec<_> = missing.iter().map(describe).collect();
     let problem = Problem::from(Kind::NotReady).with("missing", list.into());
     ([NO_STORE], problem).into_response()
+}
+
+#[test]
+fn a_node_is_not_ready_before_its_gateway_has_connected() {
+    struct Ready;
+    impl Readiness for Ready {
+        fn missing(&self) -> Vec<Missing> {
+            Vec::new()
+        }
+    }
+
+    let (connect, is_connected) = watch::channel(false);
+    let readiness = OnceConnected { node: Arc::new(Ready), is_connected };
+    assert_eq!(readiness.missing()[0].what, "recovery");
+    connect.send_replace(true);
+    assert_eq!(readiness.missing(), []);
 }
