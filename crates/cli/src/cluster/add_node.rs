@@ -139,7 +139,13 @@ pub(super) fn own_rows(dir: &Path) -> Result<BTreeMap<NodeId, NodeRow>, Failure>
         let rows = toml::from_str::<NodeFile>(&text).ok()?.nodes;
         Some((node, rows.into_iter().find(|row| row.node == node.to_string())?))
     };
-    Ok(node_dirs(dir)?.into_iter().filter_map(row).collect())
+    Ok(latest_at_each_address(node_dirs(dir)?.into_iter().filter_map(row).collect()))
+}
+
+/// A lost node never learns of its removal, but a later node at its address shows it.
+fn latest_at_each_address(nodes: BTreeMap<NodeId, NodeRow>) -> BTreeMap<NodeId, NodeRow> {
+    let mut taken = BTreeSet::new();
+    nodes.into_iter().rev().filter(|(_, row)| taken.insert(row.quic.to_string())).collect()
 }
 
 /// The seed nodes for a new node. All nodes in the template may have left, so this adds those with a folder and those in the client
@@ -164,7 +170,7 @@ pub(super) fn known_nodes(
         ))
     });
     let named = named.iter().filter_map(|row| Some((row.node.parse().ok()?, row.clone())));
-    named.chain(learned).chain(homes).collect()
+    latest_at_each_address(named.chain(learned).chain(homes).collect())
 }
 
 /// Omits departed nodes where possible: a node starts only if its file lists at least `voters` nodes, including itself.

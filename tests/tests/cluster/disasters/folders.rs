@@ -90,3 +90,12 @@ fn a_saved_profile_replaces_no_foreign_certificate() {
     must(fs::write(cluster.folder().join("ca.crt"), "the database's"));
     let _ = cluster.cli().words("cluster token --save .").expect(2).mentions(&["ca.crt"]);
 }
+
+#[test]
+fn the_address_of_a_lost_node_can_be_taken_over_twice() {
+    let cluster = Cluster::prepare("address-twice", SMALL);
+    cluster.found();
+    for lost in ["n1", "n4"] {
+        cluster.cli().json(&format!("cluster add-node data --node {} --replaces {lost}", must(cluster.site(N1))), 0);
+    }
+}
