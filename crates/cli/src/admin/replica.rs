@@ -105,7 +105,10 @@ async fn check_remaining_copies(
 ) -> Result<(), Failure> {
     // A shard must be repairable while the directory has no leader.
     let answer = timeout(DIRECTORY_TIMEOUT, session.client.directory(DirectoryAsk::Why(shard))).await;
-    let Ok(Ok(DirectoryAnswer::Why(PlacementReport { layout: Some(layout), .. }))) = answer else { return Ok(()) };
+    let Ok(Ok(DirectoryAnswer::Why(PlacementReport { layout: Some(layout), .. }))) = answer else {
+        stdout::note(format_args!("warning: the directory does not say where the other copies of shard {shard} are"));
+        return Ok(());
+    };
     let Some(leaving) = layout.replicas.iter().find(|replica| replica.node == node) else { return Ok(()) };
     let rest: Vec<_> = layout.replicas.iter().filter(|replica| replica.node != node).collect();
     let Some(first) = rest.first() else { return Ok(()) };

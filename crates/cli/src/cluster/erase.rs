@@ -32,8 +32,7 @@ pub struct Contents {
     own: Vec<PathBuf>,
     /// The folders of processes. Each goes once it is empty.
     homes: Vec<PathBuf>,
-    /// What no command of ours puts there.
-    pub foreign: Vec<PathBuf>,
+    foreign: Vec<PathBuf>,
 }
 
 impl Contents {
@@ -58,6 +57,11 @@ impl Contents {
     fn sort(&mut self, path: PathBuf, own: &[&str]) {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         if own.contains(&without_temporary_suffix(&name)) { &mut self.own } else { &mut self.foreign }.push(path);
+    }
+
+    /// What no command of ours puts there.
+    pub fn foreign(&self) -> &[PathBuf] {
+        &self.foreign
     }
 
     /// Fails if a node, a gateway or a history service runs from the folder.

@@ -162,10 +162,10 @@ fn found_again(args: &UpArgs, world: init::WorldText) -> Result<ClusterFile, Fai
     init::check_new(&plan)?;
 
     contents.erase()?;
-    if !contents.foreign.is_empty() {
+    if !contents.foreign().is_empty() {
         stdout::note(format_args!(
             "--fresh has kept {}",
-            text::list(contents.foreign.iter().map(|path| path.display()))
+            text::list(contents.foreign().iter().map(|path| path.display()))
         ));
     }
     init::write_files(&args.data, &plan, init::new_cluster_id()?, TokenSecrets::create()?)

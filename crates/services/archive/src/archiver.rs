@@ -387,7 +387,7 @@ impl<'a> Archiver<'a> {
             Point { began, ..last.clone() }
         } else {
             let point = chain.mark_point(began, nodes.now(), cut.silent);
-            chain.push_with_boots(Body::Log(runs), generation.boots_to_store(began_at, &cut.survey.boots));
+            chain.push_with_boots(Body::Log(runs), generation.boots_to_store(began_at, cut.survey.boots()));
             chain.flush(store).await?;
             generation.stored = began_at;
             point

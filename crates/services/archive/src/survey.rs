@@ -27,7 +27,7 @@ pub(crate) struct ClusterSurvey {
     /// Each shard's logs, including those of merged replicas: the node, the first slot and the last chosen one.
     logs: BTreeMap<ShardId, Vec<(NodeId, Slot, Slot)>>,
     /// The boots of the nodes at feature level 5, after [`ClusterSurvey::continuing`].
-    pub boots: ClusterBoots,
+    boots: ClusterBoots,
 }
 
 impl ClusterSurvey {
@@ -107,6 +107,10 @@ impl ClusterSurvey {
     /// The nodes that have answered.
     pub fn nodes(&self) -> &BTreeMap<NodeId, Survey> {
         &self.nodes
+    }
+
+    pub fn boots(&self) -> &ClusterBoots {
+        &self.boots
     }
 
     /// Whether every node has answered.

@@ -25,7 +25,7 @@ const MAX_STATES: usize = 32;
 #[derive(Debug, Default)]
 pub struct ProcessRegistry {
     processes: BTreeMap<u64, Process>,
-    pub expected: Expectations,
+    expected: Expectations,
 }
 
 #[derive(Debug)]
@@ -38,6 +38,15 @@ struct Process {
 impl ProcessRegistry {
     pub fn new(expected: Expectations) -> Self {
         Self { processes: BTreeMap::new(), expected }
+    }
+
+    pub fn expected(&self) -> &Expectations {
+        &self.expected
+    }
+
+    /// Adopts what other nodes expect.
+    pub fn merge(&mut self, theirs: &Expectations) {
+        self.expected.merge(theirs);
     }
 
     pub fn record(&mut self, now: Mono, report: ProcessReport) {
@@ -157,7 +166,7 @@ mod tests {
         node.hear(2, true);
         assert_eq!([node.run(&[1]), away.run(&[1])], [0, 1]);
 
-        away.registry.expected.merge(&node.registry.expected);
+        away.registry.merge(&node.registry.expected);
         assert_eq!(away.run(&[1]), 0);
     }
 }

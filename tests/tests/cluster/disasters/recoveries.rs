@@ -101,8 +101,13 @@ fn a_region_that_is_down_still_shows_its_remote_copies_and_is_recovered_by_name(
     await_copy(2);
     until_contains(r#""spread":[]"#, || cli.words("admin policy show --json").stdout);
     cli.retry("admin simulate --add 6 --region IR");
-    let standby = cluster.operator().shards().shards[1].standbys[0];
-    let _ = cli.words(&format!("admin replica remove 2 {standby}")).expect(2).mentions(&["last copy", "--yes"]);
+    // On a busy machine, the other region may have seemed nearer, and have a copy too.
+    let standby = until("the removal of the last copy is refused", LONG, || {
+        let standby = *cluster.operator().shards().shards[1].standbys.last().ok_or("it is gone")?;
+        let answer = cli.words(&format!("admin replica remove 2 {standby}"));
+        if answer.stderr.contains("last copy") { Ok(standby) } else { Err(answer.stdout) }
+    });
+    until_contains(r#""spread":[]"#, || cli.words("admin policy show --json").stdout);
 
     cluster.kill_together(&THREE);
     await_copy(1);

@@ -52,7 +52,7 @@ impl Drop for Destination {
         // The restore's own error is the one worth reporting.
         let is_empty = self.marker.is_some()
             && Contents::read(&self.dir, &[MARKER])
-                .is_ok_and(|contents| contents.erase().is_ok() && contents.foreign.is_empty())
+                .is_ok_and(|contents| contents.erase().is_ok() && contents.foreign().is_empty())
             && fs::remove_file(self.dir.join(MARKER)).is_ok();
         if is_empty && !self.existed {
             let _ = fs::remove_dir(&self.dir);

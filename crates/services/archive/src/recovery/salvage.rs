@@ -157,7 +157,9 @@ impl Loader<'_> {
             })
             .await?;
         match cut.silent.into_iter().find(|shard| self.is_healthy(*shard)) {
-            Some(shard) => Err(Error::Unavailable(format!("shard {shard} has a quorum, but does not answer"))),
+            Some(shard) => Err(Error::Unavailable(format!(
+                "shard {shard} has a quorum, but does not answer; a survivor whose data is an older copy needs `icefarm admin adopt` first"
+            ))),
             None => Ok(()),
         }
     }

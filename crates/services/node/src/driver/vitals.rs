@@ -78,8 +78,8 @@ impl Node {
         self.services.merge(self.host.gossip_services(self.services.counts()));
 
         self.processes.sweep(now);
-        self.processes.expected = self.host.gossip_expectations(&self.processes.expected).clone();
-        self.expectations_file.store(&self.processes.expected);
+        self.processes.merge(self.host.gossip_expectations(self.processes.expected()));
+        self.expectations_file.store(self.processes.expected());
     }
 
     /// Why the node's keys keep it from serving.
