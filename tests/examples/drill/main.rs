@@ -72,7 +72,8 @@ fn main() -> ExitCode {
     };
     thread::scope(|scope| (0..args.jobs).for_each(|_| _ = scope.spawn(work)));
 
-    let (passed, failed) = (passed.into_inner(), failed.into_inner());
+    let passed = passed.into_inner();
+    let failed = failed.into_inner();
     println!("seeds from {first}: {passed} passed, {failed} failed");
     if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

@@ -50,8 +50,10 @@ fn play(game: &mut Game, dice: &mut Dice) {
     if game.gateways.is_empty() {
         return;
     }
-    let (gateway, model) = (dice.pick(&game.gateways), &mut game.model);
-    let (player, acorns) = (dice.pick(model.active()), i64::from(1 + dice.below(5)));
+    let gateway = dice.pick(&game.gateways);
+    let model = &mut game.model;
+    let player = dice.pick(model.active());
+    let acorns = i64::from(1 + dice.below(5));
     let command = |by, (x, y): Field, verb: &str, body: Value| {
         post(gateway, &format!("/v1/fields/{x}/{y}/{verb}"), Some(model.token(by)), &body)
     };
@@ -74,7 +76,8 @@ fn play(game: &mut Game, dice: &mut Dice) {
         }
         2 if !for_sale.is_empty() => {
             let Ok(profile) = Profile::load(&game.profile) else { return };
-            let ((field, _), value) = (dice.pick(for_sale), dice.below(u32::MAX));
+            let (field, _) = dice.pick(for_sale);
+            let value = dice.below(u32::MAX);
             let body = json!({
                 "key": value.to_string(), "grant": acorns, "documents": { "pack": { "value": value } },
                 "field": { "x": field.0, "y": field.1, "documents": { "soil": { "value": value } } },

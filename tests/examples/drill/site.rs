@@ -109,7 +109,8 @@ impl Site {
 
     /// Kills the standalone gateway, and starts one from a new folder.
     pub fn replace_gateway(&mut self) {
-        let (data, old) = (self.cluster.data(), self.gateway.take());
+        let data = self.cluster.data();
+        let old = self.gateway.take();
         let address = old.map_or_else(|| must(self.cluster.ports().spare()), |old| must(old.http.parse()));
         let _ = fs::remove_dir_all(data.join("g1"));
         self.gateway = Some(StandaloneGateway::spawn_in(&self.cli, data, address));

@@ -56,7 +56,8 @@ impl Studio {
 
     /// Links further identities, each with the token of the one before, until it is stopped. Returns the ids that it tried, and the tokens.
     fn entrench(&self, first: &str, prefix: &str, thief: &Thief) -> (Vec<String>, Vec<Value>) {
-        let (mut ids, mut tokens) = (vec![first.to_owned()], Vec::new());
+        let mut ids = vec![first.to_owned()];
+        let mut tokens = Vec::new();
         for nth in (0..).take_while(|_| !thief.is_stopped.load(Ordering::Relaxed)) {
             let Ok((200, issued)) = self.try_login(nth, &json!({ "external_id": ids[nth % ids.len()] })) else {
                 continue;
@@ -101,9 +102,11 @@ impl Drill {
 
     /// However overlapping first logins end, their identity has at most one account, and the other names stay free.
     pub(super) fn race_first_logins(&mut self) {
-        let (studio, ids) = (self.studio(), [(); IDENTITIES].map(|()| self.new_id()));
+        let studio = self.studio();
+        let ids = [(); IDENTITIES].map(|()| self.new_id());
         let names = |id: &str| (0..RACERS).map(|nth| format!("{id}no{nth}")).collect::<Vec<_>>();
-        let ((raced, races), crashes_after) = (mpsc::channel(), self.dice.pick(1..IDENTITIES));
+        let (raced, races) = mpsc::channel();
+        let crashes_after = self.dice.pick(1..IDENTITIES);
         let race = |id: &String| {
             let answers = studio.race(id, &names(id));
             must(raced.send(()));
@@ -119,7 +122,8 @@ impl Drill {
         for (id, answers) in ids.into_iter().zip(answers) {
             let (status, last) = studio.login(&json!({ "external_id": id, "name": names(&id)[0] }));
             assert_eq!(status, 200, "{last}");
-            let (name, all) = (&last["player"]["name"], || answers.iter().chain([&last]));
+            let name = &last["player"]["name"];
+            let all = || answers.iter().chain([&last]);
             assert!(all().all(|it| it["player"]["name"] == *name), "{id} has two accounts: {answers:?}, {last}");
             assert!(all().filter(|it| it["new"] == true).count() <= 1, "{id} is new twice: {answers:?}, {last}");
 
@@ -138,14 +142,17 @@ impl Drill {
     /// Runs `admin player VERB` for a guest, while a thief links identities. Returns the name, all identities, and the thief's tokens.
     fn moderate_guest(&mut self, verbs: &[&str]) -> Option<(String, Vec<String>, Vec<Value>)> {
         let (name, mut ids) = self.guests.accounts.pop()?;
-        let (studio, prefix, thief) = (self.studio(), self.new_id(), Thief::default());
+        let studio = self.studio();
+        let prefix = self.new_id();
+        let thief = Thief::default();
         if studio.login(&json!({ "external_id": ids[0] })).0 != 200 {
             self.log("    a restore has lost the guest");
             return None;
         }
 
         let (linked, tokens) = thread::scope(|scope| {
-            let (stealing, stop) = (scope.spawn(|| studio.entrench(&ids[0], &prefix, &thief)), Stop(&thief));
+            let stealing = scope.spawn(|| studio.entrench(&ids[0], &prefix, &thief));
+            let stop = Stop(&thief);
             until("the thief is at work", LONG, || match thief.logins.load(Ordering::Relaxed) {
                 0 => Err("no login has succeeded".to_owned()),
                 _ => Ok(()),

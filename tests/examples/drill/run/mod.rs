@@ -53,7 +53,8 @@ pub struct Drill {
 impl Drill {
     /// Founds a cluster, and registers the players.
     pub fn start(seed: u64, program: &Path) -> Self {
-        let (folder, program) = (must(TempDir::new(&format!("drill-{seed}"))), must(program.canonicalize()));
+        let folder = must(TempDir::new(&format!("drill-{seed}")));
+        let program = must(program.canonicalize());
         let mut site = Site::new(&program, folder.path().join("founded"), Store::of_seed(seed));
         let world = must(folder.write("world.toml", cluster_tests::world_with(COLLECTIONS)));
         must(site.cluster().init(&site.addresses(), &["--world", &world.display().to_string()]));

@@ -1,0 +1,79 @@
+//! Backups and restores.
+
+use super::TOKEN_KEY;
+use crate::history::Store;
+use crate::run::{Drill, Moment};
+use crate::site::Site;
+use cluster_tests::must;
+use std::fs;
+use std::time::SystemTime;
+
+impl Drill {
+    pub(super) fn back_up(&mut self) {
+        self.site.kill_archiver();
+        let offset = self.dice.pick(["+0d", "+1d", "-1d"]);
+        self.log(&format!("    the archiver's clock is at {offset}"));
+
+        self.site.set_clock(Some(offset));
+        self.run_interrupted("admin backup create archive");
+        self.site.set_clock(None);
+        self.site.start_archiver();
+    }
+
+    pub(super) fn prune(&mut self) {
+        self.run_interrupted("admin backup prune archive --keep 10s");
+        self.moments.retain(|moment| moment.time.elapsed().is_ok_and(|age| age.as_secs() < 10));
+    }
+
+    /// As when a mount is lost.
+    pub(super) fn lose_archive(&mut self) {
+        let archive = self.site.folder().join("archive");
+        let lost = self.site.folder().join("lost-archive");
+        let _ = fs::remove_dir_all(&lost);
+        must(fs::rename(&archive, lost).and_then(|()| fs::create_dir_all(&archive)));
+        self.moments.clear();
+    }
+
+    pub(super) fn restore(&mut self) {
+        let folder = self.folder.path().join(format!("restored-{}", self.dice.below(u32::MAX)));
+        let old = std::mem::replace(&mut self.site, Site::new(&self.program, folder, Store::of_seed(self.seed)));
+        self.site.set_rotating(TOKEN_KEY, old.is_rotating(TOKEN_KEY));
+        let from = format!("../{}", old.folder().file_name().expect("a site has a name").display());
+        drop(old);
+        self.pause();
+
+        let options = self.choose_point();
+        let nodes = self.site.addresses().join(" --node ");
+        let words =
+            |keys| format!("admin restore {from}/archive --data data --keys {from}/{keys} --node {nodes}{options}");
+        // An old copy of the keys may be refused. If it is accepted, the credentials must be right all the same.
+        if self.dice.one_in(2) {
+            let answer = self.site.cli().words(&words("first-keys"));
+            self.log(&format!("    icefarm {}: status {:?}", words("first-keys"), answer.status));
+        }
+        self.maybe_interrupt(&words("data"));
+        if !self.site.cluster().data().join("cluster.toml").exists() {
+            self.run(&words("data"));
+        }
+        self.site.open();
+    }
+
+    /// Takes the model back to a restore point, and returns the options that select the point.
+    fn choose_point(&mut self) -> String {
+        let moments = std::mem::take(&mut self.moments);
+        let model = &mut self.players.lock().model;
+        if self.dice.one_in(3) {
+            model.doubt_since(&moments.last().expect("the last check has seen a backup").snapshot);
+            return String::new();
+        }
+
+        let Moment { time, snapshot } = self.dice.pick(moments);
+        model.rewind(&snapshot);
+        let skips_deletions = self.dice.one_in(2) && model.undelete_since(&snapshot);
+        format!(" --at {}{}", rfc3339(time), if skips_deletions { " --skip-deletions" } else { "" })
+    }
+}
+
+fn rfc3339(time: SystemTime) -> String {
+    humantime::format_rfc3339_millis(time).to_string()
+}
