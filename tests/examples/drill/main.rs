@@ -5,19 +5,30 @@
 //! |---|---|
 //! | `dice` | the random choices of a seed |
 //! | `model` | which land, wallets and credentials are valid |
+//! | `copies` | which copies each shard has, and must have |
+//! | `topology`, `wan` | a seed's regions and zones, and the network between them |
+//! | `settings` | the settings that every process must have |
 //! | `site` | the nodes, the archiver and the history service, and what the drill has broken there |
 //! | `history` | the history service: on files for odd seeds, on PostgreSQL for even ones |
+//! | `gateway`, `game_server` | a region's standalone gateway; the server that guards claims |
 //! | `players` | the thread that plays |
 //! | `run` | one seed's run: its `procedures`, those of `accounts` among them, and the `checks` after each |
 
+mod copies;
 mod dice;
+mod game_server;
+mod gateway;
 mod history;
 mod model;
 mod players;
 mod run;
+mod settings;
 mod site;
+mod topology;
+mod wan;
 
 use clap::Parser;
+use clap::builder::PossibleValuesParser;
 use run::Drill;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -41,12 +52,22 @@ struct Args {
     /// The number of procedures for each seed
     #[arg(long, value_name = "N", default_value_t = 12)]
     steps: usize,
+    /// Run only these procedures, unless none of them is possible
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = PossibleValuesParser::new(run::procedure_names()))]
+    only: Vec<String>,
     /// How many seeds run at the same time, up to three for each core
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=64))]
     jobs: u32,
     /// The `icefarm` to drill [default: the tests' build]
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
+}
+
+impl Args {
+    fn command_for(&self, seed: u64) -> String {
+        let command = format!("cargo xtask drill --from {seed} --steps {}", self.steps);
+        if self.only.is_empty() { command } else { format!("{command} --only {:?}", self.only.join(",")) }
+    }
 }
 
 fn main() -> ExitCode {
@@ -66,7 +87,7 @@ fn main() -> ExitCode {
                 passed.fetch_add(1, Ordering::Relaxed);
             } else {
                 failed.fetch_add(1, Ordering::Relaxed);
-                println!("seed {seed} FAILED: repeat it with `cargo xtask drill --from {seed} --steps {}`", args.steps);
+                println!("seed {seed} FAILED: repeat it with `{}`", args.command_for(seed));
             }
         }
     };
@@ -83,7 +104,7 @@ fn run(args: &Args, seed: u64, has_time: impl Fn() -> bool) {
     let mut drill = Drill::start(seed, &args.program.clone().unwrap_or_else(cluster_tests::program::icefarm));
     drill.check();
     for _ in (0..args.steps).take_while(|_| has_time()) {
-        drill.run_any_procedure();
+        drill.run_any_procedure(&args.only);
         drill.check();
     }
 

@@ -158,6 +158,8 @@ pub struct Snapshot {
 pub struct Model {
     holdings: Holdings,
     banned: BTreeSet<Name>,
+    /// The players whose credentials were all revoked. They get no new ones.
+    revoked: BTreeSet<Name>,
     deleted: BTreeSet<Name>,
     credentials: Vec<Credentials>,
     rotations: Rotations,
@@ -173,6 +175,14 @@ impl Model {
 
     pub fn deleted(&self) -> &BTreeSet<Name> {
         &self.deleted
+    }
+
+    pub fn banned(&self) -> &BTreeSet<Name> {
+        &self.banned
+    }
+
+    pub fn revoked(&self) -> &BTreeSet<Name> {
+        &self.revoked
     }
 
     pub fn credentials(&self) -> &[Credentials] {
@@ -191,6 +201,10 @@ impl Model {
 
     pub fn ban(&mut self, player: Name) {
         self.banned.insert(player);
+    }
+
+    pub fn revoke(&mut self, player: Name) {
+        self.revoked.insert(player);
     }
 
     pub fn delete(&mut self, player: Name) {
@@ -229,7 +243,13 @@ impl Model {
         &self.credentials.iter().rfind(|it| it.player == player).expect("every player is registered").token
     }
 
+    /// The players who can play.
     pub fn active(&self) -> Vec<Name> {
+        self.ranked().into_iter().filter(|name| !self.revoked.contains(name)).collect()
+    }
+
+    /// The players whom the rankings list.
+    pub fn ranked(&self) -> Vec<Name> {
         PLAYERS.into_iter().filter(|name| !self.banned.contains(name) && !self.deleted.contains(name)).collect()
     }
 
@@ -243,7 +263,7 @@ impl Model {
         Snapshot { holdings: self.holdings.clone(), deleted: self.deleted.clone(), changes: self.changes.len() }
     }
 
-    /// Land and wallets are as they were. Bans, deletions and rotations stand.
+    /// Land and wallets are as they were. Bans, revocations, deletions and rotations stand.
     pub fn rewind(&mut self, to: &Snapshot) {
         self.holdings.clone_from(&to.holdings);
     }

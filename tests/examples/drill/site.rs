@@ -1,14 +1,18 @@
-//! One cluster with its archiver, its history service and a standalone gateway. A restore creates a new site.
+//! One cluster with its archiver, its history service and a standalone gateway in each region. A restore creates a new site.
 
+use crate::gateway::Gateway;
 use crate::history::{History, Store};
-use cluster_tests::StandaloneGateway;
+use crate::topology::{Place, Region, Topology};
+use crate::wan;
 use cluster_tests::{Cli, LONG, Program, Signal, Size, clock, copy, http, must, until};
 use paxos::NodeId;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-pub const SIZE: Size = Size { nodes: 3, shards: 4 };
+/// The number of shards at founding.
+pub const SHARDS: u32 = 4;
 
 /// What is wrong with a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,34 +21,60 @@ pub enum Damage {
     Wiped,
 }
 
+#[derive(Clone, Copy, Debug)]
+struct Machine {
+    place: Place,
+    /// QUIC uses the UDP port, and HTTP the TCP port.
+    address: SocketAddr,
+}
+
+impl Machine {
+    /// The value of `--node`.
+    fn argument(&self) -> String {
+        format!("{},{},{}", self.address, self.address.port(), self.place)
+    }
+}
+
 pub struct Site {
     /// Holds `data`, `archive`, the history's directories, and in `first-keys` a copy of `data` from before the first start.
     folder: PathBuf,
     cluster: harness::Cluster,
     cli: Cli,
+    topology: Topology,
+    /// Every node that the site has ever had.
+    machines: BTreeMap<NodeId, Machine>,
     /// The nodes that are neither lost nor removed.
     running: BTreeSet<NodeId>,
     /// At most one node is damaged at a time, so that every shard keeps its quorum.
     damaged: Option<(NodeId, Damage)>,
     archiver: Option<Program>,
     history: History,
-    gateway: Option<StandaloneGateway>,
+    gateways: BTreeMap<Region, Gateway>,
     /// The keys whose rotation has begun and not finished.
     rotating: BTreeSet<String>,
 }
 
 impl Site {
     /// Reserves a folder and ports.
-    pub fn new(program: &Path, folder: PathBuf, store: Store) -> Self {
+    pub fn new(program: &Path, folder: PathBuf, seed: u64) -> Self {
+        let topology = Topology::of_seed(seed);
+        let places = topology.places();
+        let size = Size { nodes: must(places.len().try_into()), shards: SHARDS };
+
         must(fs::create_dir(&folder));
-        let cluster = must(harness::Cluster::new(program.to_owned(), folder.join("data"), SIZE));
+        let cluster = must(harness::Cluster::new(program.to_owned(), folder.join("data"), size));
         let cli = Cli::new(&cluster.profile_file(), &folder).with(program);
+
+        let machine = |node, place| Machine { place, address: must(cluster.ports().of(node)) };
+        let gateway = |region| Gateway::new(cli.clone(), cluster.data(), region, must(cluster.ports().spare()));
         Self {
             running: cluster.nodes().collect(),
             damaged: None,
             archiver: None,
-            history: History::new(cli.clone(), &folder, store),
-            gateway: None,
+            history: History::new(cli.clone(), &folder, Store::of_seed(seed)),
+            machines: cluster.nodes().zip(places).map(|(node, place)| (node, machine(node, place))).collect(),
+            gateways: topology.regions().into_iter().map(|region| (region, gateway(region))).collect(),
+            topology,
             rotating: BTreeSet::new(),
             folder,
             cluster,
@@ -66,6 +96,26 @@ impl Site {
 
     pub fn running(&self) -> &BTreeSet<NodeId> {
         &self.running
+    }
+
+    pub fn running_at(&self, is_wanted: impl Fn(Place) -> bool) -> Vec<NodeId> {
+        self.running.iter().copied().filter(|node| is_wanted(self.place(*node))).collect()
+    }
+
+    pub fn topology(&self) -> Topology {
+        self.topology
+    }
+
+    pub fn place(&self, node: NodeId) -> Place {
+        self.machines[&node].place
+    }
+
+    pub fn address(&self, node: NodeId) -> SocketAddr {
+        self.machines[&node].address
+    }
+
+    pub fn operator_token(&self) -> String {
+        must(client::Profile::load(&self.cluster.profile_file())).token.to_hex()
     }
 
     pub fn damaged(&self) -> Option<(NodeId, Damage)> {
@@ -95,25 +145,42 @@ impl Site {
 
     /// The value of `--node` for each founder.
     pub fn addresses(&self) -> Vec<String> {
-        self.cluster.nodes().map(|node| must(self.cluster.site(node))).collect()
+        self.machines.values().map(Machine::argument).collect()
     }
 
     /// Starts everything, once the cluster's files exist.
     pub fn open(&mut self) {
+        if self.topology == Topology::Regions {
+            wan::install(self);
+        }
         copy(self.cluster.data(), &self.folder.join("first-keys"));
+
         self.start_nodes(None);
         self.start_archiver();
         self.history.start();
-        self.replace_gateway();
+        self.gateways.values_mut().for_each(Gateway::start);
+        self.await_ready();
     }
 
-    /// Kills the standalone gateway, and starts one from a new folder.
-    pub fn replace_gateway(&mut self) {
-        let data = self.cluster.data();
-        let old = self.gateway.take();
-        let address = old.map_or_else(|| must(self.cluster.ports().spare()), |old| must(old.http.parse()));
-        let _ = fs::remove_dir_all(data.join("g1"));
-        self.gateway = Some(StandaloneGateway::spawn_in(&self.cli, data, address));
+    pub fn gateway(&self, region: Region) -> &Gateway {
+        &self.gateways[region]
+    }
+
+    pub fn gateway_mut(&mut self, region: Region) -> &mut Gateway {
+        self.gateways.get_mut(region).expect("every region has a gateway")
+    }
+
+    /// Kills a gateway, and starts it again. It needs a new folder only if no node runs at any address that it knows.
+    pub fn restart_gateway(&mut self, region: Region) {
+        let has_seed = self.running.iter().any(|node| self.gateway(region).has_seed(self.address(*node)));
+        let gateway = self.gateway_mut(region);
+        if has_seed {
+            gateway.kill();
+        } else {
+            gateway.lose();
+        }
+
+        gateway.start();
         self.await_ready();
     }
 
@@ -139,10 +206,6 @@ impl Site {
 
     /// Starts a node, with its wall clock shifted by `offset`.
     pub fn start_node(&mut self, node: NodeId, offset: Option<&str>) {
-        // The checks ask faster than people do.
-        let limits = "[http]\ncommands_per_s = 100000\nrequests_per_s = 100000\n";
-        must(fs::write(self.cluster.home(node).join("live.toml"), limits));
-
         let mut command = self.cluster.node_command(node);
         command.envs(offset.into_iter().flat_map(clock::shifted));
         must(self.cluster.start_node(node, command));
@@ -163,13 +226,44 @@ impl Site {
         self.await_ready();
     }
 
-    pub fn add_node(&mut self) {
-        let node = must(self.cluster.add_node());
-        self.start_node(node, None);
+    pub fn add_node(&mut self, place: Place) {
+        self.join(place, None);
         self.await_ready();
     }
 
-    fn await_ready(&self) {
+    /// Adds a node at each place of the topology that lacks one. It takes the address of one of `reused`, if that stood there.
+    pub fn fill_vacancies(&mut self, reused: &[NodeId]) {
+        let mut reused = reused.to_vec();
+        let places = self.topology.places();
+        for &place in &places {
+            let wanted = places.iter().filter(|other| **other == place).count();
+            if self.running_at(|other| other == place).len() < wanted {
+                let predecessor = reused.iter().position(|node| self.place(*node) == place);
+                self.join(place, predecessor.map(|nth| reused.remove(nth)));
+            }
+        }
+        self.await_ready();
+    }
+
+    fn join(&mut self, place: Place, predecessor: Option<NodeId>) {
+        let node = NodeId(must((self.machines.len() + 1).try_into()));
+        let address = predecessor.map_or_else(|| must(self.cluster.ports().of(node)), |lost| self.address(lost));
+        let machine = Machine { place, address };
+
+        let replaces = predecessor.map(|lost| format!("--replaces {lost}")).unwrap_or_default();
+        self.cli.json(&format!("cluster add-node data --node {} {replaces}", machine.argument()), 0);
+        self.cluster.set_nodes(node.0);
+        self.machines.insert(node, machine);
+        self.start_node(node, None);
+    }
+
+    /// Stops a node that was removed, unless it has stopped by itself.
+    pub fn dismiss(&mut self, node: NodeId) {
+        let _ = self.cluster.stop_nodes(&[node], Signal::KILL);
+        self.running.remove(&node);
+    }
+
+    pub fn await_ready(&self) {
         for gateway in self.gateways() {
             until(&format!("{gateway} is ready"), LONG, || match http::get(&gateway, "/readyz")? {
                 (200, _) => Ok(()),
@@ -187,11 +281,11 @@ impl Site {
         self.running.retain(|node| !nodes.contains(node));
     }
 
-    /// The HTTP addresses of the undamaged nodes, and then of the standalone gateway.
+    /// The HTTP addresses of the undamaged nodes, and then of the running standalone gateways.
     pub fn gateways(&self) -> Vec<String> {
         let sound = self.running.iter().filter(|node| self.damaged.is_none_or(|(damaged, _)| damaged != **node));
-        let standalone = self.gateway.iter().map(|gateway| gateway.http.clone());
-        sound.map(|node| must(self.cluster.ports().of(*node)).to_string()).chain(standalone).collect()
+        let standalone = self.gateways.values().filter(|gateway| gateway.is_running()).map(Gateway::address);
+        sound.map(|node| self.address(*node).to_string()).chain(standalone).collect()
     }
 
     pub fn is_well(&self) -> bool {
@@ -204,21 +298,18 @@ impl Site {
             must(self.cluster.check_started(*node));
         }
         self.history.check_running();
-        let gateway = self.gateway.as_mut().map(|gateway| &mut gateway.process);
-        for service in self.archiver.iter_mut().chain(gateway) {
-            must(service.check_running());
+        self.gateways.values_mut().for_each(Gateway::check_running);
+        if let Some(archiver) = &mut self.archiver {
+            must(archiver.check_running());
         }
     }
 }
 
-/// Keeps the services' output beside the nodes' logs.
+/// Keeps the archiver's output beside the nodes' logs.
 impl Drop for Site {
     fn drop(&mut self) {
-        let gateway = self.gateway.take().map(|gateway| gateway.process);
-        for (name, service) in [("archiver.log", &self.archiver), ("gateway.log", &gateway)] {
-            if let Some(service) = service {
-                let _ = fs::write(self.folder.join(name), service.stderr());
-            }
+        if let Some(archiver) = &self.archiver {
+            let _ = fs::write(self.folder.join("archiver.log"), archiver.stderr());
         }
     }
 }

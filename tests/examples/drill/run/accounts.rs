@@ -82,8 +82,7 @@ impl Drill {
     }
 
     fn studio(&self) -> Studio {
-        let token = must(client::Profile::load(&self.site.cluster().profile_file())).token.to_hex();
-        Studio { gateways: self.site.gateways(), token }
+        Studio { gateways: self.site.gateways(), token: self.site.operator_token() }
     }
 
     fn new_id(&mut self) -> String {

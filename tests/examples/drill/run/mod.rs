@@ -4,11 +4,15 @@ mod accounts;
 mod checks;
 mod procedures;
 
+pub use procedures::procedure_names;
+
 use crate::dice::Dice;
-use crate::history::Store;
+use crate::game_server::{GUARDS, GameServer};
 use crate::model::{COLLECTIONS, Field, PLAYERS, Snapshot};
 use crate::players::{Players, post};
+use crate::settings;
 use crate::site::Site;
+use crate::topology::Topology;
 use cluster_tests::{Answer, LONG, TempDir, must, until};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -17,6 +21,8 @@ use std::time::{Duration, Instant, SystemTime};
 
 /// The exit status that asks for a retry.
 const UNAVAILABLE: i32 = 4;
+/// The time limit for moves of replicas: the controller lets nodes come to rest first.
+const SETTLING: Duration = Duration::from_mins(3);
 
 pub type Owners = BTreeMap<Field, String>;
 
@@ -42,6 +48,7 @@ pub struct Drill {
     dice: Dice,
     players: Players,
     site: Site,
+    game_server: GameServer,
     /// The moments that the site's archive can be restored to, oldest first.
     moments: Vec<Moment>,
     consumer: Consumer,
@@ -55,32 +62,44 @@ impl Drill {
     pub fn start(seed: u64, program: &Path) -> Self {
         let folder = must(TempDir::new(&format!("drill-{seed}")));
         let program = must(program.canonicalize());
-        let mut site = Site::new(&program, folder.path().join("founded"), Store::of_seed(seed));
-        let world = must(folder.write("world.toml", cluster_tests::world_with(COLLECTIONS)));
+        let mut site = Site::new(&program, folder.path().join("founded"), seed);
+
+        let additions = format!("{COLLECTIONS}\n{GUARDS}");
+        let world = must(folder.write("world.toml", cluster_tests::world_with(&additions)));
         must(site.cluster().init(&site.addresses(), &["--world", &world.display().to_string()]));
+        let game_server = GameServer::start();
+        settings::write(&site, &game_server);
+
         site.open();
         // The feed begins with the service, and the consumer expects every claim.
         site.cli().retry("events");
 
         let players = Players::start(Dice::new(!seed));
+        let token = site.operator_token();
         for name in PLAYERS {
-            let answer = must(post(&site.gateways()[0], "/v1/players", None, &json!({ "name": name }))).expect(201);
+            let answer =
+                must(post(&site.gateways()[0], "/v1/players", Some(&token), &json!({ "name": name }))).expect(201);
             players.lock().model.register(name, &answer);
         }
 
-        let (moments, consumer, guests) = Default::default();
-        Self {
+        let mut drill = Self {
             seed,
             began: Instant::now(),
             program,
             dice: Dice::new(seed),
             players,
             site,
-            moments,
-            consumer,
-            guests,
+            game_server,
+            moments: Vec::new(),
+            consumer: Consumer::default(),
+            guests: accounts::Guests::default(),
             folder,
+        };
+        drill.log(&format!("founded as {:?}", drill.site.topology()));
+        if drill.site.topology() == Topology::Regions {
+            drill.store_policy("zone");
         }
+        drill
     }
 
     pub fn log(&self, text: &str) {

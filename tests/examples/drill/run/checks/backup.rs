@@ -1,7 +1,7 @@
 //! The archive has the world.
 
 use crate::run::{Drill, Moment, Owners};
-use cluster_tests::{LONG, http, until};
+use cluster_tests::{LONG, until};
 use std::time::{Instant, SystemTime};
 
 impl Drill {
@@ -11,7 +11,7 @@ impl Drill {
         until("a fresh backup is reported", LONG, || {
             // The reported age lacks the report's own transit time.
             let waited = paused.elapsed().as_secs_f64() - 0.25;
-            let (_, metrics) = http::get(&self.site.gateways()[0], "/metrics")?;
+            let metrics = self.get_text("/metrics")?;
             let age = metrics.lines().find_map(|line| line.strip_prefix("icefarm_backup_age_seconds ")?.parse().ok());
             age.filter(|age: &f64| *age < waited).ok_or_else(|| format!("its age is {age:?} s"))
         });

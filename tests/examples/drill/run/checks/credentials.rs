@@ -2,10 +2,15 @@
 
 use crate::players::post;
 use crate::run::Drill;
+use cluster_tests::{LONG, until};
 use serde_json::json;
 
 impl Drill {
-    pub(super) fn compare_credentials(&self) -> Result<(), String> {
+    pub fn check_credentials(&self) {
+        until("exactly the valid credentials work", LONG, || self.compare_credentials());
+    }
+
+    fn compare_credentials(&self) -> Result<(), String> {
         let game = self.players.lock();
         let gateways = self.site.gateways();
         for (credentials, gateway) in game.model.credentials().iter().zip(gateways.iter().cycle()) {

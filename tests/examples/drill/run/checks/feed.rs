@@ -40,9 +40,9 @@ impl Drill {
     }
 
     fn compare_ranking(&self, world: &Owners) -> Result<(), String> {
-        let active = self.players.lock().model.active();
+        let ranked = self.players.lock().model.ranked();
         let mut expected = BTreeMap::new();
-        for owner in world.values().map(String::as_str).filter(|owner| active.contains(owner)) {
+        for owner in world.values().map(String::as_str).filter(|owner| ranked.contains(owner)) {
             *expected.entry(owner).or_default() += 1;
         }
 

@@ -1,13 +1,19 @@
 //! Compares the cluster with the model. Each check polls, since deletions, payments and reports take a moment to arrive.
 
 mod backup;
+mod copies;
 mod credentials;
 mod feed;
+mod reach;
 mod status;
 mod world;
 
+pub use reach::Outage;
+pub use status::Cause;
+
 use super::Drill;
 use crate::model::Field;
+use crate::settings;
 use cluster_tests::{LONG, http, must, until};
 use serde_json::{Value, json};
 
@@ -15,13 +21,18 @@ impl Drill {
     /// Runs all checks, and leaves the players playing.
     pub fn check(&mut self) {
         self.site.check_processes();
+        until("the settings are in force on every process", LONG, || settings::compare(&self.site));
         self.play();
+        if self.site.damaged().is_none() {
+            self.await_copies();
+        }
+        self.scout();
         self.check_status();
-        until("exactly the valid credentials work", LONG, || self.compare_credentials());
+        self.check_credentials();
         self.check_barred_logins();
 
         self.pause();
-        let owners = until("land and wallets are valid", LONG, || self.read_world());
+        let owners = self.check_world();
         until("the estate index and the overview agree with the land", LONG, || self.compare_summaries());
         if self.site.history().is_running() {
             self.consumer = until("the feed agrees with the world, or has a gap", LONG, || self.follow_feed());
@@ -34,10 +45,13 @@ impl Drill {
 
     /// Reads as the operator.
     pub(super) fn get(&self, path: &str) -> Result<Value, String> {
-        let token = must(client::Profile::load(&self.site.cluster().profile_file())).token;
-        let headers = [("Authorization", &*format!("Bearer {}", token.to_hex()))];
+        self.get_text(path).map(|body| must(serde_json::from_str(&body)))
+    }
+
+    fn get_text(&self, path: &str) -> Result<String, String> {
+        let headers = [("Authorization", &*format!("Bearer {}", self.site.operator_token()))];
         match http::ask(&self.site.gateways()[0], &format!("GET {path}"), &headers, None)? {
-            reply if reply.status == 200 => Ok(reply.expect(200)),
+            reply if reply.status == 200 => Ok(reply.body),
             reply => Err(format!("{path}: {}", reply.body)),
         }
     }

@@ -3,10 +3,15 @@
 use super::{coordinates, list};
 use crate::model::{Model, Name, PLAYERS, Values};
 use crate::run::{Drill, Owners};
-use cluster_tests::{http, must};
+use cluster_tests::{LONG, http, must, until};
 use serde_json::{Value, json};
 
 impl Drill {
+    /// The players must be paused.
+    pub fn check_world(&self) -> Owners {
+        until("land and wallets are valid", LONG, || self.read_world())
+    }
+
     /// Reads every player's land, wallet and documents, and fails unless the model allows them.
     pub(super) fn read_world(&self) -> Result<Owners, String> {
         let game = self.players.lock();

@@ -1,7 +1,6 @@
 //! Repairs by the advice of `admin status`.
 
 use crate::run::Drill;
-use crate::run::checks::list;
 use crate::site::Damage;
 use cluster_tests::{LONG, until};
 
@@ -12,11 +11,8 @@ impl Drill {
             let status = self.site.cli().words("admin status").stdout;
             if let Some((lost, Damage::Lost)) = self.site.damaged().filter(|_| status.contains("is down")) {
                 self.site.set_damaged(None);
-                self.site.add_node();
-                // It is refused until the directory lists the new node.
-                let words = format!("admin remove-node {lost}");
-                self.maybe_interrupt(&words);
-                self.site.cli().retry(&words);
+                self.site.fill_vacancies(&[]);
+                self.remove_lost(lost);
             }
             // The first command on a line is the remedy.
             for words in status.lines().filter_map(|line| line.split('`').nth(1)?.strip_prefix("icefarm ")) {
@@ -30,11 +26,26 @@ impl Drill {
             }
             if is_clean && self.site.is_well() { Ok(()) } else { Err(status) }
         });
-        until("every job has ended", LONG, || {
-            let jobs = self.site.cli().json("admin jobs", 0);
-            let is_over = list(&jobs["jobs"]).all(|job| job["state"] != "running" && job["state"] != "waiting");
-            if is_over { Ok(()) } else { Err(jobs.to_string()) }
+        until("every job has ended", LONG, || self.jobs_have_ended());
+    }
+
+    pub fn jobs_have_ended(&self) -> Result<(), String> {
+        let answer = self.site.cli().words("admin jobs --json");
+        let report = answer.json();
+        let jobs = report["jobs"].as_array().ok_or(answer.stderr)?;
+        let is_over = jobs.iter().all(|job| job["state"] != "running" && job["state"] != "waiting");
+        if is_over { Ok(()) } else { Err(report.to_string()) }
+    }
+
+    /// Does without a process that is down, by the command that `admin status` offers.
+    pub(super) fn retire(&mut self, service: &str) {
+        let words = until(&format!("`admin status` says how to retire the {service}"), LONG, || {
+            let status = self.site.cli().words("admin status").stdout;
+            let mut commands = status.split('`').filter_map(|quoted| quoted.strip_prefix("icefarm "));
+            let words = commands.find(|words| words.starts_with(&format!("admin retire {service}")));
+            words.map(str::to_owned).ok_or(status)
         });
+        self.run_interrupted(&words);
     }
 
     fn obey(&mut self, words: &str) {

@@ -1,7 +1,7 @@
 //! Backups and restores.
 
 use super::TOKEN_KEY;
-use crate::history::Store;
+use crate::run::checks::Cause;
 use crate::run::{Drill, Moment};
 use crate::site::Site;
 use cluster_tests::must;
@@ -20,6 +20,21 @@ impl Drill {
         self.site.start_archiver();
     }
 
+    /// The archiver that goes on must not hide the death of the one with another target.
+    pub(super) fn kill_second_archiver(&mut self) {
+        let target = format!("archive-{}", self.dice.below(u32::MAX));
+        let archiver = self.site.cli().spawn(&format!("admin backup create {target} --follow"));
+        self.site.cli().retry(&format!("admin backup verify {target}"));
+        self.check();
+
+        let warning = Cause::ServiceDown("archiver");
+        drop(archiver);
+        self.await_reported(warning);
+
+        self.retire("archiver");
+        self.await_cleared(warning);
+    }
+
     pub(super) fn prune(&mut self) {
         self.run_interrupted("admin backup prune archive --keep 10s");
         self.moments.retain(|moment| moment.time.elapsed().is_ok_and(|age| age.as_secs() < 10));
@@ -36,7 +51,7 @@ impl Drill {
 
     pub(super) fn restore(&mut self) {
         let folder = self.folder.path().join(format!("restored-{}", self.dice.below(u32::MAX)));
-        let old = std::mem::replace(&mut self.site, Site::new(&self.program, folder, Store::of_seed(self.seed)));
+        let old = std::mem::replace(&mut self.site, Site::new(&self.program, folder, self.seed));
         self.site.set_rotating(TOKEN_KEY, old.is_rotating(TOKEN_KEY));
         let from = format!("../{}", old.folder().file_name().expect("a site has a name").display());
         drop(old);

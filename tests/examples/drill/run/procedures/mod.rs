@@ -3,18 +3,23 @@
 
 mod advice;
 mod backups;
+mod drains;
+mod gateways;
 mod history;
 mod moderation;
 mod nodes;
+mod outages;
 mod placement;
 mod recoveries;
 mod rotations;
+mod settings;
 
 use super::Drill;
+use crate::topology::Topology;
 
 const TOKEN_KEY: &str = "token-key";
-/// A site has ports for 15 nodes, and a procedure adds at most two.
-const MAX_NODE_NUMBER: usize = 12;
+/// A site has ports for this many nodes.
+const MAX_NODES: usize = 15;
 
 struct Procedure {
     name: &'static str,
@@ -24,23 +29,36 @@ struct Procedure {
 }
 
 #[rustfmt::skip]
-static PROCEDURES: [Procedure; 27] = [
+static PROCEDURES: &[Procedure] = &[
     Procedure { name: "back up once", weight: 2, is_possible: |_| true, run: Drill::back_up },
     Procedure { name: "prune", weight: 1, is_possible: Drill::is_backed_up, run: Drill::prune },
     Procedure { name: "lose the archive", weight: 1, is_possible: Drill::is_backed_up, run: Drill::lose_archive },
     Procedure { name: "kill the archiver", weight: 1, is_possible: Drill::is_backed_up, run: |it| it.site.kill_archiver() },
+    Procedure { name: "kill a second archiver", weight: 1, is_possible: Drill::is_backed_up, run: Drill::kill_second_archiver },
     Procedure { name: "restore", weight: 3, is_possible: Drill::is_backed_up, run: Drill::restore },
-    Procedure { name: "recover", weight: 2, is_possible: |it| it.is_backed_up() && it.may_lose_node(), run: Drill::recover },
-    Procedure { name: "go back to a cold copy", weight: 1, is_possible: |it| it.site.damaged().is_none(), run: Drill::roll_back },
+    Procedure { name: "recover", weight: 2, is_possible: |it| it.is_backed_up() && it.may_lose_all_nodes(), run: Drill::recover },
+    Procedure { name: "recover after a rollback", weight: 3, is_possible: |it| it.is_backed_up() && it.may_lose_node(), run: Drill::recover_after_rollback },
+    Procedure { name: "give up a region", weight: 5, is_possible: |it| it.has_regions() && it.may_lose_all_nodes(), run: Drill::give_up_region },
+    Procedure { name: "go back to a cold copy", weight: 1, is_possible: Drill::has_all_nodes, run: Drill::roll_back },
     Procedure { name: "rotate the token key", weight: 3, is_possible: |_| true, run: |it| it.rotate(TOKEN_KEY) },
     Procedure { name: "rotate the authority", weight: 3, is_possible: |_| true, run: |it| it.rotate("authority") },
-    Procedure { name: "add a node", weight: 1, is_possible: |it| it.has_ports() && it.site.running().len() < 5, run: |it| it.site.add_node() },
-    Procedure { name: "replace the gateway", weight: 2, is_possible: |it| it.site.damaged().is_none(), run: |it| it.site.replace_gateway() },
+    Procedure { name: "add a node", weight: 1, is_possible: |it| it.has_ports_for(2) && it.spare_nodes() < 2, run: Drill::add_node },
+    Procedure { name: "drain a node", weight: 6, is_possible: Drill::may_lose_node, run: Drill::drain },
+    Procedure { name: "replace all nodes", weight: 1, is_possible: |it| !it.has_regions() && it.may_lose_all_nodes(), run: Drill::replace_all_nodes },
+    Procedure { name: "misconfigure a node", weight: 1, is_possible: Drill::has_all_nodes, run: Drill::misconfigure_node },
+    Procedure { name: "cut off a region", weight: 8, is_possible: |it| it.has_regions() && it.has_all_nodes(), run: Drill::cut_off_region },
+    Procedure { name: "black out a region", weight: 4, is_possible: |it| it.has_regions() && it.has_all_nodes(), run: Drill::black_out_region },
+    Procedure { name: "black out a zone", weight: 3, is_possible: |it| it.has_zones() && it.has_all_nodes(), run: Drill::black_out_zone },
+    Procedure { name: "fail the game server", weight: 1, is_possible: Drill::has_all_nodes, run: Drill::fail_game_server },
+    Procedure { name: "kill a gateway", weight: 2, is_possible: Drill::has_all_nodes, run: Drill::kill_gateway },
+    Procedure { name: "restart the gateways", weight: 2, is_possible: Drill::has_all_nodes, run: Drill::restart_gateways },
+    Procedure { name: "replace a gateway", weight: 2, is_possible: Drill::has_all_nodes, run: Drill::replace_gateway },
     Procedure { name: "lose a node", weight: 2, is_possible: Drill::may_lose_node, run: Drill::lose_node },
     Procedure { name: "wipe a node", weight: 2, is_possible: Drill::may_lose_node, run: Drill::wipe_node },
-    Procedure { name: "split or merge", weight: 3, is_possible: |it| it.site.damaged().is_none(), run: Drill::reshape },
-    Procedure { name: "apply a policy", weight: 3, is_possible: |it| it.site.damaged().is_none(), run: Drill::apply_policy },
+    Procedure { name: "split or merge", weight: 3, is_possible: Drill::has_all_nodes, run: Drill::reshape },
+    Procedure { name: "apply a policy", weight: 3, is_possible: Drill::has_all_nodes, run: Drill::apply_policy },
     Procedure { name: "ban", weight: 1, is_possible: Drill::has_spare_player, run: Drill::ban },
+    Procedure { name: "revoke", weight: 1, is_possible: Drill::has_spare_player, run: Drill::revoke },
     Procedure { name: "delete", weight: 2, is_possible: Drill::has_spare_player, run: Drill::delete },
     Procedure { name: "race first logins", weight: 4, is_possible: |_| true, run: Drill::race_first_logins },
     Procedure { name: "unlink a thief", weight: 4, is_possible: Drill::has_guest, run: Drill::unlink_thief },
@@ -54,11 +72,20 @@ static PROCEDURES: [Procedure; 27] = [
     Procedure { name: "follow the advice", weight: 4, is_possible: |it| !it.site.is_well(), run: Drill::follow_advice },
 ];
 
+pub fn procedure_names() -> Vec<&'static str> {
+    PROCEDURES.iter().map(|procedure| procedure.name).collect()
+}
+
 impl Drill {
-    pub fn run_any_procedure(&mut self) {
-        let possible = PROCEDURES.iter().filter(|procedure| (procedure.is_possible)(self));
-        let weighted: Vec<_> =
-            possible.flat_map(|procedure| std::iter::repeat_n(procedure, procedure.weight)).collect();
+    /// Runs a random procedure: one of `preferred` if any of those is possible.
+    pub fn run_any_procedure(&mut self, preferred: &[String]) {
+        let is_preferred = |procedure: &&Procedure| preferred.iter().any(|name| name == procedure.name);
+        let mut possible: Vec<_> = PROCEDURES.iter().filter(|procedure| (procedure.is_possible)(self)).collect();
+        if possible.iter().any(is_preferred) {
+            possible.retain(is_preferred);
+        }
+
+        let weighted = possible.into_iter().flat_map(|procedure| std::iter::repeat_n(procedure, procedure.weight));
         let procedure = self.dice.pick(weighted);
         self.log(procedure.name);
         (procedure.run)(self);
@@ -72,12 +99,32 @@ impl Drill {
         self.site.history().runs_on_database()
     }
 
-    fn has_ports(&self) -> bool {
-        self.site.cluster().nodes().count() <= MAX_NODE_NUMBER
+    fn has_regions(&self) -> bool {
+        self.site.topology() == Topology::Regions
+    }
+
+    fn has_zones(&self) -> bool {
+        self.site.topology() != Topology::Plain
+    }
+
+    fn has_all_nodes(&self) -> bool {
+        self.site.damaged().is_none()
+    }
+
+    fn spare_nodes(&self) -> usize {
+        self.site.running().len().saturating_sub(self.site.topology().places().len())
+    }
+
+    fn has_ports_for(&self, new_nodes: usize) -> bool {
+        self.site.cluster().nodes().count() + new_nodes <= MAX_NODES
     }
 
     fn may_lose_node(&self) -> bool {
-        self.site.damaged().is_none() && self.has_ports()
+        self.has_all_nodes() && self.has_ports_for(2)
+    }
+
+    fn may_lose_all_nodes(&self) -> bool {
+        self.has_all_nodes() && self.has_ports_for(self.site.topology().places().len())
     }
 
     fn has_spare_player(&self) -> bool {

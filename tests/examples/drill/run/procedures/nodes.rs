@@ -9,6 +9,30 @@ use paxos::NodeId;
 use std::fs;
 
 impl Drill {
+    pub(super) fn add_node(&mut self) {
+        let place = self.dice.pick(self.site.topology().places());
+        self.site.add_node(place);
+    }
+
+    /// Replaces one node after the other at its own address, so that the gateways' files name only nodes that have gone.
+    pub(super) fn replace_all_nodes(&mut self) {
+        for node in self.site.running().clone() {
+            self.site.kill(&[node]);
+            self.site.fill_vacancies(&[node]);
+            self.remove_lost(node);
+            self.await_copies();
+        }
+        self.restart_gateways();
+    }
+
+    pub(super) fn remove_lost(&mut self, node: NodeId) {
+        let words = format!("admin remove-node {node}");
+        self.maybe_interrupt(&words);
+        // It is refused until the directory lists the new node.
+        self.log(&format!("    icefarm {words}"));
+        self.site.cli().retry(&words);
+    }
+
     pub(super) fn lose_node(&mut self) {
         let node = *self.dice.pick(self.site.running());
         self.log(&format!("    {node} is lost"));

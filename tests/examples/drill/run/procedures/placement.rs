@@ -2,20 +2,36 @@
 
 use crate::run::Drill;
 use crate::run::checks::list;
-use crate::site::SIZE;
+use crate::site::SHARDS;
 use cluster_tests::must;
 use std::fs;
 
 impl Drill {
     /// Lasting homes and automatic splits then have to come through the other procedures.
     pub(super) fn apply_policy(&mut self) {
-        let survive = self.dice.pick(["zone", "zone", "node"]);
-        let limit = self.dice.pick(["", "split_above_fields = 15", "split_above_fields = 40"]);
-        let policy = format!("[[policies]]\nhomes = {{ local = 1 }}\nsurvive = '{survive}'\n{limit}");
+        let before = self.await_copies();
+        let alternative = if self.has_regions() { "region" } else { "node" };
+        let survive = self.dice.pick(["zone", "zone", alternative]);
+
+        self.store_policy(survive);
+        self.watch_moves(&before);
+        self.run("sites");
+    }
+
+    pub fn store_policy(&mut self, survive: &str) {
+        let homes = if self.has_regions() { self.dice.pick(["VA = 1", "VA = 2, IR = 1"]) } else { "local = 1" };
+        // Procedures take longer with regions, so the players own more land.
+        let limits = if self.has_regions() { [0, 0, 150] } else { [0, 15, 40] };
+        let limit = match self.dice.pick(limits) {
+            0 => String::new(),
+            fields => format!("split_above_fields = {fields}"),
+        };
+        self.log(&format!("    homes: {homes}; survive: {survive}; {limit}"));
+
+        let policy = format!("[[policies]]\nhomes = {{ {homes} }}\nsurvive = '{survive}'\n{limit}");
         must(fs::write(self.site.folder().join("policy.toml"), policy));
         self.run("admin simulate --policy policy.toml --add 1");
         self.run_interrupted("admin policy apply policy.toml");
-        self.run("sites");
     }
 
     pub(super) fn reshape(&mut self) {
@@ -24,7 +40,7 @@ impl Drill {
             list(&shards["shards"]).filter_map(|it| it["buckets"][0].as_u64().zip(it["shard"].as_u64())).collect();
         shards.sort_unstable();
 
-        let child = shards.iter().position(|(_, shard)| *shard > SIZE.shards.into());
+        let child = shards.iter().position(|(_, shard)| *shard > SHARDS.into());
         let may_merge = !self.run("admin policy show").stdout.contains("split_above");
         let words = match child.filter(|_| may_merge && !self.dice.one_in(3)) {
             Some(child) => format!("admin merge {} {}", shards[child - 1].1, shards[child].1),
