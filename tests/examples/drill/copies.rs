@@ -53,6 +53,10 @@ impl Copies {
         &self.voters
     }
 
+    pub fn standbys(&self) -> &BTreeSet<NodeId> {
+        &self.standbys
+    }
+
     pub fn members(&self) -> impl Iterator<Item = NodeId> {
         self.voters.union(&self.standbys).copied()
     }

@@ -1,14 +1,15 @@
 //! Drains, during which no shard may lose a copy.
 
-use crate::copies::VOTERS;
+use crate::copies::{Copies, VOTERS};
 use crate::run::Drill;
 use crate::topology::count_zones;
 use paxos::NodeId;
+use std::collections::BTreeSet;
 
 impl Drill {
     /// Empties a node. It returns after a restart, unless a new node had to take its place.
     pub(super) fn drain(&mut self) {
-        let node = *self.dice.pick(self.site.running());
+        let node = self.pick_node_to_drain();
         let needs_successor = !self.is_dispensable(node);
         if needs_successor {
             self.site.add_node(self.site.place(node));
@@ -48,6 +49,13 @@ impl Drill {
             self.site.crash(node);
             self.run_interrupted(&format!("admin undrain {node}"));
         }
+    }
+
+    /// Few nodes have standbys, so they are preferred.
+    fn pick_node_to_drain(&mut self) -> NodeId {
+        let standbys: BTreeSet<NodeId> = self.await_copies().values().flat_map(Copies::standbys).copied().collect();
+        let takes_any = self.dice.one_in(2) || standbys.is_empty();
+        *self.dice.pick(if takes_any { self.site.running() } else { &standbys })
     }
 
     /// Whether the other nodes can meet the policy.

@@ -16,7 +16,7 @@ struct ColdCopy {
 impl Drill {
     /// All nodes but one are lost, so some shards may be left only in the archive.
     pub(super) fn recover(&mut self) {
-        let survivor = *self.dice.pick(self.site.running());
+        let survivor = self.pick_survivor();
         let lost: Vec<NodeId> = self.site.running().iter().copied().filter(|node| *node != survivor).collect();
 
         // The survivor has heard of these, but perhaps no surviving log has them.
@@ -34,6 +34,14 @@ impl Drill {
 
         self.run_recovery(&format!("admin recover --lost {} --archive archive", names(&lost)));
         self.rebuild(&lost);
+    }
+
+    /// Prefers a node without the first shard, whose log has the directory and the access list.
+    fn pick_survivor(&mut self) -> NodeId {
+        let members = self.await_copies()[&1].members().collect();
+        let others = self.site.running() - &members;
+        let takes_any = self.dice.one_in(3) || others.is_empty();
+        *self.dice.pick(if takes_any { self.site.running() } else { &others })
     }
 
     /// The copies in other regions suffice, with or without an archive.
