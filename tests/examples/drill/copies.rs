@@ -2,7 +2,7 @@
 
 use crate::site::Site;
 use crate::topology::{Region, Topology, count_zones};
-use cluster_tests::must;
+use cluster_tests::{Cli, must};
 use paxos::NodeId;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,8 +24,8 @@ pub struct Copies {
 }
 
 /// Asks `admin shards`.
-pub fn read(site: &Site) -> Result<Shards, String> {
-    let answer = site.cli().words("admin shards --json");
+pub fn read(cli: &Cli) -> Result<Shards, String> {
+    let answer = cli.words("admin shards --json");
     let report = answer.json();
     let shards = report["shards"].as_array().ok_or(answer.stderr)?;
 

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `dice` | the random choices of a seed |
 //! | `model` | which land, wallets and credentials are valid |
-//! | `copies` | which copies each shard has, and must have |
+//! | `copies`, `copy_watch` | which copies each shard has and must have, at rest and while they move |
 //! | `topology`, `wan` | a seed's regions and zones, and the network between them |
 //! | `settings` | the settings that every process must have |
 //! | `site` | the nodes, the archiver and the history service, and what the drill has broken there |
@@ -15,6 +15,7 @@
 //! | `run` | one seed's run: its `procedures`, those of `accounts` among them, and the `checks` after each |
 
 mod copies;
+mod copy_watch;
 mod dice;
 mod game_server;
 mod gateway;

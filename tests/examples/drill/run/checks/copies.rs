@@ -1,12 +1,13 @@
 //! Every shard has its copies, at rest and while they move.
 
 use crate::copies::{self, Shards};
+use crate::copy_watch::CopyWatch;
 use crate::run::{Drill, SETTLING};
 use cluster_tests::{LONG, until};
 
 impl Drill {
     pub fn shards(&self) -> Shards {
-        until("the shards are listed", LONG, || copies::read(&self.site))
+        until("the shards are listed", LONG, || copies::read(self.site.cli()))
     }
 
     /// Waits until all copies are in their places, and have all that was chosen before the call.
@@ -22,7 +23,7 @@ impl Drill {
             return Err(format!("the policy is not met: {unmet}"));
         }
 
-        let shards = copies::read(&self.site)?;
+        let shards = copies::read(self.site.cli())?;
         for (shard, copies) in &shards {
             let describe = |problem| format!("shard {shard}: {problem}: {copies:?}");
             copies.check_placed(&self.site).map_err(describe)?;
@@ -31,25 +32,13 @@ impl Drill {
         Ok(shards)
     }
 
-    /// Follows the moves until the jobs have ended and the policy is met. No shard may have fewer copies than `before` meanwhile.
-    pub fn watch_moves(&self, before: &Shards) {
+    /// Follows the moves until the jobs have ended and the policy is met. No shard may lose a copy meanwhile.
+    pub fn watch_moves(&self, mut watch: CopyWatch) {
         until("the replicas have moved", SETTLING, || {
-            self.check_copies_kept(before);
+            watch.check(&self.site);
             self.jobs_have_ended()?;
-            self.compare_copies(before)
+            self.compare_copies(watch.before())
         });
-    }
-
-    pub fn check_copies_kept(&self, before: &Shards) {
-        // The nodes of one report answer at different times, so only a loss that a second report confirms counts.
-        for (shard, copies) in self.shards() {
-            if let Some(earlier) = before.get(&shard)
-                && copies.check_kept(earlier, &self.site).is_err()
-                && let Some(copies) = self.shards().get(&shard)
-                && let Err(problem) = copies.check_kept(earlier, &self.site)
-            {
-                panic!("shard {shard}: {problem}: it had {earlier:?}, and has {copies:?}");
-            }
-        }
+        watch.check(&self.site);
     }
 }

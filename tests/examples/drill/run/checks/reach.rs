@@ -104,7 +104,7 @@ impl Drill {
     fn check_reach(&self, scout: &Scout, outage: Option<&Outage>) {
         for region in self.site.topology().regions() {
             until(&format!("a player in {region} plays wherever a quorum is in reach"), SETTLING, || {
-                let shards = outage.map(|_| copies::read(&self.site)).transpose()?.unwrap_or_default();
+                let shards = outage.map(|_| copies::read(self.site.cli())).transpose()?.unwrap_or_default();
                 for (shard, field) in &scout.fields {
                     let copies = shards.get(shard);
                     let can_play =

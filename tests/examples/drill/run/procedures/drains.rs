@@ -1,10 +1,15 @@
 //! Drains, during which no shard may lose a copy.
 
-use crate::copies::{Copies, VOTERS};
+use crate::copies::{Copies, Shards, VOTERS};
+use crate::copy_watch::CopyWatch;
 use crate::run::Drill;
 use crate::topology::count_zones;
 use paxos::NodeId;
 use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// Longer than the controller keeps a standby that it considers needless.
+const REBOOT: Duration = Duration::from_secs(45);
 
 impl Drill {
     /// Empties a node. It returns after a restart, unless a new node had to take its place.
@@ -14,25 +19,28 @@ impl Drill {
         if needs_successor {
             self.site.add_node(self.site.place(node));
         }
-        let before = self.await_copies();
 
-        // A rebooting neighbour cannot take over the copies, though it is their natural heir.
-        let region = self.site.place(node).region;
-        let neighbour = self.site.running_at(|place| place.region == region).into_iter().rfind(|other| *other != node);
-        let reboots = self.dice.one_in(2);
-        let rebooting = neighbour.filter(|_| reboots);
-        if let Some(neighbour) = rebooting {
-            self.log(&format!("    {neighbour} reboots"));
-            self.site.kill(&[neighbour]);
+        let mut watch = CopyWatch::start(&self.site, self.await_copies());
+        if self.has_regions() {
+            // Otherwise a successor catches up too quickly for a gap to show.
+            self.run("wan slow VA --by 100ms");
         }
+
+        let rebooting = self.heirs(node, watch.before());
+        self.site.kill(&rebooting);
 
         self.run_interrupted(&format!("admin drain {node} --detach"));
-        if let Some(neighbour) = rebooting {
-            self.play();
-            self.check_copies_kept(&before);
-            self.site.start_node(neighbour, None);
+        if !rebooting.is_empty() {
+            self.log(&format!("    {rebooting:?} are rebooting"));
+            // The drain may end without them, or wait for them.
+            let _ = harness::poll("the drain ends", REBOOT, || self.jobs_have_ended());
+            watch.check(&self.site);
+            self.power_up(&rebooting);
         }
-        self.watch_moves(&before);
+        self.watch_moves(watch);
+        if self.has_regions() {
+            self.run("wan heal");
+        }
 
         self.run(&format!("admin drain {node}"));
         for (shard, copies) in self.shards() {
@@ -56,6 +64,20 @@ impl Drill {
         let standbys: BTreeSet<NodeId> = self.await_copies().values().flat_map(Copies::standbys).copied().collect();
         let takes_any = self.dice.one_in(2) || standbys.is_empty();
         *self.dice.pick(if takes_any { self.site.running() } else { &standbys })
+    }
+
+    /// The nodes that could take over the standbys of `node`, as far as every shard keeps its quorum without them.
+    fn heirs(&self, node: NodeId, shards: &Shards) -> Vec<NodeId> {
+        let mut left = self.site.running().clone();
+        for copies in shards.values().filter(|copies| copies.standbys().contains(&node)) {
+            for heir in self.site.running().difference(copies.voters()).filter(|heir| **heir != node) {
+                let without = &left - &BTreeSet::from([*heir]);
+                if shards.values().all(|copies| copies.has_quorum_among(&without)) {
+                    left = without;
+                }
+            }
+        }
+        self.site.running().difference(&left).copied().collect()
     }
 
     /// Whether the other nodes can meet the policy.

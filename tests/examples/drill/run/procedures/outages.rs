@@ -43,7 +43,7 @@ impl Drill {
         down
     }
 
-    fn power_up(&mut self, nodes: &[NodeId]) {
+    pub(super) fn power_up(&mut self, nodes: &[NodeId]) {
         for node in nodes {
             self.site.start_node(*node, None);
         }

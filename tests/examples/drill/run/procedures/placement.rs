@@ -1,5 +1,6 @@
 //! Orders that move, split and merge shards.
 
+use crate::copy_watch::CopyWatch;
 use crate::run::Drill;
 use crate::run::checks::list;
 use crate::site::SHARDS;
@@ -9,12 +10,12 @@ use std::fs;
 impl Drill {
     /// Lasting homes and automatic splits then have to come through the other procedures.
     pub(super) fn apply_policy(&mut self) {
-        let before = self.await_copies();
+        let watch = CopyWatch::start(&self.site, self.await_copies());
         let alternative = if self.has_regions() { "region" } else { "node" };
         let survive = self.dice.pick(["zone", "zone", alternative]);
 
         self.store_policy(survive);
-        self.watch_moves(&before);
+        self.watch_moves(watch);
         self.run("sites");
     }
 
@@ -28,7 +29,9 @@ impl Drill {
         };
         self.log(&format!("    homes: {homes}; survive: {survive}; {limit}"));
 
-        let policy = format!("[[policies]]\nhomes = {{ {homes} }}\nsurvive = '{survive}'\n{limit}");
+        // A standby for readers can hide the loss of a remote copy, so only some policies allow them.
+        let readers = if limit.is_empty() { "read_standbys = 0" } else { "" };
+        let policy = format!("{readers}\n[[policies]]\nhomes = {{ {homes} }}\nsurvive = '{survive}'\n{limit}");
         must(fs::write(self.site.folder().join("policy.toml"), policy));
         self.run("admin simulate --policy policy.toml --add 1");
         self.run_interrupted("admin policy apply policy.toml");

@@ -57,7 +57,9 @@ impl Drill {
         let archive = if self.dice.one_in(2) { " --archive archive" } else { "" };
         if self.shards().values().all(|copies| copies.has_quorum_among(self.site.running())) {
             self.site.fill_vacancies(&[]);
-            lost.iter().for_each(|node| self.remove_lost(*node));
+            for node in lost {
+                self.remove_lost(node);
+            }
         } else {
             self.players.lock().model.doubt_since(&snapshot);
             self.run_recovery(&format!("admin recover --lost {region}{archive}"));
