@@ -170,9 +170,14 @@ impl Site {
         self.gateways.get_mut(region).expect("every region has a gateway")
     }
 
-    /// Kills a gateway, and starts it again. It needs a new folder only if no node runs at any address that it knows.
+    /// Whether a node runs at an address in the gateway's file.
+    pub fn gateway_has_seed(&self, region: Region) -> bool {
+        self.running.iter().any(|node| self.gateway(region).has_seed(self.address(*node)))
+    }
+
+    /// Kills a gateway, and starts it again. It needs a new folder only if it has no seed.
     pub fn restart_gateway(&mut self, region: Region) {
-        let has_seed = self.running.iter().any(|node| self.gateway(region).has_seed(self.address(*node)));
+        let has_seed = self.gateway_has_seed(region);
         let gateway = self.gateway_mut(region);
         if has_seed {
             gateway.kill();

@@ -13,6 +13,7 @@ impl Drill {
                 self.site.set_damaged(None);
                 self.site.fill_vacancies(&[]);
                 self.remove_lost(lost);
+                self.renew_stale_gateways();
             }
             // The first command on a line is the remedy.
             for words in status.lines().filter_map(|line| line.split('`').nth(1)?.strip_prefix("icefarm ")) {

@@ -89,6 +89,7 @@ impl Drill {
         let procedure = self.dice.pick(weighted);
         self.log(procedure.name);
         (procedure.run)(self);
+        self.renew_stale_gateways();
     }
 
     fn is_backed_up(&self) -> bool {
