@@ -1680,7 +1680,7 @@ homes: number,
  */
 rtt_ms: { [key in string]: number }, 
 /**
- * The staleness bound of its replicas, in milliseconds, by the region of the shard's leader.
+ * The staleness bound of its replicas, in milliseconds, by the region of the shard's leader. An unknown bound is left out.
  */
 age_ms: { [key in string]: number }, 
 /**
@@ -2181,12 +2181,13 @@ backup_age_ms: bigint | null, };
  */
 export type Warning = { 
 /**
- * `service_down`, `service_stalled`, `webhook_failing`, `rotation_unfinished`, `stale_keys`, `clock_off`, `replicas_differ` or
- * `hot_spot`. Later versions may add more.
+ * `service_down`, `service_stalled`, `webhook_failing`, `rotation_unfinished`, `stale_keys`, `clock_off`, `replicas_differ`,
+ * `hot_spot`, `partition`, `gateway_down`, `gateway_not_serving`, `gateway_seeds_stale`, `game_server_failing`, `retention_delayed`,
+ * `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect` or `unknown`. Later versions may add more.
  */
 kind: string, 
 /**
- * The service, webhook, key, node or shard.
+ * The service, webhook, key, node, shard, place or setting.
  */
 about: string, 
 /**
