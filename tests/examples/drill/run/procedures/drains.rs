@@ -29,7 +29,12 @@ impl Drill {
         let rebooting = self.heirs(node, watch.before());
         self.site.kill(&rebooting);
 
-        self.run_interrupted(&format!("admin drain {node} --detach"));
+        let words = format!("admin drain {node} --detach");
+        if needs_successor {
+            self.run_after_join(&words);
+        } else {
+            self.run_interrupted(&words);
+        }
         if !rebooting.is_empty() {
             self.log(&format!("    {rebooting:?} are rebooting"));
             // The drain may end without them, or wait for them.

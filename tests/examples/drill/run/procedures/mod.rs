@@ -34,7 +34,7 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "prune", weight: 1, is_possible: Drill::is_backed_up, run: Drill::prune },
     Procedure { name: "lose the archive", weight: 1, is_possible: Drill::is_backed_up, run: Drill::lose_archive },
     Procedure { name: "kill the archiver", weight: 1, is_possible: Drill::is_backed_up, run: |it| it.site.kill_archiver() },
-    Procedure { name: "kill a second archiver", weight: 1, is_possible: Drill::is_backed_up, run: Drill::kill_second_archiver },
+    Procedure { name: "kill a second archiver", weight: 1, is_possible: |it| it.is_backed_up() && it.has_all_nodes(), run: Drill::kill_second_archiver },
     Procedure { name: "restore", weight: 3, is_possible: Drill::is_backed_up, run: Drill::restore },
     Procedure { name: "recover", weight: 2, is_possible: |it| it.is_backed_up() && it.may_lose_all_nodes(), run: Drill::recover },
     Procedure { name: "recover after a rollback", weight: 3, is_possible: |it| it.is_backed_up() && it.may_lose_node(), run: Drill::recover_after_rollback },

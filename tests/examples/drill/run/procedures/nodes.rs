@@ -26,11 +26,14 @@ impl Drill {
     }
 
     pub(super) fn remove_lost(&mut self, node: NodeId) {
-        let words = format!("admin remove-node {node}");
-        self.maybe_interrupt(&words);
-        // It is refused until the directory lists the new node.
+        self.run_after_join(&format!("admin remove-node {node}"));
+    }
+
+    /// Retries a command that is refused until the directory lists a new node.
+    pub(super) fn run_after_join(&mut self, words: &str) {
+        self.maybe_interrupt(words);
         self.log(&format!("    icefarm {words}"));
-        self.site.cli().retry(&words);
+        self.site.cli().retry(words);
     }
 
     pub(super) fn lose_node(&mut self) {
