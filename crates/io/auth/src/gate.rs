@@ -173,12 +173,12 @@ impl Gate {
 
     /// Replaces the trusted keys.
     pub fn set_keys(&self, keys: TokenKeys) {
-        self.update(|rules| rules.keys = keys);
+        self.replace(|rules| &mut rules.keys, keys);
     }
 
     /// Replaces the set of removed nodes.
     pub fn set_removed(&self, removed: BTreeSet<NodeId>) {
-        self.update(|rules| rules.removed = removed);
+        self.replace(|rules| &mut rules.removed, removed);
     }
 
     /// Enforces these records of the access list, which must come in order.
@@ -213,10 +213,14 @@ impl Gate {
         self.rules.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn update(&self, change: impl FnOnce(&mut Rules)) {
+    /// A new version makes every socket check its token, so an equal value does not count.
+    fn replace<T: PartialEq>(&self, field: fn(&mut Rules) -> &mut T, value: T) {
         let mut rules = self.rules.write().unwrap_or_else(PoisonError::into_inner);
-        change(&mut rules);
-        rules.version += 1;
+        let current = field(&mut rules);
+        if *current != value {
+            *current = value;
+            rules.version += 1;
+        }
     }
 }
 
@@ -288,6 +292,17 @@ mod tests {
         assert_eq!(verdict(&next), Some(TokenError::Revoked));
         let in_capitals = gate.authenticate(&next.to_hex().to_uppercase(), NOW).unwrap();
         assert_eq!(gate.check(&in_capitals, NOW), Err(TokenError::Revoked), "another spelling is the same token");
+    }
+
+    #[test]
+    fn only_a_real_change_raises_the_version() {
+        let (gate, ..) = gate_and_token();
+        gate.set_keys(gate.keys());
+        gate.set_removed(BTreeSet::new());
+        assert_eq!(gate.version(), 0);
+
+        gate.set_removed([NodeId(2)].into());
+        assert_eq!(gate.version(), 1);
     }
 
     #[test]

@@ -106,9 +106,8 @@ fn revoke_beside_sockets(nodes: u32, sockets: usize, tokens: u64, players: u64) 
     await_records(players + 1);
     until("the file is compacted", LONG, || (file_bytes() < whole_file / 2).then_some(()).ok_or_else(String::new));
     report("tokens pruned");
-    // A node that has just started may announce its keys once more, which concerns every socket.
     let checks = cluster.metric(N1, CHECKS);
-    assert!(checks - first_checks <= sockets as u64, "{first_checks} checks, then {checks}");
+    assert_eq!(checks, first_checks);
 
     must(sdk.run(sdk.client().service().revoke_signed_token(&token_of(0))));
     must(sdk.run(sdk.client().service().ban(must("online 1".parse()))));
