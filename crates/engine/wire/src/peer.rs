@@ -12,7 +12,8 @@ use bytes::Bytes;
 use paxos::{Ballot, Configuration, Incarnation, Message, NodeId, QuorumSystem, Slot};
 use placement::planner::ShardView;
 use placement::{Boot, Founding, Location, PeerBoots, ShardId};
-use serde::{Deserialize, Serialize};
+use serde::ser::SerializeStruct;
+use serde::{Deserialize, Serialize, Serializer};
 use world::land::EstateReport;
 use world::land::Payment;
 use world::{Bucket, Errand, Millis, PlayerName, Report};
@@ -273,7 +274,7 @@ pub struct Health {
 }
 
 /// A node's status report to the controller.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename = "Surveyed")]
 pub struct StatusReport {
     /// The node's addresses and region.
@@ -295,11 +296,39 @@ pub struct StatusReport {
     /// The staleness bound of its replicas in milliseconds, by the leader's region.
     pub ages: Vec<(String, u64)>,
     /// How many cheers its outbox holds; omitted if none, as below feature level 3, unless `standbys` follows.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub cheers: Option<u32>,
     /// Omitted if it is empty, or if the controller does not read feature level 5.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub standbys: Option<StandbyReport>,
+}
+
+/// Fields are encoded by position, so only trailing ones may be omitted. The derived encoder would decide for each field alone.
+impl Serialize for StatusReport {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { location, roster, in_doubt, replicas, by_hand, leads, round_trips, demand, ages, cheers, standbys } =
+            self;
+        let has_cheers = cheers.is_some() || standbys.is_some();
+        let len = 9 + usize::from(has_cheers) + usize::from(standbys.is_some());
+
+        let mut fields = serializer.serialize_struct("Surveyed", len)?;
+        fields.serialize_field("location", location)?;
+        fields.serialize_field("roster", roster)?;
+        fields.serialize_field("in_doubt", in_doubt)?;
+        fields.serialize_field("replicas", replicas)?;
+        fields.serialize_field("by_hand", by_hand)?;
+        fields.serialize_field("leads", leads)?;
+        fields.serialize_field("round_trips", round_trips)?;
+        fields.serialize_field("demand", demand)?;
+        fields.serialize_field("ages", ages)?;
+        if has_cheers {
+            fields.serialize_field("cheers", cheers)?;
+        }
+        if standbys.is_some() {
+            fields.serialize_field("standbys", standbys)?;
+        }
+        fields.end()
+    }
 }
 
 /// The standbys that need the controller's attention.

@@ -42,7 +42,7 @@ impl Host {
         let (by_hand, demand) = (self.membership.placed_by_hand(), self.clients.take_demand());
         let knows_standbys = reads.min(self.cluster.upgrade().own_reads()) >= FeatureLevel::FIFTH;
         let standbys = knows_standbys.then(|| standby_report(now, &self.cluster, &self.replicas)).flatten();
-        let cheers = u32::try_from(self.cheers.held()).ok().filter(|held| *held > 0 || standbys.is_some());
+        let cheers = u32::try_from(self.cheers.held()).ok().filter(|held| *held > 0);
         StatusReport {
             by_hand,
             demand,
