@@ -22,7 +22,7 @@ const VERSIONED: [&str; 1] = ["Head"];
 
 /// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
 /// defaults, so that the first release can still read such values.
-const EXTENDED: [(&str, usize); 38] = [
+const EXTENDED: [(&str, usize); 39] = [
     ("AccountStanding", 3),
     ("Answer", 2),
     ("Answers", 3),
@@ -33,6 +33,7 @@ const EXTENDED: [(&str, usize); 38] = [
     ("Command::Build", 2),
     ("Command::Buy", 2),
     ("ErrandHistory", 3),
+    ("Health", 5),
     ("LandHead", 4),
     ("Location", 3),
     ("Mechanics", 11),

@@ -271,6 +271,9 @@ pub struct Health {
     pub served: Option<Vec<ShardId>>,
     /// The version of the receiver's list that the sender has.
     pub acknowledged: Option<u64>,
+    /// The child shards that nobody serves, for a receiver of feature level 5 whose disk may be older than their splits.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unserved_children: Vec<ShardId>,
 }
 
 /// A node's status report to the controller.

@@ -155,7 +155,8 @@ impl<'a> AccessMerge<'a> {
     }
 
     async fn merge_base(&mut self, store: &dyn Store, base: &ShardBase) -> Result<(), Error> {
-        let (mut packs, mut reader) = (PackReader::new(store), LayerReader::new(&base.layers));
+        let mut packs = PackReader::new(store);
+        let mut reader = LayerReader::new(&base.layers);
         while let Some((key, page)) = reader.next(&mut packs, None).await? {
             if key[..] == [DIRECTORY_TAG] {
                 self.directory = codec::decode("directory", &page).map_err(|error| inconsistent(FIRST_SHARD, error))?;

@@ -1,7 +1,7 @@
 //! Health reports: which shards each node *serves*, meaning that it leads them and a write would be chosen now.
 //!
 //! A leader needs a reachable quorum of voters whose votes count and whose disks take writes, and its proposals must be applied in time.
-//! Nodes exchange the result with each round of probes, so every node knows what its clients would experience. Safety does not depend on
+//! Nodes exchange the result with each round of probes, so every node knows what its clients would experience. Consensus does not depend on
 //! this module.
 
 use crate::clock::{Micros, Mono};
@@ -19,6 +19,7 @@ struct Peer {
     served: Option<(u64, Vec<ShardId>)>,
     /// The version of this node's list that the peer has.
     acknowledged: Option<u64>,
+    unserved_children: Vec<ShardId>,
 }
 
 #[derive(Debug, Default)]
@@ -109,14 +110,15 @@ impl Health {
             version: self.version,
             served: (!is_known).then(|| self.served.clone()),
             acknowledged: peer.and_then(|peer| Some(peer.served.as_ref()?.0)),
+            unserved_children: Vec::new(),
         }
     }
 
     pub fn handle_report(&mut self, from: NodeId, report: peer::Health) {
-        let peer::Health { writable, founded, version, served, acknowledged } = report;
+        let peer::Health { writable, founded, version, served, acknowledged, unserved_children } = report;
         let before = self.peers.remove(&from).and_then(|peer| peer.served);
         let served = served.map(|served| (version, served)).or(before);
-        self.peers.insert(from, Peer { writable, founded, served, acknowledged });
+        self.peers.insert(from, Peer { writable, founded, served, acknowledged, unserved_children });
     }
 
     /// `node` has restarted, or left the cluster.
@@ -127,6 +129,11 @@ impl Health {
     /// The shards that `node` has reported as served; `None` if it has not reported.
     pub fn served_by(&self, node: NodeId) -> Option<&[ShardId]> {
         Some(&self.peers.get(&node)?.served.as_ref()?.1)
+    }
+
+    /// The child shards that `node` has reported as unserved.
+    pub fn unserved_children(&self, node: NodeId) -> &[ShardId] {
+        self.peers.get(&node).map_or(&[], |peer| &peer.unserved_children)
     }
 
     fn omits(&self, node: NodeId, shard: ShardId) -> bool {

@@ -48,6 +48,7 @@ use placement::{Boot, Founding, KeyId, Location, PeerBoots, ShardId, ShardMap, W
 use policy_files::PolicyFiles;
 use primitives::FeatureLevel;
 use rollback::RollbackDetector;
+use shard::state::State;
 use std::collections::{BTreeMap, BTreeSet};
 use upgrade::Upgrade;
 use vetting::Vetting;
@@ -348,11 +349,18 @@ impl Cluster {
             && replicas
                 .iter()
                 .all(|(shard, replica)| self.is_held_elsewhere(shard, replica.paxos().configuration(), map))
+            && !replicas.iter().any(|(_, replica)| self.has_unserved_child(replica.state()))
         {
             self.rollback.note_discarded();
             outbox.emit(Effect::DiscardDisk(witness));
         }
         has_changed
+    }
+
+    /// Whether `state` has land that was split off since, and that nobody serves. It may be the last copy of that land.
+    fn has_unserved_child(&self, state: &State) -> bool {
+        let children = self.detector.reachable().iter().flat_map(|peer| self.health.unserved_children(*peer));
+        children.filter_map(|child| child.begins()).any(|first| state.holds(first))
     }
 
     /// Whether the peers have everything of `shard`. The voters of the local `configuration` may have lost their disks or left the shard

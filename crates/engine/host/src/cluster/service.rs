@@ -100,6 +100,7 @@ impl Cluster {
         now: Mono,
         leads: &BTreeSet<ShardId>,
         replicas: &Replicas,
+        map: &ShardMap,
         is_writable: bool,
         outbox: &mut Outbox,
     ) {
@@ -115,7 +116,12 @@ impl Cluster {
         }
         if self.upgrade.own_reads() >= FeatureLevel::THIRD {
             for &peer in &self.peers {
-                let report = self.health.report(peer, is_writable, self.is_founded());
+                let mut report = self.health.report(peer, is_writable, self.is_founded());
+                // A node with a rolled-back disk never announces its boot.
+                if !self.rollback.is_boot_stored(peer) && self.upgrade.reads(peer) >= FeatureLevel::FIFTH {
+                    report.unserved_children = Service { now, cluster: self, replicas, is_writable }.unserved(map);
+                    report.unserved_children.retain(|shard| shard.begins().is_some());
+                }
                 outbox.send(peer, PeerMessage::Health(Box::new(report)));
             }
         }

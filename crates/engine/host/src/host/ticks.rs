@@ -125,7 +125,14 @@ impl Host {
                 outbox,
             );
         }
-        cluster.report_health(now.mono, leadership.leads(), replicas, disk.is_writable(now.mono), outbox);
+        cluster.report_health(
+            now.mono,
+            leadership.leads(),
+            replicas,
+            routing.map(),
+            disk.is_writable(now.mono),
+            outbox,
+        );
         disk.expire_retention(now.mono, replicas);
         self.access.announce(cluster.peers(), outbox);
         if let Some(time) = self.clock.ahead(now).filter(|_| cluster.upgrade().cluster() >= FeatureLevel::FOURTH) {

@@ -41,6 +41,29 @@ fn a_rolled_back_node_grants_no_field_twice_and_discards_its_disk() {
 }
 
 #[test]
+fn a_disk_from_before_a_split_is_kept_until_the_child_shard_is_served() {
+    let mut cluster = managed_cluster(7, 5, 1);
+    cluster.crash(N3);
+    cluster.copy_disk(N3);
+    cluster.start(N3);
+    let child = split(&mut cluster, SHARD);
+    replace(&mut cluster, child, N1, N4);
+    replace(&mut cluster, child, N2, N5);
+
+    cluster.roll_back(&[N3]);
+    cluster.interceptor().frames(|from, to, _| drop_if(from >= N4 && to >= N4));
+    cluster.run_for(5 * SECOND);
+    cluster.start(N3);
+    cluster.run_for(10 * SECOND);
+    assert!(leader(&cluster).is_some());
+    assert_eq!(cluster.stats().discarded_disks, 0);
+
+    cluster.interceptor().clear();
+    assert!(cluster.run_until(10 * SECOND, |cluster| cluster.stats().discarded_disks == 1));
+    recover_and_check(&mut cluster);
+}
+
+#[test]
 fn no_voter_is_removed_while_another_voters_disk_is_in_doubt() {
     let mut cluster = cluster_of(Plan::quiet(7, 4, 3, 1));
     let shard = cluster.directory_shard();
