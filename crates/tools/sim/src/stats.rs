@@ -162,6 +162,10 @@ counters! {
     slots = "slots",
     /// Batches proposed.
     batches = "batches",
+    /// The log items in those batches.
+    items = "",
+    /// Pages that checkpoints wrote or deleted.
+    pages = "",
     /// Synced writes.
     writes = "writes",
     /// Power failures that lost records which had not been synced.

@@ -226,6 +226,16 @@ impl Cluster {
         }
     }
 
+    /// Has every running node checkpoint the shards that have changed.
+    pub fn checkpoint_all(&mut self) {
+        for node in self.plan.node_ids() {
+            if let Some(host) = self.machines[index(node)].host_mut() {
+                host.checkpoint_all();
+                self.wake_machine(node);
+            }
+        }
+    }
+
     /// Runs or schedules a turn for a node that has received input.
     pub(super) fn wake_machine(&mut self, node: NodeId) {
         if self.plan.turn_delay == Micros(0) {

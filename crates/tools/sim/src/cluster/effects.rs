@@ -38,6 +38,7 @@ impl Cluster {
                     queue.schedule(machine.disk_mut().load(time, random, shard, page), page_done());
                 }
                 Effect::Checkpoint(shard, delta) => {
+                    stats.pages += delta.pages.len() as u64;
                     queue.schedule(machine.disk_mut().checkpoint(time, random, shard, delta), page_done());
                 }
                 Effect::ReadPart(read) => queue.schedule(machine.disk_mut().read_part(time, random, read), page_done()),
@@ -74,7 +75,10 @@ impl Cluster {
                         format!("{node} differs from {other} after slot {slot} of shard {shard}"),
                     );
                 }
-                Effect::Proposed(_) => stats.batches += 1,
+                Effect::Proposed(items) => {
+                    stats.batches += 1;
+                    stats.items += items as u64;
+                }
                 // The simulator has no gateway, no clients of the first release and no audit log. A refused peer's connection stays open,
                 // which tests that the host drops its frames.
                 Effect::MapChanged | Effect::OrderApplied(..) | Effect::Disconnect(..) | Effect::DropReplicas(_) => {}

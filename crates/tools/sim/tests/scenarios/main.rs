@@ -11,6 +11,7 @@ mod clocks;
 mod commons;
 mod config_edits;
 mod conservation;
+mod costs;
 mod crashes;
 mod delayed_messages;
 mod determinism;
