@@ -122,7 +122,8 @@ pub enum ActionRejection {
 
 impl ActionRejection {
     /// Whether this says nothing about the action itself. The key is not used up, and a retry may succeed.
-    pub(crate) fn is_transient(self) -> bool {
+    #[doc(hidden)]
+    pub fn is_transient(self) -> bool {
         match self {
             // Shards adopt new rules one after the other.
             Self::Change(Rejection::NoSuchCollection { .. } | Rejection::DocumentTooLarge { .. }) => true,

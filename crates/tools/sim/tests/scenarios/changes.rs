@@ -100,6 +100,25 @@ impl Farm {
 }
 
 #[test]
+fn a_change_is_not_reported_as_busy_while_its_retry_still_waits_for_the_lock() {
+    let mut farm = Farm::new();
+    let first = farm.spend(false);
+    farm.begin_half(&first);
+    let mut second = farm.spend(true);
+    second.change = Change::of(second.player.into(), Edit::write(pack(), Json::parse(&second.id.to_string()).unwrap()));
+
+    // The first attempt times out after a second, and is rejected after two.
+    let op = farm.begin(1, &second);
+    farm.cluster.run_for(2_200 * MS);
+    farm.hold(|_| false);
+    farm.cluster.run_for(2 * SECOND);
+
+    assert_eq!(farm.writers()[0], Some(second.id));
+    assert_eq!(farm.answer(1, op).err(), None);
+    recover_and_check(&mut farm.cluster);
+}
+
+#[test]
 fn of_two_changes_that_race_for_one_item_one_wins() {
     for head_start in [0, 3, 100] {
         let mut farm = Farm::new();
