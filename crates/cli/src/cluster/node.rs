@@ -30,7 +30,7 @@ pub struct NodeArgs {
     /// Listen for HTTP here, if others use a different address
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_listen)]
     pub listen_http: Option<SocketAddr>,
-    /// Serve HTTP and WebSockets on N threads [default: as in the configuration, or one per core]
+    /// Serve HTTP and WebSockets on N threads [default: as in the configuration, or all cores but one]
     #[arg(long, value_name = "N", env = "ICEFARM_GATEWAY_THREADS", value_parser = parse_threads)]
     pub gateway_threads: Option<NonZeroUsize>,
     /// Apply commands and encode checkpoints on N threads [default: as in the configuration, or one per core]

@@ -89,7 +89,7 @@ impl GatewayConfig {
             http: file.address,
             region: file.region,
             public: ServingConfig::load(file.http, path)?,
-            threads: Threads::count("gateway", file.threads.gateway).map_err(invalid)?,
+            threads: Threads::count("gateway", file.threads.gateway, 0).map_err(invalid)?,
             keys: resolve(directory, &file.keys),
             tokens,
             wan: file.wan.map(|wan| resolve(directory, &wan)),

@@ -244,8 +244,8 @@ impl NodeConfig {
             memory_bytes: memory_mib << 20,
             reserve_bytes: u64::from(reserve_mib) << 20,
             sync_delay: Duration::from_millis(sync_delay_ms),
-            gateway_threads: Threads::count("gateway", file.threads.gateway).map_err(invalid)?,
-            workers: Threads::count("workers", file.threads.workers).map_err(invalid)?,
+            gateway_threads: Threads::count("gateway", file.threads.gateway, 1).map_err(invalid)?,
+            workers: Threads::count("workers", file.threads.workers, 0).map_err(invalid)?,
             nodes,
         })
     }

@@ -231,7 +231,8 @@ impl Http {
     }
 }
 
-/// How many cores the node uses. Both numbers default to the cores that are available to the process.
+/// How many cores the node uses. Both numbers default to the cores that are available to the process, but a node's gateway leaves one
+/// of them to consensus.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Threads {
@@ -251,12 +252,13 @@ impl Threads {
         *self == Self::default()
     }
 
-    /// Checks the number that `key` has, or supplies the default.
-    pub(super) fn count(key: &str, count: Option<usize>) -> Result<NonZeroUsize, String> {
-        let cores = || std::thread::available_parallelism().map_or(1, usize::from).min(Self::MAX);
+    /// Checks the number that `key` has, or supplies one thread for each core that is not `reserved`.
+    pub(super) fn count(key: &str, count: Option<usize>, reserved: usize) -> Result<NonZeroUsize, String> {
+        let cores =
+            || std::thread::available_parallelism().map_or(1, usize::from).saturating_sub(reserved).clamp(1, Self::MAX);
         let count = count.unwrap_or_else(cores);
         let valid = NonZeroUsize::new(count).filter(|count| count.get() <= Self::MAX);
-        valid.ok_or_else(|| format!("threads: {key} is {count} (1 to {}; omit it for one per core)", Self::MAX))
+        valid.ok_or_else(|| format!("threads: {key} is {count} (1 to {}; omit it to use all cores)", Self::MAX))
     }
 }
 
