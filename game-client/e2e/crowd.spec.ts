@@ -47,7 +47,7 @@ class Traffic {
   /** The HTTP requests and the ids of the messages that have no answer yet. */
   readonly #fetching = new Set<unknown>();
   #asked = new Set<unknown>();
-  #repeatFresh: (() => void) | undefined;
+  #hasLand = false;
 
   constructor(page: Page) {
     this.#page = page;
@@ -72,7 +72,8 @@ class Traffic {
 
     await page.routeWebSocket(/\/v1\/ws$/, (socket) => {
       const [server, asked] = [socket.connectToServer(), new Set<unknown>()];
-      [this.#asked, this.#repeatFresh] = [asked, undefined];
+      this.#asked = asked;
+      this.#hasLand = false;
       socket.onMessage((bytes) => {
         const { type, id, level } = unpack(Buffer.from(bytes)) as { type: string; id?: unknown; level?: number };
         this.#count(type === "look" && level ? "look afar" : type);
@@ -82,18 +83,17 @@ class Traffic {
       server.onMessage((bytes) => {
         const message = unpack(Buffer.from(bytes)) as [number][] | { id?: unknown };
         if (!Array.isArray(message)) asked.delete(message.id);
-        else if (message.every(([kind]) => kind === FRESH)) this.#repeatFresh = () => socket.send(bytes);
+        else if (message.some(([kind]) => kind === FRESH)) this.#hasLand = true;
         socket.send(bytes);
       });
     });
   }
 
-  /** Lets seconds pass on the page. The gateway's clock does not hurry, so its `fresh` frame is repeated for each of them. */
+  /** Lets seconds pass on the page. */
   async skip(seconds: number): Promise<void> {
-    const isQuiet = () => this.#repeatFresh !== undefined && this.#fetching.size + this.#asked.size === 0;
+    const isQuiet = () => this.#hasLand && this.#fetching.size + this.#asked.size === 0;
     for (let second = 0; second < seconds; second += 1) {
       await expect.poll(isQuiet, { intervals: [10] }).toBe(true);
-      this.#repeatFresh?.();
       await this.#page.clock.fastForward(1_000);
     }
   }

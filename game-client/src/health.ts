@@ -9,6 +9,8 @@ import type { Game } from "@icefarm/sdk";
 const STUCK_MS = 2_500;
 /** A proven age grows until there is a new proof, which is overdue after this long, in milliseconds. */
 const LATE_MS = 1_500;
+/** The same at a quiet gateway, which proves it with each pong, and otherwise speaks only when the bound worsens. */
+const QUIET_LATE_MS = 25_000;
 /** Land that may be older than this counts as out of date, in milliseconds. */
 const OLD_MS = 3_000;
 /** A failover, with its jitter of up to a second, ends within this time. A banner would only flicker; in milliseconds. */
@@ -71,15 +73,17 @@ export class Pulse {
     const now = performance.now();
     if (this.#isLost) return "lost";
     if (this.#unprovenMs !== undefined) return now - this.#unprovenMs > STUCK_MS ? "stuck" : "old";
-    return (this.ageMs ?? Number.POSITIVE_INFINITY) < OLD_MS ? "live" : "old";
+
+    const isLate = now - this.#heard.atMs > (this.#game.supports("quiet") ? QUIET_LATE_MS : LATE_MS);
+    const boundMs = isLate ? this.ageMs : this.#heard.boundMs;
+    return (boundMs ?? Number.POSITIVE_INFINITY) < OLD_MS ? "live" : "old";
   }
 
   /** The greatest possible age of what is shown; `undefined` if no node can prove one. */
   get ageMs(): number | undefined {
     const heard = this.#heard;
     if (!heard || heard.boundMs === null) return undefined;
-    const since = performance.now() - heard.atMs;
-    return heard.boundMs + (since > LATE_MS ? since : 0);
+    return heard.boundMs + performance.now() - heard.atMs;
   }
 
   /** A summary for people who help a player: the node, its latency, the consistency level and the age. */

@@ -10,12 +10,13 @@ afterEach(() => {
 });
 
 /** A pulse, and what it hears from the game. */
-function begin() {
+function begin(isQuiet = false) {
   const listeners: Record<string, (event: unknown) => void> = {};
   const on = (event: string, listener: (event: unknown) => void) => {
     listeners[event] = listener;
   };
-  const pulse = new Pulse({ status: { state: "open", node: "n1" }, on } as unknown as Game, () => {});
+  const game = { status: { state: "open", node: "n1" }, on, supports: () => isQuiet };
+  const pulse = new Pulse(game as unknown as Game, () => {});
   return { pulse, tell: (event: string, says: unknown) => listeners[event]?.(says) };
 }
 
@@ -48,4 +49,16 @@ it("a connection that another node takes over at once is not lost", () => {
   expect(pulse.health).toBe("lost");
   tell("status", { state: "open" });
   expect(pulse.health).toBe("live");
+});
+
+it.each([
+  [false, 2_000],
+  [true, 25_000],
+])("the shown age grows with the clock, and with quiet = %s the land is live for %i ms", (isQuiet, liveMs) => {
+  const { pulse, tell } = begin(isQuiet);
+  tell("fresh", { receipts: [{ boundMs: 100, level: "eventual" }] });
+  vi.advanceTimersByTime(liveMs);
+  expect([pulse.health, pulse.ageMs]).toEqual(["live", liveMs + 100]);
+  vi.advanceTimersByTime(1_000);
+  expect(pulse.health).toBe("old");
 });

@@ -31,6 +31,10 @@ pub struct Seen {
     pub whole: usize,
     /// The number of frames that described only changes.
     pub partial: usize,
+    /// The number of messages with frames of any kind.
+    pub messages: usize,
+    /// The worst bound of each `fresh` frame; `u64::MAX` stands for none.
+    pub bounds: Vec<u64>,
     /// The blocks of distant views: the number of fields in each cell, by block.
     pub tiles: BTreeMap<(u64, u64, u64), BTreeMap<u64, u64>>,
     /// The version of the rules, if they have changed since the welcome.
@@ -197,6 +201,7 @@ impl Viewer {
         let Message::Binary(bytes) = self.socket.read().expect("a message arrives") else { return None };
         let message: Value = rmp_serde::from_slice(&bytes).expect("MessagePack that JSON can represent");
         let Value::Array(frames) = message else { return Some(message) };
+        self.seen.messages += 1;
         for frame in &frames {
             self.take(frame);
         }
@@ -267,6 +272,7 @@ impl Viewer {
                     cells.insert(parts[0], sum);
                 }
             }
+            2 => self.seen.bounds.extend(rows(2).iter().map(|receipt| receipt[4].as_u64().unwrap_or(u64::MAX)).max()),
             3 => self.seen.rules = Some(number(&frame[1]["version"])),
             4 => {
                 for row in rows(3) {

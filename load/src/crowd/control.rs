@@ -35,6 +35,7 @@ impl Welcome {
             token: None,
             follows: &[],
             resumes: false,
+            quiet: false,
         };
         socket.send(encoded(&hello)).await?;
         let greeting = socket.next().await.ok_or("the gateway closed the WebSocket")??;

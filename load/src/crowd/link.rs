@@ -108,7 +108,14 @@ impl Link {
             (false, Some(_)) => &["me", "cheers", "news", "documents"],
         };
         let resumes = self.route.borrow().was_welcomed();
-        Message::Hello { protocol: 1, client: self.client.clone(), token: token.map(str::to_owned), follows, resumes }
+        Message::Hello {
+            protocol: 1,
+            client: self.client.clone(),
+            token: token.map(str::to_owned),
+            follows,
+            resumes,
+            quiet: !self.crowd.polls(),
+        }
     }
 }
 

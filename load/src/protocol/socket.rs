@@ -32,6 +32,8 @@ pub enum Message<'a> {
         follows: &'static [&'static str],
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         resumes: bool,
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        quiet: bool,
     },
     Look {
         id: u32,
@@ -174,6 +176,7 @@ pub async fn sign_in(host: &str, client: &str, token: &str) -> Result<Socket, Er
         token: Some(token.to_owned()),
         follows: &[],
         resumes: false,
+        quiet: false,
     };
     socket.send(encoded(&hello)).await?;
 

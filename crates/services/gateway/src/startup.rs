@@ -44,9 +44,10 @@ use wire::history::Audience;
 const SOCKET_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often the certificate's files are read without a reload signal.
 const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_mins(1);
-/// How often the lag is sampled with many clients, and with few.
+/// How often the lag is sampled while many clients cause a noticeable one, and otherwise.
 const LAG_INTERVAL: Duration = Duration::from_millis(20);
 const IDLE_LAG_INTERVAL: Duration = Duration::from_millis(250);
+const NOTICEABLE_LAG: Duration = Duration::from_millis(5);
 
 /// The connection limits of the admin listener.
 const ADMIN_LIMITS: ConnectionLimits = ConnectionLimits { served: 56, refused: 8, files: 64 };
@@ -303,14 +304,18 @@ async fn run(
 
 /// Measures how late a timer and a round trip through the hub are. That covers the runtime's queues and the hub's.
 async fn sample_lag(app: &AppState) -> Infallible {
+    let mut pause = IDLE_LAG_INTERVAL;
     loop {
-        let (began, pause) =
-            (Instant::now(), if app.admission.is_crowded() { LAG_INTERVAL } else { IDLE_LAG_INTERVAL });
+        let began = Instant::now();
         sleep(pause).await;
         app.hub.ping().await;
 
-        let (interval, limit) = (began.elapsed(), app.settings.borrow().overload_lag);
-        app.admission.observe(interval.saturating_sub(pause), interval, limit);
+        let interval = began.elapsed();
+        let lag = interval.saturating_sub(pause);
+        app.admission.observe(lag, interval, app.settings.borrow().overload_lag);
+
+        let is_lagging = lag >= NOTICEABLE_LAG || app.admission.is_overloaded();
+        pause = if is_lagging && app.admission.is_crowded() { LAG_INTERVAL } else { IDLE_LAG_INTERVAL };
     }
 }
 

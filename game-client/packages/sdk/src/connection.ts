@@ -61,6 +61,11 @@ export interface ConnectionOptions {
   readonly open?: (url: string) => Socket;
   /** Moves to the region with the shortest round trip, and returns there after a failover. Off by default. */
   readonly nearestRegion?: boolean;
+  /**
+   * Asks for `fresh` only with pongs and changes, and while a bound is poor, so that an idle client costs the gateway almost nothing. It
+   * then notices a frozen gateway within 25 s, or within 4 s of its next message. Off by default.
+   */
+  readonly quiet?: boolean;
 }
 
 /** The successor of a token whose key is being rotated. Store it: the old token stops working when the rotation ends. */
@@ -110,6 +115,8 @@ export class Connection extends Emitter<Events> {
   /** The known gateways. An `Api` that is given them follows this connection. */
   readonly pool: GatewayPool;
   readonly #client: string;
+  readonly #asksForQuiet: boolean;
+  #isQuiet = false;
   readonly #owner: Owner | undefined;
   readonly #open: ((url: string) => Socket) | undefined;
   readonly #selector: RegionSelector | undefined;
@@ -136,11 +143,12 @@ export class Connection extends Emitter<Events> {
   /** Counts attempts, because a listener for the status may close the connection, or start it again, while the status is being emitted. */
   #turn = 0;
 
-  constructor({ gateways, client, open, nearestRegion }: ConnectionOptions, owner?: Owner) {
+  constructor({ gateways, client, open, nearestRegion, quiet = false }: ConnectionOptions, owner?: Owner) {
     super();
     const [first] = gateways;
     if (first === undefined) throw new RangeError("a connection needs the address of at least one gateway");
     this.#client = client;
+    this.#asksForQuiet = quiet;
     this.#owner = owner;
     this.pool = new GatewayPool(gateways);
     this.pool.current = urlOf(first);
@@ -260,6 +268,7 @@ export class Connection extends Emitter<Events> {
       const hello: Hello = { protocol: PROTOCOL, client: this.#client, seen: this.#seen() ?? [] };
       if (this.#token !== undefined) Object.assign(hello, { token: this.#token, renews: true });
       if (this.pool.wasWelcomed) hello.resumes = true;
+      if (this.#asksForQuiet) hello.quiet = true;
       if (this.#owner?.follows) hello.follows = this.#token === undefined ? ["cheers"] : ["me", "cheers", "news"];
       if (this.#followsDocuments) hello.follows = [...(hello.follows ?? []), "documents"];
       socket.send(encodeMessage({ type: "hello", ...hello }));
@@ -284,7 +293,7 @@ export class Connection extends Emitter<Events> {
       return;
     }
     if ("frames" in incoming) {
-      if (incoming.frames.some(({ kind }) => kind === "fresh")) this.#watchdog.heardFresh();
+      if (!this.#isQuiet && incoming.frames.some(({ kind }) => kind === "fresh")) this.#watchdog.heardFresh();
       this.emit("frames", incoming.frames);
       if (incoming.cheers) this.emit("cheers", incoming.cheers);
       if (incoming.documents) this.emit("documents", incoming.documents);
@@ -316,6 +325,7 @@ export class Connection extends Emitter<Events> {
 
   #welcomed(welcome: Welcome): void {
     this.pool.welcomed(this.gateway, welcome);
+    this.#isQuiet = this.#asksForQuiet && (welcome.features ?? []).includes("quiet");
     this.#movedFrom = undefined;
     this.#selector?.welcomed(this.gateway, welcome.region);
 

@@ -335,7 +335,7 @@ export class Game extends Emitter<Events> {
   }
 
   /** Whether the gateway that last welcomed the client has a feature. */
-  supports(feature: Feature | "follows" | "sites" | "documents"): boolean {
+  supports(feature: Feature | "follows" | "sites" | "documents" | "quiet"): boolean {
     return this.#welcome?.features?.includes(feature) ?? false;
   }
 

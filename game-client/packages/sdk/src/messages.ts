@@ -997,7 +997,11 @@ follows?: Array<string>,
 /**
  * Whether any gateway has welcomed this client before. An overloaded gateway turns other clients away first.
  */
-resumes?: boolean, };
+resumes?: boolean, 
+/**
+ * Whether `fresh` shall come only with pongs and changes, and while a bound is poor.
+ */
+quiet?: boolean, };
 
 /**
  * A player with land in a chunk may `tend` another player's crop there.
@@ -2240,7 +2244,7 @@ rules: Rules,
  */
 each?: number, 
 /**
- * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `follows`.
+ * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `follows`.
  * Early gateways leave it out.
  */
 features?: Array<string>, 

@@ -401,3 +401,22 @@ describe("news", () => {
     expect(await ended).toBe(kind);
   });
 });
+
+it.each([
+  [["quiet"], 24_000],
+  [[], 4_000],
+])("a quiet client leaves a frozen gateway with the features %j after %i ms", async (features, limitMs) => {
+  game.close();
+  const fake = opener();
+  sockets = fake.sockets;
+  game = new Game({ gateways: ["http://one"], client: "0123456789abcdef", open: fake.open, quiet: true });
+  game.start("secret");
+  last().welcomes({ features: [...NEW.features, ...features] });
+  expect(last().of("hello")[0]?.["quiet"]).toBe(true);
+
+  last().says(FRESH);
+  await vi.advanceTimersByTimeAsync(limitMs - 100);
+  expect(sockets[0]?.closed).toBe(false);
+  await vi.advanceTimersByTimeAsync(400);
+  expect(sockets[0]?.closed).toBe(true);
+});

@@ -202,7 +202,7 @@ async fn look(
     received: &RefCell<Received>,
 ) -> Result<Socket, Failure> {
     let client = format!("viewer-{nth:012}");
-    let hello = ToGateway::Hello { protocol: 1, client, token: None, follows: &[], resumes: false };
+    let hello = ToGateway::Hello { protocol: 1, client, token: None, follows: &[], resumes: false, quiet: false };
     let look = ToGateway::Look { id: 1, level: 0, x, y, w, h, read: None, have: Vec::new() };
     loop {
         match connect(host).await {

@@ -1,4 +1,4 @@
-//! A player's own state, cheers and news are pushed.
+//! A player's own state, cheers and news are pushed, and a quiet viewer gets nothing else.
 
 use super::*;
 use cluster_tests::viewer::Viewer;
@@ -67,4 +67,39 @@ fn a_cheer_reaches_its_viewers_and_its_owner_and_tiles_can_be_cached() {
         (Some("public, max-age=5"), &json!(1))
     );
     assert_eq!(["0/0/0", "8/0/0", "7/1/0", "x/0/0"].map(|at| manny.get(&format!("/v1/tiles/{at}")).status), [400; 4]);
+}
+
+#[test]
+fn a_quiet_viewer_gets_one_message_for_a_change_and_none_at_rest_until_its_bound_worsens() {
+    const GOOD_MS: u64 = 2_000;
+    let mut cluster = Cluster::start("quiet", SMALL);
+    let sid = Api::enter(&cluster, N1, "sid");
+    let mut quiet = Viewer::connect(&cluster.http(N1));
+    quiet.send(&json!({"type": "hello", "protocol": 1, "client": "a-page-that-is-quiet", "quiet": true}));
+    quiet.control("welcome");
+    quiet.look(VIEW, &json!([]));
+    let is_good = |viewer: &Viewer| viewer.seen().bounds.last().is_some_and(|bound| *bound <= GOOD_MS);
+    quiet.until("its view has a bound", is_good);
+
+    // The other viewer's reports are the clock.
+    let mut other = Viewer::following(&cluster.http(N1), None, "cheers");
+    other.look(VIEW, &json!([]));
+    let messages = quiet.seen().messages;
+    let reports = quiet.seen().bounds.len();
+    other.until("four seconds have passed", |viewer| viewer.seen().bounds.len() > 4);
+    let _ = sid.command(field(0), "claim", &json!({})).expect(200);
+    quiet.until("the claim is shown", |viewer| viewer.owner(30_930, 8_190).is_some());
+
+    // On a starved machine the bound may worsen, which takes a report, and another one when it recovers.
+    let poor = quiet.seen().bounds[reports..].iter().filter(|bound| **bound > GOOD_MS).count();
+    assert!(quiet.seen().messages - messages <= 1 + 2 * poor, "{:?}", quiet.seen());
+
+    let reports = quiet.seen().bounds.len();
+    quiet.send(&json!({"type": "ping", "id": 2}));
+    quiet.until("the ping brings a bound", |viewer| viewer.seen().bounds.len() > reports);
+
+    cluster.kill_together(&[N2, N3]);
+    quiet.until("the bound worsens", |viewer| !is_good(viewer));
+    cluster.run_nodes(&[N2, N3]);
+    quiet.until("the bound recovers", is_good);
 }

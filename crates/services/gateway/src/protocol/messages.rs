@@ -15,7 +15,7 @@ pub const MAX_SEEN: usize = 128;
 /// The shard number in a receipt that covers many shards.
 pub const ALL_SHARDS: u32 = u32::MAX;
 /// The additions to the protocol that this gateway supports.
-pub const FEATURES: [&str; 5] = ["cheers", "slas", "events", "sites", "documents"];
+pub const FEATURES: [&str; 6] = ["cheers", "slas", "events", "sites", "documents", "quiet"];
 /// The addition that needs feature level 4: [`Hello::follows`].
 pub const FOLLOWS: &str = "follows";
 
@@ -92,6 +92,10 @@ pub struct Hello {
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub resumes: bool,
+    /// Whether `fresh` shall come only with pongs and changes, and while a bound is poor.
+    #[serde(default)]
+    #[ts(optional, as = "Option<bool>")]
+    pub quiet: bool,
 }
 
 /// The rectangle that the client subscribes to, in cells of a zoom level.
@@ -333,7 +337,7 @@ pub struct Welcome {
     /// How many fields an `each` may name. Gateways that know no such message leave it out.
     #[ts(optional, as = "Option<u32>")]
     pub each: u32,
-    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `follows`.
+    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `follows`.
     /// Early gateways leave it out.
     #[ts(optional, as = "Option<Vec<String>>")]
     pub features: Vec<&'static str>,

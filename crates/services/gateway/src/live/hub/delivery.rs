@@ -1,5 +1,6 @@
 //! Handles the viewers' messages, and delivers frames to their mailboxes.
 
+use super::freshness::Reporting;
 use super::scene::{Cache, Scene, Source};
 use super::{
     Consistency, Cursor, HubMessage, HubState, NEW_BLOCKS_PER_S, SceneKey, StreamChange, ViewError, Viewer, ViewerId,
@@ -28,7 +29,7 @@ impl HubState {
                     cheers: follows.cheers.then(BTreeMap::new),
                     documents: follows.documents.then(BTreeMap::new),
                     full: false,
-                    is_report_due: false,
+                    reporting: Reporting::new(follows.is_quiet),
                     behind: BTreeSet::new(),
                     session_slots: BTreeMap::new(),
                 };
@@ -39,6 +40,10 @@ impl HubState {
                 let _ = done.send(self.look(viewer, consistency, blocks));
             }
             HubMessage::Tiles(block, done) => _ = done.send(self.tiles(block)),
+            HubMessage::ReportFreshness(id, done) => {
+                self.report_with_next_flush(id);
+                let _ = done.send(());
+            }
             HubMessage::Ping(done) => _ = done.send(()),
             HubMessage::Seen(id, shard, slot) => {
                 if let Some(viewer) = self.viewers.get_mut(&id) {
@@ -84,6 +89,7 @@ impl HubState {
         let before = std::mem::take(&mut viewer.view);
         let old = viewer.consistency.level();
         viewer.consistency = consistency;
+        viewer.reporting.is_owed = true;
         let wanted: BTreeSet<Block> = blocks.iter().map(|(block, _)| *block).collect();
         viewer.behind.retain(|block| same && wanted.contains(block));
         for cursors in [&mut viewer.cheers, &mut viewer.documents].into_iter().flatten() {
@@ -223,7 +229,7 @@ impl HubState {
         };
         // Changes from before the viewer first saw the block do not count as delayed.
         let since = self.oldest_unsent.filter(|_| seen.is_some());
-        if viewer.is_report_due && !updates.is_empty() {
+        if viewer.reporting.is_due && !updates.is_empty() {
             self.reports.early.push(id);
         }
         let mut has_room = true;

@@ -2,6 +2,8 @@
 //!
 //! These reports outnumber the changes. Sent all at once, they would delay every command that arrives meanwhile, so they are spread over
 //! several flushes. A viewer that gets a change in that time gets its report in the same message.
+//!
+//! A *quiet* viewer gets a message for a report alone only after it has moved or pinged, and while its bound is poor.
 
 use super::scene::Cache;
 use super::{FRESHNESS_TICKS, HubState, SceneKey, Viewer, ViewerId, worst};
@@ -18,9 +20,42 @@ use world::Millis;
 /// A round takes at most this many flushes. A page expects the next report within one and a half seconds.
 const FLUSHES_PER_ROUND: usize = 12;
 const MIN_REPORTS_PER_FLUSH: usize = 128;
+/// A higher bound is poor. Heartbeats keep it below this, and a page calls its land outdated at three seconds.
+const GOOD_BOUND_MS: u64 = 2_000;
+/// A change brings a quiet viewer a report once in this many rounds.
+const QUIET_ROUNDS: u64 = 5;
 
 /// The first and the last scene of a view. Views are rectangles, so these identify one.
 type Corners = [SceneKey; 2];
+
+/// When one viewer gets its next report.
+pub(super) struct Reporting {
+    is_quiet: bool,
+    /// Whether its next message carries a report.
+    pub is_due: bool,
+    /// Whether it needs one even if it is quiet: its view is new, or its last or its current bound is poor.
+    pub is_owed: bool,
+}
+
+impl Reporting {
+    pub fn new(is_quiet: bool) -> Self {
+        Self { is_quiet, is_due: false, is_owed: false }
+    }
+
+    fn is_periodic(&self) -> bool {
+        self.is_owed || !self.is_quiet
+    }
+}
+
+#[derive(Clone)]
+struct Report {
+    frame: Bytes,
+    is_poor: bool,
+}
+
+fn is_poor(bound_ms: Option<u64>) -> bool {
+    bound_ms.is_none_or(|bound| bound > GOOD_BOUND_MS)
+}
 
 /// The reports of the current round.
 #[derive(Default)]
@@ -28,13 +63,14 @@ pub(super) struct DueReports {
     /// Sorted by view, and sent from the end.
     queue: Vec<ViewerId>,
     per_flush: usize,
+    rounds: u64,
     /// Viewers that are about to get a message anyway.
     pub early: Vec<ViewerId>,
 }
 
 impl DueReports {
     pub fn is_empty(&self) -> bool {
-        self.queue.is_empty()
+        self.queue.is_empty() && self.early.is_empty()
     }
 }
 
@@ -47,10 +83,16 @@ impl Viewer {
 impl HubState {
     pub(super) fn begin_reports(&mut self) {
         // Under load the last round may be unfinished, and its last viewers must not starve.
-        if self.reports.is_empty() {
-            let mut due: Vec<_> = self.up_to_date().filter_map(|(id, viewer)| Some((viewer.corners()?, *id))).collect();
+        if self.reports.queue.is_empty() {
+            self.note_poor_scenes();
+            let waiting = self.up_to_date().filter(|(_, viewer)| viewer.reporting.is_periodic());
+            let mut due: Vec<_> = waiting.filter_map(|(id, viewer)| Some((viewer.corners()?, *id))).collect();
             due.sort_unstable();
-            self.viewers.values_mut().for_each(|viewer| viewer.is_report_due = true);
+            self.reports.rounds += 1;
+            let includes_quiet = self.reports.rounds.is_multiple_of(QUIET_ROUNDS);
+            for Viewer { reporting, .. } in self.viewers.values_mut() {
+                reporting.is_due |= includes_quiet || reporting.is_periodic();
+            }
             self.reports.per_flush = due.len().div_ceil(FLUSHES_PER_ROUND).max(MIN_REPORTS_PER_FLUSH);
             self.reports.queue = due.into_iter().map(|(_, id)| id).collect();
         } else {
@@ -59,9 +101,25 @@ impl HubState {
         self.flush();
     }
 
+    fn note_poor_scenes(&mut self) {
+        let now = Instant::now();
+        for scene in self.scenes.values() {
+            for id in if is_poor(scene.bound_ms(now)) { &scene.viewers } else { &scene.waiting } {
+                self.viewers.entry(*id).and_modify(|viewer| viewer.reporting.is_owed = true);
+            }
+        }
+    }
+
+    pub(super) fn report_with_next_flush(&mut self, id: ViewerId) {
+        if let Some(viewer) = self.viewers.get_mut(&id) {
+            viewer.reporting.is_due = true;
+            self.reports.early.push(id);
+        }
+    }
+
     /// Sends the next part of the round. No scene may have undelivered changes.
     pub(super) fn send_reports(&mut self) {
-        let DueReports { queue, per_flush, early } = &mut self.reports;
+        let DueReports { queue, per_flush, early, .. } = &mut self.reports;
         let mut due = std::mem::take(early);
         due.extend(queue.drain(queue.len().saturating_sub(*per_flush)..));
         let Some(time) = self.fetcher.link.try_client().map(|client| client.time()) else { return };
@@ -71,31 +129,37 @@ impl HubState {
             let is_due = self
                 .viewers
                 .get_mut(&id)
-                .is_some_and(|viewer| std::mem::take(&mut viewer.is_report_due) && !viewer.full);
-            if is_due && let Some(frame) = self.report(id, time, &mut shared) {
-                self.viewers[&id].mailbox.put(&frame, None, &mut self.wakers);
+                .is_some_and(|viewer| std::mem::take(&mut viewer.reporting.is_due) && !viewer.full);
+            if is_due
+                && let Some(report) = self.report(id, time, &mut shared)
+                && let Some(viewer) = self.viewers.get_mut(&id)
+            {
+                let is_sent = viewer.mailbox.put(&report.frame, None, &mut self.wakers);
+                viewer.reporting.is_owed = report.is_poor || !is_sent;
             }
         }
     }
 
     /// Viewers with the same view share a frame, unless one of them waits for a part of it.
-    fn report(&self, id: ViewerId, time: Millis, shared: &mut HashMap<Corners, Bytes>) -> Option<Bytes> {
+    fn report(&self, id: ViewerId, time: Millis, shared: &mut HashMap<Corners, Report>) -> Option<Report> {
         let viewer = self.viewers.get(&id)?;
         let corners = viewer.corners()?;
-        if let Some(frame) = shared.get(&corners) {
-            return Some(frame.clone());
+        if let Some(report) = shared.get(&corners) {
+            return Some(report.clone());
         }
 
-        let frame = frames::fresh(time, Some(self.freshness(id, viewer)).filter(|receipts| !receipts.is_empty())?);
+        let receipts = Some(self.freshness(id, viewer)).filter(|receipts| !receipts.is_empty())?;
+        let is_poor = receipts.iter().any(|messages::Receipt(.., bound_ms)| is_poor(*bound_ms));
+        let report = Report { frame: frames::fresh(time, receipts), is_poor };
         if viewer
             .view
             .keys()
             .filter_map(|block| self.scenes.get(&viewer.key(*block)))
             .all(|scene| scene.waiting.is_empty())
         {
-            shared.insert(corners, frame.clone());
+            shared.insert(corners, report.clone());
         }
-        Some(frame)
+        Some(report)
     }
 
     /// The viewers whose mailbox is not full. The others lag more than a freshness report would say.

@@ -22,7 +22,8 @@ use crate::protocol::messages::Have;
 use api_json::TilesAnswer;
 use client::{LandStream, StreamClock};
 use foldhash::HashMap;
-use freshness::DueReports;
+use freshness::{DueReports, Reporting};
+use futures_util::FutureExt;
 use paxos::Slot;
 use placement::ShardId;
 use scene::{Cache, Scene, Source};
@@ -39,10 +40,15 @@ use world::Block;
 
 const MAX_QUEUED_MESSAGES: usize = 4_096;
 const MAX_BATCH: usize = 64;
+const MAX_NOTICES: usize = 1_024;
 /// Beyond this, the fetch tasks wait.
 const MAX_QUEUED_FETCHES: usize = 1_024;
-/// Changes within this time are combined into one frame.
-const COALESCE_WINDOW: Duration = Duration::from_millis(33);
+/// After a flush, changes are combined for this long for each viewer that it has woken, up to a limit. The nodes have combined them once
+/// already, so a second wait pays only if it saves many writes.
+const WINDOW_PER_VIEWER: Duration = Duration::from_micros(250);
+const MAX_WINDOW: Duration = Duration::from_millis(33);
+/// A shorter window would not be worth its timer.
+const MIN_WINDOW: Duration = Duration::from_millis(8);
 const TICK: Duration = Duration::from_millis(250);
 const FRESHNESS_TICKS: u64 = 4;
 /// Ticks between two recounts of a block that is polled.
@@ -98,6 +104,8 @@ pub enum ViewError {
 pub struct Follows {
     pub cheers: bool,
     pub documents: bool,
+    /// Whether it does without periodic reports on freshness.
+    pub is_quiet: bool,
 }
 
 enum HubMessage {
@@ -115,6 +123,7 @@ enum HubMessage {
     },
     Seen(ViewerId, ShardId, Slot),
     Drained(ViewerId),
+    ReportFreshness(ViewerId, oneshot::Sender<()>),
     Leave(ViewerId),
     Ping(oneshot::Sender<()>),
 }
@@ -176,6 +185,13 @@ impl Hub {
         self.send(HubMessage::Seen(viewer, shard, slot)).await;
     }
 
+    /// Sends the viewer its staleness bounds. Unless changes are being combined, they are in its mailbox when this returns.
+    pub async fn report_freshness(&self, viewer: ViewerId) {
+        let (done, reported) = oneshot::channel();
+        self.send(HubMessage::ReportFreshness(viewer, done)).await;
+        let _ = reported.await;
+    }
+
     pub async fn drained(&self, viewer: ViewerId) {
         self.send(HubMessage::Drained(viewer)).await;
     }
@@ -219,8 +235,7 @@ struct Viewer {
     /// Whether its mailbox is full; the blocks in `behind` have more for it.
     full: bool,
     behind: BTreeSet<Block>,
-    /// Whether it has yet to get this second's report on freshness.
-    is_report_due: bool,
+    reporting: Reporting,
     /// The slots that it has seen through commands, reads or other gateways.
     session_slots: BTreeMap<ShardId, Slot>,
 }
@@ -271,7 +286,7 @@ struct HubState {
     loss_epoch: LossEpoch,
     /// When the oldest undelivered change arrived.
     oldest_unsent: Option<Instant>,
-    flushed: Instant,
+    next_flush: Instant,
     ticks: u64,
 }
 
@@ -293,7 +308,7 @@ impl HubState {
             retry: BTreeSet::new(),
             loss_epoch: LossEpoch::default(),
             oldest_unsent: None,
-            flushed: Instant::now(),
+            next_flush: Instant::now(),
             ticks: 0,
         }
     }
@@ -307,9 +322,9 @@ impl HubState {
     ) {
         let mut tick = interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (mut batch, mut window) = (Vec::new(), pin!(sleep_until(self.flushed.into())));
+        let (mut batch, mut window) = (Vec::new(), pin!(sleep_until(self.next_flush.into())));
         loop {
-            let due = (self.flushed + COALESCE_WINDOW).into();
+            let due = self.next_flush.into();
             if self.has_unsent() && window.deadline() != due {
                 window.as_mut().reset(due);
             }
@@ -322,7 +337,11 @@ impl HubState {
                     batch.drain(..).for_each(|message| self.on_message(message));
                 }
                 Some(fetched) = fetched.recv() => self.on_fetched(fetched),
-                Some(notice) = stream.next() => self.on_notice(notice),
+                Some(notice) = stream.next() => {
+                    // The changes of one push belong into one flush.
+                    let ready = std::iter::from_fn(|| stream.next().now_or_never().flatten());
+                    std::iter::once(notice).chain(ready.take(MAX_NOTICES)).for_each(|notice| self.on_notice(notice));
+                }
                 Ok(()) = recoveries.changed() => self.on_recovery(),
                 _ = tick.tick() => self.tick(),
                 () = &mut window, if self.has_unsent() => {}
@@ -334,7 +353,7 @@ impl HubState {
                     StreamChange::Unsubscribe(topic) => stream.unsubscribe(topic),
                 }
             }
-            if self.has_unsent() && self.flushed.elapsed() >= COALESCE_WINDOW {
+            if self.has_unsent() && Instant::now() >= self.next_flush {
                 self.flush();
             }
             self.wakers.drain(..).for_each(Waker::wake);
@@ -367,7 +386,9 @@ impl HubState {
         // A bound follows the changes that it vouches for.
         self.send_reports();
         self.oldest_unsent = None;
-        self.flushed = Instant::now();
+
+        let window = WINDOW_PER_VIEWER * u32::try_from(self.wakers.len()).unwrap_or(u32::MAX);
+        self.next_flush = Instant::now() + if window < MIN_WINDOW { Duration::ZERO } else { window.min(MAX_WINDOW) };
     }
 
     fn tick(&mut self) {

@@ -31,7 +31,7 @@ impl Harness {
             hub.state.on_message(HubMessage::Join {
                 id: ViewerId(id),
                 mailbox: mailbox.clone(),
-                follows: Follows { cheers: id == 0, documents: false },
+                follows: Follows { cheers: id == 0, ..Follows::default() },
             });
             hub.mailboxes.push(mailbox);
         }

@@ -105,6 +105,8 @@ struct Session {
     cheer_reads: RateLimit,
     event_reads: (RateLimit, Arc<Semaphore>),
     is_throttled: bool,
+    /// See [`Hello::quiet`].
+    is_quiet: bool,
     last_received: Instant,
     malformed: u32,
 }
@@ -120,7 +122,7 @@ async fn handshake(socket: &mut Socket, app: &Arc<AppState>, viewer: ViewerId) -
         Ok(_) => return Err(Close::refused(Problem::bad_request("the first message must be `hello`"))),
         Err(problem) => return Err(Close::with(CloseCode::Protocol, problem)),
     };
-    let Hello { protocol, client: instance, token, mut seen, renews, follows, resumes } = hello;
+    let Hello { protocol, client: instance, token, mut seen, renews, follows, resumes, quiet } = hello;
     if protocol != PROTOCOL {
         let other = format!("this gateway speaks protocol {PROTOCOL}, the client {protocol}: reload the page");
         return Err(Close::refused(Problem::new(Kind::OtherProtocol, other)));
@@ -197,6 +199,7 @@ async fn handshake(socket: &mut Socket, app: &Arc<AppState>, viewer: ViewerId) -
         cheer_reads: RateLimit::new(CHEER_READS_PER_S),
         event_reads: (RateLimit::new(EVENT_READS_PER_S), Arc::new(Semaphore::new(MAX_EVENT_READS))),
         is_throttled: false,
+        is_quiet: quiet,
         last_received: Instant::now(),
         malformed: 0,
     };
@@ -224,7 +227,8 @@ impl Session {
     /// Joins the hub, and subscribes to what the client follows.
     async fn join(&mut self, words: &[String]) {
         let is_followed = |word: &str| words.iter().any(|given| given == word);
-        let follows = Follows { cheers: is_followed("cheers"), documents: is_followed("documents") };
+        let follows =
+            Follows { cheers: is_followed("cheers"), documents: is_followed("documents"), is_quiet: self.is_quiet };
         self.app.hub.join(self.viewer, self.mailbox.clone(), follows).await;
 
         let Some(name) = self.player.as_ref().map(|(player, _)| player.name()) else { return };
@@ -355,7 +359,12 @@ impl Session {
     /// Handles a message; returns the answer if there is one at once.
     async fn handle(&mut self, decoded: ToGateway) -> Option<FromGateway> {
         match decoded {
-            ToGateway::Ping { id } => Some(FromGateway::Pong { id, time_ms: self.client.time().0 }),
+            ToGateway::Ping { id } => {
+                if self.is_quiet {
+                    self.app.hub.report_freshness(self.viewer).await;
+                }
+                Some(FromGateway::Pong { id, time_ms: self.client.time().0 })
+            }
             ToGateway::Hello(_) => {
                 let again = Problem::bad_request("`hello` was already sent");
                 Some(FromGateway::Problem { id: None, problem: again.details() })
