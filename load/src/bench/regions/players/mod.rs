@@ -34,6 +34,9 @@ pub struct PlayersArgs {
     /// The `icefarm` of the variant `baseline`, or an .xz file of it
     #[arg(long, value_name = "PROGRAM", requires = "through_gateways")]
     against: Option<PathBuf>,
+    /// The `icefarm` of the other variants, instead of this tree's
+    #[arg(long, value_name = "PROGRAM", requires = "through_gateways")]
+    program: Option<PathBuf>,
     /// Players in each region
     #[arg(long, value_name = "N", default_value_t = 24, requires = "through_gateways", value_parser = value_parser!(u32).range(2..=1_000))]
     players: u32,

@@ -25,17 +25,21 @@ pub struct Stage {
     pub spare: Rc<Crowd>,
     pub players: u32,
     pace: Duration,
+    /// Keeps an unpacked program.
+    _tested: Option<Program>,
 }
 
 impl Stage {
     /// Starts an empty cluster.
     pub async fn start(args: &RegionsArgs, variant: Variant, against: Option<&Program>) -> Result<Self, Failure> {
         crate::bench::raise_open_file_limit();
+        let tested = args.players.program.as_deref().map(Program::open).transpose()?;
+        let program = if variant == Variant::Baseline { against } else { tested.as_ref() };
         let shape = Shape {
             shards: args.shards,
             history: true,
             world_edit: Some((FAST_CROPS.0, FAST_CROPS.1.to_owned())),
-            program: against.filter(|_| variant == Variant::Baseline).map(|program| program.path().to_owned()),
+            program: program.map(|program| program.path().to_owned()),
             ..Shape::default()
         };
         let data = args.common.data.as_ref().map(|data| data.join(variant.name()));
@@ -49,7 +53,7 @@ impl Stage {
         let (used, spare) = deployment.gateways.split_at_checked(2 * REGIONS as usize).ok_or("nodes are missing")?;
         let (crowd, spare) = (crowd_at(used).await?, crowd_at(spare).await?);
         let pace = PACE.min(Duration::from_secs(args.players.seconds) / 4);
-        Ok(Self { deployment, crowd, spare, players, pace })
+        Ok(Self { deployment, crowd, spare, players, pace, _tested: tested })
     }
 
     /// Lets all players arrive.
