@@ -8,6 +8,8 @@ use wire::peer::{Epoch, Frame, PeerMessage};
 
 /// A frame is closed when it holds about this many bytes.
 const FRAME_BYTES: usize = 1 << 20;
+/// This many messages are worth a frame even if [all could wait](can_wait).
+const MAX_WAITING: usize = 64;
 
 /// The output of the current turn.
 #[derive(Debug, Default)]
@@ -34,8 +36,11 @@ impl Outbox {
         self.effects.extend(effects);
     }
 
+    /// Takes the messages for the peers that need a frame now. The others get one with the next round of probes at the latest.
     pub fn take_messages(&mut self) -> BTreeMap<NodeId, Vec<PeerMessage>> {
-        std::mem::take(&mut self.messages)
+        let stays =
+            |messages: &[PeerMessage]| (1..MAX_WAITING).contains(&messages.len()) && messages.iter().all(can_wait);
+        self.messages.extract_if(.., |_, messages| !stays(messages)).collect()
     }
 
     /// Takes the effects, in the order in which they must be carried out.
@@ -43,6 +48,11 @@ impl Outbox {
         self.effects.sort_by_key(Effect::phase);
         std::mem::take(&mut self.effects)
     }
+}
+
+/// Whether the message acknowledges only slots that are chosen already, as the reply to a commit watermark does.
+fn can_wait(message: &PeerMessage) -> bool {
+    matches!(message, PeerMessage::Paxos { message: Message::Ack { through, chosen, gap: false, .. }, .. } if through <= chosen)
 }
 
 /// How a node treats a peer message before it looks at the content.
@@ -83,9 +93,12 @@ impl Class {
             | PeerMessage::Part(_)
             | PeerMessage::NoPart { .. }
             | PeerMessage::Pay { .. }
+            | PeerMessage::ForwardedPay { .. }
             | PeerMessage::Paid { .. }
             | PeerMessage::Estate { .. }
             | PeerMessage::EstateAck { .. }
+            | PeerMessage::Estates { .. }
+            | PeerMessage::EstateAcks { .. }
             | PeerMessage::Errand { .. }
             | PeerMessage::Report { .. }
             | PeerMessage::StatusPoll
@@ -124,6 +137,7 @@ fn weight(message: &PeerMessage) -> usize {
         PeerMessage::Paxos { message, .. } => paxos_weight(message),
         PeerMessage::Errand { errand, .. } => errand.chore.fields() * FIELD + errand.chore.payload_bytes(),
         PeerMessage::Access(AccessMessage::Records { records, .. }) => records.len() * ACCESS_RECORD,
+        PeerMessage::Estates { reports, .. } | PeerMessage::EstateAcks { reports, .. } => size_of_val(&reports[..]),
         // A part travels in a frame of its own. The others are small, or sent at most once per turn.
         PeerMessage::Part(_)
         | PeerMessage::Probe(_)
@@ -133,6 +147,7 @@ fn weight(message: &PeerMessage) -> usize {
         | PeerMessage::Pull { .. }
         | PeerMessage::NoPart { .. }
         | PeerMessage::Pay { .. }
+        | PeerMessage::ForwardedPay { .. }
         | PeerMessage::Paid { .. }
         | PeerMessage::Estate { .. }
         | PeerMessage::EstateAck { .. }

@@ -11,6 +11,12 @@ impl Mono {
         Self(self.0.saturating_add(duration.0))
     }
 
+    /// The first multiple of `period` after this moment. Timers that are set so expire together, and share a wake-up.
+    #[must_use]
+    pub fn next_multiple_of(self, period: Micros) -> Self {
+        Self(self.0 - self.0 % period.0.max(1)).plus(period)
+    }
+
     /// The time since `earlier`; zero if that is later.
     pub fn since(self, earlier: Self) -> Micros {
         Micros(self.0.saturating_sub(earlier.0))

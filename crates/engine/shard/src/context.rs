@@ -3,6 +3,7 @@
 use crate::clock::{Micros, Mono};
 use crate::game::{OutboxCheers, RuleBook};
 use paxos::Slot;
+use placement::ShardMap;
 use primitives::{AccessList, FeatureLevel};
 
 /// The host's input to one step.
@@ -21,8 +22,17 @@ pub struct StepContext<'a> {
     pub cheers: Option<OutboxCheers<'a>>,
     /// The node's copy of the access list.
     pub access: Option<&'a AccessList>,
-    /// The time between two rounds of reports to the estate index; `None` holds the reports back.
-    pub estate_interval: Option<Micros>,
+    /// `None` holds the reports to the estate index back.
+    pub estate_rounds: Option<EstateRounds<'a>>,
+}
+
+/// How a leader sends its reports to the estate index.
+#[derive(Clone, Copy, Debug)]
+pub struct EstateRounds<'a> {
+    /// The time between two rounds.
+    pub interval: Micros,
+    /// The node's shard map, by which reports are batched.
+    pub map: &'a ShardMap,
 }
 
 impl StepContext<'_> {
@@ -36,7 +46,7 @@ impl StepContext<'_> {
             rules: None,
             cheers: None,
             access: None,
-            estate_interval: None,
+            estate_rounds: None,
         }
     }
 

@@ -96,8 +96,8 @@ pub enum Effect {
     CheerDecided(NodeId, Cheer, CheerDecision),
     /// A field may have gained a cheer, or its documents have changed. Its subscribers must get them.
     Annotated(FieldId),
-    /// A player's state may have changed, which its subscribers must get.
-    PlayerChanged(PlayerName),
+    /// The state of these players may have changed.
+    PlayersChanged(Vec<PlayerName>),
     /// Read a page, for [`crate::Replica::handle_page`].
     LoadPage(LazyPage),
 }

@@ -45,7 +45,7 @@ mod tests;
 
 pub use checkpoint::{CheckpointDelta, ChildCheckpoint, RangeChange, RestoreError, StoredCheckpoint, stored_genesis};
 pub use clock::{MS, Micros, Mono, SECOND};
-pub use context::StepContext;
+pub use context::{EstateRounds, StepContext};
 pub use cross_shard::{Destination, ESTATE_INTERVAL, Outgoing, ShardMessage};
 pub use effect::{ConnId, Effect, Origin, ReplicaAddress};
 pub use log::log_clock::LogClock;

@@ -43,7 +43,11 @@ impl PeerMessage {
             | Self::Pay { .. }
             | Self::Paid { .. } => FeatureLevel::FIRST,
             Self::Roster(roster) => roster.since(),
-            Self::Expectations(_) | Self::Change { change: ShardChange::Demote { .. }, .. } => FeatureLevel::FIFTH,
+            Self::Expectations(_)
+            | Self::ForwardedPay { .. }
+            | Self::Estates { .. }
+            | Self::EstateAcks { .. }
+            | Self::Change { change: ShardChange::Demote { .. }, .. } => FeatureLevel::FIFTH,
             Self::Health(report) if !report.unserved_children.is_empty() => FeatureLevel::FIFTH,
             Self::StatusReport(report) if report.standbys.is_some() => FeatureLevel::FIFTH,
             Self::StatusReport(report) if report.cheers.is_some() => report.location.since().max(FeatureLevel::THIRD),

@@ -256,6 +256,33 @@ pub enum PeerMessage {
     },
     /// The load of a shard that may be split.
     Profile(Box<ProfileMessage>),
+    /// A [`PeerMessage::Pay`] that a follower passes on to its leader.
+    ForwardedPay {
+        /// The replica that waits for the acknowledgement.
+        sender: (NodeId, ShardId),
+        /// The payee's shard.
+        to: ShardId,
+        /// The payment.
+        payment: Payment,
+        /// The slots that the message depends on.
+        causes: Causes,
+    },
+    /// Many of [`PeerMessage::Estate`].
+    Estates {
+        /// The replica that waits for the acknowledgement.
+        sender: (NodeId, ShardId),
+        /// The players' shard.
+        to: ShardId,
+        /// The reports.
+        reports: Vec<EstateReport>,
+    },
+    /// Many of [`PeerMessage::EstateAck`].
+    EstateAcks {
+        /// The shard that sent them.
+        to: ShardId,
+        /// The reports.
+        reports: Vec<EstateReport>,
+    },
 }
 
 /// A node's own assessment of whether it can commit writes.

@@ -1,4 +1,5 @@
-//! A hash map for pure code. Its order is never visible, so replicas with different seeds behave alike.
+//! A hash map for pure code. The positions of its entries follow from the order of insertions and removals, so replicas
+//! with different seeds behave alike.
 //!
 //! It is for the few maps that are large and on the path of every command, where a B-tree takes several cache misses per lookup and leaves
 //! half of its memory unused.
@@ -45,6 +46,7 @@ impl Key for [u8; 16] {
 pub struct SeededMap<K, V> {
     seed: u64,
     entries: Blocks<(K, V)>,
+    has_secret: bool,
     index: HashTable<u32>,
     /// The number of entries at which the index is rebuilt.
     limit: usize,
@@ -52,7 +54,7 @@ pub struct SeededMap<K, V> {
 
 impl<K, V> Default for SeededMap<K, V> {
     fn default() -> Self {
-        Self { seed: 0, entries: Blocks(Vec::new()), index: HashTable::new(), limit: 0 }
+        Self { seed: 0, has_secret: false, entries: Blocks(Vec::new()), index: HashTable::new(), limit: 0 }
     }
 }
 
@@ -60,6 +62,7 @@ impl<K: Key, V> SeededMap<K, V> {
     /// Mixes `secret` into the seed.
     pub fn reseed(&mut self, secret: u64) {
         self.seed ^= secret;
+        self.has_secret = true;
         self.rebuild_index();
     }
 
@@ -85,6 +88,11 @@ impl<K: Key, V> SeededMap<K, V> {
 
     /// The value of `key`, which is added if it is missing.
     pub fn get_or_insert_with(&mut self, key: K, new: impl FnOnce() -> V) -> &mut V {
+        self.locate_or_insert_with(key, new).1
+    }
+
+    /// The same, with the entry's position. A new entry is the last.
+    pub fn locate_or_insert_with(&mut self, key: K, new: impl FnOnce() -> V) -> (u32, &mut V) {
         let hash = key.hash(self.seed);
         let at = self.find(&key, hash).unwrap_or_else(|| {
             let at = self.entries.push((key, new()));
@@ -95,13 +103,18 @@ impl<K: Key, V> SeededMap<K, V> {
             }
             at
         });
-        &mut self.entries.get_mut(at).1
+        (at, &mut self.entries.get_mut(at).1)
     }
 
-    /// Removes `key`, if it is there.
-    pub fn remove(&mut self, key: &K) {
+    /// The entries at these positions.
+    pub fn at(&self, positions: std::ops::Range<u32>) -> impl Iterator<Item = &(K, V)> {
+        (positions.start..positions.end.min(self.entries.len())).map(|at| self.entries.get(at))
+    }
+
+    /// Removes `key`, if it is there. Returns its position, which the last entry takes.
+    pub fn remove(&mut self, key: &K) -> Option<u32> {
         let Self { seed, entries, index, .. } = self;
-        let Ok(found) = index.find_entry(key.hash(*seed), |at| entries.get(*at).0 == *key) else { return };
+        let found = index.find_entry(key.hash(*seed), |at| entries.get(*at).0 == *key).ok()?;
         let (at, _) = found.remove();
         if let Some((moved, from)) = entries.swap_remove(at) {
             *index.find_mut(moved.0.hash(*seed), |at| *at == from).expect("every entry is indexed") = at;
@@ -109,6 +122,16 @@ impl<K: Key, V> SeededMap<K, V> {
         if self.index.len() < self.index.capacity() / 8 {
             self.rebuild_index();
         }
+        Some(at)
+    }
+
+    /// Moves out the entries with these keys. Both maps are then in key order.
+    #[must_use]
+    pub fn split_off(&mut self, moves: impl Fn(&K) -> bool) -> Self {
+        let mut entries = std::mem::replace(&mut self.entries, Blocks(Vec::new())).into_sorted();
+        let moved = Self::of_distinct(entries.extract_if(.., |(key, _)| moves(key)));
+        self.fill(entries);
+        moved
     }
 
     /// Calls `keep` for every entry, in key order, and removes those for which it returns `false`.
@@ -161,7 +184,9 @@ impl<K: Key, V> SeededMap<K, V> {
 
     /// Builds an index with room for at least half as many entries again, under a new seed.
     fn rebuild_index(&mut self) {
-        self.seed = self.entries.iter().fold(self.seed, |seed, (key, _)| seed.wrapping_add(key.hash(self.seed)));
+        let mixed = if self.has_secret { 1 } else { usize::MAX };
+        self.seed =
+            self.entries.iter().take(mixed).fold(self.seed, |seed, (key, _)| seed.wrapping_add(key.hash(self.seed)));
         let len = self.entries.len();
         self.index = HashTable::with_capacity(len as usize * 3 / 2);
         // The maps of all shards fill equally fast, and must not all stall at the same time.

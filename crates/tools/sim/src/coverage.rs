@@ -181,7 +181,7 @@ pub fn kind(message: &PeerMessage) -> usize {
         PeerMessage::Pull { .. } => 19,
         PeerMessage::Part(_) => 20,
         PeerMessage::NoPart { .. } => 21,
-        PeerMessage::Pay { .. } => 22,
+        PeerMessage::Pay { .. } | PeerMessage::ForwardedPay { .. } => 22,
         PeerMessage::Paid { .. } => 23,
         PeerMessage::Version(_) => 24,
         PeerMessage::Booted(_) => 25,
@@ -199,8 +199,8 @@ pub fn kind(message: &PeerMessage) -> usize {
         }
         PeerMessage::Cheer(_) => 36,
         PeerMessage::Access(_) => 37,
-        PeerMessage::Estate { .. } => 38,
-        PeerMessage::EstateAck { .. } => 39,
+        PeerMessage::Estate { .. } | PeerMessage::Estates { .. } => 38,
+        PeerMessage::EstateAck { .. } | PeerMessage::EstateAcks { .. } => 39,
         PeerMessage::Profile(_) => 40,
     }
 }
@@ -224,6 +224,9 @@ pub fn shard(message: &PeerMessage) -> Option<placement::ShardId> {
         | PeerMessage::Paid { to, .. }
         | PeerMessage::Estate { to, .. }
         | PeerMessage::EstateAck { to, .. }
+        | PeerMessage::Estates { to, .. }
+        | PeerMessage::EstateAcks { to, .. }
+        | PeerMessage::ForwardedPay { to, .. }
         | PeerMessage::Errand { to, .. }
         | PeerMessage::Report { to, .. } => Some(*to),
         PeerMessage::Probe(_)

@@ -114,6 +114,9 @@ pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
         | PeerMessage::Paid { .. }
         | PeerMessage::Estate { .. }
         | PeerMessage::EstateAck { .. }
+        | PeerMessage::Estates { .. }
+        | PeerMessage::EstateAcks { .. }
+        | PeerMessage::ForwardedPay { .. }
         | PeerMessage::Errand { .. }
         | PeerMessage::Report { .. }
         | PeerMessage::Checksums(_)

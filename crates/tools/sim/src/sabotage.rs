@@ -126,7 +126,7 @@ impl Sabotage {
                 {
                     report.outcome = Outcome::Rejected(world::Rejection::Refused);
                 }
-                (Self::InflatedEstates, PeerMessage::Estate { report, .. }) => report.fields += 1,
+                (Self::InflatedEstates, PeerMessage::Estates { reports, .. }) => reports[0].fields += 1,
                 (Self::LostTallies, PeerMessage::Pay { payment, .. }) => {
                     *payment = world::Payment::new(payment.from, payment.player, payment.seq, payment.amount);
                 }

@@ -99,10 +99,13 @@ fn peer(message: &PeerMessage) -> String {
             format!("{founding:?}, certain: {certain}")
         }
         PeerMessage::KnownBoots { peer_boots, sure } => format!("remembers {peer_boots:?}, sure: {sure}"),
-        PeerMessage::Pay { from, to, payment, .. } => {
+        PeerMessage::Pay { from, to, payment, .. }
+        | PeerMessage::ForwardedPay { sender: (_, from), to, payment, .. } => {
             format!("pay s{from} to s{to}: {} acorns to {}, number {}", payment.amount, payment.player, payment.seq)
         }
         PeerMessage::Paid { to, player, seq, .. } => format!("paid s{to}: {player}'s number {seq}"),
+        PeerMessage::Estates { sender, to, reports } => format!("estates of s{} to s{to}: {reports:?}", sender.1),
+        PeerMessage::EstateAcks { to, reports } => format!("indexed s{to}: {reports:?}"),
         PeerMessage::Estate { sender, to, report } => format!("estate of s{} to s{to}: {report:?}", sender.1),
         PeerMessage::EstateAck { to, report } => format!("indexed s{to}: {report:?}"),
         PeerMessage::Errand { home, to, errand, .. } => format!("errand of s{} to s{to}: {errand:?}", home.1),

@@ -45,7 +45,13 @@ impl Router<'_> {
     fn shard_refusal(&self, body: &RequestBody) -> Option<Refusal> {
         match body {
             RequestBody::Write { shard, envelope } if envelope.needs_leader() => {
-                self.not_leading(*shard).or_else(|| self.level_pending(*shard, body.since()))
+                let is_queued = |refusal: &Refusal| {
+                    let replica = self.service.replicas.get(*shard);
+                    *refusal == Refusal::NotLeader { leader: None } && replica.is_some_and(shard::Replica::takes_writes)
+                };
+                self.not_leading(*shard)
+                    .filter(|refusal| !is_queued(refusal))
+                    .or_else(|| self.level_pending(*shard, body.since()))
             }
             RequestBody::Change { shard, .. }
             | RequestBody::Read { shard, level: Level::Strong, .. }

@@ -379,7 +379,6 @@ impl Cluster {
 
         // After a merge, another shard has the land.
         let owner = shard.begins().map_or(shard, |first| map.shard_of(first).shard);
-        let serves = |peer| self.health.served_by(peer).is_some_and(|served| served.binary_search(&owner).is_ok());
-        has_quorums(&is_sound) && self.peers.iter().any(|&peer| is_sound(peer) && serves(peer))
+        has_quorums(&is_sound) && self.peers.iter().any(|&peer| is_sound(peer) && self.reports_serving(peer, owner))
     }
 }

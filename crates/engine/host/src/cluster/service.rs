@@ -90,6 +90,12 @@ impl Service<'_> {
 }
 
 impl Cluster {
+    /// Whether `peer` is reachable, and has reported that it serves `shard`.
+    pub fn reports_serving(&self, peer: NodeId, shard: ShardId) -> bool {
+        self.health.served_by(peer).is_some_and(|served| served.binary_search(&shard).is_ok())
+            && self.detector.reachable().contains(&peer)
+    }
+
     pub fn handle_health(&mut self, from: NodeId, report: peer::Health) {
         self.health.handle_report(from, report);
     }
@@ -106,7 +112,8 @@ impl Cluster {
     ) {
         if self.health.is_due(now, replicas.len()) {
             let led = || replicas.among(leads);
-            self.health.note_leaders(now, led().map(|(shard, replica)| (shard, replica.applied(), last_due(replica))));
+            self.health
+                .note_leaders(now, led().map(|(shard, replica)| (shard, replica.applied(), last_due(now, replica))));
             self.health
                 .note_followers(now, replicas.iter().filter_map(|(shard, replica)| Some((shard, replica.leader()?))));
             let service = Service { now, cluster: self, replicas, is_writable };
@@ -129,8 +136,8 @@ impl Cluster {
 }
 
 /// The last slot that a leader has to apply. A frozen shard takes no write until it is merged, so it always has one more.
-fn last_due(replica: &Replica) -> Slot {
+fn last_due(now: Mono, replica: &Replica) -> Slot {
     let paxos = replica.paxos();
-    let has_more = replica.has_queued() || replica.state().frozen().is_some();
+    let has_more = replica.has_queued() && replica.deferred_until(now).is_none() || replica.state().frozen().is_some();
     Slot(paxos.chosen().0 + paxos.in_flight() + u64::from(has_more))
 }

@@ -15,7 +15,8 @@ impl Host {
         if node == self.cluster.me() {
             self.deliver(shard, message);
         } else {
-            self.outbox.send(node, message.into_peer_message(shard));
+            let message = message.into_peer_message(self.cluster.me(), shard);
+            message.adapt(self.cluster.upgrade().reads(node), |message| self.outbox.send(node, message));
         }
     }
 
@@ -25,10 +26,14 @@ impl Host {
         }
     }
 
-    /// A sender without a replica of `shard` has to guess its leader, so a follower forwards the message if this is its `first_hop`.
-    pub(super) fn deliver_or_forward(&mut self, shard: ShardId, first_hop: bool, message: ShardMessage) {
-        let leader = self.replicas.get(shard).and_then(Replica::leader).filter(|_| first_hop);
-        self.route((Destination::Replica((leader.unwrap_or(self.cluster.me()), shard)), message));
+    /// Delivers a request that a peer has sent. Its origin may be wrong about the leader, so a follower forwards it, but only once. The
+    /// follower also replies if it has applied the request already, since the origin may not reach the leader.
+    pub(super) fn deliver_from(&mut self, from: NodeId, shard: ShardId, message: ShardMessage) {
+        let leader = self.replicas.get(shard).and_then(Replica::leader).filter(|leader| *leader != self.cluster.me());
+        if let Some(leader) = leader.filter(|_| message.origin() == Some(from)) {
+            self.route((Destination::Replica((leader, shard)), message.clone()));
+        }
+        self.deliver(shard, message);
     }
 
     /// A number by which to guess a leader among voters. Each round of retries has another, and the order is scattered, so that it cannot
@@ -40,8 +45,10 @@ impl Host {
     /// The leader of the shard that holds `bucket`, as far as this node knows.
     fn leader_of(&self, bucket: Bucket) -> (NodeId, ShardId) {
         let info = self.routing.map().shard_of(bucket);
-        let guess = info.voters[self.guess() % info.voters.len()];
-        (self.replicas.get(info.shard).and_then(Replica::leader).unwrap_or(guess), info.shard)
+        let followed = self.replicas.get(info.shard).and_then(Replica::leader);
+        let reported = || info.voters.iter().copied().find(|voter| self.cluster.reports_serving(*voter, info.shard));
+        let guess = || info.voters[self.guess() % info.voters.len()];
+        (followed.or_else(reported).unwrap_or_else(guess), info.shard)
     }
 }
 

@@ -82,18 +82,25 @@ impl Host {
             }
 
             PeerMessage::Pay { from: payer, to, payment, causes } => {
-                self.deliver(to, ShardMessage::Payment { sender: (from, payer), payment, causes });
+                self.deliver_from(from, to, ShardMessage::Payment { sender: (from, payer), payment, causes });
+            }
+            PeerMessage::ForwardedPay { sender, to, payment, causes } => {
+                self.deliver(to, ShardMessage::Payment { sender, payment, causes });
             }
             PeerMessage::Paid { to, bucket, player, seq, causes } => {
                 self.deliver(to, ShardMessage::PaymentAck { bucket, player, seq, causes });
             }
             PeerMessage::Errand { home, to, errand, causes } => {
-                self.deliver_or_forward(to, from == home.0, ShardMessage::Errand { sender: home, errand, causes });
+                self.deliver_from(from, to, ShardMessage::Errand { sender: home, errand, causes });
             }
             PeerMessage::Estate { sender, to, report } => {
-                self.deliver_or_forward(to, from == sender.0, ShardMessage::Estate { sender, report });
+                self.deliver_from(from, to, ShardMessage::Estates { sender, reports: vec![report] });
             }
-            PeerMessage::EstateAck { to, report } => self.deliver(to, ShardMessage::EstateAck(report)),
+            PeerMessage::Estates { sender, to, reports } => {
+                self.deliver_from(from, to, ShardMessage::Estates { sender, reports });
+            }
+            PeerMessage::EstateAck { to, report } => self.deliver(to, ShardMessage::EstateAcks(vec![report])),
+            PeerMessage::EstateAcks { to, reports } => self.deliver(to, ShardMessage::EstateAcks(reports)),
             PeerMessage::Report { to, report, receipt } => self.deliver(to, ShardMessage::Report { report, receipt }),
 
             PeerMessage::Probe(probe) => {

@@ -62,16 +62,15 @@ fn one_shard() -> (Nodes, NodeId, NodeId) {
 }
 
 #[test]
-fn unacknowledged_messages_are_retried_at_the_probe_interval() {
+fn unacknowledged_messages_are_retried_with_the_rounds_of_probes() {
     let (mut nodes, leader, _) = one_shard();
     nodes.partitioned = [N1, N2, N3].into();
-    let asked = nodes.now;
     nodes.register(leader, SHARD);
     nodes.advance(150 * MS);
     assert_eq!(nodes.host(leader).retrying_shard(), Some(SHARD));
-    assert_eq!(nodes.host(leader).next_tick(), asked.plus(250 * MS));
+    assert_eq!(nodes.host(leader).next_tick(), nodes.host(leader).cluster().next_tick());
     nodes.partitioned.clear();
-    nodes.advance(100 * MS - Micros(1));
+    nodes.advance(250 * MS - Micros(1));
     assert!(nodes.host(leader).retrying_shard().is_some());
     nodes.advance(SECOND);
     assert_eq!((nodes.host(leader).retrying_shard(), nodes.answer(1).is_some()), (None, true));

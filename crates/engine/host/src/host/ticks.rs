@@ -50,9 +50,6 @@ impl Host {
         }
         self.elector(now.mono).campaign_due(is_writable);
         self.replicas.wake(self.schedule.take_rechecks(now.mono));
-        for shard in self.schedule.take_retries(now.mono) {
-            self.retry(now.mono, shard);
-        }
         for shard in self.schedule.take_flushes(now.mono) {
             if let Some(replica) = self.replicas.touch(shard) {
                 replica.flush_watermark(&|node| self.cluster.is_reachable(now.mono, node));
@@ -139,6 +136,9 @@ impl Host {
             cluster.peers().iter().for_each(|peer| outbox.send(*peer, PeerMessage::LogTime(time)));
         }
         self.leaders_current_at = None;
+        for shard in self.schedule.take_retries(now.mono) {
+            self.retry(now.mono, shard);
+        }
         self.retry_cheers(now.mono);
         self.poll_status(now);
     }

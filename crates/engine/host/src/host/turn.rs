@@ -11,7 +11,7 @@ use paxos::{Message, NodeId};
 use placement::ShardId;
 use primitives::{FeatureLevel, Millis};
 use shard::game::Outcome;
-use shard::{Origin, Replica, StepContext};
+use shard::{EstateRounds, Origin, Replica, StepContext};
 use wire::AnswerBody;
 use wire::audit::Sampled;
 use wire::cheers::CheerMessage;
@@ -41,16 +41,15 @@ impl Host {
             self.replicas.untouch(shard);
             self.step(now, time, shard, &mut budget);
         }
-        // A message to another shard on this node touches that shard, so this repeats until none is left.
-        while let touched = self.replicas.take_touched()
-            && !touched.is_empty()
-        {
-            for shard in touched {
-                self.step(now, time, shard, &mut budget);
+        self.step_touched(now, time, &mut budget);
+        for shard in self.schedule.take_piggybacking(now.mono) {
+            if let Some(replica) = self.replicas.touch(shard) {
+                replica.end_deferral();
             }
         }
+        self.step_touched(now, time, &mut budget);
         self.finish_cheers(now.mono);
-        self.push_updates(now.mono);
+        self.push_updates(now);
         let directory = self.replicas.get(self.routing.directory_shard()).and_then(|replica| replica.state().game());
         self.access.finish_turn(directory.map(shard::game::Game::access), &mut self.outbox);
         self.leadership.answer_probes(now, &mut self.cluster, &self.replicas, &mut self.outbox);
@@ -62,6 +61,17 @@ impl Host {
         self.outbox.emit(Effect::SendAnswers);
         self.emit_frames();
         self.outbox.take_effects()
+    }
+
+    /// A message to another shard on this node touches that shard, so this repeats until none is left.
+    fn step_touched(&mut self, now: Now, time: Millis, budget: &mut usize) {
+        while let touched = self.replicas.take_touched()
+            && !touched.is_empty()
+        {
+            for shard in touched {
+                self.step(now, time, shard, budget);
+            }
+        }
     }
 
     fn step(&mut self, now: Now, time: Millis, shard: ShardId, budget: &mut usize) {
@@ -77,7 +87,7 @@ impl Host {
             rules: cluster.roster().rules.as_deref(),
             cheers: if cheers.is_empty() { None } else { Some(&|rect| cheers.within(rect)) },
             access: Some(self.access.list()),
-            estate_interval: self.estate_interval,
+            estate_rounds: self.estate_interval.map(|interval| EstateRounds { interval, map: self.routing.map() }),
         };
         let (may_propose, had_budget) = (!disk.writes().is_behind(), *budget > 0);
         replica.step(time, may_propose, &context, budget);
@@ -104,7 +114,7 @@ impl Host {
         }
     }
 
-    fn push_updates(&mut self, now: Mono) {
+    fn push_updates(&mut self, clocks @ Now { mono: now, .. }: Now) {
         let Self { clients, cluster, leadership, replicas, schedule, cheers, .. } = self;
         if clients.streams().is_idle() {
             return;
@@ -116,7 +126,7 @@ impl Host {
         };
         let freshness = |shard, replica: &Replica| leadership.pushed_receipt(now, shard, replica);
         let mut sources = Sources::new(cluster.founding().seed, replicas, &context, &freshness);
-        for (conn, push) in clients.streams_mut().take_pushes(now, &mut sources, schedule.read_budget()) {
+        for (conn, push) in clients.streams_mut().take_pushes(clocks, &mut sources, schedule.read_budget()) {
             clients.answer(Origin { conn, id: 0 }, AnswerBody::Push(Box::new(push)));
         }
 
@@ -157,12 +167,15 @@ impl Host {
                     cheers::send(outbox, to, CheerMessage::Decided(cheer, decision));
                 }
                 shard::Effect::Annotated(field) => clients.streams_mut().note_annotation(shard, field),
-                shard::Effect::PlayerChanged(player) => clients.streams_mut().note_player(shard, player),
+                shard::Effect::PlayersChanged(players) => clients.streams_mut().note_players(shard, &players),
                 shard::Effect::LoadPage(page) => disk.load(shard, page),
                 shard::Effect::ReadLog { to, after, through } => {
                     outbox.emit(Effect::ReadLog(LogRead { shard, to: Reader::Peer(to), after, through }));
                 }
-                shard::Effect::Proposed { items } => outbox.emit(Effect::Proposed(items)),
+                shard::Effect::Proposed { items } => {
+                    self.schedule.note_proposal(now);
+                    outbox.emit(Effect::Proposed(items));
+                }
                 shard::Effect::Unreadable { slot, why } => {
                     outbox.emit(Effect::Fail(HostError::Unreadable { shard, slot, why }));
                 }

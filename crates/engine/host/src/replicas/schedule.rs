@@ -11,6 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// How long a commit watermark waits for an Accept to carry it: at least this long, and at most twice as long.
 const WATERMARK_FLUSH_DELAY: Micros = Micros::from_ms(5);
+/// In a turn with a proposal, the deferrals that would end within this time end at once, so that their slots share its sync and frames.
+const PIGGYBACK_HORIZON: Micros = Micros::from_ms(250);
+/// The least time between two such turns. A busy node proposes in every turn, and would otherwise defer nothing.
+const PIGGYBACK_INTERVAL: Micros = Micros::from_ms(25);
 /// How often the reads that wait for a proof of freshness are checked again.
 const PROOF_RETRY_INTERVAL: Micros = Micros::from_ms(25);
 
@@ -79,7 +83,7 @@ impl FlushTimer {
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Schedule {
     retry_every: Micros,
     read_budget: usize,
@@ -93,18 +97,20 @@ pub(crate) struct Schedule {
     proofs: SharedTimer,
     /// The deadlines of watchers, and of deferred and blocked items.
     deadlines: Timers,
+    /// The deadlines of deferred items alone.
+    deferrals: Timers,
+    last_proposal: Option<Mono>,
+    next_piggyback: Mono,
     /// Shards with commands that wait for the disk to catch up.
     stalled: BTreeSet<ShardId>,
     /// Shards whose reads exceeded the last turn's budget. The next turn serves them round-robin from `next_read`.
     over_budget: BTreeSet<ShardId>,
-    next_read: ShardId,
+    next_read: u32,
 }
 
 impl Schedule {
     pub fn new(retry_every: Micros, read_budget: usize) -> Self {
-        let (retries, flushes, proofs, deadlines, stalled, over_budget) = Default::default();
-        let (rounds, next_read) = (0, ShardId(0));
-        Self { retry_every, read_budget, rounds, retries, flushes, proofs, deadlines, stalled, over_budget, next_read }
+        Self { retry_every, read_budget, ..Self::default() }
     }
 
     /// Updates the timers of the stepped `replica`. `needs_retry` forces a retry that the replica itself does not ask for.
@@ -117,8 +123,26 @@ impl Schedule {
     ) {
         self.proofs.set(shard, replica.awaits_proof(), now.plus(PROOF_RETRY_INTERVAL));
         self.deadlines.set(shard, replica.next_step(now));
-        self.retries.set(shard, needs_retry || replica.wants_retry(is_reachable), now.plus(self.retry_every));
+        self.deferrals.set(shard, replica.deferred_until(now));
+        self.retries.set(shard, needs_retry || replica.wants_retry(is_reachable), now.plus(self.retry_every / 2));
         self.flushes.set(shard, replica.wants_flush(is_reachable), now);
+    }
+
+    pub fn note_proposal(&mut self, now: Mono) {
+        self.last_proposal = Some(now);
+    }
+
+    /// Takes the shards whose deferred items should join the proposals of the turn at `now`.
+    pub fn take_piggybacking(&mut self, now: Mono) -> Vec<ShardId> {
+        if self.last_proposal != Some(now) || now < self.next_piggyback {
+            return Vec::new();
+        }
+
+        let shards: Vec<_> = std::iter::from_fn(|| self.deferrals.poll_due(now.plus(PIGGYBACK_HORIZON))).collect();
+        if !shards.is_empty() {
+            self.next_piggyback = now.plus(PIGGYBACK_INTERVAL);
+        }
+        shards
     }
 
     /// About how many fields reads may return in one turn.
@@ -131,7 +155,7 @@ impl Schedule {
         self.over_budget.insert(shard);
         if had_budget {
             // The shards after this one got nothing.
-            self.next_read = ShardId(shard.0.wrapping_add(1));
+            self.next_read = shard.0.wrapping_add(1);
         }
     }
 
@@ -143,7 +167,7 @@ impl Schedule {
     /// Takes the shards to be stepped first in this turn, in order.
     pub fn take_over_budget(&mut self) -> impl Iterator<Item = ShardId> + use<> {
         let mut over_budget = std::mem::take(&mut self.over_budget);
-        let late = over_budget.split_off(&self.next_read);
+        let late = over_budget.split_off(&ShardId(self.next_read));
         late.into_iter().chain(over_budget)
     }
 
@@ -157,6 +181,7 @@ impl Schedule {
         std::mem::take(&mut self.stalled)
     }
 
+    /// Takes the shards that retry in this round of probes. Their messages and the replies then need no frames of their own.
     pub fn take_retries(&mut self, now: Mono) -> BTreeSet<ShardId> {
         let due = self.retries.take_due(now);
         self.rounds = self.rounds.wrapping_add(usize::from(!due.is_empty()));
@@ -192,14 +217,12 @@ impl Schedule {
     }
 
     pub fn next_tick(&self) -> Option<Mono> {
-        [self.retries.next(), self.flushes.next(), self.proofs.next(), self.deadlines.next()]
-            .into_iter()
-            .flatten()
-            .min()
+        [self.flushes.next(), self.proofs.next(), self.deadlines.next()].into_iter().flatten().min()
     }
 
     pub fn forget(&mut self, shard: ShardId) {
         self.deadlines.set(shard, None);
+        self.deferrals.set(shard, None);
         self.flushes.deadlines.remove(&shard);
         let timer = [&mut self.retries, &mut self.proofs].map(|timer| &mut timer.shards);
         for shards in timer.into_iter().chain([&mut self.stalled, &mut self.over_budget]) {

@@ -28,12 +28,13 @@ pub use estates::ESTATE_INTERVAL;
 pub use outbox::{Destination, Outgoing, ShardMessage};
 
 use crate::clock::Mono;
+use crate::context::EstateRounds;
 use crate::effect::{Effects, Origin, ReplicaAddress};
 use crate::game::{
-    Errand, ErrandId, EstateReport, Event, Game, Input, LazyPage, Outcome, Output, Payment, Report, ShardSlot,
+    Errand, ErrandId, Event, FieldChange, Game, Input, LazyPage, Outcome, Output, Payment, Report, ShardSlot,
 };
 use crate::log::Item;
-use crate::log::proposals::{Proposals, Waiter};
+use crate::log::proposals::{AWAITED_DEFERRAL, Proposals, UNAWAITED_DEFERRAL, Waiter};
 use crate::state::State;
 use crate::state::machine::StateMachine;
 use blocked::Blocked;
@@ -86,28 +87,13 @@ impl CrossShard {
             }
             ShardMessage::Errand { sender, errand, .. } => self.handle_errand(sender, errand, cx),
             ShardMessage::Report { report, receipt } => self.handle_report(report, receipt, cx),
-            ShardMessage::Estate { sender, report } => self.handle_estate(sender, report, cx),
-            ShardMessage::EstateAck(report) => self.handle_estate_ack(report, cx),
-        }
-    }
-
-    fn handle_estate(&mut self, sender: ReplicaAddress, report: EstateReport, cx: &mut Context<'_>) {
-        let input = Input::Estate(&report);
-        if !cx.machine.owns(input) {
-            return;
-        }
-
-        if cx.machine.game().is_some_and(|game| game.has_indexed(&report)) {
-            self.outbox.acknowledge_estate(sender, report);
-        } else if cx.leads && cx.machine.state().level() >= input.since() {
-            self.estates.queue(Item::Estate(report), Waiter::Shard(sender), cx.proposals);
-        }
-    }
-
-    fn handle_estate_ack(&mut self, report: EstateReport, cx: &mut Context<'_>) {
-        let input = Input::EstateAck(&report);
-        if cx.leads && cx.machine.owns(input) && cx.machine.state().level() >= input.since() {
-            self.estates.queue(Item::EstateAck(report), Waiter::Nobody, cx.proposals);
+            ShardMessage::Estates { sender, reports } => {
+                self.estates.handle_reports(sender, reports, &mut self.outbox, cx);
+            }
+            ShardMessage::EstateAcks(mut reports) => {
+                reports.retain(|report| cx.leads && cx.machine.owns(Input::EstateAck(report)));
+                self.estates.handle_acks(reports);
+            }
         }
     }
 
@@ -118,7 +104,7 @@ impl CrossShard {
         if cx.machine.game().is_some_and(|game| game.has_received(&payment)) {
             self.outbox.acknowledge(sender, payment);
         } else if cx.paxos.is_leader() && cx.proposals.has_room() && self.payments.accept(&payment) {
-            cx.proposals.defer(Item::Receive(payment), Waiter::Shard(sender));
+            cx.proposals.defer(Item::Receive(payment), Waiter::Shard(sender), AWAITED_DEFERRAL);
         }
     }
 
@@ -180,7 +166,7 @@ impl CrossShard {
         } else if is_urgent {
             cx.proposals.queue(item, Waiter::Nobody);
         } else {
-            cx.proposals.defer(item, Waiter::Nobody);
+            cx.proposals.defer(item, Waiter::Nobody, AWAITED_DEFERRAL);
         }
     }
 }
@@ -189,14 +175,18 @@ impl CrossShard {
 impl CrossShard {
     /// These items are chosen. A duplicate of one of them may be queued again, since the item may be refused.
     pub fn note_chosen(&mut self, items: &[Item]) {
-        self.estates.note_chosen(items);
         for input in items.iter().filter_map(Item::input) {
             match input {
                 Input::Payment(payment) => self.payments.note_chosen(payment),
                 Input::PaymentAck(bucket, player, seq) => self.payments.note_ack_chosen((bucket, *player), seq),
                 Input::Errand(errand) => self.errands.note_chosen(errand.id),
                 Input::Report(report, _) => self.errands.note_report_chosen(report.id),
-                Input::Write(_) | Input::Abort(_) | Input::Estate(_) | Input::EstateAck(_) | Input::Backfill(_) => {}
+                Input::Estate(_)
+                | Input::Estates(_)
+                | Input::EstateAck(_)
+                | Input::EstateAcks(_)
+                | Input::Backfill(_) => self.estates.note_chosen(input),
+                Input::Write(_) | Input::Abort(_) => {}
             }
         }
     }
@@ -204,8 +194,14 @@ impl CrossShard {
     pub fn observe(&mut self, events: &[Event], cx: &mut Context<'_>) {
         for event in events {
             match event {
+                Event::FieldChanged(FieldChange { field, shift: Some(_) }) => self.estates.note_changed(field.chunk()),
                 Event::FieldChanged(_) | Event::Cheered(_) | Event::DocumentsChanged(_) | Event::PlayerChanged(_) => {}
-                Event::PaymentDue(channel) => self.payments.mark_due(*channel),
+                Event::PaymentDue(channel) => {
+                    self.payments.mark_due(*channel);
+                    if self.payments.is_acknowledged(*channel) {
+                        cx.proposals.limit_deferral(AWAITED_DEFERRAL);
+                    }
+                }
                 Event::ErrandsBegun(first) => self.errands.mark_due(*first),
                 Event::CommandEnded(ended) => {
                     self.transactions.end(ended.errand);
@@ -215,11 +211,14 @@ impl CrossShard {
         }
     }
 
-    /// Replies to the shard whose message was applied with this `output`.
-    pub fn reply(&mut self, sender: ReplicaAddress, output: Output, machine: &StateMachine) {
+    /// Replies to the shard whose `item` was applied with this `output`.
+    pub fn reply(&mut self, sender: ReplicaAddress, item: &Item, output: Output, machine: &StateMachine) {
         match output {
             Output::Received(payment) => self.outbox.acknowledge(sender, payment),
-            Output::Indexed(report) => self.outbox.acknowledge_estate(sender, report),
+            Output::Indexed => {
+                let reports = item.input().map(Input::estate_reports).unwrap_or_default();
+                self.outbox.acknowledge_estates(sender, reports.to_vec());
+            }
             Output::Ran(run) => self.outbox.report(sender, run.report, machine.strong_receipt()),
             Output::Outcome(_) | Output::Cheered(..) | Output::Acted(_) | Output::Nothing => {}
         }
@@ -258,10 +257,7 @@ impl CrossShard {
     /// Queues the items that need not wait any longer.
     pub fn unblock(&mut self, now: Mono, cx: &mut Context<'_>) {
         if self.payments.next_ack_round().is_some_and(|at| at <= now) {
-            self.queue_acks(now, cx.proposals);
-        }
-        if let Some(game) = cx.machine.game().filter(|_| self.estates.next_round().is_some_and(|at| at <= now)) {
-            self.estates.run_round(now, game, cx.machine.buckets(), cx.proposals, &mut self.outbox);
+            self.queue_acks(now, cx);
         }
         for (item, waiter) in self.blocked.take_ready(now, |item| is_blocked(item, cx)) {
             cx.proposals.queue(item, waiter);
@@ -269,9 +265,11 @@ impl CrossShard {
     }
 
     /// Queues the acknowledgements of payments that are held for the next round.
-    pub fn queue_acks(&mut self, now: Mono, proposals: &mut Proposals) {
-        for ((bucket, player), seq) in self.payments.take_acks(now, proposals.room()) {
-            proposals.defer(Item::PaymentAck { bucket, player, seq }, Waiter::Nobody);
+    pub fn queue_acks(&mut self, now: Mono, cx: &mut Context<'_>) {
+        for (channel @ (bucket, player), seq) in self.payments.take_acks(now, cx.proposals.room()) {
+            let is_awaited = cx.machine.game().is_some_and(|game| game.is_accruing(channel));
+            let deferral = if is_awaited { AWAITED_DEFERRAL } else { UNAWAITED_DEFERRAL };
+            cx.proposals.defer(Item::PaymentAck { bucket, player, seq }, Waiter::Nobody, deferral);
         }
     }
 
@@ -319,11 +317,17 @@ impl CrossShard {
         self.errands.send_due(now, game, &mut self.outbox);
     }
 
-    /// Schedules a round of reports to the estate index for `at`, if the shard owes any.
-    pub fn schedule_estates(&mut self, at: Mono, state: &State) {
-        let may_report = state.level() >= FeatureLevel::FOURTH && state.frozen().is_none();
-        if may_report && state.game().is_some_and(Game::owes_estate_reports) {
-            self.estates.schedule(at);
+    /// Runs the round of reports to the estate index if it is due, and schedules the next if the shard owes any.
+    pub fn report_estates(&mut self, now: Mono, rounds: Option<EstateRounds<'_>>, cx: &mut Context<'_>) {
+        let state = cx.machine.state();
+        let may_report = cx.leads && state.level() >= FeatureLevel::FOURTH && state.frozen().is_none();
+        let Some(rounds) = rounds.filter(|_| may_report) else { return self.estates.forget_changes() };
+
+        if self.estates.next_round().is_some_and(|at| at <= now) {
+            self.estates.run_round(now, rounds.map, &mut self.outbox, cx);
+        }
+        if state.game().is_some_and(Game::owes_estate_reports) {
+            self.estates.schedule(now, rounds.interval);
         }
     }
 

@@ -2,7 +2,7 @@
 
 use crate::effect::ReplicaAddress;
 use crate::game::{Errand, EstateReport, Input, Payment, Report, ShardSlot};
-use paxos::Slot;
+use paxos::{NodeId, Slot};
 use placement::ShardId;
 use primitives::{Bucket, PlayerName, WorldSeed};
 use std::collections::VecDeque;
@@ -48,15 +48,15 @@ pub enum ShardMessage {
         /// The slot that decided the result.
         receipt: Receipt,
     },
-    /// Add this report to the estate index. It has no causes, because a restore rebuilds the index.
-    Estate {
+    /// Add these reports to the estate index. They have no causes, because a restore rebuilds the index.
+    Estates {
         /// The replica that waits for the acknowledgement.
         sender: ReplicaAddress,
-        /// The report.
-        report: EstateReport,
+        /// The reports.
+        reports: Vec<EstateReport>,
     },
-    /// The estate index has this report.
-    EstateAck(EstateReport),
+    /// The estate index has these reports.
+    EstateAcks(Vec<EstateReport>),
 }
 
 impl ShardMessage {
@@ -67,20 +67,31 @@ impl ShardMessage {
                 (&causes[..], None)
             }
             Self::Report { receipt, .. } => (&[][..], Some((receipt.shard, receipt.slot))),
-            Self::Estate { .. } | Self::EstateAck(_) => (&[][..], None),
+            Self::Estates { .. } | Self::EstateAcks(_) => (&[][..], None),
         };
         listed.iter().copied().chain(reported)
     }
 
-    /// The message as it travels to shard `to` on another node.
-    pub fn into_peer_message(self, to: ShardId) -> PeerMessage {
+    /// The node that waits for the reply, if the message is a request.
+    pub fn origin(&self) -> Option<NodeId> {
         match self {
+            Self::Payment { sender, .. } | Self::Errand { sender, .. } | Self::Estates { sender, .. } => Some(sender.0),
+            Self::PaymentAck { .. } | Self::Report { .. } | Self::EstateAcks(_) => None,
+        }
+    }
+
+    /// The message as it travels from node `me` to shard `to` on another node.
+    pub fn into_peer_message(self, me: NodeId, to: ShardId) -> PeerMessage {
+        match self {
+            Self::Payment { sender, payment, causes } if sender.0 != me => {
+                PeerMessage::ForwardedPay { sender, to, payment, causes }
+            }
             Self::Payment { sender: (_, from), payment, causes } => PeerMessage::Pay { from, to, payment, causes },
             Self::PaymentAck { bucket, player, seq, causes } => PeerMessage::Paid { to, bucket, player, seq, causes },
             Self::Errand { sender, errand, causes } => PeerMessage::Errand { home: sender, to, errand, causes },
             Self::Report { report, receipt } => PeerMessage::Report { to, report, receipt },
-            Self::Estate { sender, report } => PeerMessage::Estate { sender, to, report },
-            Self::EstateAck(report) => PeerMessage::EstateAck { to, report },
+            Self::Estates { sender, reports } => PeerMessage::Estates { sender, to, reports },
+            Self::EstateAcks(reports) => PeerMessage::EstateAcks { to, reports },
         }
     }
 }
@@ -130,13 +141,14 @@ impl Outbox {
         self.messages.push_back((Destination::Replica(to), ShardMessage::Report { report: Box::new(report), receipt }));
     }
 
-    pub fn report_estate(&mut self, report: EstateReport) {
-        let to = Destination::Bucket(Input::Estate(&report).bucket(self.seed));
-        self.messages.push_back((to, ShardMessage::Estate { sender: self.sender, report }));
+    pub fn report_estates(&mut self, to: Bucket, reports: Vec<EstateReport>) {
+        self.messages.push_back((Destination::Bucket(to), ShardMessage::Estates { sender: self.sender, reports }));
     }
 
-    pub fn acknowledge_estate(&mut self, to: ReplicaAddress, report: EstateReport) {
-        self.messages.push_back((Destination::Replica(to), ShardMessage::EstateAck(report)));
+    pub fn acknowledge_estates(&mut self, to: ReplicaAddress, reports: Vec<EstateReport>) {
+        if !reports.is_empty() {
+            self.messages.push_back((Destination::Replica(to), ShardMessage::EstateAcks(reports)));
+        }
     }
 
     /// Takes the next message, and adds the sender's `applied` slot to its causes. `None` is for a log below feature level 3, whose
@@ -151,7 +163,7 @@ impl Outbox {
                 None => causes.clear(),
             },
             // The cause of an errand's report is its receipt.
-            ShardMessage::Report { .. } | ShardMessage::Estate { .. } | ShardMessage::EstateAck(_) => {}
+            ShardMessage::Report { .. } | ShardMessage::Estates { .. } | ShardMessage::EstateAcks(_) => {}
         }
         Some((to, message))
     }

@@ -67,6 +67,7 @@ impl Payments {
         if std::mem::take(&mut self.is_retry_due) {
             due = window(self.cursor);
             self.cursor = due.last().filter(|_| due.len() == RETRY_WINDOW).map(channel);
+            due.retain(|payment| !self.acks.contains(&(channel(payment), payment.seq)));
             self.sent.extend(due.iter().map(|payment| (channel(payment), payment.seq)));
         }
         for channel in std::mem::take(&mut self.due) {
@@ -93,6 +94,11 @@ impl Payments {
         let is_new = self.sent.get(&channel) == Some(&seq) && self.acks.insert((channel, seq));
         self.held_acks.extend(is_new.then_some((channel, seq)));
         is_new
+    }
+
+    /// Whether an acknowledgement on this channel is on its way into the log.
+    pub fn is_acknowledged(&self, channel: Channel) -> bool {
+        self.acks.range((channel, 0)..=(channel, u64::MAX)).next().is_some()
     }
 
     /// When the held acknowledgements are due, if there are any.

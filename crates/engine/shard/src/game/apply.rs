@@ -6,7 +6,7 @@ use placement::ShardId;
 use primitives::{Bucket, Cheer, FieldId, Millis, PlayerName};
 use wire::{ClientId, Envelope, RequestNo, Ticket};
 use world::action::{Acted, ActionOutcome};
-use world::land::{EstateReport, Payment};
+use world::land::Payment;
 use world::rules::logic::Verdict;
 use world::{Asker, Command, Concluded, Deed, ErrandId, Mark, Outcome, Run, Shift};
 
@@ -17,8 +17,8 @@ pub enum Output {
     Outcome(Outcome),
     /// The payment is in the wallet.
     Received(Payment),
-    /// The report is in the estate index.
-    Indexed(EstateReport),
+    /// The input's reports are in the estate index.
+    Indexed,
     /// The errand has run.
     Ran(Box<Run>),
     /// The cheer is applied, and its field has this count; `None` if its chunk has no room for it.
@@ -114,9 +114,14 @@ impl Game {
                 events.push(Event::PaymentDue((bucket, *player)));
                 Output::Nothing
             }
-            Input::Estate(report) => {
-                land.index_estate(report);
-                Output::Indexed(*report)
+            Input::Estate(_) | Input::Estates(_) => {
+                let changed = input.estate_reports().iter().filter(|report| land.index_estate(report));
+                events.extend(changed.map(|report| Event::PlayerChanged(report.player)));
+                Output::Indexed
+            }
+            Input::EstateAcks(ids) => {
+                land.acknowledge_estates(ids);
+                Output::Nothing
             }
             Input::EstateAck(report) => {
                 land.acknowledge_estate(report);

@@ -25,7 +25,7 @@ impl Game {
                 Ok(ActionOutcome::Changed(changed)) => add_versions(sum, changed),
                 outcome => (sum ^ self.0.access().version() ^ u64::from(outcome.is_ok())).wrapping_mul(MIX),
             },
-            Output::Outcome(_) | Output::Received(_) | Output::Indexed(_) | Output::Nothing => sum,
+            Output::Outcome(_) | Output::Received(_) | Output::Indexed | Output::Nothing => sum,
         }
     }
 

@@ -4,7 +4,7 @@ use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, ChunkId, FeatureLevel, FieldId, PlayerName, WorldSeed};
 use wire::{Envelope, Ticket};
-use world::land::{EstateReport, Payment};
+use world::land::{EstateReport, EstateReportId, Payment};
 use world::{Errand, ErrandId, Report};
 
 /// A slot in the log of some shard.
@@ -31,6 +31,10 @@ pub enum Input<'a> {
     EstateAck(&'a EstateReport),
     /// Reports the owners of a chunk from before the estate index.
     Backfill(ChunkId),
+    /// Many of [`Input::Estate`].
+    Estates(&'a [EstateReport]),
+    /// Many of [`Input::EstateAck`], ascending.
+    EstateAcks(&'a [EstateReportId]),
 }
 
 impl<'a> Input<'a> {
@@ -48,10 +52,11 @@ impl<'a> Input<'a> {
             Self::Payment(_) | Self::PaymentAck(..) => FeatureLevel::FIRST,
             Self::Abort(_) => FeatureLevel::LEVELLED,
             Self::Estate(_) | Self::EstateAck(_) | Self::Backfill(_) => FeatureLevel::FOURTH,
+            Self::Estates(_) | Self::EstateAcks(_) => FeatureLevel::FIFTH,
         }
     }
 
-    /// The bucket whose shard applies the input.
+    /// The bucket whose shard applies the input. Of several buckets it is the highest, which a split takes away first.
     pub fn bucket(self, seed: WorldSeed) -> Bucket {
         let home = |player| Bucket::of_player(seed, player);
         match self {
@@ -62,15 +67,27 @@ impl<'a> Input<'a> {
             Self::Report(Report { id, .. }, _) | Self::Abort(id) => home(&id.player),
             Self::Estate(report) => home(&report.player),
             Self::EstateAck(&EstateReport { chunk, .. }) | Self::Backfill(chunk) => Bucket::of_chunk(seed, chunk),
+            Self::Estates(reports) => reports.iter().map(|report| home(&report.player)).fold(Bucket(0), Bucket::max),
+            Self::EstateAcks(ids) => ids.iter().map(|id| Bucket::of_chunk(seed, id.0)).fold(Bucket(0), Bucket::max),
         }
     }
 
-    /// The size of the documents and results in the input. Everything else in an input is small.
+    /// The reports that the input adds to the estate index.
+    pub(crate) fn estate_reports(self) -> &'a [EstateReport] {
+        if let Self::Estate(report) = self {
+            return std::slice::from_ref(report);
+        }
+        if let Self::Estates(reports) = self { reports } else { &[] }
+    }
+
+    /// The size of the documents, results and lists in the input. Everything else in an input is small.
     #[inline]
     pub(crate) fn payload_bytes(self) -> usize {
         match self {
             Self::Write(envelope) => envelope.payload_bytes(),
             Self::Errand(errand) => errand.chore.payload_bytes(),
+            Self::Estates(reports) => size_of_val(reports),
+            Self::EstateAcks(ids) => size_of_val(ids),
             Self::Payment(_)
             | Self::PaymentAck(..)
             | Self::Report(..)
@@ -92,7 +109,9 @@ impl<'a> Input<'a> {
             | Self::Payment(_)
             | Self::PaymentAck(..)
             | Self::Report(..)
-            | Self::Abort(_) => None,
+            | Self::Abort(_)
+            | Self::Estates(_)
+            | Self::EstateAcks(_) => None,
         }
     }
 
@@ -107,7 +126,9 @@ impl<'a> Input<'a> {
             | Self::Payment(_)
             | Self::PaymentAck(..)
             | Self::Report(..)
-            | Self::Abort(_) => None,
+            | Self::Abort(_)
+            | Self::Estates(_)
+            | Self::EstateAcks(_) => None,
         }
     }
 }

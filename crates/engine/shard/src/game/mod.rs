@@ -30,7 +30,7 @@ pub(crate) use pending::Channel;
 pub use queries::is_local;
 pub(crate) use queries::scanned_chunks;
 // The values that the engine stores or carries without interpreting them.
-pub use world::land::{EstateReport, LazyPage, PageError, Payment};
+pub use world::land::{EstateReport, EstateReportId, LazyPage, PageError, Payment};
 pub use world::rules::version::check as check_rules_version;
 pub use world::{Block, Census, Errand, ErrandId, Outcome, Report, RuleBook, Shift, Zoom};
 

@@ -44,7 +44,10 @@ impl PageHome {
 
     /// Whether the page summarizes a whole shard, so that a merge rewrites it instead of moving it.
     pub fn is_summary(key: &[u8]) -> bool {
-        matches!(PageKey::from_bytes(key), Ok(PageKey::Head | PageKey::Estate(_) | PageKey::RequestKeys(_)))
+        matches!(
+            PageKey::from_bytes(key),
+            Ok(PageKey::Head | PageKey::Estate(_) | PageKey::EstateGroup(_) | PageKey::RequestKeys(_))
+        )
     }
 }
 

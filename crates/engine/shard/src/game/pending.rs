@@ -29,13 +29,27 @@ impl Game {
         self.0.payment(from, player)
     }
 
+    /// Whether further earnings wait for the acknowledgement of the channel's payment.
+    pub(crate) fn is_accruing(&self, (from, player): Channel) -> bool {
+        self.0.is_accruing(from, player)
+    }
+
     pub(crate) fn has_received(&self, payment: &Payment) -> bool {
         self.0.has_received(payment)
     }
 
-    /// The unacknowledged reports to the estate index, in order, beginning after `after`.
-    pub(crate) fn estate_reports(&self, after: Option<(ChunkId, PlayerName)>) -> impl Iterator<Item = EstateReport> {
-        self.0.estate_reports(after)
+    /// The chunks with unacknowledged reports to the estate index, in order, beginning after `after`.
+    pub(crate) fn reporting_chunks(&self, after: Option<ChunkId>) -> impl Iterator<Item = ChunkId> {
+        self.0.reporting_chunks(after)
+    }
+
+    /// Those of one chunk whose versions are `wanted`.
+    pub(crate) fn estate_reports(
+        &self,
+        chunk: ChunkId,
+        wanted: impl Fn(u64) -> bool,
+    ) -> impl Iterator<Item = EstateReport> {
+        self.0.estate_reports(chunk, wanted)
     }
 
     pub(crate) fn chunks_to_backfill(&self) -> impl Iterator<Item = ChunkId> {

@@ -1,6 +1,6 @@
 //! The format of a slot in a shard's log: the items of one turn, and the leader's timestamp.
 
-use crate::game::{Errand, ErrandId, EstateReport, Input, Payment, Report, RuleBook};
+use crate::game::{Errand, ErrandId, EstateReport, EstateReportId, Input, Payment, Report, RuleBook};
 use bytes::Bytes;
 use paxos::{Configuration, Slot};
 use placement::ShardId;
@@ -69,6 +69,10 @@ pub enum Item {
     EstateAck(EstateReport),
     /// Reports the owners of a chunk from before the estate index.
     Backfill(ChunkId),
+    /// Replaces [`Item::Estate`] from feature level 5.
+    Estates(Vec<EstateReport>),
+    /// Replaces [`Item::EstateAck`] from feature level 5. The ids ascend.
+    EstateAcks(Vec<EstateReportId>),
 }
 
 /// Who applies an item.
@@ -105,6 +109,8 @@ impl Item {
             Self::Estate(report) => Kind::Game(Input::Estate(report)),
             Self::EstateAck(report) => Kind::Game(Input::EstateAck(report)),
             Self::Backfill(chunk) => Kind::Game(Input::Backfill(*chunk)),
+            Self::Estates(reports) => Kind::Game(Input::Estates(reports)),
+            Self::EstateAcks(ids) => Kind::Game(Input::EstateAcks(ids)),
             Self::Genesis(_) => Kind::Engine { since: FeatureLevel::FIRST },
             Self::Causes(_) | Self::Tick(_) => Kind::Engine { since: FeatureLevel::THIRD },
             Self::Raise(level) => Kind::Engine { since: *level },

@@ -16,11 +16,13 @@ const MAX_IN_FLIGHT: usize = 32;
 /// The most bytes in slots that are not chosen. A new leader receives all of them in one message, whose size is limited.
 const MAX_OPEN_BYTES: usize = 4 << 20;
 const MAX_BATCH_ITEMS: usize = 1_024;
-/// The most bytes of documents in a batch, and in the queue. Any other item is small, so that counting items suffices.
+/// The most bytes of documents and lists in a batch, and in the queue. Any other item is small, so that counting items suffices.
 const MAX_BATCH_PAYLOAD: usize = 256 << 10;
 const MAX_QUEUED_PAYLOAD: usize = 4 << 20;
 /// How long a deferred item waits to share a batch. With many shards most batches are small, and cost about as much as large ones.
-pub(crate) const MAX_DEFERRAL: Micros = Micros::from_ms(30);
+pub(crate) const AWAITED_DEFERRAL: Micros = Micros::from_ms(30);
+/// The same for an item whose effect no player waits for.
+pub(crate) const UNAWAITED_DEFERRAL: Micros = Micros::from_secs(1);
 
 /// The recipient of an item's result.
 #[derive(Clone, Copy, Debug)]
@@ -65,6 +67,8 @@ pub(crate) struct Proposals {
     /// The number of deferred items. Any other item in the queue ends the deferral.
     deferred: usize,
     deferred_until: Option<Mono>,
+    /// The shortest deferral that was asked for since the last step, which starts it.
+    new_deferral: Option<Micros>,
     /// The sequence numbers of the last queued item and of the last proposed item.
     queued_seq: u64,
     proposed_seq: u64,
@@ -111,28 +115,38 @@ impl Proposals {
     }
 
     /// Queues an announced item that may wait for others to share its batch.
-    pub fn defer(&mut self, item: Item, waiter: Waiter) {
-        self.queue(item, waiter);
-        self.deferred += 1;
+    pub fn defer(&mut self, item: Item, waiter: Waiter, deferral: Micros) {
+        self.queue_background(item, waiter, deferral);
         self.announced_seq = self.queued_seq;
     }
 
     /// Whether background work may be queued. It leaves most of the queue to clients.
     pub fn has_background_room(&self) -> bool {
-        self.queue.len() < MAX_QUEUED / 4
+        self.queue.len() < MAX_QUEUED / 4 && self.payload < MAX_QUEUED_PAYLOAD / 4
     }
 
     /// Defers an item that no client waits for.
-    pub fn queue_background(&mut self, item: Item, waiter: Waiter) {
+    pub fn queue_background(&mut self, item: Item, waiter: Waiter, deferral: Micros) {
         self.queue(item, waiter);
         self.deferred += 1;
+        self.limit_deferral(deferral);
+    }
+
+    /// Lets the deferred items wait for at most this much longer.
+    pub fn limit_deferral(&mut self, deferral: Micros) {
+        if self.deferred > 0 {
+            self.new_deferral = Some(self.new_deferral.map_or(deferral, |other| other.min(deferral)));
+        }
+    }
+
+    /// Whether the queue has an item that is not deferred.
+    pub fn has_undeferred(&self) -> bool {
+        self.queue.len() > self.deferred
     }
 
     /// Ends the deferral. Returns the sequence number of the last announced item, unless that item is `applied`.
     pub fn expedite(&mut self, applied: Slot) -> Option<u64> {
-        if self.deferred > 0 {
-            self.deferred_until = Some(Mono(0));
-        }
+        self.limit_deferral(Micros::ZERO);
         (self.announced_seq > self.proposed_seq || self.announced_slot > applied).then_some(self.announced_seq)
     }
 
@@ -159,6 +173,7 @@ impl Proposals {
     /// Empties the queue and returns its waiters.
     pub fn clear_queue(&mut self) -> impl Iterator<Item = Waiter> + use<> {
         (self.payload, self.urgent, self.deferred, self.deferred_until) = (0, 0, 0, None);
+        self.new_deferral = None;
         self.proposed_seq = self.queued_seq;
         std::mem::take(&mut self.queue).into_iter().map(|(_, waiter)| waiter)
     }
@@ -173,9 +188,13 @@ impl Proposals {
         {
             return None;
         }
-        if self.deferred == self.queue.len() && now < *self.deferred_until.get_or_insert(now.plus(MAX_DEFERRAL)) {
+
+        let new_end = self.new_deferral.take().map(|deferral| now.plus(deferral));
+        self.deferred_until = self.deferred_until.into_iter().chain(new_end).min();
+        if !self.has_undeferred() && self.next_due(now).is_some() {
             return None;
         }
+
         let take = self.measure_batch();
         let rest = self.queue.len() - take;
         (self.deferred, self.deferred_until) = (self.deferred.min(rest), (rest > 0).then_some(Mono(0)));

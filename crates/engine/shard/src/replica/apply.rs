@@ -72,7 +72,9 @@ impl Replica {
         self.notify_subscribers(&events);
         match self.proposals.finish(slot) {
             Some((ours, waiters)) if ours == chosen.bytes => {
-                waiters.into_iter().zip(results).for_each(|(waiter, result)| self.reply(waiter, result));
+                for ((waiter, result), item) in waiters.into_iter().zip(results).zip(&chosen.batch.items) {
+                    self.reply(waiter, item, result);
+                }
             }
             // Another leader's batch was chosen in this slot.
             Some((_, waiters)) => Waiter::refuse_all(waiters, &Refusal::Deposed, &mut self.effects),
@@ -83,12 +85,12 @@ impl Replica {
         }
     }
 
-    fn reply(&mut self, waiter: Waiter, result: ItemResult) {
+    fn reply(&mut self, waiter: Waiter, item: &Item, result: ItemResult) {
         match waiter {
             Waiter::Client(origin) => self.reply_to_client(origin, result),
             Waiter::Shard(sender) => {
                 if let ItemResult::Output(output) = result {
-                    self.cross_shard.reply(sender, output, &self.machine);
+                    self.cross_shard.reply(sender, item, output, &self.machine);
                 }
             }
             Waiter::Outbox(node) => {
@@ -125,7 +127,7 @@ impl Replica {
             }
             // No client sends such an item.
             ItemResult::Output(
-                Output::Received(_) | Output::Indexed(_) | Output::Ran(_) | Output::Cheered(..) | Output::Nothing,
+                Output::Received(_) | Output::Indexed | Output::Ran(_) | Output::Cheered(..) | Output::Nothing,
             )
             | ItemResult::Internal => {}
         }

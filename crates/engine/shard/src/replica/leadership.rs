@@ -27,6 +27,8 @@ const DUE_ACTIONS_INTERVAL: Micros = Micros::from_secs(1);
 pub(super) struct Leadership {
     /// The ballot under which this replica leads.
     leads: Option<Ballot>,
+    /// Whether it has led until the campaign that is under way.
+    stands_again: bool,
     /// The feature level that this leader has proposed.
     proposed_level: FeatureLevel,
     /// The version of the rules that this leader has proposed.
@@ -135,6 +137,11 @@ impl Replica {
         self.paxos.forget_leader(node)
     }
 
+    /// Whether writes may be queued. A leader that campaigns again will most likely lead in one round trip, and no other node will.
+    pub fn takes_writes(&self) -> bool {
+        self.paxos.is_leader() || self.leadership.stands_again && self.paxos.is_campaigning()
+    }
+
     fn led_ballot(&self) -> Option<Ballot> {
         self.paxos.is_leader().then(|| self.paxos.promised())
     }
@@ -151,6 +158,7 @@ impl Replica {
         let is_campaigning = self.paxos.is_campaigning();
         if leads == self.leadership.leads {
             if leads.is_none() && !is_campaigning {
+                self.leadership.stands_again = false;
                 self.refuse_queue();
             }
             return;
@@ -158,7 +166,7 @@ impl Replica {
         // Clients get answers about chosen batches, whichever node leads now.
         self.apply();
         let Leadership { yields, promised, .. } = self.leadership;
-        self.leadership = Leadership { leads, yields, promised, ..Leadership::default() };
+        self.leadership = Leadership { leads, stands_again: is_campaigning, yields, promised, ..Leadership::default() };
         self.absorbing = None;
         self.meter.take_if(|_| leads.is_none() && !is_campaigning);
         self.cross_shard.reset(leads.is_some(), &mut self.effects);

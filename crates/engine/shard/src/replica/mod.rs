@@ -23,7 +23,7 @@ mod status;
 mod subscriptions;
 
 use crate::checkpoint::{RestoreError, StoredCheckpoint};
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::context::StepContext;
 use crate::cross_shard::{self, CrossShard, Outgoing, ShardMessage};
 use crate::effect::{Effect, Effects};
@@ -146,6 +146,7 @@ impl Replica {
         self.collect_paxos_effects();
         self.apply();
         self.unblock(now);
+        self.report_estates(context);
         // The genesis may have been applied just now, and a single voter gets no message that would cause another step.
         if may_propose && self.state().frozen().is_none() {
             self.raise(context.cluster);
@@ -164,11 +165,13 @@ impl Replica {
         }
         if let Some(game) = self.machine.game().filter(|_| self.leadership.leads()) {
             self.cross_shard.send_due(wall.max(self.machine.state().log_time()), game);
-            if let Some(interval) = context.estate_interval {
-                self.cross_shard.schedule_estates(now.plus(interval), self.machine.state());
-            }
         }
         self.collect_paxos_effects();
+    }
+
+    /// Lets the next step propose the deferred items.
+    pub fn end_deferral(&mut self) {
+        self.proposals.limit_deferral(Micros::ZERO);
     }
 
     /// The next effect to carry out.
@@ -215,6 +218,11 @@ impl Replica {
         let (cross_shard, mut cx) = self.cross_shard();
         let missing = cross_shard.screen_deals(context.access, &mut cx);
         self.machine.load(missing, &mut self.effects);
+    }
+
+    fn report_estates(&mut self, context: &StepContext<'_>) {
+        let (cross_shard, mut cx) = self.cross_shard();
+        cross_shard.report_estates(context.now, context.estate_rounds, &mut cx);
     }
 
     fn unblock(&mut self, now: Mono) {

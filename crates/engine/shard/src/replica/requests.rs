@@ -31,7 +31,7 @@ impl Replica {
         if let Some(reason) = envelope.defect() {
             return Err(Refusal::Invalid { reason });
         }
-        if !self.paxos.is_leader() {
+        if !self.takes_writes() {
             return Err(not_leader(&self.paxos));
         }
         if !self.machine.owns(Input::Write(envelope)) {
@@ -114,7 +114,8 @@ impl Replica {
         let applied = self.applied();
         let is_strong = level == Level::Strong && query.is_about_a_player();
         if is_strong {
-            self.cross_shard.queue_acks(now, &mut self.proposals);
+            let (cross_shard, mut cx) = self.cross_shard();
+            cross_shard.queue_acks(now, &mut cx);
         }
         let awaited_item = is_strong.then(|| self.proposals.expedite(applied)).flatten();
         let read = Read { awaited_item, ..Read::new(now, origin, query, (level, after), self.machine.buckets().1) };

@@ -56,6 +56,11 @@ impl Replica {
         self.queued() > 0
     }
 
+    /// The time until which all of those items are deferred, if they are.
+    pub fn deferred_until(&self, now: Mono) -> Option<Mono> {
+        self.proposals.next_due(now).filter(|_| !self.proposals.has_undeferred())
+    }
+
     /// How many items wait for a batch.
     pub fn queued(&self) -> usize {
         self.proposals.queued()

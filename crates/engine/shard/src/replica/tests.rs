@@ -4,7 +4,7 @@ use super::reconfiguration::Incarnations;
 use super::*;
 use crate::game::LazyPage;
 use crate::game::{EstateReport, PageError};
-use crate::log::proposals::MAX_QUEUED;
+use crate::log::proposals::{MAX_QUEUED, UNAWAITED_DEFERRAL};
 use crate::log::{Batch, Item};
 use crate::refusals::OVERLOADED;
 use crate::state::machine::MAX_LOADS;
@@ -48,8 +48,9 @@ fn a_retried_estate_report_is_proposed_once() {
     let later = EstateReport { version: 2, ..report };
 
     for report in [report, report, later, report, later] {
-        solo.replica.handle_shard_message(ShardMessage::Estate { sender, report });
+        solo.replica.handle_shard_message(ShardMessage::Estates { sender, reports: vec![report] });
     }
+    solo.replica.end_deferral();
     solo.run();
 
     let proposed = solo.effects.iter().rfind(|effect| matches!(effect, Effect::Proposed { .. }));
@@ -66,6 +67,7 @@ fn a_duplicate_ack_is_proposed_once() {
     solo.replica.handle_shard_message(ack(pay));
     solo.replica.handle_shard_message(ack(pay));
     solo.run();
+    solo.wait(UNAWAITED_DEFERRAL);
     let proposed = solo.effects.iter().rfind(|effect| matches!(effect, Effect::Proposed { .. }));
     assert!(matches!(proposed, Some(Effect::Proposed { items: 1 })), "{proposed:?}");
     assert_eq!(solo.chosen(), before.next());

@@ -247,6 +247,8 @@ impl State {
                 | Item::Abort(_)
                 | Item::Estate(_)
                 | Item::EstateAck(_)
+                | Item::Estates(_)
+                | Item::EstateAcks(_)
                 | Item::Backfill(_),
                 ..,
             ) => unreachable!("`Item::input` passes it to the game"),

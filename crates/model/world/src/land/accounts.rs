@@ -156,7 +156,7 @@ impl Land {
         let profile = self.profile_mut(player);
         profile.is_deleted = true;
         profile.removed.iter_mut().for_each(|removed| removed.identities.clear());
-        self.erase_estate(player);
+        self.index.remove(player);
         self.erase_documents(player);
         *self.progress_mut(player) = Progress::default();
         effects.begun = self.decline_all(now, player, |_| true);

@@ -5,7 +5,8 @@
 //!
 //! Land from before feature level 4 is *backfilled* chunk by chunk, so that an upgrade does not stall a large shard.
 
-use super::Land;
+use super::page::Page;
+use super::{Land, PageKey};
 use crate::{ChunkId, PlayerName};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +25,16 @@ pub struct EstateReport {
     pub version: u64,
 }
 
+/// A report's chunk and version. The versions of a chunk never repeat, whatever splits, merges and recoveries it goes through.
+pub type EstateReportId = (ChunkId, u64);
+
+impl EstateReport {
+    /// What identifies the report.
+    pub fn id(&self) -> EstateReportId {
+        (self.chunk, self.version)
+    }
+}
+
 /// How far the backfill has got. The variants are in the order of its progress.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Backfill {
@@ -36,15 +47,22 @@ pub enum Backfill {
     Done,
 }
 
-/// The version of each owner's unacknowledged report: the page of [`PageKey::EstateReports`](super::PageKey::EstateReports).
+/// The version of each owner's unacknowledged report: the page of [`PageKey::EstateReports`].
 pub(super) type ChunkReports = BTreeMap<PlayerName, u64>;
+
+/// The same in memory, by version. Most reports are appended, and leave together a moment later.
+type Pending = Vec<(PlayerName, u64)>;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct EstateReports {
-    pending: BTreeMap<ChunkId, ChunkReports>,
+    pending: BTreeMap<ChunkId, Pending>,
     /// The highest version so far. Both shards keep it in a split, and a merge takes the higher one.
     version: u64,
     backfill: Backfill,
+    /// The chunks that have a page in the last checkpoint. Most reports come and go between two checkpoints, and never get one.
+    stored: BTreeSet<ChunkId>,
+    /// The chunks whose page the next checkpoint writes or deletes.
+    changed: BTreeSet<ChunkId>,
 }
 
 impl EstateReports {
@@ -57,7 +75,7 @@ impl EstateReports {
     }
 
     pub fn len(&self) -> usize {
-        self.pending.values().map(BTreeMap::len).sum()
+        self.pending.values().map(Vec::len).sum()
     }
 
     /// The part of the head page; `None` below feature level 4.
@@ -69,13 +87,51 @@ impl EstateReports {
         (self.version, self.backfill) = head.unwrap_or_default();
     }
 
-    pub fn page(&self, chunk: ChunkId) -> Option<&ChunkReports> {
-        self.pending.get(&chunk)
+    pub fn drain_changes(&mut self, take: &mut impl FnMut(PageKey, Option<&[u8]>)) {
+        let mut page = Vec::new();
+        for chunk in std::mem::take(&mut self.changed) {
+            if let Some(reports) = self.pending.get(&chunk) {
+                page.clear();
+                Page::encode(&mut page, &reports.iter().copied().collect::<ChunkReports>());
+                take(PageKey::EstateReports(chunk), Some(&page));
+                self.stored.insert(chunk);
+            } else {
+                take(PageKey::EstateReports(chunk), None);
+                self.stored.remove(&chunk);
+            }
+        }
+    }
+
+    fn add(&mut self, chunk: ChunkId, player: PlayerName) {
+        let reports = self.pending.entry(chunk).or_default();
+        if let Some(replaced) = reports.iter().rposition(|(owner, _)| *owner == player) {
+            reports.remove(replaced);
+        }
+
+        self.version += 1;
+        reports.push((player, self.version));
+        self.changed.insert(chunk);
+    }
+
+    fn acknowledge(&mut self, chunk: ChunkId, is_acknowledged: impl Fn(&PlayerName, u64) -> bool) {
+        let Some(reports) = self.pending.get_mut(&chunk) else { return };
+        reports.retain(|(player, version)| !is_acknowledged(player, *version));
+
+        self.changed.insert(chunk);
+        if reports.is_empty() {
+            self.pending.remove(&chunk);
+            if !self.stored.contains(&chunk) {
+                self.changed.remove(&chunk);
+            }
+        }
     }
 
     /// Returns false if the chunk had a page already.
     pub fn restore(&mut self, chunk: ChunkId, page: ChunkReports) -> bool {
-        self.pending.insert(chunk, page).is_none()
+        self.stored.insert(chunk);
+        let mut reports: Pending = page.into_iter().collect();
+        reports.sort_by_key(|(_, version)| *version);
+        self.pending.insert(chunk, reports).is_none()
     }
 
     /// Gives later reports a version above `floor`.
@@ -85,7 +141,12 @@ impl EstateReports {
     }
 
     pub fn split_off(&mut self, moves: impl Fn(ChunkId) -> bool) -> Self {
-        Self { pending: self.pending.extract_if(.., |chunk, _| moves(*chunk)).collect(), ..*self }
+        Self {
+            pending: self.pending.extract_if(.., |chunk, _| moves(*chunk)).collect(),
+            stored: self.stored.extract_if(.., |chunk| moves(*chunk)).collect(),
+            changed: BTreeSet::new(),
+            ..*self
+        }
     }
 
     pub fn absorb(&mut self, other: Self) {
@@ -94,24 +155,26 @@ impl EstateReports {
             self.skip_versions(other.version);
         }
         self.pending.extend(other.pending);
+        self.stored.extend(other.stored);
     }
 }
 
 impl Land {
-    /// The unacknowledged reports, by chunk and player, beginning after those of `after`.
-    pub fn estate_reports(&self, after: Option<(ChunkId, PlayerName)>) -> impl Iterator<Item = EstateReport> {
-        let from = after.map_or(Bound::Unbounded, |(chunk, _)| Bound::Included(chunk));
-        let chunks = self.reports.pending.range((from, Bound::Unbounded));
+    /// The chunks with unacknowledged reports, in order, beginning after `after`.
+    pub fn reporting_chunks(&self, after: Option<ChunkId>) -> impl Iterator<Item = ChunkId> {
+        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
+        self.reports.pending.range((from, Bound::Unbounded)).map(|(chunk, _)| *chunk)
+    }
 
-        chunks
-            .flat_map(|(chunk, owners)| owners.iter().map(|(player, version)| ((*chunk, *player), *version)))
-            .skip_while(move |(key, _)| Some(*key) <= after)
-            .map(|((chunk, player), version)| EstateReport {
-                chunk,
-                player,
-                fields: self.estates.fields_in(&player, chunk),
-                version,
-            })
+    /// The unacknowledged reports of `chunk` whose versions are `wanted`.
+    pub fn estate_reports(&self, chunk: ChunkId, wanted: impl Fn(u64) -> bool) -> impl Iterator<Item = EstateReport> {
+        let reports = self.reports.pending.get(&chunk).into_iter().flatten();
+        reports.filter(move |(_, version)| wanted(*version)).map(move |&(player, version)| EstateReport {
+            chunk,
+            player,
+            fields: self.estates.fields_in(&player, chunk),
+            version,
+        })
     }
 
     /// Whether a report is unacknowledged, or a chunk has yet to be backfilled.
@@ -126,16 +189,15 @@ impl Land {
 
     /// Applies the acknowledgement of a report, unless a later report has replaced it.
     pub fn acknowledge_estate(&mut self, report: &EstateReport) {
-        let Some(owners) = self.reports.pending.get_mut(&report.chunk) else { return };
-        if owners.get(&report.player) != Some(&report.version) {
-            return;
-        }
+        self.reports.acknowledge(report.chunk, |player, version| *player == report.player && version == report.version);
+    }
 
-        owners.remove(&report.player);
-        if owners.is_empty() {
-            self.reports.pending.remove(&report.chunk);
+    /// The same for many reports, in ascending order.
+    pub fn acknowledge_estates(&mut self, ids: &[EstateReportId]) {
+        for of_chunk in ids.chunk_by(|one, next| one.0 == next.0) {
+            let chunk = of_chunk[0].0;
+            self.reports.acknowledge(chunk, |_, version| of_chunk.binary_search_by_key(&version, |id| id.1).is_ok());
         }
-        self.changes.reports.insert(report.chunk);
     }
 
     /// The chunks whose owners may never have been reported, in the order in which [`Land::backfill`] takes them.
@@ -170,9 +232,7 @@ impl Land {
             return;
         }
 
-        self.reports.version += 1;
-        self.reports.pending.entry(chunk).or_default().insert(player, self.reports.version);
-        self.changes.reports.insert(chunk);
+        self.reports.add(chunk, player);
         self.changes.head = true;
     }
 }

@@ -83,6 +83,10 @@ impl Channel {
         self.in_flight != Acorns::ZERO || !self.tallies().0.is_empty()
     }
 
+    pub(super) fn is_accruing(&self) -> bool {
+        self.accruing != Acorns::ZERO || !self.tallies().1.is_empty()
+    }
+
     /// Whether something accrues although no payment is in flight.
     pub(super) fn is_stuck(&self) -> bool {
         !self.is_sending() && (self.accruing != Acorns::ZERO || self.tallies.is_some())

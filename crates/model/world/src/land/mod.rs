@@ -85,7 +85,7 @@ use errand_sender::Activities;
 use estate::Estates;
 use estate_index::EstateIndex;
 use estate_reports::EstateReports;
-pub use estate_reports::{Backfill, EstateReport};
+pub use estate_reports::{Backfill, EstateReport, EstateReportId};
 use journal::Journal;
 pub use journal::{SegmentHalves, SegmentId};
 pub use ledger::{Due, Payment};
@@ -173,8 +173,6 @@ struct Changes {
     bindings: BTreeSet<BindingId>,
     access: BTreeSet<AccessKey>,
     tenures: BTreeSet<(ChunkId, PlayerName)>,
-    reports: BTreeSet<ChunkId>,
-    index: BTreeSet<PlayerName>,
     documents: BTreeSet<PlayerName>,
 }
 
@@ -192,14 +190,11 @@ impl Changes {
             bindings,
             access,
             tenures,
-            reports,
-            index,
             documents,
         } = self;
         !head
             && [chunks.len(), players.len(), channels.len(), estates.len(), activities.len(), histories.len()] == [0; 6]
-            && [profiles.len(), bindings.len(), access.len(), tenures.len()] == [0; 4]
-            && [reports.len(), index.len(), documents.len()] == [0; 3]
+            && [profiles.len(), bindings.len(), access.len(), tenures.len(), documents.len()] == [0; 5]
     }
 }
 
@@ -422,6 +417,11 @@ impl Land {
     pub fn payment(&self, from: Bucket, player: PlayerName) -> Option<Payment> {
         let channel = self.outbox.channel(from, player).filter(|channel| channel.is_sending());
         channel.map(|channel| channel.payment(from, player))
+    }
+
+    /// Whether further earnings wait behind that payment.
+    pub fn is_accruing(&self, from: Bucket, player: PlayerName) -> bool {
+        self.outbox.channel(from, player).is_some_and(ledger::Channel::is_accruing)
     }
 
     /// Like [`Land::receive_at`], for a payment without harvests for orders.

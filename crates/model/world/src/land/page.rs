@@ -51,6 +51,8 @@ pub enum PageKey {
     JournalSegment(SegmentId),
     /// A player's documents.
     Documents(PlayerName),
+    /// The entries of a group of players in the estate index. It needs feature level 5.
+    EstateGroup(u32),
 }
 
 /// A page that stays in the store until it is used.
@@ -124,6 +126,7 @@ impl PageKey {
             Self::RequestKeys(number) => (14, &number.to_be_bytes()[..], None),
             Self::JournalSegment(id) => return write_compound(into, Self::SEGMENT_TAG, id),
             Self::Documents(name) => (16, &[][..], Some(name)),
+            Self::EstateGroup(number) => (17, &number.to_be_bytes()[..], None),
         };
         let name = name.map_or(&[][..], PlayerName::as_bytes);
         into.push(tag);
@@ -154,6 +157,7 @@ impl PageKey {
             [14, ref number @ ..] => number.try_into().ok().map(u64::from_be_bytes).map(Self::RequestKeys),
             [Self::SEGMENT_TAG, ref id @ ..] => decode_exact(id).ok().map(Self::JournalSegment),
             [16, ref text @ ..] => name(text).map(Self::Documents),
+            [17, a, b, c, d] => Some(Self::EstateGroup(u32::from_be_bytes([a, b, c, d]))),
             _ => None,
         };
         // MessagePack has several encodings of a value, but a page has one key.

@@ -4,7 +4,7 @@ use super::accounts::Profile;
 use super::cheers::CheerSet;
 use super::errand_receiver::ErrandHistory;
 use super::errand_sender::PlayerActivity;
-use super::estate_index::IndexEntry;
+use super::estate_index::{Group, IndexEntry};
 use super::estate_reports::ChunkReports;
 use super::ledger::{Channel, Wallet};
 use super::page::{Owners, PlotPage};
@@ -35,6 +35,7 @@ pub struct PageFormats {
     tenure: u64,
     estate_reports: ChunkReports,
     estate_index: Vec<IndexEntry>,
+    estate_group: Group,
     /// Each value in a segment.
     request_keys: crate::action::Binding,
     journal_segment: (journal::Summary, Vec<crate::journal::JournalEntry>),

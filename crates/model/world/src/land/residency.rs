@@ -6,7 +6,6 @@ use super::{
     documents::DocumentSet,
     errand_sender::PlayerActivity,
     estate::EstatesBuilder,
-    estate_index::IndexEntry,
     estate_reports::ChunkReports,
     journal,
     ledger::{Channel, Wallet, plus},
@@ -109,6 +108,7 @@ impl Land {
     ) -> Result<Self, PageError> {
         let mut land = Self::new(seed, rules);
         let mut has_head = false;
+        let mut groups = BTreeMap::new();
         let (mut estates, mut owners) = (BTreeMap::new(), Owners::default());
         for (key, page) in pages {
             let page = page.as_ref();
@@ -173,7 +173,8 @@ impl Land {
                     land.tenures.set((chunk, player), Some(Page::decode(page).map_err(refused(key))?)).is_none()
                 }
                 PageKey::EstateReports(chunk) => land.restore_reports(chunk, page).map_err(refused(key))?,
-                PageKey::EstateIndex(player) => land.restore_index(player, page).map_err(refused(key))?,
+                PageKey::EstateIndex(player) => land.index.restore_single(player, page).map_err(refused(key))?,
+                PageKey::EstateGroup(nth) => groups.insert(nth, Page::decode(page).map_err(refused(key))?).is_none(),
                 PageKey::RequestKeys(number) => {
                     let restored = land.request_keys.restore(number, page);
                     restored.map(|()| true).map_err(|_| refused(key)(PageFault::Invalid("a malformed segment")))?
@@ -194,6 +195,7 @@ impl Land {
             }
         }
         land.journal.segments_mut().finish_restore();
+        land.index.restore_groups(groups)?;
         land.lists_estates = !estates.is_empty();
         for (player, chunks) in estates {
             // A chunk without a page has moved to another shard in a split.
@@ -390,14 +392,14 @@ impl Land {
             bindings,
             access,
             tenures,
-            reports,
-            index,
             documents,
         } = std::mem::take(&mut self.changes);
         for (number, segment) in self.request_keys.take_changes() {
             take(PageKey::RequestKeys(number), segment);
         }
         self.journal.drain_changes(&mut take);
+        self.reports.drain_changes(&mut take);
+        self.index.drain_changes(&mut take);
 
         let mut page = Vec::new();
         let mut take = |key, write: Option<Write<'_>>| {
@@ -452,12 +454,6 @@ impl Land {
         for key in tenures {
             take_page(&mut take, PageKey::Tenure(key.0, key.1), self.tenures.get(&key));
         }
-        for chunk in reports {
-            take_page(&mut take, PageKey::EstateReports(chunk), self.reports.page(chunk));
-        }
-        for player in index {
-            take_page(&mut take, PageKey::EstateIndex(player), self.index.page(&player));
-        }
         for player in documents {
             take_page(&mut take, PageKey::Documents(player), self.documents.get(&player));
         }
@@ -502,14 +498,6 @@ impl Land {
             return Err(PageFault::Invalid("no reports"));
         }
         Ok(self.reports.restore(chunk, reports))
-    }
-
-    fn restore_index(&mut self, player: PlayerName, page: &[u8]) -> Result<bool, PageFault> {
-        let entries: Vec<IndexEntry> = Page::decode(page)?;
-        if entries.is_empty() || !entries.is_sorted_by(|one, next| one.chunk < next.chunk) {
-            return Err(PageFault::Invalid("an impossible list of chunks"));
-        }
-        Ok(self.index.restore(player, entries))
     }
 
     fn restore_documents(&mut self, player: PlayerName, page: &[u8]) -> Result<bool, PageFault> {

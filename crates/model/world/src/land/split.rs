@@ -19,7 +19,7 @@ impl PageKey {
     /// buckets too, so a split must [cut](super::SegmentId::cut) it.
     pub fn bucket(&self, seed: WorldSeed) -> Option<Bucket> {
         match self {
-            Self::Head | Self::Estate(_) | Self::RequestKeys(_) => None,
+            Self::Head | Self::Estate(_) | Self::RequestKeys(_) | Self::EstateGroup(_) => None,
             Self::Chunk(chunk) | Self::Tenure(chunk, _) | Self::EstateReports(chunk) => {
                 Some(Bucket::of_chunk(seed, *chunk))
             }

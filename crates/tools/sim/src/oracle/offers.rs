@@ -39,6 +39,8 @@ impl OfferEvent {
             | Input::Abort(_)
             | Input::Estate(_)
             | Input::EstateAck(_)
+            | Input::Estates(_)
+            | Input::EstateAcks(_)
             | Input::Backfill(_) => None,
         }
     }
@@ -71,9 +73,7 @@ impl OfferLog {
                     }
                     (None, None)
                 }
-                ItemResult::Output(
-                    Output::Received(_) | Output::Indexed(_) | Output::Cheered(..) | Output::Nothing,
-                )
+                ItemResult::Output(Output::Received(_) | Output::Indexed | Output::Cheered(..) | Output::Nothing)
                 | ItemResult::Repeated(..)
                 | ItemResult::Refused(_)
                 | ItemResult::Ordered(_)

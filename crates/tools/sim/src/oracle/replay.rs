@@ -112,7 +112,7 @@ impl Oracle {
                 (
                     Output::Outcome(Outcome::UnderWay(_))
                     | Output::Received(_)
-                    | Output::Indexed(_)
+                    | Output::Indexed
                     | Output::Cheered(_, None)
                     | Output::Nothing,
                     _,

@@ -18,7 +18,8 @@ const BUDGETS: &str = include_str!("costs.txt");
 const TOLERANCE_PERCENT: u64 = 10;
 const SLACK: u64 = 10;
 
-const NODES: u32 = 6;
+/// The shards divide evenly, so the controller moves none.
+const NODES: u32 = 8;
 const SHARDS: u32 = 16;
 const PLAYERS: usize = 20;
 /// The client that subscribes to every chunk and player, as a gateway would.
@@ -98,13 +99,16 @@ impl Meter {
         per_hundred(counts, PLAYERS)
     }
 
-    /// The cost of 100 first claims, if all players claim a field in every other chunk at once.
+    /// The cost of 100 first claims, if all players claim a field in all chunks without farms at once.
     fn burst(&mut self) -> Counts {
         let counts = self.minute(|cluster| {
             let mut claims = Vec::new();
             for player in 0..PLAYERS {
                 let places = (1..CHUNKS).map(|chunk| player * CHUNKS + chunk);
-                let fields = cluster.pools().iter().flat_map(|pool| places.clone().map(|nth| pool.field(nth).unwrap()));
+                let fields = cluster
+                    .pools()
+                    .iter()
+                    .flat_map(|pool| places.clone().map(|nth| pool.field(nth).expect("there are enough")));
                 let operations: Vec<_> = fields.map(|field| Operation::Command(claim_of(field))).collect();
                 claims.extend(cluster.begin_all(player, operations).into_iter().map(|op| (player, op)));
             }
@@ -114,10 +118,23 @@ impl Meter {
         });
         per_hundred(counts, PLAYERS * (CHUNKS - 1) * SHARDS as usize)
     }
+
+    /// The cost of 100 commands at 50 a second, on fields of the burst.
+    fn steady(&mut self, command: impl Fn(FieldId) -> Command) -> Counts {
+        let counts = self.minute(|cluster| {
+            for (player, pool) in (0..PLAYERS).flat_map(|player| (0..SHARDS as usize).map(move |pool| (player, pool))) {
+                let player = (player + pool) % PLAYERS;
+                let field = cluster.pools()[pool].field(player * CHUNKS + 1).expect("there are enough");
+                must_do(cluster, player, Operation::Command(command(field)));
+                cluster.run_for(18 * MS);
+            }
+        });
+        per_hundred(counts, PLAYERS * SHARDS as usize)
+    }
 }
 
 fn farm(cluster: &Cluster, player: PlayerNo) -> FieldId {
-    cluster.pools()[player % SHARDS as usize].field(player * CHUNKS).unwrap()
+    cluster.pools()[player % SHARDS as usize].field(player * CHUNKS).expect("there are enough")
 }
 
 fn claim_of(field: FieldId) -> Command {
@@ -134,13 +151,14 @@ fn measure() -> Vec<(&'static str, Counts)> {
     let mut without_index = Meter::new(false);
     vec![
         ("an idle minute", meter.idle),
-        // The first land makes the controller move a few replicas, which only a burst dwarfs.
         ("100 first claims of a burst", meter.burst()),
         ("  without estate reports", without_index.burst()),
         ("100 first claims", meter.one_at_a_time(0, claim_of)),
         ("  without estate reports", without_index.one_at_a_time(0, claim_of)),
         ("100 plantings", meter.one_at_a_time(0, |field| Command::Plant { field, crop: CropId(0) })),
         ("100 harvests", meter.one_at_a_time(0, |field| Command::Harvest { field })),
+        ("100 plantings, 50 a second", meter.steady(|field| Command::Plant { field, crop: CropId(0) })),
+        ("100 harvests, 50 a second", meter.steady(|field| Command::Harvest { field })),
         ("100 offers", meter.one_at_a_time(0, |field| Command::Offer { field, price: Some(price) })),
         ("100 purchases", meter.one_at_a_time(1, |field| Command::Buy { field, at_most: price, version: None })),
     ]
@@ -149,7 +167,7 @@ fn measure() -> Vec<(&'static str, Counts)> {
 fn table(rows: &[(&str, Counts)]) -> String {
     let mut text = format!("{:28}|{}\n", "", COLUMNS.map(|column| format!("{column:>9}")).concat());
     for (name, counts) in rows {
-        writeln!(text, "{name:28}|{}", counts.map(|count| format!("{count:9}")).concat()).unwrap();
+        writeln!(text, "{name:28}|{}", counts.map(|count| format!("{count:9}")).concat()).expect("it is a string");
     }
     text
 }

@@ -3,6 +3,7 @@
 mod actions;
 mod audits;
 mod auto_splits;
+mod background;
 mod backups;
 mod changes;
 mod cheers;

@@ -91,7 +91,7 @@ fn a_lease_broken_by_excessive_clock_drift_is_detected() {
 
 #[test]
 fn inflated_payments_are_detected() {
-    assert_detected(&["conservation", "same state"], 20, Sabotage::InflatedPayments, |_| ());
+    assert_detected(&["conservation", "same state"], 20, Sabotage::InflatedPayments, |plan| plan.backups = None);
 }
 
 #[test]

@@ -115,9 +115,9 @@ fn a_player_leaves_a_chunk_and_returns_while_its_shard_splits_and_the_index_is_r
 
     // The reports of the player's return overtake those of the absence.
     cluster.interceptor().frames(|_, _, frame| {
-        match frame.messages.iter().find(|it| matches!(it, PeerMessage::Estate { .. })) {
-            Some(PeerMessage::Estate { report, .. }) => {
-                Delivery::Delay(if report.fields == 0 { 5 * SECOND } else { 2 * SECOND })
+        match frame.messages.iter().find(|it| matches!(it, PeerMessage::Estates { .. })) {
+            Some(PeerMessage::Estates { reports, .. }) => {
+                Delivery::Delay(if reports[0].fields == 0 { 5 * SECOND } else { 2 * SECOND })
             }
             _ => drop_if(false),
         }

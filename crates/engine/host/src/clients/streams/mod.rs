@@ -17,7 +17,7 @@ mod subscription;
 
 pub(crate) use sources::Sources;
 
-use crate::clock::{Micros, Mono};
+use crate::clock::{Micros, Mono, Now};
 use crate::replicas::Replicas;
 use overview::Overview;
 use paxos::Slot;
@@ -30,6 +30,9 @@ use stream::Stream;
 use subscription::Change;
 use wire::stream::{Push, StreamAsk, Topic};
 
+/// A busy stream pushes its changes at multiples of this many milliseconds of the wall clock. All nodes so push at the same moments, and
+/// a gateway wakes once for all of them.
+const PUSH_PERIOD_MS: u64 = 32;
 const EXPIRY_INTERVAL: Micros = Micros::from_secs(1);
 
 /// A node's subscriptions, for its metrics.
@@ -70,6 +73,8 @@ pub(crate) struct Streams {
     /// The replicas whose changes after this slot are unknown, until the end of the turn.
     invalid: BTreeMap<ShardId, Slot>,
     next_expiry: Mono,
+    /// When the busy streams push next.
+    period_end: Mono,
     subscribed: u64,
 }
 
@@ -143,8 +148,10 @@ impl Streams {
         self.mark(Topic::Chunk(field.chunk()), shard, Change::Cell(field.offset()));
     }
 
-    pub fn note_player(&mut self, shard: ShardId, player: PlayerName) {
-        self.mark(Topic::Player(player), shard, Change::State);
+    pub fn note_players(&mut self, shard: ShardId, players: &[PlayerName]) {
+        for player in players {
+            self.mark(Topic::Player(*player), shard, Change::State);
+        }
     }
 
     pub fn note_step(&mut self, shard: ShardId, replica: &Replica) {
@@ -232,7 +239,12 @@ impl Streams {
     }
 
     /// The pushes that are due. Counting and pushing may each read about `budget` fields. All replicas must have been stepped.
-    pub fn take_pushes(&mut self, now: Mono, sources: &mut Sources<'_>, budget: usize) -> Vec<(ConnId, Push)> {
+    pub fn take_pushes(&mut self, now: Now, sources: &mut Sources<'_>, budget: usize) -> Vec<(ConnId, Push)> {
+        let Now { mono: now, wall } = now;
+        if now >= self.period_end {
+            self.period_end = now.plus(Micros::from_ms(PUSH_PERIOD_MS - wall.0 % PUSH_PERIOD_MS));
+        }
+
         if !self.invalid.is_empty() {
             self.overview.invalidate(&self.invalid.keys().copied().collect());
             self.active.extend(self.by_conn.keys());
@@ -251,7 +263,9 @@ impl Streams {
         // The stream that has waited longest goes first.
         let mut due = Vec::new();
         self.active.retain(|conn| {
-            let next = self.by_conn.get(conn).and_then(Stream::next_push);
+            let Some(stream) = self.by_conn.get_mut(conn) else { return false };
+            stream.schedule(now, self.period_end);
+            let next = stream.next_push();
             due.extend(next.filter(|at| *at <= now).map(|at| (at, *conn)));
             next.is_some()
         });

@@ -11,8 +11,8 @@ use primitives::Bucket;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::stream::{Heartbeat, LAGGING_MS, Push, StreamAsk, Subscribe, Topic, Update, WINDOW};
 
-/// The least time between two pushes of changes, so that a busy stream batches them and a quiet one delays nothing.
-const PUSH_INTERVAL: Micros = Micros::from_ms(20);
+/// A stream that has pushed no update for this long is quiet, and delays nothing.
+const QUIET_AFTER: Micros = Micros::from_ms(250);
 /// A push ends with the update that exceeds this weight.
 const PUSH_WEIGHT: usize = 4_096;
 /// A client asks for a heartbeat every second. Its stream ends after this long without an ask.
@@ -31,7 +31,9 @@ pub(super) struct Stream {
     pushed: u64,
     consumed: u64,
     heard: Mono,
-    next_push: Mono,
+    /// When the due topics are pushed; `None` until [`Stream::schedule`] has seen them.
+    next_push: Option<Mono>,
+    busy_until: Mono,
     subscriptions: BTreeMap<Topic, Subscription>,
     /// The topics by [`Subscription::shard`].
     by_shard: BTreeMap<Option<ShardId>, BTreeSet<Topic>>,
@@ -87,7 +89,7 @@ impl Stream {
             return false;
         }
 
-        (self.asks, self.heard, self.next_push) = (ask.seq, now, now);
+        (self.asks, self.heard, self.next_push) = (ask.seq, now, Some(now));
         self.consumed = ask.consumed.min(self.pushed);
         self.heartbeat = ask.heartbeat.or(self.heartbeat);
 
@@ -155,8 +157,18 @@ impl Stream {
     pub fn wake(&mut self, topic: Topic) {
         if self.subscriptions.get(&topic).is_some_and(Subscription::is_dirty) {
             self.due.insert(topic);
-            self.next_push = Mono(0);
+            self.next_push = Some(Mono(0));
         }
+    }
+
+    /// Sets the time for the changes that this turn has marked.
+    pub fn schedule(&mut self, now: Mono, period_end: Mono) {
+        if self.due.is_empty() && self.moved.is_empty() {
+            self.next_push = None;
+            return;
+        }
+
+        self.next_push.get_or_insert(if now < self.busy_until { period_end } else { now });
     }
 
     /// When the next push is due, if there is something to push and the client has room for it.
@@ -165,9 +177,9 @@ impl Stream {
             return None;
         }
         if !self.due.is_empty() || !self.moved.is_empty() {
-            return Some(self.next_push);
+            return self.next_push;
         }
-        self.heartbeat.map(|_| self.stall_deadline.filter(|_| self.behind > 0).unwrap_or(self.next_push))
+        self.heartbeat.map(|_| self.stall_deadline.filter(|_| self.behind > 0).unwrap_or(self.heard))
     }
 
     pub fn push(&mut self, now: Mono, sources: &mut Sources<'_>, overview: &Overview) -> (Option<Push>, Leftovers) {
@@ -193,6 +205,7 @@ impl Stream {
             updates.extend(update.map(|update| (subscription.id(), update)));
         }
 
+        self.next_push = (!self.due.is_empty()).then_some(now);
         let heartbeat = self.take_due_heartbeat(now).map(|asked| self.heartbeat(asked, sources, overview));
         if updates.is_empty() && self.moved.is_empty() && heartbeat.is_none() {
             return (None, leftovers);
@@ -202,7 +215,9 @@ impl Stream {
         let push =
             Push { stream: self.id, seq: self.pushes, updates, moved: std::mem::take(&mut self.moved), heartbeat };
         self.pushed += push.weight();
-        self.next_push = if self.due.is_empty() { now.plus(PUSH_INTERVAL) } else { now };
+        if !push.updates.is_empty() {
+            self.busy_until = now.plus(QUIET_AFTER);
+        }
         (Some(push), leftovers)
     }
 

@@ -3,7 +3,7 @@
 use super::*;
 use crate::ShardMessage;
 use crate::clock::Mono;
-use crate::log::proposals::MAX_QUEUED;
+use crate::log::proposals::{MAX_QUEUED, UNAWAITED_DEFERRAL};
 use crate::tests::{N2, Pair, Solo, ack, claimable, envelope, named, origin};
 use paxos::Slot;
 use placement::ShardId;
@@ -135,6 +135,7 @@ fn an_ack_is_held_while_the_queue_is_full() {
     solo.run();
     assert!(solo.replica.wants_retry(&|_| true), "there was no room for the acknowledgement");
     solo.wait(ACK_INTERVAL);
+    solo.wait(UNAWAITED_DEFERRAL);
     assert!(!solo.replica.wants_retry(&|_| true));
 }
 
@@ -155,10 +156,11 @@ fn earnings_between_two_rounds_of_acks_travel_as_one_payment() {
     let first = in_flight(&solo).unwrap();
     solo.replica.handle_shard_message(ack(first));
     solo.run();
-    assert_eq!(in_flight(&solo), None, "a quiet shard holds no acknowledgement");
+    assert_eq!(in_flight(&solo), Some(first), "the acknowledgement waits for a slot");
 
     earn(&mut solo);
     let second = in_flight(&solo).unwrap();
+    assert_eq!(second.seq, first.seq + 1);
     solo.replica.handle_shard_message(ack(second));
     earn(&mut solo);
     earn(&mut solo);

@@ -9,7 +9,7 @@ fn indexing_land() -> Land {
 }
 
 fn reports(land: &Land) -> Vec<EstateReport> {
-    land.estate_reports(None).collect()
+    land.reporting_chunks(None).flat_map(|chunk| land.estate_reports(chunk, |_| true)).collect()
 }
 
 fn deliver(land: &mut Land) {
@@ -90,5 +90,86 @@ fn a_recovery_corrects_the_index_whichever_end_has_lost_its_history() {
         reconcile(&mut lands.iter_mut().enumerate().map(part).collect::<Vec<_>>());
         deliver(&mut lands);
         assert_eq!(indexed(&lands[home]), expected);
+    }
+}
+
+type Store = BTreeMap<PageKey, Vec<u8>>;
+
+/// Checkpoints `land`, asserts that a restart finds the same index, and goes on with the restarted land. Returns the pages written.
+fn restart(land: &mut Land, store: &mut Store) -> usize {
+    let changes = land.take_changes();
+    let written = changes.iter().filter(|(key, _)| *key != PageKey::Head).count();
+    for (key, page) in changes {
+        store.remove(&key);
+        store.extend(page.map(|page| (key, page)));
+    }
+
+    let mut restarted = reopen(land, store).unwrap();
+    restarted.raise(land.level);
+    assert!(restarted.index.entries().eq(land.index.entries()));
+    assert_eq!(reports(&restarted), reports(land));
+    *land = restarted;
+    written
+}
+
+fn reopen(land: &Land, store: &Store) -> Result<Land, PageError> {
+    Land::restore(land.seed, land.rules.clone(), store.clone(), std::iter::empty::<(ChunkId, Vec<u8>)>())
+}
+
+fn index(land: &mut Land, players: std::ops::Range<u32>, cx: u32) {
+    for player in players.map(|nth| name(&format!("p{nth}"))) {
+        land.index_estate(&EstateReport { chunk: ChunkId::new(cx, 0).unwrap(), player, fields: 1, version: 1 });
+    }
+}
+
+#[test]
+fn small_estates_share_pages_through_an_upgrade_growth_deletion_a_split_and_a_merge() {
+    let mut land = indexing_land();
+    let mut store = Store::new();
+    index(&mut land, 0..10, 0);
+    assert_eq!(restart(&mut land, &mut store), 10);
+
+    land.raise(FeatureLevel::FIFTH);
+    index(&mut land, 9..651, 1);
+    assert_eq!(restart(&mut land, &mut store), 1 + 11);
+
+    (2..20).for_each(|cx| index(&mut land, 20..21, cx));
+    assert_eq!(restart(&mut land, &mut store), 3, "the large estate, its former group, and the emptied last group");
+    land.index.remove(name("p100"));
+    restart(&mut land, &mut store);
+    assert!(!store.values().any(|page| page.windows(4).any(|bytes| bytes == b"p100")));
+
+    let whole: Vec<_> = land.index.entries().collect();
+    let middle = Bucket(1 << 15);
+    let mut child = land.split_off(middle);
+    let mut moved: Store = store.extract_if(.., |key, _| key.bucket(land.seed) >= Some(middle)).collect();
+    restart(&mut land, &mut store);
+    restart(&mut child, &mut moved);
+
+    land.absorb(child);
+    store.extend(moved.into_iter().filter(|(key, _)| key.bucket(land.seed).is_some()));
+    restart(&mut land, &mut store);
+    assert!(land.index.entries().eq(whole));
+
+    store.remove(&PageKey::EstateGroup(3));
+    assert!(matches!(reopen(&land, &store), Err(PageError::Refused { key: PageKey::EstateGroup(4), .. })));
+}
+
+#[test]
+fn a_report_has_a_page_only_if_it_is_pending_at_a_checkpoint() {
+    let mut land = indexing_land();
+    let mut store = Store::new();
+    let fields = claimable(3);
+    claim(&mut land, "sid", fields[0]);
+    deliver(&mut land);
+    assert!(!land.clone().take_changes().iter().any(|(key, _)| matches!(key, PageKey::EstateReports(_))));
+
+    claim(&mut land, "sid", fields[1]);
+    claim(&mut land, "diego", fields[2]);
+    restart(&mut land, &mut store);
+    for (report, left) in reports(&land).iter().zip([1, 0]) {
+        land.acknowledge_estates(&[report.id()]);
+        assert_eq!(restart(&mut land, &mut store), 1);
+        assert_eq!(land.pending_estate_reports(), left);
     }
 }

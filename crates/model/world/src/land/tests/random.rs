@@ -322,7 +322,7 @@ fn play_with_splits(seeds: RangeInclusive<u64>) {
                     let (_, part, store) = &mut parts[at];
                     checkpoint(&mut child, &mut other);
                     part.absorb(child);
-                    other.remove(&PageKey::Head);
+                    other.retain(|key, _| !matches!(key, PageKey::Head | PageKey::EstateGroup(_)));
                     store.extend(other);
                     checkpoint(part, store);
                     let mut again = reopen(store).expect("it adds up");
