@@ -72,7 +72,8 @@ impl Estates {
     }
 
     /// The shard sends no reports at present.
-    pub fn forget_changes(&mut self) {
+    pub fn cancel_round(&mut self) {
+        self.next_round = None;
         self.changed.clear();
     }
 
@@ -196,7 +197,11 @@ impl Estates {
             Input::Estate(_) | Input::Estates(_) => {
                 input.estate_reports().iter().for_each(|report| _ = self.received.remove(&report.id()));
             }
-            Input::EstateAck(report) => self.queued_acks.retain(|id| *id != report.id()),
+            Input::EstateAck(report) => {
+                if let Ok(at) = self.queued_acks.binary_search(&report.id()) {
+                    self.queued_acks.remove(at);
+                }
+            }
             Input::EstateAcks(ids) => self.queued_acks.retain(|id| ids.binary_search(id).is_err()),
             Input::Backfill(chunk) => _ = self.backfilling.remove(&chunk),
             Input::Write(_)

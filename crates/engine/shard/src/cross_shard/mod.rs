@@ -321,7 +321,7 @@ impl CrossShard {
     pub fn report_estates(&mut self, now: Mono, rounds: Option<EstateRounds<'_>>, cx: &mut Context<'_>) {
         let state = cx.machine.state();
         let may_report = cx.leads && state.level() >= FeatureLevel::FOURTH && state.frozen().is_none();
-        let Some(rounds) = rounds.filter(|_| may_report) else { return self.estates.forget_changes() };
+        let Some(rounds) = rounds.filter(|_| may_report) else { return self.estates.cancel_round() };
 
         if self.estates.next_round().is_some_and(|at| at <= now) {
             self.estates.run_round(now, rounds.map, &mut self.outbox, cx);

@@ -113,6 +113,7 @@ impl HubState {
     pub(super) fn report_with_next_flush(&mut self, id: ViewerId) {
         if let Some(viewer) = self.viewers.get_mut(&id) {
             viewer.reporting.is_due = true;
+            viewer.reporting.is_owed = true;
             self.reports.early.push(id);
         }
     }
