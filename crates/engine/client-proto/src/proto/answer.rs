@@ -12,19 +12,7 @@ use crate::slab::Key;
 use crate::timers::Now;
 use paxos::NodeId;
 use wire::{Answer, AnswerBody, Envelope, Query, Receipt, Refusal, Reply};
-use world::action::ActionRejection;
-use world::{Bucket, FieldId, Millis, Outcome};
-
-/// Whether `body` rejects a keyed action without a record in the journal.
-fn leaves_key_unused(part: &Part, body: &AnswerBody) -> bool {
-    if !matches!(part.envelope(), Some(Envelope::Action(call)) if call.request.action.is_audited()) {
-        return false;
-    }
-    if let AnswerBody::Settled { outcome: Outcome::Rejected(rejection), .. } = body {
-        return ActionRejection::Change(*rejection).is_transient();
-    }
-    matches!(body, AnswerBody::Acted(acted, _) if acted.outcome.as_ref().is_err_and(|why| why.is_transient()))
-}
+use world::{Bucket, FieldId, Millis};
 
 impl ClientProto {
     /// Handles the answers that `node` sent.
@@ -55,7 +43,9 @@ impl ClientProto {
         let (op, cheers) = (part.op, answer.cheers);
         match answer.body {
             // Another attempt may still use the key, so this rejection is not the outcome.
-            ref body if leaves_key_unused(part, body) && part.applied() == Applied::Unknown => {
+            ref body
+                if part.envelope().is_some_and(|it| it.keeps_key_after(body)) && part.applied() == Applied::Unknown =>
+            {
                 if is_current {
                     self.back_off(key, Reason::Timeout, 0);
                 }

@@ -1,9 +1,10 @@
 //! The envelope of every write. It says where the write goes and what it needs, so that the engine need not know what it is.
 
+use crate::AnswerBody;
 use crate::accounts::ActionCall;
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use world::action::{Action, ActionRequest};
+use world::action::{Action, ActionRejection, ActionRequest};
 use world::rules::logic::Verdict;
 use world::{
     Bucket, CallAnswer, Change, Cheer, ChunkId, Command, FeatureLevel, Millis, Outcome, PlayerName, WorldSeed,
@@ -117,6 +118,18 @@ impl Envelope {
     /// Whether the write speaks for the game server, which only a gateway has heard.
     pub fn needs_gateway(&self) -> bool {
         matches!(self, Self::Guarded(..) | Self::Command(_, Command::Call(_)))
+    }
+
+    /// Whether this is a keyed action that `answer` rejects without using up its key.
+    #[inline]
+    pub fn keeps_key_after(&self, answer: &AnswerBody) -> bool {
+        if !matches!(self, Self::Action(call) if call.request.action.is_audited()) {
+            return false;
+        }
+        if let AnswerBody::Settled { outcome: Outcome::Rejected(rejection), .. } = answer {
+            return ActionRejection::Change(*rejection).is_transient();
+        }
+        matches!(answer, AnswerBody::Acted(acted, _) if acted.outcome.as_ref().is_err_and(|why| why.is_transient()))
     }
 
     /// Whether the write only asks for the outcome of an earlier one with its ticket.

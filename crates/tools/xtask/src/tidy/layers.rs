@@ -85,7 +85,7 @@ pub const LAYERS: &[Layer] = &[
 
 /// The external crates that a pure crate may use directly. Adding one is a decision: it must be deterministic and read nothing from
 /// outside.
-const PURE_EXTERNALS: [&str; 15] = [
+const PURE_EXTERNALS: [&str; 16] = [
     "base64",
     "bytes",
     "futures-util",
@@ -97,6 +97,7 @@ const PURE_EXTERNALS: [&str; 15] = [
     "serde_bytes",
     "serde_json",
     "slab",
+    "smallvec",
     "thiserror",
     "toml",
     "unicode-normalization",
