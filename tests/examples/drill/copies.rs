@@ -18,7 +18,8 @@ pub struct Copies {
     voters: BTreeSet<NodeId>,
     standbys: BTreeSet<NodeId>,
     chosen: u64,
-    applied: BTreeMap<NodeId, u64>,
+    /// Each node has the log at least up to this slot.
+    held: BTreeMap<NodeId, u64>,
     /// The nodes that did not answer, so that their progress is unknown.
     silent: BTreeSet<NodeId>,
 }
@@ -34,10 +35,26 @@ pub fn read(cli: &Cli) -> Result<Shards, String> {
         voters: nodes(&shard["voters"]),
         standbys: nodes(&shard["standbys"]),
         chosen: number(&shard["chosen"]),
-        applied: by_node(&shard["applied"]).map(|(node, slot)| (node, number(slot))).collect(),
+        held: by_node(&shard["applied"]).map(|(node, slot)| (node, number(slot))).collect(),
         silent: by_node(&report["missing"]).map(|(node, _)| node).collect(),
     };
     Ok(shards.iter().map(|shard| (number(&shard["shard"]), copies(shard))).collect())
+}
+
+/// Like [`read`], which knows only what each node has applied. A new voter may have the log of `earlier` long before it has loaded the
+/// chunks to apply it, so its own report counts.
+pub fn read_since(cli: &Cli, earlier: &Shards) -> Result<Shards, String> {
+    let mut shards = read(cli)?;
+    for (shard, copies) in &mut shards {
+        let Some(earlier) = earlier.get(shard) else { continue };
+        let has_lost_one = !earlier.voters.is_subset(&copies.voters) || !earlier.standbys.is_subset(&copies.standbys);
+        if has_lost_one && copies.check_caught_up(earlier).is_err() {
+            let report = cli.words(&format!("admin shard {shard} --json")).json();
+            let chosen = |(node, replica): (NodeId, &Value)| Some((node, replica["chosen"].as_u64()?));
+            copies.held.extend(by_node(&report["replicas"]).filter_map(chosen));
+        }
+    }
+    Ok(shards)
 }
 
 fn nodes(list: &Value) -> BTreeSet<NodeId> {
@@ -81,7 +98,7 @@ impl Copies {
 
     /// Fails unless every copy has what was chosen `earlier`.
     pub fn check_caught_up(&self, earlier: &Self) -> Result<(), String> {
-        match self.members().find(|node| !self.has_applied(*node, earlier.chosen)) {
+        match self.members().find(|node| !self.holds(*node, earlier.chosen)) {
             Some(node) => Err(format!("{node} lacks slot {}", earlier.chosen)),
             None => Ok(()),
         }
@@ -92,7 +109,7 @@ impl Copies {
         let is_copy = |node: &NodeId| {
             let was_copy = earlier.members().any(|member| member == *node);
             let is_slow_to_answer = self.silent.contains(node) && site.running().contains(node);
-            was_copy || is_slow_to_answer || self.has_applied(*node, earlier.chosen)
+            was_copy || is_slow_to_answer || self.holds(*node, earlier.chosen)
         };
 
         if self.voters.iter().copied().filter(is_copy).count() < earlier.voters.len().min(VOTERS) {
@@ -105,8 +122,8 @@ impl Copies {
         Ok(())
     }
 
-    fn has_applied(&self, node: NodeId, slot: u64) -> bool {
-        self.applied.get(&node).is_some_and(|applied| *applied >= slot)
+    fn holds(&self, node: NodeId, slot: u64) -> bool {
+        self.held.get(&node).is_some_and(|held| *held >= slot)
     }
 }
 

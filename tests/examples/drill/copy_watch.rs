@@ -22,10 +22,11 @@ impl CopyWatch {
         let (stop, stopped) = mpsc::channel();
         let (report, reports) = mpsc::channel();
         let cli = site.cli().clone();
+        let earlier = before.clone();
 
         std::thread::spawn(move || {
             while stopped.recv_timeout(REPORT_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                if let Ok(shards) = copies::read(&cli) {
+                if let Ok(shards) = copies::read_since(&cli, &earlier) {
                     let _ = report.send(shards);
                 }
             }
