@@ -82,7 +82,10 @@ impl Subscriptions {
     pub fn subscribe(&mut self, topic: Topic, seen: Option<Position>, cluster: Cluster<'_>) {
         self.unsubscribe(topic);
         self.by_topic.insert(topic, Subscription { seen, id: None, source: None, proven: None, is_polled: false });
-        self.next_round.get_or_insert(cluster.now.plus(ROUND_INTERVAL));
+        if self.next_round.is_none() {
+            self.next_round = Some(cluster.now.plus(ROUND_INTERVAL));
+            self.selector.choose_partner(cluster);
+        }
 
         let Topic::Tiles(block) = topic else { return self.place(topic, cluster) };
         self.tiles.insert(block);
@@ -173,8 +176,8 @@ impl Subscriptions {
             Topic::Chunk(chunk) => Some((*chunk, subscription.seen?, subscription.proven?)),
             Topic::Player(_) | Topic::Tiles(_) => None,
         };
-        let freshness =
-            Freshness { chunks: self.by_topic.iter().filter_map(proof).collect(), blocks: self.tiles.freshness() };
+        let chunks = self.by_topic.iter().take_while(|(topic, _)| matches!(topic, Topic::Chunk(_)));
+        let freshness = Freshness { chunks: chunks.filter_map(proof).collect(), blocks: self.tiles.freshness() };
 
         // No window bounds these notices.
         self.notices.retain(|notice| !matches!(notice, Notice::Freshness(_)));

@@ -62,6 +62,7 @@ impl Subscriptions {
 
     /// Moves subscriptions to better replicas, and asks whether distant shards have nearer ones by now.
     pub(super) fn review(&mut self, cluster: Cluster<'_>) {
+        self.selector.choose_partner(cluster);
         let placed = self.by_topic.iter().filter_map(|(topic, it)| Some((*topic, it.source?.0)));
         for (topic, node) in placed.collect::<Vec<_>>() {
             if matches!(topic, Topic::Chunk(_)) && cluster.nodes.is_far(node) {

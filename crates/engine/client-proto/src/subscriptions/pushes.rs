@@ -78,8 +78,11 @@ impl Subscriptions {
         let lagging: BTreeSet<ShardId> =
             heartbeat.lagging.iter().filter(is_new_failure).map(|(shard, _)| *shard).collect();
 
+        // Only chunks report their bounds. They sort first, and a gateway has far more players.
+        let concerns_all = !lagging.is_empty() || !self.has_had_proof;
+        let topics = self.streams.get(&node).into_iter().flat_map(Stream::topics);
         let mut stale = Vec::new();
-        for topic in self.streams.get(&node).into_iter().flat_map(Stream::topics) {
+        for topic in topics.take_while(|topic| concerns_all || matches!(topic, Topic::Chunk(_))) {
             let Some(subscription) = self.by_topic.get_mut(&topic) else { continue };
             let Some((_, shard)) = subscription.source else { continue };
 

@@ -35,9 +35,25 @@ pub(super) enum NoReplica {
 pub(super) struct Selector {
     /// When a node last failed for one shard or, with `None`, for all.
     failures: BTreeMap<(NodeId, Option<ShardId>), Now>,
+    /// The node with the most shards that the home node lacks. The fewer nodes serve a client, the more changes share a push.
+    partner: Option<NodeId>,
 }
 
 impl Selector {
+    pub fn choose_partner(&mut self, cluster: Cluster<'_>) {
+        let Some(home) = cluster.home else { return };
+        let mut shards = BTreeMap::<NodeId, usize>::new();
+        for row in cluster.routes.rows().iter().filter(|row| !row.voters.contains(&home)) {
+            for voter in &row.voters {
+                *shards.entry(*voter).or_default() += 1;
+            }
+        }
+
+        // Ties are broken differently for each home, which spreads the load.
+        let best = shards.into_iter().max_by_key(|(node, count)| (*count, node.0.wrapping_sub(home.0)));
+        self.partner = best.map(|(node, _)| node);
+    }
+
     pub fn note_failure(&mut self, now: Now, node: NodeId, shard: Option<ShardId>) {
         self.failures.insert((node, shard), now);
     }
@@ -59,8 +75,9 @@ impl Selector {
         let failed = |node| self.failures.get(&(node, None)).max(self.failures.get(&(node, Some(row.shard))));
         let sound = capable.clone().filter(|node| failed(*node).is_none());
 
-        if let Some(home) = sound.clone().find(|node| Some(*node) == home) {
-            return Ok(home);
+        let partner = self.partner.filter(|node| nodes.is_responsive(*node) && !nodes.is_far(*node));
+        if let Some(preferred) = home.into_iter().chain(partner).find(|node| sound.clone().any(|it| it == *node)) {
+            return Ok(preferred);
         }
         if let Some(nearest) = nodes.nearest(&sound, None) {
             let latency = |node| nodes.latency(node).unwrap_or_default();

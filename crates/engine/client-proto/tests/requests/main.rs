@@ -12,4 +12,5 @@ mod reads;
 mod routing;
 mod silence;
 mod slas;
+mod subscriptions;
 mod unknown;
