@@ -2,7 +2,9 @@
 
 use host::{Micros, Mono, Now};
 use rustix::time::{ClockId, clock_gettime};
+use std::pin::Pin;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use tokio::time::{Sleep, sleep};
 use world::Millis;
 
 /// Reads both clocks. The monotonic one includes time spent suspended, so leases expire across a suspend.
@@ -21,4 +23,18 @@ fn wall() -> Millis {
 /// Converts to the unit of [`Mono`].
 pub fn micros(duration: Duration) -> Micros {
     Micros(u64::try_from(duration.as_micros()).unwrap_or(u64::MAX))
+}
+
+/// A timer that stays registered with the runtime while its deadline does not change.
+#[derive(Debug, Default)]
+pub struct Timer(Option<(Mono, Pin<Box<Sleep>>)>);
+
+impl Timer {
+    /// Completes at `deadline`.
+    pub async fn until(&mut self, deadline: Mono) {
+        self.0.take_if(|(set_for, _)| *set_for != deadline);
+        let start = || (deadline, Box::pin(sleep(Duration::from_micros(deadline.since(now().mono).0))));
+        self.0.get_or_insert_with(start).1.as_mut().await;
+        self.0 = None;
+    }
 }

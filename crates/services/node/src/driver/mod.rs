@@ -60,6 +60,8 @@ mod vitals;
 pub use open::LOCK_TIMEOUT;
 
 const MAX_EVENTS_PER_TURN: usize = 1_024;
+/// After a turn of this length, more input has probably arrived.
+const LONG_TURN: Duration = Duration::from_micros(250);
 /// The interval of housekeeping: histograms, handshake time-outs and expired lease grants.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 /// The interval between readiness checks; each visits all shards.
@@ -122,6 +124,7 @@ pub struct Node {
     telemetry: Telemetry,
     /// Frames from peers that could not be decoded.
     bad_frames: u64,
+    timer: clock::Timer,
     upkeep_at: Mono,
     readiness_at: Mono,
     sweep_at: Mono,
@@ -193,7 +196,7 @@ impl Node {
         events: &mut Vec<Event>,
         stop: std::pin::Pin<&mut impl Future<Output = ()>>,
     ) -> Result<bool, NodeError> {
-        let tick = self.until_tick();
+        let tick = self.next_tick();
         // While the disk is stalled, take no events: QUIC's flow control then applies backpressure to the senders.
         let stalled = self.host.is_stalled() && !self.host.is_disk_full();
         let accepts_events = !stalled && !self.metadata.is_level_raise_pending(self.host.cluster_level());
@@ -217,7 +220,7 @@ impl Node {
                 self.answer_all(conn, &[answer]);
                 self.clients.end_token_request(conn);
             }
-            () = sleep_until(tick) => {}
+            () = self.timer.until(tick) => {}
             () = stop => return Ok(false),
         }
         while let Ok(done) = self.log_done.try_recv() {
@@ -279,8 +282,12 @@ impl Node {
                 self.metadata.pending().lease_grant = Some(grant);
             }
         }
-        // The network's tasks share this thread: let them deliver what has arrived in the meantime.
-        tokio::task::yield_now().await;
+
+        // The network's tasks share this thread. Unless the next turn will wait anyway, yield to them, which costs a system call.
+        let has_input = !self.log_done.is_empty() || !self.page_done.is_empty() || self.next_tick() <= now.mono;
+        if has_input || took >= micros(LONG_TURN) {
+            tokio::task::yield_now().await;
+        }
         Ok(true)
     }
 
@@ -320,10 +327,8 @@ impl Node {
         }
     }
 
-    fn until_tick(&self) -> Instant {
-        let tick = self.host.next_tick();
-        let wait = self.legacy_clients.next_due().map_or(tick, |due| due.min(tick)).since(clock::now().mono);
-        Instant::now() + Duration::from_micros(wait.0)
+    fn next_tick(&self) -> Mono {
+        self.legacy_clients.next_due().into_iter().fold(self.host.next_tick(), Mono::min)
     }
 
     /// Gives up leadership, disconnects the clients, and writes checkpoints to shorten the next boot.

@@ -328,6 +328,7 @@ impl Node {
             buffer: Vec::new(),
             telemetry,
             bad_frames: 0,
+            timer: clock::Timer::default(),
             upkeep_at: Mono(0),
             pending_welcomes: Vec::new(),
             pushed_locations: BTreeMap::new(),

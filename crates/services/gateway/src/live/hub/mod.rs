@@ -53,6 +53,8 @@ const TICK: Duration = Duration::from_millis(250);
 const FRESHNESS_TICKS: u64 = 4;
 /// Ticks between two recounts of a block that is polled.
 const RECOUNT_TICKS: u64 = 4;
+/// Ticks between two evictions, each of which visits all scenes.
+const EVICTION_TICKS: u64 = 4;
 /// How long a scene without viewers is kept, in case one scrolls back.
 const IDLE_SCENE_TICKS: u64 = 40;
 /// How many blocks may be in view at a time, for all viewers together.
@@ -415,7 +417,9 @@ impl HubState {
         if !has_rounds && self.ticks % FRESHNESS_TICKS == 1 {
             self.begin_reports();
         }
-        self.evict();
+        if self.ticks.is_multiple_of(EVICTION_TICKS) {
+            self.evict();
+        }
     }
 
     /// When viewers whose sessions are ahead have waited for [`CATCH_UP_TICKS`], reads from the leader. If that fails too, gives up their
