@@ -50,6 +50,8 @@ pub(super) struct Estates {
     held_acks: Vec<EstateReport>,
     /// Those that are queued or proposed, ascending.
     queued_acks: Vec<EstateReportId>,
+    /// Until then, a few acknowledgements are the rest of a burst, and wait no longer than the others did.
+    burst_until: Mono,
     /// The received reports that are queued or proposed. Without this, every retry would add to the log of a shard that is already slow.
     received: BTreeSet<EstateReportId>,
     /// The same for chunks to backfill.
@@ -88,7 +90,7 @@ impl Estates {
         self.next_round = None;
         let Some(game) = cx.machine.game() else { return };
         self.sent.retain(|_, sent| now.since(sent.since) < RETRY_AFTER);
-        self.queue_acks(cx);
+        self.queue_acks(now, cx);
 
         let mut round = Vec::new();
         while round.len() < MAX_NEW
@@ -140,10 +142,13 @@ impl Estates {
     }
 
     /// An acknowledgement for which the queue has no room is dropped, and comes again after a retry.
-    fn queue_acks(&mut self, cx: &mut Context<'_>) {
+    fn queue_acks(&mut self, now: Mono, cx: &mut Context<'_>) {
         let mut held = std::mem::take(&mut self.held_acks);
         held.retain(|report| self.queued_acks.binary_search(&report.id()).is_err());
-        let deferral = if held.len() < ACKS_WORTH_A_SLOT { UNAWAITED_DEFERRAL } else { AWAITED_DEFERRAL };
+        if held.len() >= ACKS_WORTH_A_SLOT {
+            self.burst_until = now.plus(UNAWAITED_DEFERRAL);
+        }
+        let deferral = if now < self.burst_until { AWAITED_DEFERRAL } else { UNAWAITED_DEFERRAL };
 
         for batch in held.chunks(MAX_BATCH) {
             if !cx.proposals.has_background_room() {
