@@ -20,8 +20,10 @@
 //! |---|---|
 //! | `workers` | the driver's threads, to which a turn lends its replicas |
 //! | `clock`, `config`, `error` | the two clocks and log time; what a node starts from; why it must end |
+//! | `period` | the moments at which busy nodes send what is not urgent |
 //! | `effect`, `outbox` | what a turn asks of the driver; the effects and messages of the current turn |
 //! | `replicas` | the node's replicas, and when each is stepped |
+//! | `replication` | which followers get a slot at once, and when the rest is sent |
 //! | `routing` | the shard map as this node knows it |
 //! | `disk`, `snapshots` | log writes, checkpoints and chunk memory; checkpoints in transit between nodes |
 //! | `batch_reads` | an archiver's reads of many shards in one request |
@@ -53,7 +55,9 @@ mod installer;
 mod leadership;
 mod membership;
 mod outbox;
+mod period;
 mod replicas;
+mod replication;
 mod routing;
 mod snapshots;
 #[cfg(test)]

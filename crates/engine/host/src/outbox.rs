@@ -1,31 +1,117 @@
 //! Collects the effects and the peer messages of the current turn, and packs the messages into frames.
 
 use crate::effect::Effect;
-use paxos::{Incarnation, Message, NodeId, Value};
-use std::collections::BTreeMap;
+use paxos::{Ballot, Incarnation, Message, NodeId, Value};
+use placement::ShardId;
+use std::collections::{BTreeMap, BTreeSet};
 use wire::accounts::AccessMessage;
 use wire::peer::{Epoch, Frame, PeerMessage};
 
 /// A frame is closed when it holds about this many bytes.
 const FRAME_BYTES: usize = 1 << 20;
-/// This many messages are worth a frame even if [all could wait](can_wait).
+/// This many messages are worth a frame even if none is urgent.
 const MAX_WAITING: usize = 64;
 
-/// The output of the current turn.
+/// When a message must leave. It also leaves with any earlier frame to its peer.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Urgency {
+    /// With the next round of probes.
+    #[default]
+    Lazy,
+    /// At [`Outbox::release_deferred`].
+    Deferred,
+    /// At the end of this turn.
+    Urgent,
+}
+
+/// The messages for one peer, with the highest of their urgencies.
+#[derive(Debug, Default)]
+struct Queue {
+    messages: Vec<PeerMessage>,
+    urgency: Urgency,
+}
+
+impl Queue {
+    fn push(&mut self, message: PeerMessage, urgency: Urgency) {
+        self.messages.push(message);
+        self.urgency = if self.messages.len() < MAX_WAITING { self.urgency.max(urgency) } else { Urgency::Urgent };
+    }
+
+    /// The position of the last message of `shard`, if that is an Accept which stays beyond this turn.
+    fn deferred_accept(&self, shard: ShardId) -> Option<usize> {
+        if self.urgency != Urgency::Deferred {
+            return None;
+        }
+
+        let last =
+            self.messages.iter().rposition(|it| matches!(it, PeerMessage::Paxos { shard: of, .. } if *of == shard))?;
+        matches!(self.messages[last], PeerMessage::Paxos { message: Message::Accept { .. }, .. }).then_some(last)
+    }
+
+    /// Lets a deferred Accept of the same ballot carry `message`, if that is a watermark.
+    fn try_merge(&mut self, message: &PeerMessage) -> bool {
+        if let PeerMessage::Paxos { shard, configuration, message: watermark } = message
+            && let Message::Watermark { ballot, chosen, kept, .. } = watermark
+            && let Some(position) = self.deferred_accept(*shard)
+            && let PeerMessage::Paxos { configuration: sent_in, message: accept, .. } = &mut self.messages[position]
+            && let Message::Accept { ballot: sent_under, chosen: old_chosen, kept: old_kept, .. } = accept
+            && (*sent_in, *sent_under) == (*configuration, *ballot)
+        {
+            (*old_chosen, *old_kept) = (*chosen, *kept);
+            return true;
+        }
+        false
+    }
+}
+
+/// The output of the current turn, and the messages that wait for a later one.
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
-    messages: BTreeMap<NodeId, Vec<PeerMessage>>,
+    queues: BTreeMap<NodeId, Queue>,
     effects: Vec<Effect>,
 }
 
 impl Outbox {
     pub fn send(&mut self, to: NodeId, message: PeerMessage) {
-        self.messages.entry(to).or_default().push(message);
+        let queue = self.queues.entry(to).or_default();
+        if !queue.try_merge(&message) {
+            let urgency = if can_wait(&message) { Urgency::Lazy } else { Urgency::Urgent };
+            queue.push(message, urgency);
+        }
     }
 
     /// Sends `to` a frame even without a message, because the frame carries this node's incarnation.
     pub fn greet(&mut self, to: NodeId, message: Option<PeerMessage>) {
-        self.messages.entry(to).or_default().extend(message);
+        let queue = self.queues.entry(to).or_default();
+        queue.messages.extend(message);
+        queue.urgency = Urgency::Urgent;
+    }
+
+    /// Queues an Accept that needs no frame before [`Outbox::release_deferred`].
+    pub fn defer(&mut self, to: NodeId, accept: PeerMessage) {
+        self.queues.entry(to).or_default().push(accept, Urgency::Deferred);
+    }
+
+    /// Whether an Accept of `shard` for `to` stays beyond this turn.
+    pub fn defers(&self, to: NodeId, shard: ShardId) -> bool {
+        self.queues.get(&to).is_some_and(|queue| queue.deferred_accept(shard).is_some())
+    }
+
+    pub fn has_deferred(&self) -> bool {
+        self.queues.values().any(|queue| queue.urgency == Urgency::Deferred)
+    }
+
+    /// Lets the deferred messages for the `receivers` leave at the end of this turn.
+    pub fn release_deferred(&mut self, receivers: impl Fn(NodeId) -> bool) {
+        for (node, queue) in &mut self.queues {
+            if queue.urgency == Urgency::Deferred && receivers(*node) {
+                queue.urgency = Urgency::Urgent;
+            }
+        }
+    }
+
+    pub fn has_effects(&self) -> bool {
+        !self.effects.is_empty()
     }
 
     pub fn emit(&mut self, effect: Effect) {
@@ -36,11 +122,10 @@ impl Outbox {
         self.effects.extend(effects);
     }
 
-    /// Takes the messages for the peers that need a frame now. The others get one with the next round of probes at the latest.
+    /// Takes the messages for the peers that need a frame now.
     pub fn take_messages(&mut self) -> BTreeMap<NodeId, Vec<PeerMessage>> {
-        let stays =
-            |messages: &[PeerMessage]| (1..MAX_WAITING).contains(&messages.len()) && messages.iter().all(can_wait);
-        self.messages.extract_if(.., |_, messages| !stays(messages)).collect()
+        let urgent = self.queues.extract_if(.., |_, queue| queue.urgency == Urgency::Urgent);
+        urgent.map(|(node, queue)| (node, queue.messages)).collect()
     }
 
     /// Takes the effects, in the order in which they must be carried out.
@@ -51,7 +136,7 @@ impl Outbox {
 }
 
 /// Whether the message acknowledges only slots that are chosen already, as the reply to a commit watermark does.
-fn can_wait(message: &PeerMessage) -> bool {
+pub(crate) fn can_wait(message: &PeerMessage) -> bool {
     matches!(message, PeerMessage::Paxos { message: Message::Ack { through, chosen, gap: false, .. }, .. } if through <= chosen)
 }
 
@@ -110,10 +195,13 @@ impl Class {
 }
 
 /// Packs the messages for one peer into frames of about [`FRAME_BYTES`].
-pub(crate) fn frames(epoch: Epoch, incarnation: Incarnation, messages: Vec<PeerMessage>) -> Vec<Frame> {
+pub(crate) fn frames(epoch: Epoch, incarnation: Incarnation, mut messages: Vec<PeerMessage>) -> Vec<Frame> {
+    // A probe travels first, but must not overtake what was sent under a ballot that it releases.
+    let earlier = take_released(&mut messages);
+    let mut frames = if earlier.is_empty() { Vec::with_capacity(1) } else { frames(epoch, incarnation, earlier) };
+
     let (mut open, rest): (Vec<_>, Vec<_>) =
         messages.into_iter().partition(|message| Class::of(message) <= Class::Liveness);
-    let mut frames = Vec::with_capacity(1);
     let mut bytes = 0;
     for message in rest {
         bytes += weight(&message);
@@ -125,6 +213,26 @@ pub(crate) fn frames(epoch: Epoch, incarnation: Incarnation, messages: Vec<PeerM
     }
     frames.push(Frame { epoch, incarnation, messages: open });
     frames
+}
+
+/// Takes the Accepts and watermarks of the ballots that a probe among `messages` releases.
+fn take_released(messages: &mut Vec<PeerMessage>) -> Vec<PeerMessage> {
+    let probes = messages.iter().filter_map(|it| if let PeerMessage::Probe(probe) = it { Some(probe) } else { None });
+    let released: BTreeSet<_> = probes.flat_map(|probe| probe.released.iter().copied()).collect();
+    if released.is_empty() {
+        return Vec::new();
+    }
+
+    let is_released = |message: &mut PeerMessage| {
+        let PeerMessage::Paxos { shard, message, .. } = message else { return false };
+        leading_ballot(message).is_some_and(|ballot| released.contains(&(*shard, ballot)))
+    };
+    messages.extract_if(.., is_released).collect()
+}
+
+/// The ballot that the receiver of `message` begins to follow.
+pub(crate) fn leading_ballot(message: &Message) -> Option<Ballot> {
+    if let Message::Accept { ballot, .. } | Message::Watermark { ballot, .. } = message { Some(*ballot) } else { None }
 }
 
 /// An estimate of a message's encoded size.
@@ -198,8 +306,7 @@ fn paxos_weight(message: &Message) -> usize {
 mod tests {
     use super::*;
     use bytes::Bytes;
-    use paxos::{Ballot, Slot};
-    use placement::ShardId;
+    use paxos::Slot;
     use wire::peer::{HeartbeatHeader, Probe};
     use world::Millis;
 

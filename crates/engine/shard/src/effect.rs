@@ -81,7 +81,7 @@ pub enum Effect {
         /// A node that has a checkpoint.
         from: NodeId,
     },
-    /// A bounded read needs a newer proof of freshness from the leader.
+    /// A read needs the leader's latest slots, or a newer proof of freshness.
     WantFresh,
     /// The directory has carried out or refused an order of this node's controller.
     OrderFinished,

@@ -4,7 +4,7 @@
 //! Each store completes its jobs in order, except that reads overtake a write that waits for space, as in the node's threads.
 
 mod crash;
-mod model;
+pub(crate) mod model;
 mod pages;
 
 use crate::clock::{MS, Micros, Time};

@@ -82,9 +82,13 @@ impl Disk {
         self.writes.set_full(full);
     }
 
-    /// Adds a record to this turn's write. The replica of `shard` gets `token` when it is durable.
-    pub fn persist(&mut self, shard: ShardId, record: Record, token: Token) {
+    /// Adds a record to the next write, which begins in this turn if the record `is_urgent`. The replica of `shard` gets `token` when it
+    /// is durable.
+    pub fn persist(&mut self, shard: ShardId, record: Record, token: Token, is_urgent: bool) {
         self.writes.persist(shard, record, token);
+        if is_urgent {
+            self.writes.expedite();
+        }
     }
 
     /// Voids the earlier records of `shard`. Returns the id of the write that makes this durable.
@@ -92,7 +96,7 @@ impl Disk {
         self.writes.append(shard, Record::Retire)
     }
 
-    /// Sends a message once this turn's write is durable.
+    /// Sends a message once all records so far are durable.
     pub fn send_when_durable(&mut self, to: NodeId, message: PeerMessage) {
         self.writes.hold(to, message);
     }
@@ -201,6 +205,11 @@ impl Disk {
 
     /// Emits this turn's write, truncations, page loads and checkpoints.
     pub fn finish_turn(&mut self, now: Mono, replicas: &mut Replicas, outbox: &mut Outbox) {
+        // Checkpoints, reads of the log and changes of membership must not overtake a record.
+        if self.checkpoints.is_busy() || outbox.has_effects() {
+            self.writes.expedite();
+        }
+
         let write = self.writes.close(now, outbox);
         outbox.emit_all(write.map(Effect::Write));
         self.checkpoints.start(now, replicas, self.writes.last());

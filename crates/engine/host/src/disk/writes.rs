@@ -4,7 +4,7 @@
 
 use crate::clock::{Micros, Mono};
 use crate::effect::Write;
-use crate::outbox::Outbox;
+use crate::outbox::{Outbox, can_wait};
 use paxos::{Message, NodeId, Record, Token};
 use placement::ShardId;
 use std::collections::{BTreeMap, VecDeque};
@@ -12,11 +12,15 @@ use wire::peer::PeerMessage;
 
 /// With this many writes in flight the disk is behind, and nothing is proposed until it has caught up.
 const MAX_WRITES: usize = 64;
+/// How long the records of slots that are durable on a quorum already may wait to share a sync.
+const MAX_DELAY: Micros = Micros::from_ms(50);
 
 /// Each replica's last token in a write.
 type Tokens = BTreeMap<ShardId, Token>;
 /// Messages that wait for a write.
 type Messages = Vec<(NodeId, PeerMessage)>;
+/// An acknowledgement's shard, and whether it [can wait](can_wait). One that can must not replace one that the leader waits for.
+type AckKind = (ShardId, bool);
 
 #[derive(Debug)]
 struct InFlight {
@@ -25,7 +29,7 @@ struct InFlight {
     tokens: Tokens,
     held: Messages,
     /// The positions of the acknowledgements in `held`, built on first use.
-    acks: Option<BTreeMap<(NodeId, ShardId), usize>>,
+    acks: Option<BTreeMap<(NodeId, AckKind), usize>>,
 }
 
 #[derive(Debug)]
@@ -33,11 +37,13 @@ pub(crate) struct Writes {
     /// A write that takes longer than this marks the disk as stuck.
     timeout: Micros,
     in_flight: VecDeque<InFlight>,
-    /// The records that this turn adds.
+    /// The records of the next write.
     records: Vec<(ShardId, Record)>,
     tokens: Tokens,
     held: Messages,
-    /// The id of this turn's write, if there will be one.
+    /// When the next write begins at the latest.
+    deadline: Option<Mono>,
+    /// The id of the next write.
     next: u64,
     full: bool,
 }
@@ -45,7 +51,7 @@ pub(crate) struct Writes {
 impl Writes {
     pub fn new(timeout: Micros) -> Self {
         let (in_flight, records, tokens, held) = Default::default();
-        Self { timeout, in_flight, records, tokens, held, next: 1, full: false }
+        Self { timeout, in_flight, records, tokens, held, deadline: None, next: 1, full: false }
     }
 
     pub fn set_timeout(&mut self, timeout: Micros) {
@@ -61,16 +67,38 @@ impl Writes {
     /// Adds a record that no replica waits for. Returns the id of its write.
     pub fn append(&mut self, shard: ShardId, record: Record) -> u64 {
         self.records.push((shard, record));
+        self.expedite();
         self.next
     }
 
-    /// Holds a message back until everything that this turn adds is durable.
+    /// Lets the next write begin in this turn.
+    pub fn expedite(&mut self) {
+        self.deadline = Some(Mono(0));
+    }
+
+    pub fn records(&self) -> &[(ShardId, Record)] {
+        &self.records
+    }
+
+    pub fn deadline(&self) -> Option<Mono> {
+        self.deadline
+    }
+
+    /// Holds a message back until all records so far are durable.
     pub fn hold(&mut self, to: NodeId, message: PeerMessage) {
+        if !can_wait(&message) {
+            self.expedite();
+        }
         self.held.push((to, message));
     }
 
-    /// Ends the turn and returns its write. Without one, the held messages wait for the last write in flight, if any.
+    /// Ends the turn and returns the write that is due. Without records, the held messages wait for the last write in flight, if any.
     pub fn close(&mut self, now: Mono, outbox: &mut Outbox) -> Option<Write> {
+        if !self.records.is_empty() && now < *self.deadline.get_or_insert(now.plus(MAX_DELAY)) {
+            return None;
+        }
+
+        self.deadline = None;
         let held = std::mem::take(&mut self.held);
         if self.records.is_empty() {
             match self.in_flight.back_mut() {
@@ -133,22 +161,22 @@ impl InFlight {
     /// Holds a message. A newer acknowledgement replaces an older one, so that the queue behind a stuck disk stays bounded.
     fn hold(&mut self, (to, message): (NodeId, PeerMessage)) {
         let held = &mut self.held;
-        if let Some(shard) = acknowledged(&message) {
-            let at = |(at, (to, held)): (usize, &(NodeId, PeerMessage))| Some(((*to, acknowledged(held)?), at));
+        if let Some(kind) = ack_kind(&message) {
+            let at = |(at, (to, held)): (usize, &(NodeId, PeerMessage))| Some(((*to, ack_kind(held)?), at));
             let acks = self.acks.get_or_insert_with(|| held.iter().enumerate().filter_map(at).collect());
-            if let Some(&older) = acks.get(&(to, shard)) {
+            if let Some(&older) = acks.get(&(to, kind)) {
                 held[older].1 = message;
                 return;
             }
-            acks.insert((to, shard), held.len());
+            acks.insert((to, kind), held.len());
         }
         held.push((to, message));
     }
 }
 
-/// The shard whose slots the message acknowledges, if it is an acknowledgement.
-fn acknowledged(message: &PeerMessage) -> Option<ShardId> {
-    if let PeerMessage::Paxos { shard, message: Message::Ack { .. }, .. } = message { Some(*shard) } else { None }
+fn ack_kind(message: &PeerMessage) -> Option<AckKind> {
+    let PeerMessage::Paxos { shard, message: Message::Ack { .. }, .. } = message else { return None };
+    Some((*shard, can_wait(message)))
 }
 
 #[cfg(test)]

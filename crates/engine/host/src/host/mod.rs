@@ -44,6 +44,7 @@ use crate::membership::{self, Membership};
 use crate::outbox::Outbox;
 use crate::replicas::Replicas;
 use crate::replicas::schedule::Schedule;
+use crate::replication::Replication;
 use crate::routing::RoutingTable;
 use crate::snapshots::Snapshots;
 use placement::ShardId;
@@ -60,6 +61,7 @@ pub struct Host {
     outbox: Outbox,
     replicas: Replicas,
     schedule: Schedule,
+    replication: Replication,
     routing: RoutingTable,
     disk: Disk,
     snapshots: Snapshots,
@@ -98,6 +100,7 @@ impl Host {
             expectations: wire::processes::Expectations::default(),
             outbox: Outbox::default(),
             schedule: Schedule::new(config.probe_interval, config.turn_fields),
+            replication: Replication::default(),
             disk: Disk::new(&config),
             snapshots: Snapshots::new(staged, config.snapshot_rate, config.snapshot_retention),
             batch_reads: BatchReads::default(),

@@ -106,6 +106,8 @@ impl Host {
             PeerMessage::Probe(probe) => {
                 let changes = cluster.handle_probe(now.mono, from, &probe);
                 leadership.handle_probe(from, &probe, replicas);
+                // A read may wait at the peer.
+                self.replication.send_watermarks(&|node| node == from, replicas);
                 self.handle_liveness(now.mono, &changes);
             }
             PeerMessage::ProbeReply(answer) => {

@@ -4,7 +4,7 @@ use super::Host;
 use crate::clients::streams::StreamStatus;
 use crate::clock::{Micros, Mono, Now};
 use crate::cluster::DiskDoubt;
-use paxos::{NodeId, Slot};
+use paxos::{NodeId, Record, Slot};
 use placement::{Founding, PeerBoots, ReadLevels, ShardId, WorldId};
 use primitives::FeatureLevel;
 use shard::Replica;
@@ -193,6 +193,11 @@ impl Host {
     /// The reachable peers.
     pub fn reachable(&self) -> &BTreeSet<NodeId> {
         self.cluster.detector().reachable()
+    }
+
+    /// The records of chosen slots that wait to share a later write.
+    pub fn delayed_records(&self) -> &[(ShardId, Record)] {
+        self.disk.writes().records()
     }
 
     /// Whether the disk is behind.

@@ -5,6 +5,7 @@ mod founding;
 mod leadership;
 mod membership;
 mod memory;
+mod replication;
 mod requests;
 mod rollback;
 mod snapshots;
@@ -77,31 +78,18 @@ fn unacknowledged_messages_are_retried_with_the_rounds_of_probes() {
 }
 
 #[test]
-fn a_watermark_is_flushed_if_no_accept_carries_it() {
-    let (mut nodes, leader, follower) = one_shard();
-    nodes.write(leader, SHARD);
-    let slot = nodes.replica(leader).applied();
-    assert_eq!(nodes.replica(follower).applied(), slot.prev());
-    assert_eq!(nodes.host(leader).next_tick(), nodes.now.plus(5 * MS));
-    nodes.advance(5 * MS - Micros(1));
-    assert_eq!(nodes.replica(follower).applied(), slot.prev());
-    nodes.advance(Micros(1));
-    assert_eq!(nodes.replica(follower).applied(), slot);
-}
-
-#[test]
 fn waiting_reads_and_watchers_set_timers() {
     let (mut nodes, leader, follower) = one_shard();
     nodes.partitioned = [leader].into();
     let bounded = nodes.read(follower, SHARD, Level::Bounded(1));
     nodes.run_until_idle();
-    assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS));
-    let early = at(nodes.now.plus(10 * MS));
+    assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(10 * MS));
+    let early = at(nodes.now.plus(4 * MS));
     nodes.host(follower).handle_tick(early);
-    assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS), "an early tick does not move the timer");
-    nodes.advance(25 * MS);
-    assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS), "the read still waits");
-    nodes.advance(225 * MS - Micros(1));
+    assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(10 * MS), "an early tick does not move the timer");
+    nodes.advance(10 * MS);
+    assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(10 * MS), "the read still waits");
+    nodes.advance(240 * MS - Micros(1));
     assert_eq!(nodes.answer(bounded), None);
     nodes.advance(Micros(1));
     assert!(matches!(nodes.answer(bounded), Some(AnswerBody::Refused(_))), "{:?}", nodes.answers);

@@ -18,6 +18,8 @@ impl Host {
         let timers = [
             self.leadership.timers().next_tick(),
             self.schedule.next_tick(),
+            self.replication.next_tick(),
+            self.disk.writes().deadline(),
             self.snapshots.next_tick(),
             self.cheers.next_tick(),
             self.clients.streams().next_tick(),
@@ -50,11 +52,9 @@ impl Host {
         }
         self.elector(now.mono).campaign_due(is_writable);
         self.replicas.wake(self.schedule.take_rechecks(now.mono));
-        for shard in self.schedule.take_flushes(now.mono) {
-            if let Some(replica) = self.replicas.touch(shard) {
-                replica.flush_watermark(&|node| self.cluster.is_reachable(now.mono, node));
-            }
-        }
+
+        let is_reachable = |node| self.cluster.is_reachable(now.mono, node);
+        self.replication.flush_if_due(now.mono, &is_reachable, &mut self.replicas, &mut self.outbox);
     }
 
     /// Resigns in every shard, because the disk is stuck or the node is about to stop. The peers are told at once, so that they need

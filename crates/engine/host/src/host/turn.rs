@@ -7,7 +7,7 @@ use crate::clock::{Mono, Now};
 use crate::effect::{Effect, LogRead, Reader};
 use crate::error::HostError;
 use crate::outbox::{Class, frames};
-use paxos::{Message, NodeId};
+use paxos::{Message, NodeId, Record};
 use placement::ShardId;
 use primitives::{FeatureLevel, Millis};
 use shard::game::Outcome;
@@ -58,6 +58,7 @@ impl Host {
         self.membership.finish_turn(&mut self.disk, &mut self.outbox);
         self.disk.finish_turn(now.mono, &mut self.replicas, &mut self.outbox);
         self.cluster.finish_turn(&mut self.outbox);
+        self.replication.finish_turn(now, &self.replicas, &mut self.outbox);
         self.outbox.emit(Effect::SendAnswers);
         self.emit_frames();
         self.outbox.take_effects()
@@ -90,6 +91,13 @@ impl Host {
             estate_rounds: self.estate_interval.map(|interval| EstateRounds { interval, map: self.routing.map() }),
         };
         let (may_propose, had_budget) = (!disk.writes().is_behind(), *budget > 0);
+
+        if replica.is_handing_over() {
+            // The successor may be a spare voter.
+            self.outbox.release_deferred(|_| true);
+        }
+        // A deferred Accept carries the watermark for free.
+        replica.flush_watermark(&|node| self.outbox.defers(node, shard));
         replica.step(time, may_propose, &context, budget);
         self.clock.observe(now.mono, replica.state().log_time());
         if replica.is_over_read_budget() {
@@ -141,10 +149,20 @@ impl Host {
         let Some(replica) = replicas.get_mut(shard) else { return follow_ups };
         while let Some(effect) = replica.poll_effect() {
             match effect {
-                shard::Effect::Persist { record, token } => disk.persist(shard, record, token),
+                shard::Effect::Persist { record, token } => {
+                    let is_chosen = matches!(record, Record::Accept { slot, .. } if slot <= replica.paxos().chosen());
+                    disk.persist(shard, record, token, !is_chosen);
+                }
                 shard::Effect::Send { to, configuration, message, after } => {
+                    // What another region lacks would be lost with this one.
+                    let is_deferred = cluster.other_region(to).is_none()
+                        && self.replication.try_defer(now, (shard, replica), to, &message);
                     let message = PeerMessage::Paxos { shard, configuration, message };
-                    if after.is_some() { disk.send_when_durable(to, message) } else { outbox.send(to, message) }
+                    match after {
+                        Some(_) => disk.send_when_durable(to, message),
+                        None if is_deferred => outbox.defer(to, message),
+                        None => outbox.send(to, message),
+                    }
                 }
                 shard::Effect::Answer { conn, answer, until } => {
                     if let AnswerBody::Applied { outcome: Outcome::Done { field, .. }, receipt } = &answer.body
@@ -195,8 +213,9 @@ impl Host {
         self.clients.note_step(shard, replica);
         let needs_retry = replica.is_handing_over()
             || !self.leadership.missing_acks(now.mono, shard, replica, &self.cluster).is_empty();
-        self.schedule
-            .note_step(now.mono, (shard, replica), needs_retry, &|node| self.cluster.is_reachable(now.mono, node));
+        let is_reachable = |node| self.cluster.is_reachable(now.mono, node);
+        self.schedule.note_step(now.mono, (shard, replica), needs_retry, &is_reachable);
+        self.replication.note_step(shard, replica.wants_flush(&is_reachable));
         self.disk.note_step(now.mono, shard, replica, self.snapshots.needed(shard));
         let (membership, mut cx) = self.membership();
         membership.collect_children(shard, &mut cx);

@@ -5,6 +5,7 @@ use super::lease_grants::LeaseGrants;
 use crate::clock::Mono;
 use crate::cluster::Cluster;
 use crate::cluster::failure_detector::{Changes, FailureDetector};
+use crate::outbox::leading_ballot;
 use crate::replicas::Replicas;
 use crate::routing::RoutingTable;
 use paxos::{Ballot, Incarnation, Liveness, Message, NodeId, QuorumSystem};
@@ -54,6 +55,10 @@ impl<'a> Elector<'a> {
         };
         // A replica in another configuration is only told, or asked for, what was missed.
         if number == configuration.number && !is_catch_up(&message) && !counts() {
+            return;
+        }
+        // A late message must not make the replica wait for a leader that has resigned.
+        if replica.paxos().released_by().is_some() && leading_ballot(&message) == Some(replica.paxos().promised()) {
             return;
         }
         self.state.led.note_ack(shard, sender.node, sender.epoch, &message);

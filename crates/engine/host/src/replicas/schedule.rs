@@ -1,4 +1,4 @@
-//! Timers and queues for stepping a replica without new input: retries, watermarks, waiting reads and a stalled disk.
+//! Timers and queues for stepping a replica without new input: retries, waiting reads and a stalled disk.
 //!
 //! Invariant: a step clears every reason that no longer holds, so an idle cluster sets no timer.
 
@@ -7,16 +7,14 @@ use crate::clock::{Micros, Mono};
 use paxos::NodeId;
 use placement::ShardId;
 use shard::Replica;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-/// How long a commit watermark waits for an Accept to carry it: at least this long, and at most twice as long.
-const WATERMARK_FLUSH_DELAY: Micros = Micros::from_ms(5);
 /// In a turn with a proposal, the deferrals that would end within this time end at once, so that their slots share its sync and frames.
 const PIGGYBACK_HORIZON: Micros = Micros::from_ms(250);
 /// The least time between two such turns. A busy node proposes in every turn, and would otherwise defer nothing.
 const PIGGYBACK_INTERVAL: Micros = Micros::from_ms(25);
 /// How often the reads that wait for a proof of freshness are checked again.
-const PROOF_RETRY_INTERVAL: Micros = Micros::from_ms(25);
+const PROOF_RETRY_INTERVAL: Micros = Micros::from_ms(10);
 
 /// One timer for a set of shards. The first shard to join the set starts it.
 #[derive(Debug, Default)]
@@ -50,39 +48,6 @@ impl SharedTimer {
     }
 }
 
-/// Like [`SharedTimer`], but a shard that joins a running timer waits for the next round. Under load, an Accept then carries most
-/// watermarks, and the others still share their frames.
-#[derive(Debug, Default)]
-struct FlushTimer {
-    deadlines: BTreeMap<ShardId, Mono>,
-    at: Mono,
-}
-
-impl FlushTimer {
-    fn set(&mut self, shard: ShardId, waits: bool, now: Mono) {
-        if !waits {
-            self.deadlines.remove(&shard);
-            return;
-        }
-        if self.deadlines.is_empty() {
-            self.at = now.plus(WATERMARK_FLUSH_DELAY);
-        }
-        self.deadlines.entry(shard).or_insert(now.plus(WATERMARK_FLUSH_DELAY));
-    }
-
-    fn next(&self) -> Option<Mono> {
-        (!self.deadlines.is_empty()).then_some(self.at)
-    }
-
-    fn take_due(&mut self, now: Mono) -> BTreeSet<ShardId> {
-        if now < self.at {
-            return BTreeSet::new();
-        }
-        self.at = now.plus(WATERMARK_FLUSH_DELAY);
-        self.deadlines.extract_if(.., |_, deadline| *deadline <= now).map(|(shard, _)| shard).collect()
-    }
-}
-
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
     retry_every: Micros,
@@ -91,8 +56,6 @@ pub(crate) struct Schedule {
     rounds: usize,
     /// Shards with unacknowledged messages.
     retries: SharedTimer,
-    /// Shards whose watermark is not known to every voter.
-    flushes: FlushTimer,
     /// Shards with reads that wait for a message from another node.
     proofs: SharedTimer,
     /// The deadlines of watchers, and of deferred and blocked items.
@@ -125,7 +88,6 @@ impl Schedule {
         self.deadlines.set(shard, replica.next_step(now));
         self.deferrals.set(shard, replica.deferred_until(now));
         self.retries.set(shard, needs_retry || replica.wants_retry(is_reachable), now.plus(self.retry_every / 2));
-        self.flushes.set(shard, replica.wants_flush(is_reachable), now);
     }
 
     pub fn note_proposal(&mut self, now: Mono) {
@@ -192,10 +154,6 @@ impl Schedule {
         self.rounds
     }
 
-    pub fn take_flushes(&mut self, now: Mono) -> BTreeSet<ShardId> {
-        self.flushes.take_due(now)
-    }
-
     /// Takes the shards whose waiting reads or items must be checked again.
     pub fn take_rechecks(&mut self, now: Mono) -> BTreeSet<ShardId> {
         let mut due = BTreeSet::new();
@@ -217,32 +175,15 @@ impl Schedule {
     }
 
     pub fn next_tick(&self) -> Option<Mono> {
-        [self.flushes.next(), self.proofs.next(), self.deadlines.next()].into_iter().flatten().min()
+        [self.proofs.next(), self.deadlines.next()].into_iter().flatten().min()
     }
 
     pub fn forget(&mut self, shard: ShardId) {
         self.deadlines.set(shard, None);
         self.deferrals.set(shard, None);
-        self.flushes.deadlines.remove(&shard);
         let timer = [&mut self.retries, &mut self.proofs].map(|timer| &mut timer.shards);
         for shards in timer.into_iter().chain([&mut self.stalled, &mut self.over_budget]) {
             shards.remove(&shard);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_watermark_waits_for_its_whole_delay_and_for_at_most_one_more_round() {
-        let (mut timer, [first, late]) = (FlushTimer::default(), [1, 2].map(ShardId));
-        timer.set(first, true, Mono(0));
-        timer.set(late, true, Mono(4_000));
-        timer.set(first, true, Mono(4_000));
-        assert_eq!((timer.take_due(Mono(4_999)), timer.take_due(Mono(5_000))), ([].into(), [first].into()));
-        assert_eq!(timer.next(), Some(Mono(10_000)));
-        assert_eq!((timer.take_due(Mono(10_000)), timer.next()), ([late].into(), None));
     }
 }

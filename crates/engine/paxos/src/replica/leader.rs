@@ -46,6 +46,8 @@ pub(super) struct Peer {
     seen: Option<Slot>,
     /// After the voter reported a gap, everything after this slot was sent again (so that a run of gaps costs one repetition).
     rewound: Option<Slot>,
+    /// Whether the latest chosen slot was chosen without the voter.
+    is_spare: bool,
 }
 
 /// What an acknowledgement says about the chosen part of the log: how far its sender holds it, and how far its sender
@@ -77,6 +79,7 @@ impl Leadership {
             sent_watermark: Slot::ZERO,
             seen: None,
             rewound: None,
+            is_spare: false,
         };
         Self {
             ballot,
@@ -136,6 +139,13 @@ impl Replica {
             Role::Leader(leadership) => leadership.lag(node),
             _ => None,
         }
+    }
+
+    /// Whether `node` is a voter without which this leader has chosen its latest slot. The other voters were a quorum, so Accepts to
+    /// `node` are not urgent while those keep answering.
+    pub fn is_spare(&self, node: NodeId) -> bool {
+        let Role::Leader(leadership) = &self.role else { return false };
+        leadership.peers.get(&node).is_some_and(|peer| peer.heard && peer.is_spare) && self.quorum().contains(node)
     }
 
     /// The slot that must be applied before a linearizable read that arrives now is answered, if this replica leads. It
@@ -332,6 +342,9 @@ impl Replica {
                 leadership.peers.get(&node).map_or(Slot::ZERO, |peer| peer.acked)
             }
         });
+        if chosen > self.chosen {
+            leadership.peers.values_mut().for_each(|peer| peer.is_spare = peer.acked < chosen);
+        }
         self.advance_chosen(chosen);
     }
 

@@ -380,7 +380,8 @@ impl Reads {
                     Verdict::Refuse(not_leader(paxos))
                 }
             }
-            _ if read.after > applied && may_wait => Verdict::Wait,
+            // With its proof, the leader also sends the slots and the watermark that it has deferred.
+            _ if read.after > applied && may_wait => Verdict::WaitForProof,
             _ if read.after > applied => Verdict::Refuse(Refusal::Behind { applied }),
             Level::Bounded(ms) => {
                 let (bound, until) = proven_age(paxos, applied, context);

@@ -80,6 +80,12 @@ impl Replica {
         // A repeated request must not extend the deadline.
         if self.leadership.handover.is_none_or(|(successor, _)| successor != to) {
             self.leadership.handover = Some((to, until));
+
+            // A voter is in no hurry to acknowledge slots that were chosen without it. It acknowledges an open slot at once.
+            let lacks_only_chosen = self.paxos.in_flight() == 0 && self.paxos.lag(to).is_some_and(|slots| slots > 0);
+            if lacks_only_chosen && self.paxos.accepts_proposals() {
+                self.paxos.propose(Value::Noop).expect("it accepts proposals");
+            }
         }
         Ok(())
     }

@@ -122,7 +122,7 @@ fn known_by(record: &Record) -> Slot {
     }
 }
 
-fn value_of(record: &Record) -> Option<(Slot, u64, &Value)> {
+pub(crate) fn value_of(record: &Record) -> Option<(Slot, u64, &Value)> {
     let (slot, value) = match record {
         Record::Promise { .. } | Record::Retire => return None,
         Record::Accept { slot, value, .. } | Record::Learn { slot, value } => (slot, value),

@@ -4,11 +4,12 @@ use super::{Machine, Process};
 use crate::auditor::NodeAuditor;
 use crate::clock::{Micros, Time};
 use crate::cluster::Event;
+use crate::disk::model::value_of;
 use crate::disk::{CrashLoss, DiskError};
 use crate::random::Random;
 use crate::sabotage::Sabotage;
 use host::{Effect, Host};
-use paxos::{Ballot, Slot};
+use paxos::{Ballot, Slot, Value};
 use placement::ShardId;
 use wire::Welcome;
 use world::FeatureLevel;
@@ -101,6 +102,14 @@ impl Machine {
             process.idle_at = time;
         }
         Some(effects)
+    }
+
+    /// The value that the node has last logged for a slot, and its hash. The record may still wait for its write.
+    pub fn logged(&self, shard: ShardId, slot: Slot) -> Option<(u64, &Value)> {
+        let records = self.host().into_iter().flat_map(Host::delayed_records).filter(|(of, _)| *of == shard);
+        let delayed = records.filter_map(|(_, record)| value_of(record)).rfind(|(at, ..)| *at == slot);
+        let written = || self.disk.model().written(shard, slot).map(|(hash, value)| (*hash, value));
+        delayed.map(|(_, hash, value)| (hash, value)).or_else(written)
     }
 
     /// When a turn last left the node without unacknowledged messages.

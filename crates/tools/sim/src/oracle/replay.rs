@@ -41,7 +41,7 @@ impl Oracle {
         // Slots that arrived in a snapshot were never in this disk's log.
         let before = before.max(machine.installed_through(shard).min(now_applied));
         for slot in (before.0 + 1..=now_applied.0).map(Slot) {
-            let Some(&(hash, ref value)) = machine.disk().model().written(shard, slot) else {
+            let Some((hash, value)) = machine.logged(shard, slot) else {
                 let what =
                     format!("{} applied slot {slot} of shard {shard}, which it never wrote to its log", machine.id());
                 self.report(time, "durability", what);

@@ -19,6 +19,8 @@ fn one_full_disk_is_tolerated_and_two_block_claims_until_there_is_space() {
     let mut cluster = cluster(3);
     cluster.fill(N2);
     claim_nth(&mut cluster, 0, 0);
+    // A spare voter writes late, and only then notices its disk.
+    cluster.run_for(100 * MS);
     cluster.fill(N3);
     // The first write of n3 still fits into its reserve. After that it knows that its disk is full, and stops voting.
     claim_nth(&mut cluster, 0, 1);

@@ -18,6 +18,7 @@ mod subscription;
 pub(crate) use sources::Sources;
 
 use crate::clock::{Micros, Mono, Now};
+use crate::period;
 use crate::replicas::Replicas;
 use overview::Overview;
 use paxos::Slot;
@@ -30,9 +31,6 @@ use stream::Stream;
 use subscription::Change;
 use wire::stream::{Push, StreamAsk, Topic};
 
-/// A busy stream pushes its changes at multiples of this many milliseconds of the wall clock. All nodes so push at the same moments, and
-/// a gateway wakes once for all of them.
-const PUSH_PERIOD_MS: u64 = 32;
 const EXPIRY_INTERVAL: Micros = Micros::from_secs(1);
 
 /// A node's subscriptions, for its metrics.
@@ -240,10 +238,10 @@ impl Streams {
 
     /// The pushes that are due. Counting and pushing may each read about `budget` fields. All replicas must have been stepped.
     pub fn take_pushes(&mut self, now: Now, sources: &mut Sources<'_>, budget: usize) -> Vec<(ConnId, Push)> {
-        let Now { mono: now, wall } = now;
-        if now >= self.period_end {
-            self.period_end = now.plus(Micros::from_ms(PUSH_PERIOD_MS - wall.0 % PUSH_PERIOD_MS));
+        if now.mono >= self.period_end {
+            self.period_end = period::next_end(now, 0);
         }
+        let now = now.mono;
 
         if !self.invalid.is_empty() {
             self.overview.invalidate(&self.invalid.keys().copied().collect());

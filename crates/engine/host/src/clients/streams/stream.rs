@@ -4,6 +4,7 @@ use super::Sources;
 use super::overview::Overview;
 use super::subscription::{Change, Subscription};
 use crate::clock::{Micros, Mono};
+use crate::period::QUIET_AFTER;
 use crate::replicas::Replicas;
 use paxos::Slot;
 use placement::ShardId;
@@ -11,8 +12,6 @@ use primitives::Bucket;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::stream::{Heartbeat, LAGGING_MS, Push, StreamAsk, Subscribe, Topic, Update, WINDOW};
 
-/// A stream that has pushed no update for this long is quiet, and delays nothing.
-const QUIET_AFTER: Micros = Micros::from_ms(250);
 /// A push ends with the update that exceeds this weight.
 const PUSH_WEIGHT: usize = 4_096;
 /// A client asks for a heartbeat every second. Its stream ends after this long without an ask.

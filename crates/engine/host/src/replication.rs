@@ -1,0 +1,125 @@
+//! Paces what leaders send to their followers.
+//!
+//! A small slot goes at once only to the voters that were the last quorum (the *thrifty* mode of Moraru and others, SOSP 2013). A
+//! [spare](paxos::Replica::is_spare) voter gets it with the next frame or the next *flush*, and usually learns from the same message that
+//! it is chosen. A flush also sends the commit watermarks that no Accept has carried. Messages are only delayed, so safety does not
+//! depend on this module.
+
+use crate::clock::{Micros, Mono, Now};
+use crate::outbox::Outbox;
+use crate::period;
+use crate::replicas::Replicas;
+use paxos::{Message, NodeId, Slot, Value};
+use placement::ShardId;
+use shard::Replica;
+use std::collections::{BTreeSet, VecDeque};
+
+/// A slot that is not chosen within this time goes to the spare voters too.
+const HEDGE_DELAY: Micros = Micros::from_ms(4);
+/// One slot in this many goes to all voters at once, so that the fastest become the quorum. That also bounds a spare voter's lag.
+const RACE_INTERVAL: u64 = 16;
+/// A larger slot is worth its own frame and sync.
+const MAX_DEFERRED_BYTES: usize = 4 << 10;
+/// A quiet node flushes after this time.
+const QUIET_FLUSH_DELAY: Micros = Micros::from_ms(5);
+/// A busy node flushes this long before the end of a period, when the followers push to their subscribers.
+const FLUSH_LEAD_MS: u64 = 4;
+
+/// A deferred Accept, which leaves `at` this time unless its slot is chosen by then.
+#[derive(Debug)]
+struct Hedge {
+    at: Mono,
+    shard: ShardId,
+    slot: Slot,
+    to: NodeId,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Replication {
+    /// In the order of their times.
+    hedges: VecDeque<Hedge>,
+    /// The shards whose watermark is not known to every member.
+    unflushed: BTreeSet<ShardId>,
+    next_flush: Option<Mono>,
+    busy_until: Mono,
+}
+
+impl Replication {
+    /// Returns whether `message` may wait for the next flush. If so, it gets a hedge.
+    pub fn try_defer(
+        &mut self,
+        now: Mono,
+        (shard, leader): (ShardId, &Replica),
+        to: NodeId,
+        message: &Message,
+    ) -> bool {
+        let Message::Accept { at: slot, values, .. } = message else { return false };
+        let is_deferred = matches!(&values[..], [Value::Command(batch)] if batch.len() <= MAX_DEFERRED_BYTES)
+            && !slot.0.is_multiple_of(RACE_INTERVAL)
+            && leader.paxos().is_spare(to)
+            && !leader.is_handing_over();
+
+        if is_deferred {
+            self.hedges.push_back(Hedge { at: now.plus(HEDGE_DELAY), shard, slot: *slot, to });
+        }
+        is_deferred
+    }
+
+    pub fn note_step(&mut self, shard: ShardId, wants_flush: bool) {
+        if wants_flush {
+            self.unflushed.insert(shard);
+        } else {
+            self.unflushed.remove(&shard);
+        }
+    }
+
+    /// Sends the watermarks that the `receivers` lack.
+    pub fn send_watermarks(&self, receivers: &dyn Fn(NodeId) -> bool, replicas: &mut Replicas) {
+        for shard in &self.unflushed {
+            if let Some(leader) = replicas.touch_if(*shard, |leader| leader.wants_flush(receivers)) {
+                leader.flush_watermark(receivers);
+            }
+        }
+    }
+
+    pub fn flush_if_due(
+        &mut self,
+        now: Mono,
+        is_reachable: &dyn Fn(NodeId) -> bool,
+        replicas: &mut Replicas,
+        outbox: &mut Outbox,
+    ) {
+        if self.next_flush.take_if(|at| *at <= now).is_some() {
+            self.send_watermarks(is_reachable, replicas);
+            self.unflushed.clear();
+            outbox.release_deferred(|_| true);
+            self.busy_until = now.plus(period::QUIET_AFTER);
+        }
+    }
+
+    /// Releases the Accepts whose hedges are due, and schedules the next flush.
+    pub fn finish_turn(&mut self, now: Now, replicas: &Replicas, outbox: &mut Outbox) {
+        while let Some(hedge) = self.hedges.front() {
+            let is_open = replicas.get(hedge.shard).is_some_and(|leader| leader.paxos().chosen() < hedge.slot);
+            if is_open && outbox.defers(hedge.to, hedge.shard) {
+                if now.mono < hedge.at {
+                    break;
+                }
+                outbox.release_deferred(|node| node == hedge.to);
+            }
+            self.hedges.pop_front();
+        }
+
+        if self.unflushed.is_empty() && !outbox.has_deferred() {
+            self.next_flush = None;
+        } else if now.mono < self.busy_until {
+            self.next_flush.get_or_insert(period::next_end(now, FLUSH_LEAD_MS));
+        } else {
+            self.next_flush.get_or_insert(now.mono.plus(QUIET_FLUSH_DELAY));
+        }
+    }
+
+    pub fn next_tick(&self) -> Option<Mono> {
+        self.hedges.front().map(|hedge| hedge.at).into_iter().chain(self.next_flush).min()
+    }
+}
