@@ -7,6 +7,7 @@ use crate::outbox::{Next, Outbox, Refused};
 use crate::stats::Counters;
 use bytes::Bytes;
 use quinn::{Connection, ConnectionError, ReadError, ReadExactError, RecvStream, SendStream, WriteError};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -24,6 +25,7 @@ pub(crate) struct Link {
     outbox: Outbox,
     /// If the other side reads nothing for this long of what is sent to it, the connection is closed.
     stall: Option<Duration>,
+    has_stalled: AtomicBool,
     /// The reason with which this side will close the connection once the queue is empty.
     close_reason: Mutex<Option<(CloseCode, String)>>,
     /// Permits for large frames that are sent on streams of their own.
@@ -41,6 +43,7 @@ impl Link {
             connection,
             outbox: Outbox::new(queue, max_frame),
             stall,
+            has_stalled: AtomicBool::new(false),
             close_reason: Mutex::new(None),
             bulk: Arc::new(Semaphore::new(MAX_BULK_STREAMS.into())),
         })
@@ -86,6 +89,11 @@ impl Link {
         self.outbox.close();
     }
 
+    /// Whether the connection was closed because the other side read nothing for too long.
+    fn has_stalled(&self) -> bool {
+        self.has_stalled.load(Ordering::Acquire)
+    }
+
     fn is_closing(&self) -> bool {
         self.close_reason.lock().unwrap_or_else(PoisonError::into_inner).is_some()
     }
@@ -106,6 +114,7 @@ impl Link {
                 Ok(Err(_)) => return Written::Lost,
                 Err(_) if self.is_closing() => return Written::TooSlow,
                 Err(_) if self.stall.is_some_and(|stall| last_progress.elapsed() >= stall) => {
+                    self.has_stalled.store(true, Ordering::Release);
                     self.set_close_reason(CloseCode::TooSlow, "you do not read what is sent to you");
                     return Written::TooSlow;
                 }
@@ -251,6 +260,7 @@ impl Session<'_> {
         };
         link.outbox.close();
         writer.abort();
+        self.counters.clients_too_slow.add(usize::from(link.has_stalled()));
         self.inbox.push(self.source, down).await?;
         closed
     }

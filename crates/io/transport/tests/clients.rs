@@ -223,6 +223,7 @@ async fn a_stalled_client_is_disconnected_below_the_queue_limit() {
         Event::ClientDown { conn }
     );
     assert_eq!(drain(&mut slow).await, Some(CloseCode::TooSlow));
+    assert_eq!(node.stats().clients_too_slow, 1);
 }
 
 #[tokio::test]
