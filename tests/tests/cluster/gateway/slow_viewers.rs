@@ -1,7 +1,7 @@
 //! Backpressure for WebSocket viewers that read nothing, or send too much.
 
 use super::*;
-use client::Client;
+use client::{Client, Player};
 use cluster_tests::must;
 use cluster_tests::viewer::Viewer;
 use cluster_tests::workload::land;
@@ -57,7 +57,8 @@ fn a_slow_viewer_gets_coalesced_updates_and_the_same_final_state() {
 /// (A viewer that takes nothing for 30 s is sent away, so a slow machine must not go on for that long.)
 async fn churn(client: &Client, fields: &[FieldId], is_behind: Arc<AtomicBool>) {
     /// The most rounds, and how many of them after a viewer is behind.
-    const ROUNDS: (usize, usize) = (96, 2);
+    const ROUNDS: (usize, usize) = (192, 2);
+    let claim = |field| Command::Claim { field, character: CharacterId(0) };
     let mut tasks = tokio::task::JoinSet::new();
     for chunk in 0..16 {
         // (Neighbours in the list lie in different chunks.)
@@ -70,28 +71,24 @@ async fn churn(client: &Client, fields: &[FieldId], is_behind: Arc<AtomicBool>) 
             while all < ROUNDS.0 && late < ROUNDS.1 {
                 all += 1;
                 late += usize::from(is_behind.load(Relaxed));
-                for field in &fields {
-                    player
-                        .submit(Command::Claim { field: *field, character: CharacterId(0) })
-                        .await
-                        .unwrap_or_else(|error| panic!("{field}: {error}"));
-                }
-                for field in &fields {
-                    player
-                        .submit(Command::Abandon { field: *field })
-                        .await
-                        .unwrap_or_else(|error| panic!("{field}: {error}"));
-                }
+                work(&player, &fields, claim).await;
+                work(&player, &fields, |field| Command::Abandon { field }).await;
             }
-            for field in fields {
-                last.submit(Command::Claim { field, character: CharacterId(0) })
-                    .await
-                    .unwrap_or_else(|error| panic!("{field}: {error}"));
-            }
+            work(&last, &fields, claim).await;
         });
     }
     while let Some(done) = tasks.join_next().await {
         done.expect("it did not panic");
+    }
+}
+
+/// Gives a command for each field. Several share a round trip, which is long on a busy machine.
+async fn work(player: &Player, fields: &[FieldId], command: fn(FieldId) -> Command) {
+    for batch in fields.chunks(5) {
+        let commands: Vec<_> = batch.iter().copied().map(command).collect();
+        for result in player.submit_all(commands).await {
+            result.unwrap_or_else(|error| panic!("{batch:?}: {error}"));
+        }
     }
 }
 
