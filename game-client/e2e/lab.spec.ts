@@ -103,6 +103,8 @@ test("the menus lead to each start of a fault and to the famous mistakes", async
   await page.getByLabel("Fault starts").selectOption("6");
   await expect(page.locator("#diagram")).toContainText("after 6 actions of n1 (decide: anna)");
   await page.getByLabel("Story", { exact: true }).selectOption("mistake/3pc-partition");
+  // The earlier run has 11 steps too.
+  await expect(page.locator("#diagram")).not.toContainText("after 6 actions of n1 (decide: anna)");
   await expect(status(page)).toContainText("Step 0 of 11");
   await click(page, "Last step");
   await expect(status(page)).toContainText("agreement is broken");
