@@ -324,7 +324,8 @@ impl HubState {
     ) {
         let mut tick = interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (mut batch, mut window) = (Vec::new(), pin!(sleep_until(self.next_flush.into())));
+        let mut batch = Vec::new();
+        let mut window = pin!(sleep_until(self.next_flush.into()));
         loop {
             let due = self.next_flush.into();
             if self.has_unsent() && window.deadline() != due {
