@@ -10,6 +10,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The entries per block. Growing by blocks moves no entry, and wastes little.
 const BLOCK: usize = 256;
+/// About as many cache misses as a core can have in flight.
+const PREFETCH_GROUP: usize = 16;
 
 /// A key of a [`SeededMap`].
 pub trait Key: Copy + Ord {
@@ -84,6 +86,27 @@ impl<K: Key, V> SeededMap<K, V> {
     /// The value of `key`.
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         self.find(key, key.hash(self.seed)).map(|at| &mut self.entries.get_mut(at).1)
+    }
+
+    /// Brings what the lookups of `keys` will read into the CPU's cache. In this tight loop the cache misses overlap, whereas the
+    /// lookups of a batch would wait for them one by one.
+    pub fn prefetch<'a>(&self, keys: impl Iterator<Item = &'a K>)
+    where
+        K: 'a,
+    {
+        let mut keys = keys.peekable();
+        while let Some(&first) = keys.peek() {
+            let mut group = [(first, 0); PREFETCH_GROUP];
+            let mut len = 0;
+            for key in keys.by_ref().take(PREFETCH_GROUP) {
+                group[len] = (key, key.hash(self.seed));
+                len += 1;
+            }
+
+            for &(key, hash) in &group[..len] {
+                std::hint::black_box(self.find(key, hash));
+            }
+        }
     }
 
     /// The value of `key`, which is added if it is missing.
@@ -173,6 +196,7 @@ impl<K: Key, V> SeededMap<K, V> {
         self.rebuild_index();
     }
 
+    #[inline]
     fn find(&self, key: &K, hash: u64) -> Option<u32> {
         self.index.find(hash, |at| self.entries.get(*at).0 == *key).copied()
     }

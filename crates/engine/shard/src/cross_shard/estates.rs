@@ -38,9 +38,38 @@ struct Sent {
     version: u64,
 }
 
+/// Skips rounds while a steady stream of claims is spread over many shards. A message costs as much as several reports.
+#[derive(Debug, Default)]
+struct Batching {
+    /// The number of shards to which the last round has sent reports.
+    destinations: usize,
+    /// The changes of owners since then.
+    changes: usize,
+    /// Their number when a round was last skipped.
+    changes_at_skip: usize,
+    skipped: usize,
+}
+
+impl Batching {
+    const MIN_DESTINATIONS: usize = 16;
+    const REPORTS_WORTH_A_MESSAGE: usize = 4;
+    const MAX_SKIPPED: usize = 4;
+
+    fn try_skip(&mut self) -> bool {
+        let is_growing = self.changes >= self.changes_at_skip + Self::MIN_DESTINATIONS;
+        let is_sparse = self.destinations >= Self::MIN_DESTINATIONS
+            && self.changes < self.destinations * Self::REPORTS_WORTH_A_MESSAGE;
+
+        self.changes_at_skip = self.changes;
+        self.skipped += 1;
+        is_growing && is_sparse && self.skipped <= Self::MAX_SKIPPED
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Estates {
     next_round: Option<Mono>,
+    batching: Batching,
     /// The chunks whose owners have changed since the last round. They do not wait behind the retries for a shard that is down.
     changed: BTreeSet<ChunkId>,
     /// The next round's retries continue after this chunk.
@@ -52,7 +81,8 @@ pub(super) struct Estates {
     queued_acks: Vec<EstateReportId>,
     /// Until then, a few acknowledgements are the rest of a burst, and wait no longer than the others did.
     burst_until: Mono,
-    /// The received reports that are queued or proposed. Without this, every retry would add to the log of a shard that is already slow.
+    /// The first report of each received item that is queued or proposed. Without this, every retry would add to the log of a shard that
+    /// is already slow.
     received: BTreeSet<EstateReportId>,
     /// The same for chunks to backfill.
     backfilling: BTreeSet<ChunkId>,
@@ -71,6 +101,7 @@ impl Estates {
 
     pub fn note_changed(&mut self, chunk: ChunkId) {
         self.changed.insert(chunk);
+        self.batching.changes += 1;
     }
 
     /// The shard sends no reports at present.
@@ -91,6 +122,9 @@ impl Estates {
         let Some(game) = cx.machine.game() else { return };
         self.sent.retain(|_, sent| now.since(sent.since) < RETRY_AFTER);
         self.queue_acks(now, cx);
+        if self.batching.try_skip() {
+            return;
+        }
 
         let mut round = Vec::new();
         while round.len() < MAX_NEW
@@ -122,6 +156,7 @@ impl Estates {
             let home = map.shard_of(Bucket::of_player(cx.machine.seed(), &report.player));
             by_shard.entry(home.first).or_default().push(report);
         }
+        self.batching = Batching { destinations: by_shard.len(), ..Batching::default() };
         for (bucket, mut reports) in by_shard {
             while reports.len() > MAX_BATCH {
                 outbox.report_estates(bucket, reports.split_off(reports.len() - MAX_BATCH));
@@ -181,18 +216,21 @@ impl Estates {
     ) {
         let Some(game) = cx.machine.game() else { return };
         reports.retain(|report| cx.machine.owns(Input::Estate(report)));
-        outbox.acknowledge_estates(sender, reports.extract_if(.., |report| game.has_indexed(report)).collect());
+
+        // Reports are idempotent, so only a message that looks like a retry is worth a lookup for each.
+        if !cx.leads || reports.first().is_some_and(|report| game.has_indexed(report)) {
+            outbox.acknowledge_estates(sender, reports.extract_if(.., |report| game.has_indexed(report)).collect());
+        }
 
         let level = cx.machine.state().level();
         if !cx.leads || level < FeatureLevel::FOURTH || !cx.proposals.has_background_room() {
             return;
         }
-        reports.retain(|report| self.received.insert(report.id()));
 
         let mut queue = |item| cx.proposals.queue_background(item, Waiter::Shard(sender), REPORT_DEFERRAL);
         if level < FeatureLevel::FIFTH {
-            reports.into_iter().map(Item::Estate).for_each(queue);
-        } else if !reports.is_empty() {
+            reports.into_iter().filter(|report| self.received.insert(report.id())).map(Item::Estate).for_each(queue);
+        } else if reports.first().is_some_and(|first| self.received.insert(first.id())) {
             queue(Item::Estates(reports));
         }
     }
@@ -200,13 +238,16 @@ impl Estates {
     pub fn note_chosen(&mut self, input: Input<'_>) {
         match input {
             Input::Estate(_) | Input::Estates(_) => {
-                input.estate_reports().iter().for_each(|report| _ = self.received.remove(&report.id()));
+                if let Some(first) = input.estate_reports().first() {
+                    self.received.remove(&first.id());
+                }
             }
             Input::EstateAck(report) => {
                 if let Ok(at) = self.queued_acks.binary_search(&report.id()) {
                     self.queued_acks.remove(at);
                 }
             }
+            Input::EstateAcks(ids) if self.queued_acks == ids => self.queued_acks.clear(),
             Input::EstateAcks(ids) => self.queued_acks.retain(|id| ids.binary_search(id).is_err()),
             Input::Backfill(chunk) => _ = self.backfilling.remove(&chunk),
             Input::Write(_)
@@ -216,5 +257,28 @@ impl Estates {
             | Input::Report(..)
             | Input::Abort(_) => {}
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// How many rounds are skipped after one for so many shards, if so many owners change in each interval.
+    fn skipped(destinations: usize, changes: &[usize]) -> usize {
+        let mut batching = Batching { destinations, ..Batching::default() };
+        let skips = |count: &&usize| {
+            batching.changes += **count;
+            batching.try_skip()
+        };
+        changes.iter().take_while(skips).count()
+    }
+
+    #[test]
+    fn rounds_are_skipped_until_messages_are_full_the_stream_ends_or_a_second_has_passed() {
+        assert_eq!(skipped(64, &[100; 9]), 2);
+        assert_eq!(skipped(64, &[100, 3, 100]), 1);
+        assert_eq!(skipped(64, &[20; 9]), 4);
+        assert_eq!(skipped(10, &[20; 9]), 0, "a few players claim their farms");
     }
 }

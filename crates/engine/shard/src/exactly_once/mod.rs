@@ -111,6 +111,13 @@ impl RequestTable {
         self.level = level;
     }
 
+    /// Warms the CPU's cache for the verdicts on these commands.
+    pub fn prefetch<'a>(&self, tickets: impl Iterator<Item = &'a Ticket>) {
+        let mut previous = None;
+        let clients = tickets.map(|ticket| &ticket.client.0);
+        self.clients.prefetch(clients.filter(|client| previous.replace(*client) != Some(*client)));
+    }
+
     /// Checks a command at log time `now`.
     pub fn verdict(&self, ticket: &Ticket, now: Millis) -> Verdict {
         if ticket.number == FIRST_REQUEST

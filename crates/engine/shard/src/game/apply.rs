@@ -84,6 +84,16 @@ impl Game {
         self.0.expire_request_keys(now);
     }
 
+    /// Warms the CPU's cache for applying `inputs`.
+    pub(crate) fn prefetch<'a>(&self, inputs: impl Iterator<Item = Input<'a>> + Clone) {
+        let claimant = |input| {
+            let Input::Write(Envelope::Command(ticket, Command::Claim { .. })) = input else { return None };
+            Some(&ticket.player)
+        };
+        self.0.prefetch_claimants(inputs.clone().filter_map(claimant));
+        self.0.prefetch_index(inputs.flat_map(Input::estate_reports));
+    }
+
     /// Appends the events that are reported once for each slot.
     pub(crate) fn end_slot(&mut self, events: &mut Vec<Event>) {
         events.extend(self.0.take_changed_players().into_iter().map(Event::PlayerChanged));
@@ -93,7 +103,7 @@ impl Game {
     /// Applies `input` at log time `now`, and appends its events. [Its pages](Game::missing_to_apply) must be in memory.
     pub(crate) fn apply(&mut self, now: Millis, input: Input<'_>, events: &mut Vec<Event>) -> Output {
         let output = self.dispatch(now, input, events);
-        events.extend(self.0.take_side_payments().map(Event::PaymentDue));
+        self.0.take_side_payments().for_each(|channel| events.push(Event::PaymentDue(channel)));
         output
     }
 

@@ -83,6 +83,7 @@ enum Kind<'a> {
 
 impl Item {
     /// The item as an input of the game; `None` for an item of the engine.
+    #[inline]
     pub fn input(&self) -> Option<Input<'_>> {
         match self.kind() {
             Kind::Game(input) => Some(input),
@@ -98,6 +99,7 @@ impl Item {
         }
     }
 
+    #[inline]
     fn kind(&self) -> Kind<'_> {
         match self {
             Self::Write(envelope) => Kind::Game(Input::Write(envelope)),

@@ -198,7 +198,11 @@ impl Proposals {
         let take = self.measure_batch();
         let rest = self.queue.len() - take;
         (self.deferred, self.deferred_until) = (self.deferred.min(rest), (rest > 0).then_some(Mono(0)));
-        Some(self.queue.drain(..take).unzip())
+
+        // The leader may append the batch's causes.
+        let mut batch = (Vec::with_capacity(take + 1), Vec::with_capacity(take));
+        batch.extend(self.queue.drain(..take));
+        Some(batch)
     }
 
     /// The number of items in the next batch. Their payload no longer counts as queued.

@@ -31,6 +31,9 @@ use primitives::{Bucket, FeatureLevel, Millis};
 use std::collections::BTreeSet;
 use wire::{Directory, Order, OrderError, Refusal};
 
+/// A smaller batch has too few cache misses to overlap.
+const MIN_PREFETCHED_ITEMS: usize = 4;
+
 /// The result of applying one batch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Applied {
@@ -151,6 +154,8 @@ impl State {
             game.begin_slot(slot, self.log_time);
         }
         self.requests.prune(self.log_time);
+        self.prefetch(batch);
+
         let mut events = Vec::with_capacity(batch.items.len());
         let apply = |item: &Item| match item.input() {
             Some(input) => self.apply_input(input, &mut events),
@@ -162,6 +167,13 @@ impl State {
             game.end_slot(&mut events);
         }
         Applied { results, events }
+    }
+
+    fn prefetch(&self, batch: &Batch) {
+        let Some(game) = self.game().filter(|_| batch.items.len() >= MIN_PREFETCHED_ITEMS) else { return };
+        let inputs = batch.items.iter().filter_map(Item::input);
+        self.requests.prefetch(inputs.clone().filter_map(Input::ticket));
+        game.prefetch(inputs);
     }
 
     /// Passes an input to the game. A client's request is applied at most once.

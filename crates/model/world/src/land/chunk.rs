@@ -42,6 +42,16 @@ pub(super) fn distance(one: u16, other: u16) -> u32 {
     (one % CHUNK).abs_diff(other % CHUNK).max((one / CHUNK).abs_diff(other / CHUNK))
 }
 
+/// Makes room for one more element in a list about a chunk's fields. A list that outgrows its first allocation gets room for a small
+/// farm at once. The next checkpoint releases what stays unused.
+pub(super) fn reserve_one<T>(list: &mut Vec<T>) {
+    const FIRST: usize = 4;
+    const SMALL_FARM: usize = 32;
+    if list.len() == FIRST {
+        list.reserve(SMALL_FARM - FIRST);
+    }
+}
+
 impl Chunk {
     pub(super) fn plot(&self, offset: u16) -> Option<&Plot> {
         self.find(offset).ok().map(|at| &self.plots[at])
@@ -78,7 +88,16 @@ impl Chunk {
 
     /// How many fields `player` has here.
     pub(super) fn fields_of(&self, player: &PlayerName) -> u32 {
-        self.row_of(player).map_or(0, |row| self.owners[row].plots.into())
+        self.plots_of(player).into()
+    }
+
+    pub(super) fn plots_of(&self, player: &PlayerName) -> u16 {
+        self.row_of(player).map_or(0, |row| self.owners[row].plots)
+    }
+
+    /// Whether `player` has at least `count` fields here.
+    pub(super) fn has_at_least(&self, player: &PlayerName, count: usize) -> bool {
+        self.plots.len() >= count && usize::from(self.plots_of(player)) >= count
     }
 
     /// The offset and the owner of each field that has this building.
@@ -119,6 +138,7 @@ impl Chunk {
         let at = match self.find(offset) {
             Ok(at) => at,
             Err(at) => {
+                reserve_one(&mut self.plots);
                 self.plots.insert(at, Plot::with_version(offset, 0));
                 at
             }
@@ -317,8 +337,18 @@ impl Chunk {
 
     /// The row for `player`, which is added if there is none.
     fn row_for(&mut self, player: &PlayerName) -> OwnerIndex {
-        let free = || self.owners.iter().position(|owner| owner.plots == 0);
-        let row = self.row_of(player).or_else(free).unwrap_or_else(|| {
+        let mut row = None;
+        for (at, owner) in self.owners.iter().enumerate() {
+            if owner.plots == 0 {
+                row.get_or_insert(at);
+            } else if owner.name == *player {
+                row = Some(at);
+                break;
+            }
+        }
+
+        let row = row.unwrap_or_else(|| {
+            reserve_one(&mut self.owners);
             self.owners.push(Owner { name: *player, plots: 0 });
             self.owners.len() - 1
         });

@@ -121,6 +121,10 @@ impl Estates {
         self.players.reseed(secret);
     }
 
+    pub(super) fn prefetch<'a>(&self, players: impl Iterator<Item = &'a PlayerName>) {
+        self.players.prefetch(players);
+    }
+
     /// Counts one field more for `player` in `chunk`.
     pub(super) fn enter(&mut self, player: &PlayerName, chunk: ChunkId) {
         self.add(player, chunk, 1);

@@ -6,6 +6,7 @@
 //! From feature level 5, small estates share a checkpoint page, in *groups* that fill in the order of arrival. A wave of newcomers then
 //! appends a few pages, where a page for each name would rewrite most of the store's B-tree.
 
+use super::dirty_set::DirtySet;
 use super::page::{Page, PageFault};
 use super::{EstateReport, Land, PageError, PageKey};
 use crate::document::{Reader, Selection};
@@ -41,7 +42,7 @@ pub(super) struct EstateIndex {
     grouped: SeededMap<PlayerName, Entries>,
     /// The estates with a page of their own.
     single: SeededMap<PlayerName, Entries>,
-    changed_groups: BTreeSet<u32>,
+    changed_groups: DirtySet<u32>,
     changed_single: BTreeSet<PlayerName>,
 }
 
@@ -65,7 +66,7 @@ impl EstateIndex {
     fn update(&mut self, player: PlayerName, entry: IndexEntry, level: FeatureLevel) -> bool {
         // A merge may have brought groups into a log of level 4.
         let may_group = level >= FeatureLevel::FIFTH || self.grouped.get(&player).is_some();
-        if !may_group || self.single.get(&player).is_some() {
+        if !may_group || !self.single.is_empty() && self.single.get(&player).is_some() {
             self.changed_single.insert(player);
             return keep_latest(self.single.get_or_insert_with(player, Entries::new), entry);
         }
@@ -208,6 +209,11 @@ impl Land {
     pub fn indexed_estate(&self, player: &PlayerName) -> impl Iterator<Item = (ChunkId, u16)> {
         let entries = self.index.of(player).iter();
         entries.filter(|entry| entry.fields > 0).map(|entry| (entry.chunk, entry.fields))
+    }
+
+    /// Warms the CPU's cache for applying these reports.
+    pub fn prefetch_index<'a>(&self, reports: impl Iterator<Item = &'a EstateReport>) {
+        self.index.grouped.prefetch(reports.map(|report| &report.player));
     }
 
     /// Whether the index has `report` or a later one.

@@ -5,6 +5,8 @@
 //!
 //! Land from before feature level 4 is *backfilled* chunk by chunk, so that an upgrade does not stall a large shard.
 
+use super::chunk::reserve_one;
+use super::dirty_set::DirtySet;
 use super::page::Page;
 use super::{Land, PageKey};
 use crate::{ChunkId, PlayerName};
@@ -62,7 +64,7 @@ pub(super) struct EstateReports {
     /// The chunks that have a page in the last checkpoint. Most reports come and go between two checkpoints, and never get one.
     stored: BTreeSet<ChunkId>,
     /// The chunks whose page the next checkpoint writes or deletes.
-    changed: BTreeSet<ChunkId>,
+    changed: DirtySet<ChunkId>,
 }
 
 impl EstateReports {
@@ -109,6 +111,7 @@ impl EstateReports {
         }
 
         self.version += 1;
+        reserve_one(reports);
         reports.push((player, self.version));
         self.changed.insert(chunk);
     }
@@ -144,7 +147,7 @@ impl EstateReports {
         Self {
             pending: self.pending.extract_if(.., |chunk, _| moves(*chunk)).collect(),
             stored: self.stored.extract_if(.., |chunk| moves(*chunk)).collect(),
-            changed: BTreeSet::new(),
+            changed: DirtySet::default(),
             ..*self
         }
     }
@@ -169,10 +172,12 @@ impl Land {
     /// The unacknowledged reports of `chunk` whose versions are `wanted`.
     pub fn estate_reports(&self, chunk: ChunkId, wanted: impl Fn(u64) -> bool) -> impl Iterator<Item = EstateReport> {
         let reports = self.reports.pending.get(&chunk).into_iter().flatten();
+        // The owners of a chunk are adjacent in memory, whereas each costs cache misses in the ownership index.
+        let resident = self.chunks.get(&chunk);
         reports.filter(move |(_, version)| wanted(*version)).map(move |&(player, version)| EstateReport {
             chunk,
             player,
-            fields: self.estates.fields_in(&player, chunk),
+            fields: resident.map_or_else(|| self.estates.fields_in(&player, chunk), |it| it.plots_of(&player)),
             version,
         })
     }

@@ -112,9 +112,9 @@ impl Land {
         if !terrain.claimable() {
             return Err(Rejection::NotClaimable { field, terrain });
         }
-        let has = known.map_or(0, |chunk| chunk.fields_of(&player)) as usize;
         let limit = self.rules.fields_per_chunk;
-        if has + incoming >= limit as usize {
+        let allowed = (limit as usize).saturating_sub(incoming);
+        if known.map_or(allowed == 0, |chunk| chunk.has_at_least(&player, allowed)) {
             return Err(Rejection::TooManyInChunk { field, player, limit });
         }
 

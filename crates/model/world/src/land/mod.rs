@@ -30,7 +30,7 @@
 //! | `reconcile` | settling payments, errands and trades after a shard has lost the end of its log |
 //! | `chunk`, `plot` | fields in memory, compactly |
 //! | `page`, `page_formats` | the keys, encoding and types of checkpoint pages |
-//! | `residency` | checkpoints, recovery, and the cache of chunks and of the journal's segments |
+//! | `residency`, `dirty_set` | checkpoints, recovery, and the cache of chunks and of the journal's segments |
 //! | `split` | splitting and merging |
 //!
 //! Invariants: a rejection changes nothing; a field's version counts its changes and never goes back, not even when the
@@ -45,6 +45,7 @@ mod camps;
 mod changes;
 mod cheers;
 mod chunk;
+mod dirty_set;
 mod documents;
 mod errand_receiver;
 mod errand_sender;
@@ -79,6 +80,7 @@ pub use actions::ActionEffects;
 pub use audit::{Imbalance, Totals, audit};
 use bindings::Bindings;
 use chunk::Chunk;
+use dirty_set::DirtySet;
 use documents::DocumentSet;
 use errand_receiver::ErrandHistory;
 use errand_sender::Activities;
@@ -163,7 +165,7 @@ pub struct Land {
 #[derive(Clone, Debug, Default)]
 struct Changes {
     head: bool,
-    chunks: BTreeSet<ChunkId>,
+    chunks: DirtySet<ChunkId>,
     players: BTreeSet<PlayerName>,
     channels: BTreeSet<(Bucket, PlayerName)>,
     estates: BTreeSet<PlayerName>,
@@ -258,6 +260,11 @@ impl Land {
         self.estates.reseed(secret);
         self.index.reseed(secret);
         self.request_keys.reseed(secret);
+    }
+
+    /// Warms the CPU's cache for the claims of these players.
+    pub fn prefetch_claimants<'a>(&self, players: impl Iterator<Item = &'a PlayerName>) {
+        self.estates.prefetch(players);
     }
 
     /// Replaces the rules.
@@ -482,6 +489,7 @@ impl Land {
     }
 
     /// The channels with a payment that no outcome shows: a helper's reward, or the news of a lost camp. Each is returned once.
+    #[inline]
     pub fn take_side_payments(&mut self) -> impl Iterator<Item = Debt> {
         std::iter::from_fn(|| self.side_payments.pop_first())
     }

@@ -19,7 +19,8 @@ impl Land {
     }
 
     pub(super) fn bind_request_key(&mut self, now: Millis, key: u128, binding: Binding) {
-        let value = rmp_serde::to_vec(&binding).expect("writing to memory, of types that have a length");
+        let mut value = Vec::with_capacity(size_of::<Binding>());
+        rmp_serde::encode::write(&mut value, &binding).expect("writing to memory, of types that have a length");
         self.request_keys.insert(now, key, &value);
         self.request_keys.truncate(MAX_KEYS);
     }
