@@ -17,6 +17,7 @@ use crate::sites::SiteFinder;
 use crate::subscriptions::{LandStream, Subscribers};
 use crate::trace::Wait;
 use client_proto::{ClientProto, Details, Success};
+use futures_util::future::{FutureExt, OptionFuture};
 use paxos::NodeId;
 use placement::ShardId;
 use std::collections::{BTreeMap, HashMap};
@@ -25,6 +26,7 @@ use std::pin::Pin;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
+use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot, watch};
 use transport::{ClientEndpoint, ClientTuning, ClusterCert, WanSite};
 use wire::codec::{MAX_CLIENT_FRAME, MAX_REQUEST_FRAME};
@@ -358,12 +360,13 @@ impl Client {
         }
     }
 
-    pub(crate) async fn ask(&self, operation: Operation) -> Result<Success, Error> {
-        self.ask_detailed(operation).await.0
+    pub(crate) fn ask(&self, operation: Operation) -> impl Future<Output = Result<Success, Error>> {
+        self.ask_detailed(operation).map(|(result, _)| result)
     }
 
-    pub(crate) async fn ask_detailed(&self, operation: Operation) -> Outcome {
-        outcome(self.start(operation).await).await
+    /// Starts the operation at once if there is room, so that neither this future nor its callers' need to hold it.
+    pub(crate) fn ask_detailed(&self, operation: Operation) -> impl Future<Output = Outcome> {
+        self.start(operation).then(outcome)
     }
 
     /// Starts an operation unless that would have to wait.
@@ -386,11 +389,14 @@ impl Client {
         outcomes
     }
 
-    async fn start(&self, operation: Operation) -> oneshot::Receiver<Outcome> {
+    fn start(&self, operation: Operation) -> impl Future<Output = oneshot::Receiver<Outcome>> {
         let (caller, receiver) = oneshot::channel();
         // If the driver has ended, the dropped caller says so.
-        let _ = self.inner.calls.send(Call::Start(operation, Waiter::One(caller))).await;
-        receiver
+        let blocked = match self.inner.calls.try_send(Call::Start(operation, Waiter::One(caller))) {
+            Err(TrySendError::Full(call)) => Some(Box::pin(self.inner.calls.send(call))),
+            Ok(()) | Err(TrySendError::Closed(_)) => None,
+        };
+        OptionFuture::from(blocked).map(|_| receiver)
     }
 
     /// Waits until every known node was dialled once. A client that has only just connected must not report the others as silent.

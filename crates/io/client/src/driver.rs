@@ -31,6 +31,8 @@ use world::{Bucket, Millis, PlayerName, RuleBook};
 
 /// The most entries taken from a queue in one round.
 const MAX_PER_ROUND: usize = 1_024;
+/// A yield costs a system call, and a client with fewer operations has little to batch.
+const MIN_OPERATIONS_TO_YIELD: usize = 8;
 /// The most requests in one frame, if they are small enough.
 const REQUESTS_PER_FRAME: usize = 2_048;
 /// The largest size of a request in bytes; a query for many fields takes nine for each.
@@ -245,22 +247,30 @@ impl Driver {
     pub async fn run(mut self) {
         let mut calls = Vec::new();
         let mut events = Vec::new();
+        let mut timer = std::pin::pin!(sleep_until(self.begin));
         while !(self.draining && self.proto.in_flight() == 0 && self.backlog.is_empty()) {
             let next = self.proto.next_timeout();
             let wake = next.map(|next| self.begin + Duration::from_micros(next.0));
+            // Most deadlines are cancelled by an answer. Waking once in vain costs less than moving the timer for each.
+            if let Some(wake) = wake.filter(|wake| timer.is_elapsed() || *wake < timer.deadline()) {
+                timer.as_mut().reset(wake);
+            }
+
             let room = if self.draining || !self.backlog.is_empty() { 0 } else { MAX_PER_ROUND };
             tokio::select! {
                 biased;
                 _ = self.events.recv_many(&mut events, MAX_PER_ROUND) => {}
                 taken = self.calls.recv_many(&mut calls, room), if room > 0 => self.draining = taken == 0,
                 () = self.subscribers.changed() => {}
-                () = sleep_until(wake.unwrap_or(self.begin)), if wake.is_some() => {}
+                () = &mut timer, if wake.is_some() => {}
                 // Everything has ended without an answer from the network: there is room for what was held back.
                 () = std::future::ready(()), if !self.backlog.is_empty() && self.proto.in_flight() == 0 => {}
             }
             // Other tasks on this thread may have something to send as well; after this yield it goes into the same
             // round and the same frames.
-            tokio::task::yield_now().await;
+            if self.proto.in_flight() + calls.len() >= MIN_OPERATIONS_TO_YIELD {
+                tokio::task::yield_now().await;
+            }
             while events.len() < MAX_PER_ROUND {
                 let Ok(more) = self.events.try_recv() else { break };
                 events.push(more);

@@ -18,13 +18,11 @@ use crate::handover::Handover;
 use crate::live::{Hub, Inboxes};
 use crate::meters::Meters;
 use crate::routes::health::{OnceConnected, Readiness};
-use crate::routes::operator_auth::AdminListener;
-use crate::routes::{self, metrics::MetricsSource, middleware::cors};
+use crate::routes::{self, Listener, metrics::MetricsSource, middleware::cors};
 use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
 use crate::server::http::{serve, shutdown_signalled};
 use crate::server::tls::{Certificate, CertificateWatcher, acceptor};
 use crate::state::AppState;
-use axum::Extension;
 use std::convert::Infallible;
 use std::net::TcpListener;
 use std::num::NonZeroUsize;
@@ -272,7 +270,13 @@ async fn run(
     tokio::spawn(follow_news(app.clone()));
     tokio::spawn(notes::record_all(app.clone(), notes));
     tokio::spawn(cleanup::run(app.clone(), leads_directory));
-    let service = routes::service(&app, readiness.clone(), metrics.clone(), Some(cors), settings.tell_nodes);
+    let service = routes::service(
+        &app,
+        readiness.clone(),
+        metrics.clone(),
+        Listener::Public(Box::new(cors)),
+        settings.tell_nodes,
+    );
     let limiter = |limits| ConnectionLimiter::new(limits, app.meters.refused.clone());
     let shutdown = || {
         let mut stopping = controls.stop.subscribe();
@@ -280,9 +284,7 @@ async fn run(
     };
     let operators = async {
         let Some(admin) = admin else { return Ok(()) };
-        // This address needs no token, so no page of another origin may read its answers.
-        let mut service = routes::service(&app, readiness, metrics, None, settings.tell_nodes);
-        service.routes = service.routes.layer(Extension(AdminListener));
+        let service = routes::service(&app, readiness, metrics, Listener::Admin, settings.tell_nodes);
         serve(admin, service, None, settings.timeouts, limiter(ADMIN_LIMITS), shutdown()).await
     };
     let public = serve(listener, service, tls, settings.timeouts, limiter(limits), shutdown());

@@ -92,7 +92,8 @@ impl AppState {
     pub async fn check_birth(&self, token: &Verified) -> Result<(), Problem> {
         let recoveries = *self.births.recoveries().borrow();
         let Some(account) = token.required_account(recoveries) else { return Ok(()) };
-        self.births.check(account).await
+        // Boxed, because few tokens need it.
+        Box::pin(self.births.check(account)).await
     }
 
     /// Like [`AppState::verify`], for a token that must be a player's.

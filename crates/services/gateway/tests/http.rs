@@ -82,7 +82,7 @@ impl Server {
         let refused = Arc::new(AtomicU64::new(0));
         let limiter = ConnectionLimiter::new(limits, Counter::from_arc(refused.clone()));
         let service = Service {
-            routes,
+            routes: Arc::new(routes),
             at_capacity: at_capacity_routes(),
             timed_out: timed_out_routes(),
             slow_log: Arc::default(),

@@ -253,10 +253,9 @@ impl Service {
     /// Binds `id` unless it is bound, and returns the binding in force.
     #[doc(hidden)]
     pub async fn bind(&self, id: BindingId, binding: Binding) -> Result<Binding, Error> {
-        let ActionOutcome::Bound(first) = self.act(Action::Bind(id, binding)).await? else {
-            return Err(mismatched_answer());
-        };
-        Ok(first)
+        // A binding is idempotent and not audited, so it needs no key of its own.
+        let (outcome, ..) = self.act_with_key(Action::Bind(id, binding), "-".to_owned()).await?;
+        if let ActionOutcome::Bound(first) = outcome { Ok(first) } else { Err(mismatched_answer()) }
     }
 
     /// Whom `id` belongs to.

@@ -33,8 +33,9 @@ struct Limiters {
     settings: ReloadableSettings,
     addresses: KeyedLimit<IpAddr>,
     players: KeyedLimit<PlayerName>,
-    /// The same rate, with room for a batch beyond the burst of `players`, which can charge no more than its burst.
-    batches: KeyedLimit<PlayerName>,
+    /// The same rate, with room for a batch beyond the burst of `players`, which can charge no more than its burst. `None` if
+    /// every batch fits that burst.
+    batches: Option<KeyedLimit<PlayerName>>,
     registrations: Option<KeyedLimit<IpAddr>>,
 }
 
@@ -63,10 +64,11 @@ impl RateLimits {
     pub fn commands(&self, player: PlayerName, count: usize) -> Result<(), Problem> {
         let (limiters, count) = (self.current(), u32::try_from(count).unwrap_or(u32::MAX));
         let taken = limiters.players.take(&player, count).and_then(|()| {
+            let Some(batches) = &limiters.batches else { return Ok(()) };
             // The retry must also wait for what `players` has just charged.
             let rate = limiters.settings.commands_per_s.max(1);
             let refill_ms = (u64::from(count.min(rate.saturating_mul(2))) * 1_000).div_ceil(rate.into());
-            limiters.batches.take(&player, count).map_err(|wait_ms| wait_ms.max(refill_ms))
+            batches.take(&player, count).map_err(|wait_ms| wait_ms.max(refill_ms))
         });
         taken.map_err(|wait_ms| Problem::too_many(player.as_str(), wait_ms))
     }
@@ -98,7 +100,7 @@ impl Limiters {
         Self {
             addresses: KeyedLimit::new(quota(settings.requests_per_s)),
             players: KeyedLimit::new(commands),
-            batches: KeyedLimit::new(commands.allow_burst(commands.burst_size().max(MAX_BATCH))),
+            batches: (commands.burst_size() < MAX_BATCH).then(|| KeyedLimit::new(commands.allow_burst(MAX_BATCH))),
             registrations: settings
                 .accounts
                 .registrations_per_hour
@@ -211,7 +213,7 @@ mod tests {
     fn every_command_of_a_batch_counts() {
         let (limits, scrat) = (RateLimits::new(settings()), "scrat".parse().unwrap());
         assert!(limits.commands(scrat, 256).is_ok());
-        let wait_ms = limits.current().batches.take(&scrat, 256).unwrap_err();
+        let wait_ms = limits.current().batches.as_ref().unwrap().take(&scrat, 256).unwrap_err();
         assert!((120_000..=128_000).contains(&wait_ms), "{wait_ms} ms for 256 commands at 2 a second");
     }
 

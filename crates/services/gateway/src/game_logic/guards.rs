@@ -5,7 +5,7 @@
 use crate::game_server::{RequestKind, shortened};
 use crate::state::AppState;
 use client::{Error, Player, Reply, Submission};
-use futures_util::future::try_join_all;
+use futures_util::future::{FutureExt, try_join_all};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use world::rules::logic::Verdict;
@@ -56,12 +56,27 @@ struct Ruling {
 }
 
 /// Submits a command.
-pub async fn submit(app: &AppState, rules: &RuleBook, player: &Player, submission: Submission) -> Decided {
+pub fn submit(
+    app: &AppState,
+    rules: &RuleBook,
+    player: &Player,
+    submission: Submission,
+) -> impl Future<Output = Decided> {
+    if rules.mechanics.logic.guard(submission.command()).is_none()
+        && let Some(started) = player.try_submit(&submission)
+    {
+        return started.map(|result| Decided { result, message: None }).left_future();
+    }
+
+    // Boxed, so that a simple command does not pay for this future.
+    Box::pin(submit_in_steps(app, rules, player, submission)).right_future()
+}
+
+async fn submit_in_steps(app: &AppState, rules: &RuleBook, player: &Player, submission: Submission) -> Decided {
     if rules.mechanics.logic.guard(submission.command()).is_none() {
         return Decided { result: player.submit(submission).await, message: None };
     }
 
-    // Boxed, so that a verb without a guard does not pay for this future.
     match Box::pin(consult(app, rules, player, submission.command())).await {
         Ok(ruling) => {
             let result = player.submit(submission.with_verdict(ruling.verdict)).await;

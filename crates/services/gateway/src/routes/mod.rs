@@ -7,9 +7,11 @@
 //! | `pages`, `page_cache` | the embedded web pages, compressed once |
 //! | `health`, `metrics` | `/healthz`, `/readyz` and `/metrics` |
 //! | `operator_auth` | restricts routes to operators |
-//! | `middleware` | rate limit, CORS, compression, closing connections before shutdown |
+//! | `dispatch` | what precedes every route: CORS, the rate limit, load shedding |
+//! | `middleware` | the settings of CORS and compression |
 
 pub mod api;
+mod dispatch;
 pub mod health;
 pub mod metrics;
 pub mod middleware;
@@ -20,25 +22,32 @@ pub mod socket;
 
 use crate::server::http::{Service, at_capacity_routes, timed_out_routes, with_fallbacks};
 use crate::state::AppState;
-use axum::Router;
 use axum::middleware::from_fn_with_state;
+use axum::{Extension, Router};
+use dispatch::Dispatcher;
 use health::Readiness;
 use metrics::MetricsSource;
 use std::sync::Arc;
 use tower::util::option_layer;
 use tower_http::cors::CorsLayer;
 
-/// All routes, with their middleware. Without `cors`, only pages of the same origin can read the answers.
+/// The address on which routes are served.
+pub enum Listener {
+    /// For everybody, and for the pages of these origins.
+    Public(Box<CorsLayer>),
+    /// It needs no token, so no page of another origin may read its answers.
+    Admin,
+}
+
+/// All routes, with their middleware.
 pub fn service(
     app: &Arc<AppState>,
     readiness: Arc<dyn Readiness>,
     source: Arc<dyn MetricsSource>,
-    cors: Option<CorsLayer>,
+    listener: Listener,
     has_peers: bool,
 ) -> Service {
-    let limited = api::routes(app.clone())
-        .merge(socket::routes(app.clone()))
-        .layer(from_fn_with_state(app.clone(), middleware::rate_limit));
+    let api = api::routes(app.clone()).merge(socket::routes(app.clone()));
     let monitoring = metrics::routes(source)
         .layer(from_fn_with_state(app.clone(), operator_auth::require))
         .merge(health::routes(readiness.clone()).layer(from_fn_with_state(app.clone(), operator_auth::mark_untrusted)));
@@ -46,14 +55,15 @@ pub fn service(
         .layer(middleware::compression(middleware::DENSE_COMPRESSION))
         .layer(from_fn_with_state(page_cache::new(), page_cache::serve));
 
-    // No route accepts the method of a CORS preflight request, so the CORS layer must wrap the fallbacks.
-    let routes = with_fallbacks(monitoring.merge(pages).merge(limited)).layer((
-        middleware::compression(middleware::FAST_COMPRESSION),
-        option_layer(cors.clone()),
-        middleware::close_when_stopping(readiness),
-    ));
+    let router =
+        with_fallbacks(monitoring.merge(pages).merge(api)).layer(middleware::compression(middleware::FAST_COMPRESSION));
+
+    let (router, cors) = match listener {
+        Listener::Public(cors) => (router, Some(*cors)),
+        Listener::Admin => (router.layer(Extension(operator_auth::AdminListener)), None),
+    };
     Service {
-        routes,
+        routes: Arc::new(Dispatcher { app: app.clone(), router, readiness, cors: cors.clone() }),
         at_capacity: at_capacity_routes().layer(option_layer(cors.clone())),
         timed_out: timed_out_routes().layer(option_layer(cors)),
         slow_log: app.slow_log.clone(),

@@ -12,6 +12,7 @@ use axum::{
     http::{HeaderValue, Method, StatusCode, Uri, header},
     response::Response,
 };
+use futures_util::future::{BoxFuture, FutureExt};
 use hyper::{body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use socket2::SockRef;
@@ -64,11 +65,25 @@ const ACCEPT_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 #[derive(Clone, Copy, Debug)]
 pub struct ClientAddr(pub IpAddr);
 
+/// Answers requests.
+pub trait Handler: Send + Sync {
+    /// The response to a request from this address.
+    fn respond(&self, request: Request, from: ClientAddr) -> BoxFuture<'_, Response>;
+}
+
+impl Handler for Router {
+    fn respond(&self, mut request: Request, from: ClientAddr) -> BoxFuture<'_, Response> {
+        request.extensions_mut().insert(from);
+        DefaultBodyLimit::max(MAX_BODY_BYTES).apply(&mut request);
+        Box::pin(self.clone().oneshot(request).map(|Ok(response)| response))
+    }
+}
+
 /// The routes of a server.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Service {
     /// For connections within the limit.
-    pub routes: Router,
+    pub routes: Arc<dyn Handler>,
     /// For connections above the limit: see [`at_capacity_routes`].
     pub at_capacity: Router,
     /// For requests that have timed out: see [`timed_out_routes`].
@@ -89,6 +104,7 @@ pub async fn serve(
     shutdown: impl Future<Output = ()> + Send,
 ) -> io::Result<()> {
     let Service { routes, at_capacity, timed_out, slow_log } = service;
+    let at_capacity: Arc<dyn Handler> = Arc::new(at_capacity);
     let (stop, stopping) = watch::channel(false);
     let mut connections = JoinSet::new();
     let mut shutdown = pin!(shutdown);
@@ -163,7 +179,7 @@ async fn refuse() -> Problem {
 /// The routes as one connection sees them. The limits are applied here and not as layers, because each layer of a `Router` costs every
 /// request a clone of all layers within it.
 struct ConnectionRoutes {
-    routes: Router,
+    routes: Arc<dyn Handler>,
     timed_out: Router,
     slow_log: Arc<SlowLog>,
     from: ClientAddr,
@@ -172,40 +188,40 @@ struct ConnectionRoutes {
 }
 
 impl ConnectionRoutes {
-    /// Adds the request's id and timing to its response.
-    async fn respond(&self, request: Request) -> Response {
-        let (ids, method, uri) = (RequestIds::of(request.headers()), request.method().clone(), request.uri().clone());
-        let (mut response, timing) = Timing::of(pin!(self.respond_within_limits(request))).await;
+    /// Limits the response time, and adds the request's id and timing. This is no `async fn`, whose future would hold the request.
+    fn respond(&self, request: Request) -> impl Future<Output = Response> {
+        let ids = RequestIds::of(request.headers());
+        let method = request.method().clone();
+        let uri = request.uri().clone();
+        let origin = request.headers().get(header::ORIGIN).cloned();
+        let work = self.routes.respond(request, self.from);
 
-        if !is_long_poll(&uri) {
-            let label = Label {
-                id: format_args!("{}", ids.id.to_str().unwrap_or_default()),
-                trace_id: ids.trace.as_ref().and_then(|id| id.to_str().ok()),
-                request: format_args!("{method} {} {}", uri.path(), response.status().as_u16()),
+        async move {
+            let (response, timing) = Timing::of(pin!(time::timeout(self.timeout, work))).await;
+            let mut response = match response {
+                Ok(response) => response,
+                Err(_) => self.respond_to_timeout(origin).await,
             };
-            self.slow_log.record(label, &timing);
-        }
 
-        response.headers_mut().insert(&REQUEST_ID, ids.id);
-        response.headers_mut().insert(&SERVER_TIMING, timing.header());
-        response
+            if !is_long_poll(&uri) {
+                let label = Label {
+                    id: format_args!("{}", ids.id.to_str().unwrap_or_default()),
+                    trace_id: ids.trace.as_ref().and_then(|id| id.to_str().ok()),
+                    request: format_args!("{method} {} {}", uri.path(), response.status().as_u16()),
+                };
+                self.slow_log.record(label, &timing);
+            }
+
+            response.headers_mut().insert(&REQUEST_ID, ids.id);
+            response.headers_mut().insert(&SERVER_TIMING, timing.header());
+            if self.limiter.is_nearly_full() { close_after(response) } else { response }
+        }
     }
 
-    /// Limits the body size and the response time, and disables keep-alive when permits are scarce.
-    async fn respond_within_limits(&self, mut request: Request) -> Response {
-        request.extensions_mut().insert(self.from);
-        DefaultBodyLimit::max(MAX_BODY_BYTES).apply(&mut request);
-        let origin = request.headers().get(header::ORIGIN).cloned();
-        let response = match time::timeout(self.timeout, self.routes.clone().oneshot(request)).await {
-            Ok(Ok(response)) => response,
-            Err(_) => {
-                let mut request = Request::new(Body::empty());
-                request.headers_mut().extend(origin.map(|origin| (header::ORIGIN, origin)));
-                let Ok(response) = self.timed_out.clone().oneshot(request).await;
-                response
-            }
-        };
-        if self.limiter.is_nearly_full() { close_after(response) } else { response }
+    fn respond_to_timeout(&self, origin: Option<HeaderValue>) -> BoxFuture<'_, Response> {
+        let mut request = Request::new(Body::empty());
+        request.headers_mut().extend(origin.map(|origin| (header::ORIGIN, origin)));
+        self.timed_out.respond(request, self.from)
     }
 }
 
@@ -293,9 +309,7 @@ async fn serve_connection(
     let mut stream = TimeoutStream::new(stream);
     stream.set_write_timeout(Some(timeouts.write));
     let routes = &routes;
-    let respond = move |request: Request<Incoming>| async move {
-        Ok::<_, Infallible>(routes.respond(request.map(Body::new)).await)
-    };
+    let respond = move |request: Request<Incoming>| routes.respond(request.map(Body::new)).map(Ok::<_, Infallible>);
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .keep_alive(keep_alive)

@@ -1,6 +1,6 @@
 //! `POST /v1/fields/...`: two routes for each verb, for one field and for many, and their OpenAPI descriptions.
 
-use super::extract::{Body, Field, IdempotencyKey, invalid_body};
+use super::extract::{Body, Field, IdempotencyKey, RawBody, invalid_body};
 use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
 use super::session::ClientSession;
 use crate::cluster::{commands, idempotency};
@@ -9,10 +9,11 @@ use crate::protocol::problem::{Details, Problem};
 use crate::state::AppState;
 use api_json::{Argument, Arguments};
 use axum::Router;
-use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
-use axum::response::Response;
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, Method, StatusCode};
+use axum::response::{IntoResponse, Response};
 use axum::routing::post;
+use futures_util::FutureExt;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use utoipa::Modify;
@@ -27,10 +28,36 @@ const VERB_PLACEHOLDER: &str = "{verb}";
 /// A route for each verb.
 pub fn routes(router: Router<Arc<AppState>>) -> Router<Arc<AppState>> {
     Verb::ALL.iter().fold(router, |router, &verb| {
-        let one = move |state, field, headers, extracted, body| submit(verb, state, field, headers, extracted, body);
+        let one = move |State(app): State<Arc<AppState>>, Field(field), request| async move {
+            FieldCommand { verb, field }.respond(&app, request).await
+        };
         let many = move |state, headers, key, body| submit_each(verb, state, headers, key, body);
         router.route(&path(verb.word()), post(one)).route(&path_of_many(verb.word()), post(many))
     })
+}
+
+/// The path of a command on one field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FieldCommand {
+    verb: Verb,
+    field: FieldId,
+}
+
+impl FieldCommand {
+    /// Recognizes the plain form of such a request. The router takes the other forms, and explains what is wrong with them.
+    pub fn of(request: &Request) -> Option<Self> {
+        let path = request.uri().path().strip_prefix("/v1/fields/").filter(|_| request.method() == Method::POST)?;
+        let (x, rest) = path.split_once('/')?;
+        let (y, verb) = rest.split_once('/')?;
+
+        let number = |text: &str| text.parse().ok().filter(|_| !text.starts_with('+'));
+        Some(Self { verb: verb.parse().ok()?, field: FieldId::new(number(x)?, number(y)?).ok()? })
+    }
+
+    pub fn respond(self, app: &AppState, request: Request) -> impl Future<Output = Response> {
+        let (head, body) = request.into_parts();
+        submit(app, self, head.headers, body).map(IntoResponse::into_response)
+    }
 }
 
 fn path(verb: &str) -> String {
@@ -58,21 +85,25 @@ fn path_of_many(verb: &str) -> String {
     security(("token" = []))
 )]
 async fn submit(
-    verb: Verb,
-    State(app): State<Arc<AppState>>,
-    Field(field): Field,
+    app: &AppState,
+    target: FieldCommand,
     headers: HeaderMap,
-    (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
-    Body(body): Body<Map<String, Value>>,
+    body: axum::body::Body,
 ) -> Result<Response, Problem> {
-    let client = app.client()?;
+    let FieldCommand { verb, field } = target;
+    let IdempotencyKey(key) = IdempotencyKey::of(&headers)?;
+    let session = ClientSession::of(&headers)?;
+    let Body(body) = RawBody::read(body).await?.parse()?;
+    let rules = app.client()?.rules();
     let player = app.require_player(&headers).await?;
-    let rules = client.rules();
-    let arguments = arguments(verb, body, verb.arguments().contains(&Arguments::VERSION))?;
-    let command = commands::parse(verb, field, &arguments, &rules)?;
+    // They are cheaper to free while they are in the CPU's cache.
+    drop(headers);
+
+    let takes_version = verb.arguments().contains(&Arguments::VERSION);
+    let command = commands::parse(verb, field, &arguments(verb, body, takes_version)?, &rules)?;
     app.charge_commands(player, 1)?;
 
-    let Decided { result, message } = submit_once(&app, player, key.as_deref(), command).await?;
+    let Decided { result, message } = submit_once(app, player, key.as_deref(), command).await?;
     let response = match &result {
         Ok(reply) => no_store(StatusCode::OK, &api_json::Done::new(reply, &rules)?),
         Err(error) => {
@@ -233,4 +264,22 @@ fn register_body(name: String, schema: Object, required: Required, document: &mu
     schemas.insert(name.clone(), schema.into());
     let content = Content::new(Some(Ref::from_schema_name(name)));
     RequestBodyBuilder::new().content("application/json", content).required(Some(required)).build()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_post_with_a_field_and_a_verb_skips_the_router() {
+        let of = |method, rest| {
+            let request = Request::builder().method(method).uri(format!("/v1/fields/{rest}"));
+            FieldCommand::of(&request.body(axum::body::Body::empty()).unwrap())
+        };
+        assert_eq!(of("POST", "5/6/tend"), Some(FieldCommand { verb: Verb::Tend, field: "5,6".parse().unwrap() }));
+        assert_eq!(of("GET", "5/6/tend"), None);
+        for other in ["5/6/take", "5/6/cheer", "5/6/tend/", "tend", "+5/6/tend", "%35/6/tend", "1000000/6/tend"] {
+            assert_eq!(of("POST", other), None, "{other}");
+        }
+    }
 }

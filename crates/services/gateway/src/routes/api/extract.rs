@@ -2,11 +2,13 @@
 
 use crate::cluster::reads;
 use crate::protocol::problem::{Kind, Problem};
+use crate::server::http::MAX_BODY_BYTES;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
-use axum::http::StatusCode;
+use axum::http::HeaderMap;
 use axum::http::request::Parts;
 use client::{Consistency, ReadOptions};
+use http_body_util::{BodyExt, LengthLimitError, Limited};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use utoipa::IntoParams;
@@ -75,15 +77,8 @@ pub struct RawBody(pub Bytes);
 impl<S: Send + Sync> FromRequest<S> for RawBody {
     type Rejection = Problem;
 
-    async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
-        let bytes = Bytes::from_request(request, state).await.map_err(|error| match error.status() {
-            StatusCode::PAYLOAD_TOO_LARGE => Problem::new(
-                Kind::TooLarge,
-                format!("a body has at most {} bytes", crate::server::http::MAX_BODY_BYTES),
-            ),
-            _ => Problem::bad_request(format!("the body did not arrive completely: {error}")),
-        })?;
-        Ok(Self(bytes.slice_ref(bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&bytes).trim_ascii())))
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        Self::read(request.into_body()).await
     }
 }
 
@@ -94,9 +89,27 @@ pub struct Body<T>(pub T);
 impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
     type Rejection = Problem;
 
-    async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
-        let RawBody(bytes) = RawBody::from_request(request, state).await?;
-        let text = match &bytes[..] {
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        RawBody::read(request.into_body()).await?.parse()
+    }
+}
+
+impl RawBody {
+    pub async fn read(body: axum::body::Body) -> Result<Self, Problem> {
+        let collected = Limited::new(body, MAX_BODY_BYTES).collect().await.map_err(|error| {
+            if error.is::<LengthLimitError>() {
+                Problem::new(Kind::TooLarge, format!("a body has at most {MAX_BODY_BYTES} bytes"))
+            } else {
+                Problem::bad_request(format!("the body did not arrive completely: {error}"))
+            }
+        });
+
+        let bytes = collected?.to_bytes();
+        Ok(Self(bytes.slice_ref(bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&bytes).trim_ascii())))
+    }
+
+    pub fn parse<T: DeserializeOwned>(self) -> Result<Body<T>, Problem> {
+        let text = match &self.0[..] {
             b"" | b"null" => b"{}",
             text => text,
         };
@@ -107,7 +120,7 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
             );
             return Err(Problem::bad_request(what));
         }
-        serde_json::from_slice(text).map(Self).map_err(|error| invalid_body(&error))
+        serde_json::from_slice(text).map(Body).map_err(|error| invalid_body(&error))
     }
 }
 
@@ -153,7 +166,13 @@ impl<S: Send + Sync> FromRequestParts<S> for IdempotencyKey {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
-        let Some(value) = parts.headers.get("idempotency-key") else { return Ok(Self(None)) };
+        Self::of(&parts.headers)
+    }
+}
+
+impl IdempotencyKey {
+    pub fn of(headers: &HeaderMap) -> Result<Self, Problem> {
+        let Some(value) = headers.get("idempotency-key") else { return Ok(Self(None)) };
         let key = unquoted(value.to_str().unwrap_or_default());
         let good = (1..=64).contains(&key.len()) && key.bytes().all(|byte| byte.is_ascii_graphic() || byte == b' ');
         if good {

@@ -55,6 +55,7 @@ use axum::middleware::from_fn_with_state;
 use axum::routing::{get, post};
 use std::sync::Arc;
 
+pub use commands::FieldCommand;
 pub use openapi::document;
 pub use session::SESSION;
 

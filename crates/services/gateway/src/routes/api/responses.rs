@@ -224,8 +224,17 @@ pub fn no_store(status: StatusCode, object: &impl Serialize) -> Response {
 }
 
 fn json_response(status: StatusCode, json: Vec<u8>) -> Response {
-    let headers = [(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "no-store")];
-    (status, headers.map(|(name, value)| (name, HeaderValue::from_static(value))), Body::from(json)).into_response()
+    /// With those of the session, CORS and tracing.
+    const HEADERS: usize = 12;
+
+    let mut response = Response::new(Body::from(json));
+    *response.status_mut() = status;
+
+    let headers = response.headers_mut();
+    headers.reserve(HEADERS);
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    response
 }
 
 /// The response to a failed command: 409 with the `refusal` if the game's rules rejected it, and otherwise problem details.

@@ -6,7 +6,7 @@ use crate::protocol::problem::Problem;
 use crate::state::AppState;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use axum::http::{HeaderName, HeaderValue};
+use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use axum::response::Response;
 use client::{Client, Consistency, Error, ReadOptions};
 use wire::{Level, Receipt, Session};
@@ -26,15 +26,19 @@ impl<S: Send + Sync> FromRequestParts<S> for ClientSession {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
-        let Some(value) = parts.headers.get(&SESSION) else { return Ok(Self(None)) };
+        Self::of(&parts.headers)
+    }
+}
+
+impl ClientSession {
+    pub fn of(headers: &HeaderMap) -> Result<Self, Problem> {
+        let Some(value) = headers.get(&SESSION) else { return Ok(Self(None)) };
         let session = value.to_str().unwrap_or_default().parse();
         session
             .map(|session| Self(Some(session)))
             .map_err(|error: wire::NotASession| Problem::bad_request(format!("`Icefarm-Session`: {error}")))
     }
-}
 
-impl ClientSession {
     /// Like [`ClientSession::read`], for a read that may be under its own SLA or its shard's.
     pub async fn read_with<T: HasReceipts, F: Future<Output = Result<T, Error>>>(
         &self,

@@ -3,6 +3,7 @@
 //! Only a future that was woken is polled, so a message does not pay for the timers and signals that are idle.
 
 use super::follows::Messages;
+use super::wake_flag::WakeFlag;
 use crate::protocol::messages::{FromGateway, Pushed};
 use crate::protocol::problem::Problem;
 use futures_util::future::BoxFuture;
@@ -45,7 +46,10 @@ pub enum Event {
 
 #[derive(Default)]
 pub struct Events {
+    /// Most clients have one request at a time, which is cheaper to poll outside of `pending`.
+    request: Option<BoxFuture<'static, Event>>,
     pending: FuturesUnordered<BoxFuture<'static, Event>>,
+    woken: WakeFlag,
     in_flight: usize,
 }
 
@@ -53,6 +57,7 @@ impl Events {
     /// Adds an event. It is not polled while the session waits for a slow client, so it must hold nothing that others need.
     pub fn add(&self, event: impl Future<Output = Event> + Send + 'static) {
         self.pending.push(Box::pin(event));
+        self.woken.set();
     }
 
     /// Adds the next of these messages.
@@ -68,7 +73,12 @@ impl Events {
     /// Adds a request that has been submitted, and needs only to be awaited.
     pub fn add_request(&mut self, answer: impl Future<Output = Completion> + Send + 'static) {
         self.in_flight += 1;
-        self.add(answer.map(|completion| Event::Completed(Some(Box::new(completion)))));
+        let event = answer.map(|completion| Event::Completed(Some(Box::new(completion))));
+        if self.in_flight == 1 {
+            self.request = Some(Box::pin(event));
+        } else {
+            self.add(event);
+        }
     }
 
     /// Adds a request that another task will complete.
@@ -87,7 +97,12 @@ impl Events {
     }
 
     pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Option<Event>> {
-        let event = ready!(self.pending.poll_next_unpin(cx));
+        let event = if let Some(Poll::Ready(event)) = self.request.as_mut().map(|request| request.poll_unpin(cx)) {
+            self.request = None;
+            Some(event)
+        } else {
+            ready!(self.woken.poll(cx, |cx| self.pending.poll_next_unpin(cx)))
+        };
         self.in_flight -= usize::from(matches!(event, Some(Event::Completed(_))));
         Poll::Ready(event)
     }

@@ -4,16 +4,14 @@
 //! the size of its largest message for ever. Here, all messages that are ready leave in one write, and their buffer is then freed.
 
 use super::close::{Close, CloseCode};
+use super::wake_flag::WakeFlag;
 use crate::protocol::messages::MAX_MESSAGE;
 use crate::protocol::problem::Problem;
 use bytes::Bytes;
-use futures_util::task::{ArcWake, AtomicWaker, waker_ref};
 use futures_util::{SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use std::future::poll_fn;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
 use tokio::io::AsyncWriteExt;
 use tokio_tungstenite::WebSocketStream;
@@ -33,24 +31,11 @@ const MAX_CLOSE_REASON_BYTES: usize = 123;
 
 pub struct Socket {
     stream: WebSocketStream<TokioIo<Upgraded>>,
-    readable: Arc<Readable>,
+    readable: WakeFlag,
     /// Whole frames.
     queued: Vec<u8>,
     /// The library must finish its pong before other bytes follow.
     owes_pong: bool,
-}
-
-/// Set when a read may make progress. A session mostly wakes to write, and then skips the attempt to read.
-struct Readable {
-    is_set: AtomicBool,
-    task: AtomicWaker,
-}
-
-impl ArcWake for Readable {
-    fn wake_by_ref(this: &Arc<Self>) {
-        this.is_set.store(true, Ordering::Release);
-        this.task.wake();
-    }
 }
 
 impl Socket {
@@ -62,7 +47,7 @@ impl Socket {
             .write_buffer_size(0);
         Self {
             stream: WebSocketStream::from_raw_socket(TokioIo::new(upgraded), Role::Server, Some(config)).await,
-            readable: Arc::new(Readable { is_set: AtomicBool::new(true), task: AtomicWaker::new() }),
+            readable: WakeFlag::default(),
             queued: Vec::new(),
             owes_pong: false,
         }
@@ -70,12 +55,7 @@ impl Socket {
 
     /// The next message; `None` for a Ping or Pong frame, which only shows that the client is alive.
     pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Result<Option<Bytes>, Close>> {
-        self.readable.task.register(cx.waker());
-        if !self.readable.is_set.swap(false, Ordering::AcqRel) {
-            return Poll::Pending;
-        }
-        let received = ready!(self.stream.poll_next_unpin(&mut Context::from_waker(&waker_ref(&self.readable))));
-        self.readable.is_set.store(true, Ordering::Release);
+        let received = ready!(self.readable.poll(cx, |cx| self.stream.poll_next_unpin(cx)));
 
         self.owes_pong |= matches!(received, Some(Ok(Message::Ping(_))));
         Poll::Ready(match received {

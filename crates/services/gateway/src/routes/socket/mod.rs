@@ -10,6 +10,7 @@ mod requests;
 mod seen_slots;
 mod session;
 mod viewport;
+mod wake_flag;
 
 pub use crate::cluster::commands::MAX_FIELDS as MAX_EACH;
 use crate::protocol::problem::{Kind, Problem};

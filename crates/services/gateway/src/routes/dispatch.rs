@@ -1,0 +1,80 @@
+//! What every request passes before its route: CORS, the per-address rate limit and load shedding.
+//!
+//! These steps are not layers of the router, which clones and boxes each of its layers for every request. A command on one field, the
+//! most frequent request, skips the router altogether.
+
+use super::api::FieldCommand;
+use super::health::Readiness;
+use crate::access::admission::{Arrival, RequestPermit};
+use crate::protocol::problem::Problem;
+use crate::server::http::{ClientAddr, Handler, close_after, is_long_poll};
+use crate::state::AppState;
+use axum::Router;
+use axum::extract::Request;
+use axum::http::Method;
+use axum::response::{IntoResponse, Response};
+use futures_util::future::{BoxFuture, FutureExt, ready};
+use std::convert::Infallible;
+use std::sync::Arc;
+use tower::{Layer, Service, service_fn};
+use tower_http::cors::CorsLayer;
+
+pub struct Dispatcher {
+    pub app: Arc<AppState>,
+    pub router: Router,
+    pub readiness: Arc<dyn Readiness>,
+    pub cors: Option<CorsLayer>,
+}
+
+impl Handler for Dispatcher {
+    fn respond(&self, request: Request, peer: ClientAddr) -> BoxFuture<'_, Response> {
+        // A proxy must not reuse a connection of a node that is about to stop.
+        let finish = |response| if self.readiness.stops() { close_after(response) } else { response };
+        let Some(cors) = &self.cors else { return Box::pin(self.dispatch(request, peer).map(finish)) };
+
+        // A `service_fn` is always ready.
+        let dispatch = service_fn(|request| self.dispatch(request, peer).map(Ok::<_, Infallible>));
+        Box::pin(cors.layer(dispatch).call(request).map(move |Ok(response)| finish(response)))
+    }
+}
+
+impl Dispatcher {
+    fn dispatch(&self, request: Request, peer: ClientAddr) -> BoxFuture<'_, Response> {
+        // Monitoring must answer when the node is busy, and pages come from a cache.
+        let path = request.uri().path();
+        if !path.starts_with("/v1/") && path != "/openapi.json" {
+            return self.router.respond(request, peer);
+        }
+
+        let caller = ClientAddr(self.app.limits.caller(peer.0, request.headers()));
+        let permit = match self.admit(&request, caller) {
+            Ok(permit) => permit,
+            Err(problem) => return Box::pin(ready(problem.into_response())),
+        };
+
+        let release = |_: &Response| drop(permit);
+        match FieldCommand::of(&request) {
+            Some(command) => Box::pin(command.respond(&self.app, request).inspect(release)),
+            None => Box::pin(self.router.respond(request, caller).inspect(release)),
+        }
+    }
+
+    /// A long poll gets no permit, because it is no load while it waits.
+    fn admit(&self, request: &Request, caller: ClientAddr) -> Result<Option<RequestPermit<'_>>, Problem> {
+        self.app.meters.requests.increment(1);
+        self.app.charge(caller, 1)?;
+        if let Some(arrival) = arrival(request) {
+            self.app.admission.admit(arrival)?;
+        }
+        Ok((!is_long_poll(request.uri())).then(|| self.app.admission.begin_request()))
+    }
+}
+
+/// `None` for a WebSocket, which is judged by its `hello`, and for the routes that operators need during an overload.
+fn arrival(request: &Request) -> Option<Arrival> {
+    match request.uri().path() {
+        "/v1/players" | "/v1/logins" if request.method() == Method::POST => Some(Arrival::Newcomer),
+        path if path == "/v1/ws" || path.starts_with("/v1/cluster") => None,
+        _ => Some(Arrival::Request),
+    }
+}
