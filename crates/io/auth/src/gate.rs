@@ -9,20 +9,29 @@ use paxos::NodeId;
 use primitives::standing::PackedStanding;
 use primitives::{AccessEntry, AccessRecord, AccountStatus, Expiry, KeyMark, Millis, PlayerName, Standing, TokenId};
 use quick_cache::sync::Cache;
-use ring::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
+use ring::rand::{SystemRandom, generate};
+use siphasher::sip128::{Hasher128, SipHasher24};
 use std::collections::{BTreeSet, HashMap};
+use std::hash::Hasher;
 use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 
 /// An entry takes about 200 bytes. Beyond this number, the tokens that are used least are verified again.
 const MAX_CACHED: usize = 262_144;
 
 /// Verifies tokens. The node updates it, and all threads of the gateway read it.
-#[derive(Debug)]
 pub struct Gate {
     rules: RwLock<Rules>,
-    /// Keyed by a digest, so that the cache holds no secret and the time of a lookup reveals none. Invalid tokens are not cached, so they
+    /// Keyed by a token's MAC, so that the cache holds no secret and the time of a lookup reveals none. Invalid tokens are not cached, so they
     /// cannot evict valid ones.
-    verified: Cache<[u8; SHA256_OUTPUT_LEN], Verified>,
+    verified: Cache<u128, Verified>,
+    /// Has a random key, which never leaves this process. SHA-256 would take several times as long on a CPU without instructions for it.
+    mac: SipHasher24,
+}
+
+impl std::fmt::Debug for Gate {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Gate").field("rules", &self.rules).finish_non_exhaustive()
+    }
 }
 
 #[derive(Debug)]
@@ -77,7 +86,8 @@ impl Gate {
     pub fn new(keys: TokenKeys) -> Self {
         let (removed, standings, revoked, dropped, unfinished) = Default::default();
         let rules = Rules { version: 0, keys, removed, standings, revoked, dropped, unfinished };
-        Self { rules: RwLock::new(rules), verified: Cache::new(MAX_CACHED) }
+        let key = generate(&SystemRandom::new()).expect("the system has just seeded the hash maps").expose();
+        Self { rules: RwLock::new(rules), verified: Cache::new(MAX_CACHED), mac: SipHasher24::new_with_key(&key) }
     }
 
     /// Checks a token completely.
@@ -97,10 +107,10 @@ impl Gate {
         token: &[u8],
         verify: impl FnOnce(&TokenKeys) -> Result<Verified, TokenError>,
     ) -> Result<Verified, TokenError> {
-        let mut digest = Context::new(&SHA256);
-        digest.update(form);
-        digest.update(token);
-        let key = digest.finish().as_ref().try_into().expect("the length of a SHA-256 digest");
+        let mut mac = self.mac;
+        mac.write(form);
+        mac.write(token);
+        let key = mac.finish128().as_u128();
         if let Some(verified) = self.verified.get(&key) {
             return Ok(verified);
         }
