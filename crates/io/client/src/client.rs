@@ -28,7 +28,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot, watch};
-use transport::{ClientEndpoint, ClientTuning, ClusterCert, WanSite};
+use transport::{ClientEndpoint, ClientTuning, ClusterCert, LocalPort, WanSite};
 use wire::codec::{MAX_CLIENT_FRAME, MAX_REQUEST_FRAME};
 use wire::{ClientId, Hello, Session};
 use world::{Bucket, FeatureLevel, Millis, PlayerName, RuleBook, TerrainMap, WorldSeed};
@@ -143,6 +143,18 @@ impl Client {
         site: Option<WanSite>,
         reason: Option<String>,
     ) -> Result<Self, ConnectError> {
+        Self::connect_as_gateway(profile, options, site, reason, None).await
+    }
+
+    /// The same, perhaps inside the process of a node.
+    #[doc(hidden)]
+    pub async fn connect_as_gateway(
+        profile: Profile,
+        options: Options,
+        site: Option<WanSite>,
+        reason: Option<String>,
+        local_port: Option<LocalPort>,
+    ) -> Result<Self, ConnectError> {
         let Profile { cluster, ca, token, nodes, player } = profile;
         if nodes.is_empty() {
             // No connection event would ever arrive.
@@ -163,7 +175,7 @@ impl Client {
         getrandom::fill(&mut id)?;
         let proto = ClientProto::new(ClientId(u128::from_le_bytes(id)), getrandom::u64()?, options.requests);
         let dialer = Arc::new(Dialer {
-            endpoint,
+            endpoint: endpoint.with_local_port(local_port),
             hello: Hello {
                 version: wire::client::VERSION,
                 token: Vec::new(),

@@ -1,6 +1,7 @@
 //! Accepts incoming connections: runs the handshake, identifies the remote side as a peer or a client, and applies admission limits.
 
 use crate::alpn::{self, Protocol};
+use crate::client_link::ClientLink;
 use crate::close::{CloseCode, Closed, close};
 use crate::connection::{Link, Session, accept};
 use crate::event::{ConnId, Event, Source};
@@ -153,7 +154,7 @@ async fn run_client(shared: &Shared, connection: Connection, streams: (SendStrea
             link.close_now(CloseCode::Full, &too_many_clients(shared));
             return;
         }
-        clients.insert(conn, link.clone());
+        clients.insert(conn, ClientLink::Quic(link.clone()));
     }
     shared.counters.clients_now.add(1);
     let session = Session {

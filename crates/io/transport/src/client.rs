@@ -2,13 +2,17 @@
 
 use crate::alpn::{self, Protocol};
 use crate::cert_names::{node_name, node_named};
+use crate::client_link::{ClientLink, ClientReader};
 use crate::close::{CloseCode, Closed};
 use crate::config::{Limits, Tuning};
-use crate::connection::{FrameReader, Link, ReadEnd, await_close_reason, open};
+use crate::connection::{FrameReader, Link, open};
+use crate::frame::Decoder;
 use crate::happy_eyeballs::race;
 use crate::identity::ClusterCert;
+use crate::local_link::LocalReader;
+use crate::local_port::LocalPort;
 use crate::node::TransportError;
-use crate::outbox::Refused;
+use crate::outbox::{Outbox, Refused};
 use crate::quic;
 use crate::tick_timeout::tick_timeout;
 use crate::tls_alert;
@@ -16,7 +20,7 @@ use crate::wan_socket::WanSite;
 use bytes::Bytes;
 use paxos::NodeId;
 use placement::ClusterId;
-use quinn::{Connection, ConnectionError, Endpoint, Runtime, TokioRuntime};
+use quinn::{ConnectionError, Endpoint, Runtime, TokioRuntime};
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -127,6 +131,7 @@ pub struct ClientEndpoint {
     cluster: ClusterId,
     settings: ClientTuning,
     offered: String,
+    local_port: Option<LocalPort>,
 }
 
 impl ClientEndpoint {
@@ -173,7 +178,20 @@ impl ClientEndpoint {
             Arc::new(TokioRuntime),
         );
         let endpoint = endpoint.map_err(cannot_bind)?;
-        Ok(Self { endpoint, config, cluster: authority.cluster(), settings, offered: offer[0].to_owned() })
+        Ok(Self {
+            endpoint,
+            config,
+            cluster: authority.cluster(),
+            settings,
+            offered: offer[0].to_owned(),
+            local_port: None,
+        })
+    }
+
+    /// Makes [`ClientEndpoint::connect_any`] reach the node behind `local_port` without the network.
+    #[must_use]
+    pub fn with_local_port(self, local_port: Option<LocalPort>) -> Self {
+        Self { local_port, ..self }
     }
 
     /// Trusts these authorities, and no others, for later connections.
@@ -191,6 +209,9 @@ impl ClientEndpoint {
 
     /// Connects to a node at whichever of its addresses answers first (RFC 8305). If none does, returns the error of each, in order.
     pub async fn connect_any(&self, addrs: &[SocketAddr], node: NodeId) -> Result<ClientConnection, Vec<ConnectError>> {
+        if let Some(connection) = self.connect_locally(node) {
+            return Ok(connection);
+        }
         race(addrs.iter().map(|addr| self.connect(*addr, node)).collect()).await
     }
 
@@ -211,16 +232,15 @@ impl ClientEndpoint {
         let link = Link::new(connection.clone(), queue, request, None);
         // The writer ends with the connection, or when the last sender is gone.
         tokio::spawn(link.clone().write(send));
-        Ok(ClientConnection {
-            sender: ClientSender { guard: Arc::new(CloseOnDrop { link }), max_frame: request },
-            receiver: ClientReceiver {
-                connection,
-                reader: FrameReader::new(receive, frame, frame),
-                frames: VecDeque::new(),
-                fresh: Vec::new(),
-                closed: None,
-            },
-        })
+        let reader = ClientReader::Quic(connection, FrameReader::new(receive, frame, frame));
+        Ok(ClientConnection::new(ClientLink::Quic(link), reader, request))
+    }
+
+    fn connect_locally(&self, node: NodeId) -> Option<ClientConnection> {
+        let ClientTuning { queue, frame, request, .. } = self.settings;
+        let link = self.local_port.as_ref()?.connect(node, Outbox::new(queue, request))?;
+        let reader = ClientReader::Local(LocalReader::new(link.clone(), Decoder::new(frame, frame)));
+        Some(ClientConnection::new(ClientLink::Local(link), reader, request))
     }
 
     fn explain(&self, error: ConnectionError, addr: SocketAddr, node: NodeId) -> ConnectError {
@@ -253,6 +273,13 @@ pub struct ClientConnection {
 }
 
 impl ClientConnection {
+    fn new(link: ClientLink, reader: ClientReader, max_frame: usize) -> Self {
+        Self {
+            sender: ClientSender { guard: Arc::new(CloseOnDrop { link }), max_frame },
+            receiver: ClientReceiver { reader, frames: VecDeque::new(), fresh: Vec::new(), closed: None },
+        }
+    }
+
     /// See [`ClientSender::send`].
     pub fn send(&self, frame: Bytes) -> Result<(), ClientSendError> {
         self.sender.send(frame)
@@ -299,7 +326,7 @@ pub struct ClientSender {
 impl ClientSender {
     /// QUIC's estimate of the round-trip time.
     pub fn round_trip(&self) -> Duration {
-        self.guard.link.connection.rtt()
+        self.guard.link.quic().map_or(Duration::ZERO, quinn::Connection::rtt)
     }
 
     /// Queues a frame. Never waits.
@@ -320,7 +347,7 @@ impl ClientSender {
     /// Closes the connection at once, and returns when the reason has been sent to the node. Anything the node has not
     /// yet acknowledged may be lost, so this suits clients that no longer wait for answers.
     pub async fn close_now(&self, reason: &str) {
-        let connection = &self.guard.link.connection;
+        let Some(connection) = self.guard.link.quic() else { return self.close(reason) };
         if connection.close_reason().is_some() {
             return;
         }
@@ -338,7 +365,7 @@ impl ClientSender {
 /// Shared by all clones of a sender; dropped with the last one.
 #[derive(Debug)]
 struct CloseOnDrop {
-    link: Arc<Link>,
+    link: ClientLink,
 }
 
 impl Drop for CloseOnDrop {
@@ -350,8 +377,7 @@ impl Drop for CloseOnDrop {
 /// The receiving half.
 #[derive(Debug)]
 pub struct ClientReceiver {
-    connection: Connection,
-    reader: FrameReader,
+    reader: ClientReader,
     frames: VecDeque<Bytes>,
     fresh: Vec<Bytes>,
     closed: Option<Closed>,
@@ -386,15 +412,7 @@ impl ClientReceiver {
         }
         let end = self.reader.read(&mut self.fresh).await;
         self.frames.extend(self.fresh.drain(..));
-        let closed = match end {
-            Ok(()) => return Ok(()),
-            Err(ReadEnd::Lost(error)) => Closed::from(error),
-            Err(ReadEnd::Finished) => await_close_reason(&self.connection).await,
-            Err(ReadEnd::TooLarge(error)) => {
-                crate::close::close(&self.connection, CloseCode::BadFrame, &error);
-                Closed::because(error.to_string())
-            }
-        };
+        let Err(closed) = end else { return Ok(()) };
         self.closed = Some(closed.clone());
         // Frames that arrived before the end are still delivered.
         if self.frames.is_empty() { Err(closed) } else { Ok(()) }

@@ -64,6 +64,14 @@ impl Closed {
         Self { code: None, reason: reason.into() }
     }
 
+    pub(crate) fn by_peer(code: Option<CloseCode>, said: &str) -> Self {
+        Self { code, reason: format!("closed by the other side: {said}") }
+    }
+
+    pub(crate) fn locally() -> Self {
+        Self::because("closed on this side")
+    }
+
     pub(crate) fn ended_by_peer() -> Self {
         Self::because("the other side has finished")
     }
@@ -73,15 +81,11 @@ impl From<&ConnectionError> for Closed {
     fn from(error: &ConnectionError) -> Self {
         match error {
             ConnectionError::ApplicationClosed(close) => {
-                let said = String::from_utf8_lossy(&close.reason);
-                Self {
-                    code: CloseCode::from_wire(close.error_code),
-                    reason: format!("closed by the other side: {said}"),
-                }
+                Self::by_peer(CloseCode::from_wire(close.error_code), &String::from_utf8_lossy(&close.reason))
             }
             ConnectionError::TimedOut => Self::because("nothing heard from the other side for the idle time-out"),
             ConnectionError::Reset => Self::because("the other side has forgotten this connection (it was restarted)"),
-            ConnectionError::LocallyClosed => Self::because("closed on this side"),
+            ConnectionError::LocallyClosed => Self::locally(),
             ConnectionError::TransportError(failed) => {
                 Self::because(tls_alert::explain_local(failed.code, &failed.to_string()))
             }

@@ -4,7 +4,8 @@
 //! with certificates from the cluster's own authority ([`identity`]). Of two nodes the one with the higher id dials;
 //! the other one dials only if that does not work. A *client* connects without a certificate, checks the node's, and
 //! proves its identity with a token in its first frame, which the layer above reads. Either way a connection is one
-//! stream of length-prefixed frames in each direction, and this crate does not look into the frames.
+//! stream of length-prefixed frames in each direction, and this crate does not look into the frames. A client in
+//! the node's own process may skip QUIC ([`LocalPort`]).
 //!
 //! Guarantees:
 //! * `send` never waits. Every queue is bounded in bytes. A frame to a peer may be lost (the protocol above asks again); a
@@ -19,6 +20,7 @@ mod alpn;
 mod cert_clock;
 mod cert_names;
 mod client;
+mod client_link;
 mod close;
 mod config;
 mod connection;
@@ -32,6 +34,8 @@ mod frame;
 mod happy_eyeballs;
 pub mod identity;
 pub mod key_file;
+mod local_link;
+mod local_port;
 mod node;
 mod outbox;
 mod peer;
@@ -53,6 +57,7 @@ pub use dns::look_up;
 pub use event::{ConnId, Event, EventReceiver};
 pub use identity::{ClusterCa, ClusterCert, IdentityError, NodeIdentity};
 pub use key_file::KeyFileError;
+pub use local_port::LocalPort;
 pub use node::{PeerStatus, SendClientError, SendError, Transport, TransportError};
 pub use placement::{ClusterId, ClusterIdError};
 pub use stats::Stats;

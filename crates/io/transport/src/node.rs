@@ -3,13 +3,14 @@
 use crate::accept::accept_loop;
 use crate::address::Address;
 use crate::alpn;
+use crate::client_link::ClientLink;
 use crate::close::CloseCode;
 use crate::config::{Limits, TransportConfig, Tuning};
-use crate::connection::Link;
 use crate::dual_stack::DualStack;
 use crate::event::{ConnId, EventReceiver, Inbox, event_queue};
 use crate::frame::PREFIX;
 use crate::identity::NodeIdentity;
+use crate::local_port::LocalPort;
 use crate::outbox::Refused;
 use crate::peer::{Peer, dial_loop};
 use crate::quic;
@@ -145,9 +146,9 @@ pub struct Transport {
 }
 
 #[derive(Debug)]
-struct Owner {
-    shared: Arc<Shared>,
-    accepting: AbortHandle,
+pub(crate) struct Owner {
+    pub(crate) shared: Arc<Shared>,
+    pub(crate) accepting: AbortHandle,
 }
 
 /// The close reason for a node that was removed from the cluster.
@@ -174,7 +175,7 @@ pub(crate) struct Shared {
     peers: RwLock<Peers>,
     /// This node's identity, and the settings with which it dials peers.
     identity: RwLock<(NodeIdentity, quinn::ClientConfig)>,
-    pub(crate) clients: Mutex<HashMap<ConnId, Arc<Link>>>,
+    pub(crate) clients: Mutex<HashMap<ConnId, ClientLink>>,
     pub(crate) next_conn: AtomicU64,
     /// The cluster's feature level, as far as this node knows.
     cluster_level: AtomicU32,
@@ -202,6 +203,9 @@ impl Shared {
     fn close(&self, reason: &str) {
         for endpoint in self.endpoints() {
             endpoint.close(CloseCode::Shutdown.to_wire(), reason.as_bytes());
+        }
+        for link in self.clients().values().filter(|link| link.quic().is_none()) {
+            link.close_now(CloseCode::Shutdown, reason);
         }
     }
 
@@ -240,7 +244,7 @@ impl Shared {
         peers.known.iter().map(|(&node, peer)| (node, peer.clone())).collect()
     }
 
-    pub(crate) fn clients(&self) -> MutexGuard<'_, HashMap<ConnId, Arc<Link>>> {
+    pub(crate) fn clients(&self) -> MutexGuard<'_, HashMap<ConnId, ClientLink>> {
         self.clients.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -303,6 +307,11 @@ impl Transport {
     /// The address this node listens on, with the port that was picked if 0 was asked for.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.shared().endpoint.local_addr()
+    }
+
+    /// The way to this node for a client in its process. Call it inside the node's runtime.
+    pub fn local_port(&self) -> LocalPort {
+        LocalPort { owner: Arc::downgrade(&self.owner), runtime: tokio::runtime::Handle::current() }
     }
 
     /// Notes that the cluster has gone on to this feature level. From now on no node may connect with a protocol of an

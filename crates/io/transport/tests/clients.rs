@@ -275,3 +275,50 @@ async fn a_node_that_shuts_down_sends_what_is_queued_and_says_why_it_goes() {
     assert_eq!(next(&mut events).await, Event::ClientDown { conn });
     assert_eq!(timeout(LONG, events.recv()).await.unwrap(), None);
 }
+
+/// Connects to n1 without an address, so not over QUIC.
+async fn connect_locally(from: &ClientEndpoint, events: &mut EventReceiver) -> (ClientConnection, ConnId) {
+    let client = from.connect_any(&[], N1).await.unwrap();
+    let Event::ClientUp { conn, .. } = next(events).await else { panic!("no client") };
+    (client, conn)
+}
+
+#[tokio::test]
+async fn a_local_client_gets_its_last_answer_and_the_reason_and_its_last_request_is_dropped() {
+    let (node, mut events, _, endpoint) = serving(|_| {});
+    let endpoint = endpoint.with_local_port(Some(node.local_port()));
+    let (mut client, conn) = connect_locally(&endpoint, &mut events).await;
+    for frame in [5, 100_000].map(|len| Bytes::from(vec![7; len])) {
+        client.send(frame.clone()).unwrap();
+        assert_eq!(next(&mut events).await, Event::ClientFrame { conn, frame });
+    }
+
+    client.send(Bytes::from_static(b"too late")).unwrap();
+    node.send_client(conn, Bytes::from_static(b"goodbye")).unwrap();
+    node.close_client(conn, "the token has expired");
+    assert_eq!(client.recv().await.unwrap(), Bytes::from_static(b"goodbye"));
+    assert!(client.recv().await.unwrap_err().reason.ends_with("the token has expired"));
+    assert_eq!(next(&mut events).await, Event::ClientDown { conn });
+}
+
+#[tokio::test]
+async fn a_local_connection_ends_if_the_client_does_not_read_or_either_side_is_dropped() {
+    let (node, mut events, _, endpoint) = serving(|_| {});
+    let endpoint = endpoint.with_local_port(Some(node.local_port()));
+    assert!(endpoint.connect_any(&[], N2).await.is_err());
+
+    let (mut deaf, conn) = connect_locally(&endpoint, &mut events).await;
+    let frame = Bytes::from(vec![0; 100_000]);
+    let refusal = (0..10_000).find_map(|_| node.send_client(conn, frame.clone()).err());
+    assert_eq!(refusal, Some(SendClientError::TooSlow(conn)));
+    assert_eq!(drain(&mut deaf).await, Some(CloseCode::TooSlow));
+    assert_eq!(next(&mut events).await, Event::ClientDown { conn });
+
+    let (_, conn) = connect_locally(&endpoint, &mut events).await;
+    assert_eq!(next(&mut events).await, Event::ClientDown { conn });
+
+    let (mut client, _) = connect_locally(&endpoint, &mut events).await;
+    drop(node);
+    assert_eq!(drain(&mut client).await, Some(CloseCode::Shutdown));
+    assert!(endpoint.connect_any(&[], N1).await.is_err());
+}

@@ -36,6 +36,8 @@ pub struct Settings {
     pub secrets: watch::Receiver<Secrets>,
     /// The node's position in an emulated network.
     pub far: Option<WanSite>,
+    /// The way to the gateway's own node that skips the network.
+    pub local_port: Option<transport::LocalPort>,
     /// The settings that may change while it runs.
     pub live: watch::Receiver<ReloadableSettings>,
     /// Whether a proxy in front of the gateway terminates TLS.

@@ -206,6 +206,7 @@ async fn run(
         nodes: settings.nodes.clone(),
         secrets: settings.secrets.clone(),
         far: settings.far.clone(),
+        local_port: settings.local_port.clone(),
     });
     // Neither commands nor views may queue behind queries to thousands of shards, nor behind each other.
     let (slow_link, watch_link) = (link.with_own_client(), link.with_own_client());

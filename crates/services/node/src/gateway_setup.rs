@@ -8,7 +8,7 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
-use transport::WanSite;
+use transport::{LocalPort, WanSite};
 
 /// How long the gateway may take to end.
 pub const GATEWAY_GRACE: Duration = Duration::from_secs(3);
@@ -45,6 +45,7 @@ pub fn settings(
         gate,
         secrets,
         far,
+        local_port: None,
         live,
         behind_https: public.behind_https,
         allow_origins: public.allow_origins.clone(),
@@ -66,7 +67,7 @@ pub struct PendingGateway {
 
 impl PendingGateway {
     /// Starts to serve.
-    pub fn start(self) -> Result<gateway::Running, NodeError> {
-        Ok(gateway::start(self.listeners, self.settings, self.node)?)
+    pub fn start(self, node: LocalPort) -> Result<gateway::Running, NodeError> {
+        Ok(gateway::start(self.listeners, gateway::Settings { local_port: Some(node), ..self.settings }, self.node)?)
     }
 }

@@ -27,6 +27,8 @@ pub struct LinkConfig {
     pub secrets: watch::Receiver<Secrets>,
     /// The node's position in an emulated network.
     pub far: Option<WanSite>,
+    /// The way to the gateway's own node that skips the network.
+    pub local_port: Option<transport::LocalPort>,
 }
 
 /// The connection to the cluster. Clones share the client.
@@ -136,7 +138,8 @@ impl LinkConfig {
     ) -> Result<Client, ConnectError> {
         let Secrets { authority, authority_file: ca, .. } = self.secrets.borrow().clone();
         let profile = Profile { cluster: self.cluster, ca, token: token.clone(), nodes, player: None };
-        let client = Client::connect_with(profile, options, self.far.clone(), reason).await?;
+        let client =
+            Client::connect_as_gateway(profile, options, self.far.clone(), reason, self.local_port.clone()).await?;
         // During a rotation, other nodes may have another authority than this one.
         client.set_credentials(&authority, &token).map(|()| client)
     }
@@ -157,7 +160,8 @@ mod tests {
         let (players, authority) = (PlayerKeys::create().unwrap(), ClusterCa::create(cluster).unwrap().cert().clone());
         // Without a certificate's file, no client calls anyone.
         let secrets = watch::channel(Secrets { players, token, authority, authority_file: PathBuf::new() }).1;
-        let link = Link::connect(LinkConfig { cluster, node: None, nodes: Vec::new(), secrets, far: None });
+        let link =
+            Link::connect(LinkConfig { cluster, node: None, nodes: Vec::new(), secrets, far: None, local_port: None });
         assert!(link.client.same_channel(&link.clone().client));
         assert!(!link.client.same_channel(&link.with_own_client().client));
     }

@@ -89,6 +89,7 @@ impl Gateways {
                 })),
                 secrets: watch::channel(secrets.clone()).1,
                 far: None,
+                local_port: None,
                 live,
                 behind_https: false,
                 allow_origins: vec!["*".to_owned()],

@@ -142,7 +142,7 @@ impl Node {
     /// Runs until `stop` completes, or until an error that the node must not survive.
     pub async fn run(mut self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
         self.follow_recoveries();
-        let gateway = self.gateway.take().map(PendingGateway::start).transpose()?;
+        let gateway = self.gateway.take().map(|it| it.start(self.transport.local_port())).transpose()?;
         let (ready, drain) = (self.ready.clone(), self.drain);
         let handover = gateway.as_ref().map(|gateway| gateway.hand_over(self.handover));
         let stop = async move {

@@ -125,6 +125,7 @@ impl StandaloneGateway {
             nodes: settings.nodes.clone(),
             secrets,
             far,
+            local_port: None,
         });
 
         let (gateways_tap, tap) = gateway::tap(0);
