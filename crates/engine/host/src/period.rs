@@ -5,7 +5,7 @@
 
 use crate::clock::{Micros, Mono, Now};
 
-const PERIOD_MS: u64 = 32;
+const PERIOD_MS: u64 = 40;
 /// A sender that has sent nothing for this long is quiet, and does not wait for the end of the period.
 pub(crate) const QUIET_AFTER: Micros = Micros::from_ms(250);
 

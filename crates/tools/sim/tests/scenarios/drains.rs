@@ -61,7 +61,7 @@ fn a_node_absent_during_splits_merges_and_its_drain_drops_its_replicas() {
     cluster.run_for(2 * SECOND);
     merge(&mut cluster, child);
     split(&mut cluster, parent);
-    order(&mut cluster, DirectoryAsk::Begin(Task::Drain(away)));
+    begin_job(&mut cluster, Task::Drain(away));
     assert!(cluster.run_until(60 * SECOND, |cluster| held(cluster, away) == 0), "{away} still votes");
     cluster.start(away);
     let serves_none = |cluster: &Cluster| cluster.machine(away).host().is_some_and(|host| host.replicas().count() == 0);

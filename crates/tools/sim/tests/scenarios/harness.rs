@@ -97,6 +97,14 @@ fn carry_out(cluster: &mut Cluster, ask: &DirectoryAsk, done: impl Fn(&Cluster) 
     fail(cluster, &format!("{ask:?} had no effect"));
 }
 
+/// Orders `task` until the directory has a job for it. The controller refuses it while a new shard has yet to report.
+pub fn begin_job(cluster: &mut Cluster, task: placement::directory::Task) {
+    carry_out(cluster, &DirectoryAsk::Begin(task), |cluster| {
+        let replica = cluster.controller_replica();
+        replica.is_some_and(|replica| replica.state().directory().jobs().iter().any(|(_, job)| job.task == task))
+    });
+}
+
 /// Splits `shard`, and returns the child shard.
 pub fn split(cluster: &mut Cluster, shard: ShardId) -> ShardId {
     let before = cluster.map().clone();

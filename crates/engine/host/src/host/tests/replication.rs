@@ -40,7 +40,7 @@ fn a_busy_leader_flushes_shortly_before_the_end_of_a_period() {
     nodes.advance(5 * MS);
 
     nodes.write(leader, SHARD);
-    assert_eq!(at(nodes.host(leader).next_tick()).wall.0 % 32, 28);
+    assert_eq!(at(nodes.host(leader).next_tick()).wall.0 % 40, 36);
 }
 
 #[test]
