@@ -1,5 +1,5 @@
 //! A leader's traffic for the estate index. It sends reports in rounds, so that the claims of a whole farm share one report, and all
-//! reports for one shard share a message and a log item. One item of the next round records all acknowledgements.
+//! reports for one shard share a message and a log item. One item records all acknowledgements.
 
 use super::Context;
 use super::outbox::Outbox;
@@ -18,6 +18,8 @@ pub const ESTATE_INTERVAL: Micros = Micros::from_ms(200);
 const RETRY_AFTER: Micros = Micros::from_secs(1);
 /// How long received reports wait to share a slot.
 const REPORT_DEFERRAL: Micros = Micros::from_ms(100);
+/// This many reports are worth a slot of their own.
+const REPORTS_WORTH_A_SLOT: usize = 64;
 /// This many acknowledgements are worth a slot of their own.
 const ACKS_WORTH_A_SLOT: usize = 16;
 /// The most reports of recent changes in a round.
@@ -41,13 +43,13 @@ struct Sent {
 /// Skips rounds while a steady stream of claims is spread over many shards. A message costs as much as several reports.
 #[derive(Debug, Default)]
 struct Batching {
-    /// The number of shards to which the last round has sent reports.
+    /// The number of shards to which the last round has sent reports, unless its messages were large.
     destinations: usize,
     /// The changes of owners since then.
     changes: usize,
     /// Their number when a round was last skipped.
     changes_at_skip: usize,
-    skipped: usize,
+    intervals: usize,
 }
 
 impl Batching {
@@ -55,14 +57,20 @@ impl Batching {
     const REPORTS_WORTH_A_MESSAGE: usize = 4;
     const MAX_SKIPPED: usize = 4;
 
+    fn note_round(&mut self, destinations: usize) {
+        // If one interval half fills the messages, a smaller round is the end of the stream, and should not wait.
+        let is_dense = self.intervals == 1 && 2 * self.changes >= destinations * Self::REPORTS_WORTH_A_MESSAGE;
+        *self = Self { destinations: if is_dense { 0 } else { destinations }, ..Self::default() };
+    }
+
     fn try_skip(&mut self) -> bool {
         let is_growing = self.changes >= self.changes_at_skip + Self::MIN_DESTINATIONS;
         let is_sparse = self.destinations >= Self::MIN_DESTINATIONS
             && self.changes < self.destinations * Self::REPORTS_WORTH_A_MESSAGE;
 
         self.changes_at_skip = self.changes;
-        self.skipped += 1;
-        is_growing && is_sparse && self.skipped <= Self::MAX_SKIPPED
+        self.intervals += 1;
+        is_growing && is_sparse && self.intervals <= Self::MAX_SKIPPED
     }
 }
 
@@ -75,14 +83,15 @@ pub(super) struct Estates {
     /// The next round's retries continue after this chunk.
     cursor: Option<ChunkId>,
     sent: BTreeMap<ChunkId, Sent>,
+    /// About how many of these reports await their acknowledgement. It is too high after a loss, which only delays a slot.
+    unanswered: usize,
     /// The acknowledgements that wait for the next round.
     held_acks: Vec<EstateReport>,
     /// Those that are queued or proposed, ascending.
     queued_acks: Vec<EstateReportId>,
     /// Until then, a few acknowledgements are the rest of a burst, and wait no longer than the others did.
     burst_until: Mono,
-    /// The first report of each received item that is queued or proposed. Without this, every retry would add to the log of a shard that
-    /// is already slow.
+    /// The received reports that are queued or proposed. Without this, every retry would add to the log of a shard that is already slow.
     received: BTreeSet<EstateReportId>,
     /// The same for chunks to backfill.
     backfilling: BTreeSet<ChunkId>,
@@ -111,9 +120,18 @@ impl Estates {
     }
 
     pub fn handle_acks(&mut self, reports: Vec<EstateReport>) {
+        self.unanswered = self.unanswered.saturating_sub(reports.len());
         // Without a round, no report is pending.
         if self.next_round.is_some() {
             self.held_acks.extend(reports);
+        }
+    }
+
+    /// Logs the acknowledgements of a burst as soon as the last one has arrived.
+    pub fn finish_burst(&mut self, now: Mono, cx: &mut Context<'_>) {
+        let is_burst = self.held_acks.len() >= ACKS_WORTH_A_SLOT || now < self.burst_until;
+        if is_burst && self.unanswered == 0 && !self.held_acks.is_empty() {
+            self.queue_acks(now, cx);
         }
     }
 
@@ -121,6 +139,9 @@ impl Estates {
         self.next_round = None;
         let Some(game) = cx.machine.game() else { return };
         self.sent.retain(|_, sent| now.since(sent.since) < RETRY_AFTER);
+        if self.sent.is_empty() {
+            self.unanswered = 0;
+        }
         self.queue_acks(now, cx);
         if self.batching.try_skip() {
             return;
@@ -151,12 +172,13 @@ impl Estates {
             }
         }
 
+        self.unanswered += round.len();
         let mut by_shard = BTreeMap::<Bucket, Vec<EstateReport>>::new();
         for report in round {
             let home = map.shard_of(Bucket::of_player(cx.machine.seed(), &report.player));
             by_shard.entry(home.first).or_default().push(report);
         }
-        self.batching = Batching { destinations: by_shard.len(), ..Batching::default() };
+        self.batching.note_round(by_shard.len());
         for (bucket, mut reports) in by_shard {
             while reports.len() > MAX_BATCH {
                 outbox.report_estates(bucket, reports.split_off(reports.len() - MAX_BATCH));
@@ -216,21 +238,19 @@ impl Estates {
     ) {
         let Some(game) = cx.machine.game() else { return };
         reports.retain(|report| cx.machine.owns(Input::Estate(report)));
-
-        // Reports are idempotent, so only a message that looks like a retry is worth a lookup for each.
-        if !cx.leads || reports.first().is_some_and(|report| game.has_indexed(report)) {
-            outbox.acknowledge_estates(sender, reports.extract_if(.., |report| game.has_indexed(report)).collect());
-        }
+        outbox.acknowledge_estates(sender, reports.extract_if(.., |report| game.has_indexed(report)).collect());
 
         let level = cx.machine.state().level();
         if !cx.leads || level < FeatureLevel::FOURTH || !cx.proposals.has_background_room() {
             return;
         }
+        reports.retain(|report| self.received.insert(report.id()));
 
-        let mut queue = |item| cx.proposals.queue_background(item, Waiter::Shard(sender), REPORT_DEFERRAL);
+        let deferral = if self.received.len() < REPORTS_WORTH_A_SLOT { REPORT_DEFERRAL } else { Micros::ZERO };
+        let mut queue = |item| cx.proposals.queue_background(item, Waiter::Shard(sender), deferral);
         if level < FeatureLevel::FIFTH {
-            reports.into_iter().filter(|report| self.received.insert(report.id())).map(Item::Estate).for_each(queue);
-        } else if reports.first().is_some_and(|first| self.received.insert(first.id())) {
+            reports.into_iter().map(Item::Estate).for_each(queue);
+        } else if !reports.is_empty() {
             queue(Item::Estates(reports));
         }
     }
@@ -238,9 +258,7 @@ impl Estates {
     pub fn note_chosen(&mut self, input: Input<'_>) {
         match input {
             Input::Estate(_) | Input::Estates(_) => {
-                if let Some(first) = input.estate_reports().first() {
-                    self.received.remove(&first.id());
-                }
+                input.estate_reports().iter().for_each(|report| _ = self.received.remove(&report.id()));
             }
             Input::EstateAck(report) => {
                 if let Ok(at) = self.queued_acks.binary_search(&report.id()) {

@@ -326,6 +326,7 @@ impl CrossShard {
         if self.estates.next_round().is_some_and(|at| at <= now) {
             self.estates.run_round(now, rounds.map, &mut self.outbox, cx);
         }
+        self.estates.finish_burst(now, cx);
         if state.game().is_some_and(Game::owes_estate_reports) {
             self.estates.schedule(now, rounds.interval);
         }

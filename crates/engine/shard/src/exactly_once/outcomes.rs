@@ -52,7 +52,12 @@ impl Outcomes {
     }
 
     pub fn forget_below(&mut self, floor: RequestNo) {
-        while self.0.pop_front_if(|(number, _)| *number < floor).is_some() {}
+        // Draining drops the outcomes in place, whereas popping would copy each.
+        let answered = self.0.iter().take_while(|(number, _)| *number < floor).count();
+        if answered > 0 {
+            self.0.drain(..answered);
+        }
+
         if self.0.len().max(SHRINK_FLOOR) < self.0.capacity() / 4 {
             self.0.shrink_to(self.0.len() * 2);
         }

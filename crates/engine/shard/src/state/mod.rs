@@ -156,7 +156,8 @@ impl State {
         self.requests.prune(self.log_time);
         self.prefetch(batch);
 
-        let mut events = Vec::with_capacity(batch.items.len());
+        let reports = batch.items.iter().filter_map(Item::input).map(|input| input.estate_reports().len());
+        let mut events = Vec::with_capacity(batch.items.len() + reports.sum::<usize>());
         let apply = |item: &Item| match item.input() {
             Some(input) => self.apply_input(input, &mut events),
             None => self.apply_own(item),

@@ -59,7 +59,9 @@ mod tests {
     #[test]
     fn the_latest_key_is_inserted_again_after_its_removal() {
         let mut dirty = DirtySet::default();
-        [2, 2, 1].into_iter().for_each(|key| dirty.insert(key));
+        for key in [2, 2, 1] {
+            dirty.insert(key);
+        }
         dirty.remove(&1);
         assert!(!dirty.contains(&1));
 

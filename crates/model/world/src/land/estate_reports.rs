@@ -92,7 +92,8 @@ impl EstateReports {
     pub fn drain_changes(&mut self, take: &mut impl FnMut(PageKey, Option<&[u8]>)) {
         let mut page = Vec::new();
         for chunk in std::mem::take(&mut self.changed) {
-            if let Some(reports) = self.pending.get(&chunk) {
+            if let Some(reports) = self.pending.get_mut(&chunk) {
+                reports.shrink_to_fit();
                 page.clear();
                 Page::encode(&mut page, &reports.iter().copied().collect::<ChunkReports>());
                 take(PageKey::EstateReports(chunk), Some(&page));

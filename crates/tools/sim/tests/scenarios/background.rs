@@ -145,3 +145,15 @@ fn a_shard_that_is_down_for_an_hour_costs_its_senders_no_slots_and_delays_no_oth
     cluster.start(N2);
     assert!(cluster.run_until(10 * SECOND, |cluster| indexed(cluster, far) == 8));
 }
+
+#[test]
+fn the_acknowledgements_of_a_burst_and_of_its_straggler_are_not_deferred_for_a_second() {
+    let mut cluster = managed_cluster_of(Plan { estate_index: true, players: 33, ..quiet(7, 3, 3, 4) });
+    let is_settled = |cluster: &Cluster| land(cluster, ShardId(1)).is_some_and(|land| !land.owes_estate_reports());
+    for players in [0..32, 32..33] {
+        for player in players {
+            claim_nth(&mut cluster, player, player);
+        }
+        assert!(cluster.run_until(400 * MS, is_settled));
+    }
+}
