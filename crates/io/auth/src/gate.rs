@@ -181,6 +181,11 @@ impl Gate {
         self.read().version
     }
 
+    /// Makes open connections check their tokens again, although no verdict has changed.
+    pub fn raise_version(&self) {
+        self.rules.write().unwrap_or_else(PoisonError::into_inner).version += 1;
+    }
+
     /// Replaces the trusted keys.
     pub fn set_keys(&self, keys: TokenKeys) {
         self.replace(|rules| &mut rules.keys, keys);

@@ -140,7 +140,12 @@ pub struct KeyUsers {
 impl KeyUsers {
     pub fn apply(&self, files: &KeyFiles, keyring: &Keyring) {
         self.gate.set_keys(files.token_keys(keyring));
-        self.gateway.send_replace(files.secrets(keyring));
+        let former = self.gateway.send_replace(files.secrets(keyring));
+        // A key is trusted before its secret arrives, and only the secret lets open sockets renew their tokens.
+        if former.players.signing.public() != files.players.signing.public() {
+            self.gate.raise_version();
+        }
+
         if let Some((transport, identity)) = self.transport.as_ref().zip(files.identity(keyring))
             && let Err(error) = transport.set_identity(&identity)
         {
