@@ -79,7 +79,7 @@ pub struct Tuning {
     pub peer_idle: Duration,
     /// A client that has not been heard from for this long counts as gone.
     pub client_idle: Duration,
-    /// A client that is sent something, and reads nothing for this long, is disconnected: what waits for it takes memory.
+    /// A QUIC client that is sent something, and reads nothing for this long, is disconnected: what waits for it takes memory.
     pub client_stall: Duration,
     /// How often a silent connection checks whether the other side is still there; must be well below the idle times.
     pub keep_alive: Duration,

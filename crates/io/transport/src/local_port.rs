@@ -28,8 +28,8 @@ impl LocalPort {
     /// The client's end of a new connection, on which it sends through `requests`. `None` unless `node` is running here.
     pub(crate) fn connect(&self, node: NodeId, requests: Outbox) -> Option<LocalLink> {
         // Dropping the owner closes all connections, so it is held until this one is listed.
-        let owner = self.owner.upgrade().filter(|owner| owner.shared.me == node && !owner.accepting.is_finished())?;
-        let shared = owner.shared.clone();
+        let owner = self.owner.upgrade()?;
+        let shared = owner.accepting().filter(|shared| shared.me == node)?;
 
         let answers = Outbox::new(shared.limits.client_queue, shared.limits.client_frame);
         let [client_end, node_end] = LocalLink::pair([requests, answers]);

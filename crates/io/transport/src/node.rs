@@ -147,8 +147,8 @@ pub struct Transport {
 
 #[derive(Debug)]
 pub(crate) struct Owner {
-    pub(crate) shared: Arc<Shared>,
-    pub(crate) accepting: AbortHandle,
+    shared: Arc<Shared>,
+    accepting: AbortHandle,
 }
 
 /// The close reason for a node that was removed from the cluster.
@@ -483,6 +483,13 @@ impl Transport {
 
     fn shared(&self) -> &Shared {
         &self.owner.shared
+    }
+}
+
+impl Owner {
+    /// The node's state, unless it has begun to shut down.
+    pub(crate) fn accepting(&self) -> Option<Arc<Shared>> {
+        (!self.accepting.is_finished()).then(|| self.shared.clone())
     }
 }
 
