@@ -285,10 +285,6 @@ impl Replica {
 
     /// The next effect to carry out, if any.
     pub fn poll_effect(&mut self) -> Option<Effect> {
-        if self.effects.is_empty() {
-            // This rewinds the ring, so that the next effects reuse memory that may still be cached.
-            self.effects.clear();
-        }
         self.effects.pop_front()
     }
 
