@@ -1,5 +1,6 @@
 //! The options and value parsers that all subcommands share.
 
+use actions::MAX_REASON;
 use clap::Args;
 use paxos::NodeId;
 use placement::ShardId;
@@ -8,7 +9,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 use wire::{Level, Sla};
 use world::PlayerName;
-use world::action::MAX_REASON;
 
 /// For every verb that talks to a cluster.
 #[derive(Clone, Debug, Args)]

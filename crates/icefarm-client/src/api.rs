@@ -3,6 +3,8 @@
 //! Commands, replies, reads, rejections, errors and rules are `#[non_exhaustive]`, and grow with the game. So do the reports of nodes and
 //! shards, which have no name here: read their fields. Ids, units, options and views such as [`FieldView`] are plain values.
 
+pub use actions::ActionRejection;
+pub use actions::journal::EntryId;
 pub use client::{
     AccountInfo, Applied, AuditEntry, AuditQuery, CensusRead, ChunkHome, Client, Completions, Consistency, Error,
     EstateRead, Event, Export, FieldRead, Following, Given, History, Job, Keyed, Login, NodeEntry, NodeState, Omission,
@@ -21,8 +23,6 @@ pub use wire::{
     Change, CheerCounts, Cheered, ClientId, DirectoryAnswer, DirectoryAsk, Durability, JobState, Level, Receipt,
     RequestNo, Session, Sla, UpgradeOrder,
 };
-pub use world::action::ActionRejection;
-pub use world::journal::EntryId;
 pub use world::rules::Mechanics;
 pub use world::{
     AccountStatus, Acorns, Bargain, Block, BuildingId, CharacterId, ChunkId, Command, CropId, CropView, DailyOrder,

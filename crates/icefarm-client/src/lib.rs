@@ -19,6 +19,8 @@ pub use crate::released::reports::{NodeState, NodeStatus, ShardStatus, Shards};
 pub use crate::released::rules::{RuleBook, Ruleset};
 pub use crate::released::services::{History, Period, Service, Subscription};
 pub use crate::released::world;
+pub use ::actions::ActionRejection;
+pub use ::actions::journal::EntryId;
 pub use ::client::{
     AccountInfo, Applied, AuditEntry, AuditQuery, ConnectError, Consistency, Export, Given, Keyed, NodeEntry, Options,
     PackedFields, Profile, ProfileError, ProgressReport, ReadOptions, Reason, RequestOptions, SlaCounts, SlaResult,
@@ -37,9 +39,7 @@ pub use ::wire::{
     Change, CheerCounts, Cheered, ClientId, Durability, Holdings, Level, NotAnSla, Rank, Receipt, RequestNo, Session,
     Sla,
 };
-pub use ::world::action::ActionRejection;
 pub use ::world::event::{EventOrigin, NotAnEventKind};
-pub use ::world::journal::EntryId;
 pub use ::world::{
     AccountStatus, Acorns, BuildingId, CharacterId, CropId, DailyOrder, EventKind, FieldId, FieldView, Goods, Millis,
     PlayerName, PlayerView, Rect, Terrain, TokenId, Trade, TradeId, TradeState, WorldEvent,

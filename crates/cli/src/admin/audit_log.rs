@@ -3,9 +3,9 @@
 use super::vitals;
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
+use actions::journal::EntryId;
 use client::{AuditEntry, AuditQuery};
 use world::PlayerName;
-use world::journal::EntryId;
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = "Examples:\n  icefarm admin audit\n  icefarm admin audit --player scrat --limit 1000 --json")]

@@ -2,8 +2,8 @@
 
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
+use actions::{KeyedCommand, MAX_AMOUNT};
 use clap::{Args, Subcommand};
-use world::action::{KeyedCommand, MAX_AMOUNT};
 use world::{Acorns, FieldId, PlayerName};
 
 #[derive(Clone, Debug, Subcommand)]

@@ -5,13 +5,13 @@ use crate::args::parse_time;
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use crate::session::errors::no_such_player;
+use actions::AccessChange;
 use api_json::Refusal;
 use auth::SignedToken;
 use clap::{ArgGroup, Args, Subcommand};
 use client::AccountInfo;
 use serde_json::json;
 use std::time::{Duration, Instant};
-use world::action::AccessChange;
 use world::{AccountStatus, Millis, PlayerName, Standing};
 
 /// A deletion that shows no progress for this long waits for a shard.

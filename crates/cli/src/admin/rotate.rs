@@ -13,6 +13,7 @@ use crate::cluster::key_files::KeyFiles;
 use crate::cluster::renewal::await_followers;
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::{Session, with_session};
+use actions::{AccessChange, Action, PruneStep};
 use paxos::NodeId;
 use placement::{KeyKind, Rotation, RotationStep};
 use serde_json::json;
@@ -21,7 +22,6 @@ use std::time::{Duration, Instant};
 use wire::accounts::KeyReport;
 use wire::gateways::{KeyProgress, KeyStep};
 use wire::{AnswerBody, DirectoryAnswer, DirectoryAsk, Refusal, RequestBody};
-use world::action::{AccessChange, Action, PruneStep};
 
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 

@@ -4,6 +4,7 @@ use super::init::now;
 use crate::args::Globals;
 use crate::output::{Failure, stdout, text};
 use crate::runtime;
+use actions::{Action, MAX_AMOUNT, MAX_LABEL, Note};
 use auth::{Permission, Service, Subject, Token, TokenDetails, TokenKey};
 use client::{Client, Options, Profile};
 use serde_json::json;
@@ -13,7 +14,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::timeout;
 use transport::key_file;
-use world::action::{Action, MAX_AMOUNT, MAX_LABEL, Note};
 use world::{Millis, PlayerName};
 
 /// The longest lifetime of a token that expires. It keeps the expiry, in milliseconds, below 2^53.

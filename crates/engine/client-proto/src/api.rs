@@ -1,6 +1,7 @@
 //! The types of the embedder's interface: reads, operation ids, results and errors.
 
 use crate::packed_fields::PackedFields;
+use actions::Acted;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::fmt;
@@ -9,7 +10,6 @@ use wire::{
     Cheered, ClientId, DirectoryAnswer, Holdings, LedHoldings, Level, NodeReport, Receipt, ReplicaChecksums,
     ReplicaReport, RequestNo, UpgradeReport,
 };
-use world::action::Acted;
 use world::{Block, Census, ChunkId, FieldId, FieldView, Outcome, PlayerName, PlayerView, Rect, Trade};
 
 impl Read {

@@ -5,12 +5,12 @@ use crate::packed_fields::PackedFields;
 use crate::parts::{Body, Target};
 use crate::routes::Routes;
 use crate::slab::Key;
+use intershard::Due;
 use paxos::NodeId;
 use placement::ShardId;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::{Holdings, Level, Query, Receipt, Reply, Rows};
-use world::land::Due;
 use world::{Acorns, Block, Bucket, Census, ChunkId, FieldView, PlayerName, PlayerView, Rect, Trade, WorldSeed};
 
 /// After this many rounds of the same read, each further round backs off first.

@@ -11,9 +11,8 @@ use crate::log::{Batch, Item};
 use serde_reflection::{ContainerFormat, Format, Named, Samples, Tracer, TracerConfig, VariantFormat};
 use std::collections::BTreeSet;
 use wire::{accounts, history};
-use world::FeatureLevel;
 use world::rules::logic;
-use world::{action, document};
+use world::{FeatureLevel, document};
 
 /// Structs that may gain fields anywhere: those that are encoded as maps, and the list of the land's pages.
 const NAMED: [&str; 3] = ["Hello", "Welcome", "PageFormats"];
@@ -122,28 +121,28 @@ fn lines() -> BTreeSet<String> {
     trace! {
         wire::Level, world::Terrain, world::Deed, world::EntryKind, world::trade::Odd, world::TradeState,
         logic::HolderKind, logic::Access, logic::Verdict, world::Holder, document::Reader, document::Selection, world::CallAnswer,
-        world::Bargain, world::Rejection, world::Outcome, world::Command, world::errand::Site, world::errand::Chore,
+        world::Bargain, world::Rejection, world::Outcome, world::Command, intershard::Site, intershard::Chore,
         paxos::quorum::QuorumSpec, paxos::Value, paxos::Message, wire::peer::PeerMessage, wire::Change,
         wire::peer::ShardChange, wire::Query, wire::Reply, wire::Refusal, wire::UpgradeOrder,
         placement::directory::Duty, placement::directory::Reason, placement::directory::JobOutcome,
         placement::directory::Task, placement::homes::HomeSource, placement::HomePolicy, placement::Survive, placement::QuorumPolicy,
         wire::ReplicaRole, wire::PolicySource, wire::PeerRefusal, wire::Order, wire::JobState, wire::DirectoryAsk, wire::DirectoryAnswer,
         wire::Durability, wire::cheers::CheerMessage, wire::audit::AuditedLevel, wire::audit::Freshness,
-        placement::KeyKind, placement::RotationStep, world::AccountStatus, world::access::AccessEntry, action::Role,
-        action::KeyedCommand, action::PruneStep, action::AccessChange, action::BindingId, action::OwnAction, action::Action, action::ActionOutcome,
-        action::ActionRejection, Result<action::ActionOutcome, action::ActionRejection>, accounts::RecordQuery,
+        placement::KeyKind, placement::RotationStep, world::AccountStatus, world::access::AccessEntry, actions::Role,
+        actions::KeyedCommand, actions::PruneStep, actions::AccessChange, actions::BindingId, actions::OwnAction, actions::Action, actions::ActionOutcome,
+        actions::ActionRejection, Result<actions::ActionOutcome, actions::ActionRejection>, accounts::RecordQuery,
         accounts::RecordReply, accounts::FirstLogin, accounts::TokenAsk, accounts::TokenAnswer, accounts::AccessMessage,
         world::EventKind, history::PageStart, history::Board, history::Period, history::Audience, history::HistoryQuery,
         history::HistoryFailure, history::HistoryReply, history::HistoryAsk, history::HistoryAnswer,
         wire::processes::ProcessKind, wire::processes::ProcessFault, wire::vitals::FailureDomain,
-        wire::vitals::Service, wire::vitals::VitalsAsk, wire::stream::Topic, wire::stream::Update, world::land::Backfill,
+        wire::vitals::Service, wire::vitals::VitalsAsk, wire::stream::Topic, wire::stream::Update, land::Backfill,
         wire::gateways::GatewayState, wire::gateways::KeyStep, wire::gateways::GatewaysAsk, wire::gateways::GatewaysAnswer,
         placement::splits::Load, wire::splits::ProfileMessage, wire::splits::SplitState,
         wire::backup::ShardRead, wire::backup::ShardData,
         wire::BackupAsk, wire::BackupAnswer, wire::RecoveryAsk, wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
-        wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>, primitives::AccessKey, world::PageKey,
-        world::land::PhaseFormat, world::land::IntentFormat, world::land::PageFormats,
-        world::released::CommandVariants, world::released::ChoreVariants, wire::released::RequestBodyVariants, wire::released::ItemVariants
+        wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>, primitives::AccessKey, land::PageKey,
+        land::PhaseFormat, land::IntentFormat, land::PageFormats,
+        world::released::CommandVariants, intershard::released::ChoreVariants, wire::released::RequestBodyVariants, wire::released::ItemVariants
     }
     let registry = tracer.registry().expect("every nested enum is traced");
     // `splice!` adds the variants of `NameVariants` to the encoding of `Name`.

@@ -42,7 +42,7 @@ pub(crate) fn no_healthy_leader(_: NodeId, _: &QuorumSystem) -> bool {
     false
 }
 
-pub(crate) fn ack(payment: world::Payment) -> ShardMessage {
+pub(crate) fn ack(payment: intershard::Payment) -> ShardMessage {
     ShardMessage::PaymentAck { bucket: payment.from, player: payment.player, seq: payment.seq, causes: Vec::new() }
 }
 

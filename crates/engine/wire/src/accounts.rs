@@ -1,13 +1,13 @@
 //! Messages about accounts: actions, queries of their records, and requests for tokens.
 
 use crate::Receipt;
+use actions::journal::{JournalEntry, JournalFilter};
+use actions::{ACCESS_BUCKET, Action, ActionRejection, ActionRequest, Binding, BindingId, Link};
 use placement::{KeyKind, Keyring};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use world::access::AccessRecord;
-use world::action::{ACCESS_BUCKET, Action, ActionRejection, ActionRequest, Binding, BindingId, Link};
 use world::document::{Reader, Selection};
-use world::journal::{JournalEntry, JournalFilter};
 use world::{Account, Bucket, Document, PlayerName, PlayerState, PlayerView, Progress, Rejection, Standing, WorldSeed};
 
 /// An action on its way to a shard's leader.

@@ -28,10 +28,10 @@ use crate::{
     BackupAnswer, BackupAsk, DirectoryAnswer, DirectoryAsk, LedHoldings, Receipt, RecoveryAsk, ShardLocation,
     UpgradeOrder, UpgradeReport,
 };
+use actions::Acted;
 use paxos::{NodeId, Slot};
 use placement::{Level, ReadLevels, ShardId};
 use serde::{Deserialize, Serialize};
-use world::action::Acted;
 use world::{Bucket, Millis, Outcome, PlayerName};
 
 /// The version of this protocol, which is also part of the ALPN name.

@@ -10,10 +10,10 @@ use crate::directory::{DirectoryAnswer, DirectoryAsk};
 use crate::history::{HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, Period};
 use crate::peer::{PeerMessage, Probe, ProbeReply, ShardChange};
 use crate::vitals::VitalsAsk;
+use actions::ActionOutcome;
+use actions::journal::JournalEntry;
 use paxos::{Message, Value};
 use placement::directory::Move;
-use world::action::ActionOutcome;
-use world::journal::JournalEntry;
 use world::{EventKind, FeatureLevel};
 
 impl PeerMessage {

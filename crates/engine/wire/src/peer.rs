@@ -9,14 +9,13 @@ use crate::codec::{self, CodecError};
 use crate::splits::ProfileMessage;
 use crate::{Causes, Change, Checksum, Introduction, NodeRuns, NodeVersion, PeerRefusal, Receipt, Roster};
 use bytes::Bytes;
+use intershard::{Errand, EstateReport, Payment, Report};
 use paxos::{Ballot, Configuration, Incarnation, Message, NodeId, QuorumSystem, Slot};
 use placement::planner::ShardView;
 use placement::{Boot, Founding, Location, PeerBoots, ShardId};
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
-use world::land::EstateReport;
-use world::land::Payment;
-use world::{Bucket, Errand, Millis, PlayerName, Report};
+use world::{Bucket, Millis, PlayerName};
 
 /// What the leader of a shard is asked to change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,11 +1,11 @@
 //! Actions, and their entries in the journal.
 
 use super::convert::mirror;
+use actions::journal::EntryId;
+use actions::{ActionRejection, Actor, Binding, BindingId, InvalidAction, Link, Note, OwnAction};
 use client::AuditEntry;
 use serde::{Deserialize, Serialize};
-use world::action::{ActionRejection, Actor, Binding, BindingId, InvalidAction, Link, Note, OwnAction};
 use world::event::EventOrigin;
-use world::journal::EntryId;
 use world::{
     Account, Acorns, Bucket, ChunkId, FieldId, FieldView, PlayerName, PlayerView, Progress, Standing, TokenId,
     WorldSeed,
@@ -13,26 +13,26 @@ use world::{
 
 mirror! {
     #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-    pub struct ActionRequest <-> world::action::ActionRequest {
+    pub struct ActionRequest <-> actions::ActionRequest {
         action: Action, key: String, actor: Actor, reason: String,
     }
 }
 
 impl ActionRequest {
     pub fn check(&self) -> Result<(), InvalidAction> {
-        world::action::ActionRequest::from(self.clone()).check()
+        actions::ActionRequest::from(self.clone()).check()
     }
 }
 
 impl From<&ActionRequest> for EventOrigin {
     fn from(request: &ActionRequest) -> Self {
-        (&world::action::ActionRequest::from(request.clone())).into()
+        (&actions::ActionRequest::from(request.clone())).into()
     }
 }
 
 mirror! {
     #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-    pub enum Action <-> world::action::Action {
+    pub enum Action <-> actions::Action {
         Keyed(a: KeyedCommand), Access(a: AccessChange), Note(a: Note), Enrol(a: PlayerName, b: Link),
         Link(a: PlayerName, b: Link), Unlink(a: PlayerName, b: BindingId), Bind(a: BindingId, b: Binding),
         Unbind(a: BindingId, b: Binding), Close(a: PlayerName), Release(a: PlayerName, b: ChunkId),
@@ -42,21 +42,21 @@ mirror! {
 
 impl Action {
     pub fn bucket(&self, seed: WorldSeed) -> Bucket {
-        world::action::Action::from(self.clone()).bucket(seed)
+        actions::Action::from(self.clone()).bucket(seed)
     }
 
     pub fn chunk(&self) -> Option<ChunkId> {
-        world::action::Action::from(self.clone()).chunk()
+        actions::Action::from(self.clone()).chunk()
     }
 
     pub fn is_audited(&self) -> bool {
-        world::action::Action::from(self.clone()).is_audited()
+        actions::Action::from(self.clone()).is_audited()
     }
 }
 
 mirror! {
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-    pub enum KeyedCommand <-> world::action::KeyedCommand {
+    pub enum KeyedCommand <-> actions::KeyedCommand {
         Grant(a: PlayerName, b: Acorns), Charge(a: PlayerName, b: Acorns), Take(a: FieldId, b: Option<u32>),
         Spoil(a: FieldId, b: Option<u32>),
     }
@@ -64,25 +64,25 @@ mirror! {
 
 impl KeyedCommand {
     pub fn verb(self) -> &'static str {
-        world::action::KeyedCommand::from(self).verb()
+        actions::KeyedCommand::from(self).verb()
     }
 
     pub fn done(self) -> &'static str {
-        world::action::KeyedCommand::from(self).done()
+        actions::KeyedCommand::from(self).done()
     }
 
     pub fn wallet(self) -> Option<(PlayerName, Acorns)> {
-        world::action::KeyedCommand::from(self).wallet()
+        actions::KeyedCommand::from(self).wallet()
     }
 
     pub fn field(self) -> Option<FieldId> {
-        world::action::KeyedCommand::from(self).field()
+        actions::KeyedCommand::from(self).field()
     }
 }
 
 mirror! {
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-    pub enum AccessChange <-> world::action::AccessChange {
+    pub enum AccessChange <-> actions::AccessChange {
         Ban(a: PlayerName), Unban(a: PlayerName), Revoke(a: PlayerName),
         SignOut { player: PlayerName, generation: u64, request: u64 }, Delete(a: PlayerName), Deleted(a: PlayerName),
         RevokeToken(a: TokenId),
@@ -91,24 +91,24 @@ mirror! {
 
 impl AccessChange {
     pub fn player(self) -> Option<PlayerName> {
-        world::action::AccessChange::from(self).player()
+        actions::AccessChange::from(self).player()
     }
 
     pub fn verb(self) -> &'static str {
-        world::action::AccessChange::from(self).verb()
+        actions::AccessChange::from(self).verb()
     }
 }
 
 mirror! {
     #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-    pub struct Acted <- world::action::Acted {
+    pub struct Acted <- actions::Acted {
         outcome: Result<ActionOutcome, ActionRejection>, repeated: bool,
     }
 }
 
 mirror! {
     #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-    pub enum ActionOutcome <-> world::action::ActionOutcome {
+    pub enum ActionOutcome <-> actions::ActionOutcome {
         Wallet(a: PlayerView), Field(a: Box<FieldView>, b: PlayerName), Standing(a: Standing), Enrolled(a: Account),
         Bound(a: Binding), Pending, Progress(a: Box<Progress>), Done,
     }
@@ -116,19 +116,19 @@ mirror! {
 
 mirror! {
     #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-    pub struct JournalEntry <-> world::journal::JournalEntry {
+    pub struct JournalEntry <-> actions::journal::JournalEntry {
         id: EntryId, request: ActionRequest, outcome: Result<ActionOutcome, ActionRejection>,
     }
 }
 
 impl JournalEntry {
     pub fn player(&self) -> Option<PlayerName> {
-        world::journal::JournalEntry::from(self.clone()).player()
+        actions::journal::JournalEntry::from(self.clone()).player()
     }
 }
 
 impl From<JournalEntry> for AuditEntry {
     fn from(entry: JournalEntry) -> Self {
-        world::journal::JournalEntry::from(entry).into()
+        actions::journal::JournalEntry::from(entry).into()
     }
 }

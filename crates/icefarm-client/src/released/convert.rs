@@ -128,7 +128,7 @@ macro_rules! unchanged {
 
 // The types that both interfaces share: plain values, and types that released programs cannot construct or match exhaustively.
 unchanged! {
-    (), bool, u8, u16, u32, u64, i128, String, std::collections::BTreeSet<world::land::Discrepancy>,
+    (), bool, u8, u16, u32, u64, i128, String, std::collections::BTreeSet<land::Discrepancy>,
     client::AccountInfo, client::AuditEntry, client::Export, client::Keyed, client::NodeEntry, client::PackedFields,
     client::ProgressReport, client::SlaCounts, client::Unanswered, paxos::Ballot, paxos::NodeId, paxos::Slot,
     placement::FaultTolerance, placement::JobId, placement::PolicyBook, placement::ShardId, placement::directory::Move,
@@ -137,12 +137,12 @@ unchanged! {
     wire::LedHoldings, wire::NodeFigures, wire::NodeLevel, wire::PolicySource, wire::Receipt, wire::Session, wire::Unmet,
     wire::accounts::Issued, wire::audit::Alarm, wire::audit::AuditedAnswer, wire::audit::AuditedLevel, wire::audit::RegionPair,
     wire::history::Cursor, wire::history::EventPage, wire::history::Ranking, world::Account, world::AccountStatus,
-    world::Acorns, world::Asker, world::Block, world::Bucket, world::BuildingId, world::Census, world::ChunkId, world::CropId,
-    world::EntryKind, world::ErrandId, world::FeatureLevel, world::FieldId, world::FieldView, world::Goods, world::Mark,
+    world::Acorns, intershard::Asker, world::Block, world::Bucket, world::BuildingId, world::Census, world::ChunkId, world::CropId,
+    world::EntryKind, world::ErrandId, world::FeatureLevel, world::FieldId, world::FieldView, world::Goods, intershard::Mark,
     world::Millis, world::PlayerName, world::PlayerView, world::Progress, world::Rect, world::Shift, world::Standing,
-    world::Terrain, world::TokenId, world::Trade, world::TradeId, world::TradeState, world::action::ActionRejection,
-    world::action::Actor, world::action::Binding, world::action::BindingId, world::action::Link, world::action::Note,
-    world::action::OwnAction, world::journal::EntryId, world::land::ActionEffects, world::trade::Odd,
+    world::Terrain, world::TokenId, world::Trade, world::TradeId, world::TradeState, actions::ActionRejection,
+    actions::Actor, actions::Binding, actions::BindingId, actions::Link, actions::Note,
+    actions::OwnAction, actions::journal::EntryId, land::ActionEffects, world::trade::Odd,
 }
 
 macro_rules! tuples {

@@ -2,13 +2,9 @@
 
 use super::commands::{Command, Outcome, Purchase};
 use super::convert::{Downgrade, Upgrade, mirror};
+use intershard::{Asker, Chore as Current, Debt, Mark, Site, Transfer, Versions};
 use serde::{Deserialize, Serialize};
-use world::errand::Chore as Current;
-use world::errand::{Debt, Site, Transfer, Versions};
-use world::{
-    Acorns, Asker, ChunkId, ErrandId, FeatureLevel, FieldId, Mark, Millis, Offer, PlayerName, Shift, TradeId,
-    TradeState,
-};
+use world::{Acorns, ChunkId, ErrandId, FeatureLevel, FieldId, Millis, Offer, PlayerName, Shift, TradeId, TradeState};
 
 /// The operation that an errand performs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -112,7 +108,7 @@ impl Chore {
 
 mirror! {
     #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-    pub struct Errand <-> world::Errand {
+    pub struct Errand <-> intershard::Errand {
         id: ErrandId, floor: u64, chore: Chore, funds: Acorns,
     }
 }
@@ -120,13 +116,13 @@ mirror! {
 impl Errand {
     #[must_use]
     pub fn leaving(self, now: Millis) -> Self {
-        Self::downgrade(world::Errand::from(self).leaving(now)).expect("only the deadline changes")
+        Self::downgrade(intershard::Errand::from(self).leaving(now)).expect("only the deadline changes")
     }
 }
 
 mirror! {
     #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-    pub struct Report <-> world::Report {
+    pub struct Report <-> intershard::Report {
         id: ErrandId, outcome: Outcome, spent: Acorns,
         #[serde(default, skip_serializing_if = "Vec::is_empty")] versions: Versions,
     }
@@ -134,7 +130,7 @@ mirror! {
 
 impl Report {
     pub fn since(&self) -> FeatureLevel {
-        world::Report::from(self.clone()).since()
+        intershard::Report::from(self.clone()).since()
     }
 
     pub fn new(id: ErrandId, outcome: Outcome, spent: Acorns) -> Self {
@@ -144,21 +140,21 @@ impl Report {
 
 mirror! {
     #[derive(Clone, Debug, PartialEq, Eq)]
-    pub struct Run <- world::Run {
+    pub struct Run <- intershard::Run {
         report: Report, changes: Vec<(FieldId, Option<Shift>)>, owes: Option<Debt>, begun: Option<ErrandId>,
     }
 }
 
 mirror! {
     #[derive(Clone, Debug, Default, PartialEq, Eq)]
-    pub struct Concluded <- world::Concluded {
+    pub struct Concluded <- intershard::Concluded {
         ended: Option<(Asker, ErrandId, Outcome, Vec<Mark>)>, begun: Option<ErrandId>, owes: Option<Debt>,
     }
 }
 
 mirror! {
     #[derive(Clone, Debug, PartialEq, Eq)]
-    pub struct Decided <- world::land::Decided {
+    pub struct Decided <- land::Decided {
         waited: ErrandId, outcome: Outcome, marks: Vec<Mark>, hand_overs: Vec<Errand>,
     }
 }

@@ -2,6 +2,7 @@
 
 use super::commands::Rejection;
 use super::convert::{Downgrade, too_new};
+use actions::ActionRejection;
 use client::Unmet;
 use client::{Applied, Reason};
 use client_proto::Failure;
@@ -10,7 +11,6 @@ use std::time::Duration;
 use wire::history::HistoryFailure;
 use wire::{Receipt, Sla};
 use world::FieldId;
-use world::action::ActionRejection;
 use world::name::NameError;
 
 /// Why an operation failed.

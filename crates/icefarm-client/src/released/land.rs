@@ -5,24 +5,23 @@ use super::commands::{Bargain, Command, Outcome, Purchase};
 use super::convert::{Downgrade, forward, mirror};
 use super::errands::{Chore, Concluded, Decided, Errand, Report, Run};
 use super::rules::{RuleBook, Ruleset};
+use actions::journal::JournalFilter;
+use actions::{Binding, BindingId, Link};
+use intershard::{Asker, Debt, Due, Mark, Payment};
+use land::{ActionEffects, ChunkAudit, Discrepancy, Imbalance, PageError, PageKey, Readiness, Totals};
 use std::collections::{BTreeMap, BTreeSet};
 use world::access::{AccessList, AccessRecord};
-use world::action::{Binding, BindingId, Link};
-use world::errand::Debt;
-use world::journal::JournalFilter;
-use world::land::{ActionEffects, ChunkAudit, Discrepancy, Due, Imbalance};
 use world::{
-    Account, Acorns, Asker, Block, Bucket, Census, Cheer, ChunkId, ErrandId, FeatureLevel, FieldId, FieldView, Mark,
-    Millis, PageError, PageKey, Payment, PlayerName, PlayerView, Progress, Readiness, Rect, Totals, Trade, WorldEvent,
-    WorldSeed,
+    Account, Acorns, Block, Bucket, Census, Cheer, ChunkId, ErrandId, FeatureLevel, FieldId, FieldView, Millis,
+    PlayerName, PlayerView, Progress, Rect, Trade, WorldEvent, WorldSeed,
 };
 
-/// Wraps [`world::Land`], with its rules in the released form.
+/// Wraps [`land::Land`], with its rules in the released form.
 #[derive(Clone, Debug)]
-pub struct Land(world::Land, Ruleset);
+pub struct Land(land::Land, Ruleset);
 
-impl From<world::Land> for Land {
-    fn from(land: world::Land) -> Self {
+impl From<land::Land> for Land {
+    fn from(land: land::Land) -> Self {
         let rules = land.rules().clone().into();
         Self(land, rules)
     }
@@ -147,11 +146,11 @@ impl Land {
         pages: impl IntoIterator<Item = (PageKey, B)>,
         stored: impl IntoIterator<Item = (ChunkId, C)>,
     ) -> Result<Self, PageError> {
-        world::Land::restore(seed, rules.into().into(), pages, stored).map(Self::from)
+        land::Land::restore(seed, rules.into().into(), pages, stored).map(Self::from)
     }
 
     pub fn access_record(key: PageKey, page: &[u8]) -> Result<AccessRecord, PageError> {
-        world::Land::access_record(key, page)
+        land::Land::access_record(key, page)
     }
 
     #[must_use]
@@ -181,7 +180,7 @@ impl Land {
     }
 
     pub fn new(seed: WorldSeed, rules: impl Into<Ruleset>) -> Self {
-        world::Land::new(seed, rules.into().into()).into()
+        land::Land::new(seed, rules.into().into()).into()
     }
 
     pub fn rules(&self) -> &RuleBook {
@@ -220,25 +219,25 @@ pub struct WorldPart<'a> {
 
 mirror! {
     #[derive(Clone, Debug, Default, PartialEq, Eq)]
-    pub struct Reconciliation <- world::land::Reconciliation {
+    pub struct Reconciliation <- land::Reconciliation {
         discrepancies: BTreeMap<PlayerName, BTreeSet<Discrepancy>>, ended: Vec<(Asker, ErrandId, Outcome, Vec<Mark>)>,
         difference: i128,
     }
 }
 
 pub fn reconcile(parts: &mut [WorldPart<'_>]) -> Reconciliation {
-    let parts = parts.iter_mut().map(|part| world::land::WorldPart {
+    let parts = parts.iter_mut().map(|part| land::WorldPart {
         land: &mut part.land.0,
         first: part.first,
         is_recovered: part.is_recovered,
     });
-    released(world::land::reconcile(&mut parts.collect::<Vec<_>>()))
+    released(land::reconcile(&mut parts.collect::<Vec<_>>()))
 }
 
 pub fn audit(lands: &[&Land]) -> Result<Totals, Imbalance> {
-    world::land::audit(&lands.iter().map(|land| &land.0).collect::<Vec<_>>())
+    land::audit(&lands.iter().map(|land| &land.0).collect::<Vec<_>>())
 }
 
 pub fn chunks_in_trades(lands: &[&Land]) -> BTreeSet<ChunkId> {
-    world::land::chunks_in_trades(&lands.iter().map(|land| &land.0).collect::<Vec<_>>())
+    land::chunks_in_trades(&lands.iter().map(|land| &land.0).collect::<Vec<_>>())
 }

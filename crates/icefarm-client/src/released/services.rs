@@ -3,6 +3,7 @@
 use super::actions::{AccessChange, Action, ActionOutcome, KeyedCommand};
 use super::convert::{self, forward, mirror};
 use super::errors::{ActionError, Error, HistoryError};
+use actions::{Actor, Binding, BindingId, Link};
 use auth::SignedToken;
 use client::{AccountInfo, AuditEntry, AuditQuery, Export, Keyed};
 use paxos::NodeId;
@@ -11,7 +12,6 @@ use wire::accounts::Issued;
 use wire::history::{
     Audience, Board, Cursor, EventFilter, EventPage, EventQuery, FeedEvent, PageStart, Ranking, RankingQuery,
 };
-use world::action::{Actor, Binding, BindingId, Link};
 use world::{Account, AccountStatus, Acorns, FieldId, PlayerName, Rect, Standing, TokenId};
 
 /// Wraps [`client::Service`].

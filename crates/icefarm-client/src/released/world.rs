@@ -4,16 +4,17 @@ pub use crate::released::commands::{Bargain, Command, Deed, Denial, Outcome, Pur
 pub use crate::released::errands::{Concluded, Errand, Report, Run};
 pub use crate::released::land::Land;
 pub use crate::released::rules::{RuleBook, Ruleset, World, WorldSpec};
+pub use ::intershard::{Asker, Mark, Payment};
+pub use ::land::{PageError, PageKey, Readiness, Totals};
 pub use ::world::{
-    AccountStatus, Acorns, Asker, Banner, Block, Bucket, BuildingId, Census, CharacterId, ChunkId, CropId, CropView,
-    DailyOrder, ErrandId, FeatureLevel, FieldId, FieldView, Goods, Landscape, Mark, Millis, Offer, PageError, PageKey,
-    Payment, PlayerName, PlayerView, Readiness, Rect, Shift, Terrain, TerrainMap, TokenId, Totals, Trade, TradeId,
-    TradeState, WorldSeed, Zoom,
+    AccountStatus, Acorns, Banner, Block, Bucket, BuildingId, Census, CharacterId, ChunkId, CropId, CropView,
+    DailyOrder, ErrandId, FeatureLevel, FieldId, FieldView, Goods, Landscape, Millis, Offer, PlayerName, PlayerView,
+    Rect, Shift, Terrain, TerrainMap, TokenId, Trade, TradeId, TradeState, WorldSeed, Zoom,
 };
 
 pub mod action {
     pub use crate::released::actions::{AccessChange, Acted, Action, ActionOutcome, ActionRequest, KeyedCommand};
-    pub use ::world::action::{
+    pub use ::actions::{
         ACCESS_BUCKET, ActionRejection, Actor, Binding, BindingId, InvalidAction, Link, MAX_AMOUNT, MAX_BLOCKED,
         MAX_KEY, MAX_LABEL, MAX_REASON, Note, OwnAction, Role,
     };
@@ -39,7 +40,8 @@ pub mod denial {
 #[doc(hidden)]
 pub mod errand {
     pub use crate::released::errands::{Chore, Concluded, Errand, Report, Run};
-    pub use ::world::errand::{Asker, Debt, ErrandId, Mark, Site, Transfer, Versions};
+    pub use ::intershard::{Asker, Debt, Mark, Site, Transfer, Versions};
+    pub use ::world::ErrandId;
 }
 
 pub mod feature {
@@ -52,16 +54,16 @@ pub mod grid {
 
 pub mod journal {
     pub use crate::released::actions::JournalEntry;
-    pub use ::world::journal::{EntryId, JournalFilter, MAX_PAGE, NotAnEntryId};
+    pub use ::actions::journal::{EntryId, JournalFilter, MAX_PAGE, NotAnEntryId};
 }
 
 #[doc(hidden)]
 pub mod land {
     pub use crate::released::errands::Decided;
     pub use crate::released::land::{Land, Reconciliation, WorldPart, audit, chunks_in_trades, reconcile};
-    pub use ::world::land::{
-        ActionEffects, ChunkAudit, Discrepancy, Due, Imbalance, PageError, PageFault, PageKey, Payment, Readiness,
-        Totals,
+    pub use ::intershard::{Due, Payment};
+    pub use ::land::{
+        ActionEffects, ChunkAudit, Discrepancy, Imbalance, PageError, PageFault, PageKey, Readiness, Totals,
     };
 }
 

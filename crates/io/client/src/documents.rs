@@ -4,10 +4,10 @@ use crate::client::{Client, Consistency, ReadOptions};
 use crate::error::Error;
 use crate::player::{Player, Reply, mismatched_answer};
 use crate::service::{Service, random_key};
+use actions::{Action, ActionOutcome, ActionRejection};
 use client_proto::{Read, SlaResult, Success};
 use wire::Receipt;
 use wire::accounts::{RecordQuery, RecordReply};
-use world::action::{Action, ActionOutcome, ActionRejection};
 use world::document::{Reader, Selection};
 use world::{Change, Changed, CollectionName, Command, Document, Holder, Outcome, PlayerName};
 

@@ -1,13 +1,13 @@
 //! The SDK's errors.
 
 use crate::profile::ProfileError;
+use actions::ActionRejection;
 use client_proto::{Applied, Failure, Reason, WelcomeError};
 use paxos::NodeId;
 use std::time::Duration;
 use std::{fmt, io};
 use wire::history::HistoryFailure;
 use wire::{NotAnSla, Receipt, Sla};
-use world::action::ActionRejection;
 use world::grid::GridError;
 use world::rules::NoSuchEntry;
 use world::{Rejection, name::NameError};

@@ -17,7 +17,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use tokio::task::JoinSet;
 use wire::Receipt;
-use world::{FieldId, FieldView, Land, Rect};
+use world::plots::Plots;
+use world::{FieldId, FieldView, Rect};
 
 /// A recovery skips twice as many slots. No shard chooses that many between two queries.
 const RECOVERY_JUMP: u64 = 1 << 31;
@@ -122,10 +123,9 @@ impl Watch {
 
     /// Reports the fields whose reported version is lost.
     fn start_over(&mut self, everything: Vec<FieldView>, receipt: Receipt) {
-        let untouched = Land::new(self.client.seed(), (*self.client.rules()).clone());
         let mut now: BTreeMap<FieldId, FieldView> = everything.into_iter().map(|view| (view.field, view)).collect();
         for (id, version) in &mut self.versions {
-            let field = now.remove(id).unwrap_or_else(|| untouched.field(*id));
+            let field = now.remove(id).unwrap_or_else(|| Plots::UNTOUCHED.view(*id, self.client.terrain()));
             if field.version < *version {
                 *version = field.version;
                 self.events.push_back(Event::Changed { field, receipt });

@@ -197,6 +197,11 @@ impl ExpiringMap {
         Ok(())
     }
 
+    /// The number of its pages.
+    pub fn pages(&self) -> usize {
+        self.segments.len()
+    }
+
     /// About how much memory the map takes.
     pub fn heap_bytes(&self) -> usize {
         self.positions.heap_bytes(|_| 0) + self.segments.values().map(|segment| segment.bytes.capacity()).sum::<usize>()

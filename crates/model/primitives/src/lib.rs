@@ -13,6 +13,7 @@
 //! | [`grid`] | coordinates: fields, chunks and rectangles |
 //! | [`leb128`] | numbers of variable length |
 //! | [`name`] | player names |
+//! | [`part`] | the interface of each part of a shard's state |
 //! | [`permission`] | what the token of a service may allow |
 //! | [`seed`] | the world's seed |
 //! | [`expiring_map`] | a map of entries that expire after ten minutes, in few checkpoint pages |
@@ -34,6 +35,7 @@ pub mod feature;
 pub mod grid;
 pub mod leb128;
 pub mod name;
+pub mod part;
 pub mod permission;
 pub mod seed;
 pub mod seeded_map;

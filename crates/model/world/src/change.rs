@@ -4,15 +4,16 @@
 //! |---|---|---|
 //! | the documents' owner | [`Command::Edit`](crate::Command::Edit) | the request table |
 //! | a gateway, for the game server that has answered a call | [`Command::Call`](crate::Command::Call) | the request table |
-//! | a service | [`Action::Change`](crate::action::Action::Change) | the journal |
+//! | a service | `actions::Action::Change` | the journal |
 
-use crate::action::MAX_AMOUNT;
 use crate::json::InvalidJson;
 use crate::rules::logic::{MAX_COLLECTIONS, MAX_FIELD_BYTES, MAX_PLAYER_BYTES};
 use crate::{Acorns, CollectionName, FieldId, Holder, Json, PlayerName, PlayerView};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
+/// The most acorns in one grant or charge. It keeps the world's totals from overflowing for millennia.
+pub const MAX_AMOUNT: Acorns = Acorns(1_000_000_000);
 /// The largest result of a call. The request table keeps it for ten minutes.
 pub const MAX_RESULT_BYTES: usize = 4_096;
 
@@ -31,7 +32,7 @@ pub struct Change {
     pub field: Option<FieldPart>,
 }
 
-/// The part of a [`Change`] that the field's shard decides.
+/// The part of a [`Change`] that concerns a field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct FieldPart {
@@ -134,7 +135,8 @@ impl Edit {
     }
 
     /// The value that the edit stores, if any.
-    pub(crate) fn stored(&self) -> Option<&Json> {
+    #[doc(hidden)]
+    pub fn stored(&self) -> Option<&Json> {
         self.value.as_ref().filter(|value| !value.is_null())
     }
 }
@@ -187,17 +189,21 @@ impl Change {
     }
 
     /// The field's part, if the change has no other.
-    pub(crate) fn only_field(&self) -> Option<&FieldPart> {
+    #[doc(hidden)]
+    pub fn only_field(&self) -> Option<&FieldPart> {
         self.field.as_ref().filter(|_| self.documents.is_empty() && !self.has_acorns())
     }
 
     /// The edits of both parts.
-    pub(crate) fn edits(&self) -> impl Iterator<Item = &Edit> {
+    #[doc(hidden)]
+    pub fn edits(&self) -> impl Iterator<Item = &Edit> {
         self.documents.iter().chain(self.field.iter().flat_map(|part| &part.documents))
     }
 
     /// The change with a digest in place of each value. The journal outlives the documents, and must not keep their text.
-    pub(crate) fn digested(&self) -> Self {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn digested(&self) -> Self {
         let mut change = self.clone();
         let of_field = change.field.iter_mut().flat_map(|part| &mut part.documents);
         for value in change.documents.iter_mut().chain(of_field).filter_map(|edit| edit.value.as_mut()) {
@@ -209,7 +215,8 @@ impl Change {
     }
 
     /// The effects, for the audit log.
-    pub(crate) fn describe(&self) -> String {
+    #[doc(hidden)]
+    pub fn describe(&self) -> String {
         let acorns = [("charges", self.charge), ("grants", self.grant)].into_iter();
         let acorns = acorns.filter(|(_, amount)| *amount > Acorns::ZERO);
         let edits = self.edits().filter_map(|edit| {

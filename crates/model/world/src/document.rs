@@ -114,6 +114,11 @@ pub struct Document {
 }
 
 impl Document {
+    #[doc(hidden)]
+    pub fn new(field: Option<FieldId>, collection: CollectionName, version: u64, value: Option<Json>) -> Self {
+        Self { field, collection, version, value }
+    }
+
     /// About the size of the document, in memory or encoded.
     pub fn bytes(&self) -> usize {
         size_of::<Self>() + self.value.as_ref().map_or(0, Json::bytes)

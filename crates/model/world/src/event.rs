@@ -1,7 +1,7 @@
-//! Events: the changes of the world, as the history service publishes them. A [`Land`](crate::Land) records them only on request.
+//! Events: the changes of the world, as the history service publishes them.
 
-use crate::action::{ActionRequest, Role};
 use crate::{Acorns, CropId, Document, FeatureLevel, FieldId, FieldView, PlayerName, Trade};
+use primitives::{Actor, Role};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -179,6 +179,13 @@ pub struct EventOrigin {
     pub key: String,
 }
 
+impl EventOrigin {
+    #[doc(hidden)]
+    pub fn new(actor: Actor, key: String) -> Self {
+        Self { role: actor.role, name: actor.name, key }
+    }
+}
+
 impl WorldEvent {
     /// An event that names nothing.
     #[doc(hidden)]
@@ -193,21 +200,25 @@ impl WorldEvent {
         Self { player: Some(player), ..Self::new(kind) }
     }
 
-    pub(crate) fn of_field(kind: EventKind, player: PlayerName, state: FieldView) -> Self {
+    #[doc(hidden)]
+    pub fn of_field(kind: EventKind, player: PlayerName, state: FieldView) -> Self {
         Self { field: Some(state.field), state: Some(state), ..Self::of(kind, player) }
     }
 
-    pub(crate) fn of_wallet(kind: EventKind, player: PlayerName, acorns: Acorns) -> Self {
+    #[doc(hidden)]
+    pub fn of_wallet(kind: EventKind, player: PlayerName, acorns: Acorns) -> Self {
         Self { acorns: Some(acorns), ..Self::of(kind, player) }
     }
 
-    pub(crate) fn of_trade(kind: EventKind, player: PlayerName, trade: Trade) -> Self {
+    #[doc(hidden)]
+    pub fn of_trade(kind: EventKind, player: PlayerName, trade: Trade) -> Self {
         let other = if trade.offer.with == player { trade.offer.id.by } else { trade.offer.with };
         Self { other: Some(other), trade: Some(Box::new(trade)), ..Self::of(kind, player) }
     }
 
     /// The event of a write or a removal. `owner` is the document's player, or the owner of its field.
-    pub(crate) fn of_document(owner: Option<PlayerName>, document: &Document) -> Self {
+    #[doc(hidden)]
+    pub fn of_document(owner: Option<PlayerName>, document: &Document) -> Self {
         let kind = if document.value.is_some() { EventKind::DocumentWritten } else { EventKind::DocumentRemoved };
         let value = document.value.as_ref().filter(|value| value.bytes() <= MAX_EVENT_VALUE_BYTES).cloned();
         let shown = Box::new(Document { value, ..*document });
@@ -245,12 +256,5 @@ impl WorldEvent {
             | Kind::Traded => self.other.filter(|_| self.other != self.player),
             _ => None,
         }
-    }
-}
-
-impl From<&ActionRequest> for EventOrigin {
-    fn from(request: &ActionRequest) -> Self {
-        let key = if request.action.is_keyed() { request.key.clone() } else { String::new() };
-        Self { role: request.actor.role, name: request.actor.name.clone(), key }
     }
 }

@@ -1,7 +1,7 @@
 //! First orders: a few short orders that each player gets once, one after the other. They fit any terrain, and do not expire.
 //!
-//! A field's shard does not know which of them a player has delivered. So every harvest counts for each first order of its crop, and the
-//! player's shard shows the first one that is not delivered.
+//! A harvest does not know which of them a player has delivered. So every harvest counts for each first order of its crop, and the
+//! player's progress shows the first one that is not delivered.
 
 use crate::progress::DAILY_ORDERS;
 use crate::rules::Mechanics;

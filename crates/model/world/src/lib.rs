@@ -1,6 +1,6 @@
 //! The game: a grid of fields, who owns which and what grows there.
 //!
-//! Everything here is a pure function of the state, a command and the log's time: no clock, no randomness, no files. [`Land::apply`]
+//! Everything here is a pure function of the state, a command and the log's time: no clock, no randomness, no files. [`play::Play`]
 //! applies a command; one that the rules forbid yields a [`Rejection`], which is data. Terrain and packing use only integers, so that a
 //! port to another language can match them bit for bit.
 //!
@@ -9,36 +9,33 @@
 //! | [`zoom`] | levels of detail, and their blocks |
 //! | [`banner`] | the eight groups that players fall into on a map zoomed far out |
 //! | [`quantity`] | units: milliseconds, acorns |
-//! | [`feature`] | feature levels: which release introduced each command, errand and outcome |
+//! | [`feature`] | feature levels: which release introduced each command and outcome |
 //! | [`terrain`] | the land's shape, from the world's seed alone |
 //! | [`rules`] | the rule book: characters, crops, buildings, limits; the optional mechanics |
 //! | [`command`], [`outcome`] | players' commands, with the table of verbs; their outcomes |
-//! | [`errand`] | exactly-once calls from a wallet's shard to other shards |
+//! | [`plots`] | the fields of one chunk, and their owners |
+//! | [`play`] | the rules: what each command checks and changes |
 //! | [`trade`] | offers to trade fields and acorns |
 //! | [`document`], [`json`] | a studio's own data on players and fields |
 //! | [`change`] | atomic changes of a wallet and documents; the answers to calls |
 //! | [`progress`], [`first_orders`] | a player's level, daily orders and camps; the orders for newcomers |
-//! | [`player_state`] | what a player's own shard knows of the player |
+//! | [`player_state`] | the state of one player |
 //! | [`rejection`] | why the rules reject a command |
-//! | [`action`], [`journal`] | the writes of operators and services, and their record |
 //! | [`event`] | the changes of the world, for the history service |
 //! | [`released`] | how feature levels 1 to 3 encode commands and rejections |
-//! | [`land`] | one shard's part of the world, and `apply` |
 
-pub mod action;
 pub mod banner;
 pub mod change;
 pub mod command;
 pub mod document;
-pub mod errand;
 pub mod event;
 pub mod feature;
 pub mod first_orders;
-pub mod journal;
 pub mod json;
-pub mod land;
 pub mod outcome;
+pub mod play;
 pub mod player_state;
+pub mod plots;
 pub mod progress;
 pub mod quantity;
 pub mod rejection;
@@ -53,15 +50,13 @@ pub use bucket::Bucket;
 pub use change::{CallAnswer, Change, Changed, Edit, FieldPart};
 pub use command::{Command, Deed, Verb};
 pub use document::{CollectionName, Document, Holder};
-pub use errand::{Asker, Concluded, Errand, ErrandId, Mark, Report, Run};
 pub use event::{EventKind, WorldEvent};
 pub use feature::FeatureLevel;
 pub use first_orders::FirstOrder;
 pub use grid::{ChunkId, FieldId, Rect};
 pub use json::Json;
-pub use land::{Land, LazyPage, PageError, PageKey, Payment, Readiness, Totals};
 pub use name::PlayerName;
-pub use outcome::{CropView, FieldView, Outcome, PlayerView};
+pub use outcome::{CropView, ErrandId, FieldView, Outcome, PlayerView};
 pub use player_state::{Estate, PlayerState};
 pub use primitives::{
     Account, AccountStatus, Birth, Cheer, LoginId, Standing, TokenId, access, bucket, grid, name, standing, text,

@@ -1,8 +1,7 @@
 //! The outcomes of commands, and the views of fields and players in them.
 
 use crate::{
-    Acorns, BuildingId, Changed, CharacterId, CropId, Deed, ErrandId, FieldId, Millis, PlayerName, Rejection, Terrain,
-    Trade,
+    Acorns, BuildingId, Changed, CharacterId, CropId, Deed, FieldId, Millis, PlayerName, Rejection, Terrain, Trade,
 };
 use serde::{Deserialize, Serialize};
 
@@ -38,7 +37,7 @@ pub struct CropView {
     pub ripe: Millis,
 }
 
-/// A player, as known to the player's own shard.
+/// A player's wallet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlayerView {
     /// The player.
@@ -77,4 +76,13 @@ pub enum Outcome {
     Agreed,
     /// A change has taken effect.
     Changed(Box<Changed>),
+}
+
+/// Identifies a step of a command that takes several.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct ErrandId {
+    /// The player on whose behalf the errand runs.
+    pub player: PlayerName,
+    /// The player's sequence number, from 1.
+    pub number: u64,
 }

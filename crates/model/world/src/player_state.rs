@@ -1,12 +1,12 @@
-//! What a player's own shard knows of the player.
+//! The state of one player.
 
 use crate::{ChunkId, Document, Millis, PlayerView, Progress, Trade};
 use serde::{Deserialize, Serialize};
 
-/// A player's wallet, progress, trades and estate, at one slot of the player's shard.
+/// A player's wallet, progress, trades and estate, at one moment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlayerState {
-    /// The shard's log time. Unlike slots, it orders states across a merge.
+    /// The log time, which orders a player's states.
     pub time: Millis,
     /// The wallet; `None` until the player has registered, and once the account is deleted.
     pub wallet: Option<PlayerView>,
@@ -29,7 +29,7 @@ impl PlayerState {
     }
 }
 
-/// A player's land according to the estate index, which lags behind the land's own shards.
+/// A player's land according to the estate index, which lags behind the fields themselves.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Estate {
@@ -42,4 +42,17 @@ pub struct Estate {
 impl Estate {
     /// The most chunks that are listed.
     pub const MAX_CHUNKS: usize = 4_096;
+}
+
+impl FromIterator<(ChunkId, u16)> for Estate {
+    fn from_iter<I: IntoIterator<Item = (ChunkId, u16)>>(chunks: I) -> Self {
+        let mut estate = Self::default();
+        for (chunk, fields) in chunks {
+            estate.fields += u64::from(fields);
+            if estate.chunks.len() < Self::MAX_CHUNKS {
+                estate.chunks.push((chunk, fields));
+            }
+        }
+        estate
+    }
 }

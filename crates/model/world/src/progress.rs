@@ -1,9 +1,8 @@
-//! A player's progress: points and level, orders, and the number of camps. It lives in the player's shard.
+//! A player's progress: points and level, orders, and the number of camps.
 //!
-//! A field's shard reports to it with a [`Tally`] that travels in a payment, and so arrives exactly once. A player's orders are a function
-//! of the name and the day. So the field's shard knows which order a harvest fills, and a tally has a fixed size.
+//! A harvest adds to it with a [`Tally`] that travels in a payment, and so arrives exactly once. A player's orders are a function
+//! of the name and the day. So a harvest knows which order it fills without the progress, and a tally has a fixed size.
 
-use crate::action::{ActionRejection, MAX_BLOCKED};
 use crate::first_orders::{FirstHarvests, FirstOrder, FirstProgress};
 use crate::rules::Mechanics;
 use crate::rules::mechanics::OrderTemplate;
@@ -11,6 +10,8 @@ use crate::{Acorns, CropId, FeatureLevel, Millis, PlayerName, Terrain};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+/// The most names that one player may block.
+pub const MAX_BLOCKED: usize = 256;
 /// The number of a player's orders on one day.
 pub const DAILY_ORDERS: usize = 3;
 const DAY_MS: u64 = 86_400_000;
@@ -65,14 +66,16 @@ impl Tally {
     /// The tally that changes nothing.
     pub const NONE: Self =
         Self { points: 0, day: 0, harvests: [0; DAILY_ORDERS], camps_lost: 0, first: FirstHarvests::NONE };
-    pub(crate) const CAMP_LOST: Self = Self { camps_lost: 1, ..Self::NONE };
+    #[doc(hidden)]
+    pub const CAMP_LOST: Self = Self { camps_lost: 1, ..Self::NONE };
 
     /// Whether this is [`Tally::NONE`].
     pub fn is_empty(&self) -> bool {
         *self == Self::NONE
     }
 
-    pub(crate) fn camps_lost(&self) -> u16 {
+    #[doc(hidden)]
+    pub fn camps_lost(&self) -> u16 {
         self.camps_lost
     }
 
@@ -101,7 +104,8 @@ impl Tally {
     }
 
     /// Adds a later tally. The harvests of an earlier day are dropped, since their orders have expired.
-    pub(crate) fn add(&mut self, later: Self) {
+    #[doc(hidden)]
+    pub fn add(&mut self, later: Self) {
         self.points = self.points.saturating_add(later.points);
         self.camps_lost = self.camps_lost.saturating_add(later.camps_lost);
         self.first.add(later.first);
@@ -154,6 +158,26 @@ pub struct DailyOrder {
     pub is_delivered: bool,
     /// When the order expires.
     pub until: Millis,
+}
+
+/// An order that was delivered just now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Delivery {
+    /// The order's crop.
+    pub crop: CropId,
+    /// What the player gets.
+    pub pays: Acorns,
+}
+
+/// Why a player's progress stays as it is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProgressError {
+    /// The player has blocked [`MAX_BLOCKED`] names.
+    TooManyBlocked,
+    /// The player has no such order today.
+    NoSuchOrder,
+    /// The order lacks this many harvests.
+    OrderUnfinished(u16),
 }
 
 impl Progress {
@@ -213,7 +237,8 @@ impl Progress {
     }
 
     /// Adds a tally that arrives at `now`. Around midnight the sender's clock may be a day ahead; a wrong clock must not end more orders.
-    pub(crate) fn add(&mut self, now: Millis, tally: Tally) {
+    #[doc(hidden)]
+    pub fn add(&mut self, now: Millis, tally: Tally) {
         self.points = self.points.saturating_add(tally.points).min(Acorns::MAX_TRADED.0);
         self.uncount_camps(tally.camps_lost);
         self.first.add(tally.first);
@@ -225,56 +250,67 @@ impl Progress {
         }
     }
 
-    pub(crate) fn count_camp(&mut self) {
+    #[doc(hidden)]
+    pub fn count_camp(&mut self) {
         self.camps = self.camps.saturating_add(1);
     }
 
-    pub(crate) fn uncount_camps(&mut self, count: u16) {
+    #[doc(hidden)]
+    pub fn uncount_camps(&mut self, count: u16) {
         self.camps = self.camps.saturating_sub(count);
     }
 
-    pub(crate) fn block(&mut self, other: PlayerName) -> Result<(), ActionRejection> {
+    #[doc(hidden)]
+    pub fn block(&mut self, other: PlayerName) -> Result<(), ProgressError> {
         if !self.blocked.contains(&other) {
             if self.blocked.len() >= MAX_BLOCKED {
-                return Err(ActionRejection::TooManyBlocked);
+                return Err(ProgressError::TooManyBlocked);
             }
             self.blocked.push(other);
         }
         Ok(())
     }
 
-    pub(crate) fn unblock(&mut self, other: PlayerName) {
+    #[doc(hidden)]
+    pub fn unblock(&mut self, other: PlayerName) {
         self.blocked.retain(|name| *name != other);
     }
 
     /// Marks the player's finished order `id` as delivered. Returns its crop and pay, unless it was delivered before.
-    pub(crate) fn deliver(
+    #[doc(hidden)]
+    pub fn deliver(
         &mut self,
         mechanics: &Mechanics,
-        (player, now): (&PlayerName, Millis),
+        player: &PlayerName,
+        now: Millis,
         id: u64,
-    ) -> Result<Option<(CropId, Acorns)>, ActionRejection> {
+    ) -> Result<Option<Delivery>, ProgressError> {
         if self.first.has_delivered(id) {
             return Ok(None);
         }
         if let Some(order) = self.first_order(mechanics).filter(|order| order.id == id) {
             if order.done < order.count {
-                return Err(ActionRejection::OrderUnfinished((order.count - order.done).into()));
+                return Err(ProgressError::OrderUnfinished((order.count - order.done).into()));
             }
             self.first.advance();
-            return Ok(Some((order.crop, order.pays)));
+            return Ok(Some(self.credit(mechanics, now, Delivery { crop: order.crop, pays: order.pays })));
         }
 
         let mut orders = self.orders(mechanics, player, now).into_iter().enumerate();
-        let (slot, order) = orders.find(|(_, order)| order.id == id).ok_or(ActionRejection::NoSuchOrder)?;
+        let (slot, order) = orders.find(|(_, order)| order.id == id).ok_or(ProgressError::NoSuchOrder)?;
         if order.is_delivered {
             return Ok(None);
         }
         // An order of no harvests would be delivered on a day that the progress has not begun.
         if order.done < order.count.max(1) {
-            return Err(ActionRejection::OrderUnfinished(order.count - order.done));
+            return Err(ProgressError::OrderUnfinished(order.count - order.done));
         }
         self.delivered[slot] = true;
-        Ok(Some((order.crop, order.pays)))
+        Ok(Some(self.credit(mechanics, now, Delivery { crop: order.crop, pays: order.pays })))
+    }
+
+    fn credit(&mut self, mechanics: &Mechanics, now: Millis, delivery: Delivery) -> Delivery {
+        self.add(now, Tally::of_earnings(mechanics, delivery.pays));
+        delivery
     }
 }

@@ -165,7 +165,7 @@ pub enum Rejection {
         /// How it has ended.
         state: TradeState,
     },
-    /// The field's shard could not be reached before the command's deadline.
+    /// The field could not be reached before the command's deadline.
     #[error("{field} could not be reached in time: nothing was paid")]
     TooLate {
         /// Which field.
@@ -318,7 +318,7 @@ pub enum Rejection {
         /// Its version.
         version: u32,
     },
-    /// The document is locked by a change that waits for a field's shard.
+    /// The document is locked by a change that waits for its part on a field.
     #[error("another change of the document in '{collection}' is under way: try again")]
     Busy {
         /// Which collection.

@@ -1,11 +1,11 @@
 //! Keyed commands, accounts, logins and the audit log.
 
 use crate::{Field, Receipt, schemas};
+use actions::KeyedCommand;
 use serde::Serialize;
 use std::time::Duration;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use world::action::KeyedCommand;
 use world::{PlayerName, RuleBook, Standing, TokenId};
 
 /// A keyed command that has taken effect.

@@ -1,13 +1,13 @@
 //! Failed requests: rejections by the game's rules, unavailability, and other errors.
 
 use crate::{Receipt, building_name, crop_name, schemas};
+use actions::ActionRejection;
 use client::Error;
 use paxos::NodeId;
 use serde::Serialize;
 use serde_json::Value;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use world::action::ActionRejection;
 use world::trade::Odd;
 use world::{CollectionName, FieldId, Rejection, RuleBook};
 

@@ -3,11 +3,11 @@
 use crate::error::Error;
 use crate::replay::{Replay, inconsistent};
 use bytes::Bytes;
+use land::{PageKey, Totals};
 use placement::ShardId;
 use shard::game::Game;
 use std::collections::BTreeSet;
-use world::land::{self, Totals};
-use world::{Bucket, PageKey, PlayerName};
+use world::{Bucket, PlayerName};
 
 /// What a world that has passed the audit holds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -273,7 +273,7 @@ fn record(restored: &mut Restored, Entry { shard, value, batch, .. }: &Entry) ->
     apply_in_memory(restored, value, batch.as_ref());
 
     let Restored { slot, state } = restored;
-    let mut events = state.game_mut().map(Game::land_mut).map(world::Land::take_events).unwrap_or_default();
+    let mut events = state.game_mut().map(Game::land_mut).map(land::Land::take_events).unwrap_or_default();
     // Every shard adopts new rules.
     events.retain(|event| event.kind != EventKind::RulesChanged || *shard == FIRST_SHARD);
     (AppliedSlot { shard: *shard, slot: *slot, time: state.log_time(), level: state.level() }, events)

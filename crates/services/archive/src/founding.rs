@@ -4,13 +4,13 @@
 
 use crate::error::Error;
 use crate::replay::{Replay, inconsistent};
+use land::rebuild_estate_index;
 use paxos::{Configuration, Incarnation, NodeId, QuorumSystem, Slot};
 use placement::directory::HOME;
 use placement::homes::HomeSource;
 use placement::{Founding, Keyring, Membership, PolicyBook, SKIPPED_SLOTS, ShardId, ShardMap};
 use std::collections::{BTreeMap, BTreeSet};
 use storage::Pages;
-use world::land::rebuild_estate_index;
 use world::{FeatureLevel, Millis, RuleBook};
 
 /// No shard chooses this many slots per millisecond. So the first slot also exceeds those of an earlier restore from the same archive.
@@ -94,7 +94,7 @@ impl NewCluster {
 impl Replay {
     /// The latest rules that any shard has.
     pub fn rules(&self) -> Option<&RuleBook> {
-        self.lands().into_iter().map(world::Land::rules).max_by_key(|rules| rules.version)
+        self.lands().into_iter().map(land::Land::rules).max_by_key(|rules| rules.version)
     }
 
     /// The homes that operators have chosen. A new cluster drops them, because it may have other regions.

@@ -10,7 +10,9 @@ use crate::layout::{Body, Point, Run, ShardBase};
 use crate::packs::PackReader;
 use crate::replay::{Replay, inconsistent};
 use crate::store::Store;
+use actions::{AccessChange, Action, ActionRequest};
 use futures_util::TryStreamExt;
+use land::{Land, PageKey};
 use paxos::Value;
 use placement::Keyring;
 use shard::checkpoint::DIRECTORY_TAG;
@@ -20,9 +22,8 @@ use std::ops::RangeInclusive;
 use std::pin::pin;
 use wire::{Directory, Envelope, codec};
 use world::access::{AccessEntry, AccessList, AccessRecord};
-use world::action::{AccessChange, Action, ActionRequest};
 use world::standing::{LoginRemoval, Terms};
-use world::{AccountStatus, Land, Millis, PageKey, PlayerName, Standing};
+use world::{AccountStatus, Millis, PlayerName, Standing};
 
 /// The later changes that a restore leaves out. Revocations are always applied.
 #[derive(Clone, Debug, Default)]

@@ -4,6 +4,7 @@
 use crate::error::Error;
 use crate::world_store::{WorldStore, delta_of};
 use bytes::Bytes;
+use land::{Land, LazyPage, WorldPart};
 use paxos::{Configuration, Slot, Value};
 use placement::{MergedShards, ShardId};
 use shard::game::Game;
@@ -13,8 +14,7 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use storage::{MemoryPages, PageSplit};
 use wire::peer::SnapshotPart;
-use world::land::WorldPart;
-use world::{Bucket, ChunkId, FieldId, FieldView, Land, LazyPage};
+use world::{Bucket, ChunkId, FieldId, FieldView};
 
 /// Pages are committed in transactions of about this size.
 const COMMIT_BYTES: usize = 16 << 20;

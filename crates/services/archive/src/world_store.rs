@@ -2,10 +2,10 @@
 
 use crate::error::Error;
 use bytes::Bytes;
+use land::{LazyPage, PageKey};
 use placement::{Membership, ShardId};
 use storage::{CheckpointDelta, PageSplit, Pages, ShardPages};
 use wire::peer::SnapshotPart;
-use world::{LazyPage, PageKey};
 
 /// The size of a part that is read back.
 const PART_BYTES: usize = 2 << 20;

@@ -8,6 +8,7 @@ use crate::statement::{Record, Statement, altered, sql};
 use archive::{Error, WorldStore};
 use bytes::Bytes;
 use history::DatabaseError;
+use land::{LazyPage, PageKey};
 use paxos::Slot;
 use placement::ShardId;
 use std::collections::BTreeMap;
@@ -15,7 +16,6 @@ use std::sync::Arc;
 use storage::{CheckpointDelta, PageSplit, ShardPages};
 use wire::codec;
 use wire::peer::SnapshotPart;
-use world::{LazyPage, PageKey};
 
 const PAGES_PER_LAYER: usize = 16_384;
 /// A smaller layer counts as this large, for the cost of its row.

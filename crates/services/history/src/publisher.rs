@@ -5,12 +5,13 @@ use crate::feed::Feed;
 use crate::retention::Retention;
 use crate::store::{Head, Row};
 use archive::{AppliedSlot, EventSink, Flush, Followed, Follower, Horizon, Lineage, Nodes, Replay, Workers};
+use land::Land;
 use placement::{ClusterId, SKIPPED_SLOTS, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::history::EventId;
 use world::access::{AccessEntry, AccessRecord};
-use world::{AccountStatus, ErrandId, EventKind, FeatureLevel, Land, WorldEvent};
+use world::{AccountStatus, ErrandId, EventKind, FeatureLevel, WorldEvent};
 use xxhash_rust::xxh3::xxh3_128;
 
 /// A node that does not answer may have the slots that the others lack. A new base loses events, so it waits this long for the node.

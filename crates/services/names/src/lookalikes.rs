@@ -1,9 +1,9 @@
 //! Detects names that look alike in some letter case, by their skeletons (UTS 39).
 
 use crate::typing::normalize;
+use actions::BindingId;
 use unicode_security::confusable_detection::skeleton;
 use world::PlayerName;
-use world::action::BindingId;
 use xxhash_rust::xxh3::xxh3_128;
 
 /// Marks placeholders, so no player may use it.

@@ -4,10 +4,10 @@
 
 use crate::lookalikes::{binding_ids, capitalizations, equal_ignoring_case, placeholder, unbound_lookalikes};
 use crate::typing::normalize;
+use actions::{Action, ActionOutcome, Binding, BindingId};
 use client::{Client, Error, Given, ReadOptions, Submission};
 use futures_util::future::try_join_all;
 use wire::{ClientId, RequestNo};
-use world::action::{Action, ActionOutcome, Binding, BindingId};
 use world::{Command, Outcome, PlayerName};
 use xxhash_rust::xxh3::xxh3_128;
 

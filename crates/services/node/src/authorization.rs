@@ -1,5 +1,6 @@
 //! What each kind of token may request. `docs/security.md` has the same as a table.
 
+use actions::{AccessChange, Action, BindingId, Role};
 use auth::{Gate, Permission, Subject, Verified};
 use gateway::Redaction;
 use std::time::Duration;
@@ -11,7 +12,6 @@ use wire::processes::ProcessKind;
 use wire::stream::{StreamAsk, Topic};
 use wire::vitals::VitalsAsk;
 use wire::{DirectoryAsk, Envelope, Query, Request, RequestBody, Ticket, UpgradeOrder};
-use world::action::{AccessChange, Action, BindingId, Role};
 use world::document::{Reader, Selection};
 use world::{Cheer, EventKind, Millis, PlayerName};
 

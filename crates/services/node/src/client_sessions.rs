@@ -3,6 +3,7 @@
 use crate::authorization::authorize;
 use crate::clock::micros;
 use crate::edit_limit::EditLimit;
+use actions::MAX_REASON;
 use auth::{Gate, Subject, Verified};
 use bytes::Bytes;
 use gateway::Unconfirmed;
@@ -15,7 +16,6 @@ use std::time::Duration;
 use wire::client::{Hello, VERSION};
 use wire::codec;
 use wire::{Answer, AnswerBody, Greeting, Refusal, Request, Welcome};
-use world::action::MAX_REASON;
 use world::{Account, FeatureLevel, Millis, PlayerName};
 
 /// A connection that sends no `Hello` within this time is closed.

@@ -4,12 +4,12 @@ use crate::config::ConfigError;
 use crate::founding::FoundingError;
 use auth::TokenKeyError;
 use gateway::{BindError, StartError};
+use land::PageError;
 use paxos::NodeId;
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use storage::{DataError, LogError, PagesError};
 use transport::{IdentityError, KeyFileError, TransportError};
-use world::land::PageError;
 
 /// Why a node could not start, or had to stop.
 #[derive(Debug, thiserror::Error)]

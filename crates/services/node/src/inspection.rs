@@ -2,10 +2,10 @@
 
 use crate::error::NodeError;
 use crate::{open_file_limit, page_thread};
+use land::{LazyPage, PageKey};
 use shard::state::State;
 use std::path::Path;
 use storage::{DataDir, Inspection, Pages, Progress};
-use world::land::{LazyPage, PageKey};
 
 /// Reads everything in a data directory, and restores the state of each of its shards as a boot would, lazy pages included. Only one
 /// shard is in memory at a time.

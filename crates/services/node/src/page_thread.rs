@@ -3,6 +3,7 @@
 
 use bytes::Bytes;
 use host::PartRead;
+use land::{LazyPage, PageKey};
 use paxos::Slot;
 use placement::Membership;
 use placement::ShardId;
@@ -15,8 +16,6 @@ use storage::{CheckpointPart, Pages, PagesError};
 use tokio::sync::mpsc;
 use wire::codec;
 use wire::peer::SnapshotPart;
-use world::LazyPage;
-use world::land::PageKey;
 
 const _: () =
     assert!(storage::MAX_PINNED >= host::MAX_SERVED, "the store must pin every snapshot that the host serves");

@@ -4,6 +4,7 @@
 //! tests' programs.
 
 use bytes::Bytes;
+use land::Land;
 use paxos::local::Local;
 use paxos::{NodeId, Value};
 use placement::ShardId;
@@ -14,8 +15,8 @@ use wire::{
 };
 use world::grid::CHUNK;
 use world::{
-    Bucket, CharacterId, ChunkId, Command, CropId, FieldId, FieldView, Land, Millis, Outcome, PlayerName, TerrainMap,
-    World, WorldSeed,
+    Bucket, CharacterId, ChunkId, Command, CropId, FieldId, FieldView, Millis, Outcome, PlayerName, TerrainMap, World,
+    WorldSeed,
 };
 
 /// The most operations that one scene has room for.

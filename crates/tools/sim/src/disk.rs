@@ -12,6 +12,7 @@ use crate::random::Random;
 use bytes::Bytes;
 pub use crash::CrashLoss;
 use host::{LogRead, PartRead, Write};
+use land::LazyPage;
 pub use model::DiskModel;
 use pages::PageJob;
 use paxos::{Record, Slot, Value};
@@ -20,7 +21,6 @@ use shard::{CheckpointDelta, StoredCheckpoint};
 use std::collections::VecDeque;
 use storage::{Log, LogError, LogRecord, MemoryLog, MemoryPages, PagesError};
 use wire::peer::SnapshotPart;
-use world::LazyPage;
 
 /// Catch-up reads this many bytes at a time.
 const READ_BYTES: usize = 64 << 10;

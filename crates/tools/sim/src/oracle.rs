@@ -53,6 +53,7 @@ use commons::CommonsModel;
 pub use feed::Base;
 pub use final_state::Lands;
 use histories::{Entry, Histories};
+use land::{Land, Totals};
 use offers::OfferLog;
 use paxos::{Configuration, NodeId, QuorumSystem, Slot};
 use placement::{ShardId, ShardMap};
@@ -64,8 +65,7 @@ use trades::TradeLog;
 use views::ObservedView;
 pub use views::ViewKind;
 use wire::{ClientId, RequestNo};
-use world::land::Totals;
-use world::{Bucket, FeatureLevel, FieldId, Land, Millis, Outcome, PlayerName};
+use world::{Bucket, FeatureLevel, FieldId, Millis, Outcome, PlayerName};
 
 /// A violated property.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -6,13 +6,13 @@ use crate::clock::{Clock, Micros, Time};
 use crate::network::index;
 use crate::oracle::Invocation;
 use crate::random::Random;
+use actions::{AccessChange, Action, ActionRequest, Actor, KeyedCommand, OwnAction};
 use client_proto::{ClientProto, Details, Failure, Now, OpId, Options, Read, Success, WelcomeError};
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::stream::{Position, Topic};
 use wire::{Answer, ClientId, Envelope, Level, Request, RequestBody, RequestNo, Welcome};
-use world::action::{AccessChange, Action, ActionRequest, Actor, KeyedCommand, OwnAction};
 use world::{Acorns, Bargain, CallAnswer, Change, Cheer, Command, FieldId, Goods, PlayerName, Rect, Trade, TradeId};
 
 /// An operation that a client can issue.

@@ -2,6 +2,7 @@
 //! simulated disk or wire, so the production code needs no switches for them.
 
 use bytes::Bytes;
+use intershard::Chore;
 use paxos::{Message, Slot};
 use placement::PeerBoots;
 use wire::accounts::RecordReply;
@@ -9,7 +10,6 @@ use wire::history::{EventId, FeedEvent};
 use wire::peer::{Frame, PeerMessage};
 use wire::stream::{Push, Update};
 use wire::{Answer, AnswerBody, CheerCounts, Envelope, Reply, Request, RequestBody};
-use world::errand::Chore;
 use world::{Acorns, EventKind, FieldView, Outcome, PlayerName, Rejection};
 
 /// A deliberate bug.
@@ -128,7 +128,7 @@ impl Sabotage {
                 }
                 (Self::InflatedEstates, PeerMessage::Estates { reports, .. }) => reports[0].fields += 1,
                 (Self::LostTallies, PeerMessage::Pay { payment, .. }) => {
-                    *payment = world::Payment::new(payment.from, payment.player, payment.seq, payment.amount);
+                    *payment = intershard::Payment::new(payment.from, payment.player, payment.seq, payment.amount);
                 }
                 (Self::ForgottenAppraisals, PeerMessage::Errand { errand, .. }) => {
                     if let Chore::HoldAppraised(.., versions) = &mut errand.chore {

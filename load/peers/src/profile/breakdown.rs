@@ -56,7 +56,7 @@ mod tests {
     fn a_stack_counts_for_the_first_part_that_is_named_in_it() {
         let stacks = [
             "pages;start_thread;node::page_thread::Worker<P>::go_on;malloc 1",
-            "icefarm;host::stepping::step;shard::replica::apply::<impl shard::replica::Replica>::apply;world::land::Land::apply;malloc 2",
+            "icefarm;host::stepping::step;shard::replica::apply::<impl shard::replica::Replica>::apply;land::Land::apply;malloc 2",
             "icefarm;icefarm::node::run;quinn::connection::poll;__libc_sendmsg 3",
             "icefarm;[unknown] 2",
         ];

@@ -90,15 +90,16 @@ fn keys_on_disk_outlast_a_split_a_snapshot_a_merge_a_recovery_and_a_restore() {
 /// Ninety days of grants on the game state and the page store of one replica, without its log and its network.
 mod extended {
     use super::*;
+    use actions::journal::JournalFilter;
+    use actions::{Action, ActionRequest, Actor, KeyedCommand, Role};
     use bytes::Bytes;
     use cluster_tests::TempDir;
+    use land::{Land, LazyPage, PageKey};
     use paxos::Slot;
     use placement::{ClusterId, ShardId};
     use std::time::Instant;
     use storage::{CheckpointDelta, FilePages, Identity, Incarnation, PageSplit, Pages, StoreOptions};
-    use world::action::{Action, ActionRequest, Actor, KeyedCommand, Role};
-    use world::journal::JournalFilter;
-    use world::{Bucket, ChunkId, Command, FeatureLevel, Land, LazyPage, Millis, PageKey, TokenId, World};
+    use world::{Bucket, ChunkId, Command, FeatureLevel, Millis, TokenId, World};
 
     const PLAYERS: u64 = 117_000;
     const SHARD: ShardId = ShardId(1);

@@ -1,10 +1,10 @@
 //! External ids, closed and limited registration, and what a token may yield. The browser tests cover `OpenID` Connect.
 
 use super::*;
+use actions::{Action, ActionOutcome, Binding, BindingId, Link};
 use client::Error;
 use cluster_tests::{Operator, Signal};
 use std::fs;
-use world::action::{Action, ActionOutcome, Binding, BindingId, Link};
 
 #[test]
 fn a_studio_enters_its_players_by_their_ids_and_a_stranger_cannot_get_there_first() {

@@ -2,12 +2,12 @@
 
 use super::*;
 use crate::history::{events, service, types};
+use actions::MAX_BLOCKED;
 use client::ReadOptions;
 use cluster_tests::viewer::Viewer;
 use cluster_tests::{Program, Size};
 use harness::Postgres;
 use wire::history::{EventFilter, PageStart};
-use world::action::MAX_BLOCKED;
 
 const ERIKA: &str = "ErikaMuster";
 

@@ -1,6 +1,7 @@
 //! Many revocations beside open sockets, and when their records go.
 
 use super::*;
+use actions::{AccessChange, Action, PruneStep};
 use auth::{Subject, Token, TokenKey};
 use cluster_tests::viewer::Viewer;
 use cluster_tests::{Size, StandaloneGateway};
@@ -8,7 +9,6 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::fs;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::{Instant, SystemTime};
-use world::action::{AccessChange, Action, PruneStep};
 use world::{Millis, TokenId};
 
 const DAY_MS: u64 = 24 * 3_600_000;

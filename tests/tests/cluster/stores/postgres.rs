@@ -4,10 +4,11 @@ use super::*;
 use archive::{WorldStore, copy_world};
 use bytes::Bytes;
 use history::{Consumer, DatabaseFault, Error, Retention};
+use land::PageKey;
 use paxos::Slot;
 use placement::ShardId;
 use storage::{CheckpointDelta, MemoryPages};
-use world::{ChunkId, FieldId, PageKey};
+use world::{ChunkId, FieldId};
 
 fn fault<T>(result: Result<T, impl Into<Error>>) -> Option<DatabaseFault> {
     if let Error::Database(error) = result.err()?.into() { Some(error.fault) } else { None }
@@ -210,7 +211,7 @@ fn checkpoints_come_through_compactions_a_split_and_a_merge_as_in_a_page_store()
     in_both(&|store| store.merge(&delta(1, 42, 0..3), &delta(2, 43, 25..27), &|key| key != [2, 25]));
     in_both(&|store| store.remove(ShardId(3)));
 
-    let wanted = [30, 0, 51, 1, 10, 18, 60, 63].map(|nth| (ShardId(1), world::LazyPage::Chunk(chunk(nth))));
+    let wanted = [30, 0, 51, 1, 10, 18, 60, 63].map(|nth| (ShardId(1), land::LazyPage::Chunk(chunk(nth))));
     assert!(ours.lazy_pages(&wanted).unwrap() == expected.lazy_pages(&wanted).unwrap());
 }
 

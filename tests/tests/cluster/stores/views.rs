@@ -63,7 +63,7 @@ fn names_and_keys_stay_text() {
     let feed = Process::holder(&server, 1).feed;
     let names = ["'); DROP SCHEMA icefarm; --", "{\"a\",NULL}\\", "NULL", "$1 %s 猛犸"];
     let taken = event(EventKind::Taken, "sid", |event| {
-        let origin = rmp_serde::to_vec(&(world::action::Role::Service, "shop", "a\0b")).unwrap();
+        let origin = rmp_serde::to_vec(&(actions::Role::Service, "shop", "a\0b")).unwrap();
         (event.origin, event.field) = (rmp_serde::from_slice(&origin).unwrap(), FieldId::new(3, 4).ok());
     });
     append(&feed, MONDAY + 1, names.map(claim).into_iter().chain([taken.clone()]));

@@ -12,6 +12,7 @@ use crate::runtime::block_on;
 use crate::session::{ClusterNodes, Session, with_session};
 use archive::recovery::{Archived, Concern, Recovery, Report, ShardLoss, Step};
 use archive::{Catalog, Point};
+use land::Discrepancy;
 use paxos::NodeId;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -21,7 +22,6 @@ use std::path::PathBuf;
 use wire::processes::ProcessKind;
 use wire::vitals::{Service, VitalsAsk};
 use world::Millis;
-use world::land::Discrepancy;
 
 /// The text lists at most this many shards and players. The JSON has all.
 const MAX_LISTED: usize = 20;

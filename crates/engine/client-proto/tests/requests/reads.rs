@@ -2,10 +2,10 @@
 
 use crate::harness::*;
 use client_proto::{Applied, Failure, Read, Reason, Success};
+use intershard::Due;
 use std::collections::BTreeSet;
 use wire::Rows;
 use wire::{AnswerBody, Holdings, Level, NodeFigures, NodeReport, Query, Refusal, Reply};
-use world::land::Due;
 use world::{Acorns, Bucket, FeatureLevel, FieldId, PlayerView, Rect};
 
 fn query(sent: &Sent) -> (placement::ShardId, Query) {

@@ -3,13 +3,17 @@
 //! | module | content |
 //! |---|---|
 //! | `head` | the part that every checkpoint rewrites |
+//! | `key` | the keys of the pages that are not the game's |
 //! | `page_buffer` | the pages of one delta, in a single allocation |
 
 mod head;
+mod key;
 mod page_buffer;
 
 pub use head::stored_genesis;
 pub(crate) use head::{Head, RangeHistory};
+pub use key::DIRECTORY_TAG;
+pub(crate) use key::{CAUSES_TAG, EngineKey, EnginePages};
 pub(crate) use page_buffer::PageBuffer;
 
 use crate::game::{PageError, PageHome};
@@ -19,15 +23,6 @@ use placement::ShardId;
 use primitives::expiring_map::MalformedSegment;
 use primitives::{Bucket, WorldSeed};
 use wire::codec::CodecError;
-
-/// The first byte of the keys of the request table's pages. The game's keys begin with lower bytes.
-pub(crate) const CLIENT_TAG: u8 = 0xC0;
-/// The same for the segments of first requests. Written from feature level 4 on.
-pub(crate) const FIRST_REQUESTS_TAG: u8 = 0xC1;
-/// The key of the directory's page.
-pub const DIRECTORY_TAG: u8 = 0xD0;
-/// The key of the page of causes. Written from feature level 3 on.
-pub(crate) const CAUSES_TAG: u8 = 0xE0;
 
 /// The difference between a checkpoint and the one before it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,10 +64,10 @@ pub struct ChildCheckpoint {
 impl ChildCheckpoint {
     /// Whether the parent keeps the page with this key, and whether the child gets it; `None` if it must be [cut](ChildCheckpoint::cut).
     pub fn page_homes(&self, key: &[u8]) -> Option<(bool, bool)> {
-        let home = match key.first() {
-            Some(&(CLIENT_TAG | FIRST_REQUESTS_TAG)) => PageHome::Both,
-            Some(&(DIRECTORY_TAG | CAUSES_TAG)) => PageHome::Parent,
-            _ => PageHome::of(self.seed, key),
+        let home = match EngineKey::parse(key) {
+            Ok(Some(EngineKey::Client(_) | EngineKey::FirstRequests(_))) => PageHome::Both,
+            Ok(Some(EngineKey::Directory | EngineKey::Causes)) | Err(_) => PageHome::Parent,
+            Ok(None) => PageHome::of(self.seed, key),
         };
         match home {
             PageHome::Bucket(bucket) => Some((bucket < self.first, bucket >= self.first)),
@@ -90,8 +85,7 @@ impl ChildCheckpoint {
 
 /// Whether a merge moves the page with this key to the surviving shard. That shard rewrites the other pages.
 pub fn moves_in_merge(key: &[u8]) -> bool {
-    !matches!(key.first(), Some(&(CLIENT_TAG | FIRST_REQUESTS_TAG | DIRECTORY_TAG | CAUSES_TAG)))
-        && !PageHome::is_summary(key)
+    matches!(EngineKey::parse(key), Ok(None)) && !PageHome::is_summary(key)
 }
 
 /// A whole checkpoint, as the store returns it.

@@ -66,8 +66,9 @@ impl Blocked {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use world::errand::Chore;
-    use world::{Acorns, Command, Errand, ErrandId, FieldId, Millis};
+    use intershard::Chore;
+    use intershard::Errand;
+    use world::{Acorns, Command, ErrandId, FieldId, Millis};
 
     fn errand(number: u64, chore: Chore) -> Item {
         let id = ErrandId { player: "scrat".parse().unwrap(), number };

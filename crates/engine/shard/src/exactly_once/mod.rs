@@ -13,9 +13,11 @@
 //! | module | content |
 //! |---|---|
 //! | `outcomes` | one client's outcomes, by request number |
+//! | `pages` | the table in checkpoints, splits and merges |
 //! | `quotas` | limits on how much of the table one player may take |
 
 mod outcomes;
+mod pages;
 mod quotas;
 #[cfg(test)]
 mod tests;
@@ -87,7 +89,7 @@ impl ClientRecord {
 }
 
 /// The request table of one shard.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct RequestTable {
     /// By client id. Every player behind a gateway is a client of its own.
     clients: SeededMap<u128, ClientRecord>,
@@ -100,17 +102,6 @@ pub struct RequestTable {
 }
 
 impl RequestTable {
-    /// Sets the secret seed of the hash table.
-    pub fn reseed(&mut self, seed: u64) {
-        self.clients.reseed(seed);
-        self.first_requests.reseed(seed);
-    }
-
-    /// The log has reached this feature level.
-    pub fn raise(&mut self, level: FeatureLevel) {
-        self.level = level;
-    }
-
     /// Warms the CPU's cache for the verdicts on these commands.
     pub fn prefetch<'a>(&self, tickets: impl Iterator<Item = &'a Ticket>) {
         let mut previous = None;
@@ -222,81 +213,6 @@ impl RequestTable {
             self.clients.remove(&client.0);
             self.changed.push(client);
         }
-    }
-
-    /// A copy for a child shard. No page is marked as changed, because the split copies the stored pages.
-    #[must_use]
-    pub fn copy(&self) -> Self {
-        let mut copy = Self {
-            clients: self.clients.clone(),
-            by_activity: self.by_activity.clone(),
-            changed: self.changed.clone(),
-            first_requests: self.first_requests.copy(),
-            level: self.level,
-        };
-        copy.take_changed();
-        copy
-    }
-
-    /// Merges in another shard's table. Both tables may have a request from before a split, of which only one has the final outcome.
-    pub fn absorb(&mut self, other: Self) {
-        self.first_requests.absorb(other.first_requests);
-
-        for (client, theirs) in other.clients.into_sorted() {
-            let client = ClientId(client);
-            self.changed.push(client);
-            let Some(ours) = self.clients.get_mut(&client.0) else {
-                self.by_activity.insert((theirs.active, client));
-                self.clients.get_or_insert_with(client.0, || theirs);
-                continue;
-            };
-            if theirs.active > ours.active {
-                self.by_activity.remove(&(ours.active, client));
-                self.by_activity.insert((theirs.active, client));
-                ours.active = theirs.active;
-            }
-            for (number, outcome) in theirs.outcomes.iter() {
-                if ours.outcomes.get(*number).is_none_or(|ours| matches!(ours, Outcome::UnderWay(_))) {
-                    ours.outcomes.insert(*number, outcome.clone());
-                    ours.decided_at
-                        .extend(theirs.decided_at.get(number).map(|decided_at| (*number, decided_at.clone())));
-                }
-            }
-            ours.floor = ours.floor.max(theirs.floor);
-            ours.outcomes.forget_below(ours.floor);
-            ours.decided_at.retain(|number, _| *number >= ours.floor);
-        }
-    }
-
-    /// Takes the pages that changed since the last call; `None` for a client that was dropped.
-    pub fn take_changes(&mut self) -> Vec<(ClientId, Option<Vec<u8>>)> {
-        let changed = self.take_changed();
-        let page = |ClientId(client)| self.clients.get(&client).map(|record| wire::codec::encode(record).to_vec());
-        changed.into_iter().map(|client| (client, page(client))).collect()
-    }
-
-    fn take_changed(&mut self) -> Vec<ClientId> {
-        let mut changed = std::mem::take(&mut self.changed);
-        changed.sort_unstable();
-        changed.dedup();
-        for client in &changed {
-            if let Some(record) = self.clients.get_mut(&client.0) {
-                record.is_changed = false;
-            }
-        }
-        changed
-    }
-
-    pub fn restore(&mut self, client: ClientId, page: &[u8]) -> Result<(), wire::codec::CodecError> {
-        let record: ClientRecord = wire::codec::decode("client's answers", page)?;
-        self.by_activity.insert((record.active, client));
-        self.clients.get_or_insert_with(client.0, || record);
-        Ok(())
-    }
-
-    /// For checkpoints: the part of the table that has pages of its own kind.
-    pub fn first_requests(&mut self) -> &mut ExpiringMap {
-        &mut self.first_requests
     }
 
     pub fn knows(&self, client: ClientId) -> bool {

@@ -18,6 +18,10 @@ impl Outcomes {
         self.0.len()
     }
 
+    pub fn heap_bytes(&self) -> usize {
+        self.0.capacity() * size_of::<(RequestNo, Outcome)>()
+    }
+
     pub fn get(&self, number: RequestNo) -> Option<&Outcome> {
         // Fast path: almost every lookup is for a new number.
         let newest = self.0.back().filter(|(newest, _)| number <= *newest)?;

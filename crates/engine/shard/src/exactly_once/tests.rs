@@ -1,7 +1,22 @@
 //! Tests of the request table.
 
 use super::*;
+use crate::checkpoint::EngineKey;
+use primitives::part::{PageWriter, Part};
 use world::{Acorns, PlayerView};
+
+impl RequestTable {
+    /// The changed pages of clients.
+    fn take_changes(&mut self) -> Vec<(ClientId, Option<Vec<u8>>)> {
+        let mut pages = Vec::new();
+        self.drain_changes(&mut PageWriter::new(&mut |key, page| {
+            if let EngineKey::Client(client) = key {
+                pages.push((client, page.map(<[u8]>::to_vec)));
+            }
+        }));
+        pages
+    }
+}
 
 fn ticket(number: u64, floor: u64, deadline: u64) -> Ticket {
     let (number, floor, deadline) = (RequestNo(number), RequestNo(floor), Millis(deadline));
@@ -89,14 +104,12 @@ fn pages_restore_the_table_and_delete_dropped_clients() {
     requests.record(&ticket(1, 1, 1_000), Millis(0), outcome(7));
     let pages = requests.take_changes();
     assert_eq!(requests.take_changes(), []);
-    let mut restored = RequestTable::default();
-    for (client, page) in &pages {
-        restored.restore(*client, page.as_ref().expect("it was not forgotten")).unwrap();
-    }
+    let stored = pages.iter().map(|(client, page)| (EngineKey::Client(*client), page.as_deref().unwrap()));
+    let restored = RequestTable::restore(&stored.collect()).unwrap();
     assert_eq!(restored.verdict(&ticket(1, 1, 1_000), Millis(0)), Verdict::Repeat(outcome(7)));
     requests.prune(Millis(RETENTION_MS));
     assert_eq!(requests.take_changes(), [(ClientId(1), None)]);
-    assert!(restored.restore(ClientId(2), b"no page").is_err());
+    assert!(RequestTable::restore(&vec![(EngineKey::Client(ClientId(2)), &b"no page"[..])]).is_err());
 }
 
 #[test]
@@ -154,7 +167,7 @@ fn a_merge_keeps_the_final_outcome_from_either_shard() {
     let under_way = Outcome::UnderWay(errand);
     parent.record(&ticket(1, 1, 1_000), Millis(0), under_way.clone());
     parent.record(&ticket(2, 1, 1_000), Millis(0), under_way.clone());
-    let mut child = parent.copy();
+    let mut child = parent.clone();
     let there = (placement::ShardId(9), paxos::Slot(3));
     let ended = |number, outcome, decided_at| CommandEnded {
         request: (ClientId(1), RequestNo(number)),

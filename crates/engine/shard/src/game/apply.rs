@@ -1,14 +1,14 @@
 //! Applies an input to the game, and reports what changed as events.
 
 use super::{Channel, Game, Input, ShardSlot};
+use actions::{Acted, ActionOutcome};
+use intershard::{Asker, Concluded, Mark, Payment, Run};
 use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, Cheer, FieldId, Millis, PlayerName};
 use wire::{ClientId, Envelope, RequestNo, Ticket};
-use world::action::{Acted, ActionOutcome};
-use world::land::Payment;
 use world::rules::logic::Verdict;
-use world::{Asker, Command, Concluded, Deed, ErrandId, Mark, Outcome, Run, Shift};
+use world::{Command, Deed, ErrandId, Outcome, Shift};
 
 /// The reply to the sender of an input.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! The game's part of the rolling checksum. Replicas of different releases compare checksums, so this calculation never changes.
 
 use super::{Game, Output};
-use world::action::ActionOutcome;
+use actions::ActionOutcome;
 use world::{Changed, FieldView, Outcome, PlayerName};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 

@@ -1,11 +1,11 @@
 //! The log items that the game applies, and what the engine must know of each to route and gate it.
 
+use intershard::{Errand, EstateReport, EstateReportId, Payment, Report};
 use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, ChunkId, FeatureLevel, FieldId, PlayerName, WorldSeed};
 use wire::{Envelope, Ticket};
-use world::land::{EstateReport, EstateReportId, Payment};
-use world::{Errand, ErrandId, Report};
+use world::ErrandId;
 
 /// A slot in the log of some shard.
 pub type ShardSlot = (ShardId, Slot);

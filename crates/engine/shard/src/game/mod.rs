@@ -1,4 +1,4 @@
-//! The engine's interface to the game. No other module of `shard`, and none of `host`, imports `world`.
+//! The engine's interface to the game. No other module of `shard`, and none of `host`, imports the game's crates.
 //!
 //! The engine orders [`Input`]s, passes them to `Game::apply` and reads the [`Event`]s that result. It stores the game's pages and
 //! answers queries from them without interpreting either.
@@ -30,13 +30,15 @@ pub(crate) use pending::Channel;
 pub use queries::is_local;
 pub(crate) use queries::scanned_chunks;
 // The values that the engine stores or carries without interpreting them.
-pub use world::land::{EstateReport, EstateReportId, LazyPage, PageError, Payment};
+pub use intershard::{Errand, Report};
+pub use intershard::{EstateReport, EstateReportId, Payment};
+pub use land::{LazyPage, PageError};
 pub use world::rules::version::check as check_rules_version;
-pub use world::{Block, Census, Errand, ErrandId, Outcome, Report, RuleBook, Shift, Zoom};
+pub use world::{Block, Census, ErrandId, Outcome, RuleBook, Shift, Zoom};
 
+use actions::{AccessChange, Action, ActionRequest, Actor, PruneStep};
+use land::Land;
 use primitives::{AccessList, ChunkId, FeatureLevel, Millis, WorldSeed};
-use world::Land;
-use world::action::{AccessChange, Action, ActionRequest, Actor, PruneStep};
 
 /// The game state of one shard.
 #[derive(Debug)]

@@ -2,11 +2,12 @@
 
 use super::{Game, Input};
 use bytes::Bytes;
+use land::{Land, LazyPage, PageError, PageKey, Readiness};
+use primitives::part::Size;
 use primitives::{Bucket, ChunkId, FeatureLevel, WorldSeed};
 use std::collections::BTreeSet;
 use wire::Envelope;
-use world::land::{LazyPage, PageError, PageKey, Readiness};
-use world::{Land, RuleBook};
+use world::RuleBook;
 
 /// The shard to which a page of the game belongs after a split.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +77,10 @@ impl Game {
     /// Passes each page that changed since the last call to `take`, with a writer of its key. `None` is a deleted page.
     pub(crate) fn drain_changes(&mut self, mut take: impl FnMut(&dyn Fn(&mut Vec<u8>), Option<&[u8]>)) {
         self.0.drain_changes(|key, page| take(&|bytes| key.write(bytes), page));
+    }
+
+    pub(crate) fn sizes(&self) -> Vec<(&'static str, Size)> {
+        self.0.sizes()
     }
 
     /// Whether `chunk` is on disk and not in memory.

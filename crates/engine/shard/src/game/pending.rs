@@ -2,10 +2,11 @@
 
 use super::apply::{mark, shard_slots};
 use super::{Game, Input, ShardSlot};
+use intershard::{Errand, EstateReport, Payment, Report};
+use land::LazyPage;
 use primitives::{AccessList, Bucket, ChunkId, PlayerName};
 use std::collections::BTreeSet;
-use world::land::{EstateReport, Payment};
-use world::{Errand, ErrandId, LazyPage, Outcome, Report};
+use world::{ErrandId, Outcome};
 
 /// The bucket that pays, and the player who is paid. A channel has at most one payment in flight.
 pub(crate) type Channel = (Bucket, PlayerName);

@@ -1,13 +1,14 @@
 //! Answers queries from the game state. `reads` decides when a query may be answered.
 
 use super::Game;
+use land::LazyPage;
 use paxos::Slot;
 use primitives::{Bucket, ChunkId, FieldId, Millis, PlayerName, WorldSeed};
 use std::collections::BTreeSet;
 use wire::accounts::{RecordQuery, RecordReply};
 use wire::{Holdings, Query, Reply};
 use world::document::Selection;
-use world::{Document, Holder, LazyPage, Zoom};
+use world::{Document, Holder, Zoom};
 
 /// Whether a shard that `holds` these buckets can answer `query`. For a rectangle or a player's land, each shard answers for its part.
 pub fn is_local(query: &Query, seed: WorldSeed, holds: impl Fn(Bucket) -> bool) -> bool {

@@ -13,14 +13,13 @@ use crate::tests::{
     ALL, ME, N2, Pair, SEED, Solo, ack, answers, claimable, envelope, named, no_healthy_leader, origin, register,
 };
 use bytes::Bytes;
+use intershard::{Chore, Errand, Report};
+use land::PageKey;
 use paxos::Ballot;
 use std::collections::BTreeSet;
 use wire::{AnswerBody, ClientId, Envelope, Level, Query, Receipt, Refusal, RequestNo, Ticket};
-use world::errand::Chore;
-use world::land::PageKey;
 use world::{
-    Acorns, Bargain, Bucket, CharacterId, ChunkId, Command, Errand, FeatureLevel, FieldId, Goods, PlayerName, Rect,
-    Report, TradeId,
+    Acorns, Bargain, Bucket, CharacterId, ChunkId, Command, FeatureLevel, FieldId, Goods, PlayerName, Rect, TradeId,
 };
 
 #[test]

@@ -1,10 +1,10 @@
 //! The highest cause that a shard's log has recorded of each other shard.
 
-use crate::checkpoint::CAUSES_TAG;
+use crate::checkpoint::{CAUSES_TAG, EngineKey, EnginePages, RestoreError};
 use crate::game::ShardSlot;
-use bytes::Bytes;
 use paxos::Slot;
 use placement::ShardId;
+use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
 use std::collections::BTreeMap;
 use wire::codec::{self, CodecError};
 
@@ -44,17 +44,32 @@ impl HighestCauses {
         }
     }
 
-    /// A copy for a child shard, which has no page of them yet.
-    pub(super) fn copy(&self) -> Self {
-        Self { slots: self.slots.clone(), changed: !self.slots.is_empty() }
-    }
-
     pub(super) fn clear(&mut self) {
         self.changed |= !std::mem::take(&mut self.slots).is_empty();
     }
+}
 
-    /// Their page, if they have changed since the last call.
-    pub(super) fn take_page(&mut self) -> Option<Bytes> {
-        std::mem::take(&mut self.changed).then(|| codec::encode(&self.slots))
+impl Part<EngineKey> for HighestCauses {
+    fn restore(pages: &EnginePages<'_>) -> Result<Self, RestoreError> {
+        Ok(EngineKey::Causes.find(pages).map(Self::from_page).transpose()?.unwrap_or_default())
+    }
+
+    fn drain_changes(&mut self, pages: &mut PageWriter<'_, EngineKey>) {
+        if std::mem::take(&mut self.changed) {
+            pages.set(EngineKey::Causes, Some(&codec::encode(&self.slots)));
+        }
+    }
+
+    fn size(&self) -> Size {
+        Size { pages: (!self.slots.is_empty()).into(), bytes: btree_bytes::<ShardSlot>(self.slots.len()) }
+    }
+
+    /// The child shard depends on the same slots, and has no page of them yet.
+    fn split_off(&mut self, _: Cut) -> Self {
+        Self { slots: self.slots.clone(), changed: !self.slots.is_empty() }
+    }
+
+    fn absorb(&mut self, other: Self) {
+        self.record(other.iter());
     }
 }

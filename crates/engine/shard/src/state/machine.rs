@@ -10,6 +10,7 @@ use crate::log::{Batch, Genesis};
 use bytes::Bytes;
 use paxos::{NodeId, Slot, Value};
 use placement::ShardId;
+use primitives::part::Part;
 use primitives::{Bucket, WorldSeed};
 use std::collections::{BTreeSet, VecDeque};
 use wire::codec::CodecError;
@@ -83,7 +84,7 @@ impl StateMachine {
 
     pub fn set_hash_seed(&mut self, seed: u64) {
         self.hash_seed = seed;
-        self.state.requests.reseed(seed);
+        self.state.parts.reseed(seed);
         if let Some(game) = &mut self.state.game {
             game.reseed(seed);
         }

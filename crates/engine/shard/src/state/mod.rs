@@ -6,27 +6,33 @@
 //! | `persistence` | the state to and from checkpoints |
 //! | `split_merge` | splitting the state, and merging two |
 //! | `causes` | the slots of other shards that the state depends on |
+//! | `directory` | the cluster's directory, in the shard that holds it |
 //! | `offline` | the changes of a restore or a recovery |
 //! | `checksum` | the rolling checksum by which replicas are compared |
 
 mod causes;
 mod checksum;
+mod directory;
 pub(crate) mod machine;
 mod offline;
 mod persistence;
 mod split_merge;
+#[cfg(test)]
+mod tests;
 
 pub use causes::HighestCauses;
 pub use persistence::Restored;
 pub use split_merge::{ChildShard, FrozenShard, RangeOperation};
 
-use crate::checkpoint::RangeHistory;
+use crate::checkpoint::{EngineKey, RangeHistory};
 use crate::exactly_once::{RequestTable, Verdict};
 use crate::game::{Event, Game, Input, LazyPage, Outcome, Output, ShardSlot};
 use crate::log::{Batch, Genesis, Item};
 use crate::refusals::MOVED;
+use directory::StoredDirectory;
 use paxos::{Configuration, Slot};
 use placement::JobId;
+use primitives::part::{Part, Size};
 use primitives::{Bucket, FeatureLevel, Millis};
 use std::collections::BTreeSet;
 use wire::{Directory, Order, OrderError, Refusal};
@@ -58,25 +64,31 @@ pub enum ItemResult {
     Internal,
 }
 
+primitives::parts! {
+    /// The parts that are not the game's.
+    #[derive(Debug, Default)]
+    struct EngineParts: Part<EngineKey> {
+        requests: RequestTable,
+        directory: StoredDirectory,
+        causes: HighestCauses,
+    }
+}
+
 /// The replicated state of one shard.
 #[derive(Debug, Default)]
 pub struct State {
     genesis: Option<Box<Genesis>>,
     game: Option<Game>,
-    requests: RequestTable,
+    parts: EngineParts,
     log_time: Millis,
     /// The latest applied configuration, and its slot; `None` while the shard has its first one.
     configuration: Option<Box<Configuration>>,
     since: Slot,
     level: FeatureLevel,
     checksum: Option<u64>,
-    directory: Directory,
-    /// Whether the directory has changed since the last checkpoint.
-    directory_changed: bool,
     /// The bytes and pages of the last delta, as a capacity hint for the next.
     delta_size: (usize, usize),
     history: RangeHistory,
-    causes: HighestCauses,
     /// The split, freeze or merge that follows the batch being applied.
     due: Option<RangeOperation>,
 }
@@ -89,7 +101,7 @@ impl State {
 
     /// The cluster's directory; empty if another shard holds it.
     pub fn directory(&self) -> &Directory {
-        &self.directory
+        self.parts.directory.get()
     }
 
     /// The shard's seed, rules and range.
@@ -124,11 +136,16 @@ impl State {
 
     /// The slots of other shards that this state depends on.
     pub fn causes(&self) -> &HighestCauses {
-        &self.causes
+        &self.parts.causes
+    }
+
+    /// The name and the size of each part. It is for reports, since it visits every entry.
+    pub fn sizes(&self) -> Vec<(&'static str, Size)> {
+        self.parts.sizes().into_iter().chain(self.game().into_iter().flat_map(Game::sizes)).collect()
     }
 
     pub(crate) fn requests(&self) -> &RequestTable {
-        &self.requests
+        &self.parts.requests
     }
 
     /// The pages to load before `batch` is applied.
@@ -153,7 +170,7 @@ impl State {
         if let Some(game) = &mut self.game {
             game.begin_slot(slot, self.log_time);
         }
-        self.requests.prune(self.log_time);
+        self.parts.requests.prune(self.log_time);
         self.prefetch(batch);
 
         let reports = batch.items.iter().filter_map(Item::input).map(|input| input.estate_reports().len());
@@ -173,7 +190,7 @@ impl State {
     fn prefetch(&self, batch: &Batch) {
         let Some(game) = self.game().filter(|_| batch.items.len() >= MIN_PREFETCHED_ITEMS) else { return };
         let inputs = batch.items.iter().filter_map(Item::input);
-        self.requests.prefetch(inputs.clone().filter_map(Input::ticket));
+        self.parts.requests.prefetch(inputs.clone().filter_map(Input::ticket));
         game.prefetch(inputs);
     }
 
@@ -189,20 +206,20 @@ impl State {
             let output = game.apply(now, input, events);
             for event in &events[earlier..] {
                 if let Event::CommandEnded(ended) = event {
-                    self.requests.conclude(ended);
+                    self.parts.requests.conclude(ended);
                 }
             }
             return ItemResult::Output(output);
         };
-        ItemResult::Refused(match self.requests.verdict(ticket, now) {
+        ItemResult::Refused(match self.parts.requests.verdict(ticket, now) {
             Verdict::Fresh => {
                 let output = game.apply(now, input, events);
                 if let Output::Outcome(outcome) = &output {
-                    self.requests.record(ticket, now, outcome.clone());
+                    self.parts.requests.record(ticket, now, outcome.clone());
                 }
                 return ItemResult::Output(output);
             }
-            Verdict::Repeat(outcome) => return ItemResult::Repeated(outcome, self.requests.decided_at(ticket)),
+            Verdict::Repeat(outcome) => return ItemResult::Repeated(outcome, self.parts.requests.decided_at(ticket)),
             Verdict::Forgotten => Refusal::Forgotten,
             Verdict::Expired => Refusal::Expired { log_time: now },
             Verdict::TooFarAhead => Refusal::TooFarAhead { log_time: now },
@@ -221,7 +238,7 @@ impl State {
             (Item::Genesis(_), Some(_), _) => {}
             (Item::Raise(level), game, _) => {
                 self.level = self.level.max(*level);
-                self.requests.raise(self.level);
+                self.parts.raise(self.level);
                 if let Some(game) = game {
                     game.raise(self.level);
                 }
@@ -238,16 +255,15 @@ impl State {
                 }
             }
             (Item::Order(order), Some(game), _) => {
-                if let (Order::Rules(next), None) = (&**order, self.directory.rules())
+                if let (Order::Rules(next), None) = (&**order, self.parts.directory.get().rules())
                     && let Err(error) = game.rules().check_successor(next)
                 {
                     return ItemResult::Ordered(Err(error.into()));
                 }
-                self.directory_changed = true;
-                return ItemResult::Ordered(self.directory.apply(self.log_time, (**order).clone()));
+                return ItemResult::Ordered(self.parts.directory.get_mut().apply(self.log_time, (**order).clone()));
             }
             (Item::Split(first, configuration), ..) => self.schedule_split(*first, configuration),
-            (Item::Causes(causes), ..) => self.causes.record(causes.iter().copied()),
+            (Item::Causes(causes), ..) => self.parts.causes.record(causes.iter().copied()),
             (Item::Tick(hours), Some(game), _) => game.tick(*hours),
             (Item::Freeze, ..) => self.schedule_freeze(),
             (Item::Absorb(shard, _), ..) => self.schedule_merge(*shard),

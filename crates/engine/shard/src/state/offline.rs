@@ -14,18 +14,17 @@ impl State {
 
     /// Records the outcome of a command that was under way, so that a retry gets it.
     pub fn conclude(&mut self, ended: &CommandEnded) {
-        self.requests.conclude(ended);
+        self.parts.requests.conclude(ended);
     }
 
     /// The directory, for changes that no order makes.
     pub fn directory_mut(&mut self) -> &mut Directory {
-        self.directory_changed = true;
-        &mut self.directory
+        self.parts.directory.get_mut()
     }
 
     /// Forgets the causes, which mean nothing in another cluster.
     pub fn clear_causes(&mut self) {
-        self.causes.clear();
+        self.parts.causes.clear();
     }
 
     /// Lets a frozen shard take commands again. Its left neighbour must not have merged it in.

@@ -1,12 +1,11 @@
 //! Converts a shard's state to checkpoint deltas, and restores it from a checkpoint.
 
-use super::{HighestCauses, State};
-use crate::checkpoint::{
-    CLIENT_TAG, CheckpointDelta, DIRECTORY_TAG, FIRST_REQUESTS_TAG, Head, PageBuffer, RestoreError, StoredCheckpoint,
-};
+use super::{EngineParts, State};
+use crate::checkpoint::{CheckpointDelta, EngineKey, Head, PageBuffer, RestoreError, StoredCheckpoint};
 use crate::game::{Game, LazyPage, PageError};
 use paxos::Slot;
-use wire::{ClientId, codec};
+use primitives::part::{PageWriter, Part};
+use wire::codec;
 
 /// A state that was restored from a checkpoint. Restoring a large one is slow, so a node does it off the turn's thread.
 #[derive(Debug)]
@@ -29,25 +28,20 @@ impl State {
     pub fn restore(stored: &StoredCheckpoint) -> Result<Self, RestoreError> {
         let Head { genesis, log_time, configuration, since, level, checksum, history, .. } =
             Head::decode(&stored.head)?;
-        let mut state = Self { genesis, log_time, configuration, since, level, checksum, history, ..Self::default() };
-        state.requests.raise(level);
 
+        let mut own_pages = Vec::new();
         let mut game_pages = Vec::new();
         for entry @ (key, page) in &stored.pages {
-            if key[..] == [DIRECTORY_TAG] {
-                state.directory = codec::decode("directory", page)?;
-            } else if key == HighestCauses::KEY {
-                state.causes = HighestCauses::from_page(page)?;
-            } else if let Some((&CLIENT_TAG, id)) = key.split_first() {
-                let id = <[u8; 16]>::try_from(id).map_err(|_| RestoreError::ClientKey(key.len()))?;
-                state.requests.restore(ClientId(u128::from_be_bytes(id)), page)?;
-            } else if let Some((&FIRST_REQUESTS_TAG, number)) = key.split_first() {
-                let number = number.try_into().map_err(|_| RestoreError::ClientKey(key.len()))?;
-                state.requests.first_requests().restore(u64::from_be_bytes(number), page)?;
-            } else {
-                game_pages.push(entry);
+            match EngineKey::parse(key)? {
+                Some(key) => own_pages.push((key, &page[..])),
+                None => game_pages.push(entry),
             }
         }
+
+        let mut parts = EngineParts::restore(&own_pages)?;
+        parts.raise(level);
+        let mut state =
+            Self { genesis, parts, log_time, configuration, since, level, checksum, history, ..Self::default() };
         if let Some(genesis) = &state.genesis {
             state.game =
                 Some(Game::restore((genesis.seed, genesis.rules.clone(), level), &game_pages, &stored.chunks)?);
@@ -76,22 +70,9 @@ impl State {
         if let Some(game) = &mut self.game {
             game.drain_changes(|write_key, page| pages.push(write_key, page));
         }
-        for (client, page) in self.requests.take_changes() {
-            let write_key = |bytes: &mut Vec<u8>| {
-                bytes.push(CLIENT_TAG);
-                bytes.extend_from_slice(&client.0.to_be_bytes());
-            };
-            pages.push(write_key, page.as_deref());
-        }
-        for (number, segment) in self.requests.first_requests().take_changes() {
-            pages.push(|bytes| bytes.extend([FIRST_REQUESTS_TAG].into_iter().chain(number.to_be_bytes())), segment);
-        }
-        if std::mem::take(&mut self.directory_changed) {
-            pages.push(|bytes| bytes.push(DIRECTORY_TAG), Some(&codec::encode(&self.directory)));
-        }
-        if let Some(page) = self.causes.take_page() {
-            pages.push(|bytes| bytes.extend_from_slice(HighestCauses::KEY), Some(&page));
-        }
+        self.parts
+            .drain_changes(&mut PageWriter::new(&mut |key: EngineKey, page| pages.push(|into| key.write(into), page)));
+
         self.delta_size = pages.size();
         CheckpointDelta { slot, head: codec::encode(&head), pages: pages.into_pages(), range_change: None }
     }

@@ -6,6 +6,7 @@ use crate::log::{Batch, Item};
 use paxos::{Configuration, Slot};
 use placement::{MergedShards, ShardId};
 use primitives::Bucket;
+use primitives::part::{Cut, Part};
 
 /// A change of the shard's range that is due after a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -107,8 +108,7 @@ impl State {
             }
             game.absorb(other);
         }
-        self.requests.absorb(state.requests);
-        self.causes.record(state.causes.iter());
+        self.parts.absorb(state.parts);
         self.log_time = self.log_time.max(state.log_time);
         self.history.ended.extend(state.history.ended.shards().chain([shard]));
         CheckpointDelta { range_change: Some(RangeChange::Merged(shard, Box::new(delta))), ..self.take_delta(slot) }
@@ -134,8 +134,7 @@ impl State {
         let mut state = Self {
             genesis: Some(child_genesis),
             game: Some(game.split_off(first)),
-            requests: self.requests.copy(),
-            causes: self.causes.copy(),
+            parts: self.parts.split_off(Cut { seed, first }),
             configuration: Some(Box::new(Configuration { number, ..configuration })),
             since: slot,
             history: RangeHistory { split: true, ended, frozen: None },

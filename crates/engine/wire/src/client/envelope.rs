@@ -2,9 +2,9 @@
 
 use crate::AnswerBody;
 use crate::accounts::ActionCall;
+use actions::{Action, ActionRejection, ActionRequest};
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use world::action::{Action, ActionRejection, ActionRequest};
 use world::rules::logic::Verdict;
 use world::{
     Bucket, CallAnswer, Change, Cheer, ChunkId, Command, FeatureLevel, Millis, Outcome, PlayerName, WorldSeed,

@@ -3,9 +3,9 @@
 use crate::accounts::{RecordQuery, RecordReply};
 use crate::field_rows::Rows;
 use crate::{Holdings, field_rows};
+use intershard::Due;
 use paxos::Slot;
 use serde::{Deserialize, Serialize};
-use world::land::Due;
 use world::{
     Account, Acorns, Block, Census, ChunkId, Document, FeatureLevel, FieldId, FieldView, PlayerName, PlayerView, Rect,
     Trade,

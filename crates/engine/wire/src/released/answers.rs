@@ -4,7 +4,6 @@ use crate::accounts::RecordReply;
 use crate::history::{HistoryAnswer, HistoryFailure, HistoryQuery, HistoryReply};
 use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, NodeReport, Refusal, Reply};
 use placement::directory::{Move, Reason};
-use world::released::actions;
 use world::{EventKind, FeatureLevel, Outcome, Rejection};
 
 impl Answer {
@@ -37,7 +36,7 @@ impl Answer {
                 AnswerBody::History(answer)
             }
             AnswerBody::Acted(mut acted, receipt) => {
-                acted.outcome = acted.outcome.map(actions::outcome);
+                acted.outcome = acted.outcome.map(actions::released::outcome);
                 AnswerBody::Acted(acted, receipt)
             }
             AnswerBody::Read { reply: Reply::Record(record), receipt } => {
@@ -89,10 +88,10 @@ fn remove_zones(answer: &mut DirectoryAnswer) {
 
 fn adapt_record(record: RecordReply) -> RecordReply {
     match record {
-        RecordReply::Standing(standing) => RecordReply::Standing(actions::standing(standing)),
+        RecordReply::Standing(standing) => RecordReply::Standing(actions::released::standing(standing)),
         RecordReply::Progress(progress) => RecordReply::Progress(progress.without_first_orders()),
         RecordReply::Journal(entries, last) => {
-            RecordReply::Journal(entries.into_iter().map(actions::entry).collect(), last)
+            RecordReply::Journal(entries.into_iter().map(actions::released::entry).collect(), last)
         }
         record => record,
     }
@@ -123,9 +122,9 @@ mod tests {
     use super::*;
     use crate::history::{Cursor, EventId, EventPage, FeedEvent};
     use crate::{Level, Receipt};
+    use actions::{Acted, ActionOutcome};
     use paxos::{NodeId, Slot};
     use placement::ShardId;
-    use world::action::{Acted, ActionOutcome};
     use world::standing::Terms;
     use world::{Millis, Standing, WorldEvent};
 

@@ -4,13 +4,13 @@
 
 use crate::accounts::ActionCall;
 use crate::{ClientId, Envelope, RequestBody, RequestNo, Ticket, codec};
+use actions::ActionRequest;
 use bytes::Bytes;
 use placement::ShardId;
 use primitives::splice;
 use primitives::splice::Variants;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
-use world::action::ActionRequest;
 use world::released::Purchase;
 use world::rules::logic::Verdict;
 use world::{Bargain, Cheer, Command, Millis, PlayerName};

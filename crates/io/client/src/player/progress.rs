@@ -2,8 +2,8 @@
 
 use super::{Player, mismatched_answer};
 use crate::error::Error;
+use actions::{Action, ActionOutcome, OwnAction};
 use wire::accounts::{RecordQuery, RecordReply};
-use world::action::{Action, ActionOutcome, OwnAction};
 use world::{Acorns, DailyOrder, FirstOrder, PlayerName, Progress};
 
 /// A player's progress, by the rules in force and the cluster's clock.

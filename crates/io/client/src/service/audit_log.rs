@@ -3,11 +3,11 @@
 use super::Service;
 use crate::error::Error;
 use crate::player::mismatched_answer;
+use actions::journal::{EntryId, JournalEntry, JournalFilter, MAX_PAGE};
+use actions::{Action, ActionRequest, Note};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::collections::BTreeMap;
 use wire::accounts::{RecordQuery, RecordReply};
-use world::action::{Action, ActionRequest, Note};
-use world::journal::{EntryId, JournalEntry, JournalFilter, MAX_PAGE};
 use world::{Bucket, Millis, PlayerName, TokenId};
 
 /// How many shards are asked at a time.
@@ -68,7 +68,7 @@ impl From<JournalEntry> for AuditEntry {
         let Note { verb, detail, player } = entry.note();
         let JournalEntry { id, request: ActionRequest { action, key, actor, reason }, outcome } = entry;
         let key = Some(key).filter(|key| !key.is_empty() && matches!(action, Action::Keyed(_) | Action::Change(..)));
-        let (role, rejected) = (actor.role.word(), outcome.err().map(world::action::ActionRejection::reason));
+        let (role, rejected) = (actor.role.word(), outcome.err().map(actions::ActionRejection::reason));
         Self {
             id,
             time: id.time,

@@ -5,12 +5,12 @@ use crate::client::ReadOptions;
 use crate::error::Error;
 use crate::history::History;
 use crate::player::{ProgressReport, mismatched_answer};
+use actions::journal::{JournalFilter, MAX_PAGE};
+use actions::{Action, Link, Note};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use wire::accounts::{RecordQuery, RecordReply};
-use world::action::{Action, Link, Note};
 use world::document::{Reader, Selection};
 use world::grid::CHUNK;
-use world::journal::{JournalFilter, MAX_PAGE};
 use world::rules::logic::HolderKind;
 use world::{Account, AccountStatus, Acorns, ChunkId, Document, FieldView, Millis, PlayerName, Rect, Standing, Trade};
 

@@ -2,8 +2,8 @@
 
 use super::{AccountInfo, Service};
 use crate::error::Error;
+use actions::{AccessChange, Action, BindingId, Link, Note};
 use auth::identity::{self, STUDIO};
-use world::action::{AccessChange, Action, BindingId, Link, Note};
 use world::{AccountStatus, LoginId, PlayerName, Standing};
 
 /// An external identity by which a player enters.

@@ -14,15 +14,15 @@ use crate::client::{Client, ReadOptions};
 use crate::driver::Operation;
 use crate::error::Error;
 use crate::player::mismatched_answer;
+use actions::{
+    AccessChange, Action, ActionOutcome, ActionRejection, ActionRequest, Actor, Binding, BindingId, KeyedCommand,
+};
 use auth::SignedToken;
 use client_proto::{Read, Success};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use wire::accounts::{ActionCall, FirstLogin, Issued, RecordQuery, RecordReply, TokenAsk};
 use wire::{Envelope, Receipt};
-use world::action::{
-    AccessChange, Action, ActionOutcome, ActionRejection, ActionRequest, Actor, Binding, BindingId, KeyedCommand,
-};
 use world::{AccountStatus, Acorns, FieldId, FieldView, PlayerName, PlayerView, Standing, TokenId};
 
 /// For this long, a removal of logins waits for the previous one, which the cluster ends within a second.

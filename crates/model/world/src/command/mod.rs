@@ -70,7 +70,7 @@ impl Command {
         Self::Build { field, building, at_most: (costs > Acorns::ZERO).then_some(costs) }
     }
 
-    /// The chunk whose shard gets the command, and which must be in memory there; `None` if the shard of the player's wallet gets it.
+    /// The chunk at which the command begins; `None` if it begins at the player's wallet.
     #[inline]
     pub fn chunk(&self) -> Option<ChunkId> {
         match self {

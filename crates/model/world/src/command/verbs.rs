@@ -1,7 +1,7 @@
 //! The table of verbs. The command line, HTTP, the WebSocket, `OpenAPI`, the TypeScript types and the metrics follow from it.
 //!
-//! Every verb acts on one field, and needs the right to act as its player. A verb with a `price` goes to the shard of the player's wallet,
-//! which escrows that much and sends an [errand](crate::errand). Any other goes to the field's shard. Its rule is in `land/farm.rs`.
+//! Every verb acts on one field, and needs the right to act as its player. For a verb with a `price`, that much is first
+//! escrowed in the player's wallet. The rules of the verbs are in `play/verbs.rs`.
 
 use super::table::verbs;
 use crate::{Acorns, BuildingId, CharacterId, CropId};

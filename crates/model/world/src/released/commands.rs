@@ -1,8 +1,7 @@
 //! The released variants for a paid `build` and a conditional `buy`. They lose nothing, so every level uses them.
 #![expect(missing_docs, reason = "the model's types describe the fields")]
 
-use crate::errand::Chore;
-use crate::{Acorns, BuildingId, Command, FieldId, Millis};
+use crate::{Acorns, BuildingId, Command, FieldId};
 use primitives::splice;
 use primitives::splice::Variants;
 use serde::{Deserialize, Serialize};
@@ -45,23 +44,5 @@ impl Variants<Command> for CommandVariants {
     fn into_model(self) -> Command {
         let Self::BuildFor { field, building, at_most } = self;
         Command::Build { field, building, at_most: Some(at_most) }
-    }
-}
-
-#[derive(Serialize, Deserialize)]
-pub enum ChoreVariants {
-    Buy(Purchase, Millis),
-}
-splice!(Chore, ChoreVariants);
-
-impl Variants<Chore> for ChoreVariants {
-    fn of(chore: &Chore) -> Option<impl Serialize> {
-        let Chore::Do(command, until) = chore else { return None };
-        Some(Self::Buy(Purchase::of(command)?, *until))
-    }
-
-    fn into_model(self) -> Chore {
-        let Self::Buy(purchase, until) = self;
-        Chore::Do(purchase.into(), until)
     }
 }

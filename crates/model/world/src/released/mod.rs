@@ -1,7 +1,6 @@
 //! How feature levels 1 to 3 encode what the model says directly. Only modules called `released` may name these types.
 
-pub mod actions;
 mod commands;
 mod rejections;
 
-pub use commands::{ChoreVariants, CommandVariants, Purchase};
+pub use commands::{CommandVariants, Purchase};

@@ -118,7 +118,8 @@ impl GameLogic {
 
 impl Guard {
     /// Whether a command with this verdict may go on.
-    pub(crate) fn check(&self, verdict: Option<Verdict>) -> Result<(), Rejection> {
+    #[doc(hidden)]
+    pub fn check(&self, verdict: Option<Verdict>) -> Result<(), Rejection> {
         match verdict {
             Some(Verdict::Allowed) => Ok(()),
             Some(Verdict::Silent) if self.passes_when_silent => Ok(()),

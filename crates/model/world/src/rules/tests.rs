@@ -2,55 +2,7 @@ use super::*;
 use crate::{Landscape, Terrain, WorldSeed};
 
 /// A valid world file in 30 lines; tests spoil it line by line.
-pub(crate) const SMALL: &str = r#"name = "test"
-seed = 7
-[rules]
-name = "rules"
-version = 3
-starting_acorns = 100
-fields_per_chunk = 4
-max_price = 5000
-
-[[characters]]
-name = "vole"
-glyph = "v"
-about = "Plain."
-
-[[characters]]
-name = "mammoth"
-glyph = "M"
-about = "Strong."
-effects = { harvest = 50, ripening = 20, tending = 10 }
-
-[[crops]]
-name = "moss"
-glyph = "m"
-about = "Anywhere."
-ripens_after = "10s"
-yields = 11
-tending = 50
-grows_on = ["ice", "snow", "tundra", "pine"]
-
-[[crops]]
-name = "lily"
-glyph = "l"
-about = "On ice."
-ripens_after = "2m"
-yields = 90
-tending = 0
-grows_on = ["ice"]
-
-[[buildings]]
-name = "barn"
-glyph = "b"
-about = "Roomy."
-effects = { harvest = 100 }
-
-[[buildings]]
-name = "totem"
-glyph = "t"
-about = "Pretty."
-"#;
+pub(crate) const SMALL: &str = include_str!("../../tests/small.toml");
 
 pub(crate) fn small() -> World {
     World::parse("small.toml", SMALL).expect("the example is right")

@@ -5,10 +5,10 @@ use super::salvage::Salvaged;
 use crate::audit::{audit_fields, owners_without_camp};
 use crate::error::Error;
 use crate::replay::Replay;
+use land::{Discrepancy, chunks_in_trades, players_with_half_a_change, reconcile};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
-use world::land::{Discrepancy, chunks_in_trades, players_with_half_a_change, reconcile};
 use world::{Bucket, Millis, PlayerName};
 
 /// More changes of one field than a lost history can have had.

@@ -6,6 +6,7 @@
 use super::first_login::Intent;
 use super::identities;
 use crate::state::AppState;
+use actions::{AccessChange, Action, ActionOutcome, Binding};
 use client::{Client, Error, ReadOptions};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::collections::BTreeMap;
@@ -13,7 +14,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
-use world::action::{AccessChange, Action, ActionOutcome, Binding};
 use world::{AccountStatus, PlayerName};
 
 /// By then every reachable node refuses the player's commands, so no new land appears after the job has released it.

@@ -5,13 +5,13 @@
 use crate::access::tokens::{Holder, now};
 use crate::protocol::problem::{Kind, Problem};
 use crate::state::AppState;
+use actions::AccessChange;
 use auth::{TokenError, Verified};
 use client::{Applied, Error, ReadOptions};
 use std::time::Duration;
 use tokio::time::timeout;
 use wire::Receipt;
 use wire::accounts::Issued;
-use world::action::AccessChange;
 use world::standing::Terms;
 use world::{Account, Command, FeatureLevel, Millis, Outcome, PlayerName, PlayerView, Standing};
 use xxhash_rust::xxh3::xxh3_64;

@@ -7,8 +7,8 @@
 use super::{identities, registration};
 use crate::protocol::problem::Problem;
 use crate::state::AppState;
+use actions::{Action, ActionOutcome, ActionRejection, Binding, BindingId, Link};
 use client::{Error, Service};
-use world::action::{Action, ActionOutcome, ActionRejection, Binding, BindingId, Link};
 use world::{Account, FeatureLevel, PlayerName};
 
 /// Marks the tag of an intent to register. The other bits are random, so that a late removal of one intent spares the next.

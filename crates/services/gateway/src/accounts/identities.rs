@@ -7,9 +7,9 @@ use super::credentials;
 use crate::access::tokens::Holder;
 use crate::protocol::problem::Problem;
 use crate::state::AppState;
+use actions::{AccessChange, Action, ActionOutcome, Binding, BindingId, Link};
 use auth::TokenError;
 use client::{Error, Service};
-use world::action::{AccessChange, Action, ActionOutcome, Binding, BindingId, Link};
 use world::standing::LoginRemoval;
 use world::{Account, AccountStatus, PlayerName, Standing};
 

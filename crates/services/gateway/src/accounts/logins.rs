@@ -5,10 +5,10 @@ use super::{credentials, identities, notes, registration};
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
 use crate::state::AppState;
+use actions::{BindingId, Link};
 use auth::identity::STUDIO;
 use auth::{Permission, TokenError, Verified};
 use wire::accounts::{FirstLogin, TokenAnswer};
-use world::action::{BindingId, Link};
 use world::{Millis, PlayerName};
 
 /// The longest external id, in bytes; the same as the longest subject in `OpenID` Connect.

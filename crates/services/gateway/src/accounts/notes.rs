@@ -3,6 +3,7 @@
 use crate::cluster::tap::OperatorNote;
 use crate::protocol::problem::Problem;
 use crate::state::AppState;
+use actions::{Action, Note};
 use auth::Verified;
 use client::Error;
 use std::sync::Arc;
@@ -10,7 +11,6 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 use world::PlayerName;
-use world::action::{Action, Note};
 
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 

@@ -2,6 +2,7 @@
 //! command.
 
 use crate::protocol::problem::{Kind, Problem};
+use actions::{Binding, BindingId};
 use api_json::as_requested;
 use bytes::Bytes;
 use client::{Client, Error, Given, Reply};
@@ -10,7 +11,6 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::timeout;
 use wire::{ClientId, Envelope, RequestNo, codec};
-use world::action::{Binding, BindingId};
 use world::{Command, Deed, PlayerName};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 

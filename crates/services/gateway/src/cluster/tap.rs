@@ -3,6 +3,7 @@
 use crate::cluster::access_watch::AccessWatchers;
 use crate::cluster::auditor::SharedAuditor;
 use crate::cluster::game_server_health::GameServerHealth;
+use actions::{Actor, Note};
 use auth::Verified;
 use std::sync::Arc;
 use std::time::Instant;
@@ -11,7 +12,6 @@ use wire::accounts::TokenAsk;
 use wire::audit::{AuditReport, Sample};
 use wire::{AnswerBody, Refusal};
 use world::access::AccessRecord;
-use world::action::{Actor, Note};
 use world::{Account, FeatureLevel, PlayerName};
 
 /// How many requests may wait for the gateway.

@@ -1,5 +1,6 @@
 //! The gateway's error type, and its rendering as problem details (RFC 9457): JSON over HTTP, MessagePack over the WebSocket.
 
+use actions::ActionRejection;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use client::{Error, Unmet};
@@ -9,7 +10,6 @@ use std::fmt::Display;
 use ts_rs::TS;
 use utoipa::ToSchema;
 use wire::history::HistoryFailure;
-use world::action::ActionRejection;
 
 /// The `type` of a problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

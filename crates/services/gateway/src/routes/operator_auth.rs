@@ -3,6 +3,7 @@
 
 use crate::protocol::problem::{Kind, Problem};
 use crate::state::AppState;
+use actions::MAX_REASON;
 use auth::Subject;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderName};
@@ -11,7 +12,6 @@ use axum::response::{IntoResponse, Response};
 use client::Client;
 use percent_encoding::percent_decode;
 use std::sync::Arc;
-use world::action::MAX_REASON;
 
 /// For the audit log: why an operator changes the cluster. It is percent-encoded UTF-8.
 pub static REASON: HeaderName = HeaderName::from_static("icefarm-reason");

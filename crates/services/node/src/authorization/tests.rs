@@ -1,11 +1,10 @@
 use super::*;
+use actions::journal::JournalFilter;
+use actions::{ActionRequest, Actor, KeyedCommand, Role};
 use auth::{PublicKeys, Service, SignedToken, Token, TokenKey, TokenKeys};
 use paxos::NodeId;
 use placement::{ClusterId, ShardId};
 use world::access::{AccessEntry, AccessRecord};
-use world::action::KeyedCommand;
-use world::action::{ActionRequest, Actor, Role};
-use world::journal::JournalFilter;
 use world::{AccountStatus, Acorns, Bucket, Standing};
 
 const NOW: Millis = Millis(1);
@@ -103,7 +102,7 @@ fn a_service_is_limited_to_its_verbs_and_amounts() {
     let revoke = Action::Access(AccessChange::RevokeToken(world::TokenId(1)));
     let (token, issued) = (world::TokenId(1), NOW);
     let expiring = Action::Access(AccessChange::RevokeExpiring { token, issued, expires: issued });
-    let prune = Action::Access(AccessChange::Prune(world::action::PruneStep::Drop(1)));
+    let prune = Action::Access(AccessChange::Prune(actions::PruneStep::Drop(1)));
     for action in [
         grant(501),
         charge,

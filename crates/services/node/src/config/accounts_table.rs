@@ -1,13 +1,13 @@
 //! The table `[accounts]` of `live.toml`: who may register, how long tokens last and deletions wait, and the login providers.
 
 use super::node_toml::read_text;
+use actions::MAX_LABEL;
 use gateway::{AccountSettings, ClientAuth, ClientKey, ClientSecret, Provider};
 use serde::Deserialize;
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use url::{Host, Url};
-use world::action::MAX_LABEL;
 use world::rules::duration;
 
 /// As for `icefarm cluster token --days`.

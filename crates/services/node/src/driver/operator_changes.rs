@@ -4,13 +4,13 @@
 //! afterwards, through its gateway. A crash in between loses the entry.
 
 use crate::client_sessions::Session;
+use actions::{MAX_REASON, Note};
 use gateway::OperatorNote;
 use placement::RotationStep;
 use placement::directory::Task;
 use shard::ConnId;
 use std::collections::HashMap;
 use wire::{Answer, AnswerBody, Change, DirectoryAsk, RecoveryAsk, Request, RequestBody, UpgradeOrder};
-use world::action::{MAX_REASON, Note};
 
 /// The changes without an answer. The host's limit on operators' requests bounds them, and it answers every one, even if the operator has
 /// disconnected.

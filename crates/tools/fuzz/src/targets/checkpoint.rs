@@ -5,6 +5,7 @@ use crate::grammar;
 use crate::mutate::mutate;
 use crate::random::Random;
 use bytes::Bytes;
+use land::PageKey;
 use paxos::Slot;
 use placement::ShardId;
 use shard::state::State;
@@ -13,7 +14,7 @@ use std::sync::LazyLock;
 use wire::{ClientId, Envelope, Order, RequestNo, Ticket};
 use world::{
     Acorns, Bargain, Bucket, BuildingId, CharacterId, Cheer, Command, CropId, FeatureLevel, FieldId, Goods, Millis,
-    PageKey, PlayerName, TerrainMap, World,
+    PlayerName, TerrainMap, World,
 };
 
 pub const SLOT: Slot = Slot(1);
@@ -106,7 +107,7 @@ pub fn check_pages(input: &[u8]) -> bool {
         }
     }
     let Ok(mut state) = State::restore(&stored).map_err(|error| error.to_string()) else { return false };
-    let mut load = |(key, page): &(Bytes, Bytes)| match PageKey::from_bytes(key).ok().and_then(world::LazyPage::of) {
+    let mut load = |(key, page): &(Bytes, Bytes)| match PageKey::from_bytes(key).ok().and_then(land::LazyPage::of) {
         Some(wanted) => state.load_page(wanted, Some(page)).map_err(|error| error.to_string()),
         None => Ok(()),
     };

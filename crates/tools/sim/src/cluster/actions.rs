@@ -3,9 +3,9 @@
 use super::Cluster;
 use crate::oracle::PlayerNo;
 use crate::player::{Operation, ServiceAction};
+use actions::{AccessChange, ActionRejection, KeyedCommand};
 use client_proto::Success;
 use world::access::{AccessEntry, AccessKey, AccessList};
-use world::action::{AccessChange, ActionRejection, KeyedCommand};
 use world::{Acorns, Millis, TokenId};
 
 /// The probability that a client also sends an action when it acts.

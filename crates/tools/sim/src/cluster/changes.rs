@@ -6,10 +6,10 @@ use super::Cluster;
 use crate::oracle::PlayerNo;
 use crate::player::{Operation, Pending, StudioChange};
 use crate::test_world::{self, SEED};
+use actions::{ActionOutcome, ActionRejection};
 use client_proto::{Read, Success};
 use wire::Level;
 use wire::accounts::{RecordQuery, RecordReply};
-use world::action::{ActionOutcome, ActionRejection};
 use world::document::{Reader, Selection};
 use world::{Acorns, Change, Changed, Edit, FieldPart, Holder, Json, Outcome, Rejection};
 

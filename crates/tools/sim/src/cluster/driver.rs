@@ -190,8 +190,8 @@ impl Cluster {
             }
             Ok(Completion::Page(shard, wanted, page)) => {
                 match wanted {
-                    world::LazyPage::Chunk(_) => self.stats.chunk_loads += 1,
-                    world::LazyPage::Journal(_) => self.stats.segment_loads += 1,
+                    land::LazyPage::Chunk(_) => self.stats.chunk_loads += 1,
+                    land::LazyPage::Journal(_) => self.stats.segment_loads += 1,
                 }
                 if let Err(error) = host.handle_page(shard, wanted, page.as_deref()) {
                     self.oracle.report(self.now, "storage", format!("{node}: {error}"));

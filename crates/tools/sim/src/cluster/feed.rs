@@ -11,6 +11,7 @@ use crate::tools::Environment;
 use archive::{Horizon, Nodes, Replay, Workers};
 use futures_util::future::{Either, select};
 use history::{Error, Feed, Publisher, PublisherConfig, Retention, Step};
+use land::Land;
 use paxos::Slot;
 use placement::ShardId;
 use std::cell::{Cell, RefCell};
@@ -22,7 +23,7 @@ use std::time::Duration;
 use wire::history::{
     Audience, Board, EventFilter, EventQuery, FeedEvent, MAX_ENTRIES, MAX_EVENTS, PageStart, Period, RankingQuery,
 };
-use world::{FieldId, Land};
+use world::FieldId;
 
 const ROUND_INTERVAL: Micros = Micros::from_ms(400);
 const KEEP_ALL: Retention = Retention { age: Duration::from_hours(24 * 365), events: u64::MAX };
@@ -121,7 +122,7 @@ impl FeedService {
             .iter()
             .map(|field| Ok((*field, world.field(*field)?.2)))
             .collect::<Result<_, Error>>()?;
-        let is_unused = |land: &&Land| land.totals() == world::Totals::default() && land.owned_fields() == 0;
+        let is_unused = |land: &&Land| land.totals() == land::Totals::default() && land.owned_fields() == 0;
         let (events_before, is_empty) = (self.consumed.borrow().len(), world.lands().iter().all(is_unused));
         self.base.replace(Some(Base { events_before, fields, is_empty }));
         self.stats.borrow_mut().feed_bases += 1;

@@ -9,11 +9,11 @@ use crate::player::{Operation, Player};
 use crate::test_world::{self, FieldPool};
 use archive::SLOW_REQUEST_TIMEOUT;
 use host::STABLE_PERIOD;
+use land::{Land, PageKey, Readiness};
 use paxos::{Configuration, NodeId};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
-use world::land::{PageKey, Readiness};
-use world::{CharacterId, ChunkId, Command, FeatureLevel, Land};
+use world::{CharacterId, ChunkId, Command, FeatureLevel};
 
 /// How often recovery is checked.
 const CHECK_INTERVAL: Micros = Micros::from_ms(250);

@@ -6,10 +6,11 @@ use crate::machine::Machine;
 use crate::oracle::{PlayerNo, ViewKind};
 use crate::test_world::SEED;
 use client_proto::{ChunkUpdate, Freshness, Notice, TilesUpdate};
+use land::Land;
 use std::collections::BTreeMap;
 use wire::Receipt;
 use wire::stream::Topic;
-use world::{Block, Census, Document, FeatureLevel, FieldId, FieldView, Land, PlayerState, Rect, Zoom};
+use world::{Block, Census, Document, FeatureLevel, FieldId, FieldView, PlayerState, Rect, Zoom};
 
 /// The probability that a player changes a subscription when it acts.
 const CHANGE_PPM: u32 = 150_000;

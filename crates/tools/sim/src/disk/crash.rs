@@ -6,11 +6,11 @@ use crate::random::Random;
 use crate::sabotage::Sabotage;
 use bytes::Bytes;
 use host::RecoveredShard;
+use land::PageKey;
 use paxos::{Record, Recovered, Slot};
 use placement::{Membership, ShardId, ShardMap};
 use std::collections::BTreeMap;
 use storage::{Checkpointed, MemoryLog, MemoryPages, MergedLogs, Pages, PagesError};
-use world::land::PageKey;
 
 /// The effect of a power failure.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -3,13 +3,13 @@
 use super::{Completion, Disk, DiskError};
 use bytes::Bytes;
 use host::PartRead;
+use land::PageKey;
 use paxos::Slot;
 use placement::{Membership, ShardId};
 use shard::{CheckpointDelta, RangeChange, StoredCheckpoint};
 use storage::{Pages, PagesError};
 use wire::peer::SnapshotPart;
 use world::ChunkId;
-use world::land::PageKey;
 
 /// The size of a snapshot part: small, so that even the test world's snapshots have several parts.
 const PART_BYTES: usize = 700;
@@ -17,7 +17,7 @@ const PART_BYTES: usize = 700;
 #[derive(Clone, Debug)]
 pub(super) enum PageJob {
     Checkpoint(ShardId, CheckpointDelta),
-    Load(ShardId, world::LazyPage),
+    Load(ShardId, land::LazyPage),
     ReadPart(PartRead),
     Unpin(ShardId),
     Stage(SnapshotPart),

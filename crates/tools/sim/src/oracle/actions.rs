@@ -2,9 +2,9 @@
 
 use super::Oracle;
 use crate::clock::Time;
+use actions::{AccessChange, Acted, Action, ActionOutcome, ActionRejection, ActionRequest, KeyedCommand};
 use checker::{FieldOp, FieldRet};
 use std::collections::BTreeMap;
-use world::action::{AccessChange, Acted, Action, ActionOutcome, ActionRejection, ActionRequest, KeyedCommand};
 use world::{FieldId, PlayerName};
 
 /// A key, and the wallet or field that is its scope.

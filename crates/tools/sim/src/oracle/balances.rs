@@ -1,9 +1,10 @@
 //! Each player's expected balance and points, computed from the decided outcomes independently of the wallets.
 
+use actions::{Acted, Action, ActionOutcome, KeyedCommand};
+use intershard::{Due, Run};
+use land::Land;
 use std::collections::BTreeMap;
-use world::action::{Acted, Action, ActionOutcome, KeyedCommand};
-use world::land::Due;
-use world::{Acorns, Change, Deed, EventKind, Goods, Land, Outcome, PlayerName, Run, Trade, WorldEvent};
+use world::{Acorns, Change, Deed, EventKind, Goods, Outcome, PlayerName, Trade, WorldEvent};
 
 /// Balances are signed, because a debit may be replayed before the credit that funded it.
 #[derive(Debug, Default)]

@@ -9,13 +9,13 @@ use super::Oracle;
 use crate::clock::Time;
 use crate::test_world::{CAMP, CLOVER, SEED};
 use checker::{FieldOp, FieldRet};
+use land::Land;
 use placement::ShardId;
 use shard::state::State;
 use shard::{Batch, Item};
 use std::collections::{BTreeMap, BTreeSet};
 use world::{
-    Acorns, Bucket, ChunkId, CropId, EventKind, FieldId, FieldView, Land, Millis, PlayerName, RuleBook, Terrain,
-    WorldEvent,
+    Acorns, Bucket, ChunkId, CropId, EventKind, FieldId, FieldView, Millis, PlayerName, RuleBook, Terrain, WorldEvent,
 };
 
 const DAY_MS: u64 = 86_400_000;

@@ -2,8 +2,9 @@
 
 use super::{Lands, Oracle};
 use crate::clock::Time;
+use land::Land;
 use std::collections::BTreeSet;
-use world::{Land, Millis, PlayerName};
+use world::{Millis, PlayerName};
 
 impl Oracle {
     /// Checks the index of every replica.

@@ -3,9 +3,10 @@
 use super::balances::Balances;
 use super::{Lands, Oracle};
 use crate::clock::Time;
+use land::Land;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::history::{FeedEvent, RankingEntry};
-use world::{Deed, EventKind, FieldId, FieldView, Land, Outcome, TradeState, WorldEvent};
+use world::{Deed, EventKind, FieldId, FieldView, Outcome, TradeState, WorldEvent};
 
 /// The world from which the history service has begun, or has begun again after a gap.
 #[derive(Debug)]

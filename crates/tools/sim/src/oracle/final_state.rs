@@ -4,12 +4,12 @@
 use super::{Oracle, PlayerNo};
 use crate::clock::Time;
 use checker::{FieldOp, FieldRet};
+use land::{Land, audit};
 use paxos::NodeId;
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::ClientId;
-use world::land::audit;
-use world::{ChunkId, FieldId, FieldView, Land, PlayerName};
+use world::{ChunkId, FieldId, FieldView, PlayerName};
 
 /// The maximum yield of one harvest in the test world.
 const BEST_HARVEST: u128 = 32;

@@ -1,14 +1,14 @@
 //! Checks that fields change hands only at the version at which they were offered or purchased.
 
+use actions::ActionOutcome;
 use checker::{ChangedGoods, Offers, goods};
+use intershard::{Chore, Errand};
+use land::Land;
 use shard::game::{Event, Game, Input, Output};
 use shard::state::{ItemResult, State};
 use std::collections::BTreeMap;
 use wire::Envelope;
-use world::action::ActionOutcome;
-use world::errand::Chore;
-use world::land::Land;
-use world::{Bargain, Command, Errand, FeatureLevel, FieldId, Offer, Outcome, PlayerName, TradeId};
+use world::{Bargain, Command, FeatureLevel, FieldId, Offer, Outcome, PlayerName, TradeId};
 
 /// A log item's role in an offer or purchase.
 pub(super) enum OfferEvent {

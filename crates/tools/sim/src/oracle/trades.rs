@@ -3,12 +3,13 @@
 use super::{Invocation, Oracle, at};
 use crate::clock::Time;
 use checker::Trades;
+use intershard::Chore;
+use land::Land;
 use paxos::Slot;
 use placement::ShardId;
 use shard::Item;
 use std::collections::BTreeMap;
-use world::errand::Chore;
-use world::{FieldId, FieldView, Land, Trade};
+use world::{FieldId, FieldView, Trade};
 
 /// The fields that an item prepares for a trade, if their shard agrees.
 pub(super) fn prepared_fields(item: &Item) -> impl Iterator<Item = FieldId> + '_ {

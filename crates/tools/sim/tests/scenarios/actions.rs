@@ -1,12 +1,12 @@
 //! Keyed commands through failovers, splits and wrong clocks, and bans that nodes have missed.
 
 use crate::harness::*;
+use actions::{AccessChange, Acted, KeyedCommand};
 use client_proto::Success;
 use sim::oracle::PlayerNo;
 use sim::player::{Operation, ServiceAction};
 use wire::AnswerBody;
 use wire::peer::PeerMessage;
-use world::action::{AccessChange, Acted, KeyedCommand};
 use world::{AccountStatus, Acorns, Command};
 
 pub fn act(cluster: &mut Cluster, client: PlayerNo, action: ServiceAction) -> Acted {

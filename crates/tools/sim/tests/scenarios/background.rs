@@ -2,11 +2,12 @@
 
 use crate::harness::*;
 use crate::trades::lead;
+use land::Land;
 use placement::ShardId;
 use sim::oracle::PlayerNo;
 use sim::player::Operation;
 use wire::peer::PeerMessage;
-use world::{Command, CropId, FieldId, Land};
+use world::{Command, CropId, FieldId};
 
 fn wide_cluster() -> Cluster {
     let mut cluster = managed_cluster_of(Plan { estate_index: true, ..quiet(7, 8, 3, 8) });

@@ -147,7 +147,7 @@ fn a_change_of_a_field_that_is_sold_meanwhile_is_released() {
     let field = farm.field;
     must_do(&mut farm.cluster, 0, Operation::Command(Command::Offer { field, price: Some(Acorns(1)) }));
     farm.hold(|message| {
-        matches!(message, PeerMessage::Errand { errand, .. } if matches!(errand.chore, world::errand::Chore::Change(..)))
+        matches!(message, PeerMessage::Errand { errand, .. } if matches!(errand.chore, intershard::Chore::Change(..)))
     });
     let (before, change) = (farm.writers(), farm.spend(true));
     let op = farm.begin(2, &change);

@@ -3,6 +3,7 @@
 use crate::harness::*;
 use archive::recovery::{Concern, Report};
 use client_proto::{Read, Success};
+use land::Discrepancy;
 use placement::ShardId;
 use sim::plan::BackupPlan;
 use sim::player::Operation;
@@ -11,7 +12,6 @@ use std::cell::Cell;
 use std::rc::Rc;
 use wire::peer::PeerMessage;
 use wire::{BackupAsk, DirectoryAsk, RequestBody};
-use world::land::Discrepancy;
 use world::{Command, CropId, FieldId, PlayerName, Rect};
 
 /// Recovers the cluster without `lost`, and waits until it serves.

@@ -2,11 +2,11 @@
 
 use crate::actions::act;
 use crate::harness::*;
+use actions::AccessChange;
 use client_proto::Success;
+use intershard::Chore;
 use sim::player::{Operation, ServiceAction, TradeAction};
 use wire::peer::PeerMessage;
-use world::action::AccessChange;
-use world::errand::Chore;
 use world::{Acorns, Command, FieldId, Outcome, Rejection, TradeId, TradeState};
 
 const SHARDS: u32 = 8;

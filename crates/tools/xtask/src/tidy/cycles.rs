@@ -8,7 +8,7 @@ use super::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-const CRATES: [&str; 4] = ["engine/host", "engine/shard", "services/gateway", "cli"];
+const CRATES: [&str; 5] = ["model/land", "engine/host", "engine/shard", "services/gateway", "cli"];
 
 pub fn check(tree: &Tree) -> Vec<Finding> {
     CRATES.iter().flat_map(|name| cycles(tree, &format!("crates/{name}/src/"))).collect()

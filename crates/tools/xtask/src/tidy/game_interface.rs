@@ -1,8 +1,9 @@
-//! Checks that `shard` and `host` reach the game only through `shard::game`. Their tests may use `world` directly.
+//! Checks that `shard` and `host` reach the game only through `shard::game`. Their tests may use the game's crates directly.
 
 use super::{Finding, tree::Tree};
 
 const ENGINE: [&str; 2] = ["crates/engine/shard/src/", "crates/engine/host/src/"];
+const GAME: [&str; 4] = ["world::", "actions::", "intershard::", "land::"];
 const INTERFACE: &str = "crates/engine/shard/src/game/";
 /// The paths of test files contain one of these.
 const TESTS: [&str; 3] = ["/tests/", "/tests.rs", "/formats.rs"];
@@ -16,7 +17,7 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for file in tree.files.iter().filter(|file| is_engine(&file.path)) {
         for line in file.lines().take_while(|line| line.code != "mod tests {") {
-            if line.paths().any(|path| path.starts_with("world::"))
+            if line.paths().any(|path| GAME.iter().any(|name| path.starts_with(name)))
                 || line.code.contains(".land()")
                 || line.code.contains("Game::land")
             {

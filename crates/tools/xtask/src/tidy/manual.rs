@@ -5,7 +5,7 @@ use super::tree::{File, Tree};
 
 const REFUSALS: &str = "docs/reference/refusals.md";
 /// The files in which a function `reason` names the reasons.
-const REASONS: [&str; 2] = ["crates/model/world/src/rejection.rs", "crates/model/world/src/action/outcome.rs"];
+const REASONS: [&str; 2] = ["crates/model/world/src/rejection.rs", "crates/model/actions/src/outcome.rs"];
 /// The links to files with these extensions are checked.
 const CHECKED: [&str; 4] = [".md", ".rs", ".toml", ".ts"];
 /// Pages whose links are meant for another folder: the archive's README, templates, and a copy that `npm pack` makes.

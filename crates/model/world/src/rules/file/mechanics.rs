@@ -111,7 +111,7 @@ impl WorldFile {
         }
         if let Some(table) = &self.camps {
             let camps = table.check(&book, &mechanics)?;
-            // Clients agree to pay the rule book's price, and send a building without one past the wallet's shard.
+            // Clients agree to pay the rule book's price, and send a building without one past the wallet.
             let highest = camps.costs.iter().copied().fold(Acorns(1), Acorns::max);
             book.buildings[usize::from(camps.building.0)].costs = highest;
             mechanics.camps = Some(camps);
@@ -202,7 +202,7 @@ fn required_level(row: &BuildingRow, level: &Spanned<u64>, levels: Option<&Level
     let Some(levels) = levels else {
         return Err(fault(level, format!("'{name}' needs a level, but the file has no [levels]")));
     };
-    // The wallet's shard checks the level, and it sees only the commands that cost acorns.
+    // The level is checked at the wallet, which sees only the commands that cost acorns.
     if row.costs.as_ref().is_none_or(|costs| *costs.get_ref() == 0) {
         return Err(fault(level, format!("'{name}' needs a level, so it must cost at least 1")));
     }

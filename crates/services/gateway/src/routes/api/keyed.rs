@@ -6,6 +6,7 @@ use super::responses::{CommonErrors, KeyedErrors, ServiceErrors, no_store, rejec
 use super::service_auth::Caller;
 use crate::protocol::problem::Problem;
 use crate::state::AppState;
+use actions::KeyedCommand;
 use auth::Permission;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -13,7 +14,6 @@ use axum::response::Response;
 use serde::Deserialize;
 use std::sync::Arc;
 use utoipa::{IntoParams, ToSchema};
-use world::action::KeyedCommand;
 use world::{Acorns, PlayerName};
 
 /// A change of a wallet.

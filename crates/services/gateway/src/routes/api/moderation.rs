@@ -8,6 +8,7 @@ use super::service_auth::Caller;
 use crate::accounts::credentials;
 use crate::protocol::problem::{Details, Problem};
 use crate::state::AppState;
+use actions::{AccessChange, MAX_TERM_DAYS};
 use auth::{Permission, SignedToken};
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -18,7 +19,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use utoipa::{IntoParams, ToSchema};
 use world::PlayerName;
-use world::action::{AccessChange, MAX_TERM_DAYS};
 
 const DEFAULT_ENTRIES: u32 = 50;
 

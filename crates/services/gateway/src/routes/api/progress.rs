@@ -6,13 +6,13 @@ use super::players::parse_name;
 use super::responses::{CommonErrors, OwnErrors, no_store, rejected};
 use crate::protocol::problem::Problem;
 use crate::state::AppState;
+use actions::ActionRejection;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use client::{Error, Player, ProgressReport};
 use std::sync::Arc;
 use world::PlayerName;
-use world::action::ActionRejection;
 
 /// The caller's level, daily orders, camps and blocked names.
 #[utoipa::path(

@@ -1,13 +1,13 @@
 //! Response helpers, and the OpenAPI descriptions of error responses that several routes share.
 
 use crate::protocol::problem::{Details, Problem};
+use actions::ActionRejection;
 use axum::body::Body;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use client::Error;
 use serde::Serialize;
 use utoipa::IntoResponses;
-use world::action::ActionRejection;
 
 /// Errors of every route.
 #[derive(IntoResponses)]

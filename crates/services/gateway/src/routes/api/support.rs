@@ -12,6 +12,7 @@ use crate::accounts::credentials::Unlink;
 use crate::accounts::notes;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::state::AppState;
+use actions::AccessChange;
 use auth::identity::STUDIO;
 use auth::{Permission, Subject};
 use axum::extract::State;
@@ -20,7 +21,6 @@ use axum::response::Response;
 use serde::Deserialize;
 use std::sync::Arc;
 use utoipa::ToSchema;
-use world::action::AccessChange;
 
 /// An account to find: by `name`, by `external_id`, or by `provider` and `subject`.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]

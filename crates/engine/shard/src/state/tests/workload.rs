@@ -1,0 +1,184 @@
+//! A random log that fills every part of a shard's state.
+
+use crate::log::{Batch, Genesis, Item};
+use crate::state::State;
+use crate::tests::{SEED, claimable, named};
+use actions::{AccessChange, Action, ActionRequest, Actor, Binding, BindingId, KeyedCommand, OwnAction};
+use land::Land;
+use paxos::Slot;
+use placement::ShardId;
+use std::fmt::Debug;
+use wire::accounts::ActionCall;
+use wire::{ClientId, Envelope, Order, RequestNo, Ticket};
+use world::{
+    Acorns, Bargain, Bucket, Change, CharacterId, Cheer, Command, CropId, Edit, FeatureLevel, FieldId, Goods, Holder,
+    Json, Millis, PlayerName, TradeState, World,
+};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
+
+const PLAYERS: [&str; 5] = ["sid", "scrat", "manny", "diego", "ellie"];
+const COLLECTIONS: &str = "collections = [
+    { name = 'notes', on = 'player', read = 'public', write = 'owner', max_bytes = 20 },
+    { name = 'sign', on = 'field', read = 'public', write = 'owner', max_bytes = 20 },
+]";
+
+pub struct Dice(pub u64);
+
+impl Dice {
+    pub fn below(&mut self, end: u64) -> u64 {
+        self.0 = xxh3_64(&self.0.to_le_bytes());
+        self.0 % end
+    }
+
+    fn pick<T>(&mut self, items: impl IntoIterator<Item = T>) -> Option<T> {
+        items.into_iter().max_by_key(|_| self.below(u64::MAX))
+    }
+}
+
+pub struct Workload {
+    dice: Dice,
+    fields: Vec<FieldId>,
+    now: Millis,
+    /// The items so far, of which some are sent again.
+    sent: Vec<Item>,
+}
+
+impl Workload {
+    pub fn new(seed: u64) -> Self {
+        let all: Vec<FieldId> = claimable().collect();
+        let by_chunk = all.chunk_by(|one, next| one.chunk() == next.chunk());
+        let fields = by_chunk.flat_map(|fields| fields.iter().take(3)).take(15).copied().collect();
+        Self { dice: Dice(seed), fields, now: Millis(0), sent: Vec::new() }
+    }
+
+    pub fn next(&mut self, slot: Slot, state: &State) -> Batch {
+        self.now = self.now.plus(self.dice.below(4_000));
+        let items = match (state.game(), slot.0) {
+            (None, _) => vec![genesis(), Item::Raise(FeatureLevel::THIRD)],
+            (_, 150) => vec![Item::Raise(FeatureLevel::FOURTH)],
+            (_, 170) => vec![Item::Raise(FeatureLevel::NEWEST)],
+            (Some(game), _) => {
+                let items = [self.request(game.land()), self.background(game.land()), self.background(game.land())];
+                let is_allowed = |item: &Item| item.input().is_none_or(|input| input.since() <= state.level());
+                let items: Vec<Item> = items.into_iter().flatten().filter(is_allowed).collect();
+                self.sent.extend_from_slice(&items);
+                items
+            }
+        };
+        Batch { time: self.now, items }
+    }
+
+    /// What a player, a service or an operator asks for.
+    fn request(&mut self, land: &Land) -> Option<Item> {
+        let field = *self.dice.pick(&self.fields)?;
+        let anybody = named(self.dice.pick(PLAYERS)?);
+        let owner = land.field(field).owner.unwrap_or(anybody);
+        let number = self.dice.below(30);
+        let hash = xxh3_128(&number.to_le_bytes());
+        let binding = Binding { player: anybody, tag: 0 };
+        let edit = |holder: Holder, name: &str| {
+            let edit = Edit::write(name.parse().unwrap(), Json::parse(&number.to_string()).unwrap());
+            Command::Edit(Box::new(Change::of(holder, edit)))
+        };
+
+        Some(match self.dice.below(26) {
+            0 => self.command(anybody, Command::Register),
+            1..4 => self.command(anybody, Command::Claim { field, character: CharacterId(0) }),
+            4 | 5 => self.command(owner, Command::Plant { field, crop: CropId(0) }),
+            6 | 7 => self.command(owner, Command::Harvest { field }),
+            8 => self.command(owner, Command::Offer { field, price: Some(Acorns(number)) }),
+            9 => self.command(anybody, Command::Buy { field, at_most: Acorns(30), version: None }),
+            10 => self.command(owner, Command::Abandon { field }),
+            11 => {
+                let gives = Goods { fields: vec![field], acorns: Acorns(1) };
+                let wants = Goods { fields: Vec::new(), acorns: Acorns(number) };
+                self.command(owner, Bargain::Offer { with: anybody, gives, wants, for_ms: 600_000 }.into())
+            }
+            12 => {
+                let open = land.trades(&anybody, self.now).into_iter().find(|it| it.state == TradeState::Open)?;
+                self.command(open.offer.with, Bargain::Accept(open.offer.id).into())
+            }
+            13 => self.command(anybody, edit(anybody.into(), "notes")),
+            14 => self.command(owner, edit(field.into(), "sign")),
+            15 => Item::Write(Envelope::Cheer(Cheer { field, player: anybody })),
+            16 => self.action(Action::Keyed(KeyedCommand::Grant(anybody, Acorns(number)))),
+            17 => self.action(Action::Access(AccessChange::Revoke(anybody))),
+            18 => self.action(Action::Bind(BindingId::Request(hash), binding)),
+            19 => self.action(Action::Bind(BindingId::Name(hash), binding)),
+            20 => self.action(Action::Own(anybody, OwnAction::Block(named(&format!("stranger{number}"))))),
+            21 => Item::Order(Box::new(Order::ByHand(self.now))),
+            22 => Item::Causes([(ShardId(7), Slot(self.now.0))].into_iter().collect()),
+            23 => Item::Tick(number / 3),
+            _ => self.dice.pick(&self.sent)?.clone(),
+        })
+    }
+
+    /// What a leader proposes by itself. The only shard sends its messages to itself.
+    fn background(&mut self, land: &Land) -> Option<Item> {
+        Some(match self.dice.below(8) {
+            0..3 => {
+                let errand = self.dice.pick(land.errands_after(None))?;
+                match land.report(&errand) {
+                    Some(report) => Item::Report(Box::new(report), ShardId(0), Slot(1)),
+                    None => Item::Errand(Box::new(errand)),
+                }
+            }
+            3 => match self.dice.pick(land.payments())? {
+                paid if land.has_received(&paid) => {
+                    Item::PaymentAck { bucket: paid.from, player: paid.player, seq: paid.seq }
+                }
+                payment => Item::Receive(payment),
+            },
+            4 | 5 => {
+                let chunk = self.dice.pick(land.reporting_chunks(None))?;
+                let report = self.dice.pick(land.estate_reports(chunk, |_| true))?;
+                if land.has_indexed(&report) { Item::EstateAck(report) } else { Item::Estate(report) }
+            }
+            6 => Item::Backfill(land.chunks_to_backfill().next()?),
+            _ => {
+                let (player, chunk) = land.lapsed().next()?;
+                self.action(Action::Lapse(player, chunk))
+            }
+        })
+    }
+
+    /// Half of the commands come from one lasting client, and the others each from a new one.
+    fn command(&mut self, player: PlayerName, command: Command) -> Item {
+        let serial = self.sent.len() as u64 + 2;
+        let (client, number) = if self.dice.below(2) == 0 { (1, serial) } else { (serial, 1) };
+        let ticket = Ticket {
+            client: ClientId(client.into()),
+            number: RequestNo(number),
+            floor: RequestNo(number.saturating_sub(100).max(1)),
+            deadline: self.now.plus(100_000),
+            player,
+        };
+        Item::Write(Envelope::Command(ticket, command))
+    }
+
+    fn action(&self, action: Action) -> Item {
+        let request =
+            ActionRequest { action, key: self.sent.len().to_string(), actor: Actor::default(), reason: String::new() };
+        Item::Write(Envelope::Action(Box::new(ActionCall { request, token: Vec::new() })))
+    }
+}
+
+fn genesis() -> Item {
+    let small = include_str!("../../../../../model/world/tests/small.toml");
+    let text = format!("{COLLECTIONS}\n{}", small.replace("[rules]", "[rules]\nlapses_after = '1d'"));
+    let rules = World::parse("small.toml", &text).unwrap().rules;
+    Item::Genesis(Box::new(Genesis { seed: SEED, rules, buckets: (Bucket(0), Bucket(u16::MAX)) }))
+}
+
+/// What the parts derive from their pages: their indices and sums.
+pub fn observe(state: &State) -> impl Debug + PartialEq + use<> {
+    let land = state.game().unwrap().land();
+    (
+        PLAYERS.map(named).map(|player| (land.player_state(&player, state.log_time()), land.holdings(&player))),
+        claimable().filter(|field| land.is_being_traded(*field)).collect::<Vec<_>>(),
+        land.payments().collect::<Vec<_>>(),
+        land.errands_after(None).collect::<Vec<_>>(),
+        land.lapsed().collect::<Vec<_>>(),
+        (land.totals(), land.wallets_digest(), land.journal_len(), state.requests().clients()),
+    )
+}

@@ -1,0 +1,147 @@
+//! The journal: each shard's record of its audited [actions](crate). It is both the table of idempotency keys and the audit log, so
+//! neither can have an entry that the other lacks.
+
+use crate::{Action, ActionOutcome, ActionRejection, ActionRequest, Actor, Note};
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use std::str::FromStr;
+use world::{Bucket, Change, FeatureLevel, Millis, PlayerName, Rejection};
+
+/// The most entries in the reply to one query.
+pub const MAX_PAGE: u32 = 200;
+
+/// The position of an entry in the audit log of the whole world. As text it is `TIME-BUCKET-NUMBER`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct EntryId {
+    /// The log time of the action.
+    pub time: Millis,
+    /// The action's bucket.
+    pub bucket: Bucket,
+    /// Orders the actions with the same time and bucket.
+    pub number: u32,
+}
+
+impl EntryId {
+    #[doc(hidden)]
+    pub const FIRST: Self = Self { time: Millis(0), bucket: Bucket(0), number: 0 };
+    #[doc(hidden)]
+    pub const LAST: Self = Self { time: Millis(u64::MAX), bucket: Bucket(u16::MAX), number: u32::MAX };
+}
+
+impl fmt::Display for EntryId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}-{}", self.time.0, self.bucket.0, self.number)
+    }
+}
+
+/// The text is not an [`EntryId`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("this is not the id of an entry in the audit log, like 1798315200000-512-0")]
+pub struct NotAnEntryId;
+
+impl FromStr for EntryId {
+    type Err = NotAnEntryId;
+
+    fn from_str(text: &str) -> Result<Self, NotAnEntryId> {
+        let parse = || {
+            let (time, rest) = text.split_once('-')?;
+            let (bucket, number) = rest.split_once('-')?;
+            Some(Self {
+                time: Millis(time.parse().ok()?),
+                bucket: Bucket(bucket.parse().ok()?),
+                number: number.parse().ok()?,
+            })
+        };
+        parse().ok_or(NotAnEntryId)
+    }
+}
+
+/// An audited action, and what came of it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JournalEntry {
+    /// When it happened.
+    pub id: EntryId,
+    /// Who asked for what, and why.
+    pub request: ActionRequest,
+    /// The result.
+    pub outcome: Result<ActionOutcome, ActionRejection>,
+}
+
+impl JournalEntry {
+    /// The feature level that the entry came with. A later rejection occurs only with a later action.
+    pub fn since(&self) -> FeatureLevel {
+        self.outcome.iter().map(ActionOutcome::since).fold(self.request.action.since(), Ord::max)
+    }
+
+    /// The entry in words.
+    pub fn note(&self) -> Note {
+        let (verb, detail) = self.request.action.describe();
+        let detail = match self.outcome {
+            Ok(ActionOutcome::Charged(_, charged)) => format!("{charged} of {detail}"),
+            _ => detail,
+        };
+        Note { verb: verb.to_owned(), detail, player: self.player() }
+    }
+
+    /// The entry without what its player must not see: who acted and why, and the documents of a change, which may be private.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn redacted(mut self) -> Self {
+        let request = &mut self.request;
+        request.actor = Actor { role: request.actor.role, ..Actor::default() };
+        request.key.clear();
+        request.reason.clear();
+
+        let Action::Change(_, change) = &mut request.action else { return self };
+        let whole: Change = std::mem::take(change);
+        change.charge = whole.charge;
+        change.grant = whole.grant;
+        match &mut self.outcome {
+            Ok(ActionOutcome::Changed(changed)) => changed.versions.clear(),
+            Err(ActionRejection::Change(why)) if !matches!(why, Rejection::TooFewAcorns { .. }) => {
+                *why = Rejection::Refused;
+            }
+            _ => {}
+        }
+        self
+    }
+
+    /// The player concerned; for a field, its owner at that time.
+    pub fn player(&self) -> Option<PlayerName> {
+        match (&self.request.action, &self.outcome) {
+            (_, Ok(ActionOutcome::Field(_, owner))) => Some(*owner),
+            (Action::Keyed(command), _) => command.wallet().map(|(player, _)| player),
+            (Action::Access(change), _) => change.player(),
+            (Action::Note(note), _) => note.player,
+            (Action::Change(player, _), _) => *player,
+            (
+                Action::Enrol(player, _)
+                | Action::Link(player, _)
+                | Action::LinkAt(player, ..)
+                | Action::RemoveLogins(player, _)
+                | Action::Unlink(player, _)
+                | Action::Close(player)
+                | Action::Own(player, _)
+                | Action::Lapse(player, _)
+                | Action::Release(player, _),
+                _,
+            ) => Some(*player),
+            (Action::Bind(_, binding) | Action::Rebind(_, binding, _) | Action::Unbind(_, binding), _) => {
+                Some(binding.player)
+            }
+        }
+    }
+}
+
+/// Selects the latest entries of a journal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JournalFilter {
+    /// Only entries before this one.
+    pub before: Option<EntryId>,
+    /// Only entries about this player.
+    pub player: Option<PlayerName>,
+    /// At most this many, and never more than [`MAX_PAGE`].
+    pub limit: u32,
+    /// Whether actors' names and tokens, keys and reasons are left out, as they are for the player concerned.
+    pub redacted: bool,
+}

@@ -1,0 +1,457 @@
+//! Actions: the writes of operators, services and gateways, as opposed to the commands of players.
+//!
+//! One shard decides an action. Every action is idempotent, so a request needs no number and no deadline: an audited action is remembered
+//! under its key in the [journal], and any other has no further effect when it is repeated.
+
+mod access_change;
+pub mod journal;
+mod outcome;
+pub mod released;
+
+pub use access_change::{AccessChange, MAX_TERM_DAYS, PruneStep};
+pub use outcome::{Acted, ActionOutcome, ActionRejection};
+pub use world::change::MAX_AMOUNT;
+pub use world::progress::MAX_BLOCKED;
+
+use primitives::standing::LoginRemoval;
+use primitives::{Account, Permission};
+pub use primitives::{Actor, Role};
+use serde::{Deserialize, Serialize};
+use world::change::InvalidChange;
+use world::event::EventOrigin;
+use world::progress::Delivery;
+use world::rules::Mechanics;
+use world::{Acorns, Bucket, Change, ChunkId, FeatureLevel, FieldId, LoginId, Millis, PlayerName, Progress, WorldSeed};
+
+/// The bucket of the access list.
+pub const ACCESS_BUCKET: Bucket = Bucket(0);
+/// The longest key, in bytes.
+pub const MAX_KEY: usize = 128;
+/// The longest reason, and the longest note, in bytes.
+pub const MAX_REASON: usize = 512;
+/// The longest name of an actor or a login provider, in bytes.
+pub const MAX_LABEL: usize = 64;
+
+/// An action, with who asks for it and why.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ActionRequest {
+    /// What to do.
+    pub action: Action,
+    /// The idempotency key: the caller's for a keyed command, and otherwise a random one.
+    pub key: String,
+    /// Who asks. The node sets it from the caller's token.
+    pub actor: Actor,
+    /// Why, in the caller's words.
+    pub reason: String,
+}
+
+/// A write that is not a player's command.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Action {
+    /// Changes a wallet or a field.
+    Keyed(KeyedCommand),
+    /// Changes the access list.
+    Access(AccessChange),
+    /// Records in the journal something that happened outside the game state.
+    Note(Note),
+    /// Registers a player who has this external identity.
+    Enrol(PlayerName, Link),
+    /// Lists an external identity with an account.
+    Link(PlayerName, Link),
+    /// Takes an external identity off an account's list.
+    Unlink(PlayerName, BindingId),
+    /// Binds an id, unless it is bound.
+    Bind(BindingId, Binding),
+    /// Removes an id's binding, if it is this one.
+    Unbind(BindingId, Binding),
+    /// A step of a deletion: ends the player's offers and, once nothing is under way, burns the wallet.
+    Close(PlayerName),
+    /// A step of a deletion: frees the player's fields in one chunk.
+    Release(PlayerName, ChunkId),
+    /// Frees the player's fields in one chunk, if they were left alone for as long as the rules allow. A shard's leader proposes it.
+    Lapse(PlayerName, ChunkId),
+    /// A player's change of the player's own [`Progress`](world::Progress).
+    Own(PlayerName, OwnAction),
+    /// Like [`Action::Link`], unless a removal of logins has revoked the token of this generation, which asks.
+    LinkAt(PlayerName, Link, u64),
+    /// Takes logins off an account's list, as the access list has decided. A repeat spares the logins that were linked since.
+    RemoveLogins(PlayerName, LoginRemoval),
+    /// Like [`Action::Bind`], and replaces a reservation for the other name that nobody has asked for in ten minutes. The caller has
+    /// found that the other name was never registered.
+    Rebind(BindingId, Binding, PlayerName),
+    /// A change of this player and perhaps a field, or of a field alone. It takes effect once for its key.
+    Change(Option<PlayerName>, Box<Change>),
+}
+
+/// What players do in their own shard. Each action is idempotent, unlike a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum OwnAction {
+    /// Collects the pay for the daily order with this id.
+    Deliver(u64),
+    /// Declines this player's offers, and refuses further ones.
+    Block(PlayerName),
+    /// Takes this player's offers again.
+    Unblock(PlayerName),
+}
+
+impl OwnAction {
+    /// Changes the progress of `player`. Returns the order that is now delivered.
+    #[doc(hidden)]
+    pub fn apply(
+        self,
+        progress: &mut Progress,
+        mechanics: &Mechanics,
+        player: &PlayerName,
+        now: Millis,
+    ) -> Result<Option<Delivery>, ActionRejection> {
+        match self {
+            Self::Deliver(id) => return Ok(progress.deliver(mechanics, player, now, id)?),
+            Self::Block(other) => progress.block(other)?,
+            Self::Unblock(other) => progress.unblock(other),
+        }
+        Ok(None)
+    }
+}
+
+/// A command that takes effect once for its key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum KeyedCommand {
+    /// Adds acorns to a wallet.
+    Grant(PlayerName, Acorns),
+    /// Removes acorns from a wallet that has them.
+    Charge(PlayerName, Acorns),
+    /// Frees a field, with all that is on it; perhaps only at this version.
+    Take(FieldId, Option<u32>),
+    /// Destroys a field's crop; perhaps only at this version.
+    Spoil(FieldId, Option<u32>),
+    /// Removes these acorns from a wallet, or as many as it has.
+    ChargeUpTo(PlayerName, Acorns),
+}
+
+impl KeyedCommand {
+    /// The word that callers type.
+    pub fn verb(self) -> &'static str {
+        match self {
+            Self::Grant(..) => "grant",
+            Self::Charge(..) | Self::ChargeUpTo(..) => "charge",
+            Self::Take(..) => "take",
+            Self::Spoil(..) => "spoil",
+        }
+    }
+
+    /// The `outcome` that scripts see.
+    pub fn done(self) -> &'static str {
+        match self {
+            Self::Grant(..) => "granted",
+            Self::Charge(..) | Self::ChargeUpTo(..) => "charged",
+            Self::Take(..) => "taken",
+            Self::Spoil(..) => "spoiled",
+        }
+    }
+
+    /// The wallet that the command changes, and by how much.
+    pub fn wallet(self) -> Option<(PlayerName, Acorns)> {
+        match self {
+            Self::Grant(player, acorns) | Self::Charge(player, acorns) | Self::ChargeUpTo(player, acorns) => {
+                Some((player, acorns))
+            }
+            Self::Take(..) | Self::Spoil(..) => None,
+        }
+    }
+
+    /// The field that the command changes.
+    pub fn field(self) -> Option<FieldId> {
+        match self {
+            Self::Take(field, _) | Self::Spoil(field, _) => Some(field),
+            Self::Grant(..) | Self::Charge(..) | Self::ChargeUpTo(..) => None,
+        }
+    }
+}
+
+/// An entry for the journal about something that the game state does not show, such as a drain or an export.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Note {
+    /// The label in the audit log.
+    pub verb: String,
+    /// The arguments, for people.
+    pub detail: String,
+    /// The player concerned.
+    pub player: Option<PlayerName>,
+}
+
+/// Something that only one player may have. The id is a hash, which also selects the bucket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum BindingId {
+    /// All names that look alike.
+    Name(u128),
+    /// An identity at a login provider or a studio.
+    Identity(u128),
+    /// A player's idempotency key. Its binding expires.
+    Request(u128),
+}
+
+impl BindingId {
+    /// The bucket that holds the binding.
+    pub fn bucket(self) -> Bucket {
+        let (Self::Name(hash) | Self::Identity(hash) | Self::Request(hash)) = self;
+        Bucket(u16::try_from(hash >> 112).expect("16 bits remain"))
+    }
+
+    /// For an identity, the id by which people name its login.
+    pub fn login(self) -> LoginId {
+        let (Self::Name(hash) | Self::Identity(hash) | Self::Request(hash)) = self;
+        LoginId(u64::try_from(hash >> 64).expect("64 bits remain"))
+    }
+}
+
+/// Whom a [`BindingId`] belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Binding {
+    /// The player.
+    pub player: PlayerName,
+    /// For an identity, the account's birth number; for a request, a hash of its command; otherwise 0.
+    pub tag: u64,
+}
+
+impl Binding {
+    /// The binding of an identity to this account.
+    pub fn to_account(player: PlayerName, account: Account) -> Self {
+        Self { player, tag: account.birth.map_or(0, |birth| birth.0) }
+    }
+}
+
+/// An external identity, as its account lists it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Link {
+    /// The hash of the identity. The identity itself is not stored.
+    pub id: BindingId,
+    /// The name of the provider.
+    pub provider: String,
+}
+
+impl Action {
+    /// The bucket whose shard decides the action.
+    pub fn bucket(&self, seed: WorldSeed) -> Bucket {
+        let of_player = |player| Bucket::of_player(seed, player);
+        match self {
+            Self::Keyed(
+                KeyedCommand::Grant(player, _) | KeyedCommand::Charge(player, _) | KeyedCommand::ChargeUpTo(player, _),
+            )
+            | Self::LinkAt(player, ..)
+            | Self::RemoveLogins(player, _)
+            | Self::Enrol(player, _)
+            | Self::Link(player, _)
+            | Self::Unlink(player, _)
+            | Self::Close(player)
+            | Self::Own(player, _)
+            | Self::Change(Some(player), _)
+            | Self::Note(Note { player: Some(player), .. }) => of_player(player),
+            Self::Keyed(KeyedCommand::Take(field, _) | KeyedCommand::Spoil(field, _)) => {
+                Bucket::of_chunk(seed, field.chunk())
+            }
+            Self::Release(_, chunk) | Self::Lapse(_, chunk) => Bucket::of_chunk(seed, *chunk),
+            Self::Change(None, _) => self.chunk().map_or(ACCESS_BUCKET, |chunk| Bucket::of_chunk(seed, chunk)),
+            Self::Access(_) | Self::Note(Note { player: None, .. }) => ACCESS_BUCKET,
+            Self::Bind(id, _) | Self::Rebind(id, ..) | Self::Unbind(id, _) => id.bucket(),
+        }
+    }
+
+    /// The chunk that must be in memory.
+    pub fn chunk(&self) -> Option<ChunkId> {
+        match self {
+            Self::Keyed(command) => command.field().map(FieldId::chunk),
+            Self::Release(_, chunk) | Self::Lapse(_, chunk) => Some(*chunk),
+            Self::Change(None, change) => change.field.as_ref().map(|part| part.field.chunk()),
+            Self::Access(_)
+            | Self::Change(Some(_), _)
+            | Self::Note(_)
+            | Self::Enrol(..)
+            | Self::Link(..)
+            | Self::LinkAt(..)
+            | Self::RemoveLogins(..)
+            | Self::Unlink(..)
+            | Self::Bind(..)
+            | Self::Rebind(..)
+            | Self::Unbind(..)
+            | Self::Own(..)
+            | Self::Close(_) => None,
+        }
+    }
+
+    /// The permission with which a service may ask for the action; `None` if no service may.
+    pub fn permission(&self) -> Option<Permission> {
+        Some(match self {
+            Self::Keyed(KeyedCommand::Grant(..)) => Permission::Grant,
+            Self::Keyed(KeyedCommand::Charge(..) | KeyedCommand::ChargeUpTo(..)) => Permission::Charge,
+            Self::Keyed(KeyedCommand::Take(..)) => Permission::Take,
+            Self::Keyed(KeyedCommand::Spoil(..)) => Permission::Spoil,
+            Self::Change(..) => Permission::Write,
+            Self::Access(change) => return change.permission(),
+            Self::Note(note) if note.verb == "find" => Permission::Show,
+            Self::Note(note) if note.verb == "export" => Permission::Export,
+            _ => return None,
+        })
+    }
+
+    /// The acorns that the action grants or charges, each amount with the permission that it takes.
+    pub fn amounts(&self) -> Vec<(Permission, Acorns)> {
+        let amounts = match self {
+            Self::Keyed(command) => self.permission().zip(command.wallet().map(|(_, it)| it)).into_iter().collect(),
+            Self::Change(_, change) => vec![(Permission::Charge, change.charge), (Permission::Grant, change.grant)],
+            _ => Vec::new(),
+        };
+        amounts.into_iter().filter(|(_, acorns)| *acorns > Acorns::ZERO).collect()
+    }
+
+    /// The lowest feature level that has the action.
+    pub fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Access(change) => change.since(),
+            Self::Keyed(KeyedCommand::ChargeUpTo(..))
+            | Self::LinkAt(..)
+            | Self::RemoveLogins(..)
+            | Self::Change(..)
+            | Self::Rebind(..) => FeatureLevel::FOURTH,
+            _ => FeatureLevel::THIRD,
+        }
+    }
+
+    /// The label in the audit log, and the arguments for people.
+    pub(crate) fn describe(&self) -> (&str, String) {
+        match *self {
+            Self::Keyed(command @ (KeyedCommand::Grant(_, acorns) | KeyedCommand::Charge(_, acorns))) => {
+                (command.verb(), format!("{acorns} acorns"))
+            }
+            Self::Keyed(command @ KeyedCommand::ChargeUpTo(_, acorns)) => {
+                (command.verb(), format!("up to {acorns} acorns"))
+            }
+            Self::Keyed(command @ (KeyedCommand::Take(field, _) | KeyedCommand::Spoil(field, _))) => {
+                (command.verb(), field.to_string())
+            }
+            Self::Access(change) => (change.verb(), change.detail()),
+            Self::Change(_, ref change) => ("change", change.describe()),
+            Self::Note(ref note) => (&note.verb, note.detail.clone()),
+            _ => ("other", String::new()),
+        }
+    }
+
+    /// The action as the journal records it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn journalled(&self) -> Self {
+        match *self {
+            Self::Access(AccessChange::RevokeExpiring { token, .. }) => Self::Access(AccessChange::RevokeToken(token)),
+            Self::Change(player, ref change) => Self::Change(player, Box::new(change.digested())),
+            _ => self.clone(),
+        }
+    }
+
+    /// Whether the caller chooses the key.
+    pub(crate) fn is_keyed(&self) -> bool {
+        matches!(self, Self::Keyed(_) | Self::Change(..))
+    }
+
+    /// Whether the journal records the action.
+    pub fn is_audited(&self) -> bool {
+        match self {
+            Self::Access(change) => change.is_audited(),
+            Self::Keyed(_) | Self::Change(..) | Self::Note(_) => true,
+            Self::Enrol(..)
+            | Self::Link(..)
+            | Self::LinkAt(..)
+            | Self::RemoveLogins(..)
+            | Self::Unlink(..)
+            | Self::Bind(..)
+            | Self::Rebind(..)
+            | Self::Unbind(..)
+            | Self::Close(_)
+            | Self::Own(..)
+            | Self::Lapse(..)
+            | Self::Release(..) => false,
+        }
+    }
+}
+
+/// Why a request is invalid in any state of the world.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidAction {
+    /// The key is empty or too long, or would spoil a log line.
+    #[error("a key has 1 to {MAX_KEY} bytes, and no control characters")]
+    Key,
+    /// A text is too long.
+    #[error("the {what} has {bytes} bytes: at most {max} are allowed")]
+    TooLong {
+        /// Which text.
+        what: &'static str,
+        /// Its length.
+        bytes: usize,
+        /// The limit.
+        max: usize,
+    },
+    /// The amount is out of range.
+    #[error("{0} acorns: an amount is from 1 to {MAX_AMOUNT}")]
+    Amount(Acorns),
+}
+
+impl ActionRequest {
+    /// The request as the journal records it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn journalled(&self) -> Self {
+        let (key, actor, reason) = (self.key.clone(), self.actor.clone(), self.reason.clone());
+        Self { action: self.action.journalled(), key, actor, reason }
+    }
+
+    /// Why the request must not enter a log, whatever the state is.
+    pub fn defect(&self) -> Option<String> {
+        let of_change = || match &self.action {
+            Action::Change(None, change) if change.only_field().is_none() => Some(InvalidChange::NoPlayer),
+            Action::Change(_, change) => change.check().err(),
+            _ => None,
+        };
+        self.check().err().map(|invalid| invalid.to_string()).or_else(|| Some(of_change()?.to_string()))
+    }
+
+    /// Checks the limits on texts and amounts.
+    pub fn check(&self) -> Result<(), InvalidAction> {
+        let fits = |what, text: &str, max| {
+            if text.len() <= max { Ok(()) } else { Err(InvalidAction::TooLong { what, bytes: text.len(), max }) }
+        };
+        if !(1..=MAX_KEY).contains(&self.key.len()) || self.key.chars().any(char::is_control) {
+            return Err(InvalidAction::Key);
+        }
+        fits("reason", &self.reason, MAX_REASON)?;
+        fits("actor's name", &self.actor.name, MAX_LABEL)?;
+        match &self.action {
+            Action::Keyed(command) => match command.wallet() {
+                Some((_, acorns)) if acorns == Acorns::ZERO || acorns > MAX_AMOUNT => {
+                    Err(InvalidAction::Amount(acorns))
+                }
+                Some(_) | None => Ok(()),
+            },
+            Action::Note(note) => fits("verb", &note.verb, MAX_LABEL).and(fits("note", &note.detail, MAX_REASON)),
+            Action::Enrol(_, link) | Action::Link(_, link) | Action::LinkAt(_, link, _) => {
+                fits("provider's name", &link.provider, MAX_LABEL)
+            }
+            Action::Access(_)
+            | Action::Change(..)
+            | Action::RemoveLogins(..)
+            | Action::Unlink(..)
+            | Action::Bind(..)
+            | Action::Rebind(..)
+            | Action::Unbind(..)
+            | Action::Close(_)
+            | Action::Own(..)
+            | Action::Lapse(..)
+            | Action::Release(..) => Ok(()),
+        }
+    }
+}
+
+impl From<&ActionRequest> for EventOrigin {
+    fn from(request: &ActionRequest) -> Self {
+        let key = if request.action.is_keyed() { request.key.clone() } else { String::new() };
+        Self::new(request.actor.clone(), key)
+    }
+}

@@ -1,0 +1,38 @@
+//! The results of actions and the entries of the journal, as clients of feature level 3 read them.
+
+use crate::journal::JournalEntry;
+use crate::{Action, ActionOutcome, ActionRejection};
+use primitives::standing::Terms;
+use world::{FeatureLevel, Standing};
+
+/// The standing without its terms.
+pub fn standing(standing: Standing) -> Standing {
+    Standing { terms: Terms::default(), ..standing }
+}
+
+/// The outcome of an action that feature level 3 has.
+pub fn outcome(outcome: ActionOutcome) -> ActionOutcome {
+    match outcome {
+        ActionOutcome::Standing(after) => ActionOutcome::Standing(standing(after)),
+        ActionOutcome::Progress(progress) => ActionOutcome::Progress(Box::new(progress.without_first_orders())),
+        outcome => outcome,
+    }
+}
+
+/// A later action becomes a note with the same words.
+pub fn entry(mut entry: JournalEntry) -> JournalEntry {
+    if entry.request.action.since() <= FeatureLevel::THIRD {
+        return JournalEntry { outcome: entry.outcome.map(outcome), ..entry };
+    }
+
+    let mut note = entry.note();
+    let outcome = match entry.outcome {
+        Err(rejection @ (ActionRejection::NotScheduled(_) | ActionRejection::Change(_))) => {
+            note.detail = format!("without effect: {rejection}");
+            Ok(ActionOutcome::Done)
+        }
+        outcome => outcome.map(|_| ActionOutcome::Done),
+    };
+    entry.request.action = Action::Note(note);
+    JournalEntry { outcome, ..entry }
+}

@@ -1,0 +1,258 @@
+//! Applies [changes](world::change).
+//!
+//! A change of only a player, or only a field, is one step of one shard. A change of both begins at the player's shard, which checks its
+//! part, escrows the charge and locks the documents. One errand lets the field's shard decide, and the report commits or releases the
+//! player's part. The field's shard locks nothing, so there are no deadlocks.
+
+use super::Land;
+use super::errand_sender::TIME_TO_LIVE;
+use crate::parts::activities::{PendingErrand, PlayerActivity, PreparedChange};
+use actions::{Acted, ActionOutcome, ActionRejection, ActionRequest};
+use intershard::{Asker, Chore};
+use world::rules::logic::{Access, HolderKind};
+use world::{
+    Acorns, CallAnswer, Change, Changed, CollectionName, Edit, ErrandId, EventKind, FieldPart, Holder, Json, Millis,
+    Outcome, PlayerName, Rejection,
+};
+
+type Versions = Vec<(CollectionName, u64)>;
+
+/// Who waits for a change's outcome.
+#[derive(Default)]
+struct Sender {
+    asker: Asker,
+    result: Option<Json>,
+    request: Option<ActionRequest>,
+}
+
+/// The three ways in.
+impl Land {
+    /// Applies a player's change of the player's own documents.
+    pub(super) fn edit(
+        &mut self,
+        asker: Asker,
+        now: Millis,
+        player: PlayerName,
+        change: &Change,
+    ) -> Result<Outcome, Rejection> {
+        let logic = &self.rules.mechanics.logic;
+        let is_forbidden = |edit: &&Edit| logic.collection(edit.collection).is_some_and(|it| it.write != Access::Owner);
+        if let Some(edit) = change.edits().find(is_forbidden) {
+            return Err(Rejection::Forbidden { collection: edit.collection });
+        }
+
+        let mut change = change.clone();
+        change.field.iter_mut().for_each(|part| part.owner = Some(player));
+        match change.only_field() {
+            Some(part) => self.change_only_field(now, part).map(Outcome::Changed),
+            None => self.begin_change(now, player, &change, Sender { asker, ..Sender::default() }),
+        }
+    }
+
+    /// Applies what the game server has answered to a player's call.
+    pub(super) fn call(
+        &mut self,
+        asker: Asker,
+        now: Millis,
+        player: PlayerName,
+        answer: &CallAnswer,
+    ) -> Result<Outcome, Rejection> {
+        let CallAnswer::Done(result, change) = answer else { return Err(Rejection::Refused) };
+        let max = self.rules.mechanics.logic.max_call_grant;
+        if change.grant > max {
+            return Err(Rejection::GrantTooHigh { max });
+        }
+        self.begin_change(now, player, change, Sender { asker, result: result.clone(), request: None })
+    }
+
+    /// Applies a service's change, whose key is new.
+    pub(super) fn keyed_change(
+        &mut self,
+        now: Millis,
+        request: &ActionRequest,
+        player: Option<PlayerName>,
+        change: &Change,
+    ) -> Result<ActionOutcome, ActionRejection> {
+        let outcome = match (player, &change.field) {
+            (Some(player), _) => {
+                self.open_wallet(player)?;
+                let request = change.field.is_some().then(|| request.journalled());
+                self.begin_change(now, player, change, Sender { request, ..Sender::default() })
+            }
+            (None, Some(part)) => self.change_only_field(now, part).map(Outcome::Changed),
+            (None, None) => Ok(Outcome::Changed(Box::default())),
+        };
+        action_outcome(outcome.unwrap_or_else(Outcome::Rejected))
+    }
+
+    /// The answer to a service's request whose key belongs to a change that is still under way.
+    pub(super) fn repeat_pending_change(&self, player: PlayerName, request: &ActionRequest) -> Option<Acted> {
+        let (number, earlier) = self.prepared_changes(&player).find_map(|(number, prepared)| {
+            Some((number, prepared.request.as_ref().filter(|earlier| earlier.key == request.key)?))
+        })?;
+
+        let repeated = earlier.action == request.action.journalled();
+        let outcome = repeated.then_some(ActionOutcome::UnderWay(ErrandId { player, number }));
+        Some(Acted { outcome: outcome.ok_or(ActionRejection::KeyReused), repeated })
+    }
+}
+
+/// The player's shard.
+impl Land {
+    /// Whether a change that waits for a field's shard has locked this document.
+    pub fn is_locked(&self, player: &PlayerName, collection: CollectionName) -> bool {
+        self.prepared_changes(player).any(|(_, prepared)| prepared.edits.iter().any(|it| it.collection == collection))
+    }
+
+    /// Whether any document of the player is locked.
+    pub fn has_locks(&self, player: &PlayerName) -> bool {
+        self.prepared_changes(player).any(|(_, prepared)| !prepared.edits.is_empty())
+    }
+
+    /// Whether a change would be rejected now only because of a lock here, which usually ends within milliseconds.
+    pub fn must_wait(&self, player: Option<PlayerName>, change: &Change) -> bool {
+        let is_locked = |edit: &Edit| player.is_some_and(|player| self.is_locked(&player, edit.collection));
+        change.documents.iter().any(is_locked) || change.only_field().is_some_and(|it| self.is_being_traded(it.field))
+    }
+
+    fn prepared_changes(&self, player: &PlayerName) -> impl Iterator<Item = (u64, &PreparedChange)> {
+        self.parts.activities.get(player).into_iter().flat_map(PlayerActivity::prepared_changes)
+    }
+
+    fn begin_change(
+        &mut self,
+        now: Millis,
+        player: PlayerName,
+        change: &Change,
+        sender: Sender,
+    ) -> Result<Outcome, Rejection> {
+        let &Change { charge, grant, ref documents, ref field, .. } = change;
+        let has = self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?.acorns;
+        if let Some(edit) = documents.iter().find(|edit| self.is_locked(&player, edit.collection)) {
+            return Err(Rejection::Busy { collection: edit.collection });
+        }
+        self.check_edits(player.into(), documents)?;
+        if has < charge {
+            return Err(Rejection::TooFewAcorns { player, has, needs: charge });
+        }
+        if grant > charge && has.minus(charge).plus(grant) > Acorns::MAX_TRADED {
+            return Err(Rejection::GrantTooHigh { max: Acorns(Acorns::MAX_TRADED.0.saturating_sub(has.0)) });
+        }
+
+        let Sender { asker, result, request } = sender;
+        let prepared = PreparedChange { time: now, grant, edits: documents.clone(), result, request };
+        let Some(part) = field else { return Ok(self.commit_change(player, charge, &prepared, Vec::new())) };
+
+        self.admit_errand(player, charge)?;
+        let chore = Chore::Change(Box::new(part.clone()), now.plus(TIME_TO_LIVE.0));
+        let pending =
+            PendingErrand { chore, funds: charge, asker, transaction: None, change: Some(Box::new(prepared)) };
+        Ok(Outcome::UnderWay(self.send(player, pending)))
+    }
+
+    /// Commits or drops the player's part, as the field's shard has `reported`. The charge has just returned from escrow.
+    pub(super) fn conclude_change(
+        &mut self,
+        player: PlayerName,
+        charge: Acorns,
+        prepared: &PreparedChange,
+        reported: &Outcome,
+    ) -> Outcome {
+        let conclude = |land: &mut Self| match reported {
+            Outcome::Changed(of_field) => land.commit_change(player, charge, prepared, of_field.versions.clone()),
+            rejected => rejected.clone(),
+        };
+        let Some(request) = &prepared.request else { return conclude(self) };
+
+        let outcome = self.with_origin(request, conclude);
+        self.record_action(
+            self.parts.journal.not_before(prepared.time),
+            request.clone(),
+            &action_outcome(outcome.clone()),
+        );
+        outcome
+    }
+
+    fn commit_change(
+        &mut self,
+        player: PlayerName,
+        charge: Acorns,
+        prepared: &PreparedChange,
+        mut versions: Versions,
+    ) -> Outcome {
+        if charge > Acorns::ZERO {
+            self.burn(EventKind::Charged, player, charge);
+        }
+        if prepared.grant > Acorns::ZERO {
+            self.grant(player, prepared.grant);
+            self.emit_wallet(EventKind::Granted, player, prepared.grant);
+        }
+
+        // A deletion waits for the player's errands, and then burns the wallet.
+        if !self.is_deleted(&player) {
+            versions.extend(self.write_edits(prepared.time, player.into(), &prepared.edits));
+        }
+
+        let mut changed = Box::<Changed>::default();
+        changed.result.clone_from(&prepared.result);
+        changed.wallet = self.player(&player);
+        changed.versions = versions;
+        Outcome::Changed(changed)
+    }
+}
+
+/// The field's shard, and what both share.
+impl Land {
+    /// Decides the field's part of a change.
+    pub(super) fn change_only_field(&mut self, now: Millis, part: &FieldPart) -> Result<Box<Changed>, Rejection> {
+        let field = part.field;
+        if self.is_being_traded(field) {
+            return Err(Rejection::BeingTraded { field });
+        }
+
+        let view = self.field(field);
+        if part.owner.is_some() && part.owner != view.owner {
+            return Err(Rejection::NotOwner { field, owner: view.owner });
+        }
+        if part.version.is_some_and(|expected| expected != view.version) {
+            return Err(Rejection::StaleField { field, version: view.version });
+        }
+        self.check_edits(field.into(), &part.documents)?;
+
+        let mut changed = Box::<Changed>::default();
+        changed.versions = self.write_edits(now, field.into(), &part.documents);
+        Ok(changed)
+    }
+
+    fn check_edits(&self, holder: Holder, edits: &[Edit]) -> Result<(), Rejection> {
+        for edit in edits {
+            let collection = edit.collection;
+            let limit = self.rules.mechanics.logic.collection_on(HolderKind::from(holder), collection)?.max_bytes;
+            if edit.stored().is_some_and(|value| value.bytes() > limit as usize) {
+                return Err(Rejection::DocumentTooLarge { collection, limit });
+            }
+
+            // The answer to a removal has the tombstone's version, so that stands for "no document" too.
+            let stored = self.document(holder, collection);
+            let version = stored.filter(|document| document.value.is_some()).map_or(0, |document| document.version);
+            if edit.expects.is_some_and(|it| it != version && Some(it) != stored.map(|document| document.version)) {
+                return Err(Rejection::StaleVersion { collection, version });
+            }
+        }
+        Ok(())
+    }
+
+    fn write_edits(&mut self, now: Millis, holder: Holder, edits: &[Edit]) -> Versions {
+        let writes = edits.iter().filter(|edit| edit.value.is_some());
+        writes.map(|edit| (edit.collection, self.store(now, holder, edit.collection, edit.stored().cloned()))).collect()
+    }
+}
+
+fn action_outcome(outcome: Outcome) -> Result<ActionOutcome, ActionRejection> {
+    match outcome {
+        Outcome::Changed(changed) => Ok(ActionOutcome::Changed(changed)),
+        Outcome::UnderWay(errand) => Ok(ActionOutcome::UnderWay(errand)),
+        Outcome::Rejected(rejection) => Err(ActionRejection::Change(rejection)),
+        _ => Ok(ActionOutcome::Done),
+    }
+}

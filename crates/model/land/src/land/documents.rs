@@ -1,0 +1,130 @@
+//! Stores and reads [documents](world::document). A field's documents are in its chunk's page, and a player's have a page of their own.
+//!
+//! A document does not change its field's version, or it would void purchases and offers.
+
+use super::Land;
+use crate::parts::documents::DocumentSet;
+use std::collections::BTreeSet;
+use world::document::{Reader, Selection};
+use world::rules::logic::{Access, Collection};
+use world::{ChunkId, CollectionName, Document, Holder, Json, Millis, PlayerName, Rejection, WorldEvent};
+
+/// The chunks concerned must be [`Readiness::Ready`](crate::Readiness::Ready).
+impl Land {
+    /// The selected documents that exist, and that `reader` may read. Only the read of a single document can be rejected.
+    pub fn read_documents(&self, selection: Selection, reader: Reader) -> Result<Vec<Document>, Rejection> {
+        let (documents, owner) = match selection {
+            Selection::One(holder, name) => {
+                let collection = self.rules.mechanics.logic.collection_on(holder.into(), name)?;
+                if !may_read(collection, reader, self.owner_of(holder)) {
+                    return Err(Rejection::Forbidden { collection: name });
+                }
+                return Ok(self.document(holder, name).filter(|it| it.value.is_some()).cloned().into_iter().collect());
+            }
+            Selection::Player(player) => (self.documents_on(player.into()), player),
+            Selection::Estate(player, chunk) => (self.documents_in(chunk), player),
+        };
+
+        let is_owned = |document: &&Document| document.field.is_none_or(|it| self.owner_of(it.into()) == Some(owner));
+        let existing = documents.iter().filter(|document| document.value.is_some()).filter(is_owned);
+        Ok(existing.filter(|document| self.shows(document, reader, Some(owner))).cloned().collect())
+    }
+
+    /// The public documents of a chunk, with their tombstones; perhaps only those of the fields at these `offsets`.
+    pub fn public_documents(&self, chunk: ChunkId, offsets: Option<&BTreeSet<u16>>) -> Vec<Document> {
+        let is_public = |document: &&Document| self.shows(document, Reader::Public, None);
+        let Some(offsets) = offsets else {
+            return self.documents_in(chunk).iter().filter(is_public).cloned().collect();
+        };
+
+        let fields = offsets.iter().filter_map(|offset| chunk.field(*offset));
+        fields.flat_map(|field| self.documents_on(field.into())).filter(is_public).cloned().collect()
+    }
+
+    /// A document or its tombstone.
+    pub(super) fn document(&self, holder: Holder, collection: CollectionName) -> Option<&Document> {
+        self.documents_on(holder).iter().find(|document| document.collection == collection)
+    }
+
+    /// Writes a document, or removes it. Returns its new version, which is 0 if there was nothing to remove.
+    pub(super) fn store(
+        &mut self,
+        now: Millis,
+        holder: Holder,
+        collection: CollectionName,
+        value: Option<Json>,
+    ) -> u64 {
+        let earlier = self.document(holder, collection);
+        let version = earlier.map_or(0, |document| document.version);
+        if value.is_none() && earlier.is_none_or(|document| document.value.is_none()) {
+            return version;
+        }
+
+        let version = now.0.max(version + 1);
+        self.insert_document(holder, Document::new(holder.field(), collection, version, value));
+        version
+    }
+
+    fn insert_document(&mut self, holder: Holder, document: Document) {
+        self.emit(|land| WorldEvent::of_document(land.owner_of(holder), &document));
+        match holder {
+            Holder::Player(player) => {
+                self.parts.documents.update(player, |documents| documents.insert(document));
+                self.notices.player_changed(player);
+            }
+            Holder::Field(field) => {
+                self.parts.chunks.update(field.chunk(), |chunk| chunk.documents_mut().insert(document));
+                self.notices.documents_changed(field);
+            }
+        }
+    }
+
+    /// Removes the documents of `holder` whose collection `ends`.
+    pub(super) fn remove_documents(&mut self, holder: Holder, ends: fn(&Collection) -> bool) {
+        let Some(documents) = self.document_set(holder) else { return };
+        for tombstone in documents.tombstones(&self.rules.mechanics.logic, holder, ends) {
+            self.insert_document(holder, tombstone);
+        }
+    }
+
+    /// Forgets the documents of a deleted player. They need no tombstones, because the name is never used again.
+    pub(super) fn erase_documents(&mut self, player: PlayerName) {
+        self.remove_documents(player.into(), |_| true);
+        self.parts.documents.remove(player);
+    }
+
+    pub(super) fn owner_of(&self, holder: Holder) -> Option<PlayerName> {
+        match holder {
+            Holder::Player(player) => Some(player),
+            Holder::Field(field) => self.parts.chunks.plots(field.chunk()).owner(field.offset()),
+        }
+    }
+
+    fn document_set(&self, holder: Holder) -> Option<&DocumentSet> {
+        match holder {
+            Holder::Player(player) => self.parts.documents.get(&player),
+            Holder::Field(field) => self.parts.chunks.get(field.chunk())?.documents(),
+        }
+    }
+
+    fn documents_on(&self, holder: Holder) -> &[Document] {
+        self.document_set(holder).map_or(&[], |set| set.on(holder.field()))
+    }
+
+    fn documents_in(&self, chunk: ChunkId) -> &[Document] {
+        self.parts.chunks.get(chunk).and_then(|chunk| chunk.documents()).map_or(&[], DocumentSet::all)
+    }
+
+    fn shows(&self, document: &Document, reader: Reader, owner: Option<PlayerName>) -> bool {
+        let collection = self.rules.mechanics.logic.collection(document.collection);
+        collection.is_some_and(|collection| may_read(collection, reader, owner))
+    }
+}
+
+fn may_read(collection: &Collection, reader: Reader, owner: Option<PlayerName>) -> bool {
+    match (collection.read, reader) {
+        (Access::Public, _) | (_, Reader::Service) => true,
+        (Access::Owner, Reader::Player(player)) => owner == Some(player),
+        (Access::Owner | Access::Service, _) => false,
+    }
+}

@@ -1,0 +1,128 @@
+//! The receiving end of [errands](intershard::errand): runs each one exactly once, and keeps its report for retransmissions.
+
+use super::Land;
+use crate::parts::histories::intents::Intent;
+use intershard::{Chore, Errand, Report, Run};
+use world::play::{Context, Played};
+use world::{Acorns, Bucket, Command, Deed, ErrandId, Millis, Outcome, PlayerName, Rejection, Shift};
+
+/// The result of an errand that has spent nothing and changed no field.
+fn unchanged(id: ErrandId, result: Result<(), Rejection>) -> Run {
+    let outcome = result.map_or_else(Outcome::Rejected, |()| Outcome::Agreed);
+    Run { report: Report::new(id, outcome, Acorns::ZERO), changes: Vec::new(), owes: None, begun: None }
+}
+
+/// The result of an errand that delivers an offer, which may have displaced another.
+fn delivered(id: ErrandId, result: Result<Option<ErrandId>, Rejection>) -> Run {
+    Run { begun: result.ok().flatten(), ..unchanged(id, result.map(drop)) }
+}
+
+impl Land {
+    /// Runs an errand, or repeats its report if it ran before; `None` if its number is below the sender's low-water mark. The errand's
+    /// chunk must be [`Readiness::Ready`](crate::Readiness::Ready).
+    pub fn run(&mut self, now: Millis, errand: &Errand) -> Option<Run> {
+        let Errand { id, floor, ref chore, .. } = *errand;
+        if let Some(report) = self.report(errand) {
+            return Some(Run { report, changes: Vec::new(), owes: None, begun: None });
+        }
+        let from = chore.site().bucket(self.seed);
+        if self.parts.histories.get(&(from, id.player)).is_some_and(|history| history.has_ended(id.number)) {
+            return None;
+        }
+        let mut run = match chore {
+            Chore::Do(command, until) | Chore::Camp(command, until) => self.run_paid(now, errand, command, *until),
+            Chore::Tell(offer) => delivered(id, self.receive_offer(now, offer, None)),
+            Chore::TellAppraised(offer, versions) => delivered(id, self.receive_offer(now, offer, Some(versions))),
+            Chore::End(trade, player, state) => {
+                self.receive_end(now, *player, *trade, *state);
+                unchanged(id, Ok(()))
+            }
+            Chore::Appraise(_, fields) => {
+                let mut run = unchanged(id, Ok(()));
+                run.report.versions = fields.iter().map(|transfer| (transfer.field, self.appraise(transfer))).collect();
+                run
+            }
+            Chore::HoldAcorns(trade) => {
+                let intent = self.prepare_acorns(now, id.player, *trade);
+                self.vote(from, id, intent)
+            }
+            Chore::HoldFields(_, fields) => self.vote(from, id, self.prepare_fields(fields)),
+            Chore::HoldAppraised(_, fields, trade, versions) => {
+                let intent = self.prepare_fields(fields);
+                self.vote(from, id, intent.and_then(|intent| self.check_intact(*trade, versions).map(|()| intent)))
+            }
+            Chore::Settle(_, prepare, commit) => {
+                let intent = self.parts.histories.take_intent(from, ErrandId { number: *prepare, ..id });
+                let (changes, owes) = intent.map(|intent| self.resolve(id.player, intent, *commit)).unwrap_or_default();
+                Run { changes, owes, ..unchanged(id, Ok(())) }
+            }
+            Chore::Refuse(_, rejection) => unchanged(id, Err(*rejection)),
+            Chore::Change(part, until) if now > *until => unchanged(id, Err(Rejection::TooLate { field: part.field })),
+            Chore::Change(part, _) => {
+                let mut run = unchanged(id, Ok(()));
+                run.report.outcome = self.change_only_field(now, part).map_or_else(Outcome::Rejected, Outcome::Changed);
+                run
+            }
+        };
+
+        run.report.outcome = run.report.outcome.for_level(self.level);
+        self.parts.histories.record(from, &run.report, floor);
+        self.parts.ledger.bring(run.report.spent);
+        Some(run)
+    }
+
+    /// Refuses a [deal](Chore::is_deal) with a player who `may_play` no longer. The chore's chunk must be in memory.
+    ///
+    /// Nodes learn of a ban at different times, so only the leader asks this, and logs the result. A trade whose sender's shard has voted
+    /// finishes.
+    pub fn screen(&self, chore: &mut Chore, may_play: impl Fn(PlayerName) -> bool) {
+        let rejection = match *chore {
+            Chore::HoldAcorns(trade) => (!may_play(trade.by)).then_some(Rejection::OfferSuspended { trade }),
+            Chore::Do(Command::Buy { field, .. }, _) => {
+                let view = self.field(field);
+                let seller = view.owner.filter(|owner| view.price.is_some() && !may_play(*owner));
+                seller.map(|owner| Rejection::SaleSuspended { field, owner })
+            }
+            _ => None,
+        };
+
+        if let Some(rejection) = rejection {
+            *chore = Chore::Refuse(chore.site(), rejection);
+        }
+    }
+
+    /// Records the intent and votes yes, or votes no.
+    fn vote(&mut self, bucket: Bucket, id: ErrandId, intent: Result<Intent, Rejection>) -> Run {
+        unchanged(id, intent.map(|intent| self.parts.histories.add_intent(bucket, id, intent, self.entry)))
+    }
+
+    fn run_paid(&mut self, now: Millis, errand: &Errand, command: &Command, until: Millis) -> Run {
+        let Errand { id, funds, .. } = *errand;
+        let field = command.field().expect("what costs acorns is about a field");
+        let owner = self.field(field).owner;
+        let context = Context { field, player: &id.player, now };
+        let applied = match (&errand.chore, command) {
+            _ if now > until => Err(Rejection::TooLate { field }),
+            (Chore::Camp(..), &Command::Build { building, .. }) => {
+                self.farm(context, |play| play.found_camp(context, building, funds))
+            }
+            _ => self.farm(context, |play| play.apply(context, command, funds)),
+        };
+        match applied {
+            Ok(Played { deed, cost: spent }) => {
+                let seller = owner.filter(|_| matches!(deed, Deed::Bought(_)));
+                let shift = Shift::between(owner.as_ref(), Some(&id.player));
+                let owes = seller.map(|seller| (Bucket::of_chunk(self.seed, field.chunk()), seller));
+                let outcome = Outcome::Done { deed, field: self.field(field) };
+                Run { report: Report::new(id, outcome, spent), changes: vec![(field, shift)], owes, begun: None }
+            }
+            Err(rejection) => unchanged(id, Err(rejection)),
+        }
+    }
+
+    /// The report of an errand that ran here, if it is still retained.
+    pub fn report(&self, errand: &Errand) -> Option<Report> {
+        let from = errand.chore.site().bucket(self.seed);
+        self.parts.histories.get(&(from, errand.id.player))?.report(errand.id)
+    }
+}

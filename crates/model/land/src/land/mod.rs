@@ -1,0 +1,224 @@
+//! [`Land`], and its operations. They change the state only through the methods of its [parts](crate::parts).
+//!
+//! | module | operations |
+//! |---|---|
+//! | `fields`, `views` | commands about fields; reads of fields |
+//! | `cheers`, `tenures`, `estates` | cheers; land that lapses; the estate index |
+//! | `payments` | wallets and payments |
+//! | `errand_sender`, `errand_receiver` | both ends of exactly-once calls between shards |
+//! | `trades` | offers, and the atomic commit of trades |
+//! | `actions`, `access`, `accounts` | keyed commands; bans and revocations; registration, logins, progress and deletion |
+//! | `documents`, `changes` | a studio's own data; its atomic changes |
+//! | `notices` | what has changed, and the events for the history service |
+//! | `persistence`, `cache` | checkpoints, splits and merges; loading and evicting pages |
+//! | `audit`, `reconcile` | checks of a whole world; its repair after a shard has lost the end of its log |
+
+mod access;
+mod accounts;
+pub mod actions;
+pub mod audit;
+pub mod cache;
+mod changes;
+mod cheers;
+mod documents;
+mod errand_receiver;
+mod errand_sender;
+mod estates;
+mod fields;
+mod notices;
+mod payments;
+mod persistence;
+pub mod reconcile;
+mod tenures;
+pub mod trades;
+mod views;
+
+use crate::page::PageKey;
+use crate::parts::access::AccessRecords;
+use crate::parts::activities::Activities;
+use crate::parts::bindings::Bindings;
+use crate::parts::chunks::Chunks;
+use crate::parts::documents::PlayerDocuments;
+use crate::parts::estate_index::EstateIndex;
+use crate::parts::estate_reports::EstateReports;
+use crate::parts::histories::Histories;
+use crate::parts::journal::Journal;
+use crate::parts::ledger::Ledger;
+use crate::parts::ownership::Ownership;
+use crate::parts::profiles::Profiles;
+use crate::parts::request_keys::RequestKeys;
+use crate::parts::tenures::Tenures;
+use intershard::Asker;
+use notices::Notices;
+use persistence::StoredHead;
+use primitives::part::Part;
+use world::play::Context;
+use world::rules::logic::Verdict;
+use world::{
+    Acorns, Command, EventKind, FeatureLevel, Millis, Outcome, PlayerName, Rejection, RuleBook, TerrainMap, WorldEvent,
+    WorldSeed,
+};
+
+primitives::parts! {
+    /// The replicated state of a land.
+    #[derive(Clone, Debug, Default)]
+    struct Parts: Part<PageKey> {
+        chunks: Chunks,
+        ledger: Ledger,
+        ownership: Ownership,
+        tenures: Tenures,
+        estate_reports: EstateReports,
+        estate_index: EstateIndex,
+        profiles: Profiles,
+        documents: PlayerDocuments,
+        activities: Activities,
+        histories: Histories,
+        journal: Journal,
+        bindings: Bindings,
+        request_keys: RequestKeys,
+        access: AccessRecords,
+    }
+}
+
+/// One shard's part of the world. It does not know its range of buckets: it keeps what it is given.
+#[derive(Clone, Debug)]
+pub struct Land {
+    seed: WorldSeed,
+    rules: RuleBook,
+    terrain: TerrainMap,
+    /// The feature level of the log.
+    level: FeatureLevel,
+    /// See [`Land::begin`].
+    entry: u64,
+    parts: Parts,
+    head: StoredHead,
+    notices: Notices,
+}
+
+impl Land {
+    /// Land that was never touched.
+    pub fn new(seed: WorldSeed, rules: RuleBook) -> Self {
+        Self {
+            seed,
+            rules,
+            terrain: TerrainMap::new(seed),
+            level: FeatureLevel::FIRST,
+            entry: 0,
+            parts: Parts::default(),
+            head: StoredHead::NONE,
+            notices: Notices::default(),
+        }
+    }
+
+    /// The seed that the world grew from.
+    pub fn seed(&self) -> WorldSeed {
+        self.seed
+    }
+
+    /// The rule book in force.
+    pub fn rules(&self) -> &RuleBook {
+        &self.rules
+    }
+
+    /// Sets the position of the log entry that is applied next. Positions are opaque, and must increase.
+    pub fn begin(&mut self, entry: u64) {
+        self.entry = entry;
+    }
+
+    /// Seeds the hash tables with a number that players cannot know. It affects nothing but speed.
+    pub fn reseed(&mut self, secret: u64) {
+        self.parts.reseed(secret);
+    }
+
+    /// Warms the CPU's cache for the claims of these players.
+    pub fn prefetch_claimants<'a>(&self, players: impl Iterator<Item = &'a PlayerName>) {
+        self.parts.ownership.prefetch(players);
+    }
+
+    /// Sets the log's feature level. From level 2 on, checkpoints list the owners of each chunk instead of the land of each player. From
+    /// level 3 on, the fields of new offers are appraised. From level 4 on, owners are reported to the estate index.
+    pub fn raise(&mut self, level: FeatureLevel) {
+        self.level = level;
+        self.parts.raise(level);
+        if level >= FeatureLevel::FOURTH && !self.parts.estate_reports.is_enabled() {
+            self.backfill_after(None);
+        }
+    }
+
+    /// Replaces the rules.
+    pub fn adopt(&mut self, rules: RuleBook) {
+        let former = std::mem::replace(&mut self.rules, rules);
+        self.uncount_former_camps(&former.mechanics);
+        self.align_tenures();
+        self.emit(|_| WorldEvent::new(EventKind::RulesChanged));
+    }
+
+    /// Gives every field that changes from now on a version above `floor`, so that no version of a lost history is used again.
+    pub fn skip_versions(&mut self, floor: u32) {
+        self.parts.chunks.skip_versions(floor);
+    }
+
+    /// Carries out `player`'s command at log time `now`.
+    ///
+    /// The command's chunk must be in memory. If it is not, the caller has a bug, and this panics.
+    pub fn apply(&mut self, now: Millis, player: &PlayerName, command: &Command) -> Outcome {
+        self.apply_for(Asker::default(), now, player, command)
+    }
+
+    /// Like [`Land::apply`]. If the command becomes an errand, [`Land::conclude`] later returns its outcome together with `asker`.
+    pub fn apply_for(&mut self, asker: Asker, now: Millis, player: &PlayerName, command: &Command) -> Outcome {
+        self.apply_with_verdict(asker, now, player, command, None)
+    }
+
+    /// Like [`Land::apply_for`], with the game server's verdict on the command. Only a command that has a guard needs one.
+    pub fn apply_with_verdict(
+        &mut self,
+        asker: Asker,
+        now: Millis,
+        player: &PlayerName,
+        command: &Command,
+        verdict: Option<Verdict>,
+    ) -> Outcome {
+        if let Some(Err(rejection)) = self.rules.mechanics.logic.guard(command).map(|guard| guard.check(verdict)) {
+            return Outcome::Rejected(rejection);
+        }
+
+        let outcome = match (command, command.field()) {
+            (_, Some(field)) if command.funds().is_none() => {
+                let context = Context { field, player, now };
+                let done = self.farm(context, |play| {
+                    let deed = play.apply(context, command, Acorns::ZERO)?.deed;
+                    Ok(Outcome::Done { deed, field: play.view(field) })
+                });
+                match done {
+                    Ok(outcome) => return outcome,
+                    Err(why)
+                        if self.rules.mechanics.camps.is_some()
+                            && matches!(command, Command::Claim { .. })
+                            && !matches!(
+                                why,
+                                Rejection::Unknown { .. } | Rejection::Retired { .. } | Rejection::BeingTraded { .. }
+                            ) =>
+                    {
+                        self.keep(field.chunk());
+                        Outcome::Rejected(why)
+                    }
+                    Err(rejection) => Outcome::Rejected(rejection),
+                }
+            }
+            (_, Some(_)) => {
+                self.send_command(asker, now, *player, command).map_or_else(Outcome::Rejected, Outcome::UnderWay)
+            }
+            (Command::Trade(bargain), None) => self.bargain(asker, now, *player, bargain),
+            (Command::Edit(change), None) => self.edit(asker, now, *player, change).unwrap_or_else(Outcome::Rejected),
+            (Command::Call(answer), None) => self.call(asker, now, *player, answer).unwrap_or_else(Outcome::Rejected),
+            (_, None) => self.register(player, self.draw_birth(asker, now)),
+        };
+
+        // The outcome is stored for retries.
+        outcome.for_level(self.level)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,29 @@
+//! Finds the changes that a field's land has committed, and that the player's recovered land can no longer complete.
+
+use super::{Reconciler, Reconciliation, WorldPart};
+use crate::parts::activities::PlayerActivity;
+use intershard::{Chore, Site};
+use std::collections::BTreeSet;
+use world::PlayerName;
+
+/// The players who lose their part of such a change. Call it before [`reconcile`](super::reconcile), which erases the evidence.
+pub fn players_with_half_a_change(parts: &mut [WorldPart<'_>]) -> BTreeSet<PlayerName> {
+    let world = Reconciler { lands: parts, result: Reconciliation::default() };
+
+    let mut players = BTreeSet::new();
+    for (&(_, player), history) in world.lands().flat_map(|land| land.parts.histories.iter()) {
+        let known = world.land(Site::Home(player)).parts.activities.get(&player).map_or(0, PlayerActivity::last_number);
+        players.extend(history.has_change_after(known).then_some(player));
+    }
+
+    // The report of an errand that has ended is gone, so the player's part is dropped whatever the field's land has decided.
+    for errand in world.lands().flat_map(|land| land.errands_after(None)) {
+        let history = world.history(errand.chore.site(), errand.id.player);
+        if matches!(errand.chore, Chore::Change(..)) && history.is_some_and(|it| it.has_ended(errand.id.number)) {
+            players.insert(errand.id.player);
+        }
+    }
+
+    players.retain(|player| world.is_recovered(Site::Home(*player)));
+    players
+}

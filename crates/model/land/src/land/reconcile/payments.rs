@@ -1,0 +1,49 @@
+//! Makes both ends of every payment channel agree on the last payment, so that no number is used twice.
+//!
+//! Neither end keeps the amounts of past payments, so a lost payment cannot be repeated. It shows in the booked difference.
+
+use super::{Discrepancy, Reconciler};
+use intershard::{Payment, Site};
+use world::{Acorns, Bucket, PlayerName};
+
+/// A channel, and the number of a payment on it.
+type Numbered = (Bucket, PlayerName, u64);
+
+impl Reconciler<'_, '_> {
+    pub(super) fn settle_payments(&mut self) {
+        for (from, player, received) in self.forgotten_by_payers() {
+            self.note(player, Discrepancy::PaymentWithoutOrigin);
+            let at = self.index(from);
+            self.lands[at].land.parts.ledger.settle_through((from, player), received);
+        }
+        for (from, player, seq) in self.forgotten_by_wallets() {
+            self.note(player, Discrepancy::LostPayment);
+            self.land_mut(Site::Home(player)).receive(&Payment::new(from, player, seq, Acorns::ZERO));
+        }
+    }
+
+    /// The payments that a wallet has, and that a recovered land has not begun.
+    fn forgotten_by_payers(&self) -> Vec<Numbered> {
+        let wallets = self.lands().flat_map(|land| land.parts.ledger.wallets().iter());
+        let received =
+            wallets.flat_map(|(player, wallet)| wallet.received.iter().map(|(from, seq)| (*from, *player, *seq)));
+        let is_forgotten = |(from, player, seq): &Numbered| {
+            let payer = &self.lands[self.index(*from)];
+            payer.is_recovered
+                && payer.land.parts.ledger.outbox().get(&(*from, *player)).is_none_or(|channel| channel.seq < *seq)
+        };
+        received.filter(is_forgotten).collect()
+    }
+
+    /// The acknowledged payments that a recovered wallet lacks.
+    fn forgotten_by_wallets(&self) -> Vec<Numbered> {
+        let channels = self.lands().flat_map(|land| land.parts.ledger.outbox().iter());
+        let acknowledged =
+            channels.map(|((from, player), channel)| (*from, *player, channel.seq - u64::from(channel.is_sending())));
+        let is_forgotten = |&(from, player, seq): &Numbered| {
+            let (home, payment) = (Site::Home(player), Payment::new(from, player, seq, Acorns::ZERO));
+            seq > 0 && self.is_recovered(home) && !self.land(home).has_received(&payment)
+        };
+        acknowledged.filter(is_forgotten).collect()
+    }
+}

@@ -1,0 +1,67 @@
+//! Appraisals: the versions at which the fields of an offer are offered.
+//!
+//! Before an offer is delivered, each field's shard reports the field's version, and tracks its losses from then on. The versions travel
+//! with the offer, and come back with the prepare errands. A field that was harvested or has changed hands since is refused; one that was
+//! only planted, tended, built on or priced is not.
+
+use super::transfers;
+use crate::land::Land;
+use crate::parts::activities::PendingErrand;
+use crate::parts::activities::appraisals::Pending;
+use intershard::{Asker, Chore, Report, Transfer, Versions};
+use world::{ErrandId, FieldId, Offer, Rejection, TradeId, TradeState};
+
+impl Land {
+    /// Requests the versions of an offer's fields. Returns the errand that will deliver the offer, whose report answers `asker`.
+    pub(super) fn begin_appraisal(&mut self, offer: Offer, asker: Asker) -> ErrandId {
+        let player = offer.id.by;
+        let number = self.update_activity(player, |activity| {
+            let number = activity.take_number();
+            for (chunk, fields) in transfers(&offer) {
+                let chore = Chore::Appraise(chunk, fields);
+                activity.send(PendingErrand::unfunded(chore, Asker::default(), None));
+            }
+            activity.book_mut().appraisals_mut().begin(number, offer, asker);
+            number
+        });
+        ErrandId { player, number }
+    }
+
+    /// Applies an appraisal's report. After an offer's last one, begins and returns the errand that delivers the offer.
+    pub(crate) fn appraised(&mut self, report: &Report) -> Option<ErrandId> {
+        let player = report.id.player;
+        self.update_activity(player, |activity| {
+            let (number, Pending { offer, asker, versions }) = activity.book_mut().appraisals_mut().complete(report)?;
+            let chore = Chore::TellAppraised(Box::new(offer), versions);
+            activity.send_as(number, PendingErrand::unfunded(chore, asker, None));
+            Some(ErrandId { player, number })
+        })
+    }
+
+    /// Returns the version at which a field is offered, and has the field track its losses.
+    pub(crate) fn appraise(&mut self, &Transfer { field, from, .. }: &Transfer) -> u32 {
+        let plots = self.parts.chunks.peek(field.chunk()).filter(|plots| plots.owner(field.offset()) == Some(from));
+        let Some(plot) = plots.and_then(|plots| plots.plot(field.offset())) else {
+            // A player may offer a field before getting it. If the next change gives it to that player, nothing on it was lost.
+            return self.field(field).version.saturating_add(1);
+        };
+
+        let version = plot.version();
+        if plot.intact_since().is_none() {
+            self.parts.chunks.update(field.chunk(), |chunk| {
+                chunk.plot_mut(field.offset()).map(|plot| plot.set_intact_since(version))
+            });
+        }
+        version
+    }
+
+    /// Refuses a trade if one of these fields has lost something, or changed hands, since it was offered.
+    pub(crate) fn check_intact(&self, trade: TradeId, versions: &Versions) -> Result<(), Rejection> {
+        let is_intact = |&(field, version): &(FieldId, u32)| {
+            let plot = self.parts.chunks.peek(field.chunk()).and_then(|plots| plots.plot(field.offset()));
+            plot.is_some_and(|plot| plot.is_intact_since(version))
+        };
+        // `TradeState` cannot gain a variant, and to every client an offer that ends by itself has expired.
+        versions.iter().all(is_intact).then_some(()).ok_or(Rejection::TradeEnded { trade, state: TradeState::Expired })
+    }
+}

@@ -1,0 +1,190 @@
+//! The errands that ran here: their reports, for retransmissions, and their unresolved intents.
+
+pub mod intents;
+
+use super::table::{Row, Table};
+use crate::page::{Checkpoint, PageError, PageKey};
+use intents::{Intent, IntentIndex};
+use intershard::{Report, Versions};
+use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use world::{Acorns, Bucket, ErrandId, Outcome, PlayerName};
+
+/// The bucket in which errands ran, and the player who sent them.
+pub type HistoryKey = (Bucket, PlayerName);
+
+#[derive(Clone, Debug, Default)]
+pub struct Histories {
+    table: Table<ErrandHistory>,
+    intents: IntentIndex,
+}
+
+impl Histories {
+    pub fn get(&self, key: &HistoryKey) -> Option<&ErrandHistory> {
+        self.table.get(key)
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = (&HistoryKey, &ErrandHistory)> {
+        self.table.iter()
+    }
+
+    pub fn intents(&self) -> &IntentIndex {
+        &self.intents
+    }
+
+    /// Whether no intent is unresolved.
+    pub fn is_settled(&self) -> bool {
+        self.intents.is_empty() && self.iter().all(|(_, history)| history.intents.is_empty())
+    }
+
+    /// The acorns in escrow for all intents.
+    pub fn escrowed(&self) -> Acorns {
+        self.iter().flat_map(|(_, history)| history.intents()).map(Intent::acorns).sum()
+    }
+
+    /// Records the report of an errand that ran in `bucket`.
+    pub fn record(&mut self, bucket: Bucket, report: &Report, floor: u64) {
+        self.table.update((bucket, report.id.player), |history| history.record(report, floor));
+    }
+
+    /// Records the intent that the errand `prepare` has made at log position `since`.
+    pub fn add_intent(&mut self, bucket: Bucket, prepare: ErrandId, intent: Intent, since: u64) {
+        self.intents.add(&intent, prepare.player, since);
+        self.table.update((bucket, prepare.player), |history| history.intents.insert(prepare.number, intent));
+    }
+
+    /// Removes the intent of `prepare`, which the caller commits or aborts.
+    pub fn take_intent(&mut self, bucket: Bucket, prepare: ErrandId) -> Option<Intent> {
+        let key = (bucket, prepare.player);
+        self.intents.remove(self.table.get(&key)?.intents.get(&prepare.number)?);
+        self.table.update(key, |history| history.intents.remove(&prepare.number))
+    }
+
+    /// See [`IntentIndex::expose`].
+    pub fn expose(&mut self, one: &PlayerName, other: &PlayerName) {
+        self.intents.expose(one, other);
+    }
+}
+
+impl Part<PageKey> for Histories {
+    fn restore(checkpoint: &Checkpoint<'_>) -> Result<Self, PageError> {
+        let table = Table::<ErrandHistory>::restore(checkpoint)?;
+        let mut intents = IntentIndex::default();
+        for ((_, player), history) in table.iter() {
+            history.intents().for_each(|intent| intents.add(intent, *player, 0));
+        }
+        Ok(Self { table, intents })
+    }
+
+    fn drain_changes(&mut self, pages: &mut PageWriter<'_, PageKey>) {
+        self.table.drain_changes(pages);
+    }
+
+    fn size(&self) -> Size {
+        self.table.size()
+    }
+
+    fn split_off(&mut self, cut: Cut) -> Self {
+        Self { table: self.table.split_off(cut), intents: self.intents.split_off(cut) }
+    }
+
+    fn absorb(&mut self, other: Self) {
+        self.table.absorb(other.table);
+        self.intents.absorb(other.intents);
+    }
+}
+
+/// The errands that ran in one bucket for one player: the page of [`PageKey::Ran`](crate::PageKey::Ran).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ErrandHistory {
+    /// Errands below this number have ended, and are never run again.
+    floor: u64,
+    /// The reports of later errands, sorted by number. There is nearly always just one, kept until the player's next errand here, and a map
+    /// would take ten times the memory.
+    reports: Vec<(u64, Outcome, Acorns)>,
+    /// The unresolved intents, by the number of the errand that prepared each.
+    intents: BTreeMap<u64, Intent>,
+    /// The versions in the reports of appraisals, by number. Empty, and so omitted, below feature level 3.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    versions: BTreeMap<u64, Versions>,
+}
+
+impl ErrandHistory {
+    pub fn intents(&self) -> impl Iterator<Item = &Intent> {
+        self.intents.values()
+    }
+
+    /// The intents, each with the number of the errand that prepared it.
+    pub fn numbered_intents(&self) -> impl Iterator<Item = (u64, &Intent)> {
+        self.intents.iter().map(|(number, intent)| (*number, intent))
+    }
+
+    pub fn has_intent(&self, prepare: u64) -> bool {
+        self.intents.contains_key(&prepare)
+    }
+
+    /// Whether the sender has seen the end of this errand, and so the errand can never run again.
+    pub fn has_ended(&self, number: u64) -> bool {
+        number < self.floor
+    }
+
+    /// The sender has concluded all errands below this number.
+    pub fn floor(&self) -> u64 {
+        self.floor
+    }
+
+    /// Whether the latest errand was rejected.
+    pub fn has_just_refused(&self) -> bool {
+        self.reports.last().is_some_and(|(_, outcome, _)| matches!(outcome, Outcome::Rejected(_)))
+    }
+
+    /// Whether an errand after the one with this number has committed a change.
+    pub fn has_change_after(&self, known: u64) -> bool {
+        self.reports.iter().any(|(number, outcome, _)| *number > known && matches!(outcome, Outcome::Changed(_)))
+    }
+
+    /// The highest errand number that the sender is known to have used.
+    pub fn highest_number(&self) -> u64 {
+        self.reports.last().map_or(0, |(number, ..)| *number).max(self.floor.saturating_sub(1))
+    }
+
+    pub fn report(&self, id: ErrandId) -> Option<Report> {
+        let at = self.reports.binary_search_by_key(&id.number, |(number, ..)| *number).ok()?;
+        let (_, outcome, spent) = self.reports[at].clone();
+        Some(Report { id, outcome, spent, versions: self.versions.get(&id.number).cloned().unwrap_or_default() })
+    }
+
+    /// Records a new report, and drops those below the sender's low-water mark `floor`.
+    fn record(&mut self, Report { id, outcome, spent, versions }: &Report, floor: u64) {
+        self.floor = self.floor.max(floor);
+        self.reports.retain(|(number, ..)| *number >= floor);
+        self.versions.retain(|number, _| *number >= floor);
+        if !versions.is_empty() {
+            self.versions.insert(id.number, versions.clone());
+        }
+        let at = self.reports.partition_point(|(number, ..)| *number < id.number);
+        self.reports.reserve_exact(1);
+        self.reports.insert(at, (id.number, outcome.clone(), *spent));
+        self.reports.shrink_to(2 * self.reports.len());
+    }
+}
+
+impl Row for ErrandHistory {
+    type Key = HistoryKey;
+    type Index = ();
+
+    fn page_key((bucket, player): Self::Key) -> PageKey {
+        PageKey::Ran(bucket, player)
+    }
+
+    fn key_of(page: PageKey) -> Option<Self::Key> {
+        if let PageKey::Ran(bucket, player) = page { Some((bucket, player)) } else { None }
+    }
+
+    fn extra_bytes(&self) -> usize {
+        self.reports.capacity() * size_of::<(u64, Outcome, Acorns)>()
+            + btree_bytes::<(u64, Intent)>(self.intents.len())
+            + btree_bytes::<(u64, Versions)>(self.versions.len())
+    }
+}

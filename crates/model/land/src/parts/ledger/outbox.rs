@@ -1,0 +1,163 @@
+//! The sending side of payments: one channel from each bucket to each player.
+
+use crate::page::{PageFault, PageKey};
+use crate::parts::table::{Index, Row, Table};
+use intershard::{Debt, Due, Payment};
+use primitives::part::btree_bytes;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::ops::Bound;
+use world::progress::Tally;
+use world::{Acorns, Bucket, PlayerName};
+
+/// One bucket's debt to one player.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Channel {
+    /// The number of the payment in flight, or of the last one.
+    pub seq: u64,
+    pub in_flight: Acorns,
+    pub accruing: Acorns,
+    /// The tallies in flight and accruing, unless both are empty. Boxed, because nearly all channels are idle.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    tallies: Option<Box<(Tally, Tally)>>,
+}
+
+impl Channel {
+    /// A channel whose payments up to `seq` are acknowledged.
+    pub fn idle(seq: u64) -> Self {
+        Self { seq, ..Self::default() }
+    }
+
+    fn tallies(&self) -> (Tally, Tally) {
+        self.tallies.as_deref().copied().unwrap_or_default()
+    }
+
+    fn boxed(tallies: (Tally, Tally)) -> Option<Box<(Tally, Tally)>> {
+        (tallies != Default::default()).then(|| Box::new(tallies))
+    }
+
+    /// Whether a payment is in flight. It may have a tally and no acorns.
+    pub fn is_sending(&self) -> bool {
+        self.in_flight != Acorns::ZERO || !self.tallies().0.is_empty()
+    }
+
+    pub fn is_accruing(&self) -> bool {
+        self.accruing != Acorns::ZERO || !self.tallies().1.is_empty()
+    }
+
+    /// Whether something accrues although no payment is in flight.
+    pub fn is_stuck(&self) -> bool {
+        !self.is_sending() && (self.accruing != Acorns::ZERO || self.tallies.is_some())
+    }
+
+    /// The lost camps that the channel has yet to report.
+    pub fn camps_lost(&self) -> usize {
+        let (in_flight, accruing) = self.tallies();
+        usize::from(in_flight.camps_lost()) + usize::from(accruing.camps_lost())
+    }
+
+    pub fn payment(&self, from: Bucket, player: PlayerName) -> Payment {
+        Payment { from, player, seq: self.seq, amount: self.in_flight, tally: self.tallies().0 }
+    }
+}
+
+pub type Outbox = Table<Channel>;
+
+/// The channels with a payment in flight, and what they owe.
+#[derive(Clone, Debug, Default)]
+pub struct Unsettled {
+    by_player: BTreeSet<(PlayerName, Bucket)>,
+    in_flight: Acorns,
+    accruing: Acorns,
+}
+
+impl Row for Channel {
+    type Key = Debt;
+    type Index = Unsettled;
+
+    fn page_key((from, player): Self::Key) -> PageKey {
+        PageKey::Channel(from, player)
+    }
+
+    fn key_of(page: PageKey) -> Option<Self::Key> {
+        if let PageKey::Channel(from, player) = page { Some((from, player)) } else { None }
+    }
+
+    fn check(&self) -> Result<(), PageFault> {
+        if self.seq > 0 && !self.is_stuck() { Ok(()) } else { Err(PageFault::Invalid("acorns outside any payment")) }
+    }
+
+    fn extra_bytes(&self) -> usize {
+        btree_bytes::<Debt>(self.is_sending().into()) + self.tallies.as_deref().map_or(0, size_of_val)
+    }
+}
+
+impl Index<Channel> for Unsettled {
+    fn add(&mut self, &(from, player): &Debt, channel: &Channel) {
+        if channel.is_sending() {
+            self.by_player.insert((player, from));
+            self.in_flight = self.in_flight.plus(channel.in_flight);
+            self.accruing = self.accruing.plus(channel.accruing);
+        }
+    }
+
+    fn remove(&mut self, &(from, player): &Debt, channel: &Channel) {
+        if channel.is_sending() {
+            self.by_player.remove(&(player, from));
+            self.in_flight = self.in_flight.minus(channel.in_flight);
+            self.accruing = self.accruing.minus(channel.accruing);
+        }
+    }
+}
+
+impl Outbox {
+    pub(super) fn earn(&mut self, debt: Debt, amount: Acorns, tally: Tally) {
+        self.update(debt, |channel| {
+            if channel.is_sending() {
+                let (in_flight, mut accruing) = channel.tallies();
+                accruing.add(tally);
+                channel.tallies = Channel::boxed((in_flight, accruing));
+                channel.accruing = channel.accruing.plus(amount);
+            } else {
+                channel.seq += 1;
+                channel.in_flight = amount;
+                channel.tallies = Channel::boxed((tally, Tally::NONE));
+            }
+        });
+    }
+
+    /// Applies the acknowledgement of payment `seq`. Returns its amount, or `None` for a duplicate.
+    pub(super) fn settle(&mut self, debt: Debt, seq: u64) -> Option<Acorns> {
+        let settled = self.get(&debt).filter(|channel| channel.seq == seq && channel.is_sending())?.in_flight;
+        self.update(debt, |channel| {
+            channel.in_flight = std::mem::take(&mut channel.accruing);
+            channel.tallies = Channel::boxed((channel.tallies().1, Tally::NONE));
+            channel.seq += u64::from(channel.is_sending());
+        });
+        Some(settled)
+    }
+
+    pub(super) fn in_flight(&self) -> Acorns {
+        self.index().in_flight
+    }
+
+    pub(super) fn accruing(&self) -> Acorns {
+        self.index().accruing
+    }
+
+    /// The payments in flight on the channels that follow `after`, or on all channels.
+    pub fn payments(&self, after: Option<Debt>) -> impl Iterator<Item = Payment> {
+        let from = after.map_or(Bound::Unbounded, |(from, player)| Bound::Excluded((player, from)));
+        let unsettled = self.index().by_player.range((from, Bound::Unbounded));
+        unsettled.filter_map(|&(player, from)| Some(self.get(&(from, player))?.payment(from, player)))
+    }
+
+    /// What is owed to a player.
+    pub fn dues(&self, player: PlayerName) -> impl Iterator<Item = Due> {
+        let unsettled = self.index().by_player.range((player, Bucket(0))..=(player, Bucket(u16::MAX)));
+        unsettled.filter_map(|&(player, from)| {
+            let Channel { seq, in_flight, accruing, .. } = *self.get(&(from, player))?;
+            Some(Due { from, seq, in_flight, accruing })
+        })
+    }
+}
