@@ -156,7 +156,7 @@ impl Body {
     pub fn since(&self) -> FeatureLevel {
         match self {
             Self::Write { envelope, .. } => envelope.since(),
-            Self::Upgrade(_) | Self::Checksums | Self::Holdings(_) => FeatureLevel::LEVELLED,
+            Self::Upgrade(_) | Self::Checksums | Self::Holdings(_) => FeatureLevel::SECOND,
             Self::Directory(ask) => ask.since(),
             Self::Read { query, .. } => query.clone().for_level(FeatureLevel::FIRST).since(),
             Self::Change(change) => change.since(),

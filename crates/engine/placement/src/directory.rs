@@ -54,7 +54,7 @@ pub struct Location {
 impl Location {
     /// The feature level from which this location can be sent and stored.
     pub fn since(&self) -> FeatureLevel {
-        if self.zone.is_empty() { FeatureLevel::LEVELLED } else { FeatureLevel::FOURTH }
+        if self.zone.is_empty() { FeatureLevel::SECOND } else { FeatureLevel::FOURTH }
     }
 }
 
@@ -111,7 +111,7 @@ impl<R> Roster<R> {
     /// The feature level from which the roster, apart from its rules, can be sent and stored.
     pub fn since(&self) -> FeatureLevel {
         let of_record = match &self.record {
-            record if record.is_empty() => FeatureLevel::LEVELLED,
+            record if record.is_empty() => FeatureLevel::SECOND,
             record if record.homes.is_empty() => record.policy.since(),
             _ => FeatureLevel::FOURTH,
         };

@@ -66,7 +66,7 @@ const EXTENDED: [(&str, usize); 39] = [
 /// What each feature level added.
 const LEVELS: [(FeatureLevel, &str); 5] = [
     (FeatureLevel::FIRST, include_str!("../formats/1.txt")),
-    (FeatureLevel::LEVELLED, include_str!("../formats/2.txt")),
+    (FeatureLevel::SECOND, include_str!("../formats/2.txt")),
     (FeatureLevel::THIRD, include_str!("../formats/3.txt")),
     (FeatureLevel::FOURTH, include_str!("../formats/4.txt")),
     (FeatureLevel::FIFTH, include_str!("../formats/5.txt")),

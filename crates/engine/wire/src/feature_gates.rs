@@ -58,7 +58,7 @@ impl PeerMessage {
             | Self::Origin { .. }
             | Self::Checksums(_)
             | Self::StatusPoll
-            | Self::Change { .. } => FeatureLevel::LEVELLED,
+            | Self::Change { .. } => FeatureLevel::SECOND,
             Self::Introduction(_) | Self::Refused(_) | Self::Health(_) | Self::Cheer(_) | Self::Access(_) => {
                 FeatureLevel::THIRD
             }
@@ -114,7 +114,7 @@ impl RequestBody {
             Self::Recovery(_) | Self::Audit | Self::Token(_) | Self::Keys => FeatureLevel::THIRD,
             Self::Node | Self::Shards => FeatureLevel::FIRST,
             Self::Upgrade(_) | Self::Checksums | Self::Holdings(_) | Self::Locate(_) | Self::Gather { .. } => {
-                FeatureLevel::LEVELLED
+                FeatureLevel::SECOND
             }
         }
     }
@@ -136,7 +136,7 @@ impl Query {
                 FeatureLevel::FOURTH
             }
             Self::Account(_) | Self::Cheers(_) | Self::Record(_) => FeatureLevel::THIRD,
-            Self::Trades(_) | Self::Dues(_) | Self::Purse(..) => FeatureLevel::LEVELLED,
+            Self::Trades(_) | Self::Dues(_) | Self::Purse(..) => FeatureLevel::SECOND,
         }
     }
 }
@@ -157,7 +157,7 @@ impl AnswerBody {
     pub fn since(&self) -> FeatureLevel {
         match self {
             Self::Applied { outcome, .. } => outcome.since(),
-            Self::Settled { outcome, .. } => outcome.since().max(FeatureLevel::LEVELLED),
+            Self::Settled { outcome, .. } => outcome.since().max(FeatureLevel::SECOND),
             Self::Read { reply, .. } => match reply {
                 Reply::Field(_)
                 | Reply::Fields(_)
@@ -169,7 +169,7 @@ impl AnswerBody {
                 | Reply::Changes(_) => FeatureLevel::FIRST,
                 Reply::Record(record) => record.since(),
                 Reply::Account(_) | Reply::Cheers => FeatureLevel::THIRD,
-                Reply::Trades(_) | Reply::Dues(..) | Reply::Purse(..) => FeatureLevel::LEVELLED,
+                Reply::Trades(_) | Reply::Dues(..) | Reply::Purse(..) => FeatureLevel::SECOND,
             },
             Self::Refused(refusal) => refusal.since(),
             Self::Directory(answer) => answer.since(),
@@ -185,7 +185,7 @@ impl AnswerBody {
                 FeatureLevel::THIRD
             }
             Self::Changed | Self::Node(_) | Self::Shards(_) => FeatureLevel::FIRST,
-            Self::Upgrade(_) | Self::Checksums(_) | Self::Holdings(_) | Self::Located(_) => FeatureLevel::LEVELLED,
+            Self::Upgrade(_) | Self::Checksums(_) | Self::Holdings(_) | Self::Located(_) => FeatureLevel::SECOND,
         }
     }
 }
@@ -300,8 +300,8 @@ impl DirectoryAsk {
             | Self::Move(..)
             | Self::Home(..)
             | Self::Regions
-            | Self::Rules => FeatureLevel::LEVELLED,
-            Self::AdoptKeepingMechanics(rules) => rules.since().max(FeatureLevel::LEVELLED),
+            | Self::Rules => FeatureLevel::SECOND,
+            Self::AdoptKeepingMechanics(rules) => rules.since().max(FeatureLevel::SECOND),
             Self::ApplyPolicy { policy, .. } => policy.since(),
             Self::ReviewPolicy(_) | Self::Snapshot => FeatureLevel::FOURTH,
             Self::Adopt(rules) => rules.since().max(FeatureLevel::THIRD),
@@ -317,7 +317,7 @@ impl DirectoryAnswer {
             Self::Why(why) => of_moves(why.past.iter().map(|past| &past.what).chain(&why.moving)),
             Self::Plan(plan) => of_moves(plan.moves.iter()),
             Self::Regions(regions) if regions.iter().any(|region| region.standbys.is_some()) => FeatureLevel::FOURTH,
-            Self::Jobs(_) | Self::Done(_) | Self::Regions(_) | Self::Rules { .. } => FeatureLevel::LEVELLED,
+            Self::Jobs(_) | Self::Done(_) | Self::Regions(_) | Self::Rules { .. } => FeatureLevel::SECOND,
             Self::Policy(report) if report.read_standbys.is_none() => report.book.since(),
             Self::Policy(_) | Self::Review(_) | Self::Snapshot(_) => FeatureLevel::FOURTH,
         }
@@ -325,7 +325,7 @@ impl DirectoryAnswer {
 }
 
 fn of_moves<'a>(moves: impl Iterator<Item = &'a Move>) -> FeatureLevel {
-    moves.map(|next| next.reason.since()).fold(FeatureLevel::LEVELLED, Ord::max)
+    moves.map(|next| next.reason.since()).fold(FeatureLevel::SECOND, Ord::max)
 }
 
 impl Refusal {
@@ -347,7 +347,7 @@ impl Refusal {
             | Self::NotAllowed { .. }
             | Self::Invalid { .. }
             | Self::DiskFull => FeatureLevel::FIRST,
-            Self::LeaseExpired | Self::BeingTraded => FeatureLevel::LEVELLED,
+            Self::LeaseExpired | Self::BeingTraded => FeatureLevel::SECOND,
         }
     }
 }

@@ -13,7 +13,7 @@ use quinn::crypto::rustls::HandshakeData;
 /// program the other side runs. From the third name on, a connection begins with introductions.
 pub(crate) const NODES: [(&str, FeatureLevel); 3] = [
     ("icefarm-node/3", FeatureLevel::THIRD),
-    ("icefarm-node/2", FeatureLevel::LEVELLED),
+    ("icefarm-node/2", FeatureLevel::SECOND),
     ("icefarm-node/1", FeatureLevel::FIRST),
 ];
 /// The protocol between a client and a node. Its number is `wire::client::VERSION`, which `client` asserts.

@@ -116,9 +116,9 @@ impl Chore {
     /// The feature level that the chore came with. An errand is never older than the request that it carries.
     pub fn since(&self) -> FeatureLevel {
         match self {
-            Self::Do(command, _) => command.since().max(FeatureLevel::LEVELLED),
+            Self::Do(command, _) => command.since().max(FeatureLevel::SECOND),
             Self::Tell(_) | Self::End(..) | Self::HoldAcorns(_) | Self::HoldFields(..) | Self::Settle(..) => {
-                FeatureLevel::LEVELLED
+                FeatureLevel::SECOND
             }
             Self::Camp(..) | Self::Appraise(..) | Self::TellAppraised(..) | Self::HoldAppraised(..) => {
                 FeatureLevel::THIRD
@@ -219,7 +219,7 @@ pub struct Report {
 impl Report {
     /// The feature level that the report came with.
     pub fn since(&self) -> FeatureLevel {
-        let form = if self.versions.is_empty() { FeatureLevel::LEVELLED } else { FeatureLevel::THIRD };
+        let form = if self.versions.is_empty() { FeatureLevel::SECOND } else { FeatureLevel::THIRD };
         form.max(self.outcome.since())
     }
 
@@ -279,7 +279,7 @@ mod tests {
     fn a_paid_request_and_its_errand_have_the_level_of_the_request() {
         let (field, at_most) = (FieldId::new(1, 2).unwrap(), Acorns(5));
         let build = |costs| Command::build(field, BuildingId(0), Acorns(costs));
-        assert_eq!([build(0).since(), build(5).since()], [Verb::Build.since(), FeatureLevel::LEVELLED]);
+        assert_eq!([build(0).since(), build(5).since()], [Verb::Build.since(), FeatureLevel::SECOND]);
         let buy = Command::Buy { field, at_most, version: None };
         assert_eq!([buy.since(), Chore::Do(buy, Millis(0)).since()], [Verb::Buy.since(); 2]);
         let purchase = Command::Buy { field, at_most, version: Some(1) };

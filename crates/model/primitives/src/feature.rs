@@ -18,7 +18,7 @@ impl FeatureLevel {
     /// The level of the first release.
     pub const FIRST: Self = Self(1);
     /// From this level on, a shard's log states its level, and nodes tell each other which program they run.
-    pub const LEVELLED: Self = Self(2);
+    pub const SECOND: Self = Self(2);
     /// From this level on, the directory records the world's id, the nodes' keys and the policy.
     pub const THIRD: Self = Self(3);
     /// From this level on, all shards follow the one whose log time is furthest ahead.
@@ -27,12 +27,15 @@ impl FeatureLevel {
     pub const FIFTH: Self = Self(5);
     /// The newest level that this program knows.
     pub const NEWEST: Self = Self::FIFTH;
+    /// The released name of [`Self::SECOND`].
+    #[doc(hidden)]
+    pub const LEVELLED: Self = Self::SECOND;
 
     /// The first version of the program that reads this level.
     pub fn first_version(self) -> &'static str {
         match self {
             Self::FIRST => "0.1.0",
-            Self::LEVELLED => "0.2.0",
+            Self::SECOND => "0.2.0",
             Self::THIRD => "0.3.0",
             Self::FOURTH => "0.4.0",
             _ => "0.5.0",

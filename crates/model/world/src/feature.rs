@@ -13,7 +13,7 @@ impl Command {
     /// The feature level that the command came with.
     pub fn since(&self) -> FeatureLevel {
         match self {
-            Self::Build { at_most: Some(_), .. } | Self::Trade(_) => FeatureLevel::LEVELLED,
+            Self::Build { at_most: Some(_), .. } | Self::Trade(_) => FeatureLevel::SECOND,
             Self::Buy { version: Some(_), .. } => FeatureLevel::THIRD,
             Self::Register => FeatureLevel::FIRST,
             Self::Edit(_) | Self::Call(_) => FeatureLevel::FOURTH,
@@ -31,7 +31,7 @@ impl Outcome {
             Self::Rejected(rejection) => rejection.since(),
             Self::Registered { .. } => FeatureLevel::FIRST,
             Self::Changed(_) => FeatureLevel::FOURTH,
-            Self::Trade(_) | Self::UnderWay(_) | Self::Agreed => FeatureLevel::LEVELLED,
+            Self::Trade(_) | Self::UnderWay(_) | Self::Agreed => FeatureLevel::SECOND,
         }
     }
 }
@@ -63,7 +63,7 @@ impl Rejection {
             | Self::BeingTraded { .. }
             | Self::Unanswered { .. }
             | Self::TooManyTrades { .. }
-            | Self::OddTrade(_) => FeatureLevel::LEVELLED,
+            | Self::OddTrade(_) => FeatureLevel::SECOND,
             Self::NoCamp { .. }
             | Self::Reserved { .. }
             | Self::CampStays { .. }

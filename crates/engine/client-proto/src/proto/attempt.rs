@@ -318,7 +318,7 @@ impl ClientProto {
                 RequestBody::Write { shard, envelope }
             }
             (&Body::Read { ref query, level }, Some(shard))
-                if query.is_gathered() && self.nodes.reads(node) >= FeatureLevel::LEVELLED =>
+                if query.is_gathered() && self.nodes.reads(node) >= FeatureLevel::SECOND =>
             {
                 let last = match part.target {
                     Target::Bucket(bucket) => self.routes.last(bucket),

@@ -81,7 +81,7 @@ impl ClientProto {
     fn schedule_lookup(&mut self, pause: Duration, node: NodeId, bucket: Bucket, end: Option<Bucket>) {
         let (first, now) = (self.routes.row(bucket).first, self.now);
         let was_asked = self.lookups.last.get(&first).is_some_and(|last| now.since(*last) < pause);
-        if !was_asked && self.nodes.reads(node) >= FeatureLevel::LEVELLED {
+        if !was_asked && self.nodes.reads(node) >= FeatureLevel::SECOND {
             self.lookups.last.insert(first, now);
             self.lookups.due.extend(end.into_iter().chain([bucket]).map(|bucket| (node, bucket)));
         }

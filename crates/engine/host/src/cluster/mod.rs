@@ -89,7 +89,7 @@ impl Cluster {
         }
         // Random for each boot, and in the lower half of the range, to leave room for the numbers after it.
         let first_probe = random_seed >> 1;
-        let stores_boots = config.upgrade.reads >= FeatureLevel::LEVELLED;
+        let stores_boots = config.upgrade.reads >= FeatureLevel::SECOND;
         let storing_peers = peers.iter().copied().filter(|_| stores_boots).collect();
         let this_boot = Boot { boot, name: random_seed, reached: 0 };
         // The data takes precedence over the mark, since the data may be a copy from before the world had an id.

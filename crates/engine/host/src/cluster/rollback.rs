@@ -108,7 +108,7 @@ impl RollbackDetector {
 
     /// There is a new connection to `node`, whose program speaks at least the protocol of level `speaks`.
     pub fn connected(&mut self, node: NodeId, speaks: FeatureLevel, outbox: &mut Outbox) {
-        if speaks >= FeatureLevel::LEVELLED {
+        if speaks >= FeatureLevel::SECOND {
             self.storing_peers.insert(node);
             self.unreported.insert(node);
         } else {

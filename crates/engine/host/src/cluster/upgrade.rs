@@ -102,7 +102,7 @@ impl Upgrade {
 
     /// What this node reports of itself; `None` if its program is too old for that.
     pub fn own_version(&self) -> Option<&NodeVersion> {
-        Some(&self.own).filter(|own| own.reads >= FeatureLevel::LEVELLED)
+        Some(&self.own).filter(|own| own.reads >= FeatureLevel::SECOND)
     }
 
     /// The highest level that `node` is known to read. Messages that came with a later level are not sent to it.
@@ -129,7 +129,7 @@ impl Upgrade {
         if let Some(peer) = self.peers.get_mut(&node) {
             *peer = Peer { speaks: Some(speaks), version: None };
             // A newer program reports its level itself.
-            if speaks < FeatureLevel::LEVELLED {
+            if speaks < FeatureLevel::SECOND {
                 self.note_program(speaks);
             }
         }

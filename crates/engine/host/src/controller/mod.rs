@@ -94,7 +94,7 @@ const REMOTE_COPY_TIMEOUT: Micros = Micros::from_secs(15);
 /// The state of the directory's shard, if this node leads that shard and so runs the controller.
 pub(crate) fn led_directory<'a>(routing: &RoutingTable, replicas: &'a Replicas) -> Option<&'a State> {
     let replica = replicas.get(routing.directory_shard()).filter(|replica| replica.is_serving())?;
-    Some(replica.state()).filter(|state| state.level() >= FeatureLevel::LEVELLED)
+    Some(replica.state()).filter(|state| state.level() >= FeatureLevel::SECOND)
 }
 
 /// What the controller wants done.

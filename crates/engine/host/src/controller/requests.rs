@@ -42,7 +42,7 @@ impl Controller {
         let Some(state) = state else {
             let reason = "the cluster has no directory yet: `icefarm admin upgrade finalize` makes one once all nodes answer \
                           (if one is lost, see \"A machine is lost\" in docs/runbook.md)";
-            return Err(too_early(FeatureLevel::LEVELLED, reason));
+            return Err(too_early(FeatureLevel::SECOND, reason));
         };
         self.set_policy(record::policy_in_force(now, cluster, state));
         if matches!(ask, DirectoryAsk::ApplyPolicy { .. } | DirectoryAsk::Rotate(_) | DirectoryAsk::Adopt(_))

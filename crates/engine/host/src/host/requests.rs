@@ -25,7 +25,7 @@ impl Host {
     pub fn welcome(&self, now: Now, reads: FeatureLevel) -> Welcome {
         let game = self.replicas.iter().find_map(|(_, replica)| replica.state().game());
         let (founding, roster, map) = (self.cluster.founding(), self.cluster.roster(), self.routing.map());
-        let is_long = reads >= FeatureLevel::LEVELLED && map.shards().len() > MAX_WELCOME_ROWS;
+        let is_long = reads >= FeatureLevel::SECOND && map.shards().len() > MAX_WELCOME_ROWS;
         // A node without replicas takes the rules from the roster, since its own file may differ.
         let rules = game.map_or(self.membership.first_rules(), Game::rules);
         let latest = roster.rules.as_deref().filter(|latest| game.is_none() || latest.version > rules.version);

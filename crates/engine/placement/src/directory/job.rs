@@ -132,7 +132,7 @@ impl Reason {
     pub fn since(self) -> FeatureLevel {
         match self {
             Self::Drained | Self::Lost | Self::Uneven | Self::Asked | Self::Home | Self::Crowded => {
-                FeatureLevel::LEVELLED
+                FeatureLevel::SECOND
             }
             Self::Zones => FeatureLevel::FOURTH,
         }

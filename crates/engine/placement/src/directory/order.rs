@@ -67,7 +67,7 @@ impl<R: primitives::Edition> Order<R> {
     pub fn since(&self) -> FeatureLevel {
         match self {
             Self::List(_, location) => location.since(),
-            Self::Moves(moves) => moves.iter().map(|next| next.reason.since()).fold(FeatureLevel::LEVELLED, Ord::max),
+            Self::Moves(moves) => moves.iter().map(|next| next.reason.since()).fold(FeatureLevel::SECOND, Ord::max),
             Self::Policy(policy) | Self::PolicyFiles(policy) => policy.since(),
             Self::AtRevision(_, order) => order.since().max(FeatureLevel::THIRD),
             Self::HomeMap(_) | Self::MarkStandbys(_) | Self::Split(_) => FeatureLevel::FOURTH,
@@ -77,8 +77,8 @@ impl<R: primitives::Edition> Order<R> {
             | Self::Pause(..)
             | Self::End(..)
             | Self::Moved(_)
-            | Self::Homes(_) => FeatureLevel::LEVELLED,
-            Self::Rules(rules) => rules.since().max(FeatureLevel::LEVELLED),
+            | Self::Homes(_) => FeatureLevel::SECOND,
+            Self::Rules(rules) => rules.since().max(FeatureLevel::SECOND),
             Self::Identify(..) | Self::Keys(_) | Self::Rotate(_) | Self::Expel(..) => FeatureLevel::THIRD,
         }
     }

@@ -114,11 +114,7 @@ pub enum RestoreError {
     #[error("{0}")]
     Page(#[from] PageError),
     /// The head has the format of another version.
-    #[error(
-        "the checkpoint has format {found}; this program reads {} and {}",
-        head::FIRST_FORMAT,
-        head::LEVELLED_FORMAT
-    )]
+    #[error("the checkpoint has format {found}; this program reads {} and {}", head::FIRST_FORMAT, head::SECOND_FORMAT)]
     Version {
         /// The format found.
         found: u32,

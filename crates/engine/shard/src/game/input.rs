@@ -50,7 +50,7 @@ impl<'a> Input<'a> {
             Self::Errand(errand) => errand.chore.since(),
             Self::Report(report, _) => report.since(),
             Self::Payment(_) | Self::PaymentAck(..) => FeatureLevel::FIRST,
-            Self::Abort(_) => FeatureLevel::LEVELLED,
+            Self::Abort(_) => FeatureLevel::SECOND,
             Self::Estate(_) | Self::EstateAck(_) | Self::Backfill(_) => FeatureLevel::FOURTH,
             Self::Estates(_) | Self::EstateAcks(_) => FeatureLevel::FIFTH,
         }

@@ -117,8 +117,8 @@ impl Item {
             Self::Causes(_) | Self::Tick(_) => Kind::Engine { since: FeatureLevel::THIRD },
             Self::Raise(level) => Kind::Engine { since: *level },
             Self::Order(order) => Kind::Engine { since: order.since() },
-            Self::Rules(rules) => Kind::Engine { since: rules.since().max(FeatureLevel::LEVELLED) },
-            Self::Split(..) | Self::Freeze | Self::Absorb(..) => Kind::Engine { since: FeatureLevel::LEVELLED },
+            Self::Rules(rules) => Kind::Engine { since: rules.since().max(FeatureLevel::SECOND) },
+            Self::Split(..) | Self::Freeze | Self::Absorb(..) => Kind::Engine { since: FeatureLevel::SECOND },
         }
     }
 }

@@ -208,7 +208,7 @@ impl Replica {
         let Some(game) = self.machine.game().filter(|_| self.is_serving()) else { return };
         let known = game.rules().version.max(self.leadership.proposed_rules);
         if let Some(rules) = rules
-            .filter(|rules| rules.version > known && self.state().level() >= rules.since().max(FeatureLevel::LEVELLED))
+            .filter(|rules| rules.version > known && self.state().level() >= rules.since().max(FeatureLevel::SECOND))
         {
             self.leadership.proposed_rules = rules.version;
             self.proposals.queue_first(Item::Rules(Box::new(rules.clone())));

@@ -213,7 +213,7 @@ fn a_full_window_makes_the_next_batch_larger() {
 /// A pair that holds the buckets from `first` on, at feature level 2.
 fn levelled(first: Bucket) -> Pair {
     let mut pair = Pair::led_of((first, Bucket(u16::MAX)));
-    pair.step_with(0, &StepContext { cluster: FeatureLevel::LEVELLED, ..StepContext::at(Mono(0)) });
+    pair.step_with(0, &StepContext { cluster: FeatureLevel::SECOND, ..StepContext::at(Mono(0)) });
     pair.run();
     pair
 }
@@ -368,7 +368,7 @@ fn the_state_tracks_log_time_range_and_configuration_slot() {
 #[test]
 fn a_repeated_merge_is_ignored_after_a_new_split_at_the_same_bucket() {
     let mut solo = Solo::leading();
-    solo.cluster = FeatureLevel::LEVELLED;
+    solo.cluster = FeatureLevel::SECOND;
     solo.run();
     let split = |solo: &mut Solo| {
         let change = wire::peer::ShardChange::Split(Bucket(u16::MAX));
@@ -423,7 +423,7 @@ struct Trade {
 impl Trade {
     fn new() -> Self {
         let mut solo = Solo::leading();
-        solo.cluster = FeatureLevel::LEVELLED;
+        solo.cluster = FeatureLevel::SECOND;
         solo.run();
         let [scrat, sid] = ["scrat", "sid"].map(|name| name.parse::<PlayerName>().unwrap());
         let field = claimable().next().unwrap();

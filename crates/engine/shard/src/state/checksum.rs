@@ -74,7 +74,7 @@ mod tests {
         let sum = |player: &str, register: bool| {
             let mut state = State::default();
             let register = register.then(|| Item::Write(envelope(1, "sid".parse().unwrap(), Command::Register)));
-            let items = [genesis.clone(), Item::Raise(FeatureLevel::LEVELLED)].into_iter().chain(register);
+            let items = [genesis.clone(), Item::Raise(FeatureLevel::SECOND)].into_iter().chain(register);
             state.apply(Slot(1), &Batch { time: Millis(1), items: items.collect() });
             state.roll_checksum(Slot(1), b"", &[]);
             let applied = state.apply(Slot(2), &Batch { time: Millis(1), items: vec![claim(player, 2)] });

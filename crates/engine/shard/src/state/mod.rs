@@ -242,7 +242,7 @@ impl State {
                 if let Some(game) = game {
                     game.raise(self.level);
                 }
-                if self.level >= FeatureLevel::LEVELLED {
+                if self.level >= FeatureLevel::SECOND {
                     self.checksum.get_or_insert(0);
                 }
             }

@@ -175,8 +175,8 @@ impl Query {
     #[must_use]
     pub fn for_level(self, level: FeatureLevel) -> Self {
         match self {
-            Self::Dues(player) if level < FeatureLevel::LEVELLED => Self::Holdings(player),
-            Self::Purse(player, _) if level < FeatureLevel::LEVELLED => Self::Player(player),
+            Self::Dues(player) if level < FeatureLevel::SECOND => Self::Holdings(player),
+            Self::Purse(player, _) if level < FeatureLevel::SECOND => Self::Player(player),
             other => other,
         }
     }

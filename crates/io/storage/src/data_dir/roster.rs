@@ -25,7 +25,7 @@ use std::fmt::Write as _;
 impl TextFile for Roster<()> {
     fn render(&self) -> String {
         let format = match self.since() {
-            FeatureLevel::LEVELLED => 1,
+            FeatureLevel::SECOND => 1,
             FeatureLevel::THIRD => 2,
             _ => 3,
         };

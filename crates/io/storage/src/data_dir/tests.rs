@@ -154,12 +154,12 @@ fn data_goes_on_to_the_next_level_and_what_is_too_new_names_the_program_that_it_
     let first = fs::read_to_string(&path).expect("readable");
     assert!(first.starts_with("icefarm data 2\ncluster "), "as the first release reads it: {first}");
     let mut data = open(&dir, 1).expect("ours");
-    data.raise_level(FeatureLevel::LEVELLED).expect("room");
+    data.raise_level(FeatureLevel::SECOND).expect("room");
     data.raise_level(FeatureLevel::FIRST).expect("nothing to do");
     drop(data);
     let raised = fs::read_to_string(&path).expect("readable");
     assert!(raised.starts_with("icefarm data 3\nneeds icefarm 0.2.0\nlevel 2\ncluster "), "{raised}");
-    assert_eq!(open(&dir, 1).expect("ours").level(), FeatureLevel::LEVELLED);
+    assert_eq!(open(&dir, 1).expect("ours").level(), FeatureLevel::SECOND);
     for (what, names) in [
         (
             "icefarm data 3\nneeds icefarm 0.9.0\nlevel 99\nsomething new\n",

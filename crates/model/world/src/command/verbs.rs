@@ -50,7 +50,7 @@ verbs! {
         /// If set, the field is bought only at this [version](crate::FieldView::version).
         #[serde(default, skip_serializing_if = "Option::is_none")]
         version: Option<u32>,
-    } => Bought(Acorns), word: "buy", since: LEVELLED, price: at_most;
+    } => Bought(Acorns), word: "buy", since: SECOND, price: at_most;
 
     /// Remove the crop from your field, ripe or not; it yields nothing
     Uproot {} => Uprooted, word: "uproot", since: FOURTH;

@@ -49,7 +49,7 @@ impl Node {
                 }
                 let near = self.clients.near(conn).unwrap_or(self.data.node);
                 self.host.count_demand(conn, near, &requests);
-                if self.clients.level(conn) < FeatureLevel::LEVELLED {
+                if self.clients.level(conn) < FeatureLevel::SECOND {
                     let (map, seed) = (self.host.map(), self.host.founding().seed);
                     let intercept = |request| self.legacy_clients.intercept(now.mono, map, seed, conn, request);
                     requests = requests.into_iter().filter_map(intercept).collect();

@@ -37,7 +37,7 @@ impl Node {
             Effect::Write(write) => self.submit_log(LogJob::Write(write))?,
             Effect::SendAnswers => self.send_answers(),
             Effect::Disconnect(node, why) => self.refuse_peer(node, why),
-            Effect::MapChanged => self.legacy_clients.mark_outdated(self.clients.below_level(FeatureLevel::LEVELLED)),
+            Effect::MapChanged => self.legacy_clients.mark_outdated(self.clients.below_level(FeatureLevel::SECOND)),
             Effect::ReadLog(read) => {
                 self.telemetry.log_read();
                 self.submit_log(LogJob::Read(read))?;

@@ -98,7 +98,7 @@ impl Node {
     fn push_roster(&mut self, roster: &Roster) {
         let nodes: Vec<(NodeId, String)> = roster.nodes.iter().map(|(node, at)| (*node, at.quic.clone())).collect();
         let removed: Vec<NodeId> = roster.removed.iter().copied().collect();
-        for conn in self.clients.at_level(FeatureLevel::LEVELLED) {
+        for conn in self.clients.at_level(FeatureLevel::SECOND) {
             let (nodes, removed) = (sample_nodes(conn, nodes.clone()), removed.clone());
             let rules = roster.rules.clone().map(|rules| Box::new(rules.for_level(self.clients.level(conn))));
             let ended = roster.ended.shards().collect();

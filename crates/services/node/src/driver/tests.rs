@@ -111,7 +111,7 @@ fn receive(node: &mut Node, now: Now, message: PeerMessage) {
 
 /// Connects n2, which reports this boot number.
 fn boot_peer(node: &mut Node, now: Now, boot: u64) {
-    node.event(now, Event::PeerUp(N2, KeyId(2), FeatureLevel::LEVELLED));
+    node.event(now, Event::PeerUp(N2, KeyId(2), FeatureLevel::SECOND));
     receive(node, now, PeerMessage::Booted(Boot { boot, name: boot, reached: 0 }));
 }
 
@@ -179,7 +179,7 @@ async fn a_new_disk_takes_no_events_until_it_has_stored_the_clusters_level() {
     let later = FeatureLevel::NEWEST;
     let (program, hold) = (String::new(), Hold { number: 0, on: false });
     let standing = NodeVersion { program, reads: later, data: later, oldest: later, cluster: later, hold };
-    node.event(now, Event::PeerUp(N2, KeyId(2), FeatureLevel::LEVELLED));
+    node.event(now, Event::PeerUp(N2, KeyId(2), FeatureLevel::SECOND));
     receive(&mut node, now, PeerMessage::Version(Box::new(standing)));
     round(&mut node, &mut now);
     assert!(node.metadata.is_level_raise_pending(node.host.cluster_level()));

@@ -21,7 +21,7 @@ pub const SLOT: Slot = Slot(1);
 
 /// A valid checkpoint for each feature level. The first part is the head, and the pages follow by ascending key.
 pub static SAMPLES: LazyLock<[Parts; 3]> =
-    LazyLock::new(|| [FeatureLevel::FIRST, FeatureLevel::LEVELLED, FeatureLevel::NEWEST].map(sample));
+    LazyLock::new(|| [FeatureLevel::FIRST, FeatureLevel::SECOND, FeatureLevel::NEWEST].map(sample));
 
 fn sample(level: FeatureLevel) -> Parts {
     let World { seed, mut rules, .. } = World::ice_age().without_mechanics();

@@ -19,7 +19,7 @@ impl Cluster {
 
     /// Whether no machine can run the first release any more.
     pub(super) fn all_track_boots(&self) -> bool {
-        let levelled = |machine: &Machine| machine.levels().data() >= FeatureLevel::LEVELLED;
+        let levelled = |machine: &Machine| machine.levels().data() >= FeatureLevel::SECOND;
         matches!(self.plan.releases, Releases::Newest | Releases::OnHold) || self.machines.iter().all(levelled)
     }
 

@@ -18,7 +18,7 @@ impl Cluster {
             && !is_repaired
             && self.unmounted.is_none()
             && self.random.chance(400_000);
-        let released = [FeatureLevel::FIRST, FeatureLevel::LEVELLED, FeatureLevel::THIRD, FeatureLevel::FOURTH];
+        let released = [FeatureLevel::FIRST, FeatureLevel::SECOND, FeatureLevel::THIRD, FeatureLevel::FOURTH];
         let old = is_old.then(|| *self.random.pick(&released));
         let reads = old.filter(|old| self.may_run(node, *old)).unwrap_or(FeatureLevel::NEWEST);
         let reads = if releases == Releases::First { FeatureLevel::FIRST } else { reads };
@@ -67,7 +67,7 @@ impl Cluster {
     pub(super) fn order_upgrade(&mut self, node: NodeId, order: UpgradeOrder) {
         let machine = &mut self.machines[index(node)];
         let now = machine.now(self.now);
-        let knows = machine.levels().reads() >= FeatureLevel::LEVELLED;
+        let knows = machine.levels().reads() >= FeatureLevel::SECOND;
         let Some(host) = machine.awake().filter(|_| knows) else { return };
         host.handle_request(now, ConnId(0), Request { id: 0, body: RequestBody::Upgrade(order) });
         self.wake_machine(node);

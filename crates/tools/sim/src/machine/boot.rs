@@ -150,7 +150,7 @@ impl Machine {
 impl Metadata {
     /// Records a boot, and returns the recorded boots. The first release records none.
     fn remember(&mut self, start: Boot, reads: FeatureLevel) -> BootRecords {
-        if reads < FeatureLevel::LEVELLED {
+        if reads < FeatureLevel::SECOND {
             return BootRecords::default();
         }
         self.boots.copied |= self.boots.history.exceeds(start.reached);

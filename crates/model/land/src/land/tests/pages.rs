@@ -134,7 +134,7 @@ fn from_feature_level_2_on_chunks_name_their_owners_and_older_lists_count_for_th
     assert_eq!(lists(&store), 1);
 
     claim(&mut land, "manny", fields[2]);
-    land.raise(FeatureLevel::LEVELLED);
+    land.raise(FeatureLevel::SECOND);
     done(land.apply(Millis(0), &name("sid"), &Command::Abandon { field: fields[1] }));
     checkpoint(&mut land, &mut store);
     assert_eq!(lists(&store), 1, "the old list stays, and nobody gets another");
@@ -262,7 +262,7 @@ fn a_missing_page_is_detected() {
 fn damaged_pages_are_refused_or_mean_something_but_never_panic() {
     let (mut land, mut store, fields) = lived_in();
     let mut refusals = damage(&store);
-    land.raise(FeatureLevel::LEVELLED);
+    land.raise(FeatureLevel::SECOND);
     done(land.apply(Millis(0), &name("sid"), &Command::Abandon { field: fields[1] }));
     checkpoint(&mut land, &mut store);
     refusals += damage(&store);
@@ -409,7 +409,7 @@ fn ownership_survives_a_merge_with_a_child_from_another_nodes_checkpoint() {
     // Another node stores this while pages list the land of each player. Here the next checkpoint lists the owners of each chunk.
     let (mut other, mut theirs) = (one.clone(), ours.clone());
     checkpoint(&mut other, &mut theirs);
-    one.raise(FeatureLevel::LEVELLED);
+    one.raise(FeatureLevel::SECOND);
     checkpoint(&mut one, &mut ours);
     // The second field's part is split off, comes back from the other node, and is absorbed.
     let moves = |key: &PageKey| key.bucket(small().seed).is_some_and(|at| at >= bucket(&fields[1]));
@@ -417,7 +417,7 @@ fn ownership_survives_a_merge_with_a_child_from_another_nodes_checkpoint() {
     ours.retain(|key, _| !moves(key));
     theirs.retain(|key, _| moves(key) || matches!(key, PageKey::Estate(_)));
     let mut child = reopen(&theirs).expect("the pages were made by us");
-    child.raise(FeatureLevel::LEVELLED);
+    child.raise(FeatureLevel::SECOND);
     one.absorb(child);
     ours.extend(theirs.into_iter().filter(|(key, _)| moves(key)));
     checkpoint(&mut one, &mut ours);

@@ -292,8 +292,8 @@ fn play_with_splits(seeds: RangeInclusive<u64>) {
                     // No land is split before this level. What older checkpoints say of players' land stays in the store.
                     let (_, whole, store) = &mut parts[0];
                     checkpoint(whole, store);
-                    whole.raise(FeatureLevel::LEVELLED);
-                    plain.raise(FeatureLevel::LEVELLED);
+                    whole.raise(FeatureLevel::SECOND);
+                    plain.raise(FeatureLevel::SECOND);
                 }
                 let at = parts.partition_point(|(first, ..)| *first <= bucket(&next)) - 1;
                 let last = parts.get(at + 1).map_or(u16::MAX, |next| next.0.0 - 1);

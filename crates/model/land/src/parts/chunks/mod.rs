@@ -182,7 +182,7 @@ impl Part<PageKey> for Chunks {
             chunk.touch();
             self.resident_bytes -= chunk.counted_bytes();
             self.resident_bytes += chunk.recount();
-            pages.write(PageKey::Chunk(id), |page| chunk.to_page(self.level >= FeatureLevel::LEVELLED, page));
+            pages.write(PageKey::Chunk(id), |page| chunk.to_page(self.level >= FeatureLevel::SECOND, page));
         }
     }
 

@@ -277,7 +277,7 @@ impl Part<PageKey> for Ownership {
     }
 
     fn raise(&mut self, level: FeatureLevel) {
-        self.is_in_chunks = level >= FeatureLevel::LEVELLED;
+        self.is_in_chunks = level >= FeatureLevel::SECOND;
         if self.is_in_chunks {
             // Each of these players' chunks has changed too.
             self.dirty.clear();

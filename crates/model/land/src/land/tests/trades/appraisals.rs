@@ -99,7 +99,7 @@ fn an_offer_lapses_once_a_field_on_either_side_has_lost_something_or_changed_han
 #[test]
 fn an_offer_that_was_made_at_level_2_keeps_its_released_effect() {
     for lose in LOSSES {
-        let mut fair = Fair::at(FeatureLevel::LEVELLED);
+        let mut fair = Fair::at(FeatureLevel::SECOND);
         let (id, field) = (fair.offer(fair.goods(&[0], 0), fair.goods(&[], 5)), fair.fields[0]);
         fair.land.raise(FeatureLevel::THIRD);
         fair.home.raise(FeatureLevel::THIRD);
