@@ -11,6 +11,9 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 use wire::history::HistoryFailure;
 
+/// The media type of [`Details`].
+pub const MEDIA_TYPE: &str = "application/problem+json";
+
 /// The `type` of a problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -295,7 +298,7 @@ impl IntoResponse for Problem {
         if let Some((member, value)) = self.extension.map(|extension| *extension) {
             body[member] = value;
         }
-        let headers = [(header::CONTENT_TYPE, "application/problem+json"), (header::CACHE_CONTROL, "no-store")];
+        let headers = [(header::CONTENT_TYPE, MEDIA_TYPE), (header::CACHE_CONTROL, "no-store")];
         let mut response = (status, headers, body.to_string()).into_response();
         if let Some(ms) = self.retry_after_ms {
             // The header takes whole seconds. Round up, so that the client does not retry too early.

@@ -119,7 +119,7 @@ const CHANGED: Acknowledged = Acknowledged { outcome: "changed" };
     get, path = "/v1/cluster/jobs", operation_id = "jobs", tag = "operators",
     responses(
         (status = 200, description = "The jobs, by number.", body = api_json::Jobs),
-        (status = 400, description = "This cluster has no directory yet.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "This cluster has no directory yet.", body = Details),
         AdminReadErrors,
         CommonErrors,
     )
@@ -136,9 +136,9 @@ pub async fn list(State(app): State<Arc<AppState>>) -> Result<Response, Problem>
     post, path = "/v1/cluster/jobs", tag = "operators", request_body = NewJob, security(("token" = [])),
     responses(
         (status = 202, description = "The job has begun.", body = api_json::Job),
-        (status = 400, description = "There is no such node or shard, or it cannot be done; `detail` says why.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "There is no such node or shard, or it cannot be done; `detail` says why.", body = Details),
         AdminWriteErrors,
-        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 413, description = "The body is too large.", body = Details),
         CommonErrors,
     )
 )]
@@ -160,7 +160,7 @@ pub async fn begin(
     params(("job" = String, Path, pattern = "^[0-9]{1,15}$", description = "Its `id`.")),
     responses(
         (status = 200, description = "It is paused.", body = Acknowledged),
-        (status = 400, description = "There is no such job.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "There is no such job.", body = Details),
         AdminWriteErrors,
         CommonErrors,
     )
@@ -179,7 +179,7 @@ pub async fn pause(
     params(("job" = String, Path, pattern = "^[0-9]{1,15}$", description = "Its `id`.")),
     responses(
         (status = 200, description = "It goes on.", body = Acknowledged),
-        (status = 400, description = "There is no such job.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "There is no such job.", body = Details),
         AdminWriteErrors,
         CommonErrors,
     )
@@ -198,7 +198,7 @@ pub async fn resume(
     params(("node" = String, Path, pattern = "^n[1-9][0-9]{0,8}$", description = "The node.")),
     responses(
         (status = 200, description = "It is back in service.", body = Acknowledged),
-        (status = 400, description = "There is no such node.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "There is no such node.", body = Details),
         AdminWriteErrors,
         CommonErrors,
     )
@@ -216,7 +216,7 @@ pub async fn undrain(
     get, path = "/v1/cluster/plan", tag = "operators",
     responses(
         (status = 200, description = "The plan; nothing of it is done.", body = api_json::PlanAnswer),
-        (status = 400, description = "This cluster has no directory yet.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "This cluster has no directory yet.", body = Details),
         AdminReadErrors,
         CommonErrors,
     )
@@ -234,7 +234,7 @@ pub async fn plan(State(app): State<Arc<AppState>>) -> Result<Response, Problem>
     params(("shard" = String, Path, pattern = "^[0-9]{1,9}$", description = "Its number.")),
     responses(
         (status = 200, description = "Who holds it, and its last moves with their reasons.", body = api_json::WhyAnswer),
-        (status = 400, description = "There is no such shard.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "There is no such shard.", body = Details),
         AdminReadErrors,
         CommonErrors,
     )
@@ -253,9 +253,9 @@ pub async fn why(State(app): State<Arc<AppState>>, PathParam(shard): PathParam) 
     params(("shard" = String, Path, pattern = "^[0-9]{1,9}$", description = "Its number.")),
     responses(
         (status = 200, description = "The leader hands over as soon as the other has caught up.", body = Acknowledged),
-        (status = 400, description = "There is no such shard, or the node is none of its voters.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "There is no such shard, or the node is none of its voters.", body = Details),
         AdminWriteErrors,
-        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 413, description = "The body is too large.", body = Details),
         CommonErrors,
     )
 )]
@@ -279,9 +279,9 @@ pub async fn lead(
     params(("shard" = String, Path, pattern = "^[0-9]{1,9}$", description = "Its number.")),
     responses(
         (status = 200, description = "The move has begun; the route `why` reports when it has ended.", body = Acknowledged),
-        (status = 400, description = "It cannot be done; `detail` says why.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "It cannot be done; `detail` says why.", body = Details),
         AdminWriteErrors,
-        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 413, description = "The body is too large.", body = Details),
         CommonErrors,
     )
 )]
@@ -328,7 +328,7 @@ fn parse<T: FromStr<Err: std::fmt::Display>>(what: &str, text: &str) -> Result<T
     get, path = "/v1/cluster/regions", tag = "operators",
     responses(
         (status = 200, description = "The regions, by name.", body = api_json::Regions),
-        (status = 400, description = "This cluster has no directory yet.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "This cluster has no directory yet.", body = Details),
         AdminReadErrors,
         CommonErrors,
     )

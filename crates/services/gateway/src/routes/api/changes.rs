@@ -87,11 +87,11 @@ pub async fn change(
     ),
     responses(
         (status = 200, description = "The server's result. Its change has taken effect.", body = ChangeAnswer),
-        (status = 400, description = "The name or the arguments are malformed.", body = Details, content_type = "application/problem+json"),
-        (status = 404, description = "The game has no such call.", body = Details, content_type = "application/problem+json"),
-        (status = 413, description = "The arguments are too large.", body = Details, content_type = "application/problem+json"),
-        (status = 502, description = "The game's server has given no valid answer. The key may be used again.", body = Details, content_type = "application/problem+json"),
-        (status = 504, description = "The game's server has not answered in time. The key may be used again.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "The name or the arguments are malformed.", body = Details),
+        (status = 404, description = "The game has no such call.", body = Details),
+        (status = 413, description = "The arguments are too large.", body = Details),
+        (status = 502, description = "The game's server has given no valid answer. The key may be used again.", body = Details),
+        (status = 504, description = "The game's server has not answered in time. The key may be used again.", body = Details),
         PlayerErrors, CommonErrors,
     )
 )]

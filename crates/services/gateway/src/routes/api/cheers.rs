@@ -26,9 +26,9 @@ use utoipa::IntoParams;
     ),
     responses(
         (status = 200, description = "Accepted: the receipt says where the cheer is stored.", body = api_json::Cheered),
-        (status = 400, description = "Off the grid, the field has no room for more cheers, or the cluster is below feature level 3.", body = Details, content_type = "application/problem+json"),
-        (status = 401, description = "The request has no valid token.", body = Details, content_type = "application/problem+json"),
-        (status = 403, description = "The token is not a player's.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "Off the grid, the field has no room for more cheers, or the cluster is below feature level 3.", body = Details),
+        (status = 401, description = "The request has no valid token.", body = Details),
+        (status = 403, description = "The token is not a player's.", body = Details),
         CommonErrors,
     ),
     security(("token" = []))
@@ -70,8 +70,8 @@ pub struct Rectangle {
     params(Rectangle),
     responses(
         (status = 200, description = "The fields that have cheers.", body = api_json::CheersAnswer),
-        (status = 400, description = "Off the grid.", body = Details, content_type = "application/problem+json"),
-        (status = 413, description = "More than 65,536 fields.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "Off the grid.", body = Details),
+        (status = 413, description = "More than 65,536 fields.", body = Details),
         CommonErrors,
     )
 )]

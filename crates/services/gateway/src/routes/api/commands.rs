@@ -77,8 +77,8 @@ fn path_of_many(verb: &str) -> String {
     ),
     responses(
         (status = 200, description = "Done: the field as it is now.", body = api_json::Done),
-        (status = 400, description = "Off the grid, or the rule book has no such entry.", body = Details, content_type = "application/problem+json"),
-        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "Off the grid, or the rule book has no such entry.", body = Details),
+        (status = 413, description = "The body is too large.", body = Details),
         PlayerErrors,
         CommonErrors,
     ),
@@ -142,11 +142,11 @@ pub(super) async fn submit_once(
     ),
     responses(
         (status = 200, description = "What came of it on each field, in the order of the request: what the answer for a single field would hold, or `unavailable` with a `reason` where the cluster could not answer.", body = api_json::Each),
-        (status = 400, description = "A field off the grid, too many fields, or the rule book has no such entry.", body = Details, content_type = "application/problem+json"),
-        (status = 401, description = "The request has no valid token.", body = Details, content_type = "application/problem+json"),
-        (status = 403, description = "The token is not a player's, or the player is banned.", body = Details, content_type = "application/problem+json"),
-        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
-        (status = 422, description = "The same key came with another command.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "A field off the grid, too many fields, or the rule book has no such entry.", body = Details),
+        (status = 401, description = "The request has no valid token.", body = Details),
+        (status = 403, description = "The token is not a player's, or the player is banned.", body = Details),
+        (status = 413, description = "The body is too large.", body = Details),
+        (status = 422, description = "The same key came with another command.", body = Details),
         CommonErrors,
     ),
     security(("token" = []))

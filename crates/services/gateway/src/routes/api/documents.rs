@@ -82,7 +82,7 @@ pub struct Expected {
     params(super::keyed::PlayerPath, CollectionPath, ReadParams),
     responses(
         (status = 200, description = "The document.", body = DocumentAnswer),
-        (status = 404, description = "There is no such document.", body = Details, content_type = "application/problem+json"),
+        (status = 404, description = "There is no such document.", body = Details),
         DocumentErrors, CommonErrors,
     )
 )]
@@ -112,8 +112,8 @@ pub async fn read(
     responses(
         (status = 200, description = "The document, and its new version.", body = DocumentAnswer),
         (status = 409, description = "`stale_version`, `not_owner`, `busy` and others; nothing has changed.", body = api_json::Rejected),
-        (status = 413, description = "The value is too large.", body = Details, content_type = "application/problem+json"),
-        (status = 422, description = "The same key came with another request.", body = Details, content_type = "application/problem+json"),
+        (status = 413, description = "The value is too large.", body = Details),
+        (status = 422, description = "The same key came with another request.", body = Details),
         DocumentErrors, CommonErrors,
     )
 )]
@@ -135,7 +135,7 @@ pub async fn write(
     responses(
         (status = 200, description = "There is no document any more.", body = DocumentAnswer),
         (status = 409, description = "`stale_version`, `not_owner`, `busy` and others; nothing has changed.", body = api_json::Rejected),
-        (status = 422, description = "The same key came with another request.", body = Details, content_type = "application/problem+json"),
+        (status = 422, description = "The same key came with another request.", body = Details),
         DocumentErrors, CommonErrors,
     )
 )]

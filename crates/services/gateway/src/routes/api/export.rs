@@ -31,7 +31,7 @@ const EXPORT_COST: u32 = 100;
     get, path = "/v1/players/{name}/export", tag = "services", security(("token" = [])), params(PlayerPath),
     responses(
         (status = 200, description = "The player's data.", body = api_json::PlayerExport),
-        (status = 404, description = "Nobody ever had this name.", body = Details, content_type = "application/problem+json"),
+        (status = 404, description = "Nobody ever had this name.", body = Details),
         ServiceErrors, CommonErrors,
     )
 )]

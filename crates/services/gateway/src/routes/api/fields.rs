@@ -20,7 +20,7 @@ use std::sync::Arc;
     ),
     responses(
         (status = 200, description = "The field.", body = api_json::FieldAnswer),
-        (status = 400, description = "Off the grid, or there is no such level.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "Off the grid, or there is no such level.", body = Details),
         CommonErrors,
     )
 )]

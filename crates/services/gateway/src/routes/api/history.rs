@@ -196,7 +196,7 @@ pub async fn area(
     params(("board" = String, Path, description = "What is counted", pattern = "^(land|harvest|cheers)$", example = "land"), RankingParams),
     responses(
         (status = 200, description = "A part of the ranking.", body = api_json::RankingAnswer),
-        (status = 400, description = "A value is out of range.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "A value is out of range.", body = Details),
         CommonErrors,
     )
 )]

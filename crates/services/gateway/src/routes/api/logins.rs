@@ -97,8 +97,8 @@ pub async fn options(State(app): State<Arc<AppState>>) -> Response {
     post, path = "/v1/logins/start", operation_id = "startLogin", tag = "players", request_body = NewLogin,
     responses(
         (status = 200, description = "Where to send the player.", body = api_json::LoginStart),
-        (status = 400, description = "There is no such provider.", body = Details, content_type = "application/problem+json"),
-        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "There is no such provider.", body = Details),
+        (status = 413, description = "The body is too large.", body = Details),
         CommonErrors,
     )
 )]
@@ -114,9 +114,9 @@ pub async fn start(State(app): State<Arc<AppState>>, Body(body): Body<NewLogin>)
     post, path = "/v1/logins", operation_id = "login", tag = "players", request_body = Login,
     responses(
         (status = 200, description = "The player's credentials.", body = api_json::Registered),
-        (status = 404, description = "`not-linked`: repeat it with `name` or `link`, and with this answer's `id_token` in place of a code.", body = Details, content_type = "application/problem+json"),
+        (status = 404, description = "`not-linked`: repeat it with `name` or `link`, and with this answer's `id_token` in place of a code.", body = Details),
         (status = 409, description = "`name_taken`, `linked_elsewhere` or `too_many_links`.", body = api_json::Rejected),
-        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 413, description = "The body is too large.", body = Details),
         ServiceErrors, CommonErrors,
     )
 )]
@@ -182,8 +182,8 @@ pub async fn enter(
     security(("token" = [])), params(PlayerPath, IdempotencyKey),
     responses(
         (status = 200, description = "The new credentials.", body = api_json::Registered),
-        (status = 404, description = "The player has not entered the world.", body = Details, content_type = "application/problem+json"),
-        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 404, description = "The player has not entered the world.", body = Details),
+        (status = 413, description = "The body is too large.", body = Details),
         ServiceErrors, CommonErrors,
     )
 )]

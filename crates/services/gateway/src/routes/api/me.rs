@@ -31,8 +31,8 @@ pub async fn me(State(app): State<Arc<AppState>>, headers: HeaderMap) -> Result<
     get, path = "/v1/players/{name}/chunks", tag = "players", params(PlayerPath),
     responses(
         (status = 200, description = "The player's chunks.", body = api_json::ChunksAnswer),
-        (status = 400, description = "This cannot be a player's name, or the cluster is below feature level 4.", body = Details, content_type = "application/problem+json"),
-        (status = 404, description = "Nobody of that name has entered the world or owns land.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "This cannot be a player's name, or the cluster is below feature level 4.", body = Details),
+        (status = 404, description = "Nobody of that name has entered the world or owns land.", body = Details),
         CommonErrors,
     )
 )]

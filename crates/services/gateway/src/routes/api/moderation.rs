@@ -94,7 +94,7 @@ pub struct AuditParams {
     get, path = "/v1/players/{name}/account", tag = "services", security(("token" = [])), params(PlayerPath),
     responses(
         (status = 200, description = "The account.", body = api_json::AccountAnswer),
-        (status = 404, description = "Nobody ever had this name.", body = Details, content_type = "application/problem+json"),
+        (status = 404, description = "Nobody ever had this name.", body = Details),
         ServiceErrors, CommonErrors,
     )
 )]
@@ -215,7 +215,7 @@ pub async fn cancel_deletion(
     post, path = "/v1/tokens/revoke", tag = "services", request_body = Revocation, security(("token" = [])),
     responses(
         (status = 200, description = "Within five seconds every reachable node refuses the token.", body = api_json::TokenRevoked),
-        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 413, description = "The body is too large.", body = Details),
         ServiceErrors, CommonErrors,
     )
 )]

@@ -6,6 +6,7 @@ use super::{
     admin, changes, cheers, export, fields, history, keyed, logins, me, moderation, players, progress, sites, support,
     tiles, trades, view, world,
 };
+use crate::protocol::problem;
 use axum::http::header;
 use axum::response::IntoResponse;
 use serde_json::Value;
@@ -15,7 +16,7 @@ use utoipa::openapi::path::{Operation, ParameterBuilder, ParameterIn};
 use utoipa::openapi::schema::{ObjectBuilder, Type};
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::openapi::{self, RefOr};
-use utoipa::{Modify, OpenApi};
+use utoipa::{Modify, OpenApi, ToSchema};
 
 #[derive(OpenApi)]
 #[openapi(
@@ -155,11 +156,28 @@ fn is_integer(schema: &Value) -> bool {
     schema["type"] == "integer" || schema["type"].as_array().is_some_and(|types| types.contains(&"integer".into()))
 }
 
+/// Gives every response with problem details its media type, which `utoipa` takes to be plain JSON.
+fn label_problems(value: &mut Value) {
+    let Value::Object(members) = value else { return };
+    let is_problem = |content: &Value| {
+        let name = content["schema"]["$ref"].as_str().and_then(|path| path.rsplit('/').next());
+        name == Some(&problem::Details::name())
+    };
+
+    if members.get("application/json").is_some_and(is_problem)
+        && let Some(content) = members.remove("application/json")
+    {
+        members.insert(problem::MEDIA_TYPE.to_owned(), content);
+    }
+    members.values_mut().for_each(label_problems);
+}
+
 /// The document, as text.
 pub fn document() -> &'static str {
     static TEXT: LazyLock<String> = LazyLock::new(|| {
         let mut document = serde_json::to_value(Document::openapi()).expect("every document has a JSON form");
         widen_integers(&mut document, "");
+        label_problems(&mut document);
         format!("{document:#}")
     });
     &TEXT

@@ -65,11 +65,11 @@ pub struct PageParams {
     params(("Idempotency-Key" = Option<String>, Header, pattern = "^[!-~]([ -~]{0,62}[!-~])?$", description = "1 to 64 printable ASCII characters, drawn at random: anyone who knows it gets the token")),
     responses(
         (status = 201, description = "The player is in the world.", body = api_json::Registered),
-        (status = 400, description = "This cannot be a player's name.", body = Details, content_type = "application/problem+json"),
-        (status = 401, description = "The token is not valid.", body = Details, content_type = "application/problem+json"),
-        (status = 403, description = "This is not the player's recovery code, the token is neither a player's nor an operator's, the player is banned, or registration is closed.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "This cannot be a player's name.", body = Details),
+        (status = 401, description = "The token is not valid.", body = Details),
+        (status = 403, description = "This is not the player's recovery code, the token is neither a player's nor an operator's, the player is banned, or registration is closed.", body = Details),
         (status = 409, description = "`name_taken`: somebody else has this name, or one that looks the same.", body = api_json::Rejected),
-        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 413, description = "The body is too large.", body = Details),
         CommonErrors,
     )
 )]
@@ -147,8 +147,8 @@ async fn existing_player(
     params(("name" = String, Path, description = "Its name", min_length = 1, max_length = 32, example = "scrat"), ReadParams),
     responses(
         (status = 200, description = "The player.", body = api_json::PlayerAnswer),
-        (status = 400, description = "This cannot be a player's name, or there is no such level.", body = Details, content_type = "application/problem+json"),
-        (status = 404, description = "No player of that name has entered the world.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "This cannot be a player's name, or there is no such level.", body = Details),
+        (status = 404, description = "No player of that name has entered the world.", body = Details),
         CommonErrors,
     )
 )]
@@ -192,7 +192,7 @@ pub async fn player(
     params(("name" = String, Path, description = "Its name", min_length = 1, max_length = 32, example = "scrat"), PageParams),
     responses(
         (status = 200, description = "Chunks, row by row; none if no player of that name has land.", body = api_json::EstateAnswer),
-        (status = 400, description = "This cannot be a player's name, or there is no such level or page.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "This cannot be a player's name, or there is no such level or page.", body = Details),
         CommonErrors,
     )
 )]

@@ -13,16 +13,11 @@ use utoipa::IntoResponses;
 #[derive(IntoResponses)]
 #[expect(dead_code, reason = "only describes responses for OpenAPI")]
 pub enum CommonErrors {
-    #[response(
-        status = 429,
-        description = "Too many requests; `retry_after_ms` says when to come back.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 429, description = "Too many requests; `retry_after_ms` says when to come back.")]
     TooMany(Details),
     #[response(
         status = 503,
-        description = "The cluster could not answer, or this node has not found it yet; `applied` says whether a command may have taken effect.",
-        content_type = "application/problem+json"
+        description = "The cluster could not answer, or this node has not found it yet; `applied` says whether a command may have taken effect."
     )]
     Unavailable(Details),
 }
@@ -31,25 +26,13 @@ pub enum CommonErrors {
 #[derive(IntoResponses)]
 #[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]
 pub enum PlayerErrors {
-    #[response(
-        status = 401,
-        description = "The request has no valid token.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 401, description = "The request has no valid token.")]
     Unknown(Details),
-    #[response(
-        status = 403,
-        description = "The token is not a player's, or the player is banned.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 403, description = "The token is not a player's, or the player is banned.")]
     Other(Details),
     #[response(status = 409, description = "Rejected by the rules; nothing has changed.")]
     Rejected(api_json::Rejected),
-    #[response(
-        status = 422,
-        description = "The same key came with another command.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 422, description = "The same key came with another command.")]
     KeyReused(Details),
 }
 
@@ -57,23 +40,11 @@ pub enum PlayerErrors {
 #[derive(IntoResponses)]
 #[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]
 pub enum OwnErrors {
-    #[response(
-        status = 400,
-        description = "The path is malformed, or the cluster is below feature level 3.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 400, description = "The path is malformed, or the cluster is below feature level 3.")]
     Invalid(Details),
-    #[response(
-        status = 401,
-        description = "The request has no valid token.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 401, description = "The request has no valid token.")]
     Unknown(Details),
-    #[response(
-        status = 403,
-        description = "The token is not a player's, or the player is banned.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 403, description = "The token is not a player's, or the player is banned.")]
     Other(Details),
     #[response(
         status = 409,
@@ -86,17 +57,9 @@ pub enum OwnErrors {
 #[derive(IntoResponses)]
 #[expect(dead_code, reason = "only describes responses for OpenAPI")]
 pub enum AdminReadErrors {
-    #[response(
-        status = 401,
-        description = "This cluster shows it only to operators.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 401, description = "This cluster shows it only to operators.")]
     Unknown(Details),
-    #[response(
-        status = 403,
-        description = "The token is not an operator's.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 403, description = "The token is not an operator's.")]
     Other(Details),
 }
 
@@ -104,13 +67,9 @@ pub enum AdminReadErrors {
 #[derive(IntoResponses)]
 #[expect(dead_code, reason = "only describes responses for OpenAPI")]
 pub enum AdminWriteErrors {
-    #[response(
-        status = 401,
-        description = "This needs an operator's token.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 401, description = "This needs an operator's token.")]
     Unknown(Details),
-    #[response(status = 403, description = "The token may not change this.", content_type = "application/problem+json")]
+    #[response(status = 403, description = "The token may not change this.")]
     Other(Details),
 }
 
@@ -120,21 +79,12 @@ pub enum AdminWriteErrors {
 pub enum ServiceErrors {
     #[response(
         status = 400,
-        description = "A value is missing or out of range, or the cluster is below feature level 3.",
-        content_type = "application/problem+json"
+        description = "A value is missing or out of range, or the cluster is below feature level 3."
     )]
     Invalid(Details),
-    #[response(
-        status = 401,
-        description = "The request has no valid token.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 401, description = "The request has no valid token.")]
     Unknown(Details),
-    #[response(
-        status = 403,
-        description = "The token does not allow this, or its player is banned.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 403, description = "The token does not allow this, or its player is banned.")]
     Other(Details),
 }
 
@@ -142,23 +92,11 @@ pub enum ServiceErrors {
 #[derive(IntoResponses)]
 #[expect(dead_code, reason = "only describes responses for OpenAPI")]
 pub enum DocumentErrors {
-    #[response(
-        status = 400,
-        description = "The world has no such collection, or the request is malformed.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 400, description = "The world has no such collection, or the request is malformed.")]
     Invalid(Details),
-    #[response(
-        status = 401,
-        description = "The request has no valid token.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 401, description = "The request has no valid token.")]
     Unknown(Details),
-    #[response(
-        status = 403,
-        description = "The collection does not allow this caller to do that.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 403, description = "The collection does not allow this caller to do that.")]
     Other(Details),
 }
 
@@ -171,13 +109,9 @@ pub enum KeyedErrors {
         description = "Rejected; nothing has changed. A repeat gets the same answer, except after `being_traded`, `busy`, `too_late`, `too_many_errands` and `journal_full`."
     )]
     Rejected(api_json::Rejected),
-    #[response(status = 413, description = "The body is too large.", content_type = "application/problem+json")]
+    #[response(status = 413, description = "The body is too large.")]
     TooLarge(Details),
-    #[response(
-        status = 422,
-        description = "The same key came with other arguments.",
-        content_type = "application/problem+json"
-    )]
+    #[response(status = 422, description = "The same key came with other arguments.")]
     KeyReused(Details),
 }
 
@@ -185,11 +119,11 @@ pub enum KeyedErrors {
 #[derive(IntoResponses)]
 #[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]
 pub enum ModerationErrors {
-    #[response(status = 404, description = "Nobody ever had this name.", content_type = "application/problem+json")]
+    #[response(status = 404, description = "Nobody ever had this name.")]
     Unknown(Details),
     #[response(status = 409, description = "The account was deleted, or no deletion of it is waiting.")]
     Rejected(api_json::Rejected),
-    #[response(status = 413, description = "The body is too large.", content_type = "application/problem+json")]
+    #[response(status = 413, description = "The body is too large.")]
     TooLarge(Details),
 }
 
@@ -197,19 +131,18 @@ pub enum ModerationErrors {
 #[derive(IntoResponses)]
 #[expect(dead_code, reason = "only describes responses for OpenAPI")]
 pub enum HistoryErrors {
-    #[response(status = 400, description = "A value is out of range.", content_type = "application/problem+json")]
+    #[response(status = 400, description = "A value is out of range.")]
     Invalid(Details),
-    #[response(status = 401, description = "The token is not valid.", content_type = "application/problem+json")]
+    #[response(status = 401, description = "The token is not valid.")]
     Unknown(Details),
-    #[response(status = 403, description = "The token does not allow this.", content_type = "application/problem+json")]
+    #[response(status = 403, description = "The token does not allow this.")]
     Other(Details),
     #[response(
         status = 410,
-        description = "The cursor has expired, or belongs to another feed. The member `oldest` is the earliest cursor that works.",
-        content_type = "application/problem+json"
+        description = "The cursor has expired, or belongs to another feed. The member `oldest` is the earliest cursor that works."
     )]
     Gone(Details),
-    #[response(status = 413, description = "More than 65,536 fields.", content_type = "application/problem+json")]
+    #[response(status = 413, description = "More than 65,536 fields.")]
     TooLarge(Details),
 }
 

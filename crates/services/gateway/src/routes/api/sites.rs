@@ -33,7 +33,7 @@ pub struct SitesParams {
     get, path = "/v1/sites", tag = "fields", params(SitesParams),
     responses(
         (status = 200, description = "The sites. If another player is first, try the next, or ask again.", body = api_json::SitesAnswer),
-        (status = 400, description = "There is no such terrain or field.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "There is no such terrain or field.", body = Details),
         CommonErrors,
     )
 )]
@@ -61,7 +61,7 @@ pub async fn sites(
     params(("x" = u32, Path, maximum = 999_999, example = 30_980), ("y" = u32, Path, maximum = 999_999, example = 8_190)),
     responses(
         (status = 200, description = "The home. It is the same for the whole chunk.", body = api_json::HomeAnswer),
-        (status = 400, description = "There is no such field.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "There is no such field.", body = Details),
         CommonErrors,
     )
 )]

@@ -70,8 +70,8 @@ enum Unlinked {
     post, path = "/v1/accounts/find", operation_id = "findAccount", tag = "services", request_body = Search, security(("token" = [])),
     responses(
         (status = 200, description = "The account.", body = api_json::AccountAnswer),
-        (status = 404, description = "No account has this name or this identity.", body = Details, content_type = "application/problem+json"),
-        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 404, description = "No account has this name or this identity.", body = Details),
+        (status = 413, description = "The body is too large.", body = Details),
         ServiceErrors, CommonErrors,
     )
 )]

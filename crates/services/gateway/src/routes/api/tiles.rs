@@ -25,7 +25,7 @@ const COST: u32 = 4;
     ),
     responses(
         (status = 200, description = "The counts. Any cache may keep them for five seconds.", body = api_json::TilesAnswer),
-        (status = 400, description = "There is no such block.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "There is no such block.", body = Details),
         CommonErrors,
     )
 )]

@@ -47,8 +47,8 @@ pub struct NewTrade {
     params(IdempotencyKey),
     responses(
         (status = 201, description = "The other player can accept it now.", body = api_json::TradeAnswer),
-        (status = 400, description = "A field off the grid, or a name that no player can have.", body = Details, content_type = "application/problem+json"),
-        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "A field off the grid, or a name that no player can have.", body = Details),
+        (status = 413, description = "The body is too large.", body = Details),
         PlayerErrors,
         CommonErrors,
     ),
@@ -80,7 +80,7 @@ pub async fn offer(
     ),
     responses(
         (status = 200, description = "Everything has changed hands.", body = api_json::TradeAnswer),
-        (status = 400, description = "This names no trade.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "This names no trade.", body = Details),
         PlayerErrors,
         CommonErrors,
     ),
@@ -105,7 +105,7 @@ pub async fn accept(
     ),
     responses(
         (status = 200, description = "Nobody can accept it any more.", body = api_json::TradeAnswer),
-        (status = 400, description = "This names no trade.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "This names no trade.", body = Details),
         PlayerErrors,
         CommonErrors,
     ),
@@ -126,9 +126,9 @@ pub async fn decline(
     get, path = "/v1/trades", tag = "trades",
     responses(
         (status = 200, description = "The trades, by their names.", body = api_json::TradesAnswer),
-        (status = 400, description = "`Icefarm-Session` comes from no answer.", body = Details, content_type = "application/problem+json"),
-        (status = 401, description = "The request has no valid token.", body = Details, content_type = "application/problem+json"),
-        (status = 403, description = "The token is not a player's.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "`Icefarm-Session` comes from no answer.", body = Details),
+        (status = 401, description = "The request has no valid token.", body = Details),
+        (status = 403, description = "The token is not a player's.", body = Details),
         CommonErrors,
     ),
     security(("token" = []))

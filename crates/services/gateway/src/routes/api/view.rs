@@ -47,8 +47,8 @@ pub struct View {
     params(View),
     responses(
         (status = 200, description = "The owned fields, and a receipt of each shard. There is no snapshot across shards.", body = api_json::ViewAnswer),
-        (status = 400, description = "Off the grid, or there is no such level.", body = Details, content_type = "application/problem+json"),
-        (status = 413, description = "More than 65,536 fields.", body = Details, content_type = "application/problem+json"),
+        (status = 400, description = "Off the grid, or there is no such level.", body = Details),
+        (status = 413, description = "More than 65,536 fields.", body = Details),
         CommonErrors,
     )
 )]
