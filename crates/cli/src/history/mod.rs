@@ -1,27 +1,7 @@
-//! The history service, and the subcommands that query it.
-//!
-//! | module | contents |
-//! |---|---|
-//! | `webhook_file`, `directory` | `webhooks.toml`; the files in `--data` |
-//! | `shared` | what the service's tasks share: the feed, and how far it has got |
-//! | `publishing` | the thread that follows the cluster |
-//! | `queries` | polling the nodes for clients' queries, and answering them |
-//! | `delivery`, `webhooks` | a signed request; cursors and retries |
-//! | `election`, `database` | standing by, and holding the lease; connecting, the import, and storing `webhooks.toml` |
-//! | `service` | `icefarm history` |
-//! | `reading` | `icefarm events` and `icefarm ranking` |
+//! The subcommands that run and query the history service.
 
-mod database;
-mod delivery;
-mod directory;
-mod election;
-mod publishing;
-mod queries;
 mod reading;
 mod service;
-mod shared;
-mod webhook_file;
-mod webhooks;
 
 use crate::args::Globals;
 use crate::output::Failure;

@@ -1,33 +1,16 @@
 //! `icefarm history`: runs the history service in the foreground.
 
-use super::directory::{Directory, failure};
-use super::election::Candidate;
-use super::publishing::{self, Settings};
-use super::shared::{SharedFeed, blocking};
-use super::{database, queries, webhook_file, webhooks};
 use crate::args::parse_time;
-use crate::output::Failure;
+use crate::output::{Exit, Failure};
 use crate::runtime;
-use crate::session::{Heartbeat, Session};
-use client::Client;
-use history::RetentionChoice;
+use crate::session::Session;
+use history::{DatabaseFault, Error, RetentionChoice};
 use history_postgres::DatabaseUrl;
-use node::MemoryLimit;
+use history_server::{Config, ServiceError};
 use std::io::IsTerminal;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
-use std::pin::{Pin, pin};
-use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{sleep, timeout};
-use wire::vitals::{HEARTBEAT_INTERVAL, Service, VitalsAsk};
-
-/// Less log than this is replayed without waking another thread.
-const MIN_PARALLEL_BYTES: usize = 16 << 10;
-/// The most memory for chunks.
-const MAX_MEMORY_BYTES: usize = 512 << 20;
-/// How long a process that stops tries to release the lease.
-const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = "\
@@ -67,7 +50,7 @@ pub async fn run(session: &Session<'_>, args: &ServiceArgs) -> Result<(), Failur
         .with_ansi(std::io::stderr().is_terminal())
         .with_writer(std::io::stderr)
         .init();
-    let stop = pin!(runtime::stop_signal(args.until_stdin_closes)?);
+    let stop = runtime::stop_signal(args.until_stdin_closes)?;
 
     // An error of clap's would quote the URL with its password.
     let url = args
@@ -76,101 +59,36 @@ pub async fn run(session: &Session<'_>, args: &ServiceArgs) -> Result<(), Failur
         .map(str::parse::<DatabaseUrl>)
         .transpose()
         .map_err(|why| Failure::usage(format!("--database: {why}")))?;
-    let directory = Directory::create(&args.data, args.webhooks.as_deref(), session.cluster)?;
-    webhook_file::read(&directory.webhooks_file())?;
 
-    let threads = args
-        .threads
-        .and_then(|count| NonZeroUsize::new(count.into()))
-        .or_else(|| std::thread::available_parallelism().ok());
-    let workers = pool::start(threads.unwrap_or(NonZeroUsize::MIN), MIN_PARALLEL_BYTES)
-        .map_err(|error| Failure::cannot("start the threads", error))?;
-    let limit = MemoryLimit::of_process();
-    let memory_bytes = limit.chunk_cache(MAX_MEMORY_BYTES).min(MAX_MEMORY_BYTES);
-    tracing::info!(memory_limit_mib = limit.mib(), memory_mib = memory_bytes >> 20, threads, "sized");
-
-    let (client, heartbeat) = (&session.client, Arc::new(Heartbeat::default()));
-    let retention = RetentionChoice::new(args.keep, args.keep_events);
-    let settings =
-        Settings { retention, has_predecessor: has_predecessor(client, &heartbeat).await, workers, memory_bytes };
-
-    let process = Process { client, directory, heartbeat: heartbeat.clone(), settings, stop };
-    let Some(url) = url else { return process.run_on_files().await };
-
-    // The first heartbeat makes this process a predecessor, which it is not if it fails at once, or starts together with others.
-    let reporting = async {
-        while !heartbeat.has_report() {
-            sleep(HEARTBEAT_INTERVAL / 10).await;
-        }
-        heartbeat.run(client, Service::History, "").await
+    let config = Config {
+        cluster: session.cluster,
+        data: args.data.clone(),
+        webhooks: args.webhooks.clone(),
+        database: url.map(|url| url.or_password(std::env::var("PGPASSWORD").ok().as_deref())),
+        threads: args.threads.and_then(|count| NonZeroUsize::new(count.into())),
+        retention: RetentionChoice::new(args.keep, args.keep_events),
     };
-    tokio::select! {
-        result = process.run_on_database(url.or_password(std::env::var("PGPASSWORD").ok().as_deref())) => result?,
-        never = reporting => match never {},
-    }
-    heartbeat.leave(client).await;
-    Ok(())
+    history_server::run(&session.client, config, stop).await.map_err(|error| failure(&error))
 }
 
-struct Process<'a> {
-    client: &'a Client,
-    directory: Directory,
-    heartbeat: Arc<Heartbeat>,
-    settings: Settings,
-    stop: Pin<&'a mut dyn Future<Output = ()>>,
-}
-
-impl Process<'_> {
-    async fn run_on_files(self) -> Result<(), Failure> {
-        let Self { client, directory, heartbeat, settings, stop } = self;
-        let shared = SharedFeed::new(directory.open_feed().await?, directory, None, heartbeat);
-        tracing::info!(data = %shared.directory.path.display(), "the history service has started");
-
-        let serving = async {
-            tokio::select! {
-                failure = queries::serve(client, &shared) => Err(failure),
-                Err(error) = webhooks::serve(client, &shared) => Err(Failure::cannot("send webhooks", error)),
-                never = shared.heartbeat.run(client, Service::History, "") => match never {},
-                () = stop => Ok(()),
-            }
-        };
-        let ended = publishing::run(client, &shared, &settings, serving).await;
-        ended.map_err(|error| failure(Some(&shared.directory.path), &error))?
-    }
-
-    async fn run_on_database(self, url: DatabaseUrl) -> Result<(), Failure> {
-        let Self { client, directory, heartbeat, settings, mut stop } = self;
-        let (database, feed) = tokio::select! {
-            opened = database::open(&url, &directory, settings.retention, &heartbeat) => opened?,
-            () = &mut stop => return Ok(()),
-        };
-        let shared = SharedFeed::new(feed, directory, Some(database.clone()), heartbeat);
-        tracing::info!("the history service has started");
-
-        let candidate = Candidate { client, shared: &shared, database: &database, settings: &settings };
-        let result = tokio::select! {
-            error = candidate.run() => Err(failure(None, &error)),
-            failure = queries::serve(client, &shared) => Err(failure),
-            never = database::store_webhooks(&shared, &database) => match never {},
-            () = stop => Ok(()),
-        };
-
-        // Otherwise the lease expires.
-        let _ = timeout(RELEASE_TIMEOUT, blocking(move || database.lease().release())).await;
-        result
-    }
-}
-
-/// Whether the nodes know of an earlier service. This must be asked before the first heartbeat.
-async fn has_predecessor(client: &Client, heartbeat: &Heartbeat) -> bool {
-    // Nodes before version 0.4.0 never answer.
-    const ATTEMPTS: usize = 5;
-    for _ in 0..ATTEMPTS {
-        let nodes = heartbeat.exchange(client, VitalsAsk::Read).await;
-        if !nodes.is_empty() {
-            return nodes.iter().any(|node| node.services.contains_key(&Service::History));
+fn failure(error: &ServiceError) -> Failure {
+    match error {
+        ServiceError::Imported(_) => Failure::usage(error).hint("name the database with --database"),
+        ServiceError::WebhookFile { .. } => Failure::usage(error),
+        ServiceError::Rival { .. } => Failure::machine(error).hint("stop that one first"),
+        ServiceError::InFiles { error: Error::OtherCluster, .. } => {
+            Failure::usage(error).hint("name another directory with --data")
         }
-        sleep(HEARTBEAT_INTERVAL).await;
+        ServiceError::InFiles { error: cause, .. } | ServiceError::InDatabase(cause) => match cause {
+            Error::OtherCluster => Failure::usage(error).hint("name an empty database"),
+            Error::Database(cause) if cause.fault == DatabaseFault::Misconfigured => {
+                Failure::usage(cause).hint("docs/database.md says what the service needs")
+            }
+            Error::Follow(archive::Error::NotAllowed(reason)) => Failure::new(Exit::NotAllowed, reason),
+            _ => Failure::machine(error),
+        },
+        ServiceError::Io { .. } | ServiceError::Threads(_) | ServiceError::InUse(_) | ServiceError::Webhooks(_) => {
+            Failure::machine(error)
+        }
     }
-    false
 }

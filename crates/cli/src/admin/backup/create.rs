@@ -2,13 +2,13 @@
 
 use super::present::{self, point_json};
 use super::scratch::random;
-use super::target::Target;
 use crate::args::Globals;
 use crate::output::text::moment;
 use crate::output::{Failure, text};
 use crate::runtime::StopSignals;
-use crate::session::{ClusterNodes, Heartbeat, with_session};
+use crate::session::with_session;
 use archive::{Archiver, Progress, Schedule};
+use archive_io::{ClusterNodes, Heartbeat, Target};
 use serde_json::json;
 use std::cell::RefCell;
 use std::time::Duration;
@@ -21,8 +21,10 @@ const IDLE_INTERVAL: Duration = Duration::from_mins(1);
 pub fn run(globals: &Globals, target: &Target, interval: Option<Duration>) -> Result<(), Failure> {
     with_session(globals, false, async |session| {
         let (follow, heartbeat) = (interval.is_some(), Heartbeat::default());
-        let (store, nodes) =
-            (target.create(follow)?, ClusterNodes::connect(&session.client).await.of_service(&heartbeat));
+        let (store, nodes) = (
+            target.create(follow, present::note_retry)?,
+            ClusterNodes::connect(&session.client).await.of_service(&heartbeat),
+        );
         heartbeat.exchange(&session.client, VitalsAsk::Read).await;
 
         let log = ProgressLog { globals, interval, heartbeat: &heartbeat, state: RefCell::default() };

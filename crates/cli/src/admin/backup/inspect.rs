@@ -2,12 +2,12 @@
 
 use super::present::{self, audit_json, audit_text, point_json};
 use super::scratch;
-use super::target::Target;
 use crate::args::Globals;
 use crate::cluster::init::now;
 use crate::output::text::moment;
 use crate::output::{Failure, stdout, text};
 use archive::{Catalog, Generation, Point, Pruned};
+use archive_io::Target;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use world::Millis;
 const MAX_CLOCK_LEAD_MS: u64 = 10_000;
 
 pub async fn list(globals: &Globals, target: &Target) -> Result<(), Failure> {
-    let (store, failed) = (target.open()?, |error| present::failure(target, &error));
+    let (store, failed) = (target.open(present::note_retry)?, |error| present::failure(target, &error));
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let age_ms = catalog.last_point().map(|point| now().0.saturating_sub(point.began.0));
     let json = json!({
@@ -65,7 +65,7 @@ fn generation_json(generation: &Generation) -> Value {
 }
 
 pub async fn verify(globals: &Globals, target: &Target, at: Option<Millis>, dir: Option<&Path>) -> Result<(), Failure> {
-    let (store, failed) = (target.open()?, |error| present::failure(target, &error));
+    let (store, failed) = (target.open(present::note_retry)?, |error| present::failure(target, &error));
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let (point, mut world) = (catalog.find(&*store, at).await.map_err(failed)?, scratch::world(dir)?);
     present::note_doubts(&catalog, &point, at);
@@ -87,7 +87,7 @@ pub async fn verify(globals: &Globals, target: &Target, at: Option<Millis>, dir:
 }
 
 pub async fn prune(globals: &Globals, target: &Target, keep: Duration) -> Result<(), Failure> {
-    let pruned = archive::prune(&*target.open()?, now(), keep).await;
+    let pruned = archive::prune(&*target.open(present::note_retry)?, now(), keep).await;
     let Pruned { generations, files, earliest } = pruned.map_err(|error| present::failure(target, &error))?;
     let earliest = earliest.map(moment);
     let json = json!({ "outcome": "pruned", "generations": generations, "files": files, "earliest": earliest });

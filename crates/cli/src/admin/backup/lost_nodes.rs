@@ -3,7 +3,8 @@
 use super::present::cluster_failure;
 use crate::admin::places;
 use crate::output::Failure;
-use crate::session::{ClusterNodes, Session};
+use crate::session::Session;
+use archive_io::ClusterNodes;
 use client::Profile;
 use paxos::NodeId;
 use placement::Location;

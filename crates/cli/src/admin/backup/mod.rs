@@ -1,9 +1,8 @@
-//! `icefarm admin backup`, `restore` and `recover`. The crate `archive` does the work; these modules give it a store, a cluster and a
+//! `icefarm admin backup`, `restore` and `recover`. The crates `archive` and `archive-io` do the work; these modules give them a
 //! scratch file, and present the results.
 //!
 //! | module | contents |
 //! |---|---|
-//! | `directory`, `bucket`, `target` | the two kinds of store, and an archive's location |
 //! | `present` | times, steps and errors, as text or JSON |
 //! | `scratch` | a world in a temporary file |
 //! | `destination` | the directory that a restore fills |
@@ -13,10 +12,8 @@
 //! | `inspect` | `backup list`, `verify` and `prune` |
 //! | `restore`, `recover` | the verbs of these names |
 
-mod bucket;
 mod create;
 mod destination;
-mod directory;
 mod inspect;
 mod lost_nodes;
 mod present;
@@ -24,7 +21,6 @@ mod reapplied;
 pub mod recover;
 pub mod restore;
 mod scratch;
-mod target;
 
 pub use recover::RecoverArgs;
 pub use restore::RestoreArgs;
@@ -32,11 +28,11 @@ pub use restore::RestoreArgs;
 use crate::args::{Globals, parse_time};
 use crate::output::Failure;
 use crate::runtime::block_on;
+use archive_io::Target;
 use clap::Subcommand;
 use present::parse_moment;
 use std::path::PathBuf;
 use std::time::Duration;
-use target::Target;
 use world::Millis;
 
 /// The subcommands of `admin backup`.

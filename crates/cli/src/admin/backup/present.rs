@@ -1,10 +1,10 @@
 //! Presents times, steps, audits and errors of the backup verbs, as text or as JSON.
 
-use super::target::Target;
 use crate::args::Globals;
 use crate::output::text::moment;
 use crate::output::{Exit, Failure, stdout, text};
 use archive::{Audit, Catalog, Error, Point};
+use archive_io::{OpenError, Target};
 use chrono::DateTime;
 use serde_json::{Value, json};
 use world::Millis;
@@ -62,6 +62,23 @@ pub fn step(globals: &Globals, json: &Value, text: &str) {
 
 pub fn result(globals: &Globals, json: &Value, text: &str) -> Result<(), Failure> {
     if globals.json { stdout::json(json) } else { stdout::text(text) }
+}
+
+pub fn note_retry(error: &archive::StoreError) {
+    crate::output::stdout::note(format!("{error}; retrying"));
+}
+
+impl From<OpenError> for Failure {
+    fn from(error: OpenError) -> Self {
+        match error {
+            OpenError::Create { .. } => Self::machine(error),
+            OpenError::NoCredentials => Self::usage(error).hint(
+                "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_METADATA_ENDPOINT for an instance's role",
+            ),
+            OpenError::Endpoint(_) => Self::usage(error).hint("write it as https://HOST or http://HOST:PORT"),
+            _ => Self::usage(error),
+        }
+    }
 }
 
 /// Explains an error of an operation on the archive at `target`.

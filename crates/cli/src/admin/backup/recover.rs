@@ -3,15 +3,15 @@
 use super::lost_nodes;
 use super::present::{self, cluster_failure, parse_moment, point_json};
 use super::scratch::{self, random};
-use super::target::Target;
 use crate::admin::gateways::warn_of_seeds;
 use crate::args::Globals;
 use crate::output::text::moment;
 use crate::output::{Failure, stdout, text};
 use crate::runtime::block_on;
-use crate::session::{ClusterNodes, Session, with_session};
+use crate::session::{Session, with_session};
 use archive::recovery::{Archived, Concern, Recovery, Report, ShardLoss, Step};
 use archive::{Catalog, Point};
+use archive_io::{ClusterNodes, Target};
 use land::Discrepancy;
 use paxos::NodeId;
 use serde_json::{Value, json};
@@ -94,7 +94,7 @@ pub fn run(globals: &Globals, args: &RecoverArgs) -> Result<(), Failure> {
 
 /// The archive's world as of its last round, and its last complete point.
 async fn load_archive(target: &Target, args: &RecoverArgs) -> Result<(Archived, Option<Point>), Failure> {
-    let (store, failed) = (target.open()?, |error| present::failure(target, &error));
+    let (store, failed) = (target.open(present::note_retry)?, |error| present::failure(target, &error));
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let last = match catalog.last_round().filter(|_| args.at.is_none()) {
         Some(point) => catalog.check_end(&*store).await.map(|()| point.clone()),

@@ -6,7 +6,6 @@ use super::destination::Destination;
 use super::present::{self, audit_json, audit_text, parse_moment, point_json};
 use super::reapplied::{self, SkipArgs};
 use super::scratch::{self, random};
-use super::target::Target;
 use crate::args::Globals;
 use crate::cluster::files::NodeAddress;
 use crate::cluster::inheritance::{Inheritance, OldKeys};
@@ -17,6 +16,7 @@ use crate::output::text::moment;
 use crate::output::{Failure, stdout, text};
 use crate::runtime::block_on;
 use archive::{Audit, Catalog, Error, NewCluster, Point, Replay, Source, Store};
+use archive_io::Target;
 use paxos::{Incarnation, NodeId};
 use placement::{ClusterId, Founding, KeyKind, Keyring};
 use serde_json::json;
@@ -100,7 +100,7 @@ async fn restore(
     args: &RestoreArgs,
     addresses: Vec<NodeAddress>,
 ) -> Result<(Point, Audit, ClusterId), Failure> {
-    let (store, failed) = (args.target.open()?, |error| present::failure(&args.target, &error));
+    let (store, failed) = (args.target.open(present::note_retry)?, |error| present::failure(&args.target, &error));
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let old_keys = args.keys.as_deref().map(|keys| OldKeys::read(keys, catalog.source.cluster)).transpose()?;
     let voters = args.voters.unwrap_or_else(|| init::default_voters(addresses.len()));

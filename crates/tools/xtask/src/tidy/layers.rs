@@ -64,10 +64,16 @@ pub const LAYERS: &[Layer] = &[
         Io,
         "primitives world actions land paxos placement wire shard host storage pool transport auth client api-json gateway",
     ),
+    layer("archive-io", Io, "world paxos wire gateway client archive"),
+    layer(
+        "history-server",
+        Io,
+        "world paxos placement wire gateway node storage client api-json archive archive-io history history-postgres pool",
+    ),
     layer(
         "icefarm-cli",
         Io,
-        "world actions land paxos placement wire host storage pool archive history history-postgres transport auth client names api-json gateway node lab",
+        "world actions land paxos placement wire host storage pool archive history history-postgres transport auth client names api-json gateway node archive-io history-server lab",
     ),
     layer("icefarm", Io, "icefarm-cli"),
     layer(

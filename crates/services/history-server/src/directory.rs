@@ -1,7 +1,7 @@
 //! The files in `--data`.
 
-use crate::output::{Exit, Failure};
-use history::{DatabaseFault, Error, Feed};
+use crate::ServiceError;
+use history::Feed;
 use paxos::{Incarnation, NodeId};
 use placement::ClusterId;
 use std::os::unix::fs::DirBuilderExt;
@@ -25,10 +25,10 @@ pub struct Directory {
 }
 
 impl Directory {
-    pub fn create(path: &Path, webhooks: Option<&Path>, cluster: ClusterId) -> Result<Self, Failure> {
+    pub fn create(path: &Path, webhooks: Option<&Path>, cluster: ClusterId) -> Result<Self, ServiceError> {
         // The directory holds all players' events, and the webhooks' secrets.
         let created = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path);
-        created.map_err(|error| Failure::io("create", path, &error))?;
+        created.map_err(|error| ServiceError::io("create", path, error))?;
 
         let webhooks = webhooks.map_or_else(|| path.join("webhooks.toml"), Path::to_owned);
         Ok(Self { path: path.to_owned(), cluster, webhooks })
@@ -43,10 +43,9 @@ impl Directory {
     }
 
     /// Opens or creates the feed.
-    pub async fn open_feed(&self) -> Result<Feed, Failure> {
+    pub async fn open_feed(&self) -> Result<Feed, ServiceError> {
         if !self.has_feed() && self.imported(FEED).exists() {
-            let message = format!("{}: its feed has moved to a database", self.path.display());
-            return Err(Failure::usage(message).hint("name the database with --database"));
+            return Err(ServiceError::Imported(self.path.clone()));
         }
 
         let (path, began, id) = (self.path.join(FEED), Instant::now(), random());
@@ -57,12 +56,9 @@ impl Directory {
                     tokio::time::sleep(LOCK_RETRY_INTERVAL).await;
                 }
                 Err(error) if error.is_in_use() => {
-                    return Err(Failure::machine(format!(
-                        "{} is in use by another `icefarm history`",
-                        self.path.display()
-                    )));
+                    return Err(ServiceError::InUse(self.path.clone()));
                 }
-                opened => return opened.map_err(|error| failure(Some(&path), &error)),
+                opened => return opened.map_err(|error| ServiceError::in_files(&path, error)),
             }
         }
     }
@@ -80,12 +76,12 @@ impl Directory {
     }
 
     /// Renames the files, so that no second service continues the feed from them.
-    pub fn mark_imported(&self) -> Result<(), Failure> {
+    pub fn mark_imported(&self) -> Result<(), ServiceError> {
         for name in [WORLD, FEED] {
             let path = self.path.join(name);
             if path.exists() {
                 let renamed = self.keep_earlier_import(name).and_then(|()| std::fs::rename(&path, self.imported(name)));
-                renamed.map_err(|error| Failure::io("rename", &path, &error))?;
+                renamed.map_err(|error| ServiceError::io("rename", &path, error))?;
             }
         }
         Ok(())
@@ -114,18 +110,4 @@ impl Directory {
 /// A number for ids and epochs, which must differ but need not be secret. The system's randomness keys the hash.
 pub fn random() -> u64 {
     std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ())
-}
-
-/// The failure for an error of the history at `path`, or else in the database.
-pub fn failure(path: Option<&Path>, error: &Error) -> Failure {
-    let message = path.map_or_else(|| format!("--database: {error}"), |path| format!("{}: {error}", path.display()));
-    match error {
-        Error::OtherCluster if path.is_some() => Failure::usage(message).hint("name another directory with --data"),
-        Error::OtherCluster => Failure::usage(message).hint("name an empty database"),
-        Error::Database(error) if error.fault == DatabaseFault::Misconfigured => {
-            Failure::usage(error).hint("docs/database.md says what the service needs")
-        }
-        Error::Follow(archive::Error::NotAllowed(reason)) => Failure::new(Exit::NotAllowed, reason),
-        _ => Failure::machine(message),
-    }
 }

@@ -1,7 +1,6 @@
 //! [`archive::Nodes`] on top of the SDK and tokio's clock.
 
-use super::Heartbeat;
-use crate::cluster::init;
+use crate::heartbeat::{Heartbeat, wall_clock};
 use archive::{Nodes, Unanswered};
 use client::Client;
 use futures_util::future::{FutureExt, LocalBoxFuture};
@@ -11,6 +10,7 @@ use std::time::{Duration, Instant};
 use wire::{AnswerBody, Refusal, RequestBody};
 use world::Millis;
 
+/// The nodes that a client knows.
 pub struct ClusterNodes<'a> {
     client: &'a Client,
     started: Instant,
@@ -19,12 +19,14 @@ pub struct ClusterNodes<'a> {
 }
 
 impl<'a> ClusterNodes<'a> {
+    /// Tries to reach every node first.
     pub async fn connect(client: &'a Client) -> Self {
         client.try_all_nodes().await;
         Self { client, started: Instant::now(), heartbeat: None, was_allowed: Cell::new(false) }
     }
 
     /// For a service: takes the time from its heartbeats, and waits for a new token if a rotation voids the one that has worked.
+    #[must_use]
     pub fn of_service(self, heartbeat: &'a Heartbeat) -> Self {
         Self { heartbeat: Some(heartbeat), ..self }
     }
@@ -66,6 +68,6 @@ impl Nodes for ClusterNodes<'_> {
     }
 
     fn now(&self) -> Millis {
-        self.heartbeat.map_or_else(init::now, Heartbeat::now)
+        self.heartbeat.map_or_else(wall_clock, Heartbeat::now)
     }
 }

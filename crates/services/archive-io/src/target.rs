@@ -1,9 +1,9 @@
 //! The location of an archive.
 
-use super::bucket::Bucket;
-use super::directory::Directory;
-use crate::output::Failure;
-use archive::Store;
+use crate::bucket::Bucket;
+use crate::directory::Directory;
+use crate::{InvalidTarget, OpenError};
+use archive::{Store, StoreError};
 use object_store::path::Path;
 use std::fmt;
 use std::path::PathBuf;
@@ -15,29 +15,41 @@ const PATIENCE: Duration = Duration::from_mins(5);
 /// An archiver that follows retries without end, but must renew its hold on the nodes' logs in between.
 const FOLLOWING_PATIENCE: Duration = Duration::from_secs(30);
 
+/// Is told of each failed request that will be retried.
+pub type RetryObserver = fn(&StoreError);
+
 /// Where an archive is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target {
+    /// On a file system.
     Directory(PathBuf),
-    S3 { bucket: String, prefix: Path },
+    /// In an object store.
+    S3 {
+        /// The bucket.
+        bucket: String,
+        /// The folder in it.
+        prefix: Path,
+    },
 }
 
 impl FromStr for Target {
-    type Err = String;
+    type Err = InvalidTarget;
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let expected = || "write a directory, or s3://BUCKET/PREFIX".to_owned();
+    fn from_str(text: &str) -> Result<Self, InvalidTarget> {
         let Some((scheme, rest)) = text.split_once("://") else {
             let is_mistyped = text.is_empty() || text.to_ascii_lowercase().starts_with("s3:");
-            return if is_mistyped { Err(expected()) } else { Ok(Self::Directory(text.into())) };
+            return if is_mistyped { Err(InvalidTarget::Syntax) } else { Ok(Self::Directory(text.into())) };
         };
         let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
         let is_bucket =
             !bucket.is_empty() && bucket.chars().all(|sign| sign.is_ascii_alphanumeric() || "-._".contains(sign));
         if !scheme.eq_ignore_ascii_case("s3") || !is_bucket {
-            return Err(expected());
+            return Err(InvalidTarget::Syntax);
         }
-        Ok(Self::S3 { bucket: bucket.to_owned(), prefix: Path::parse(prefix).map_err(|error| error.to_string())? })
+        Ok(Self::S3 {
+            bucket: bucket.to_owned(),
+            prefix: Path::parse(prefix).map_err(|error| InvalidTarget::Prefix(error.to_string()))?,
+        })
     }
 }
 
@@ -60,25 +72,24 @@ impl Target {
     }
 
     /// Opens the store, and creates its directory if there is none.
-    pub fn create(&self, is_following: bool) -> Result<Box<dyn Store>, Failure> {
+    pub fn create(&self, is_following: bool, on_retry: RetryObserver) -> Result<Box<dyn Store>, OpenError> {
         if let Self::Directory(path) = self {
-            Directory::create_root(path).map_err(|error| Failure::io("create", path, &error))?;
+            Directory::create_root(path).map_err(|source| OpenError::Create { path: path.clone(), source })?;
         }
-        self.open_with(if is_following { FOLLOWING_PATIENCE } else { PATIENCE })
+        self.open_with(if is_following { FOLLOWING_PATIENCE } else { PATIENCE }, on_retry)
     }
 
-    pub fn open(&self) -> Result<Box<dyn Store>, Failure> {
-        self.open_with(PATIENCE)
+    /// Opens a store that exists.
+    pub fn open(&self, on_retry: RetryObserver) -> Result<Box<dyn Store>, OpenError> {
+        self.open_with(PATIENCE, on_retry)
     }
 
-    fn open_with(&self, patience: Duration) -> Result<Box<dyn Store>, Failure> {
+    fn open_with(&self, patience: Duration, on_retry: RetryObserver) -> Result<Box<dyn Store>, OpenError> {
         match self {
-            Self::Directory(path) if !path.is_dir() => {
-                let what = if path.exists() { "this is not a directory" } else { "there is no such directory" };
-                Err(Failure::usage(format!("{self}: {what}")))
-            }
+            Self::Directory(path) if !path.exists() => Err(OpenError::NoDirectory(path.clone())),
+            Self::Directory(path) if !path.is_dir() => Err(OpenError::NotADirectory(path.clone())),
             Self::Directory(path) => Ok(Box::new(Directory::open(path))),
-            Self::S3 { bucket, prefix } => Ok(Box::new(Bucket::open(bucket, prefix, patience)?)),
+            Self::S3 { bucket, prefix } => Ok(Box::new(Bucket::open(bucket, prefix, patience, on_retry)?)),
         }
     }
 }

@@ -1,12 +1,11 @@
 //! A service's heartbeats. They tell the nodes how the service is doing, and their answers tell the service the nodes' time.
 
-use crate::cluster::init;
 use client::Client;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::time::MissedTickBehavior;
 use wire::processes::{ProcessFault, ProcessGroup, ProcessReport, ProcessState};
 use wire::vitals::{HEARTBEAT_INTERVAL, Service, ServiceReport, Vitals, VitalsAsk};
@@ -84,7 +83,7 @@ impl Heartbeat {
     /// The nodes' wall clock. So restore points and the audit log agree, whatever the clock of this machine says.
     pub fn now(&self) -> Millis {
         let elapsed_ms = |since: Instant| u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
-        let (own, theirs) = (init::now(), self.lock().nodes_clock.map(|(time, at)| time.plus(elapsed_ms(at))));
+        let (own, theirs) = (wall_clock(), self.lock().nodes_clock.map(|(time, at)| time.plus(elapsed_ms(at))));
         theirs.filter(|theirs| theirs.0.abs_diff(own.0) > CLOCK_TOLERANCE_MS).unwrap_or(own)
     }
 
@@ -132,6 +131,7 @@ impl Heartbeat {
         state.current_until.is_some() || state.obstacle.is_some()
     }
 
+    /// What the next heartbeat will say.
     pub fn report(&self) -> ServiceReport {
         let state = self.lock();
         let why = || state.obstacle.clone().unwrap_or_else(|| "it is catching up".to_owned());
@@ -142,6 +142,12 @@ impl Heartbeat {
     fn lock(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// The time on this machine.
+pub(crate) fn wall_clock() -> Millis {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    Millis(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
 }
 
 fn shortened(text: &str) -> String {

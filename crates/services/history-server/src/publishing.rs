@@ -1,8 +1,8 @@
 //! The thread that follows the cluster and appends to the feed. Applying slots blocks, so queries and webhooks run on another thread.
 
-use super::shared::{SharedFeed, blocking};
-use crate::session::ClusterNodes;
+use crate::shared::{SharedFeed, blocking};
 use archive::{Followed, Horizon, Nodes, Replay, Workers, WorldStore};
+use archive_io::ClusterNodes;
 use client::Client;
 use history::{Error, Publisher, PublisherConfig, RetentionChoice, Step};
 use std::convert::Infallible;

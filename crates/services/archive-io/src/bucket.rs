@@ -1,6 +1,6 @@
 //! An archive in an S3 bucket, through `object_store`.
 
-use crate::output::{Failure, stdout};
+use crate::{OpenError, RetryObserver};
 use archive::{Store, StoreError};
 use bytes::Bytes;
 use futures_util::future::{FutureExt, LocalBoxFuture};
@@ -28,18 +28,26 @@ pub struct Bucket {
     /// Until the store has answered once, a failed connection is taken for a wrong address.
     has_answered: Cell<bool>,
     patience: Duration,
+    on_retry: RetryObserver,
 }
 
 impl Bucket {
     /// Takes its settings from the environment. A request that may still succeed is retried for `patience`.
-    pub fn open(name: &str, prefix: &Path, patience: Duration) -> Result<Self, Failure> {
+    pub fn open(name: &str, prefix: &Path, patience: Duration, on_retry: RetryObserver) -> Result<Self, OpenError> {
         let build = |builder: AmazonS3Builder| match builder.build() {
             Ok(store) => Ok(PrefixStore::new(store, prefix.clone())),
-            Err(error) => Err(Failure::usage(format!("s3://{name}/{prefix}: {}", explain(&error)))),
+            Err(error) => Err(OpenError::Settings { url: format!("s3://{name}/{prefix}"), reason: explain(&error) }),
         };
         let builder = settings()?.with_bucket_name(name);
         let (plain, checksummed) = (build(builder.clone())?, build(builder.with_checksum_algorithm(Checksum::SHA256))?);
-        Ok(Self { plain, checksummed, needs_checksum: Cell::new(false), has_answered: Cell::new(false), patience })
+        Ok(Self {
+            plain,
+            checksummed,
+            needs_checksum: Cell::new(false),
+            has_answered: Cell::new(false),
+            patience,
+            on_retry,
+        })
     }
 
     async fn retry<T>(
@@ -62,7 +70,7 @@ impl Bucket {
             if !self.is_transient(&error) || Instant::now() >= deadline {
                 return Err(failure);
             }
-            stdout::note(format!("{failure}; retrying"));
+            (self.on_retry)(&failure);
             tokio::time::sleep(pause).await;
             pause = (pause * 2).min(LONGEST_PAUSE);
         }
@@ -126,7 +134,7 @@ impl Store for Bucket {
     }
 }
 
-fn settings() -> Result<AmazonS3Builder, Failure> {
+fn settings() -> Result<AmazonS3Builder, OpenError> {
     // Another part of the program may have installed it.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let builder = AmazonS3Builder::from_env();
@@ -140,20 +148,18 @@ fn settings() -> Result<AmazonS3Builder, Failure> {
     ];
     // Otherwise the library asks the machine's metadata service, which fails slowly and obscurely outside a cloud.
     if !sources.into_iter().any(has) {
-        return Err(Failure::usage("there are no credentials for S3")
-            .hint("set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_METADATA_ENDPOINT for an instance's role"));
+        return Err(OpenError::NoCredentials);
     }
     let endpoint = [Key::S3Endpoint, Key::Endpoint].iter().find_map(|key| builder.get_config_value(key));
     // The library panics on what it cannot put into a request.
     if let Some(endpoint) = endpoint.as_ref().filter(|endpoint| !is_web_address(endpoint)) {
-        return Err(Failure::usage(format!("AWS_ENDPOINT_URL is '{endpoint}'"))
-            .hint("write it as https://HOST or http://HOST:PORT"));
+        return Err(OpenError::Endpoint(endpoint.clone()));
     }
     let is_garbled = |key: &Key| {
         builder.get_config_value(key).is_some_and(|value| !value.chars().all(|sign| sign.is_ascii_graphic()))
     };
     if let Some(key) = [Key::AccessKeyId, Key::Token, Key::Region].into_iter().find(is_garbled) {
-        return Err(Failure::usage(format!("{} has a blank or a special character", key.as_ref().to_uppercase())));
+        return Err(OpenError::Garbled { variable: key.as_ref().to_uppercase() });
     }
     let is_plain = endpoint.is_some_and(|endpoint| endpoint.starts_with("http://"));
     let retry = RetryConfig { max_retries: MAX_RETRIES, retry_timeout: RETRY_TIMEOUT, ..RetryConfig::default() };

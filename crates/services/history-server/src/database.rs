@@ -1,13 +1,13 @@
 //! What moves from `--data` into the database: an existing feed once, and `webhooks.toml` whenever it changes.
 
-use super::directory::{Directory, failure, random};
-use super::election::RETRY_PAUSE;
-use super::shared::{SharedFeed, blocking};
-use super::webhook_file;
-use super::webhooks::RELOAD_INTERVAL;
-use crate::output::Failure;
-use crate::session::Heartbeat;
+use crate::ServiceError;
+use crate::directory::{Directory, random};
+use crate::election::RETRY_PAUSE;
+use crate::shared::{SharedFeed, blocking};
+use crate::webhook_file;
+use crate::webhooks::RELOAD_INTERVAL;
 use archive::WorldStore;
+use archive_io::Heartbeat;
 use history::store::Head;
 use history::{DatabaseFault, Error, Feed, RetentionChoice};
 use history_postgres::{Database, DatabaseUrl};
@@ -29,11 +29,11 @@ pub async fn open(
     directory: &Directory,
     retention: RetentionChoice,
     heartbeat: &Heartbeat,
-) -> Result<(Arc<Database>, Feed), Failure> {
+) -> Result<(Arc<Database>, Feed), ServiceError> {
     let file = if directory.has_feed() { Some(Arc::new(directory.open_feed().await?)) } else { None };
     file.iter()
         .try_for_each(|file| file.check_cluster(directory.cluster))
-        .map_err(|error| failure(Some(&directory.path), &error))?;
+        .map_err(|error| ServiceError::in_files(&directory.path, error))?;
 
     let opened = loop {
         let (url, directory, file) = (url.clone(), directory.clone(), file.clone());
@@ -41,7 +41,7 @@ pub async fn open(
             Err(Error::Database(error)) if error.fault != DatabaseFault::Misconfigured => {
                 heartbeat.note_failure(&error.to_string());
             }
-            opened => break opened.map_err(|error| failure(None, &error))?,
+            opened => break opened.map_err(ServiceError::InDatabase)?,
         }
         sleep(RETRY_PAUSE).await;
     };
@@ -116,6 +116,7 @@ pub async fn store_webhooks(shared: &Arc<SharedFeed>, database: &Arc<Database>) 
         let database = database.clone();
         let known = seen.clone();
         let result = shared.access(move |shared| store_if_changed(&shared.directory, &database, known.as_ref())).await;
+        let result = result.map_err(|error| error.to_string());
         match &result {
             Ok(Some(changed)) => {
                 seen = Some(changed.clone());
@@ -145,14 +146,14 @@ fn store_if_changed(
     directory: &Directory,
     database: &Database,
     known: Option<&SeenFile>,
-) -> Result<Option<SeenFile>, Failure> {
+) -> Result<Option<SeenFile>, ServiceError> {
     let Some((text, _)) = webhook_file::read_with_text(&directory.webhooks_file())? else { return Ok(None) };
     let hash = digest(&SHA256, text.as_bytes()).as_ref().to_vec();
 
     let version = match known {
         Some(known) if known.hash == hash => {
             if let Some(version) = known.version {
-                database.restore_webhooks(&text, version).map_err(Failure::machine)?;
+                database.restore_webhooks(&text, version).map_err(ServiceError::in_database)?;
             }
             return Ok(None);
         }
@@ -160,5 +161,5 @@ fn store_if_changed(
         Some(_) => database.set_webhooks(&text).map(Some),
         None => database.offer_webhooks(&text),
     };
-    Ok(Some(SeenFile { hash, version: version.map_err(Failure::machine)? }))
+    Ok(Some(SeenFile { hash, version: version.map_err(ServiceError::in_database)? }))
 }

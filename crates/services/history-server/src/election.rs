@@ -2,10 +2,10 @@
 //!
 //! Any failure of the database ends the holder's term. The next term begins from what the database has, like that of another process.
 
-use super::directory::random;
-use super::publishing::{self, Settings};
-use super::shared::{Role, SharedFeed, blocking};
-use super::webhooks;
+use crate::directory::random;
+use crate::publishing::{self, Settings};
+use crate::shared::{Role, SharedFeed, blocking};
+use crate::webhooks;
 use client::Client;
 use history::{DatabaseError, DatabaseFault, Error, Feed};
 use history_postgres::{Database, Lease};

@@ -1,7 +1,7 @@
 //! Polls every node for its clients' queries, and answers them from the feed. Each node bounds the number of its queries.
 
-use super::shared::{Role, SharedFeed};
-use crate::output::Failure;
+use crate::ServiceError;
+use crate::shared::{Role, SharedFeed};
 use client::{Client, Unanswered};
 use history::DatabaseFault;
 use paxos::NodeId;
@@ -28,7 +28,7 @@ const RIVAL_PATIENCE: Duration = Duration::from_secs(10);
 const MAX_REPLIES_IN_FLIGHT: usize = 16;
 
 /// Serves until the nodes refuse this service.
-pub async fn serve(client: &Client, shared: &Arc<SharedFeed>) -> Failure {
+pub async fn serve(client: &Client, shared: &Arc<SharedFeed>) -> ServiceError {
     let (mut polled, mut pollers, mut discovery) = (BTreeSet::new(), JoinSet::new(), interval(DISCOVERY_INTERVAL));
     loop {
         tokio::select! {
@@ -42,7 +42,7 @@ pub async fn serve(client: &Client, shared: &Arc<SharedFeed>) -> Failure {
     }
 }
 
-async fn poll(client: Client, node: NodeId, shared: Arc<SharedFeed>) -> Failure {
+async fn poll(client: Client, node: NodeId, shared: Arc<SharedFeed>) -> ServiceError {
     let (mut calls, mut refused_since) = (JoinSet::new(), None);
     let window = Arc::new(Semaphore::new(MAX_REPLIES_IN_FLIGHT));
     loop {
@@ -76,7 +76,7 @@ async fn poll(client: Client, node: NodeId, shared: Arc<SharedFeed>) -> Failure 
                 continue;
             }
             Some(AnswerBody::Refused(Refusal::Invalid { reason })) if since.elapsed() > RIVAL_PATIENCE => {
-                return Failure::machine(reason).hint("stop that one first");
+                return ServiceError::Rival { reason };
             }
             // The publisher reports a token that is refused.
             Some(AnswerBody::Refused(Refusal::NotAllowed { .. })) | None => {}

@@ -1,9 +1,9 @@
 //! Runs one sender for each entry of `webhooks.toml`. A sender delivers its events at least once, and in order.
 
-use super::delivery::{self, Undelivered};
-use super::shared::SharedFeed;
-use super::webhook_file::{self, Start, Webhook};
-use crate::output::Failure;
+use crate::ServiceError;
+use crate::delivery::{self, Undelivered};
+use crate::shared::SharedFeed;
+use crate::webhook_file::{self, Start, Webhook};
 use client::Client;
 use gateway::outbound::SignedMessage;
 use history::{Consumer, DatabaseFault};
@@ -59,7 +59,7 @@ pub async fn serve(client: &Client, shared: &Arc<SharedFeed>) -> Result<Infallib
 async fn changed(shared: &Arc<SharedFeed>, known: Option<&[Webhook]>) -> Vec<Webhook> {
     let mut reported = None;
     loop {
-        match shared.access(configured).await {
+        match shared.access(configured).await.map_err(|error| error.to_string()) {
             Ok(hooks) if Some(&hooks[..]) != known => return hooks,
             Err(error) if reported.replace(error.clone()).as_ref() != Some(&error) => {
                 tracing::error!("{error}; the webhooks stay as they were");
@@ -71,9 +71,15 @@ async fn changed(shared: &Arc<SharedFeed>, known: Option<&[Webhook]>) -> Vec<Web
 }
 
 /// Until the database has got the file, this process's own applies.
-fn configured(shared: &SharedFeed) -> Result<Vec<Webhook>, Failure> {
-    match shared.database.as_ref().map_or(Ok(None), |database| database.webhooks()).map_err(Failure::machine)? {
-        Some(text) => webhook_file::parse(&text).map_err(Failure::usage),
+fn configured(shared: &SharedFeed) -> Result<Vec<Webhook>, ServiceError> {
+    match shared
+        .database
+        .as_ref()
+        .map_or(Ok(None), |database| database.webhooks())
+        .map_err(ServiceError::in_database)?
+    {
+        Some(text) => webhook_file::parse(&text)
+            .map_err(|reason| ServiceError::WebhookFile { path: "webhooks.toml".into(), reason }),
         None => webhook_file::read(&shared.directory.webhooks_file()),
     }
 }

@@ -1,6 +1,6 @@
 //! One delivery to a webhook, as the Standard Webhooks specification describes it.
 
-use super::webhook_file::Webhook;
+use crate::webhook_file::Webhook;
 use gateway::outbound::SignedMessage;
 use reqwest::StatusCode;
 use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};

@@ -1,6 +1,6 @@
 //! `webhooks.toml`: where events are sent, and which.
 
-use crate::output::Failure;
+use crate::ServiceError;
 use gateway::outbound::WebhookSecret;
 use serde::Deserialize;
 use std::collections::BTreeSet;
@@ -82,17 +82,17 @@ pub fn removed_tag(tag: &str) -> Option<String> {
 }
 
 /// The webhooks in the file; none if there is no file.
-pub fn read(path: &Path) -> Result<Vec<Webhook>, Failure> {
+pub fn read(path: &Path) -> Result<Vec<Webhook>, ServiceError> {
     Ok(read_with_text(path)?.map(|(_, hooks)| hooks).unwrap_or_default())
 }
 
-pub fn read_with_text(path: &Path) -> Result<Option<(String, Vec<Webhook>)>, Failure> {
+pub fn read_with_text(path: &Path) -> Result<Option<(String, Vec<Webhook>)>, ServiceError> {
     let bytes = match std::fs::read(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        read => read.map_err(|error| Failure::io("read", path, &error))?,
+        read => read.map_err(|error| ServiceError::io("read", path, error))?,
     };
 
-    let refused = |why: String| Failure::usage(format!("{}: {why}", path.display()));
+    let refused = |reason| ServiceError::WebhookFile { path: path.to_owned(), reason };
     let text = world::text::decode(bytes).map_err(|why| refused(why.to_string()))?;
     let hooks = parse(&text).map_err(refused)?;
     Ok(Some((text, hooks)))

@@ -1,7 +1,7 @@
 //! What the tasks of the service share.
 
-use super::directory::Directory;
-use crate::session::Heartbeat;
+use crate::directory::Directory;
+use archive_io::Heartbeat;
 use history::{DatabaseFault, Feed};
 use history_postgres::Database;
 use std::sync::Arc;
