@@ -8,7 +8,6 @@
 //! | [`node_set`] | a small set of nodes |
 //! | [`player`] | the players and their names |
 //! | [`protocol`] | the trait that a protocol implements, and the context of a step |
-//! | [`sorted`] | a map and a set for a handful of entries |
 
 pub mod agreement;
 pub mod decision;
@@ -16,11 +15,9 @@ pub mod machine;
 pub mod node_set;
 pub mod player;
 pub mod protocol;
-pub mod sorted;
 
 pub use decision::{Decision, Owner};
 pub use node_set::{NodeSet, index};
 pub use paxos::NodeId;
 pub use player::{Field, Player};
 pub use protocol::{Cluster, Context, FIRST, Message, Protocol, Status, Timer, Variables, View, list, optional};
-pub use sorted::{Map, Set};

@@ -1,15 +1,11 @@
 //! Applies steps to the nodes, and records them. The scheduler and the search decide which steps to take.
 
-use crate::{
-    model::{
-        Decision, Field, Map, NodeId, NodeSet, Player, Timer,
-        agreement::Snapshot,
-        index, list,
-        machine::{Input, Machine, MessageId, State, StateId},
-        protocol::Vote,
-    },
-    trace::{Condition, Envelope, Fate, Kind, NodeState, Step, Trace},
-};
+use crate::model::agreement::Snapshot;
+use crate::model::machine::{Input, Machine, MessageId, State, StateId};
+use crate::model::protocol::Vote;
+use crate::model::{Decision, Field, NodeId, NodeSet, Player, Timer, index, list};
+use crate::trace::{Condition, Envelope, Fate, Kind, NodeState, Step, Trace};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// A decision of an honest node.
@@ -34,7 +30,7 @@ pub struct Execution<'a> {
     /// For each of the trace's messages, its content and the length of the chain that it ends.
     contents: Vec<(MessageId, usize)>,
     /// The voters, with their weights, for each player in each round.
-    votes: Map<((u64, u32), Player), Map<NodeId, u64>>,
+    votes: BTreeMap<((u64, u32), Player), BTreeMap<NodeId, u64>>,
     liars: NodeSet,
     /// The values that have been marked as chosen, each with its field.
     chosen: Vec<(Field, String)>,
@@ -57,7 +53,7 @@ impl<'a> Execution<'a> {
             conditions: vec![Condition::Up; nodes.len()],
             depths: vec![0; nodes.len()],
             contents: Vec::new(),
-            votes: Map::new(),
+            votes: BTreeMap::new(),
             liars,
             chosen: Vec::new(),
             diverged: false,
@@ -172,7 +168,7 @@ impl<'a> Execution<'a> {
     fn newly_chosen(&mut self, node: NodeId, votes: &[Vote], decisions: &[Decision]) -> Option<String> {
         let before = self.chosen.len();
         for vote in votes {
-            let voters = self.votes.get_or_default((vote.round, vote.player));
+            let voters = self.votes.entry((vote.round, vote.player)).or_default();
             voters.insert(node, vote.weight);
             let value = (vote.player.field(), vote.player.to_string());
             if voters.values().sum::<u64>() >= vote.quorum && !self.chosen.contains(&value) {

@@ -1,11 +1,10 @@
 //! The faults in force, and who can reach whom.
 
 use super::Micros;
-use crate::{
-    model::{Map, NodeId, NodeSet},
-    story::FaultKind,
-    trace::Condition,
-};
+use crate::model::{NodeId, NodeSet};
+use crate::story::FaultKind;
+use crate::trace::Condition;
+use std::collections::BTreeMap;
 
 #[derive(Debug)]
 pub struct Faults {
@@ -13,12 +12,12 @@ pub struct Faults {
     /// Faults may overlap, so a kind can be here more than once.
     active: Vec<FaultKind>,
     /// Since when the first node of each pair has heard nothing from the second.
-    silent_since: Map<(NodeId, NodeId), Micros>,
+    silent_since: BTreeMap<(NodeId, NodeId), Micros>,
 }
 
 impl Faults {
     pub fn new(nodes: NodeSet) -> Self {
-        Self { nodes, active: Vec::new(), silent_since: Map::new() }
+        Self { nodes, active: Vec::new(), silent_since: BTreeMap::new() }
     }
 
     pub fn start(&mut self, fault: FaultKind, now: Micros) {
@@ -38,7 +37,7 @@ impl Faults {
             if self.condition(peer) == Condition::Up && self.connected(node, peer) {
                 self.silent_since.remove(&(node, peer));
             } else {
-                self.silent_since.get_or_insert((node, peer), now);
+                self.silent_since.entry((node, peer)).or_insert(now);
             }
         }
     }

@@ -6,20 +6,16 @@ use super::{
     Action, Edit, Experiment, Micros, Report, Run, execution::Execution, faults::Faults, latencies::Clock,
     script::Script, timers::Alarm,
 };
-use crate::{
-    Outcome, Story,
-    model::{
-        Decision, Map, NodeId, NodeSet, Player, Set, Status, Timer,
-        agreement::Snapshot,
-        index,
-        machine::{Input, Machine},
-    },
-    protocols::Entry,
-    story::{Delays, FaultKind, Start, Timing, Treatment},
-    trace::{Condition, Fate, Kind},
-};
+use crate::model::agreement::Snapshot;
+use crate::model::machine::{Input, Machine};
+use crate::model::{Decision, NodeId, NodeSet, Player, Status, Timer, index};
+use crate::protocols::Entry;
+use crate::story::{Delays, FaultKind, Start, Timing, Treatment};
+use crate::trace::{Condition, Fate, Kind};
+use crate::{Outcome, Story};
 use rand_core::{Rng, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
+use std::collections::{BTreeMap, BTreeSet};
 use std::{collections::BTreeMap, ops::Range, time::Duration};
 
 /// A run that has not ended after this many steps is cut off.
@@ -84,9 +80,9 @@ pub struct Scheduler<'a> {
     /// The faults that start after a node's actions: the node, the actions still to come, and the fault.
     countdowns: Vec<(NodeId, usize, usize)>,
     /// For each request that has been made, the node that its player waits for.
-    asked: Map<usize, NodeId>,
+    asked: BTreeMap<usize, NodeId>,
     /// The requests that a node has handled. Another attempt is a retry.
-    handled: Set<usize>,
+    handled: BTreeSet<usize>,
     /// The time of each step.
     times: Vec<Micros>,
     /// The story's, until [`Self::would_decide`] replaces it.
@@ -112,8 +108,8 @@ impl<'a> Scheduler<'a> {
             held: Vec::new(),
             alarms: vec![Alarm::default(); nodes.len()],
             countdowns: Vec::new(),
-            asked: Map::new(),
-            handled: Set::new(),
+            asked: BTreeMap::new(),
+            handled: BTreeSet::new(),
             timing: story.timing,
             times: Vec::new(),
         };
@@ -248,7 +244,7 @@ impl<'a> Scheduler<'a> {
             Event::EndFault(fault) => self.end(self.story.faults[fault].kind),
             Event::Request(at) => {
                 let request = self.story.requests[at];
-                self.asked.get_or_insert(at, request.node);
+                self.asked.entry(at).or_insert(request.node);
                 self.schedule(self.story.timing.timeout, Event::Failover(at));
                 if self.is_ready(request.node, event) {
                     self.handled.insert(at);

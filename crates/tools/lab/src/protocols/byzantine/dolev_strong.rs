@@ -3,16 +3,18 @@
 //! n1 is the commander. In round r, a general believes an order that has r signatures, signs it and relays it. After
 //! f + 1 rounds all loyal generals have the same orders, however many are traitors. Two orders expose the commander.
 
+use crate::model;
 use crate::model::{
-    self, Context, Decision, FIRST, NodeId, NodeSet, Owner, Player, Protocol, Set, Status, Timer, Variables, View, list,
+    Context, Decision, FIRST, NodeId, NodeSet, Owner, Player, Protocol, Status, Timer, Variables, View, list,
 };
+use std::collections::BTreeSet;
 use std::fmt;
 
 #[derive(Clone, Debug, Default)]
 pub struct DolevStrong {
     round: usize,
     /// At most two orders, since a third would prove nothing new.
-    extracted: Set<Player>,
+    extracted: BTreeSet<Player>,
     /// The orders extracted in this round.
     to_relay: Vec<Order>,
     decided: bool,

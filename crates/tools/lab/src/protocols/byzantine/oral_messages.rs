@@ -3,9 +3,11 @@
 //! n1 is the commander, and its order is the player who asks it. The recursion is unrolled into f + 1 synchronous
 //! rounds: a message carries the path of generals that the order has passed through. Agreement needs 3f + 1 generals.
 
+use crate::model;
 use crate::model::{
-    self, Context, Decision, FIRST, Map, NodeId, NodeSet, Owner, Player, Protocol, Status, Timer, Variables, View, list,
+    Context, Decision, FIRST, NodeId, NodeSet, Owner, Player, Protocol, Status, Timer, Variables, View, list,
 };
+use std::collections::BTreeMap;
 use std::fmt;
 
 type Path = Vec<NodeId>;
@@ -14,7 +16,7 @@ type Path = Vec<NodeId>;
 pub struct OralMessages {
     round: usize,
     /// The order received along each path. The commander keeps its own under the empty path.
-    orders: Map<Path, Owner>,
+    orders: BTreeMap<Path, Owner>,
     decided: bool,
 }
 
@@ -65,13 +67,13 @@ impl Protocol for OralMessages {
 
     fn request(&mut self, player: Player, cx: &mut Context<Order>) {
         if cx.me == FIRST && self.round == 0 {
-            self.orders.get_or_insert(Vec::new(), Owner::Player(player));
+            self.orders.entry(Vec::new()).or_insert(Owner::Player(player));
         }
     }
 
     fn receive(&mut self, _: NodeId, Order(path, order): Order, _: &mut Context<Order>) {
         if path.len() == self.round && !self.decided {
-            self.orders.get_or_insert(path, order);
+            self.orders.entry(path).or_insert(order);
         }
     }
 

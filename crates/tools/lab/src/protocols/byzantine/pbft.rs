@@ -4,9 +4,11 @@
 //! replicas keep their state in memory, so a restart counts as one of the f faults. Backups do not check a
 //! request's signature, so a story is faithful only if its liars name players who have asked.
 
+use crate::model;
 use crate::model::{
-    self, Context, Decision, FIRST, Map, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, optional,
+    Context, Decision, FIRST, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, optional,
 };
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// A request in a view.
@@ -26,13 +28,13 @@ pub struct Pbft {
     changing: bool,
     request: Option<Player>,
     pre_prepared: Option<Player>,
-    prepares: Map<NodeId, Player>,
-    commits: Map<NodeId, Player>,
+    prepares: BTreeMap<NodeId, Player>,
+    commits: BTreeMap<NodeId, Player>,
     prepared: Certificate,
     /// The latest view-change message of each replica.
-    view_changes: Map<NodeId, (usize, Certificate)>,
+    view_changes: BTreeMap<NodeId, (usize, Certificate)>,
     /// The results that other replicas report to one that is left behind.
-    results: Map<NodeId, Player>,
+    results: BTreeMap<NodeId, Player>,
     owner: Option<Player>,
 }
 
@@ -58,7 +60,7 @@ fn quorum(view: &View) -> usize {
     (view.nodes.len() + view.f + 1).div_ceil(2)
 }
 
-fn count(votes: &Map<NodeId, Player>, player: Player) -> usize {
+fn count(votes: &BTreeMap<NodeId, Player>, player: Player) -> usize {
     votes.values().filter(|&&vote| vote == player).count()
 }
 
@@ -174,12 +176,12 @@ impl Protocol for Pbft {
             }
             Message::Prepare(Proposal { view, player }) => {
                 if view == self.view && !from_primary(view) && !self.is_prepared() {
-                    self.prepares.get_or_insert(from, player);
+                    self.prepares.entry(from).or_insert(player);
                 }
             }
             Message::Commit(Proposal { view, player }) => {
                 if view == self.view && self.owner.is_none() {
-                    self.commits.get_or_insert(from, player);
+                    self.commits.entry(from).or_insert(player);
                 }
             }
             Message::ViewChange(view, certificate) => self.on_view_change(from, view, certificate, cx),
@@ -195,7 +197,7 @@ impl Protocol for Pbft {
             }
             Message::Executed(player) => {
                 if self.owner.is_none() {
-                    self.results.get_or_insert(from, player);
+                    self.results.entry(from).or_insert(player);
                     if count(&self.results, player) > cx.f {
                         self.execute(player, cx);
                     }
@@ -229,8 +231,9 @@ impl Protocol for Pbft {
     }
 
     fn variables(&self) -> Variables {
-        let senders =
-            |votes: &Map<NodeId, Player>| model::list(votes.iter().map(|(node, player)| format!("{node}: {player}")));
+        let senders = |votes: &BTreeMap<NodeId, Player>| {
+            model::list(votes.iter().map(|(node, player)| format!("{node}: {player}")))
+        };
         vec![
             ("view", format!("{}{}", self.view, if self.changing { " (changing)" } else { "" })),
             ("pre-prepared", optional(self.pre_prepared)),

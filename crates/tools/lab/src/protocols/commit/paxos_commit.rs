@@ -8,8 +8,10 @@
 //! carries all instances: a set of participants stands for "prepared" in their instances and "aborted" in the rest.
 
 use super::resource_manager::{Outcome, ResourceManager};
-use crate::model::{self, Context, Map, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list};
+use crate::model;
+use crate::model::{Context, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list};
 use paxos::Ballot;
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// The participants that are prepared according to a ballot.
@@ -34,8 +36,8 @@ enum Leader {
 #[derive(Clone, Debug, Default)]
 pub struct PaxosCommit {
     participant: ResourceManager,
-    acceptors: Map<Player, Acceptor>,
-    leading: Map<Player, Leader>,
+    acceptors: BTreeMap<Player, Acceptor>,
+    leading: BTreeMap<Player, Leader>,
 }
 
 #[derive(Clone, Debug)]
@@ -74,7 +76,7 @@ impl PaxosCommit {
     }
 
     fn acceptor(&mut self, player: Player) -> &mut Acceptor {
-        self.acceptors.get_or_default(player)
+        self.acceptors.entry(player).or_default()
     }
 
     fn on_phase1b(&mut self, from: NodeId, player: Player, of: Ballot, accepted: Proposal, cx: &mut Context<Message>) {
@@ -178,7 +180,7 @@ impl Protocol for PaxosCommit {
     }
 
     fn durable(&self) -> Self {
-        Self { participant: self.participant.durable(), acceptors: self.acceptors.clone(), leading: Map::new() }
+        Self { participant: self.participant.durable(), acceptors: self.acceptors.clone(), leading: BTreeMap::new() }
     }
 
     fn status(&self) -> Status {

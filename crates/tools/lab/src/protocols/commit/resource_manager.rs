@@ -3,7 +3,9 @@
 //! A transaction holds the field's lock from its yes vote to its outcome, and other transactions queue for the lock.
 //! Only votes are synced. A participant that loses an outcome in a crash is prepared again, and asks for the outcome.
 
-use crate::model::{self, Context, Decision, Map, NodeId, Player, Status, Timer, Variables, list, optional};
+use crate::model;
+use crate::model::{Context, Decision, NodeId, Player, Status, Timer, Variables, list, optional};
+use std::collections::BTreeMap;
 use std::fmt;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,14 +55,14 @@ impl fmt::Display for Outcome {
 
 #[derive(Clone, Debug, Default)]
 pub struct ResourceManager {
-    transactions: Map<Player, Transaction>,
+    transactions: BTreeMap<Player, Transaction>,
 }
 
 impl ResourceManager {
     /// Queues a transaction for the lock. Returns whether the transaction is new.
     pub fn enlist(&mut self, player: Player, coordinator: NodeId) -> bool {
         let new = !self.transactions.contains_key(&player);
-        self.transactions.get_or_insert(player, Transaction { player, coordinator, state: State::Queued });
+        self.transactions.entry(player).or_insert(Transaction { player, coordinator, state: State::Queued });
         new
     }
 

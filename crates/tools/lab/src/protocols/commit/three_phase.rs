@@ -5,7 +5,9 @@
 //! finish from the states of the live nodes alone. The rule is safe only if every suspected node is really dead.
 
 use super::resource_manager::{Outcome, ResourceManager};
-use crate::model::{self, Context, Map, NodeId, NodeSet, Player, Protocol, Set, Status, Timer, Variables, View, list};
+use crate::model;
+use crate::model::{Context, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// What a coordinator waits for, and which nodes have answered.
@@ -19,12 +21,12 @@ enum Phase {
 #[derive(Clone, Debug, Default)]
 pub struct ThreePhase {
     participant: ResourceManager,
-    precommitted: Set<Player>,
+    precommitted: BTreeSet<Player>,
     /// The backup coordinator that has asked for this node's state. Earlier coordinators are ignored from then on.
-    backups: Map<Player, NodeId>,
-    coordinating: Map<Player, Phase>,
+    backups: BTreeMap<Player, NodeId>,
+    coordinating: BTreeMap<Player, Phase>,
     /// The transactions whose coordinator has restarted, and so has forgotten its phase.
-    orphaned: Set<Player>,
+    orphaned: BTreeSet<Player>,
 }
 
 #[derive(Clone, Debug)]

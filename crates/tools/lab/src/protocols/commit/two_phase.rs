@@ -7,7 +7,9 @@
 //! Commits are not acknowledged. Acknowledgements only let a coordinator forget a transaction, and here it never does.
 
 use super::resource_manager::{Outcome, ResourceManager};
-use crate::model::{self, Context, Map, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list};
+use crate::model;
+use crate::model::{Context, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list};
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// What a participant does with a transaction while another is prepared.
@@ -24,7 +26,7 @@ pub struct TwoPhase {
     conflicts: Conflicts,
     participant: ResourceManager,
     /// The yes votes of each undecided transaction that this node coordinates.
-    votes: Map<Player, NodeSet>,
+    votes: BTreeMap<Player, NodeSet>,
 }
 
 #[derive(Clone, Debug)]
@@ -37,7 +39,7 @@ pub enum Message {
 
 impl TwoPhase {
     pub fn new(conflicts: Conflicts) -> Self {
-        Self { conflicts, participant: ResourceManager::default(), votes: Map::new() }
+        Self { conflicts, participant: ResourceManager::default(), votes: BTreeMap::new() }
     }
 
     fn cast_votes(&mut self, cx: &mut Context<Message>) {

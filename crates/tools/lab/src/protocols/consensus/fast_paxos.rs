@@ -4,10 +4,10 @@
 //! see. After a collision or a failure, a time-out starts a classic ballot. Classic quorums are majorities, and fast
 //! quorums have three quarters of the nodes (section 3.4.1).
 
-use crate::model::{
-    self, Context, Decision, Map, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, optional,
-};
+use crate::model;
+use crate::model::{Context, Decision, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, optional};
 use paxos::Ballot;
+use std::collections::BTreeMap;
 use std::fmt;
 
 const FAST: Ballot = Ballot::ZERO;
@@ -19,7 +19,7 @@ pub struct Proposal(Ballot, Player);
 enum Phase {
     #[default]
     Idle,
-    Preparing(Ballot, Map<NodeId, Option<Proposal>>),
+    Preparing(Ballot, BTreeMap<NodeId, Option<Proposal>>),
     Proposing(Proposal, NodeSet),
 }
 
@@ -47,7 +47,7 @@ fn quorum(ballot: Ballot, view: &View) -> usize {
 
 /// The coordinator's rule (figure 2): the most frequent value of the highest ballot reported. A value that a fast quorum
 /// has chosen has more than half of the votes in every classic quorum.
-fn pick(promises: &Map<NodeId, Option<Proposal>>) -> Option<Player> {
+fn pick(promises: &BTreeMap<NodeId, Option<Proposal>>) -> Option<Player> {
     let reported = || promises.values().flatten();
     let rank = |proposal: &&Proposal| (proposal.0, reported().filter(|other| other == proposal).count());
     reported().max_by_key(rank).map(|proposal| proposal.1)
@@ -126,7 +126,7 @@ impl Protocol for FastPaxos {
     fn timeout(&mut self, cx: &mut Context<Message>) {
         // This node's own promise is durable before the ballot leaves, so no ballot is used twice.
         let ballot = self.promised.next_for(cx.me);
-        self.phase = Phase::Preparing(ballot, Map::new());
+        self.phase = Phase::Preparing(ballot, BTreeMap::new());
         cx.broadcast(Message::Prepare(ballot));
     }
 

@@ -3,20 +3,20 @@
 //! In each round every node sends all values that it knows. One of f + 1 rounds has no crash, and after that round all
 //! nodes know the same values. The algorithm needs every message of a live node to arrive within its round.
 
-use crate::model::{
-    self, Context, Decision, NodeId, Owner, Player, Protocol, Set, Status, Timer, Variables, View, list,
-};
+use crate::model;
+use crate::model::{Context, Decision, NodeId, Owner, Player, Protocol, Status, Timer, Variables, View, list};
+use std::collections::BTreeSet;
 use std::fmt;
 
 #[derive(Clone, Debug, Default)]
 pub struct FloodSet {
     round: usize,
-    values: Set<Player>,
+    values: BTreeSet<Player>,
     decided: bool,
 }
 
 #[derive(Clone, Debug)]
-pub struct Values(usize, Set<Player>);
+pub struct Values(usize, BTreeSet<Player>);
 
 impl Protocol for FloodSet {
     type Message = Values;
@@ -58,7 +58,7 @@ impl Protocol for FloodSet {
 
 impl model::Message for Values {
     fn forge(&self, player: Player) -> Option<Self> {
-        Some(Self(self.0, Set::of(player)))
+        Some(Self(self.0, BTreeSet::from([player])))
     }
 }
 

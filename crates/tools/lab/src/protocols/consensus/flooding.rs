@@ -5,15 +5,15 @@
 //! after a round in which no further node fell silent. The algorithm needs reliable links and a failure detector that
 //! is never wrong, and guarantees agreement only among nodes that never crash.
 
-use crate::model::{
-    self, Cluster, Context, Decision, Map, NodeId, NodeSet, Player, Protocol, Set, Status, Variables, list,
-};
+use crate::model;
+use crate::model::{Cluster, Context, Decision, NodeId, NodeSet, Player, Protocol, Status, Variables, list};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 #[derive(Clone, Debug, Default)]
 struct Round {
     senders: NodeSet,
-    proposals: Set<Player>,
+    proposals: BTreeSet<Player>,
 }
 
 #[derive(Clone, Debug)]
@@ -21,23 +21,23 @@ pub struct Flooding {
     correct: NodeSet,
     /// 0 until the node has heard of a request.
     round: usize,
-    rounds: Map<usize, Round>,
+    rounds: BTreeMap<usize, Round>,
     owner: Option<Player>,
 }
 
 #[derive(Clone, Debug)]
 pub enum Message {
-    Proposal(usize, Set<Player>),
+    Proposal(usize, BTreeSet<Player>),
     Decided(Player),
 }
 
 impl Flooding {
     pub fn new(cluster: &Cluster) -> Self {
-        let all = Round { senders: cluster.nodes, proposals: Set::new() };
-        Self { correct: cluster.nodes, round: 0, rounds: Map::from_iter([(0, all)]), owner: None }
+        let all = Round { senders: cluster.nodes, proposals: BTreeSet::new() };
+        Self { correct: cluster.nodes, round: 0, rounds: BTreeMap::from_iter([(0, all)]), owner: None }
     }
 
-    fn begin_round(&mut self, proposals: Set<Player>, cx: &mut Context<Message>) {
+    fn begin_round(&mut self, proposals: BTreeSet<Player>, cx: &mut Context<Message>) {
         self.round += 1;
         cx.note(format!("begins round {}", self.round));
         cx.broadcast(Message::Proposal(self.round, proposals));
@@ -65,7 +65,7 @@ impl Protocol for Flooding {
 
     fn request(&mut self, player: Player, cx: &mut Context<Message>) {
         if self.status() == Status::Idle {
-            self.begin_round(Set::of(player), cx);
+            self.begin_round(BTreeSet::from([player]), cx);
         }
     }
 
@@ -77,7 +77,7 @@ impl Protocol for Flooding {
                 if self.round == 0 {
                     self.begin_round(proposals.clone(), cx);
                 }
-                let round = self.rounds.get_or_default(number);
+                let round = self.rounds.entry(number).or_default();
                 round.senders.insert(from);
                 round.proposals.extend(proposals);
                 self.try_end_round(cx);
@@ -110,7 +110,7 @@ impl Protocol for Flooding {
 impl model::Message for Message {
     fn forge(&self, player: Player) -> Option<Self> {
         Some(match self {
-            Self::Proposal(round, _) => Self::Proposal(*round, Set::of(player)),
+            Self::Proposal(round, _) => Self::Proposal(*round, BTreeSet::from([player])),
             Self::Decided(_) => Self::Decided(player),
         })
     }

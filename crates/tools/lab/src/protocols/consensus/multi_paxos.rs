@@ -4,11 +4,12 @@
 //! election on a time-out. A run starts with n1 as the established leader.
 
 use super::{claims, quorums};
+use crate::model;
 use crate::model::{
-    self, Context, Decision, FIRST, NodeId, Player, Protocol, Set, Status, Timer, Variables, View, index, list,
-    optional,
+    Context, Decision, FIRST, NodeId, Player, Protocol, Status, Timer, Variables, View, index, list, optional,
 };
 use paxos::{Accepted, Configuration, Effect, QuorumSystem, Record, Recovered, Replica, Value, liveness::nobody};
+use std::collections::BTreeSet;
 use std::{collections::VecDeque, fmt};
 
 #[derive(Clone, Debug)]
@@ -17,7 +18,7 @@ pub struct MultiPaxos {
     /// The replica's records, folded as a restart would find them.
     log: Recovered,
     /// Claims that this node has received, until their field has an owner.
-    pending: Set<Player>,
+    pending: BTreeSet<Player>,
     owners: Vec<Player>,
     /// See [`Self::exposes_lie`].
     among_liars: bool,
@@ -62,7 +63,7 @@ impl MultiPaxos {
         Self {
             replica,
             log,
-            pending: Set::new(),
+            pending: BTreeSet::new(),
             owners: Vec::new(),
             among_liars: false,
             reported: Vec::new(),

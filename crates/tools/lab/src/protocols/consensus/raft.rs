@@ -4,10 +4,12 @@
 //! it waits for a claim or knows no leader.
 
 use super::claims;
+use crate::model;
 use crate::model::{
-    self, Cluster, Context, Decision, FIRST, Map, NodeId, NodeSet, Player, Protocol, Set, Status, Timer, Variables,
-    View, list, optional,
+    Cluster, Context, Decision, FIRST, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list,
+    optional,
 };
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 type Term = usize;
@@ -36,7 +38,7 @@ struct Progress {
 enum Role {
     Follower { leader: Option<NodeId> },
     Candidate { votes: NodeSet },
-    Leader { followers: Map<NodeId, Progress> },
+    Leader { followers: BTreeMap<NodeId, Progress> },
 }
 
 #[derive(Clone, Debug)]
@@ -46,7 +48,7 @@ pub struct Raft {
     log: Vec<Entry>,
     commit: usize,
     role: Role,
-    pending: Set<Player>,
+    pending: BTreeSet<Player>,
 }
 
 #[derive(Clone, Debug)]
@@ -78,7 +80,7 @@ impl Raft {
     pub fn new(me: NodeId, cluster: &Cluster) -> Self {
         let role =
             if me == FIRST { leader(cluster.nodes.without(me), 0) } else { Role::Follower { leader: Some(FIRST) } };
-        Self { term: 1, voted_for: Some(FIRST), log: Vec::new(), commit: 0, role, pending: Set::new() }
+        Self { term: 1, voted_for: Some(FIRST), log: Vec::new(), commit: 0, role, pending: BTreeSet::new() }
     }
 
     fn position(&self, index: usize) -> Position {
@@ -276,7 +278,7 @@ impl Protocol for Raft {
     }
 
     fn durable(&self) -> Self {
-        Self { commit: 0, role: Role::Follower { leader: None }, pending: Set::new(), ..self.clone() }
+        Self { commit: 0, role: Role::Follower { leader: None }, pending: BTreeSet::new(), ..self.clone() }
     }
 
     fn status(&self) -> Status {

@@ -1,10 +1,12 @@
 //! The players of one node, shared by the three protocols for mutual exclusion.
 
-use crate::model::{self, Context, Decision, Player, Set, Status, Timer, Variables, list, optional};
+use crate::model;
+use crate::model::{Context, Decision, Player, Status, Timer, Variables, list, optional};
+use std::collections::BTreeSet;
 
 #[derive(Clone, Debug, Default)]
 pub struct Players {
-    waiting: Set<Player>,
+    waiting: BTreeSet<Player>,
     inside: Option<Player>,
     served: bool,
 }

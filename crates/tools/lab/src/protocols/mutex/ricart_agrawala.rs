@@ -4,9 +4,9 @@
 //! earlier sequence number.
 
 use super::players::Players;
-use crate::model::{
-    self, Context, NodeId, NodeSet, Player, Protocol, Set, Status, Timer, Variables, View, list, optional,
-};
+use crate::model;
+use crate::model::{Context, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list, optional};
+use std::collections::BTreeSet;
 use std::fmt;
 
 #[derive(Clone, Debug, Default)]
@@ -17,7 +17,7 @@ pub struct RicartAgrawala {
     /// The sequence number of this node's request, until its player has left the critical section.
     own: Option<usize>,
     replies: NodeSet,
-    deferred: Set<(usize, NodeId)>,
+    deferred: BTreeSet<(usize, NodeId)>,
 }
 
 #[derive(Clone, Debug)]

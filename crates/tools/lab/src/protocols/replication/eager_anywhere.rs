@@ -3,10 +3,11 @@
 //! Two replicas that each lock their own copy first deadlock, until one times out and gives up. One failed replica stops
 //! all updates, and one that fails while it holds the locks blocks the others.
 
+use crate::model;
 use crate::model::{
-    self, Context, Decision, Map, NodeId, NodeSet, Player, Protocol, Set, Status, Timer, Variables, View, list,
-    optional,
+    Context, Decision, NodeId, NodeSet, Player, Protocol, Status, Timer, Variables, View, list, optional,
 };
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 #[derive(Clone, Debug, Default)]
@@ -14,9 +15,9 @@ pub struct EagerAnywhere {
     /// The transactions that want this replica's lock, each with its origin. The first one holds the lock.
     queue: Vec<(Player, NodeId)>,
     owner: Option<Player>,
-    aborted: Set<Player>,
+    aborted: BTreeSet<Player>,
     /// The locks that each of this replica's own transactions has been granted.
-    locks: Map<Player, NodeSet>,
+    locks: BTreeMap<Player, NodeSet>,
 }
 
 #[derive(Clone, Debug)]
