@@ -159,7 +159,7 @@ pub fn run_and_report(campaign: &Campaign, out: &mut impl Write) -> io::Result<b
 /// Describes one failure: the violation, the end of the trace, and the command that reproduces it.
 fn describe(campaign: &Campaign, seed: u64, failure: &str, out: &mut impl Write) -> io::Result<()> {
     let plan = campaign.plan(seed);
-    let (nodes, voters, shards, network_faults) = (plan.nodes, plan.voters, plan.shards, plan.network_faults);
+    let (nodes, voters, shards, network_faults) = (plan.nodes, plan.voters, plan.shards, plan.network.faults);
     let lines = run(plan, true).lines;
     writeln!(out, "seed {seed} FAILED: {failure}")?;
     writeln!(out, "  {nodes} nodes, {voters} voters, {shards} shards, {network_faults:?}")?;

@@ -196,23 +196,24 @@ impl Cluster {
         let mut random = Random::new(plan.seed);
         let founding = plan.founding();
         let map = founding.map().expect("a plan's layout is valid");
-        let network = Network::new(plan.latency.clone(), plan.jitter, plan.network_faults);
+        let network = Network::new(plan.network.latency.clone(), plan.network.jitter, plan.network.faults);
         let machines: Vec<Machine> = plan
             .node_ids()
-            .zip(plan.clocks.iter().zip(&plan.disks).zip(&plan.tunings))
+            .zip(plan.clocks.iter().zip(&plan.disks).zip(&plan.settings.tunings))
             .map(|(id, ((&clock, &speed), &tuning))| {
                 Machine::new(id, clock, Disk::new(speed), tuning, founding.clone())
             })
             .collect();
         let clock = |random: &mut Random| Clock { began: random.duration(SECOND).0, ..Clock::default() };
-        let players: Vec<Player> = (0..plan.players)
+        let players: Vec<Player> = (0..plan.workload.players)
             .map(|number| {
                 let clock = clock(&mut random);
-                Player::new(number, plan.nodes, clock, plan.options.clone(), &mut random)
+                Player::new(number, plan.nodes, clock, plan.workload.options.clone(), &mut random)
             })
             .collect();
         let pools = FieldPool::of(&map);
-        let hot = (0..plan.hot_fields).filter_map(|nth| pools[nth % pools.len()].field(nth / pools.len())).collect();
+        let hot =
+            (0..plan.workload.hot_fields).filter_map(|nth| pools[nth % pools.len()].field(nth / pools.len())).collect();
         let tools = Tools::new(plan.node_ids().collect());
         let mut cluster = Self {
             now: Time::ZERO,
@@ -227,7 +228,7 @@ impl Cluster {
             health_check: HealthCheck::default(),
             watches: vec![None; players.len()],
             subscribers: Subscribers::default(),
-            oracle: Oracle::new(map.clone(), players.iter().map(Player::name).collect(), plan.subscriptions),
+            oracle: Oracle::new(map.clone(), players.iter().map(Player::name).collect(), plan.features.subscriptions),
             players,
             recovery: Recovery::new(&pools),
             backups: Rc::new(Backups::new(tools.environment(), plan.seed)),
@@ -247,13 +248,14 @@ impl Cluster {
         cluster.digest.mix(cluster.plan.seed);
         cluster.start_all();
         // A feed whose base is empty lets the oracle check the wallets too.
-        let quiet_start = if cluster.plan.feed.is_some_and(|feed| feed.begins_early) { 2 * SECOND } else { 100 * MS };
+        let quiet_start =
+            if cluster.plan.features.feed.is_some_and(|feed| feed.begins_early) { 2 * SECOND } else { 100 * MS };
         for player in 0..cluster.players.len() {
             for node in cluster.plan.node_ids() {
                 cluster.queue.schedule(Time(MS), Event::Connect(player, node));
             }
-            if cluster.plan.act_every > Micros(0) {
-                let first = cluster.random.duration(cluster.plan.act_every);
+            if cluster.plan.workload.act_every > Micros(0) {
+                let first = cluster.random.duration(cluster.plan.workload.act_every);
                 cluster.queue.schedule(Time(quiet_start + first), Event::Act(player));
             }
         }
@@ -263,7 +265,7 @@ impl Cluster {
         if let Some(backups) = cluster.plan.backups {
             cluster.start_backups(backups);
         }
-        if let Some(feed) = cluster.plan.feed {
+        if let Some(feed) = cluster.plan.features.feed {
             cluster.start_feed(feed);
         }
         cluster
@@ -418,8 +420,8 @@ impl Cluster {
         self.now = at;
         self.stats.events += 1;
         self.stats.simulated = at.micros();
-        if self.stats.events > self.plan.max_events {
-            let what = format!("{} events without an end: the run is livelocked", self.plan.max_events);
+        if self.stats.events > self.plan.limits.max_events {
+            let what = format!("{} events without an end: the run is livelocked", self.plan.limits.max_events);
             self.oracle.report(at, "progress", what);
         }
         self.digest.mix(at.micros());

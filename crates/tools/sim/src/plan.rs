@@ -37,6 +37,101 @@ pub struct Plan {
     pub voters: usize,
     /// How many shards there are.
     pub shards: u32,
+    /// Over how many regions the machines are spread.
+    pub regions: u32,
+    /// Whether machines have zones, and the policy has homes in every region.
+    pub zones: bool,
+    /// The cluster's policy.
+    pub policy: PolicyPlan,
+    /// The network between the machines.
+    pub network: NetworkPlan,
+    /// The nodes' settings.
+    pub settings: NodeSettings,
+    /// The clients, and how busy they are.
+    pub workload: WorkloadPlan,
+    /// What the run uses beyond farming and trading.
+    pub features: Features,
+    /// How long the run lasts.
+    pub limits: RunLimits,
+    /// How fast each machine's disk is.
+    pub disks: Vec<DiskSpeed>,
+    /// Each machine's clocks.
+    pub clocks: Vec<Clock>,
+    /// Whether the operator always re-adds a node that has lost its disk, instead of sometimes replacing it.
+    pub always_readd: bool,
+    /// Whether frames travel as bytes.
+    pub encode: bool,
+    /// Which releases the machines run.
+    pub releases: Releases,
+    /// The backups that run from the start.
+    pub backups: Option<BackupPlan>,
+    /// The node beside which the operator's tools run.
+    pub tools_at: NodeId,
+    /// The faults, in order of time.
+    pub script: Vec<(Time, Fault)>,
+    /// Whether the oracle skips turns in which no replica was stepped. A large cluster has mostly such turns.
+    pub skips_idle_turns: bool,
+    /// The threads that the nodes share for applying and checkpointing. They must not change the run.
+    pub workers: Option<Arc<dyn Workers>>,
+    /// What is broken on purpose.
+    pub sabotage: Sabotage,
+}
+
+/// The cluster's policy.
+#[derive(Clone, Debug)]
+pub struct PolicyPlan {
+    /// What the policy asks shards to survive, if machines have zones.
+    pub survive: Survive,
+    /// Above which loads the policy has shards split.
+    pub split: SplitLimits,
+    /// The replicas of a node that is silent for this many seconds are replaced; 0 means never.
+    pub replace_after_s: u64,
+    /// The quorum system of each shard.
+    pub deciding: QuorumPolicy,
+}
+
+/// The network between the machines.
+#[derive(Clone, Debug)]
+pub struct NetworkPlan {
+    /// The one-way latency between any two machines.
+    pub latency: Vec<Vec<Micros>>,
+    /// The most that is added to the latency.
+    pub jitter: Micros,
+    /// The network's faults until [`Fault::RepairAll`].
+    pub faults: NetworkFaults,
+}
+
+/// The nodes' settings.
+#[derive(Clone, Debug)]
+pub struct NodeSettings {
+    /// The maximum delay between a node's input and its turn.
+    pub turn_delay: Micros,
+    /// The time between two probes of a peer.
+    pub probe_every: Micros,
+    /// Each machine's tuning.
+    pub tunings: Vec<Tuning>,
+    /// Whether nodes get a random new tuning at each boot.
+    pub retune_on_restart: bool,
+    /// The greatest drift that nodes expect of each other's clocks.
+    pub clock_drift_ppm: u64,
+    /// A shard is checkpointed after this many bytes.
+    pub checkpoint_bytes: usize,
+    /// Whether logs are trimmed even if replicas or archivers lag, as when a log exceeds its budget. This fault lasts until
+    /// [`Fault::RepairAll`].
+    pub trim_eagerly: bool,
+    /// The rate limit of snapshot transfers, in bytes per second.
+    pub snapshot_rate: u64,
+    /// How long a checkpoint stays pinned for a snapshot transfer.
+    pub snapshot_kept: Micros,
+    /// About how many bytes of chunks a node keeps in memory.
+    pub memory_bytes: usize,
+    /// About how many fields reads may return in one turn.
+    pub turn_fields: usize,
+}
+
+/// The clients, and how busy they are.
+#[derive(Clone, Debug)]
+pub struct WorkloadPlan {
     /// How many clients there are, each with its own player.
     pub players: usize,
     /// How many fields all players contend for.
@@ -47,30 +142,15 @@ pub struct Plan {
     pub act_until: Time,
     /// Players continue after `act_until` until they have issued this many commands in total.
     pub min_commands: u64,
-    /// Over how many regions the machines are spread.
-    pub regions: u32,
-    /// Whether machines have zones, and the policy has homes in every region.
-    pub zones: bool,
-    /// What the policy asks shards to survive, if machines have zones.
-    pub survive: Survive,
-    /// Above which loads the policy has shards split.
-    pub split: SplitLimits,
-    /// The replicas of a node that is silent for this many seconds are replaced; 0 means never.
-    pub replace_after_s: u64,
-    /// The quorum system of each shard.
-    pub deciding: QuorumPolicy,
-    /// The one-way latency between any two machines.
-    pub latency: Vec<Vec<Micros>>,
-    /// The most that is added to the latency.
-    pub jitter: Micros,
-    /// The network's faults until [`Fault::RepairAll`].
-    pub network_faults: NetworkFaults,
-    /// How fast each machine's disk is.
-    pub disks: Vec<DiskSpeed>,
-    /// Each machine's clocks.
-    pub clocks: Vec<Clock>,
     /// How many of the clients also watch land.
     pub watchers: usize,
+    /// The clients' options.
+    pub options: Options,
+}
+
+/// What the run uses beyond farming and trading.
+#[derive(Clone, Debug, Default)]
+pub struct Features {
     /// Whether players also cheer, and read cheers.
     pub cheers: bool,
     /// Whether clients also send keyed commands and bans.
@@ -93,57 +173,19 @@ pub struct Plan {
     pub sla_reads: bool,
     /// How often each node samples a read for its auditor; `None` turns the audit off.
     pub audit_interval: Option<Micros>,
-    /// The maximum delay between a node's input and its turn.
-    pub turn_delay: Micros,
-    /// The time between two probes of a peer.
-    pub probe_every: Micros,
-    /// Each machine's tuning.
-    pub tunings: Vec<Tuning>,
-    /// Whether nodes get a random new tuning at each boot.
-    pub retune_on_restart: bool,
-    /// The greatest drift that nodes expect of each other's clocks.
-    pub clock_drift_ppm: u64,
-    /// A shard is checkpointed after this many bytes.
-    pub checkpoint_bytes: usize,
-    /// Whether logs are trimmed even if replicas or archivers lag, as when a log exceeds its budget. This fault lasts until
-    /// [`Fault::RepairAll`].
-    pub trim_eagerly: bool,
-    /// The rate limit of snapshot transfers, in bytes per second.
-    pub snapshot_rate: u64,
-    /// How long a checkpoint stays pinned for a snapshot transfer.
-    pub snapshot_kept: Micros,
-    /// The clients' options.
-    pub options: Options,
-    /// About how many bytes of chunks a node keeps in memory.
-    pub memory_bytes: usize,
-    /// About how many fields reads may return in one turn.
-    pub turn_fields: usize,
-    /// Whether the operator always re-adds a node that has lost its disk, instead of sometimes replacing it.
-    pub always_readd: bool,
-    /// Whether frames travel as bytes.
-    pub encode: bool,
-    /// Which releases the machines run.
-    pub releases: Releases,
-    /// The backups that run from the start.
-    pub backups: Option<BackupPlan>,
     /// The history service, which runs from the start.
     pub feed: Option<FeedPlan>,
-    /// The node beside which the operator's tools run.
-    pub tools_at: NodeId,
-    /// The faults, in order of time.
-    pub script: Vec<(Time, Fault)>,
+}
+
+/// How long the run lasts.
+#[derive(Clone, Debug)]
+pub struct RunLimits {
     /// The earliest end of the run.
     pub min_duration: Time,
     /// How long the cluster may take to recover after all faults are repaired.
     pub recovery_timeout: Micros,
-    /// Whether the oracle skips turns in which no replica was stepped. A large cluster has mostly such turns.
-    pub skips_idle_turns: bool,
     /// A run with more events than this is considered livelocked.
     pub max_events: u64,
-    /// The threads that the nodes share for applying and checkpointing. They must not change the run.
-    pub workers: Option<Arc<dyn Workers>>,
-    /// What is broken on purpose.
-    pub sabotage: Sabotage,
 }
 
 /// What an operator may set differently at each node.
@@ -264,7 +306,7 @@ impl Plan {
         for a in 0..count {
             for b in 0..a {
                 let one_way = if wan { random.between(5, 90) * MS } else { Micros(random.between(50, 900)) };
-                (plan.latency[a][b], plan.latency[b][a]) = (one_way, one_way);
+                (plan.network.latency[a][b], plan.network.latency[b][a]) = (one_way, one_way);
             }
         }
         plan.regions = if wan { 3 } else { 1 };
@@ -272,18 +314,18 @@ impl Plan {
             plan = plan.with_zones();
         }
         // Derived from the seed, because another draw would change every existing seed's run.
-        plan.deciding = match seed % 8 {
+        plan.policy.deciding = match seed % 8 {
             2 | 5 => QuorumPolicy::Any(2),
             6 => QuorumPolicy::Home(3),
             _ => QuorumPolicy::Majority,
         };
-        plan.jitter = if wan { random.between(1, 30) * MS } else { Micros(random.between(10, 2_000)) };
+        plan.network.jitter = if wan { random.between(1, 30) * MS } else { Micros(random.between(10, 2_000)) };
         let mut rate = |most: u64| {
             let on = random.chance(500_000);
             let rate = random.below(most);
             if on { u32::try_from(rate).unwrap_or(0) } else { 0 }
         };
-        plan.network_faults = NetworkFaults {
+        plan.network.faults = NetworkFaults {
             loss: rate(80_000),
             duplicates: rate(60_000),
             delayed: rate(20_000),
@@ -305,27 +347,27 @@ impl Plan {
                 clock.wall_ahead_ms = i64::try_from(random.below(2_000)).unwrap_or(0) - 1_000;
             }
         }
-        plan.retune_on_restart = random.chance(300_000);
-        plan.turn_delay = Micros(*random.pick(&[0, 0, 20, 300]));
-        plan.checkpoint_bytes = *random.pick(&[300, 1_500, 6_000, 40_000, 1 << 20]);
-        plan.trim_eagerly = random.chance(300_000);
-        plan.memory_bytes = if seed % 4 == 1 { TIGHT_MEMORY } else { plan.memory_bytes };
-        plan.turn_fields = *random.pick(&[1, 10, 65_536, 65_536]);
-        plan.players = usize::try_from(random.between(4, 7)).unwrap_or(4);
-        plan.hot_fields = random.index(4) + 1;
-        plan.act_every = random.between(380, 560) * MS;
-        plan.options.request_timeout = Duration::from_millis(random.between(1_500, 8_000));
-        plan.options.attempt_timeout = Duration::from_millis(*random.pick(&[300, 600, 1_000, 1_000]));
-        plan.options.look_timeout = Duration::from_millis(*random.pick(&[20, 100, 100, 1_000]));
-        plan.watchers = random.index(3);
+        plan.settings.retune_on_restart = random.chance(300_000);
+        plan.settings.turn_delay = Micros(*random.pick(&[0, 0, 20, 300]));
+        plan.settings.checkpoint_bytes = *random.pick(&[300, 1_500, 6_000, 40_000, 1 << 20]);
+        plan.settings.trim_eagerly = random.chance(300_000);
+        plan.settings.memory_bytes = if seed % 4 == 1 { TIGHT_MEMORY } else { plan.settings.memory_bytes };
+        plan.settings.turn_fields = *random.pick(&[1, 10, 65_536, 65_536]);
+        plan.workload.players = usize::try_from(random.between(4, 7)).unwrap_or(4);
+        plan.workload.hot_fields = random.index(4) + 1;
+        plan.workload.act_every = random.between(380, 560) * MS;
+        plan.workload.options.request_timeout = Duration::from_millis(random.between(1_500, 8_000));
+        plan.workload.options.attempt_timeout = Duration::from_millis(*random.pick(&[300, 600, 1_000, 1_000]));
+        plan.workload.options.look_timeout = Duration::from_millis(*random.pick(&[20, 100, 100, 1_000]));
+        plan.workload.watchers = random.index(3);
         // These too are derived from the seed, so that the other seeds keep their runs.
-        plan.cheers = matches!(seed % 7, 0 | 6);
-        plan.actions = matches!(seed % 13, 0 | 4 | 8);
-        plan.later_verbs = seed % 17 < 4;
-        plan.estate_index = true;
-        plan.subscriptions = seed % 19 < 8;
-        plan.sla_reads = matches!(seed % 11, 0 | 10);
-        plan.audit_interval = matches!(seed % 11, 0 | 9).then_some(200 * MS);
+        plan.features.cheers = matches!(seed % 7, 0 | 6);
+        plan.features.actions = matches!(seed % 13, 0 | 4 | 8);
+        plan.features.later_verbs = seed % 17 < 4;
+        plan.features.estate_index = true;
+        plan.features.subscriptions = seed % 19 < 8;
+        plan.features.sla_reads = matches!(seed % 11, 0 | 10);
+        plan.features.audit_interval = matches!(seed % 11, 0 | 9).then_some(200 * MS);
         plan.encode = seed % ENCODE_EVERY == ENCODE_EVERY - 1;
         let all: Vec<NodeId> = plan.node_ids().collect();
         plan.script = fault::script(&mut random, &all, Time(SECOND), Time(20 * SECOND));
@@ -334,10 +376,10 @@ impl Plan {
             fault::freeze_faults(&mut plan.script, duration);
         }
         plan.releases = Releases::draw(&mut random);
-        plan.snapshot_kept = *random.pick(&[2, 8, 60]) * SECOND;
-        plan.act_until = Time(24 * SECOND);
-        plan.min_commands = 200;
-        plan.min_duration = Time(30 * SECOND);
+        plan.settings.snapshot_kept = *random.pick(&[2, 8, 60]) * SECOND;
+        plan.workload.act_until = Time(24 * SECOND);
+        plan.workload.min_commands = 200;
+        plan.limits.min_duration = Time(30 * SECOND);
         if !large && seed.is_multiple_of(BACKUPS_EVERY) {
             plan.backups = Some(BackupPlan::draw(&mut random));
             plan.tools_at = *random.pick(&all);
@@ -346,20 +388,20 @@ impl Plan {
         }
         if !large && seed % FEED_EVERY == FEED_EVERY - 2 && plan.releases == Releases::Newest {
             // It has a generator of its own, so that `plain` restores the seed's earlier run.
-            plan.feed = Some(FeedPlan::draw(&mut Random::new(seed)));
+            plan.features.feed = Some(FeedPlan::draw(&mut Random::new(seed)));
         }
         if !large && seed % DISASTER_EVERY == DISASTER_EVERY - 1 {
             plan = plan.with_disaster(&mut random);
         }
         if !large && seed % 17 >= 13 && plan.releases == Releases::Newest {
-            plan.commons = Some(CommonsPlan { lapses_after_h: *random.pick(&[1, 3, 8]) });
+            plan.features.commons = Some(CommonsPlan { lapses_after_h: *random.pick(&[1, 3, 8]) });
         }
         if !large && seed % AUTO_SPLIT_EVERY == AUTO_SPLIT_EVERY - 1 && plan.releases == Releases::Newest {
-            plan.split = SplitLimits { fields: Some(*random.pick(&[8, 15, 25])), per_s: Some(2) };
+            plan.policy.split = SplitLimits { fields: Some(*random.pick(&[8, 15, 25])), per_s: Some(2) };
         }
-        plan.changes = !large && seed % 5 < 2 && plan.releases == Releases::Newest;
-        plan.support = plan.actions && !seed.is_multiple_of(3) && plan.releases == Releases::Newest;
-        plan.pruning = plan.actions && seed % 2 == 1 && plan.releases == Releases::Newest;
+        plan.features.changes = !large && seed % 5 < 2 && plan.releases == Releases::Newest;
+        plan.features.support = plan.features.actions && !seed.is_multiple_of(3) && plan.releases == Releases::Newest;
+        plan.features.pruning = plan.features.actions && seed % 2 == 1 && plan.releases == Releases::Newest;
         plan
     }
 
@@ -376,26 +418,30 @@ impl Plan {
         let longest_cut = *random.pick(&[20 * MS, 300 * MS, 4 * SECOND]);
         let lost_at = cut_at.plus(random.duration(longest_cut));
         self.script = vec![(cut_at, Fault::Partition(Partition::Sides(lost.clone()))), (lost_at, Fault::Lose(lost))];
-        let (act_every, network_faults) = (self.act_every / 3, NetworkFaults::default());
-        let (releases, deciding) = (Releases::Newest, QuorumPolicy::Majority);
-        if self.feed.is_some() {
+
+        self.workload.act_every = self.workload.act_every / 3;
+        self.workload.act_until = lost_at.plus(10 * SECOND);
+        self.network.faults = NetworkFaults::default();
+        self.releases = Releases::Newest;
+        self.policy.deciding = QuorumPolicy::Majority;
+        if self.features.feed.is_some() {
             // The service waits 15 s for the lost nodes before it accepts a gap, and as long again for a shard that they alone knew.
-            self.recovery_timeout = self.recovery_timeout + 30 * SECOND;
+            self.limits.recovery_timeout = self.limits.recovery_timeout + 30 * SECOND;
         }
-        Self { act_every, network_faults, releases, deciding, act_until: lost_at.plus(10 * SECOND), ..self }
+        self
     }
 
     /// The rules with which the world is founded.
     pub fn rules(&self) -> RuleBook {
-        let mut rules = match self.commons {
+        let mut rules = match self.features.commons {
             Some(commons) => test_world::commons(commons.lapses_after_h),
             // Earlier releases cannot read levels.
-            None => test_world::usual_rules(self.actions && self.releases == Releases::Newest),
+            None => test_world::usual_rules(self.features.actions && self.releases == Releases::Newest),
         };
-        if self.changes {
+        if self.features.changes {
             rules.mechanics.logic = test_world::logic();
         }
-        if self.changes && self.commons.is_some() {
+        if self.features.changes && self.features.commons.is_some() {
             test_world::add_first_orders(&mut rules);
         }
         rules
@@ -404,8 +450,9 @@ impl Plan {
     /// How long faults stay frozen for the health check. Its claims have reached their leaders after 8 s. A leader may then watch an
     /// earlier slot for two election time-outs and the claim's slot for two more, and its followers trust it for a fifth.
     pub fn freeze_duration(&self) -> Micros {
-        let election_timeout = self.tunings.iter().map(|tuning| tuning.election_timeout).max().unwrap_or(SECOND);
-        let retuning = if self.retune_on_restart { MAX_RETUNING } else { 1 };
+        let election_timeout =
+            self.settings.tunings.iter().map(|tuning| tuning.election_timeout).max().unwrap_or(SECOND);
+        let retuning = if self.settings.retune_on_restart { MAX_RETUNING } else { 1 };
         8 * SECOND + 5 * retuning * election_timeout
     }
 
@@ -429,26 +476,19 @@ impl Plan {
         self
     }
 
-    /// Turns off cheers, actions, changes, later verbs, mechanics, SLAs, the audit, the feed and automatic splits, whose traffic would change
-    /// the run of a seed that a test has picked without them.
+    /// Turns off all features and automatic splits, whose traffic would change the run of a seed that a test has picked without them.
     #[must_use]
-    pub fn plain(self) -> Self {
-        Self {
-            cheers: false,
-            actions: false,
-            pruning: false,
-            support: false,
-            changes: false,
-            later_verbs: false,
-            estate_index: false,
-            subscriptions: false,
-            commons: None,
-            sla_reads: false,
-            audit_interval: None,
-            feed: None,
-            split: SplitLimits::NONE,
-            ..self
-        }
+    pub fn plain(mut self) -> Self {
+        self.features = Features::default();
+        self.policy.split = SplitLimits::NONE;
+        self
+    }
+
+    /// The plan after `change`.
+    #[must_use]
+    pub fn with(mut self, change: impl FnOnce(&mut Self)) -> Self {
+        change(&mut self);
+        self
     }
 
     /// A cluster on a fast local network, without faults and without a random workload.
@@ -460,57 +500,54 @@ impl Plan {
             joiners: 0,
             voters,
             shards,
-            players: 2,
-            hot_fields: 1,
-            act_every: Micros(0),
-            watchers: 0,
-            cheers: false,
-            actions: false,
-            pruning: false,
-            support: false,
-            changes: false,
-            later_verbs: false,
-            estate_index: false,
-            subscriptions: false,
-            commons: None,
-            sla_reads: false,
-            audit_interval: None,
-            act_until: Time::ZERO,
-            min_commands: 0,
             regions: 1,
             zones: false,
-            survive: Survive::Zone,
-            split: SplitLimits::NONE,
-            replace_after_s: 0,
-            deciding: QuorumPolicy::Majority,
-            latency: (0..count).map(|a| (0..count).map(|b| Micros(if a == b { 20 } else { 300 })).collect()).collect(),
-            jitter: Micros(100),
-            network_faults: NetworkFaults::default(),
+            policy: PolicyPlan {
+                survive: Survive::Zone,
+                split: SplitLimits::NONE,
+                replace_after_s: 0,
+                deciding: QuorumPolicy::Majority,
+            },
+            network: NetworkPlan {
+                latency: (0..count)
+                    .map(|a| (0..count).map(|b| Micros(if a == b { 20 } else { 300 })).collect())
+                    .collect(),
+                jitter: Micros(100),
+                faults: NetworkFaults::default(),
+            },
+            settings: NodeSettings {
+                turn_delay: Micros(0),
+                probe_every: 250 * MS,
+                tunings: vec![Tuning { election_timeout: SECOND, lease_grant: SECOND, leases: true }; count],
+                retune_on_restart: false,
+                clock_drift_ppm: MAX_DRIFT_PPM,
+                checkpoint_bytes: 1 << 20,
+                trim_eagerly: false,
+                snapshot_rate: 1 << 20,
+                snapshot_kept: 60 * SECOND,
+                memory_bytes: 1 << 20,
+                turn_fields: 65_536,
+            },
+            workload: WorkloadPlan {
+                players: 2,
+                hot_fields: 1,
+                act_every: Micros(0),
+                act_until: Time::ZERO,
+                min_commands: 0,
+                watchers: 0,
+                options: Options { request_timeout: Duration::from_secs(5), ..Options::default() },
+            },
+            features: Features::default(),
+            limits: RunLimits { min_duration: Time::ZERO, recovery_timeout: 15 * SECOND, max_events: 3_000_000 },
             disks: vec![DiskSpeed { sync: Micros(500), jitter: Micros(200), pages: 4 }; count],
             clocks: vec![Clock::default(); count],
-            turn_delay: Micros(0),
-            probe_every: 250 * MS,
-            tunings: vec![Tuning { election_timeout: SECOND, lease_grant: SECOND, leases: true }; count],
-            retune_on_restart: false,
-            clock_drift_ppm: MAX_DRIFT_PPM,
-            checkpoint_bytes: 1 << 20,
-            trim_eagerly: false,
-            snapshot_rate: 1 << 20,
-            snapshot_kept: 60 * SECOND,
-            memory_bytes: 1 << 20,
-            turn_fields: 65_536,
-            options: Options { request_timeout: Duration::from_secs(5), ..Options::default() },
             always_readd: false,
             encode: false,
             releases: Releases::OnHold,
             backups: None,
-            feed: None,
             tools_at: NodeId(1),
             script: Vec::new(),
-            min_duration: Time::ZERO,
-            recovery_timeout: 15 * SECOND,
             skips_idle_turns: false,
-            max_events: 3_000_000,
             sabotage: Sabotage::None,
             workers: None,
         }

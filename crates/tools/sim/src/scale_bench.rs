@@ -108,23 +108,24 @@ fn plan(seed: u64, Shape { nodes, shards, survive }: Shape) -> Result<Plan, Stri
     Ok(Plan {
         joiners: (nodes / 5).next_multiple_of(regions),
         regions,
-        zones: true,
-        survive,
-        replace_after_s: REPLACE_AFTER / SECOND,
-        latency: latencies(&machines)?,
-        // A real node handles all that has arrived meanwhile in one turn.
+        zones: true, // A real node handles all that has arrived meanwhile in one turn.
         turn_delay: 4 * MS,
-        players: REGIONS.len(),
-        hot_fields: 16,
-        act_every: 500 * MS,
-        act_until: Time(Micros::MAX),
-        estate_index: true,
         releases: Releases::Newest,
-        recovery_timeout: PHASE_TIMEOUT,
         skips_idle_turns: true,
-        max_events: u64::MAX,
         ..Plan::quiet(seed, nodes, 3, shards)
-    })
+    }
+    .with(|plan| {
+        plan.policy.survive = survive;
+        plan.policy.replace_after_s = REPLACE_AFTER / SECOND;
+        plan.network.latency = latencies(&machines)?;
+        plan.workload.players = REGIONS.len();
+        plan.workload.hot_fields = 16;
+        plan.workload.act_every = 500 * MS;
+        plan.workload.act_until = Time(Micros::MAX);
+        plan.features.estate_index = true;
+        plan.limits.recovery_timeout = PHASE_TIMEOUT;
+        plan.limits.max_events = u64::MAX;
+    }))
 }
 
 fn check(cluster: &Cluster) -> Result<(), String> {

@@ -178,7 +178,12 @@ impl Cluster {
         if !self.backups.store.take_change() || self.backups.is_damaged.get() {
             return;
         }
-        match self.backups.restore_new(self.plan.memory_bytes).now_or_never().expect("files in memory are ready") {
+        match self
+            .backups
+            .restore_new(self.plan.settings.memory_bytes)
+            .now_or_never()
+            .expect("files in memory are ready")
+        {
             Ok(None) => {}
             Ok(Some((point, world))) => {
                 self.stats.restore_points += 1;

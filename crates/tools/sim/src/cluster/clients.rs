@@ -62,7 +62,7 @@ impl Cluster {
         let invocation = self.oracle.begin(
             self.now,
             number,
-            field_ops(player.name(), operation.clone(), self.plan.commons.is_some()),
+            field_ops(player.name(), operation.clone(), self.plan.features.commons.is_some()),
         );
         match operation {
             Operation::Command(_) | Operation::Trade(_) => self.stats.commands += 1,
@@ -95,31 +95,37 @@ impl Cluster {
         self.update_watch(number);
         let count = self.players.len();
         let player = &mut self.players[number];
-        let operation =
-            player.next_operation(&mut self.random, &self.pools, &self.hot, number, count, self.plan.later_verbs);
+        let operation = player.next_operation(
+            &mut self.random,
+            &self.pools,
+            &self.hot,
+            number,
+            count,
+            self.plan.features.later_verbs,
+        );
         self.enqueue_op(number, operation, None);
-        if self.plan.cheers {
+        if self.plan.features.cheers {
             self.play_cheers(number);
         }
-        if self.plan.actions {
+        if self.plan.features.actions {
             self.play_actions(number);
         }
-        if self.plan.pruning {
+        if self.plan.features.pruning {
             self.play_pruning(number);
         }
-        if self.plan.support {
+        if self.plan.features.support {
             self.play_support(number);
         }
-        if self.plan.changes {
+        if self.plan.features.changes {
             self.play_changes(number);
         }
-        if self.plan.commons.is_some() {
+        if self.plan.features.commons.is_some() {
             self.play_commons(number);
         }
-        if self.plan.subscriptions {
+        if self.plan.features.subscriptions {
             self.play_subscriptions(number);
         }
-        if self.plan.sla_reads {
+        if self.plan.features.sla_reads {
             self.play_sla_read(number);
         }
         // Flushes the watch's queries too, even if the operation could not start.
@@ -128,14 +134,18 @@ impl Cluster {
             self.read_batch(number);
         }
         // Players speed up after `act_until` if faults kept them below `min_commands`.
-        let every = if self.now >= self.plan.act_until { self.plan.act_every / 8 } else { self.plan.act_every };
+        let every = if self.now >= self.plan.workload.act_until {
+            self.plan.workload.act_every / 8
+        } else {
+            self.plan.workload.act_every
+        };
         let pause = every / 2 + self.random.duration(every);
         self.queue.schedule(self.now.plus(pause), Event::Act(number));
     }
 
     /// Whether the workload is still running.
     pub(super) fn is_playing(&self) -> bool {
-        self.now < self.plan.act_until || self.stats.commands < self.plan.min_commands
+        self.now < self.plan.workload.act_until || self.stats.commands < self.plan.workload.min_commands
     }
 
     pub(super) fn wake(&mut self, number: PlayerNo) {
@@ -226,7 +236,7 @@ impl Cluster {
         if let Operation::Read(read, ..) = pending.operation {
             self.on_watch_result(number, read, result.as_ref().ok());
         }
-        if self.plan.act_every == Micros(0) {
+        if self.plan.workload.act_every == Micros(0) {
             self.players[number].keep_result(op, result, details);
         }
     }
@@ -278,7 +288,7 @@ impl Cluster {
 
     /// Whether the random workload leaves `field` to its first owner.
     pub(super) fn keeps_its_owner(&self, field: FieldId) -> bool {
-        self.plan.commons.is_none() && !self.hot.contains(&field)
+        self.plan.features.commons.is_none() && !self.hot.contains(&field)
     }
 
     /// Passes an outcome to the player's workload, and to the liveness probe that issued the command, if any.
@@ -287,7 +297,7 @@ impl Cluster {
         let name = self.players[number].name();
         if let Outcome::Done { deed: Deed::Claimed, field } = outcome
             && self.keeps_its_owner(field.field)
-            && self.plan.act_every > Micros(0)
+            && self.plan.workload.act_every > Micros(0)
         {
             self.oracle.on_claim(self.now, field.field, name);
         }

@@ -86,10 +86,10 @@ impl Cluster {
             environment: self.tools.environment(),
             lost: lost.iter().copied().collect(),
             archive: self.archive().clone(),
-            memory_bytes: self.plan.memory_bytes,
+            memory_bytes: self.plan.settings.memory_bytes,
         };
         let ended = Rc::clone(&self.salvage.ended);
-        let run = tool.run(Random::new(self.random.bits()), self.plan.act_every > Micros(0));
+        let run = tool.run(Random::new(self.random.bits()), self.plan.workload.act_every > Micros(0));
         self.spawn(run.map(move |result| *ended.borrow_mut() = Some(result)));
     }
 

@@ -168,7 +168,7 @@ impl Cluster {
                 self.stats.checkpoints += 1;
                 self.trace.note(self.now, || format!("{node}         s{shard} checkpointed at {slot}"));
                 host.handle_checkpointed(shard, slot);
-                if self.plan.trim_eagerly {
+                if self.plan.settings.trim_eagerly {
                     host.handle_laggard(shard, slot, true);
                 }
             }
@@ -238,12 +238,12 @@ impl Cluster {
 
     /// Runs or schedules a turn for a node that has received input.
     pub(super) fn wake_machine(&mut self, node: NodeId) {
-        if self.plan.turn_delay == Micros(0) {
+        if self.plan.settings.turn_delay == Micros(0) {
             return self.turn(node);
         }
         let machine = &mut self.machines[index(node)];
         if machine.schedule_turn() {
-            let at = self.now.plus(Micros(self.random.between(1, self.plan.turn_delay.0)));
+            let at = self.now.plus(Micros(self.random.between(1, self.plan.settings.turn_delay.0)));
             self.queue.schedule(at, Event::Turn(node, machine.generation()));
         }
     }

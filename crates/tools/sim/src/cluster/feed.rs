@@ -161,7 +161,7 @@ impl Cluster {
             failure,
         };
         let (service, random) = (Rc::clone(self.feed.insert(Rc::new(service))), Random::new(self.random.bits()));
-        self.spawn(service.supervise(plan, self.plan.memory_bytes, random));
+        self.spawn(service.supervise(plan, self.plan.settings.memory_bytes, random));
     }
 
     /// The events that the feed's consumer has received.

@@ -42,9 +42,9 @@ impl Cluster {
             self.plan.sabotage.alter_checkpoint(&mut stored.head);
         }
         self.count_start(node, &found);
-        if self.plan.retune_on_restart {
+        if self.plan.settings.retune_on_restart {
             let election_timeout =
-                *self.random.pick(&[1, 1, 2, MAX_RETUNING]) * self.plan.tunings[index(node)].election_timeout;
+                *self.random.pick(&[1, 1, 2, MAX_RETUNING]) * self.plan.settings.tunings[index(node)].election_timeout;
             let lease_grant = election_timeout / self.random.between(1, 5);
             let leases = self.random.chance(900_000);
             self.machines[index(node)].tune(Tuning { election_timeout, lease_grant, leases });

@@ -87,7 +87,7 @@ impl Cluster {
         self.network.heal();
         self.network.clear_faults();
         self.repair_disks();
-        self.plan.trim_eagerly = false;
+        self.plan.settings.trim_eagerly = false;
         self.backups.repair();
         if let Some(service) = &self.feed {
             service.has_faults.set(false);
@@ -113,7 +113,7 @@ impl Cluster {
 
     /// Ends the players' random workload.
     pub fn stop_playing(&mut self) {
-        self.plan.act_until = self.now;
+        self.plan.workload.act_until = self.now;
     }
 
     /// When all faults were repaired, if they were.
@@ -142,7 +142,9 @@ impl Cluster {
         });
         let blocker = blocker.map(|what| (what, self.cluster_deadline(since)));
         match blocker.or_else(|| Some((self.tools_blocker(since)?, self.tools_deadline(since)))) {
-            None if self.now >= self.plan.min_duration && self.stats.commands >= self.plan.min_commands => {
+            None if self.now >= self.plan.limits.min_duration
+                && self.stats.commands >= self.plan.workload.min_commands =>
+            {
                 self.recovery.complete = true;
                 return;
             }
@@ -178,7 +180,7 @@ impl Cluster {
     /// change of members, but no later than that period after the repair.
     fn cluster_deadline(&self, repaired_at: Time) -> Time {
         let start = self.recovery.reconfigured_at.clamp(repaired_at, repaired_at.plus(STABLE_PERIOD));
-        start.plus(self.plan.recovery_timeout)
+        start.plus(self.plan.limits.recovery_timeout)
     }
 
     /// A tool whose request was lost just before the repair does nothing until that request times out.
@@ -240,8 +242,8 @@ impl Cluster {
                 if let Some((player, chunk)) = land.and_then(|land| land.lapsed().next()) {
                     return Some(format!("{node} still has the lapsed land of {player} in {chunk:?}"));
                 }
-                let reports =
-                    self.plan.estate_index && replica.is_some_and(|it| it.state().level() >= FeatureLevel::FOURTH);
+                let reports = self.plan.features.estate_index
+                    && replica.is_some_and(|it| it.state().level() >= FeatureLevel::FOURTH);
                 if reports && land.is_some_and(Land::owes_estate_reports) {
                     return Some(format!("{node} still owes reports to the estate index for shard {}", info.shard));
                 }
@@ -299,7 +301,7 @@ impl Cluster {
                 }
             }
         }
-        if self.plan.estate_index {
+        if self.plan.features.estate_index {
             self.oracle.check_final_estates(self.now, &lands);
         }
         self.check_final_revocations();

@@ -169,7 +169,7 @@ impl Cluster {
         let has_leases = self
             .member_machines()
             .map(Machine::tuning)
-            .all(|tuning| tuning.leases && tuning.lease_grant >= 2 * self.plan.probe_every);
+            .all(|tuning| tuning.leases && tuning.lease_grant >= 2 * self.plan.settings.probe_every);
         let chunks = self.oracle.touched_chunks();
         let land_of = |shard| self.member_machines().find_map(|machine| self.land(shard, machine.id(), &chunks).ok());
         let lands: BTreeMap<_, Land> =

@@ -31,7 +31,7 @@ pub(super) struct Watch {
 impl Cluster {
     /// Starts, moves or polls a player's watch, if the player is a watcher.
     pub(super) fn update_watch(&mut self, number: PlayerNo) {
-        if number >= self.plan.watchers {
+        if number >= self.plan.workload.watchers {
             return;
         }
         if self.watches[number].is_none() || self.random.chance(MOVE_PPM) {

@@ -96,7 +96,7 @@ impl Machine {
             nodes: self.nodes.clone(),
             roster: self.metadata.roster.clone(),
             policies: plan.policies(self.has_divergent_policy.then_some(1)),
-            replace_after_s: plan.replace_after_s,
+            replace_after_s: plan.policy.replace_after_s,
             key: key_of(self.id),
             may_found: mark.is_none_or(|(disk, _)| disk == self.incarnation),
             former_world: mark.and_then(|(_, world)| world),
@@ -110,20 +110,20 @@ impl Machine {
             is_founding_final: self.founding.is_some(),
             first_map: map,
             map: known,
-            snapshot_rate: plan.snapshot_rate,
-            snapshot_retention: plan.snapshot_kept,
-            memory_bytes: plan.memory_bytes,
-            turn_fields: plan.turn_fields,
+            snapshot_rate: plan.settings.snapshot_rate,
+            snapshot_retention: plan.settings.snapshot_kept,
+            memory_bytes: plan.settings.memory_bytes,
+            turn_fields: plan.settings.turn_fields,
             rules: plan.rules(),
-            probe_interval: plan.probe_every,
+            probe_interval: plan.settings.probe_every,
             election_timeout,
             lease_grant,
             leases,
-            clock_drift_ppm: plan.clock_drift_ppm,
+            clock_drift_ppm: plan.settings.clock_drift_ppm,
             quarantine,
-            checkpoint_bytes: plan.checkpoint_bytes,
-            audit_interval: plan.audit_interval,
-            estate_interval: plan.estate_index.then_some(shard::ESTATE_INTERVAL),
+            checkpoint_bytes: plan.settings.checkpoint_bytes,
+            audit_interval: plan.features.audit_interval,
+            estate_interval: plan.features.estate_index.then_some(shard::ESTATE_INTERVAL),
             workers: plan.workers.clone(),
             random_seed: random.bits(),
             report: about(self.id, plan),
@@ -131,7 +131,7 @@ impl Machine {
         };
         let applied = shards.iter().map(|shard| (shard.info.shard, shard.recovered.applied)).collect();
         let host = Host::new(config, shards, self.now(time))?;
-        let (auditor, leads) = (NodeAuditor::new(self.clock, plan.clock_drift_ppm), BTreeMap::new());
+        let (auditor, leads) = (NodeAuditor::new(self.clock, plan.settings.clock_drift_ppm), BTreeMap::new());
         self.process = Some(Process {
             host,
             auditor,

@@ -16,7 +16,7 @@ impl Plan {
         for &from in &nodes {
             for &to in &nodes {
                 let is_local = self.region_of(from) == self.region_of(to);
-                let one_way = &mut self.latency[index(from)][index(to)];
+                let one_way = &mut self.network.latency[index(from)][index(to)];
                 *one_way = if is_local { MS.min(*one_way) } else { (20 * MS).max(*one_way) };
             }
         }
@@ -40,11 +40,15 @@ impl Plan {
 
     /// The policies in a world file that asks for this many `replicas`.
     pub fn policies(&self, replicas: Option<usize>) -> PolicyBook {
-        let mut entry =
-            PolicyEntry { replicas, quorum: Some(self.deciding), split: self.split, ..PolicyEntry::default() };
+        let mut entry = PolicyEntry {
+            replicas,
+            quorum: Some(self.policy.deciding),
+            split: self.policy.split,
+            ..PolicyEntry::default()
+        };
         if self.zones {
             let shares = self.node_ids().filter_map(|node| Some((self.region_of(node).parse().ok()?, 1))).collect();
-            (entry.home, entry.survive) = (Some(HomePolicy::Shares(shares)), Some(self.survive));
+            (entry.home, entry.survive) = (Some(HomePolicy::Shares(shares)), Some(self.policy.survive));
         }
         PolicyBook { reads: Vec::new(), policies: vec![entry] }
     }

@@ -60,13 +60,15 @@ impl Setting {
     pub fn start(&self, seed: u64, players_per_region: usize) -> Result<Cluster, String> {
         let nodes = u32::try_from(NODES.len()).expect("eight");
         let plan = Plan {
-            players: players_per_region * NODES.len(),
             // The nodes do not tell the controller their regions, or it would soon move a distant leader back.
             regions: 1,
-            latency: self.one_way.clone(),
             releases: Releases::Newest,
             ..Plan::quiet(seed, nodes, VOTERS, 1)
-        };
+        }
+        .with(|plan| {
+            plan.workload.players = players_per_region * NODES.len();
+            plan.network.latency = self.one_way.clone();
+        });
         let mut cluster = Cluster::new(plan, false);
         let is_ready = |cluster: &Cluster| {
             cluster.leader(test_world::shard(0)).is_some() && cluster.players().iter().all(Player::is_connected)

@@ -9,7 +9,7 @@ use wire::{Answer, AnswerBody, Receipt, Reply};
 
 /// Three audited nodes. The clock of n3 drifts by this much.
 fn audited_cluster(drift_ppm: i64) -> Cluster {
-    let mut plan = Plan { audit_interval: Some(10 * MS), ..quiet(7, 3, 3, 1) };
+    let mut plan = quiet(7, 3, 3, 1).with(|plan| plan.features.audit_interval = Some(10 * MS));
     plan.clocks[2].drift_ppm = drift_ppm;
     managed_cluster_of(plan)
 }

@@ -7,7 +7,7 @@ use sim::player::Operation;
 use world::{Command, FieldId};
 
 fn limited(split: SplitLimits) -> Cluster {
-    managed_cluster_of(Plan { split, ..quiet(7, 3, 3, 1) })
+    managed_cluster_of(quiet(7, 3, 3, 1).with(|plan| plan.policy.split = split))
 }
 
 fn shards(cluster: &Cluster) -> usize {
@@ -31,7 +31,9 @@ fn scattered(cluster: &Cluster) -> Vec<FieldId> {
 #[test]
 fn a_growing_shard_is_split_during_a_backup_until_every_part_is_within_the_limit() {
     let split = SplitLimits { fields: Some(12), per_s: None };
-    let mut cluster = managed_cluster_of(Plan { split, backups: Some(BackupPlan::default()), ..quiet(7, 3, 3, 1) });
+    let mut cluster = managed_cluster_of(
+        Plan { backups: Some(BackupPlan::default()), ..quiet(7, 3, 3, 1) }.with(|plan| plan.policy.split = split),
+    );
     claim_many(&mut cluster, 12);
     cluster.run_for(15 * SECOND);
     assert_eq!(shards(&cluster), 1);

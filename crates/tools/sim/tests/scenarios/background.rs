@@ -10,7 +10,7 @@ use wire::peer::PeerMessage;
 use world::{Command, CropId, FieldId};
 
 fn wide_cluster() -> Cluster {
-    let mut cluster = managed_cluster_of(Plan { estate_index: true, ..quiet(7, 8, 3, 8) });
+    let mut cluster = managed_cluster_of(quiet(7, 8, 3, 8).with(|plan| plan.features.estate_index = true));
     must_do(&mut cluster, 0, Operation::Command(Command::Register));
     cluster
 }
@@ -130,7 +130,10 @@ fn an_acknowledgement_from_before_a_merge_does_not_cover_the_other_shards_report
 
 #[test]
 fn a_shard_that_is_down_for_an_hour_costs_its_senders_no_slots_and_delays_no_other_report() {
-    let plan = Plan { estate_index: true, skips_idle_turns: true, players: 8, ..quiet(7, 2, 1, 2) };
+    let plan = Plan { skips_idle_turns: true, ..quiet(7, 2, 1, 2) }.with(|plan| {
+        plan.features.estate_index = true;
+        plan.workload.players = 8;
+    });
     let mut cluster = managed_cluster_of(plan);
     let [near, far] = [1, 2].map(|shard| (0..8).find(|it| wallet_of(&cluster, *it) == ShardId(shard)).unwrap());
     cluster.crash(N2);
@@ -149,7 +152,10 @@ fn a_shard_that_is_down_for_an_hour_costs_its_senders_no_slots_and_delays_no_oth
 
 #[test]
 fn the_acknowledgements_of_a_burst_and_of_its_straggler_are_not_deferred_for_a_second() {
-    let mut cluster = managed_cluster_of(Plan { estate_index: true, players: 33, ..quiet(7, 3, 3, 4) });
+    let mut cluster = managed_cluster_of(quiet(7, 3, 3, 4).with(|plan| {
+        plan.features.estate_index = true;
+        plan.workload.players = 33;
+    }));
     let is_settled = |cluster: &Cluster| land(cluster, ShardId(1)).is_some_and(|land| !land.owes_estate_reports());
     for players in [0..32, 32..33] {
         for player in players {

@@ -24,7 +24,8 @@ struct Followed {
 
 impl Followed {
     fn new(sabotage: Sabotage, backups: BackupPlan) -> Self {
-        let mut cluster = managed_cluster_of(Plan { players: 2, sabotage, ..Plan::quiet(7, 3, 3, 8) });
+        let mut cluster =
+            managed_cluster_of(Plan { sabotage, ..Plan::quiet(7, 3, 3, 8) }.with(|plan| plan.workload.players = 2));
         let homes = [0, 1].map(|player| wallet_of(&cluster, player));
         let others: Vec<ShardId> = (1..=8).map(ShardId).filter(|shard| !homes.contains(shard)).collect();
         let fields = [0, 1].map(|player| field_of(&cluster, others[player], 0));
@@ -189,7 +190,7 @@ fn while_the_store_is_unreachable_the_nodes_report_the_true_age_of_the_last_poin
 
 #[test]
 fn a_log_that_was_truncated_too_early_leads_to_a_new_base() {
-    let mut cluster = managed_cluster_of(Plan { checkpoint_bytes: 300, ..quiet(7, 3, 3, 1) });
+    let mut cluster = managed_cluster_of(quiet(7, 3, 3, 1).with(|plan| plan.settings.checkpoint_bytes = 300));
     cluster.start_backups(BackupPlan::default());
     await_point(&mut cluster);
     // A node that restarts waits two minutes for the hold.
@@ -208,7 +209,7 @@ fn a_log_that_was_truncated_too_early_leads_to_a_new_base() {
 
 #[test]
 fn a_lagging_archiver_needs_no_new_base_after_a_merge_and_a_restart() {
-    let mut cluster = managed_cluster_of(Plan { checkpoint_bytes: 300, ..quiet(7, 3, 3, 1) });
+    let mut cluster = managed_cluster_of(quiet(7, 3, 3, 1).with(|plan| plan.settings.checkpoint_bytes = 300));
     let child = split(&mut cluster, SHARD);
     cluster.start_backups(BackupPlan::default());
     await_point(&mut cluster);
@@ -302,7 +303,7 @@ fn files_that_expire_under_an_archiver_lead_to_a_new_base_within_a_minute() {
 #[test]
 fn a_long_interval_stores_few_records_and_keeps_its_hold() {
     let schedule = Schedule { round_interval: Duration::from_secs(150), ..Schedule::default() };
-    let mut cluster = managed_cluster_of(Plan { checkpoint_bytes: 300, ..quiet(7, 3, 3, 1) });
+    let mut cluster = managed_cluster_of(quiet(7, 3, 3, 1).with(|plan| plan.settings.checkpoint_bytes = 300));
     cluster.start_backups(BackupPlan { schedule, ..BackupPlan::default() });
     await_point(&mut cluster);
     cluster.run_for(130 * SECOND);

@@ -21,7 +21,7 @@ struct Farm {
 
 impl Farm {
     fn new() -> Self {
-        let mut cluster = managed_cluster_of(Plan { changes: true, ..quiet(7, 3, 3, 4) });
+        let mut cluster = managed_cluster_of(quiet(7, 3, 3, 4).with(|plan| plan.features.changes = true));
         let fields = cluster.pools().iter().filter_map(|pool| pool.field(100));
         let field = fields
             .into_iter()

@@ -50,7 +50,7 @@ fn a_claim_retried_at_a_new_leader_gets_its_first_outcome() {
 #[test]
 fn a_late_duplicate_of_a_claim_gets_the_first_outcome_and_changes_nothing() {
     let options = client_proto::Options { request_timeout: Duration::from_secs(9), ..Default::default() };
-    let mut cluster = cluster_of(Plan { options, ..quiet(3, 3, 3, 1) });
+    let mut cluster = cluster_of(quiet(3, 3, 3, 1).with(|plan| plan.workload.options = options));
     let field = field(&cluster, 0);
     // The client sends nothing else, so its floor stays low and the leader remembers the outcome.
     let answers = Rc::new(Cell::new(0));

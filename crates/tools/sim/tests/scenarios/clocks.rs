@@ -70,7 +70,7 @@ fn a_leaders_clock_that_is_a_day_off_does_not_move_log_time() {
 #[test]
 fn a_client_whose_attempts_overlap_learns_a_log_time_that_is_a_day_ahead() {
     let mut plan = quiet(7, 3, 3, 1);
-    plan.options.attempt_timeout = Duration::from_millis(300);
+    plan.workload.options.attempt_timeout = Duration::from_millis(300);
     let mut cluster = cluster_of(plan);
     for ahead in [24 * 60 * MINUTE, 0] {
         crash_all(&mut cluster, [N1, N2, N3]);

@@ -10,7 +10,7 @@ use world::{Acorns, Command};
 #[test]
 fn a_camp_in_an_idle_shard_lapses_and_its_owner_gets_a_free_one_again() {
     let commons = Some(CommonsPlan { lapses_after_h: 1 });
-    let mut cluster = managed_cluster_of(Plan { commons, ..quiet(7, 3, 3, 2) });
+    let mut cluster = managed_cluster_of(quiet(7, 3, 3, 2).with(|plan| plan.features.commons = commons));
     let field = field(&cluster, 0);
     // Only a first camp costs less than 5.
     let found_camp = Operation::Command(Command::build(field, CAMP, Acorns(1)));
@@ -29,7 +29,7 @@ fn a_camp_in_an_idle_shard_lapses_and_its_owner_gets_a_free_one_again() {
 
 #[test]
 fn a_new_rule_book_keeps_the_mechanics_with_which_the_world_was_founded() {
-    let plan = Plan { commons: Some(CommonsPlan { lapses_after_h: 1 }), ..quiet(7, 3, 3, 1) };
+    let plan = quiet(7, 3, 3, 1).with(|plan| plan.features.commons = Some(CommonsPlan { lapses_after_h: 1 }));
     let mut rules = plan.rules();
     let mut cluster = managed_cluster_of(plan);
 

@@ -15,7 +15,7 @@ struct Farm {
 
 impl Farm {
     fn new() -> Self {
-        let mut cluster = managed_cluster_of(Plan { players: 2, ..Plan::quiet(7, 3, 3, 8) });
+        let mut cluster = managed_cluster_of(Plan::quiet(7, 3, 3, 8).with(|plan| plan.workload.players = 2));
         let homes = [0, 1].map(|player| wallet_of(&cluster, player));
         let shards: Vec<_> = cluster.map().shards().iter().map(|info| info.shard).collect();
         let other = shards.into_iter().find(|shard| !homes.contains(shard)).expect("there are eight");

@@ -42,8 +42,14 @@ struct Meter {
 
 impl Meter {
     fn new(estate_index: bool) -> Self {
-        let plan = Plan { players: PLAYERS + 1, estate_index, subscriptions: true, ..quiet(7, NODES, 3, SHARDS) };
-        let mut cluster = managed_cluster_of(Plan { skips_idle_turns: true, turn_delay: Micros(100), ..plan });
+        let plan = quiet(7, NODES, 3, SHARDS).with(|plan| {
+            plan.workload.players = PLAYERS + 1;
+            plan.features.estate_index = estate_index;
+            plan.features.subscriptions = true;
+        });
+        let mut cluster = managed_cluster_of(
+            Plan { skips_idle_turns: true, ..plan }.with(|plan| plan.settings.turn_delay = Micros(100)),
+        );
 
         for player in 0..PLAYERS {
             must_do(&mut cluster, player, Operation::Command(Command::Register));

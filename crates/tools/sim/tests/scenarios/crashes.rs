@@ -15,7 +15,13 @@ fn under_load(seed: u64, script: Vec<(Time, Fault)>) -> Plan {
     }
     let end = Time(20 * SECOND);
     let script = script.into_iter().chain([(end, Fault::RepairAll)]).collect();
-    Plan { players: 6, hot_fields: 3, act_every: 100 * MS, act_until: end, min_commands: 500, script, ..plan }
+    Plan { script, ..plan }.with(|plan| {
+        plan.workload.players = 6;
+        plan.workload.hot_fields = 3;
+        plan.workload.act_every = 100 * MS;
+        plan.workload.act_until = end;
+        plan.workload.min_commands = 500;
+    })
 }
 
 fn assert_passes(plan: Plan, check_stats: impl FnOnce(&sim::stats::Stats)) {
@@ -51,7 +57,7 @@ fn tails_torn_by_power_failures_lose_nothing_acknowledged() {
             script.extend([(at, Fault::Crash(node)), (at.plus(80 * MS), Fault::Start(node))]);
         }
         let mut plan = under_load(seed, script);
-        plan.act_every = 50 * MS;
+        plan.workload.act_every = 50 * MS;
         plan.disks.iter_mut().for_each(|disk| disk.sync = 15 * MS);
         assert_passes(plan, |stats| torn += stats.partly_torn);
     }
@@ -67,7 +73,7 @@ fn power_failures_around_checkpoints_and_log_trimming_lose_nothing() {
             let (at, node) = (Time(SECOND + nth * 700 * MS + seed * 7 * MS), ALL[usize::try_from(nth % 3).unwrap()]);
             script.extend([(at, Fault::Crash(node)), (at.plus(60 * MS), Fault::Start(node))]);
         }
-        let plan = Plan { checkpoint_bytes: 400, ..under_load(seed, script) };
+        let plan = under_load(seed, script).with(|plan| plan.settings.checkpoint_bytes = 400);
         assert_passes(plan, |stats| {
             from_checkpoint += stats.from_checkpoint;
             trimmed += stats.releases;
@@ -80,7 +86,10 @@ fn power_failures_around_checkpoints_and_log_trimming_lose_nothing() {
 #[test]
 fn a_crash_between_checkpoint_and_log_trim_loses_nothing() {
     // Turns are delayed, so that a node can crash between a disk completion and the turn that handles it.
-    let mut cluster = cluster_of(Plan { checkpoint_bytes: 200, turn_delay: 5 * MS, ..quiet(5, 3, 3, 1) });
+    let mut cluster = cluster_of(quiet(5, 3, 3, 1).with(|plan| {
+        plan.settings.checkpoint_bytes = 200;
+        plan.settings.turn_delay = 5 * MS;
+    }));
     let (before, released) = (cluster.stats().checkpoints, cluster.stats().releases);
     let mut nth = 0;
     loop {

@@ -74,7 +74,7 @@ fn the_archive_supplies_what_only_the_lost_nodes_had() {
 
 #[test]
 fn a_payment_whose_harvest_is_lost_is_reported_and_its_number_is_not_used_again() {
-    let mut cluster = managed_cluster_of(Plan { players: 2, ..Plan::quiet(7, 5, 3, 8) });
+    let mut cluster = managed_cluster_of(Plan::quiet(7, 5, 3, 8).with(|plan| plan.workload.players = 2));
     let (player, wallet) = (name(&cluster, 0), wallet_of(&cluster, 0));
     // Two nodes that are a majority of the field's shard, and not of the wallet's.
     let outside =
@@ -158,9 +158,9 @@ fn an_archiver_that_reads_the_same_checkpoint_does_not_end_the_recoverys_transfe
 
 #[test]
 fn a_checkpoint_stays_pinned_while_a_slow_disk_reads_it() {
-    let mut plan = Plan { snapshot_kept: 100 * MS, ..quiet(7, 3, 3, 1) };
+    let mut plan = quiet(7, 3, 3, 1).with(|plan| plan.settings.snapshot_kept = 100 * MS);
     let survivor = &mut plan.disks[2];
-    survivor.pages = 2 * plan.snapshot_kept / survivor.sync;
+    survivor.pages = 2 * plan.settings.snapshot_kept / survivor.sync;
     let mut cluster = managed_cluster_of(plan);
     claim_many(&mut cluster, 40);
 

@@ -75,7 +75,7 @@ fn a_failed_sync_stops_the_leader_and_the_others_take_over() {
 fn a_corrupt_disk_is_replaced_and_its_node_votes_again() {
     let mut found_at_start = 0;
     for seed in 0..8 {
-        let mut cluster = cluster_of(Plan { checkpoint_bytes: 600, ..quiet(seed, 3, 3, 1) });
+        let mut cluster = cluster_of(quiet(seed, 3, 3, 1).with(|plan| plan.settings.checkpoint_bytes = 600));
         claim_many(&mut cluster, 8);
         let before = incarnation(&cluster, N2);
         assert!((0..50).any(|_| cluster.corrupt(N2)), "there is data to corrupt");
@@ -200,7 +200,7 @@ fn a_joining_node_accepts_peers_whose_disks_were_replaced_since_it_met_them() {
 #[test]
 fn the_simulator_wipes_no_disk_that_a_pending_configuration_change_needs() {
     // Turns are delayed, so that the change is still unwritten below.
-    let mut cluster = cluster_of(Plan { turn_delay: Micros(300), ..quiet(7, 3, 3, 1) });
+    let mut cluster = cluster_of(quiet(7, 3, 3, 1).with(|plan| plan.settings.turn_delay = Micros(300)));
     claim_nth(&mut cluster, 0, 0);
     let leader = leader(&cluster).expect("claims are served");
     let others: Vec<NodeId> = [N1, N2, N3].into_iter().filter(|node| *node != leader).collect();
@@ -216,7 +216,9 @@ fn the_simulator_wipes_no_disk_that_a_pending_configuration_change_needs() {
 #[test]
 fn the_recovery_time_out_starts_when_slow_disks_have_finished_their_jobs() {
     let slow = DiskSpeed { sync: 10 * MS, jitter: Micros(1), pages: 1_000 };
-    let mut cluster = cluster_of(Plan { disks: vec![slow; 3], checkpoint_bytes: 1, ..Plan::quiet(7, 3, 3, 1) });
+    let mut cluster = cluster_of(
+        Plan { disks: vec![slow; 3], ..Plan::quiet(7, 3, 3, 1) }.with(|plan| plan.settings.checkpoint_bytes = 1),
+    );
     claim_nth(&mut cluster, 0, 0);
     let now = cluster.now();
     cluster.repair_all();

@@ -14,7 +14,10 @@ use wire::peer::PeerMessage;
 use world::{Acorns, Command, EventKind, TradeId};
 
 fn followed(sabotage: Sabotage, max_lifetime: Option<Micros>) -> Cluster {
-    follow(managed_cluster_of(Plan { players: 2, sabotage, ..Plan::quiet(7, 3, 3, 4) }), max_lifetime)
+    follow(
+        managed_cluster_of(Plan { sabotage, ..Plan::quiet(7, 3, 3, 4) }.with(|plan| plan.workload.players = 2)),
+        max_lifetime,
+    )
 }
 
 fn follow(mut cluster: Cluster, max_lifetime: Option<Micros>) -> Cluster {
@@ -137,7 +140,10 @@ fn a_lost_event_and_a_repeated_one_are_detected() {
 /// The feed of a service that fetches a trade, and the merge of two of its shards, in one round.
 fn trade_during_a_merge(threads: usize) -> Vec<FeedEvent> {
     let workers = pool::start(threads.try_into().expect("not zero"), 0).expect("threads start");
-    let mut cluster = follow(managed_cluster_of(Plan { players: 2, workers, ..Plan::quiet(7, 3, 3, 4) }), None);
+    let mut cluster = follow(
+        managed_cluster_of(Plan { workers, ..Plan::quiet(7, 3, 3, 4) }.with(|plan| plan.workload.players = 2)),
+        None,
+    );
     let parent = (1..=4)
         .map(ShardId)
         .find(|shard| [0, 1].iter().all(|player| wallet_of(&cluster, *player) != *shard))
@@ -178,7 +184,7 @@ fn a_trade_is_replayed_on_three_threads_causes_first_while_two_of_its_shards_mer
 
 #[test]
 fn a_round_asks_each_node_once_however_many_shards_have_changed() {
-    let mut cluster = follow(managed_cluster_of(Plan { players: 2, ..Plan::quiet(7, 3, 3, 32) }), None);
+    let mut cluster = follow(managed_cluster_of(Plan::quiet(7, 3, 3, 32).with(|plan| plan.workload.players = 2)), None);
     cluster.start_backups(BackupPlan::default());
     await_point(&mut cluster);
     cluster.interceptor().calls(|_, _| Delivery::Drop);

@@ -34,7 +34,7 @@ pub const N5: NodeId = NodeId(5);
 
 /// A plan without faults, with a client near every node.
 pub fn quiet(seed: u64, nodes: u32, voters: usize, shards: u32) -> Plan {
-    Plan { players: nodes as usize, ..Plan::quiet(seed, nodes, voters, shards) }
+    Plan::quiet(seed, nodes, voters, shards).with(|plan| plan.workload.players = nodes as usize)
 }
 
 /// A quiet cluster of one shard, led by n1, with a client near every node.

@@ -45,7 +45,7 @@ fn an_answer_sent_after_its_lease_or_bound_has_expired_becomes_a_refusal() {
 
 #[test]
 fn the_status_shows_leaders_reachable_peers_and_lag() {
-    let mut cluster = cluster_of(Plan { checkpoint_bytes: 100, ..quiet(7, 3, 3, 1) });
+    let mut cluster = cluster_of(quiet(7, 3, 3, 1).with(|plan| plan.settings.checkpoint_bytes = 100));
     for nth in 0..6 {
         claim_nth(&mut cluster, 0, nth);
         cluster.run_for(SECOND);

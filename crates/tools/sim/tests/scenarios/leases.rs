@@ -26,14 +26,18 @@ fn n1_reads_while_n3_claims(cluster: &mut Cluster, contested: FieldId) {
 fn strong_reads_are_never_stale_during_repeated_leadership_transfers() {
     let (mut transfers, mut reads) = (0, 0);
     for seed in 0..10 {
-        let mut plan = Plan { players: 6, hot_fields: 1, act_every: 20 * MS, ..Plan::quiet(seed, 3, 3, 1) };
+        let mut plan = Plan::quiet(seed, 3, 3, 1).with(|plan| {
+            plan.workload.players = 6;
+            plan.workload.hot_fields = 1;
+            plan.workload.act_every = 20 * MS;
+        });
         let end = Time(15 * SECOND);
         for nth in 0..40 {
             let to = [N1, N2, N3][usize::try_from((nth + seed) % 3).expect("small")];
             plan.script.push((Time(SECOND + nth * 311 * MS), Fault::Transfer(0, to)));
         }
         plan.script.push((end, Fault::RepairAll));
-        let report = run(Plan { act_until: end, ..plan }, false);
+        let report = run(plan.with(|plan| plan.workload.act_until = end), false);
         assert_eq!(report.failure, None, "seed {seed}");
         transfers += report.stats.transfers;
         reads += report.stats.reads;
@@ -269,7 +273,7 @@ fn a_voter_with_a_new_disk_counts_for_leases_again_and_retransmissions_stop() {
 fn an_isolated_leader_gets_no_lease_from_a_voters_new_disk() {
     // n1 leads, and is slow to notice that it reaches no other node.
     let mut plan = quiet(7, 3, 3, 1);
-    plan.tunings[index(N1)].election_timeout = 20 * SECOND;
+    plan.settings.tunings[index(N1)].election_timeout = 20 * SECOND;
     let mut cluster = cluster_of(plan);
     let contested = field(&cluster, 0);
     if leader(&cluster) != Some(N1) {

@@ -43,7 +43,10 @@ fn an_archiver_that_never_gets_a_base_is_detected() {
 
 #[test]
 fn the_repair_ends_the_log_pressure_that_overrides_an_archivers_hold() {
-    let plan = Plan { trim_eagerly: true, checkpoint_bytes: 1, ..quiet(7, 3, 3, 1) };
+    let plan = quiet(7, 3, 3, 1).with(|plan| {
+        plan.settings.trim_eagerly = true;
+        plan.settings.checkpoint_bytes = 1;
+    });
     let mut cluster = managed_cluster_of(plan);
     cluster.interceptor().calls(|_, _| Delivery::Delay(300 * MS));
     cluster.start_backups(BackupPlan::default());
@@ -64,7 +67,7 @@ fn the_repair_ends_the_log_pressure_that_overrides_an_archivers_hold() {
 #[test]
 fn confirmations_in_step_with_the_check_are_not_taken_for_retransmissions() {
     let mut plan = quiet(7, 3, 3, 1);
-    plan.tunings.iter_mut().for_each(|tuning| tuning.leases = false);
+    plan.settings.tunings.iter_mut().for_each(|tuning| tuning.leases = false);
     let mut cluster = managed_cluster_of(plan);
     cluster.interceptor().frames(|_, _, _| Delivery::Delay(50 * MS));
     let schedule = Schedule { round_interval: Duration::from_millis(250), ..Schedule::default() };
@@ -80,7 +83,7 @@ fn confirmations_in_step_with_the_check_are_not_taken_for_retransmissions() {
 
 #[test]
 fn a_rebalance_that_begins_once_the_nodes_are_stable_may_finish() {
-    let mut cluster = managed_cluster_of(Plan { min_duration: Time(60 * SECOND), ..quiet(7, 4, 3, 8) });
+    let mut cluster = managed_cluster_of(quiet(7, 4, 3, 8).with(|plan| plan.limits.min_duration = Time(60 * SECOND)));
     order(&mut cluster, DirectoryAsk::Begin(Task::Drain(N4)));
     assert!(cluster.run_until(20 * SECOND, |cluster| cluster.machine(N4).host().unwrap().replicas().count() == 0));
     cluster.crash(N4);
@@ -96,7 +99,7 @@ fn a_rebalance_that_begins_once_the_nodes_are_stable_may_finish() {
 
 #[test]
 fn a_rebalance_after_a_recovery_without_a_majority_may_finish() {
-    let mut cluster = managed_cluster_of(Plan { min_duration: Time(60 * SECOND), ..quiet(7, 5, 3, 1) });
+    let mut cluster = managed_cluster_of(quiet(7, 5, 3, 1).with(|plan| plan.limits.min_duration = Time(60 * SECOND)));
     for _ in 0..3 {
         split(&mut cluster, SHARD);
     }
@@ -118,8 +121,8 @@ fn a_rebalance_after_a_recovery_without_a_majority_may_finish() {
 
 #[test]
 fn a_leader_that_waits_for_a_chunk_is_reported_within_its_election_timeouts() {
-    let mut plan = Plan { checkpoint_bytes: 1, ..quiet(7, 3, 3, 1) };
-    plan.tunings.iter_mut().for_each(|tuning| tuning.election_timeout = 3 * SECOND);
+    let mut plan = quiet(7, 3, 3, 1).with(|plan| plan.settings.checkpoint_bytes = 1);
+    plan.settings.tunings.iter_mut().for_each(|tuning| tuning.election_timeout = 3 * SECOND);
     // The logs are fast, but each page takes half a minute.
     plan.disks.fill(DiskSpeed { sync: MS, jitter: Micros(1), pages: 30_000 });
     let mut cluster = managed_cluster_of(plan);
@@ -141,7 +144,10 @@ fn a_leader_that_waits_for_a_chunk_is_reported_within_its_election_timeouts() {
 
 #[test]
 fn the_final_check_waits_until_a_slow_disk_has_stored_a_merge() {
-    let mut plan = Plan { checkpoint_bytes: 1, memory_bytes: 1, ..quiet(7, 3, 3, 1) };
+    let mut plan = quiet(7, 3, 3, 1).with(|plan| {
+        plan.settings.checkpoint_bytes = 1;
+        plan.settings.memory_bytes = 1;
+    });
     plan.disks[2].pages = SECOND / plan.disks[2].sync;
     let mut cluster = managed_cluster_of(plan);
     let child = split(&mut cluster, SHARD);

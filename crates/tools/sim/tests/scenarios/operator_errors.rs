@@ -11,7 +11,8 @@ fn directory(cluster: &Cluster) -> &Directory {
 
 /// A cluster whose nodes all know the cluster record.
 fn recorded(nodes: u32, sabotage: Sabotage) -> Cluster {
-    let mut cluster = managed_cluster_of(Plan { players: 3, sabotage, ..Plan::quiet(7, nodes, 3, 1) });
+    let mut cluster =
+        managed_cluster_of(Plan { sabotage, ..Plan::quiet(7, nodes, 3, 1) }.with(|plan| plan.workload.players = 3));
     cluster.run_for(3 * SECOND);
     cluster
 }

@@ -14,7 +14,10 @@ fn busy_cluster(nodes: u32, shards: u32) -> Cluster {
     let timeout = std::time::Duration::from_mins(1);
     let options = Options { max_in_flight: 1 << 16, request_timeout: timeout, ..Options::default() };
     // Without jitter, messages arrive in order, as on a stream.
-    cluster_of(Plan { options, jitter: Micros(1), ..quiet(7, nodes, 3, shards) })
+    cluster_of(quiet(7, nodes, 3, shards).with(|plan| {
+        plan.workload.options = options;
+        plan.network.jitter = Micros(1);
+    }))
 }
 
 /// Submits `count` commands at once, and returns the slot of each.
@@ -142,7 +145,7 @@ fn counted(cluster: &mut Cluster) -> Rc<Cell<u64>> {
 fn strong_reads_under_a_lease_cost_no_message_between_replicas() {
     for (lease_grant, least, most) in [(SECOND, 0, 0), (MS, 1_000, u64::MAX)] {
         let mut plan = quiet(7, 3, 3, 1);
-        plan.tunings.iter_mut().for_each(|tuning| tuning.lease_grant = lease_grant);
+        plan.settings.tunings.iter_mut().for_each(|tuning| tuning.lease_grant = lease_grant);
         let mut cluster = cluster_of(plan);
         let field = claim_nth(&mut cluster, 0, 0);
         cluster.run_for(SECOND);

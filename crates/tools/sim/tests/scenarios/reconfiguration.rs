@@ -11,7 +11,11 @@ use wire::Change;
 fn configuration_changes_under_load_and_rolling_crashes_lose_nothing() {
     let (mut changes, mut joins) = (0, 0);
     for seed in 0..10 {
-        let mut plan = Plan { players: 6, hot_fields: 3, act_every: 60 * MS, ..Plan::quiet(seed, 5, 3, 2) };
+        let mut plan = Plan::quiet(seed, 5, 3, 2).with(|plan| {
+            plan.workload.players = 6;
+            plan.workload.hot_fields = 3;
+            plan.workload.act_every = 60 * MS;
+        });
         let end = Time(20 * SECOND);
         for nth in 0..90_u64 {
             let at = Time(SECOND + nth * 200 * MS);
@@ -24,7 +28,13 @@ fn configuration_changes_under_load_and_rolling_crashes_lose_nothing() {
         }
         plan.script.sort_by_key(|(at, _)| *at);
         plan.script.push((end, Fault::RepairAll));
-        let report = run(Plan { act_until: end, min_commands: 500, ..plan }, false);
+        let report = run(
+            plan.with(|plan| {
+                plan.workload.act_until = end;
+                plan.workload.min_commands = 500;
+            }),
+            false,
+        );
         assert_eq!(report.failure, None, "seed {seed}");
         changes += report.stats.reconfigurations;
         joins += report.stats.joins;

@@ -30,7 +30,10 @@ fn move_away(cluster: &mut Cluster, shard: ShardId) -> [NodeId; 3] {
 #[test]
 fn a_returning_replica_survives_a_crash_before_its_snapshot_is_complete() {
     for step in 0..6 {
-        let plan = Plan { checkpoint_bytes: 200, trim_eagerly: true, ..quiet(step, 5, 3, 1) };
+        let plan = quiet(step, 5, 3, 1).with(|plan| {
+            plan.settings.checkpoint_bytes = 200;
+            plan.settings.trim_eagerly = true;
+        });
         let mut cluster = cluster_of(plan);
         claim_many(&mut cluster, 40);
         add(&mut cluster, N4);
@@ -198,7 +201,7 @@ fn harvest_late(mut cluster: Cluster, late: Micros, happens: impl FnOnce(&mut Cl
 
 #[test]
 fn a_payment_delayed_past_a_move_of_the_wallets_shard_is_credited_once() {
-    let cluster = cluster_of(Plan { players: 12, ..Plan::quiet(7, 6, 3, 2) });
+    let cluster = cluster_of(Plan::quiet(7, 6, 3, 2).with(|plan| plan.workload.players = 12));
     harvest_late(cluster, 60 * SECOND, |cluster, wallet| {
         let home = cluster.map().shard_of(wallet).shard;
         let first = configuration(cluster, home);
@@ -213,7 +216,7 @@ fn a_payment_delayed_past_a_move_of_the_wallets_shard_is_credited_once() {
 
 #[test]
 fn a_payment_delayed_past_a_split_of_the_wallets_shard_is_credited_once() {
-    let cluster = managed_cluster_of(Plan { players: 12, ..Plan::quiet(7, 3, 3, 2) });
+    let cluster = managed_cluster_of(Plan::quiet(7, 3, 3, 2).with(|plan| plan.workload.players = 12));
     harvest_late(cluster, 10 * SECOND, |cluster, wallet| {
         let home = cluster.map().shard_of(wallet).shard;
         let child = split(cluster, home);

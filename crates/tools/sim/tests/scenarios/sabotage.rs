@@ -59,8 +59,12 @@ fn forged_votes_are_detected() {
 /// Repeatedly isolates the only shard's leader with its clients. Its clock is far too slow, so it notices late.
 fn cut_slow_leader_off(plan: &mut Plan) {
     let seed = plan.seed;
-    *plan = Plan { players: 6, hot_fields: 1, act_every: 60 * MS, ..Plan::quiet(seed, 3, 3, 1) };
-    plan.act_until = Time(20 * SECOND);
+    *plan = Plan::quiet(seed, 3, 3, 1).with(|plan| {
+        plan.workload.players = 6;
+        plan.workload.hot_fields = 1;
+        plan.workload.act_every = 60 * MS;
+    });
+    plan.workload.act_until = Time(20 * SECOND);
     for (clock, drift) in plan.clocks.iter_mut().zip([-400_000, 100_000, 100_000]) {
         clock.drift_ppm = drift;
     }
@@ -78,7 +82,7 @@ fn stale_reads_after_forged_confirmations_are_detected() {
         cut_slow_leader_off(plan);
         plan.sabotage = Sabotage::ForgedConfirmations;
         // No lease is ever long enough to be useful.
-        for tuning in &mut plan.tunings {
+        for tuning in &mut plan.settings.tunings {
             tuning.lease_grant = MS;
         }
     });
@@ -150,7 +154,7 @@ fn the_same_scripts_pass_without_sabotage() {
 fn a_replica_that_applies_at_another_feature_level_is_detected() {
     assert_detected(&["same state"], 20, Sabotage::ForgottenLevels, |plan| {
         plan.releases = Releases::Newest;
-        plan.checkpoint_bytes = 300;
+        plan.settings.checkpoint_bytes = 300;
         bounce(plan);
     });
 }
@@ -163,14 +167,14 @@ fn a_trade_of_changed_goods_is_detected() {
 
 #[test]
 fn points_that_a_payment_loses_are_detected() {
-    let with_levels = |plan: &mut Plan| (plan.actions, plan.releases) = (true, Releases::Newest);
+    let with_levels = |plan: &mut Plan| (plan.features.actions, plan.releases) = (true, Releases::Newest);
     assert_detected(&["conservation"], 20, Sabotage::LostTallies, with_levels);
 }
 
 #[test]
 fn harvests_and_lost_camps_that_never_reach_their_player_are_detected() {
     let with_commons = |plan: &mut Plan| {
-        (plan.commons, plan.releases) = (Some(CommonsPlan { lapses_after_h: 1 }), Releases::Newest);
+        (plan.features.commons, plan.releases) = (Some(CommonsPlan { lapses_after_h: 1 }), Releases::Newest);
     };
     // The lost tallies also hold points, so many of these runs violate conservation first.
     let mut failures = (1..=20).filter_map(|seed| failure(seed, Sabotage::LostTallies, &with_commons));
@@ -178,7 +182,7 @@ fn harvests_and_lost_camps_that_never_reach_their_player_are_detected() {
 }
 
 fn cheer(plan: &mut Plan) {
-    (plan.cheers, plan.releases) = (true, Releases::Newest);
+    (plan.features.cheers, plan.releases) = (true, Releases::Newest);
 }
 
 #[test]
@@ -204,21 +208,21 @@ fn a_decided_cheer_missing_from_a_read_is_detected() {
 #[test]
 fn wrong_pushes_and_false_heartbeats_are_detected() {
     for sabotage in [Sabotage::LostUpdates, Sabotage::DoubledTiles, Sabotage::WrongWallets, Sabotage::FalseHeartbeats] {
-        assert_detected(&["subscriptions", "watches"], 20, sabotage, |plan| plan.subscriptions = true);
+        assert_detected(&["subscriptions", "watches"], 20, sabotage, |plan| plan.features.subscriptions = true);
     }
 }
 
 #[test]
 fn a_wrong_estate_index_is_detected() {
-    assert_detected(&["estate index"], 10, Sabotage::InflatedEstates, |plan| plan.estate_index = true);
+    assert_detected(&["estate index"], 10, Sabotage::InflatedEstates, |plan| plan.features.estate_index = true);
 }
 
 #[test]
 fn a_change_that_takes_effect_in_part_is_detected() {
-    assert_detected(&["changes", "linearizability"], 5, Sabotage::DisownedChanges, |plan| plan.changes = true);
+    assert_detected(&["changes", "linearizability"], 5, Sabotage::DisownedChanges, |plan| plan.features.changes = true);
 }
 
 #[test]
 fn a_change_that_takes_effect_twice_is_detected() {
-    assert_detected(&["changes"], 5, Sabotage::FreshKeys, |plan| plan.changes = true);
+    assert_detected(&["changes"], 5, Sabotage::FreshKeys, |plan| plan.features.changes = true);
 }

@@ -8,8 +8,11 @@ use wire::peer::PeerMessage;
 
 /// A cluster in which a new replica needs a snapshot.
 fn with_trimmed_log(snapshot_rate: u64) -> Cluster {
-    let mut cluster =
-        cluster_of(Plan { checkpoint_bytes: 200, trim_eagerly: true, snapshot_rate, ..quiet(7, 5, 3, 1) });
+    let mut cluster = cluster_of(quiet(7, 5, 3, 1).with(|plan| {
+        plan.settings.checkpoint_bytes = 200;
+        plan.settings.trim_eagerly = true;
+        plan.settings.snapshot_rate = snapshot_rate;
+    }));
     claim_many(&mut cluster, 60);
     cluster.run_for(SECOND);
     cluster

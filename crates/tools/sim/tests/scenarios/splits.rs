@@ -191,14 +191,13 @@ fn a_voter_that_learns_late_of_a_split_joins_the_child_shard() {
 
 #[test]
 fn watchers_see_each_change_once_across_splits_and_merges() {
-    let plan = Plan {
-        players: 5,
-        watchers: 5,
-        hot_fields: 4,
-        act_every: 100 * MS,
-        act_until: Time(45 * SECOND),
-        ..Plan::quiet(7, 3, 3, 2)
-    };
+    let plan = Plan::quiet(7, 3, 3, 2).with(|plan| {
+        plan.workload.players = 5;
+        plan.workload.watchers = 5;
+        plan.workload.hot_fields = 4;
+        plan.workload.act_every = 100 * MS;
+        plan.workload.act_until = Time(45 * SECOND);
+    });
     let mut cluster = managed_cluster_of(plan);
     for round in 0..4 {
         for shard in [SHARD, ShardId(2)] {
@@ -238,7 +237,7 @@ fn a_split_waits_until_the_feature_level_is_raised() {
 
 #[test]
 fn a_client_that_cannot_reach_the_parents_leader_finds_the_child() {
-    let mut cluster = managed_cluster_of(Plan { players: 2, ..Plan::quiet(7, 3, 3, 1) });
+    let mut cluster = managed_cluster_of(Plan::quiet(7, 3, 3, 1).with(|plan| plan.workload.players = 2));
     claim_nth(&mut cluster, 1, 0);
     let child = split(&mut cluster, ShardId(1));
     let are_apart =

@@ -8,7 +8,10 @@ use wire::stream::Topic;
 use world::{Block, Command, FeatureLevel, FieldId, Zoom};
 
 fn plan(seed: u64, nodes: u32, shards: u32) -> Plan {
-    Plan { subscriptions: true, estate_index: true, ..quiet(seed, nodes, 3, shards) }
+    quiet(seed, nodes, 3, shards).with(|plan| {
+        plan.features.subscriptions = true;
+        plan.features.estate_index = true;
+    })
 }
 
 /// Player 1 subscribes to these fields' chunks, to the whole world, and to player 0.
@@ -142,7 +145,7 @@ fn a_player_leaves_a_chunk_and_returns_while_its_shard_splits_and_the_index_is_r
 #[test]
 fn without_leases_a_subscription_has_no_bound_and_stays_at_its_replica() {
     let mut plan = plan(5, 3, 1);
-    plan.tunings.iter_mut().for_each(|tuning| tuning.leases = false);
+    plan.settings.tunings.iter_mut().for_each(|tuning| tuning.leases = false);
     let mut cluster = managed_cluster_of(plan);
     let topic = Topic::Chunk(field(&cluster, 0).chunk());
     cluster.subscribe(1, topic);

@@ -22,7 +22,7 @@ struct Loot {
 
 impl Loot {
     fn new() -> Self {
-        let mut cluster = managed_cluster_of(Plan { players: 2, ..Plan::quiet(7, 3, 3, SHARDS) });
+        let mut cluster = managed_cluster_of(Plan::quiet(7, 3, 3, SHARDS).with(|plan| plan.workload.players = 2));
         let homes = [0, 1].map(|player| wallet_of(&cluster, player));
         let pools = cluster.pools().iter().filter_map(|pool| pool.field(100));
         let fields: Vec<FieldId> = pools.filter(|field| !homes.contains(&shard_of(&cluster, *field))).collect();

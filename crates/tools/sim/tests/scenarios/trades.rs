@@ -20,7 +20,7 @@ struct Market {
 
 impl Market {
     fn new(nodes: u32) -> Self {
-        let cluster = managed_cluster_of(Plan { players: 2, ..Plan::quiet(7, nodes, 3, SHARDS) });
+        let cluster = managed_cluster_of(Plan::quiet(7, nodes, 3, SHARDS).with(|plan| plan.workload.players = 2));
         let homes = [0, 1].map(|player| wallet_of(&cluster, player));
         let others = (0..SHARDS as usize).filter(|nth| !homes.contains(&shard(*nth)));
         let fields: Vec<FieldId> =
@@ -30,7 +30,10 @@ impl Market {
 
     /// The fields lie near each other, in shards with different leaders.
     fn side_by_side() -> (Self, Rect) {
-        let cluster = managed_cluster_of(Plan { players: 2, jitter: 4 * MS, ..Plan::quiet(7, 3, 3, SHARDS) });
+        let cluster = managed_cluster_of(Plan::quiet(7, 3, 3, SHARDS).with(|plan| {
+            plan.workload.players = 2;
+            plan.network.jitter = 4 * MS;
+        }));
         let of = |(nth, pools): (usize, &FieldPool)| {
             let leader = cluster.leader(shard(nth));
             (100..108).filter_map(|at| Some((leader, pools.field(at)?))).collect::<Vec<_>>()
@@ -444,7 +447,7 @@ fn a_trade_waits_for_the_previous_trades_intents_after_a_failover() {
 #[test]
 fn two_deadlocked_trades_both_abort_even_if_their_leaders_change() {
     for changes in [false, true] {
-        let mut cluster = managed_cluster_of(Plan { players: 4, ..Plan::quiet(7, 3, 3, SHARDS) });
+        let mut cluster = managed_cluster_of(Plan::quiet(7, 3, 3, SHARDS).with(|plan| plan.workload.players = 4));
         for player in 0..4 {
             register(&mut cluster, player);
         }
@@ -519,7 +522,7 @@ fn a_trade_takes_two_consecutive_consensus_rounds() {
 #[test]
 fn a_crop_that_lapsed_before_the_offer_is_no_loss_to_the_trade() {
     let commons = Some(CommonsPlan { lapses_after_h: 1 });
-    let cluster = managed_cluster_of(Plan { commons, ..quiet(7, 3, 3, 1) });
+    let cluster = managed_cluster_of(quiet(7, 3, 3, 1).with(|plan| plan.features.commons = commons));
     let [fields, camps] = [6_400, 6_401].map(|y| [6_400, 6_437].map(|x| FieldId::new(x, y).unwrap()));
     let mut market = Market { cluster, fields };
     let settle = |cluster: &mut Cluster, player: PlayerNo| {

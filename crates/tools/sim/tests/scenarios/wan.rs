@@ -14,7 +14,7 @@ const FAR: Micros = Micros::from_ms(100);
 
 /// Sets the one-way latency between every two machines, by their indexes.
 fn set_latencies(plan: &mut Plan, latency: impl Fn(usize, usize) -> Micros) {
-    for (a, row) in plan.latency.iter_mut().enumerate() {
+    for (a, row) in plan.network.latency.iter_mut().enumerate() {
         for (b, way) in row.iter_mut().enumerate().filter(|(b, _)| a != *b) {
             *way = latency(a, b);
         }
@@ -73,7 +73,8 @@ fn a_leadership_transfer_or_new_member_delays_claims_by_few_round_trips() {
 
 /// Five nodes, of which n1 and n2 are neighbours; returns how long a claim beside n1 takes while n1 leads.
 fn claim_beside_two_neighbours(deciding: QuorumPolicy) -> (Cluster, Micros) {
-    let mut plan = Plan { deciding, releases: Releases::Newest, ..quiet(7, 5, 5, 1) };
+    let mut plan =
+        Plan { releases: Releases::Newest, ..quiet(7, 5, 5, 1) }.with(|plan| plan.policy.deciding = deciding);
     set_latencies(&mut plan, |a, b| if a + b == 1 { 2 * MS } else { FAR });
     let mut cluster = cluster_of(plan);
     cluster.run_for(15 * SECOND);
@@ -114,10 +115,12 @@ fn a_transfer_to_a_distant_node_takes_one_election() {
 
 #[test]
 fn nine_nodes_on_a_starved_machine_found_a_world_and_take_a_claim() {
-    let mut plan = Plan { releases: Releases::Newest, turn_delay: 700 * MS, ..Plan::quiet(7, 9, 3, 8) }.with_zones();
+    let mut plan = Plan { releases: Releases::Newest, ..Plan::quiet(7, 9, 3, 8) }
+        .with(|plan| plan.settings.turn_delay = 700 * MS)
+        .with_zones();
     set_latencies(&mut plan, |a, b| if a % 3 == b % 3 { MS } else { FAR });
     plan.disks.fill(DiskSpeed { sync: 350 * MS, jitter: 700 * MS, pages: 2 });
-    plan.options.request_timeout = Duration::from_secs(15);
+    plan.workload.options.request_timeout = Duration::from_secs(15);
     let mut cluster = Cluster::new(plan, false);
 
     // `icefarm up` waits a minute for a moment at which all nodes are ready.
