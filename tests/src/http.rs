@@ -1,21 +1,31 @@
-//! Just enough HTTP to send a node a request, one for each connection.
+//! Blocking HTTP requests, one for each connection. Paths are sent as they are written, which a client with URLs would not do.
 
+use bytes::Bytes;
+use http_body_util::{BodyExt, Full};
+use hyper::header::{CONNECTION, CONTENT_TYPE, HOST, HeaderValue};
+use hyper::{HeaderMap, Request};
+use hyper_util::rt::TokioIo;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::{ClientConfig, RootCertStore, SupportedProtocolVersion};
 use serde_json::Value;
-use std::io::{Read, Write};
-use std::net::TcpStream;
+use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
 
-const READ_TIMEOUT: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = Duration::from_secs(15);
+
+type Error = Box<dyn std::error::Error + Send + Sync>;
 
 /// A node's answer.
 #[derive(Clone, Debug)]
 pub struct Reply {
     /// The HTTP status.
     pub status: u16,
-    /// The status line and headers, in lower case.
-    pub head: String,
-    /// The status line and headers as they were received.
-    raw_head: String,
+    headers: HeaderMap,
     /// The body.
     pub body: String,
 }
@@ -23,8 +33,7 @@ pub struct Reply {
 impl Reply {
     /// The value of a header.
     pub fn header(&self, name: &str) -> Option<String> {
-        let mut headers = self.raw_head.lines().filter_map(|line| line.split_once(": "));
-        headers.find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|(_, value)| value.to_owned())
+        self.headers.get(name).map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned())
     }
 
     /// The JSON object in the body; the status must be `status`.
@@ -35,7 +44,7 @@ impl Reply {
 
     /// The last part of the `type` of the problem details in the body; the status must be `status`.
     pub fn problem(&self, status: u16) -> String {
-        assert!(self.head.contains("content-type: application/problem+json"), "{self:#?}");
+        assert_eq!(self.header("content-type").as_deref(), Some("application/problem+json"), "{self:#?}");
         let details = self.expect(status);
         assert_eq!(details["status"], status, "{self:#?}");
         assert!(details["title"].is_string() && details["detail"].is_string(), "it says too little: {self:#?}");
@@ -46,26 +55,90 @@ impl Reply {
 
 /// Sends a request to `addr`. The body, if there is one, is JSON.
 pub fn ask(addr: &str, line: &str, headers: &[(&str, &str)], body: Option<&str>) -> Result<Reply, String> {
-    let failed = |error: std::io::Error| format!("{line} at {addr}: {error}");
-    let mut stream = TcpStream::connect(addr).map_err(failed)?;
-    stream.set_read_timeout(Some(READ_TIMEOUT)).map_err(failed)?;
-    let mut lines = vec![format!("{line} HTTP/1.1"), format!("Host: {addr}"), "Connection: close".to_owned()];
-    lines.extend(headers.iter().map(|(name, value)| format!("{name}: {value}")));
-    if let Some(body) = body {
-        lines.extend(["Content-Type: application/json".to_owned(), format!("Content-Length: {}", body.len())]);
-    }
-    let request = format!("{}\r\n\r\n{}", lines.join("\r\n"), body.unwrap_or_default());
-    // A node that refuses a large body closes the connection before all of it has been sent.
-    let _ = stream.write_all(request.as_bytes());
-    let mut answer = String::new();
-    stream.take(4 << 20).read_to_string(&mut answer).map_err(failed)?;
-    let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok());
-    let status = status.ok_or_else(|| format!("{line} at {addr}: {answer:?} is no answer"))?;
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or((&answer, ""));
-    Ok(Reply { status, head: head.to_lowercase(), raw_head: head.to_owned(), body: body.to_owned() })
+    send(None, addr, line, headers, body)
 }
 
 /// Sends `GET path` to `addr`; returns the status and the body.
 pub fn get(addr: &str, path: &str) -> Result<(u16, String), String> {
     ask(addr, &format!("GET {path}"), &[], None).map(|reply| (reply.status, reply.body))
+}
+
+/// How to reach a server over TLS.
+#[derive(Clone, Copy, Debug)]
+pub struct Tls<'a> {
+    /// The authority that has signed the server's certificate.
+    pub ca: &'a Path,
+    /// The name in that certificate.
+    pub name: &'a str,
+    /// The only version that the client offers.
+    pub version: &'static SupportedProtocolVersion,
+}
+
+impl Tls<'_> {
+    /// Like [`ask`].
+    pub fn ask(self, addr: &str, line: &str, headers: &[(&str, &str)], body: Option<&str>) -> Result<Reply, String> {
+        send(Some(self), addr, line, headers, body)
+    }
+
+    fn connector(self) -> Result<TlsConnector, Error> {
+        let mut roots = RootCertStore::empty();
+        roots.add(CertificateDer::from_pem_file(self.ca)?)?;
+
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let config = ClientConfig::builder_with_provider(provider).with_protocol_versions(&[self.version])?;
+        Ok(Arc::new(config.with_root_certificates(roots).with_no_client_auth()).into())
+    }
+}
+
+fn send(
+    tls: Option<Tls<'_>>,
+    addr: &str,
+    line: &str,
+    headers: &[(&str, &str)],
+    body: Option<&str>,
+) -> Result<Reply, String> {
+    let connect_and_send = async {
+        let request = request(addr, line, headers, body)?;
+        let stream = TcpStream::connect(addr).await?;
+        let Some(tls) = tls else { return exchange(stream, request).await };
+        exchange(tls.connector()?.connect(ServerName::try_from(tls.name.to_owned())?, stream).await?, request).await
+    };
+    let run = || -> Result<Reply, Error> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        runtime.block_on(async { tokio::time::timeout(TIMEOUT, connect_and_send).await? })
+    };
+
+    // The caller may be inside a runtime already.
+    let reply = std::thread::scope(|scope| scope.spawn(run).join().expect("the request does not panic"));
+    reply.map_err(|error| format!("{line} at {addr}: {error}"))
+}
+
+fn request(
+    addr: &str,
+    line: &str,
+    headers: &[(&str, &str)],
+    body: Option<&str>,
+) -> Result<Request<Full<Bytes>>, Error> {
+    let (method, path) = line.split_once(' ').ok_or("no path")?;
+    let builder = Request::builder().method(method).uri(path).header(CONNECTION, "close");
+    let builder = headers.iter().fold(builder, |builder, (name, value)| builder.header(*name, *value));
+
+    let mut request = builder.body(body.unwrap_or_default().to_owned().into())?;
+    request.headers_mut().entry(HOST).or_insert(addr.parse()?);
+    if body.is_some() {
+        request.headers_mut().entry(CONTENT_TYPE).or_insert(HeaderValue::from_static("application/json"));
+    }
+    Ok(request)
+}
+
+async fn exchange(
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    request: Request<Full<Bytes>>,
+) -> Result<Reply, Error> {
+    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
+    tokio::spawn(connection);
+
+    let (head, body) = sender.send_request(request).await?.into_parts();
+    let body = String::from_utf8(body.collect().await?.to_bytes().into())?;
+    Ok(Reply { status: head.status.as_u16(), headers: head.headers, body })
 }

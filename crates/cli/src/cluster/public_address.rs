@@ -2,30 +2,28 @@
 
 use crate::output::{Exit, Failure};
 use node::NodeConfig;
+use reqwest::redirect::Policy;
+use reqwest::{Client, StatusCode};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, SignatureScheme};
 use serde::{Deserialize, Serialize};
-use std::io;
+use std::fmt::Display;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
 use transport::Address;
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-const MAX_RESPONSE_BYTES: u64 = 64 << 10;
+const MAX_RESPONSE_BYTES: usize = 64 << 10;
 
 pub struct PublicAddress {
     /// The advertised address.
     name: Address,
     /// The listen address.
     addr: SocketAddr,
-    tls: Option<TlsConnector>,
+    tls: Option<ClientConfig>,
 }
 
 impl PublicAddress {
@@ -40,7 +38,7 @@ impl PublicAddress {
                 .dangerous()
                 .with_custom_certificate_verifier(verifier)
                 .with_no_client_auth();
-            Ok(TlsConnector::from(Arc::new(config)))
+            Ok::<_, Failure>(config)
         });
         Ok(Self { name: config.http.clone(), addr: config.listen_http, tls: tls.transpose()? })
     }
@@ -51,22 +49,11 @@ impl PublicAddress {
 
     /// Why the node is not ready; `None` if it is.
     pub async fn not_ready(&self) -> Option<String> {
-        match timeout(PROBE_TIMEOUT, self.probe()).await {
-            Err(_) => Some("it does not answer on HTTP".into()),
-            Ok(Err(error)) => Some(format!("it does not answer on HTTP: {error}")),
-            Ok(Ok(answer)) if answer.starts_with(b"HTTP/1.1 200") => None,
-            Ok(Ok(answer)) => {
-                let text = String::from_utf8_lossy(&answer);
-                Some(text.split("\r\n\r\n").nth(1).unwrap_or("it is not ready").to_owned())
-            }
-        }
-    }
-
-    async fn probe(&self) -> io::Result<Vec<u8>> {
-        let stream = TcpStream::connect(self.addr).await?;
-        match &self.tls {
-            None => get_readyz(stream).await,
-            Some(tls) => get_readyz(tls.connect(ServerName::from(self.addr.ip()), stream).await?).await,
+        match get_readyz(self.addr, self.tls.clone()).await {
+            Ok((StatusCode::OK, _)) => None,
+            Ok((_, body)) => Some(String::from_utf8_lossy(&body).into_owned()),
+            Err(error) if error.is_timeout() => Some("it does not answer on HTTP".into()),
+            Err(error) => Some(format!("it does not answer on HTTP: {}", gateway::outbound::with_causes(&error))),
         }
     }
 }
@@ -83,19 +70,15 @@ pub struct Missing {
 
 /// What the node at `http` reports at `/readyz`. Empty if it uses HTTPS, because its certificate is not known here.
 pub async fn missing(http: &str) -> Vec<Missing> {
-    let probe = async { get_readyz(TcpStream::connect(http).await?).await };
-    let answer = timeout(PROBE_TIMEOUT, probe).await.ok().and_then(Result::ok).unwrap_or_default();
-    parse_missing(&answer)
+    get_readyz(http, None).await.map(|(_, body)| parse_missing(&body)).unwrap_or_default()
 }
 
-fn parse_missing(answer: &[u8]) -> Vec<Missing> {
+fn parse_missing(body: &[u8]) -> Vec<Missing> {
     #[derive(Deserialize)]
     struct Problem {
         missing: Vec<Missing>,
     }
-    let text = String::from_utf8_lossy(answer);
-    let body = text.split_once("\r\n\r\n").map_or("", |(_, body)| body);
-    let mut missing = serde_json::from_str(body).map_or_else(|_| Vec::new(), |problem: Problem| problem.missing);
+    let mut missing = serde_json::from_slice(body).map_or_else(|_| Vec::new(), |problem: Problem| problem.missing);
     // The text is unauthenticated and goes to a terminal, so strip control characters.
     for text in missing.iter_mut().flat_map(|missing| [&mut missing.what, &mut missing.detail]) {
         text.retain(|c| !c.is_control());
@@ -103,14 +86,25 @@ fn parse_missing(answer: &[u8]) -> Vec<Missing> {
     missing
 }
 
-async fn get_readyz(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<Vec<u8>> {
-    stream.write_all(b"GET /readyz HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n").await?;
-    let mut answer = Vec::new();
-    match stream.take(MAX_RESPONSE_BYTES).read_to_end(&mut answer).await {
-        // A server that closes without `close_notify` has still sent its whole response.
-        Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => Err(error),
-        _ => Ok(answer),
+/// The status and the beginning of the body. A redirect is not followed.
+async fn get_readyz(address: impl Display, tls: Option<ClientConfig>) -> reqwest::Result<(StatusCode, Vec<u8>)> {
+    // Another part of the program may have installed it.
+    let _ = ring::default_provider().install_default();
+    let builder = Client::builder().no_proxy().redirect(Policy::none()).timeout(PROBE_TIMEOUT);
+    let (scheme, builder) = match tls {
+        Some(tls) => ("https", builder.tls_backend_preconfigured(tls)),
+        // This skips loading the system's certificates.
+        None => ("http", builder.tls_certs_only([])),
+    };
+
+    let mut response = builder.build()?.get(format!("{scheme}://{address}/readyz")).send().await?;
+    let mut body = Vec::new();
+    while body.len() < MAX_RESPONSE_BYTES
+        && let Some(chunk) = response.chunk().await?
+    {
+        body.extend(chunk);
     }
+    Ok((response.status(), body))
 }
 
 /// Accepts exactly the node's own certificate. Its name is the public one, so it would not match the listen address.
@@ -166,10 +160,10 @@ mod tests {
     #[test]
     fn missing_conditions_are_parsed_and_other_responses_yield_none() {
         let problem = r#"{"missing":[{"detail":"it is \u001bfull","what":"disk"},{"what":"copy"}],"status":503}"#;
-        let read = parse_missing(format!("HTTP/1.1 503 Service Unavailable\r\na: b\r\n\r\n{problem}").as_bytes());
+        let read = parse_missing(problem.as_bytes());
         let read: Vec<_> = read.iter().map(|missing| (missing.what.as_str(), missing.detail.as_str())).collect();
         assert_eq!(read, [("disk", "it is full"), ("copy", "")]);
-        for other in ["", "\u{15}\u{3}", "HTTP/1.1 200 OK\r\n\r\nready\n", "HTTP/1.1 502 Bad Gateway\r\n\r\n{}"] {
+        for other in ["", "\u{15}\u{3}", "ready\n", "{}"] {
             assert_eq!(parse_missing(other.as_bytes()), []);
         }
     }

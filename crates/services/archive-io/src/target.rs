@@ -64,6 +64,7 @@ impl fmt::Display for Target {
 
 impl Target {
     /// The same target, however its directory was written.
+    #[must_use]
     pub fn canonical(&self) -> Self {
         match self {
             Self::Directory(path) => Self::Directory(path.canonicalize().unwrap_or_else(|_| path.clone())),

@@ -63,7 +63,7 @@ pub(crate) async fn body(response: &mut Response, max_bytes: usize) -> reqwest::
 }
 
 /// The error and its causes, in one line.
-pub(crate) fn with_causes(error: &dyn Error) -> String {
+pub fn with_causes(error: &dyn Error) -> String {
     let causes = std::iter::successors(Some(error), |error| (*error).source());
     causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }

@@ -105,27 +105,28 @@ pub fn run(seed: u64, shape: Shape, progress: &dyn Fn(&str)) -> Result<Column, S
 fn plan(seed: u64, Shape { nodes, shards, survive }: Shape) -> Result<Plan, String> {
     let regions = u32::try_from(REGIONS.len()).expect("five");
     let machines: Vec<&str> = (1..=nodes).map(|node| REGIONS[(node % regions) as usize]).collect();
-    Ok(Plan {
+    let mut plan = Plan {
         joiners: (nodes / 5).next_multiple_of(regions),
         regions,
-        zones: true, // A real node handles all that has arrived meanwhile in one turn.
-        turn_delay: 4 * MS,
+        zones: true,
         releases: Releases::Newest,
         skips_idle_turns: true,
         ..Plan::quiet(seed, nodes, 3, shards)
-    }
-    .with(|plan| {
-        plan.policy.survive = survive;
-        plan.policy.replace_after_s = REPLACE_AFTER / SECOND;
-        plan.network.latency = latencies(&machines)?;
-        plan.workload.players = REGIONS.len();
-        plan.workload.hot_fields = 16;
-        plan.workload.act_every = 500 * MS;
-        plan.workload.act_until = Time(Micros::MAX);
-        plan.features.estate_index = true;
-        plan.limits.recovery_timeout = PHASE_TIMEOUT;
-        plan.limits.max_events = u64::MAX;
-    }))
+    };
+
+    // A real node handles all that has arrived meanwhile in one turn.
+    plan.settings.turn_delay = 4 * MS;
+    plan.policy.survive = survive;
+    plan.policy.replace_after_s = REPLACE_AFTER / SECOND;
+    plan.network.latency = latencies(&machines)?;
+    plan.workload.players = REGIONS.len();
+    plan.workload.hot_fields = 16;
+    plan.workload.act_every = 500 * MS;
+    plan.workload.act_until = Time(Micros::MAX);
+    plan.features.estate_index = true;
+    plan.limits.recovery_timeout = PHASE_TIMEOUT;
+    plan.limits.max_events = u64::MAX;
+    Ok(plan)
 }
 
 fn check(cluster: &Cluster) -> Result<(), String> {

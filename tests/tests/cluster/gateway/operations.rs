@@ -1,16 +1,13 @@
 //! Operating a gateway: CORS, TLS, connection limits, proxies, draining, and the metrics behind the dashboard and the alerts.
 
 use super::*;
+use cluster_tests::http::Tls;
 use cluster_tests::{Signal, Size, until};
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned, SupportedProtocolVersion, version};
+use rustls::version;
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
-use std::sync::Arc;
 
 #[test]
 fn pages_of_other_origins_may_enter_and_play() {
@@ -24,39 +21,12 @@ fn pages_of_other_origins_may_enter_and_play() {
         ];
         let reply = ask(&addr, &format!("OPTIONS {path}"), &asks, None).expect("it answers");
         assert_eq!(reply.status, 200, "{path}: {reply:?}");
-        for allowed in ["access-control-allow-origin: *", "access-control-allow-methods: get,post"] {
-            assert!(reply.head.contains(allowed), "{path}: {reply:?}");
-        }
+        assert_eq!(reply.header("access-control-allow-origin").as_deref(), Some("*"), "{path}");
+        assert!(reply.header("access-control-allow-methods").is_some_and(|it| it.starts_with("GET,POST")), "{reply:?}");
     }
     let refused = ask(&addr, "GET /nowhere", &[("Origin", "http://a.test")], None).expect("it answers");
-    assert!(refused.status == 404 && refused.head.contains("access-control-allow-origin"), "a page may read why");
+    assert!(refused.status == 404 && refused.header("access-control-allow-origin").is_some(), "a page may read why");
 }
-
-/// Sends `request` over TLS; returns the answer if the server presents a certificate for `name` that `ca` has signed.
-pub fn over_tls(
-    ca: &Path,
-    addr: &str,
-    name: &str,
-    version: &'static SupportedProtocolVersion,
-    request: &str,
-) -> Result<String, String> {
-    let mut roots = RootCertStore::empty();
-    roots.add(CertificateDer::from_pem_file(ca).expect("a certificate")).expect("an authority");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = ClientConfig::builder_with_provider(provider).with_protocol_versions(&[version]).expect("it is known");
-    let config = config.with_root_certificates(roots).with_no_client_auth();
-    let name = ServerName::try_from(name.to_owned()).expect("a name");
-    let connection = ClientConnection::new(Arc::new(config), name).expect("a good configuration");
-    let socket = TcpStream::connect(addr).map_err(|error| error.to_string())?;
-    let mut stream = StreamOwned::new(connection, socket);
-    stream.write_all(request.as_bytes()).map_err(|error| error.to_string())?;
-    let mut answer = String::new();
-    // A server that closes without a TLS goodbye has still sent its whole answer.
-    let _ = stream.read_to_string(&mut answer);
-    Ok(answer)
-}
-
-const READY: &str = "GET /readyz HTTP/1.1\r\nHost: farm\r\nConnection: close\r\n\r\n";
 
 #[test]
 fn certificates_and_limits_are_read_again_when_the_node_is_told_to() {
@@ -76,14 +46,19 @@ fn certificates_and_limits_are_read_again_when_the_node_is_told_to() {
     cluster.up();
     let (addr, id, ca) = (cluster.http(N1), cluster.profile().cluster, cluster.data().join("ca/ca.crt"));
     for version in [&version::TLS12, &version::TLS13] {
-        let answer = over_tls(&ca, &addr, &format!("n1.{id}.icefarm"), version, READY);
-        assert!(answer.as_ref().is_ok_and(|answer| answer.starts_with("HTTP/1.1 200")), "{version:?}: {answer:?}");
+        let answer = Tls { ca: &ca, name: &format!("n1.{id}.icefarm"), version }.ask(&addr, "GET /readyz", &[], None);
+        assert!(answer.as_ref().is_ok_and(|answer| answer.status == 200), "{version:?}: {answer:?}");
     }
     // (Any other certificate will do.)
     show(&cluster, N2);
     cluster.signal(N1, Signal::HUP);
     until("the new one is shown", LONG, || {
-        over_tls(&ca, &addr, &format!("n2.{id}.icefarm"), &version::TLS13, READY).map(|_| ())
+        Tls { ca: &ca, name: &format!("n2.{id}.icefarm"), version: &version::TLS13 }.ask(
+            &addr,
+            "GET /readyz",
+            &[],
+            None,
+        )
     });
     cluster.end();
 }
@@ -152,8 +127,10 @@ fn the_dashboard_and_the_alerts_ask_for_metrics_that_nodes_export_and_name_parts
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("");
     let read = |path: &str| fs::read_to_string(root.join(path)).unwrap_or_else(|error| panic!("{path}: {error}"));
     let (name, ca) = (format!("n1.{}.icefarm", cluster.profile().cluster), cluster.data().join("ca/ca.crt"));
-    let request = READY.replace("/readyz", "/metrics");
-    let figures = over_tls(&ca, &cluster.http(N1), &name, &version::TLS13, &request).expect("it answers");
+    let figures = Tls { ca: &ca, name: &name, version: &version::TLS13 }
+        .ask(&cluster.http(N1), "GET /metrics", &[], None)
+        .expect("it answers")
+        .body;
     let exported: BTreeSet<String> =
         figures.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next()).map(str::to_owned).collect();
     // These are the rules of `promtool check metrics` that a new metric is likely to break.

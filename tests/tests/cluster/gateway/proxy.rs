@@ -1,7 +1,7 @@
 //! Tests nginx as a reverse proxy: TLS termination, a path prefix, and failover between two nodes.
 
-use super::operations::over_tls;
 use super::*;
+use cluster_tests::http::{Reply, Tls};
 use cluster_tests::{Program, program, until};
 use rustls::version::TLS12;
 use std::fs;
@@ -60,23 +60,25 @@ fn requests_through_a_proxy_succeed_while_one_node_stops() {
 
     let addr = format!("127.0.0.1:{port}");
     let ask = |line: &str, token: Option<&str>, body: &str| {
-        let bearer = token.map(|token| format!("Authorization: Bearer {token}\r\n")).unwrap_or_default();
-        let length = body.len();
-        let request = format!(
-            "{line} HTTP/1.1\r\nHost: farm\r\n{bearer}Connection: close\r\nContent-Length: {length}\r\n\r\n{body}"
-        );
-        over_tls(&folder.join("farm.crt"), &addr, "farm", &TLS12, &request)
+        let bearer = token.map(|token| format!("Bearer {token}"));
+        let header = bearer.as_deref().map(|bearer| ("Authorization", bearer));
+        Tls { ca: &folder.join("farm.crt"), name: "farm", version: &TLS12 }.ask(
+            &addr,
+            line,
+            header.as_slice(),
+            Some(body),
+        )
     };
     let page = until("nginx serves the page", LONG, || match ask("GET /farm/", None, "")? {
-        page if page.starts_with("HTTP/1.1 200") => Ok(page),
-        other => Err(other),
+        page if page.status == 200 => Ok(page.body),
+        other => Err(other.body),
     });
     let script =
         page.split("src=\"./").nth(1).and_then(|rest| rest.split('"').next()).expect("it finds its script from there");
-    assert!(ask(&format!("GET /farm/{script}"), None, "").is_ok_and(|answer| answer.starts_with("HTTP/1.1 200")));
+    assert!(ask(&format!("GET /farm/{script}"), None, "").is_ok_and(|answer| answer.status == 200));
     let entered = ask("POST /farm/v1/players", None, "{\"name\":\"scrat\"}").expect("it answers");
     let token =
-        entered.split("\"token\":\"").nth(1).and_then(|rest| rest.split('"').next()).expect("a token").to_owned();
+        entered.body.split("\"token\":\"").nth(1).and_then(|rest| rest.split('"').next()).expect("a token").to_owned();
 
     let over = AtomicBool::new(false);
     let answers = std::thread::scope(|scope| {
@@ -101,11 +103,8 @@ fn requests_through_a_proxy_succeed_while_one_node_stops() {
         over.store(true, Ordering::Relaxed);
         player.join().expect("it does not panic")
     });
-    let served = |answer: &&Result<String, String>| {
-        answer
-            .as_ref()
-            .is_ok_and(|answer| ["200", "409"].iter().any(|status| answer.starts_with(&format!("HTTP/1.1 {status}"))))
-    };
+    let served =
+        |answer: &&Result<Reply, String>| answer.as_ref().is_ok_and(|answer| [200, 409].contains(&answer.status));
     let failed: Vec<_> = answers.iter().filter(|answer| !served(answer)).collect();
     assert!(failed.is_empty() && answers.len() > 20, "{} of {}: {failed:?}", failed.len(), answers.len());
     cluster.run_nodes(&[N1]);

@@ -45,7 +45,11 @@ pub struct SimulateArgs {
 }
 
 pub async fn run(session: &Session<'_>, args: &SimulateArgs) -> Result<(), Failure> {
-    let file = args.policy.as_deref().map(|path| Ok((path.display().to_string(), policy::read(path)?))).transpose()?;
+    let file = args
+        .policy
+        .as_deref()
+        .map(|path| policy::read(path).map(|text| (path.display().to_string(), text)))
+        .transpose()?;
     let DirectoryAnswer::Snapshot(snapshot) = query_directory(session, ACTION, DirectoryAsk::Snapshot).await? else {
         return Err(unexpected_answer(ACTION));
     };

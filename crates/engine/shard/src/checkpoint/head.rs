@@ -11,7 +11,7 @@ use wire::codec::{self, CodecError};
 /// The format while the log is at the first feature level.
 pub(super) const FIRST_FORMAT: u32 = 3;
 /// The same format, followed by the log's level.
-pub(super) const LEVELLED_FORMAT: u32 = 4;
+pub(super) const SECOND_FORMAT: u32 = 4;
 
 /// The fields after `since` are omitted while they have their defaults, so that the first release can read the head.
 #[derive(Serialize, Deserialize)]
@@ -48,12 +48,12 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 impl Head {
     /// The format of a head whose log is at `level`.
     pub fn format(level: FeatureLevel) -> u32 {
-        if level == FeatureLevel::FIRST { FIRST_FORMAT } else { LEVELLED_FORMAT }
+        if level == FeatureLevel::FIRST { FIRST_FORMAT } else { SECOND_FORMAT }
     }
 
     pub fn decode(bytes: &[u8]) -> Result<Self, RestoreError> {
         let head: Self = codec::decode("checkpoint's head", bytes)?;
-        if ![FIRST_FORMAT, LEVELLED_FORMAT].contains(&head.version) {
+        if ![FIRST_FORMAT, SECOND_FORMAT].contains(&head.version) {
             return Err(RestoreError::Version { found: head.version });
         }
         // Fields are encoded by position. If one is omitted and a later one is not, the next checkpoint is unreadable.
@@ -87,7 +87,7 @@ mod tests {
     fn a_head_that_could_not_be_written_back_is_refused() {
         let decode = |level: u32, checksum: Option<u64>, split| {
             let history = RangeHistory { split, ..RangeHistory::default() };
-            Head::decode(&codec::encode(&(LEVELLED_FORMAT, 0, (), (), 0, level, checksum, history)))
+            Head::decode(&codec::encode(&(SECOND_FORMAT, 0, (), (), 0, level, checksum, history)))
         };
         assert!(decode(1, None, false).is_ok() && decode(2, Some(7), true).is_ok());
         assert!(matches!(decode(1, Some(7), false), Err(RestoreError::InconsistentHead)));

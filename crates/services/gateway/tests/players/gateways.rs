@@ -120,17 +120,21 @@ impl Gateways {
 
     /// Sends a request to a gateway; returns the status and the object that it answers.
     pub async fn request(&self, gateway: usize, what: &str, token: &str, body: &str) -> (u16, Value) {
-        let mut stream = TcpStream::connect(self.addrs[gateway]).await.unwrap();
-        let bearer = if token.is_empty() { String::new() } else { format!("Authorization: Bearer {token}\r\n") };
-        let length = body.len();
-        let head =
-            format!("{what} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n{bearer}Content-Length: {length}\r\n");
-        stream.write_all(format!("{head}\r\n{body}").as_bytes()).await.unwrap();
-        let mut text = String::new();
-        timeout(TIMEOUT, stream.read_to_string(&mut text)).await.expect("there is an answer").unwrap();
-        let (head, body) = text.split_once("\r\n\r\n").unwrap();
-        // A long answer comes in chunks, and no test reads one.
-        (head[9..12].parse().unwrap(), serde_json::from_str(body).unwrap_or_default())
+        let mut request = self.prepare(gateway, what).body(body.to_owned());
+        if !token.is_empty() {
+            request = request.bearer_auth(token);
+        }
+
+        let response = request.send().await.unwrap();
+        (response.status().as_u16(), serde_json::from_slice(&response.bytes().await.unwrap()).unwrap_or_default())
+    }
+
+    /// `what` is a method and a path.
+    fn prepare(&self, gateway: usize, what: &str) -> reqwest::RequestBuilder {
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).timeout(TIMEOUT).build().unwrap();
+        let (method, path) = what.split_once(' ').unwrap();
+        client.request(method.parse().unwrap(), format!("http://{}{path}", self.addrs[gateway]))
     }
 
     /// The head of the answer to a request from another origin whose body never arrives.
@@ -144,13 +148,9 @@ impl Gateways {
 
     /// Whether the answer to `GET path` is compressed for a client that accepts that.
     pub async fn compresses(&self, path: &str) -> bool {
-        let mut stream = TcpStream::connect(self.addrs[0]).await.unwrap();
-        let head = format!("GET {path} HTTP/1.1\r\nHost: test\r\nConnection: close\r\nAccept-Encoding: gzip\r\n\r\n");
-        stream.write_all(head.as_bytes()).await.unwrap();
-        let mut answer = Vec::new();
-        timeout(TIMEOUT, stream.read_to_end(&mut answer)).await.expect("there is an answer").unwrap();
-        assert!(answer.starts_with(b"HTTP/1.1 200"));
-        String::from_utf8_lossy(&answer).contains("\r\ncontent-encoding: gzip\r\n")
+        let response = self.prepare(0, &format!("GET {path}")).header("Accept-Encoding", "gzip").send().await.unwrap();
+        assert_eq!(response.status(), 200);
+        response.headers().get("Content-Encoding").is_some_and(|encoding| encoding == "gzip")
     }
 
     /// Opens a WebSocket as a player.

@@ -16,7 +16,7 @@ use crate::{Outcome, Story};
 use rand_core::{Rng, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 use std::collections::{BTreeMap, BTreeSet};
-use std::{collections::BTreeMap, ops::Range, time::Duration};
+use std::{ops::Range, time::Duration};
 
 /// A run that has not ended after this many steps is cut off.
 const MAX_STEPS: usize = 5_000;

@@ -67,7 +67,7 @@ impl Setting {
         }
         .with(|plan| {
             plan.workload.players = players_per_region * NODES.len();
-            plan.network.latency = self.one_way.clone();
+            plan.network.latency.clone_from(&self.one_way);
         });
         let mut cluster = Cluster::new(plan, false);
         let is_ready = |cluster: &Cluster| {

@@ -6,7 +6,6 @@ use cluster_tests::TempDir;
 use cluster_tests::cli::run;
 use cluster_tests::program::run_to_end;
 use harness::Ports;
-use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
 /// The core API of the namespace.
@@ -59,7 +58,7 @@ impl ControlPlane {
         });
         plane.spawn(&format!("kubectl proxy --port={}", proxy.port()));
         until("the API server is ready", 3 * LONG, || {
-            let (status, body) = plane.try_request("GET /readyz", &Value::Null).map_err(|error| error.to_string())?;
+            let (status, body) = plane.try_request("GET /readyz", &Value::Null)?;
             check(status == 200, body)
         });
 
@@ -150,18 +149,12 @@ impl ControlPlane {
         must(self.try_request(line, body))
     }
 
-    fn try_request(&self, line: &str, body: &Value) -> std::io::Result<(u16, String)> {
-        let body = if body.is_null() { String::new() } else { body.to_string() };
-        let kind = if line.starts_with("PATCH") { "merge-patch+json" } else { "json" };
-        let head = format!("Host: localhost\r\nContent-Type: application/{kind}\r\nContent-Length: {}", body.len());
-
-        // With HTTP/1.0 the answer does not come in chunks.
-        let (mut stream, mut answer) = (TcpStream::connect(self.proxy)?, String::new());
-        stream.set_read_timeout(Some(LONG))?;
-        stream.write_all(format!("{line} HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes())?;
-        stream.read_to_string(&mut answer)?;
-        let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok()).unwrap_or_default();
-        Ok((status, answer.split_once("\r\n\r\n").unwrap_or_default().1.to_owned()))
+    fn try_request(&self, line: &str, body: &Value) -> Result<(u16, String), String> {
+        let body = (!body.is_null()).then(|| body.to_string());
+        let kind = if line.starts_with("PATCH") { "application/merge-patch+json" } else { "application/json" };
+        let headers = [("Host", "localhost"), ("Content-Type", kind)];
+        cluster_tests::http::ask(&self.proxy.to_string(), line, &headers, body.as_deref())
+            .map(|reply| (reply.status, reply.body))
     }
 
     fn tool(&self, name: &str) -> Command {

@@ -7,11 +7,11 @@ use crate::config::NodeConfig;
 use crate::error::NodeError;
 use host::{BootRecords, HostConfig, UpgradeConfig};
 use placement::KeyId;
-use primitives::AccessList;
 use std::time::Duration;
 use storage::DataDir;
 use wire::{Hold, NodeReport};
 use world::FeatureLevel;
+use world::access::AccessList;
 
 /// How long a checkpoint stays pinned after the last request of the peer that fetches it.
 const SNAPSHOT_RETENTION: Duration = Duration::from_mins(1);

@@ -96,7 +96,7 @@ impl Node {
         let users = KeyUsers { transport: Some(transport.clone()), gate: gate.clone(), gateway: secrets_sender };
         let keys = KeyKeeper::start(key_source, key_files, keyring, users);
 
-        let peers = cluster.nodes.iter().copied().filter(|node| *node != config.node).collect();
+        let peers: Vec<_> = cluster.nodes.iter().copied().filter(|node| *node != config.node).collect();
         let telemetry = Telemetry::new(peers, config.public.live.certificate.is_some());
         let ready = Arc::new(NodeReadiness::starting());
         let (figures, scrapes) = telemetry::channel();
