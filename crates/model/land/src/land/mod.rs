@@ -192,17 +192,6 @@ impl Land {
                 });
                 match done {
                     Ok(outcome) => return outcome,
-                    Err(why)
-                        if self.rules.mechanics.camps.is_some()
-                            && matches!(command, Command::Claim { .. })
-                            && !matches!(
-                                why,
-                                Rejection::Unknown { .. } | Rejection::Retired { .. } | Rejection::BeingTraded { .. }
-                            ) =>
-                    {
-                        self.keep(field.chunk());
-                        Outcome::Rejected(why)
-                    }
                     Err(rejection) => Outcome::Rejected(rejection),
                 }
             }

@@ -68,6 +68,7 @@ impl Chunks {
             }
         };
 
+        chunk.touch();
         let result = change(chunk);
         if result.is_ok() {
             if let Some(new) = new {
