@@ -55,8 +55,7 @@ use primitives::part::Part;
 use world::play::Context;
 use world::rules::logic::Verdict;
 use world::{
-    Acorns, Command, EventKind, FeatureLevel, Millis, Outcome, PlayerName, Rejection, RuleBook, TerrainMap, WorldEvent,
-    WorldSeed,
+    Acorns, Command, EventKind, FeatureLevel, Millis, Outcome, PlayerName, RuleBook, TerrainMap, WorldEvent, WorldSeed,
 };
 
 primitives::parts! {
