@@ -1,4 +1,4 @@
-/** The load generator's crowd (`load/src/crowd`) must send what the page sends. Both take the same steps, and their requests are compared. */
+/** The load generator's crowd (`load/generator/src/crowd`) must send what the page sends. Both take the same steps, and their requests are compared. */
 
 import { execFile } from "node:child_process";
 import { dirname, join } from "node:path";

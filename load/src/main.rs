@@ -1,72 +1,25 @@
 //! `icefarm-load`: the load generator and the benchmarks.
 //!
-//! `run` plays the players of a profile against a cluster and reports the results; each `bench-...` command measures one thing. All of them
-//! use the SDK like any other program, and check every answer.
+//! The generator is the crate in `load/generator`. This one adds the benchmarks, which build on it.
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `cli` | the command line |
-//! | `profile` | the TOML file that describes a run |
-//! | `population` | the simulated players: where they live, when they act, what they own (pure) |
-//! | `protocol` | the HTTP client and the WebSocket client |
-//! | `gateway_players` | players who connect over HTTP or a WebSocket |
-//! | `crowd` | players who do what the web page does |
-//! | `verify` | checks of receipts, linearizability and wallets |
-//! | `run_command` | `run`, from reading the profile to writing the report |
-//! | `run` | the event loop that drives the players against a cluster |
-//! | `progress`, `report` | the display during a run, and the reports after it |
+//! | `cli`, `released` | the command line, and its earlier verbs |
 //! | `bench` | the benchmarks |
-//! | `cluster`, `closed_loop`, `wait` | a local cluster, a closed loop of arbitrary jobs, and polling |
-//! | `common` | code that is shared with `race` |
 
 #![deny(clippy::print_stdout, reason = "`say!` does not panic on a closed pipe")]
 #![allow(clippy::cast_precision_loss, reason = "counts become rates and ratios for reports")]
 
-#[macro_use]
-mod common;
-
 mod bench;
 mod cli;
-mod closed_loop;
-mod cluster;
-mod crowd;
-mod gateway_players;
-mod population;
-mod profile;
-mod progress;
-mod protocol;
-mod report;
-mod run;
-mod run_command;
-mod verify;
-mod wait;
+mod released;
 
 use clap::Parser;
 use cli::{Cli, Verb};
-use common::Failure;
-use common::signals::{Interrupted, Signals};
+use generator::common::{self, signals::Signals};
+use generator::{Failure, Missed, NoAnswer, Usage, WrongAnswer, crowd, report, run_command};
 use std::pin::{Pin, pin};
 use std::process::ExitCode;
-
-/// The cluster gave an incorrect answer.
-#[derive(Debug, thiserror::Error)]
-#[error("wrong answer: {0}")]
-pub struct WrongAnswer(pub String);
-
-/// The cluster did not answer.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct NoAnswer(pub String);
-
-/// The command line or the profile is invalid.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct Usage(pub String);
-
-/// All answers were correct, but the results are worse than the profile demands.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct Missed(pub String);
 
 /// Exit status of [`WrongAnswer`].
 const WRONG: u8 = 1;
@@ -80,23 +33,14 @@ const UNAVAILABLE: u8 = 4;
 const MACHINE: u8 = 6;
 
 fn main() -> ExitCode {
-    let cli = Cli::parse();
+    let cli = Cli::parse_from(released::upgrade(std::env::args_os().collect()));
     // The load runs on one thread. The servers are processes of their own, so their CPU is counted separately.
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return failed(&error.into()),
     };
     // The other commands end soon, or handle signals themselves.
-    let has_cluster = !matches!(
-        cli.verb,
-        Verb::Run(_)
-            | Verb::Merge(_)
-            | Verb::Compare(_)
-            | Verb::BenchWorkers(_)
-            | Verb::Paths(_)
-            | Verb::Partitions(_)
-            | Verb::Sizing(_)
-    );
+    let has_cluster = matches!(&cli.verb, Verb::Bench(benchmark) if benchmark.has_cluster());
     // Behind a pointer, the code of all verbs is compiled once, and not for each way in which tokio can run it.
     let work: Pin<&mut dyn Future<Output = _>> = pin!(run(cli.verb));
     let ended = if has_cluster {
@@ -131,32 +75,6 @@ async fn run(verb: Verb) -> Result<(), Failure> {
         Verb::Run(args) => Box::pin(run_command::run(&args)).await,
         Verb::Merge(args) => report::merge::run(&args),
         Verb::Compare(args) => report::compare::run(&args),
-        Verb::BenchClaims(args) => bench::claims::bench(&args).await,
-        Verb::BenchScale(args) => bench::scale::bench(&args).await,
-        Verb::BenchSlowDisk(args) => bench::slow_disk::bench(&args).await,
-        Verb::BenchReads(args) => bench::reads::bench(&args).await,
-        Verb::BenchTrades(args) => bench::trades::bench(&args).await,
-        Verb::BenchGateway(args) => Box::pin(bench::gateway::bench(&args)).await,
-        Verb::BenchCrowd(args) => Box::pin(bench::crowd::bench(&args)).await,
-        Verb::Sizing(args) => bench::sizing::run(&args),
-        Verb::Visit(args) => Box::pin(crowd::visit::run(&args)).await,
-        Verb::BenchViewers(args) => bench::viewers::bench(&args).await,
-        Verb::BenchFanout(args) => bench::fanout::bench(&args).await,
-        Verb::BenchFailover(args) => bench::failover::bench(&args).await,
-        Verb::BenchRestart(args) => bench::restart::bench(&args).await,
-        Verb::BenchBackup(args) => bench::backup::bench(&args).await,
-        Verb::BenchEvents(args) => Box::pin(bench::events::bench(&args)).await,
-        Verb::BenchRounds(args) => Box::pin(bench::rounds::bench(&args)).await,
-        Verb::BenchRebuild(args) => bench::rebuild::bench(&args).await,
-        Verb::BenchGrowth(args) => bench::growth::bench(&args).await,
-        Verb::BenchRegions(args) => bench::regions::bench(&args).await,
-        Verb::BenchCalls(args) => Box::pin(bench::calls::bench(&args)).await,
-        Verb::BenchSites(args) => Box::pin(bench::sites::bench(&args)).await,
-        Verb::Soak(args) => bench::soak::run(&args).await,
-        Verb::Fill(args) => bench::memory::fill(&args).await,
-        Verb::Idle(args) => bench::memory::idle(&args).await,
-        Verb::BenchWorkers(args) => bench::workers::bench(&args),
-        Verb::Paths(args) => bench::paths::run(&args),
-        Verb::Partitions(args) => bench::partitions::run(&args),
+        Verb::Bench(benchmark) => benchmark.run().await,
     }
 }

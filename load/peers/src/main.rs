@@ -23,7 +23,7 @@
 
 #[macro_use]
 #[allow(dead_code, reason = "only `icefarm-load` uses all of it")]
-#[path = "../../src/common/mod.rs"]
+#[path = "../../generator/src/common/mod.rs"]
 mod common;
 
 mod cli;

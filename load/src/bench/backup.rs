@@ -1,11 +1,11 @@
 //! What a continuous backup costs the players, and the time and memory of a backup and a restore of a full world.
 
 use super::wait_until;
-use crate::Failure;
+use crate::bench::args::BackupArgs;
 use crate::bench::claims::{Claimants, PLAYERS, Until, claim_fresh_land};
-use crate::cli::BackupArgs;
-use crate::cluster::{Cluster, Resources, Shape, icefarm};
-use crate::common::stats::{figure, median, ratio};
+use generator::cluster::{Cluster, Resources, Shape, icefarm};
+use generator::common::stats::{figure, median, ratio};
+use generator::{Failure, say};
 use harness::{Process, TempDir, procfs};
 use serde::Serialize;
 use serde_json::Value;

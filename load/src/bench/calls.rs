@@ -3,15 +3,15 @@
 //! One client takes turns at four requests, so that they meet the same noise: the server alone, its change as a service sends it, and the
 //! call without and with an `Idempotency-Key`.
 
-use crate::Failure;
-use crate::cli::Common;
-use crate::cluster::{Cluster, Shape};
-use crate::common::stats::percentile;
-use crate::gateway_players::json_answers::JsonAnswer;
-use crate::protocol::http::{Connection, Request};
-use crate::wait::wait_until;
+use crate::bench::args::Common;
 use clap::{Args, value_parser};
 use client::Profile;
+use generator::cluster::{Cluster, Shape};
+use generator::common::stats::percentile;
+use generator::protocol::http::{Connection, Request};
+use generator::protocol::player::token_in;
+use generator::wait::wait_until;
+use generator::{Failure, say};
 use serde::Serialize;
 use std::fmt;
 use std::time::Duration;
@@ -51,7 +51,7 @@ pub async fn bench(args: &CallsArgs) -> Result<(), Failure> {
     let gateway = cluster.node_gateways(&client).await?.swap_remove(0).http;
     let mut connections = [Connection::open(&server).await?, Connection::open(&gateway).await?];
     let registered = connections[1].send(&Request::register("scrat".parse()?)).await?;
-    let player = serde_json::from_slice::<JsonAnswer>(&registered.body)?.token.ok_or("a registration has no token")?;
+    let player = token_in(&registered.body).ok_or("a registration has no token")?;
     let operator = Profile::load(&cluster.profile_file())?.token.to_hex();
 
     let call = Request { path: "/v1/calls/buy".into(), token: &player, body: Some("{}".into()), ..Request::default() };

@@ -1,15 +1,15 @@
 //! `bench-claims`: durable claims per second in a closed loop. The other benchmarks use the same loop to fill a world.
 
+use crate::bench::args::BenchArgs;
 use crate::bench::claims_report::{ClaimsReport, Run};
 use crate::bench::floors;
-use crate::cli::BenchArgs;
-use crate::cluster::{Cluster, Resources, Shape};
-use crate::common::fresh_land::FreshLand;
-use crate::common::stats::Distribution;
-use crate::population::names::Names;
-use crate::{Failure, WrongAnswer, closed_loop};
 use bytes::Bytes;
 use client::{Client, Job, Success};
+use generator::cluster::{Cluster, Resources, Shape};
+use generator::common::fresh_land::FreshLand;
+use generator::common::stats::Distribution;
+use generator::population::names::Names;
+use generator::{Failure, WrongAnswer, closed_loop, say};
 use harness::procfs;
 use placement::ShardId;
 use std::path::Path;

@@ -2,7 +2,8 @@
 
 use crate::bench::claims::{Outcomes, wire_bytes};
 use crate::bench::floors::Floor;
-use crate::cluster::Resources;
+use crate::bench::table::Table;
+use generator::cluster::Resources;
 use serde::Serialize;
 use std::fmt;
 
@@ -92,9 +93,7 @@ impl ClaimsReport {
 impl fmt::Display for ClaimsReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "durable claims, three node processes, one client process, TLS")?;
-        writeln!(
-            f,
-            "{:>9} {:>9} {:>9} {:>10} {:>8} {:>8} {:>8} {:>12} {:>11} {:>11} {:>9} {:>8}",
+        let mut table = Table::new([
             "players",
             "in flight",
             "per chunk",
@@ -106,27 +105,19 @@ impl fmt::Display for ClaimsReport {
             "client",
             "syncs/claim",
             "log B",
-            "MB/node"
-        )?;
+            "MB/node",
+        ]);
         for run in &self.claims {
             let memory = run.resident_mb.iter().copied().fold(0.0, f64::max);
-            writeln!(
-                f,
-                "{:>9} {:>9} {:>9} {:>10.0} {:>8.2} {:>8.2} {:>8.2} {:>12.4} {:>11.4} {:>11.4} {:>9.0} {:>8.0}",
-                run.players,
-                run.in_flight,
-                run.per_chunk,
-                run.claims_per_s,
-                run.p50_ms,
-                run.p99_ms,
-                run.p999_ms,
-                run.cpu_s_per_1000.servers,
-                run.cpu_s_per_1000.client,
-                run.syncs_per_claim,
-                run.log_bytes_per_claim,
-                memory
-            )?;
+            let load = [run.in_flight.to_string(), run.per_chunk.to_string(), format!("{:.0}", run.claims_per_s)];
+            let times = [run.p50_ms, run.p99_ms, run.p999_ms].map(|ms| format!("{ms:.2}"));
+            let costs = [run.cpu_s_per_1000.servers, run.cpu_s_per_1000.client, run.syncs_per_claim]
+                .map(|it| format!("{it:.4}"));
+            let sizes = [run.log_bytes_per_claim, memory].map(|size| format!("{size:.0}"));
+            table.row(run.players, load.into_iter().chain(times).chain(costs).chain(sizes));
         }
+        writeln!(f, "{table}")?;
+
         writeln!(
             f,
             "a claim's request has {} bytes; log B: bytes written to one node's log for each claim",

@@ -1,10 +1,10 @@
 //! Nine nodes for players in the regions of `maps/regions/three.toml`.
 
 use super::wait_until;
-use crate::Failure;
-use crate::cluster::{Cluster, Gateway, Shape};
-use crate::protocol::network::Network;
 use client::Client;
+use generator::Failure;
+use generator::cluster::{Cluster, Gateway, Shape};
+use generator::protocol::network::Network;
 use harness::TempDir;
 use placement::Regions;
 use serde::{Deserialize, Serialize};

@@ -1,11 +1,10 @@
 //! Kills a node that leads many shards, and measures when each of them serves claims again.
 
-use crate::Failure;
+use crate::bench::args::FailoverArgs;
 use crate::bench::claims::{check_claimed, claim};
-use crate::cli::FailoverArgs;
-use crate::closed_loop;
-use crate::cluster::{Cluster, Shape};
 use client::Client;
+use generator::cluster::{Cluster, Shape};
+use generator::{Failure, closed_loop, say};
 use hdrhistogram::Histogram;
 use paxos::NodeId;
 use placement::{ShardId, ShardMap};

@@ -1,7 +1,8 @@
 //! Baselines ("floors") that no system can beat on this machine: an echo over the same transport, and an append and sync of the same bytes.
 
-use crate::Failure;
-use crate::common::log_floor::{self, Batch};
+use generator::Failure;
+use generator::common::log_floor;
+use generator::common::log_floor::Batch;
 use serde::Serialize;
 use std::path::Path;
 use std::time::Duration;

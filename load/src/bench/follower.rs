@@ -1,9 +1,9 @@
 //! A process that follows a cluster's logs: the history service or the archiver.
 
 use super::wait_until;
-use crate::Failure;
-use crate::cluster::Cluster;
 use client::Client;
+use generator::Failure;
+use generator::cluster::Cluster;
 use harness::Process;
 use std::path::Path;
 use std::process::Command;

@@ -1,13 +1,13 @@
 //! `bench-growth`: what players notice while all nodes are replaced. Three nodes join, and the founders leave.
 
+use crate::bench::args::GrowthArgs;
 use crate::bench::claims::{self, Claimants, PLAYERS, Until};
 use crate::bench::open_loop::OpenLoop;
 use crate::bench::wait_until;
-use crate::cli::GrowthArgs;
-use crate::cluster::{Cluster, Shape, total};
-use crate::common::stats::figure;
-use crate::{Failure, NoAnswer, WrongAnswer};
 use client::{Client, Event, Player, ReadOptions};
+use generator::cluster::{Cluster, Shape, total};
+use generator::common::stats::figure;
+use generator::{Failure, NoAnswer, WrongAnswer, say};
 use paxos::NodeId;
 use placement::directory::Task;
 use serde::Serialize;

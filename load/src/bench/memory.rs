@@ -1,10 +1,10 @@
 //! `fill` and `idle`: the memory and CPU of a cluster that is full, or idle.
 
-use crate::Failure;
+use crate::bench::args::{FillArgs, IdleArgs};
 use crate::bench::claims;
-use crate::cli::{FillArgs, IdleArgs};
-use crate::cluster::{Cluster, Resources, Shape, total};
-use crate::common::stats::figure;
+use generator::cluster::{Cluster, Resources, Shape, total};
+use generator::common::stats::figure;
+use generator::{Failure, say};
 use serde::Serialize;
 use std::time::Duration;
 

@@ -29,8 +29,10 @@
 //! | `packets` | (the traffic at a cluster's ports) |
 //! | `follower` | (a process of the history service or the archiver) |
 //! | `program` | (a build of `icefarm`, which may have to be unpacked) |
+//! | `verbs`, `args`, `table` | (the list of benchmarks, their arguments, and their tables) |
 //! | `claims_report` | (the report of `claims`) |
 
+mod args;
 pub mod backup;
 pub mod calls;
 pub mod claims;
@@ -60,15 +62,12 @@ pub mod sites;
 pub mod sizing;
 pub mod slow_disk;
 pub mod soak;
+mod table;
 pub mod trades;
+mod verbs;
 pub mod viewers;
 pub mod workers;
 
-use crate::wait::wait_until;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-
-/// The usual soft limit of 1,024 files is too low for a socket per player. If this fails, the error of a connection says so later.
-fn raise_open_file_limit() {
-    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
-}
+use generator::protocol::dialer::raise_open_file_limit;
+use generator::wait::wait_until;
+pub use verbs::Benchmark;

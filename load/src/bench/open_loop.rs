@@ -1,10 +1,10 @@
 //! An open loop of claims at a fixed rate: the background load of benchmarks that change the cluster.
 
 use crate::bench::claims::{Claimants, check_claimed, claim};
-use crate::common::fresh_land::FreshLand;
-use crate::common::stats::Distribution;
-use crate::{Failure, NoAnswer, WrongAnswer};
 use client::Client;
+use generator::common::fresh_land::FreshLand;
+use generator::common::stats::Distribution;
+use generator::{Failure, NoAnswer, WrongAnswer};
 use std::cell::{Cell, RefCell};
 use std::time::{Duration, Instant};
 use world::{FieldId, PlayerName};

@@ -2,7 +2,7 @@
 //!
 //! A packet socket gets the headers of these packets. The kernel filters out all others.
 
-use crate::common::stats::figure;
+use generator::common::stats::figure;
 use socket2::{Domain, SockFilter, Socket, Type};
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Read};

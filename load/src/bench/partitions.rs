@@ -3,12 +3,12 @@
 //! The goals conflict: a hot city should spread over all shards, a view of the surroundings should involve few of them, and a node that
 //! joins should get its share in few moves. No cluster is started: the seed decides where each player lives.
 
-use crate::cli::PartitionsArgs;
-use crate::common::stats::{figure, median, percentile};
-use crate::population::home::Map;
-use crate::profile::{Changes, Profile};
-use crate::report::plots::{Series, by_rank};
-use crate::{Failure, Usage};
+use crate::bench::args::PartitionsArgs;
+use generator::common::stats::{figure, median, percentile};
+use generator::population::home::Map;
+use generator::profile::{Changes, Profile};
+use generator::report::plots::{Series, by_rank};
+use generator::{Failure, Usage, say};
 use paxos::NodeId;
 use placement::partition::fan_out;
 use placement::{Partitioner, ShardMap};

@@ -5,9 +5,9 @@
 //! operations alone. A path fails if it takes more than [`TOLERANCE`] more than the committed figure. It also fails if it takes that much
 //! less, so that the committed figures stay accurate.
 
-use crate::cli::PathsArgs;
-use crate::common::stats::{figure, median};
-use crate::{Failure, Missed, Usage};
+use crate::bench::args::PathsArgs;
+use generator::common::stats::{figure, median};
+use generator::{Failure, Missed, Usage, say};
 use hot_paths::{Path, Scene};
 use std::collections::BTreeMap;
 use std::fmt::Write;

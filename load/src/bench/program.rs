@@ -1,6 +1,6 @@
 //! A build of `icefarm` that the command line names. Releases are kept as `.xz` files, which are unpacked for the run.
 
-use crate::{Failure, Usage};
+use generator::{Failure, Usage};
 use harness::TempDir;
 use std::fs::OpenOptions;
 use std::os::unix::fs::OpenOptionsExt;

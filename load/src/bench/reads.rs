@@ -1,14 +1,13 @@
 //! Measures reads under a lease, reads confirmed by a quorum, and eventual reads, beside an echo over the same transport.
 
+use crate::bench::args::ReadsArgs;
 use crate::bench::claims::{self, Claimants, PLAYERS, Until};
 use crate::bench::floors;
-use crate::cli::ReadsArgs;
-use crate::closed_loop;
-use crate::cluster::{Cluster, Shape, total};
-use crate::common::fresh_land::FreshLand;
-use crate::common::stats::{Distribution, Summary, figure, median, ratio};
-use crate::{Failure, WrongAnswer};
 use client::{Client, Job, Read, ReadOptions, Success};
+use generator::cluster::{Cluster, Shape, total};
+use generator::common::fresh_land::FreshLand;
+use generator::common::stats::{Distribution, Summary, figure, median, ratio};
+use generator::{Failure, WrongAnswer, closed_loop, say};
 use serde::Serialize;
 use std::time::{Duration, Instant};
 use world::FieldId;

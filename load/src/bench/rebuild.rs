@@ -1,14 +1,13 @@
 //! Moves a large replica to another node while claims continue at half the highest rate.
 
+use crate::bench::args::RebuildArgs;
 use crate::bench::claims::{self, Claimants, PLAYERS, Until, check_claimed, claim};
 use crate::bench::open_loop::OpenLoop;
-use crate::cli::RebuildArgs;
-use crate::closed_loop;
-use crate::cluster::{Cluster, Shape, total};
-use crate::common::fresh_land::FreshLand;
-use crate::common::stats::figure;
-use crate::{Failure, WrongAnswer};
 use client::Client;
+use generator::cluster::{Cluster, Shape, total};
+use generator::common::fresh_land::FreshLand;
+use generator::common::stats::figure;
+use generator::{Failure, WrongAnswer, closed_loop, say};
 use paxos::NodeId;
 use placement::ShardId;
 use std::time::{Duration, Instant};

@@ -1,9 +1,9 @@
 //! Measures how soon a full world serves again after a restart.
 
-use crate::Failure;
+use crate::bench::args::RestartArgs;
 use crate::bench::claims::{self, Claimants, PLAYERS, Until};
-use crate::cli::RestartArgs;
-use crate::cluster::{Cluster, Shape};
+use generator::cluster::{Cluster, Shape};
+use generator::{Failure, say};
 
 /// The number of claims made after the clean stop, so that there is something to replay after the kill.
 const MORE: u64 = 100_000;

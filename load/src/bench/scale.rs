@@ -1,10 +1,10 @@
 //! Measures what a claim costs as the system grows: with more active shards, more voters, and more land that is already owned.
 
-use crate::Failure;
+use crate::bench::args::ScaleArgs;
 use crate::bench::claims::{Claimants, Outcomes, PLAYERS, Until, claim_fresh_land};
-use crate::cli::ScaleArgs;
-use crate::cluster::{Cluster, Resources, Shape};
-use crate::common::stats::figure;
+use generator::cluster::{Cluster, Resources, Shape};
+use generator::common::stats::figure;
+use generator::{Failure, say};
 use serde::Serialize;
 use std::path::PathBuf;
 use std::time::Duration;

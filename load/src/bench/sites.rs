@@ -1,24 +1,26 @@
 //! `bench-sites`: newcomers arrive at the commons over HTTP. Each registers, and tries suggested sites until it has a camp.
 
 use super::deployment::{Deployment, Variant};
-use crate::cli::Common;
-use crate::cluster::{Cluster, Shape, World};
-use crate::common::stats::percentile;
-use crate::gateway_players::json_answers::JsonAnswer;
-use crate::population::names::Names;
-use crate::protocol::http::{Connection, Request};
-use crate::protocol::sites;
-use crate::{Failure, Missed};
+use crate::bench::args::Common;
 use bytes::Bytes;
 use clap::{Args, value_parser};
 use futures_util::future::join_all;
+use generator::cluster::{Cluster, Shape, World};
+use generator::common::stats::percentile;
+use generator::population::names::Names;
+use generator::protocol::http::{Connection, Request};
+use generator::protocol::player::{Answer, FieldCommand, Player, token_in};
+use generator::protocol::sites;
+use generator::{Failure, Missed, say};
 use serde::Serialize;
+use serde_json::json;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
+use world::Verb;
 use world::{ChunkId, FieldId};
 
 /// A newcomer gives up after this time.
@@ -102,23 +104,24 @@ struct Camp {
 /// Each request for sites is a try, even if it gets none.
 async fn settle(host: &str, number: u32, decide: Duration) -> Result<Camp, Failure> {
     let (begun, mut connection) = (Instant::now(), Connection::open(host).await?);
-    let key = |nth: u32| Some(format!("newcomer-{number:020}-{nth}").into());
-    let register = Request { key: key(0), ..Request::register(Names::new(0, 0).of(number)) };
-    let registered: JsonAnswer = serde_json::from_slice(&send(&mut connection, &register).await?)?;
-    let token = registered.token.ok_or("a registration has no token")?;
+    let key = Some(format!("newcomer-{number:020}").into());
+    let register = Request { key, ..Request::register(Names::new(0, 0).of(number)) };
+    let registered = send(&mut connection, &register).await?;
+    let mut player = Player::new(Some(token_in(&registered).ok_or("a registration has no token")?));
 
     for tries in 1..=sites::MAX_TRIES {
         let suggested = send(&mut connection, &Request { path: sites::PATH.into(), ..Request::default() }).await?;
         sleep(decide).await;
         let Some(field) = sites::best(&suggested) else { continue };
 
-        let path = format!("/v1/fields/{}/{}/build", field.x(), field.y()).into();
-        let body = Some(r#"{"building":"camp"}"#.into());
-        let build = Request { path, token: &token, key: key(tries), body, compressed: false };
-        let JsonAnswer { outcome, reason, .. } = serde_json::from_slice(&send(&mut connection, &build).await?)?;
+        player.advance();
+        let build =
+            player.request(FieldCommand { verb: Verb::Build, field, arguments: &json!({ "building": "camp" }) });
+        let Answer { outcome, reason, .. } = serde_json::from_slice(&send(&mut connection, &build).await?)?;
         if outcome == "built" {
             return Ok(Camp { field, tries, took: begun.elapsed(), is_at_home: false });
         }
+        let reason = reason.unwrap_or_default();
         if !sites::is_taken(&reason) {
             return Err(format!("build: {outcome} {reason}").into());
         }

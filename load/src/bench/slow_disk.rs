@@ -1,14 +1,13 @@
 //! `bench-slow-disk`: plays the profile `slow-disk` without and with its delay, in turn.
 
-use crate::cli::SlowDiskArgs;
-use crate::cluster::{Cluster, Shape};
-use crate::common::stats::{Summary, median};
-use crate::population::Part;
-use crate::profile::{Changes, Period, Profile, SlowDisk};
-use crate::progress::Progress;
-use crate::run::{self, Plan, servers, slow_disk};
-use crate::{Failure, NoAnswer, Usage, WrongAnswer};
+use crate::bench::args::SlowDiskArgs;
 use client::Client;
+use generator::cluster::{Cluster, Shape};
+use generator::common::stats::{Summary, median};
+use generator::profile::{Changes, Period, Profile, SlowDisk};
+use generator::progress::Progress;
+use generator::run::{Plan, servers, slow_disk};
+use generator::{Failure, NoAnswer, Usage, WrongAnswer, run, say};
 use serde::Serialize;
 use std::time::Duration;
 
@@ -40,8 +39,7 @@ pub async fn bench(args: &SlowDiskArgs) -> Result<(), Failure> {
     let node = profile.cluster.slow_disk.ok_or("the profile has no slow disk")?.node;
 
     let (mut cluster, client, _) = Cluster::launch(args.common.data.clone(), Shape::from(&profile.cluster)).await?;
-    let part = Part { nth: 0, of: 1 };
-    let mut plan = Plan { profile, seed: 0, part, times: 1.0, token: String::new(), start_at: None };
+    let mut plan = Plan::new(profile, 0);
     let mut run = async |delay_ms| {
         // The node is restarted for both runs, so that it leads nothing in either. A new seed gives new land.
         let sync_delay = Period(Duration::from_millis(delay_ms));

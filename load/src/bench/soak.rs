@@ -1,11 +1,10 @@
 //! Claims, plants, harvests and abandons the same land over and over. Its use of disk and memory must level off.
 
-use crate::cli::SoakArgs;
-use crate::closed_loop;
-use crate::cluster::{Cluster, Resources, Shape};
-use crate::common::stats::figure;
-use crate::{Failure, WrongAnswer};
+use crate::bench::args::SoakArgs;
 use client::{Client, Job, Success};
+use generator::cluster::{Cluster, Resources, Shape};
+use generator::common::stats::figure;
+use generator::{Failure, WrongAnswer, closed_loop, say};
 use serde::Serialize;
 use std::time::{Duration, Instant};
 use tokio::time::sleep;

@@ -2,15 +2,15 @@
 //!
 //! A trade is a transaction over several shards. Three concurrent claims in different shards are its baseline.
 
-use crate::cli::TradesArgs;
-use crate::cluster::{Cluster, Shape};
-use crate::common::fresh_land::FreshLand;
-use crate::common::stats::{Distribution, Summary, ratio};
-use crate::population::rng::Rng;
-use crate::verify::check_wallets;
-use crate::{Failure, Usage, WrongAnswer};
+use crate::bench::args::TradesArgs;
 use client::{Client, Error, Player, ReadOptions};
 use futures_util::future::try_join_all;
+use generator::cluster::{Cluster, Shape};
+use generator::common::fresh_land::FreshLand;
+use generator::common::stats::{Distribution, Summary, ratio};
+use generator::population::rng::Rng;
+use generator::verify::check_wallets;
+use generator::{Failure, Usage, WrongAnswer, say};
 use serde::Serialize;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};

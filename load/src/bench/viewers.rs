@@ -3,11 +3,11 @@
 use super::fanout::Contestant;
 use super::fanout::audience::{Audience, Seating};
 use super::fanout::land::{Painter, Schedule};
-use crate::Failure;
-use crate::cli::ViewersArgs;
-use crate::cluster::{Cluster, Resources, Shape};
-use crate::common::stats::figure;
-use crate::protocol::socket::PING;
+use crate::bench::args::ViewersArgs;
+use generator::cluster::{Cluster, Resources, Shape};
+use generator::common::stats::figure;
+use generator::protocol::socket::PING;
+use generator::{Failure, say};
 use serde::Serialize;
 use std::time::{Duration, Instant};
 use tokio::task::LocalSet;
@@ -110,7 +110,7 @@ async fn measure(args: &ViewersArgs, view: (u32, u32)) -> Result<Row, Failure> {
 
 /// How many deliveries took at most a given number of seconds, by bound, as the node counts them.
 async fn delivery(http: &str) -> Result<Vec<(f64, u64)>, Failure> {
-    let page = crate::run::servers::page(http).await?;
+    let page = generator::run::servers::page(http).await?;
     let buckets = page.lines().filter_map(|line| line.strip_prefix("icefarm_gateway_delivery_seconds_bucket{le=\""));
     let bucket = |line: &str| {
         let (bound, count) = line.split_once("\"} ")?;

@@ -27,7 +27,7 @@
 //! | `identity` | second foundings, duplicate node ids, and nodes that join |
 //! | `policy`, `health` | the policy that the cluster stores, and what it reports of itself |
 //! | `one_node` | every operator's verb on a cluster of one node |
-//! | `load` | the load generator |
+//! | `load`, `load_crowd` | the load generator: scripted players; the crowd as a profile |
 //! | `crowd` | what a player of the web page costs, whatever the size of the cluster |
 //! | `lab` | `icefarm lab`, which needs no cluster |
 //! | `releases` | compatibility with earlier releases |
@@ -52,6 +52,7 @@ mod identity;
 mod invalid_frames;
 mod lab;
 mod load;
+mod load_crowd;
 mod lost_majority;
 mod node_failures;
 mod one_node;

@@ -102,6 +102,23 @@ admin:
   nodeSelector: {}
   tolerations: []
 
+# A load test, as an indexed Job with one generator in each pod. See docs/load-testing.md.
+load:
+  enabled: false
+  parts: 1
+  # When the players begin, as 2030-01-31T18:00:00Z. Without it, the Job only prepares them.
+  startAt: ""
+  # The text of a profile (`--set-file load.profile=FILE`); by default crowd.toml.
+  profile: ""
+  # Where players connect; by default the public Service.
+  gateway: ""
+  # Further arguments of `icefarm-load run`, such as [--players=1000000, --warm-up=10m].
+  args: []
+  resources:
+    requests: { cpu: "1", memory: 1Gi }
+  nodeSelector: {}
+  tolerations: []
+
 # PodMonitors and the alert rules, for the Prometheus Operator.
 monitoring:
   enabled: false

@@ -1,11 +1,11 @@
 //! The command line of `bench-crowd`.
 
+use crate::bench::args::Common;
 use crate::bench::program::Program;
 use crate::bench::soak::FAST_CROPS;
-use crate::cli::Common;
-use crate::cluster::{Shape, World};
-use crate::crowd::Layout;
 use clap::{ArgGroup, Args, value_parser};
+use generator::cluster::{Shape, World};
+use generator::crowd::Layout;
 use harness::Signal;
 use std::path::PathBuf;
 

@@ -1,13 +1,14 @@
 //! `bench-crowd --claims`: claims a second through the SDK, counted until the estate index lists all of them.
 
 use super::args::CrowdArgs;
-use crate::Failure;
 use crate::bench::claims::{Claimants, Until, claim_fresh_land};
 use crate::bench::wait_until;
-use crate::cluster::{Cluster, Shape};
-use crate::common::grouped_rate;
-use crate::common::stats::{median, ratio};
-use crate::run::servers::{self, Server};
+use generator::cluster::{Cluster, Shape};
+use generator::common::grouped_rate;
+use generator::common::stats::{median, ratio};
+use generator::run::servers;
+use generator::run::servers::Server;
+use generator::{Failure, say};
 use serde::Serialize;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};

@@ -1,7 +1,7 @@
 //! What each kind of server uses, without and with players. It is the input of `sizing`.
 
-use crate::common::grouped;
-use crate::common::hardware::Hardware;
+use generator::common::grouped;
+use generator::common::hardware::Hardware;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;

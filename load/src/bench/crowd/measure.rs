@@ -7,11 +7,12 @@ use super::survey::Survey;
 use super::{outage, surge};
 use crate::bench::deployment::share_homes;
 use crate::bench::wait_until;
-use crate::cluster::{Cluster, Gateway, Shape};
-use crate::crowd::{COMMAND_INTERVAL, Crowd, Layout, Options};
-use crate::protocol::network::Network;
-use crate::{Failure, NoAnswer, Usage};
 use client::Client;
+use generator::cluster::{Cluster, Gateway, Shape};
+use generator::crowd::{Crowd, Layout, Options};
+use generator::profile::CrowdProfile;
+use generator::protocol::network::Network;
+use generator::{Failure, NoAnswer, Usage};
 use placement::Regions;
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
@@ -34,7 +35,7 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layou
     let gateways = gateways(&cluster, &client, args.players_in.as_deref()).await?;
     let hosts = gateways.iter().map(|gateway| gateway.http.clone()).collect();
     let network = network(args, &cluster, &client, &gateways).await?.into();
-    let options = Options { gateways: hosts, players, polls: args.poll, layout, network };
+    let options = Options { gateways: hosts, players, polls: args.poll, layout, network, ..Options::default() };
     let crowd = Crowd::new(options.clone()).await?;
     history_catches_up(&client).await?;
     let meter = Meter::new(&cluster)?;
@@ -50,7 +51,7 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layou
     // The backlog of the arrivals is not the cost of playing.
     history_catches_up(&client).await?;
     crowd.begin_play();
-    sleep(COMMAND_INTERVAL.min(time / 2)).await;
+    sleep(CrowdProfile::default().command_every.0.min(time / 2)).await;
 
     eprintln!("crowd, {role}: measuring for {} s", args.seconds);
     let before = crowd.take_tally();

@@ -1,8 +1,8 @@
 //! The CPU time and the memory of a cluster's servers. They are read from `/proc`, which costs the servers nothing.
 
-use crate::Failure;
-use crate::cluster::Cluster;
 use futures_util::FutureExt;
+use generator::Failure;
+use generator::cluster::Cluster;
 use harness::procfs;
 use serde::Serialize;
 use std::collections::BTreeMap;

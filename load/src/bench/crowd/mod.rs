@@ -31,8 +31,8 @@ pub use args::CrowdArgs;
 pub(super) use report::list;
 
 use super::program::Program;
-use crate::Failure;
-use crate::cluster::{Shape, icefarm};
+use generator::cluster::{Shape, icefarm};
+use generator::{Failure, say};
 use report::Report;
 use tokio::task::LocalSet;
 

@@ -1,8 +1,8 @@
 //! The newcomers of `--surge`: a wave of them, and single ones who find out whether the gateways admit anybody.
 
-use crate::Failure;
-use crate::crowd::tally::Tally;
-use crate::crowd::{Crowd, Options};
+use generator::Failure;
+use generator::crowd::tally::Tally;
+use generator::crowd::{Crowd, Options};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::ops::Range;

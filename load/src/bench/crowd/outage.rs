@@ -3,13 +3,14 @@
 use super::report::list;
 use super::service::Service;
 use crate::bench::wait_until;
-use crate::cluster::Gateway;
-use crate::crowd::ledger::{Ledger, VersionAudit};
-use crate::crowd::roster::Move;
-use crate::crowd::{COMMAND_INTERVAL, Crowd};
-use crate::{Failure, Missed, WrongAnswer};
 use client::{Client, ReadOptions};
 use futures_util::{StreamExt, stream};
+use generator::cluster::Gateway;
+use generator::crowd::Crowd;
+use generator::crowd::ledger::{Ledger, VersionAudit};
+use generator::crowd::roster::Move;
+use generator::profile::CrowdProfile;
+use generator::{Failure, Missed, WrongAnswer};
 use harness::Signal;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -53,7 +54,7 @@ pub async fn run(crowd: &Crowd, client: &Client, gateway: &Gateway, signal: Sign
     if kills {
         sleep(LOST_ANSWERS).await;
         let has_lost = async || Ok(crowd.roster().lost_answers() > 0);
-        wait_until("the gateway answers a command", 3 * COMMAND_INTERVAL, has_lost).await?;
+        wait_until("the gateway answers a command", 3 * CrowdProfile::default().command_every.0, has_lost).await?;
     }
 
     let (players, signalled) = (crowd.roster().seated(), Instant::now());
@@ -69,7 +70,7 @@ pub async fn run(crowd: &Crowd, client: &Client, gateway: &Gateway, signal: Sign
     }
 
     // Every farmer gives a command through its new gateway.
-    sleep(COMMAND_INTERVAL).await;
+    sleep(CrowdProfile::default().command_every.0).await;
     crowd.end_play();
     let (time, tally) = (begun.elapsed(), crowd.finish().await);
     let audit = audit(client, &crowd.ledger()).await?;

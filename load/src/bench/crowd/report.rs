@@ -4,11 +4,12 @@ use super::footprint::Footprint;
 use super::meter::Load;
 use super::outage::Outage;
 use super::surge::Surge;
-use crate::common::stats::{Summary, figure};
-use crate::common::{grouped, grouped_rate};
-use crate::crowd::Layout;
-use crate::crowd::tally::{Counts, Tally};
-use crate::{Failure, Missed};
+use crate::bench::table::Table;
+use generator::common::stats::{Summary, figure};
+use generator::common::{grouped, grouped_rate};
+use generator::crowd::Layout;
+use generator::crowd::tally::{Counts, Tally};
+use generator::{Failure, Missed};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -140,39 +141,35 @@ impl Report {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let has_baseline = self.baseline.is_some();
-        f.write_str(if has_baseline {
-            "| | tested | baseline |\n|---|---|---|\n"
-        } else {
-            "| | tested |\n|---|---|\n"
-        })?;
+        let mut table = Table::new(["", "tested"].into_iter().chain(has_baseline.then_some("baseline")));
         let mut row = |name: &str, cell: fn(&Run) -> String| {
-            let cells: Vec<_> = [&self.tested].into_iter().chain(&self.baseline).map(cell).collect();
-            writeln!(f, "| {name} | {} |", cells.join(" | "))
+            table.row(name, [&self.tested].into_iter().chain(&self.baseline).map(cell));
         };
 
-        row("cluster", |run| format!("{} nodes, {} shards", run.nodes, grouped(run.shards.into())))?;
-        row("standalone gateways", |run| run.gateways.to_string())?;
+        row("cluster", |run| format!("{} nodes, {} shards", run.nodes, grouped(run.shards.into())));
+        row("standalone gateways", |run| run.gateways.to_string());
         row("players", |run| {
             format!("{} ({}), arrived in {:.0} s", grouped(run.players.into()), run.mode, run.arrival_s)
-        })?;
-        row("layout", |run| run.layout.name().to_owned())?;
-        row("players for each server core", |run| or_dash(run.players_per_core.map(grouped_rate)))?;
-        row("memory for each player", |run| format!("{:.1} kB", run.bytes_per_player / 1e3))?;
-        row("command to answer, p50 / p99", |run| latency(run.answer))?;
-        row("command to a neighbour's screen, p50 / p99", |run| latency(run.neighbour))?;
-        row("others who see a change", |run| or_dash(run.viewers_per_change.map(|viewers| format!("{viewers:.1}"))))?;
-        row("others who live in its chunk", |run| or_dash(run.neighbours_per_change.map(|all| format!("{all:.1}"))))?;
-        row("commands a second", |run| grouped_rate(run.answer.per_s))?;
-        row("their outcomes", |run| list(&run.outcomes))?;
-        row("requests of a player in a minute", |run| run.per_player_minute(run.requests.values().sum()))?;
-        row("by kind", |run| list(run.requests.iter().map(|(kind, count)| (kind, run.per_player_minute(*count)))))?;
+        });
+        row("layout", |run| run.layout.name().to_owned());
+        row("players for each server core", |run| or_dash(run.players_per_core.map(grouped_rate)));
+        row("memory for each player", |run| format!("{:.1} kB", run.bytes_per_player / 1e3));
+        row("command to answer, p50 / p99", |run| latency(run.answer));
+        row("command to a neighbour's screen, p50 / p99", |run| latency(run.neighbour));
+        row("others who see a change", |run| or_dash(run.viewers_per_change.map(|viewers| format!("{viewers:.1}"))));
+        row("others who live in its chunk", |run| or_dash(run.neighbours_per_change.map(|all| format!("{all:.1}"))));
+        row("commands a second", |run| grouped_rate(run.answer.per_s));
+        row("their outcomes", |run| list(&run.outcomes));
+        row("requests of a player in a minute", |run| run.per_player_minute(run.requests.values().sum()));
+        row("by kind", |run| list(run.requests.iter().map(|(kind, count)| (kind, run.per_player_minute(*count)))));
         row("servers' cores, empty / with players", |run| {
             format!("{:.3} / {:.3}", run.empty.server_cores, run.loaded.server_cores)
-        })?;
-        row("added cores by thread", Run::added_cores)?;
-        row("generator's cores", |run| format!("{:.3}", run.loaded.generator_cores))?;
-        row("errors", |run| list(&run.errors))?;
-        row("errors before the measured time", |run| list(&run.errors_before))?;
+        });
+        row("added cores by thread", Run::added_cores);
+        row("generator's cores", |run| format!("{:.3}", run.loaded.generator_cores));
+        row("errors", |run| list(&run.errors));
+        row("errors before the measured time", |run| list(&run.errors_before));
+        write!(f, "{table}")?;
 
         if let Some(outage) = &self.tested.outage {
             write!(f, "\n{outage}")?;

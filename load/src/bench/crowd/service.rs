@@ -1,8 +1,8 @@
 //! How well the settled players were served during a disturbance.
 
 use super::report::{latency, list};
-use crate::common::stats::Summary;
-use crate::crowd::tally::Tally;
+use generator::common::stats::Summary;
+use generator::crowd::tally::Tally;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;

@@ -3,11 +3,11 @@
 use super::footprint::{Footprint, Measure, Measures};
 use super::meter::{CONSENSUS, GATEWAYS, HISTORY, Load};
 use crate::bench::packets::{Capture, Flow, Route};
-use crate::cluster::{Cluster, Gateway, Resources};
-use crate::common::hardware::hardware;
-use crate::common::stats::figure;
-use crate::{Failure, Usage};
 use client::Client;
+use generator::cluster::{Cluster, Gateway, Resources};
+use generator::common::hardware::hardware;
+use generator::common::stats::figure;
+use generator::{Failure, Usage};
 use harness::procfs;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

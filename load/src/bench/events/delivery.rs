@@ -2,10 +2,10 @@
 
 use super::store::Store;
 use crate::bench::follower::TIMEOUT;
-use crate::cluster::Resources;
-use crate::common::stats::{Distribution, figure};
-use crate::{Failure, NoAnswer};
 use client::Client;
+use generator::cluster::Resources;
+use generator::common::stats::{Distribution, figure};
+use generator::{Failure, NoAnswer};
 use harness::{Process, procfs};
 use serde::Serialize;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};

@@ -2,9 +2,9 @@
 
 use super::store::Store;
 use crate::bench::claims::Claimants;
-use crate::common::stats::{Distribution, figure};
-use crate::{Failure, WrongAnswer};
 use client::Client;
+use generator::common::stats::{Distribution, figure};
+use generator::{Failure, WrongAnswer};
 use harness::{Process, procfs};
 use serde::Serialize;
 use std::time::Instant;

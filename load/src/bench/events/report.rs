@@ -5,7 +5,8 @@ use super::delivery::Delivery;
 use super::queries::Queries;
 use super::store::BytesPerEvent;
 use super::takeover::Takeover;
-use crate::Failure;
+use crate::bench::table::Table;
+use generator::{Failure, say};
 use serde::Serialize;
 
 #[derive(Debug, Default, Serialize)]
@@ -45,13 +46,14 @@ impl Report {
 
 impl Figures {
     fn print(&self) {
-        say!("  players  top ms  around  player   inbox    area  resident MB  feed MB");
+        let mut table =
+            Table::new(["players", "top ms", "around", "player", "inbox", "area", "resident MB", "feed MB"]);
         for Queries { players, top_ms, around_ms, player_ms, inbox_ms, area_ms, resident_mb, file_mb } in &self.queries
         {
-            say!(
-                "{players:9}{top_ms:8.2}{around_ms:8.2}{player_ms:8.2}{inbox_ms:8.2}{area_ms:8.2}{resident_mb:13.0}{file_mb:9.0}"
-            );
+            let times = [top_ms, around_ms, player_ms, inbox_ms, area_ms].map(|ms| format!("{ms:.2}"));
+            table.row(players, times.into_iter().chain([resident_mb, file_mb].map(|mb| format!("{mb:.0}"))));
         }
+        say!("{table}");
 
         let Delivery { events_per_s, events_per_core_s, p50_ms, p99_ms, service_cores, database_cores, node_cores } =
             self.delivery;

@@ -1,9 +1,9 @@
 //! Where the service keeps the history: in its directory, or in a private PostgreSQL server.
 
-use crate::Failure;
 use crate::bench::follower::history_command;
-use crate::cluster::{Cluster, icefarm};
-use crate::common::stats::figure;
+use generator::Failure;
+use generator::cluster::{Cluster, icefarm};
+use generator::common::stats::figure;
 use harness::{Postgres, Process, procfs};
 use serde::Serialize;
 use std::os::unix::fs::MetadataExt;

@@ -2,9 +2,9 @@
 
 use super::store::HOLDING;
 use crate::bench::follower::{FOLLOWING, LOADED, TIMEOUT, await_output};
-use crate::wait::wait_until;
-use crate::{Failure, WrongAnswer};
 use client::Client;
+use generator::wait::wait_until;
+use generator::{Failure, WrongAnswer};
 use harness::{Postgres, Process};
 use serde::Serialize;
 use std::time::Instant;

@@ -1,6 +1,6 @@
 //! The command line of `bench-fanout`.
 
-use crate::cli::Common;
+use crate::bench::args::Common;
 use clap::{Args, ValueEnum, value_parser};
 use serde::Serialize;
 use std::path::PathBuf;

@@ -3,14 +3,15 @@
 use super::Contestant;
 use super::land::{Clock, View};
 use super::nats::{self, Operation};
-use crate::common::stats::Distribution;
-use crate::protocol::frames::{Frame, Land};
-use crate::protocol::socket::{
-    Control, Message as ToGateway, Socket, connect, connect_to, encoded, is_control, receive,
-};
-use crate::{Failure, NoAnswer};
 use bytes::{Bytes, BytesMut};
 use futures_util::{SinkExt, StreamExt, stream};
+use generator::common::stats::Distribution;
+use generator::protocol::dialer::Dialer;
+use generator::protocol::frames::{Frame, Land};
+use generator::protocol::socket::{
+    Control, Message as ToGateway, Socket, connect, connect_to, encoded, is_control, receive,
+};
+use generator::{Failure, NoAnswer};
 use serde::de::IgnoredAny;
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -117,13 +118,13 @@ impl Viewer {
         let socket = match server {
             Contestant::Icefarm => look(host, nth, view, &received).await?,
             Contestant::Nats => {
-                let mut socket = connect_to(host, "/").await?;
+                let mut socket = connect_to(&Dialer::default(), host, "/").await?;
                 socket.send(Message::binary(nats::connect(view.groups()))).await?;
                 socket
             }
             Contestant::Nchan => {
                 let channels: Vec<_> = view.groups().map(|group| group.to_string()).collect();
-                connect_to(host, &format!("/sub/{}", channels.join(","))).await?
+                connect_to(&Dialer::default(), host, &format!("/sub/{}", channels.join(","))).await?
             }
         };
 
@@ -205,7 +206,7 @@ async fn look(
     let hello = ToGateway::Hello { protocol: 1, client, token: None, follows: &[], resumes: false, quiet: false };
     let look = ToGateway::Look { id: 1, level: 0, x, y, w, h, read: None, have: Vec::new() };
     loop {
-        match connect(host).await {
+        match connect(&Dialer::default(), host).await {
             Ok(mut socket) => {
                 socket.send(encoded(&hello)).await?;
                 let reply = receive(&mut socket).await?;

@@ -3,8 +3,8 @@
 //! A change gives a field a new price. The price is the moment at which the change was due, so a viewer knows how late it is.
 
 use crate::bench::claims::{check_claimed, claim};
-use crate::{Failure, closed_loop};
 use client::Client;
+use generator::{Failure, closed_loop};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use tokio::time::interval;

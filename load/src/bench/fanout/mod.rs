@@ -20,7 +20,7 @@ mod report;
 
 pub use args::{Contestant, FanoutArgs};
 
-use crate::Failure;
+use generator::{Failure, say};
 use report::Report;
 use std::collections::BTreeMap;
 use tokio::task::LocalSet;

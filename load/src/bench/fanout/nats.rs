@@ -1,8 +1,8 @@
 //! The few operations of the NATS client protocol that the race needs. Client libraries bring their own WebSocket code, and all
 //! contestants must have the same.
 
-use crate::Failure;
 use bytes::{Buf, Bytes, BytesMut};
+use generator::Failure;
 
 const CONNECT: &str = "CONNECT {\"verbose\":false,\"pedantic\":false}\r\n";
 pub const PONG: &[u8] = b"PONG\r\n";

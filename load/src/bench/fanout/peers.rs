@@ -3,12 +3,13 @@
 use super::Contestant;
 use super::land::{Change, GROUPS, Schedule};
 use super::nats;
-use crate::Failure;
 use crate::bench::wait_until;
-use crate::cluster::children;
-use crate::protocol::socket::{Socket, connect_to};
 use futures_util::stream::SplitSink;
 use futures_util::{SinkExt, StreamExt};
+use generator::Failure;
+use generator::cluster::children;
+use generator::protocol::dialer::Dialer;
+use generator::protocol::socket::{Socket, connect_to};
 use harness::{Ports, Process, Signal, TempDir};
 use std::net::SocketAddr;
 use std::process::Command;
@@ -57,7 +58,7 @@ impl Peer {
 
         for group in 0..GROUPS {
             let path = if is_nats { "/".to_owned() } else { format!("/pub/{group}") };
-            let (mut publisher, replies) = connect_to(&peer.host, &path).await?.split();
+            let (mut publisher, replies) = connect_to(&Dialer::default(), &peer.host, &path).await?.split();
             if is_nats {
                 publisher.send(Message::binary(nats::connect([]))).await?;
             }

@@ -3,7 +3,8 @@
 use super::land::GROUPS;
 use super::measure::Run;
 use super::{Contestant, FanoutArgs};
-use crate::common::stats::{figure, median};
+use crate::bench::table::Table;
+use generator::common::stats::{figure, median};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -95,13 +96,13 @@ impl fmt::Display for Report {
         let Self { sockets, view: (w, h), groups, rate, contestants, ratios } = self;
         let names: Vec<_> = contestants.keys().map(|who| who.name()).collect();
         writeln!(f, "{sockets} sockets with views of {w} x {h} fields, {groups} groups, {rate} changes a second\n")?;
-        writeln!(f, "| | {} | to the better peer |\n|{}", names.join(" | "), "---|".repeat(names.len() + 2))?;
 
+        let mut table = Table::new([&[""], &names[..], &["to the better peer"]].concat());
         for Row { key, title, decimals, .. } in COSTS.iter().chain(CONTEXT) {
             let cells: Vec<_> = contestants.values().map(|of| format!("{:.decimals$}", of.median[key])).collect();
             let ratio = ratios.get(key).map_or_else(|| "-".to_owned(), |ratio| format!("{ratio:.2}"));
-            writeln!(f, "| {title} | {} | {ratio} |", cells.join(" | "))?;
+            table.row(title, cells.into_iter().chain([ratio]));
         }
-        Ok(())
+        table.fmt(f)
     }
 }

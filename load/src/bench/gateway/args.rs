@@ -2,10 +2,10 @@
 
 use super::connection::Headers;
 use super::workload::{Length, Workload};
-use crate::cli::Common;
-use crate::profile::Period;
+use crate::bench::args::Common;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use generator::profile::Period;
 use std::path::PathBuf;
 use std::time::Duration;
 

@@ -3,14 +3,16 @@
 use super::retries::Sample;
 use super::script::{Action, CHARACTER, CROP};
 use super::workload::Path;
-use crate::protocol::http::{self, Request, Response};
-use crate::protocol::socket::{self, Control, Message, Socket, encoded, is_control};
-use crate::{Failure, NoAnswer};
 use client::{Client, ReadOptions, Submission};
 use futures_util::SinkExt;
+use generator::protocol::dialer::Dialer;
+use generator::protocol::http::{Request, Response};
+use generator::protocol::player::{FieldCommand, Player, token_in};
+use generator::protocol::socket::{Control, Message, Socket, encoded, is_control};
+use generator::protocol::{http, socket};
+use generator::{Failure, NoAnswer};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use std::fmt::Write;
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -32,32 +34,26 @@ pub type Answer = Result<(), String>;
 /// The arguments of each command, which are the same for all fields and players.
 #[derive(Debug)]
 pub struct Arguments {
-    claim: Json,
-    plant: Json,
-    none: Json,
-}
-
-#[derive(Debug)]
-struct Json {
-    value: Value,
-    text: String,
+    claim: Value,
+    plant: Value,
+    none: Value,
 }
 
 impl Arguments {
     pub fn new(rules: &RuleBook) -> Result<Self, Failure> {
         let character = rules.characters.get(usize::from(CHARACTER.0)).ok_or("the world has no character")?;
         let crop = rules.crops.get(usize::from(CROP.0)).ok_or("the world has no crop")?;
-        let [claim, plant, none] = [json!({ "character": character.name }), json!({ "crop": crop.name }), json!({})]
-            .map(|value| Json { text: value.to_string(), value });
-        Ok(Self { claim, plant, none })
+        Ok(Self { claim: json!({ "character": character.name }), plant: json!({ "crop": crop.name }), none: json!({}) })
     }
 
-    fn of(&self, action: Action) -> &Json {
-        match action {
+    /// `None` for a read.
+    fn command(&self, action: Action, field: FieldId) -> Option<FieldCommand<'_>> {
+        let arguments = match action {
             Action::Claim => &self.claim,
             Action::Plant => &self.plant,
             Action::Harvest | Action::Read => &self.none,
-        }
+        };
+        Some(FieldCommand { verb: action.verb()?, field, arguments })
     }
 }
 
@@ -86,8 +82,13 @@ impl Connection {
             }
             Path::Socket => {
                 let registered = OverHttp::register(host, name, arguments, headers).await?;
-                let socket = socket::sign_in(host, &format!("{:032x}", registered.number), &registered.token).await?;
-                Self::Socket(Box::new(OverSocket { socket, arguments: registered.arguments, id: 0 }))
+                let socket = socket::sign_in(&Dialer::default(), host, &registered.player).await?;
+                Self::Socket(Box::new(OverSocket {
+                    socket,
+                    player: registered.player,
+                    arguments: registered.arguments,
+                    id: 0,
+                }))
             }
             Path::Http => Self::Http(Box::new(OverHttp::register(host, name, arguments, headers).await?)),
         })
@@ -114,14 +115,9 @@ impl Connection {
 #[derive(Debug)]
 pub struct OverHttp {
     connection: http::Connection,
-    token: String,
+    player: Player,
     arguments: Rc<Arguments>,
     headers: Headers,
-    /// The number in the last idempotency key.
-    number: u128,
-    /// The last request's path and key. Their buffers are reused.
-    path: String,
-    key: String,
 }
 
 impl OverHttp {
@@ -131,23 +127,17 @@ impl OverHttp {
         arguments: &Rc<Arguments>,
         headers: Headers,
     ) -> Result<Self, Failure> {
-        #[derive(Deserialize)]
-        struct Registered {
-            token: String,
-        }
-
         let mut connection = http::Connection::open(host).await?;
-        let Registered { token } = loop {
+        let token = loop {
             let response = connection.send(&Request::register(name)).await?;
             match response.status {
-                201 => break serde_json::from_slice(&response.body)?,
+                201 => break token_in(&response.body),
                 429 | 503 => sleep(RETRY_INTERVAL).await,
                 _ => return Err(NoAnswer(format!("cannot register {name}: {response}")).into()),
             }
         };
 
-        let (arguments, number) = (arguments.clone(), u128::from(getrandom::u64()?) << 64);
-        Ok(Self { connection, token, arguments, headers, number, path: String::new(), key: String::new() })
+        Ok(Self { connection, player: Player::new(token), arguments: arguments.clone(), headers })
     }
 
     /// The gateway answers 200 only if the operation succeeded.
@@ -164,62 +154,56 @@ impl OverHttp {
     pub async fn sample(&mut self, action: Action, field: FieldId) -> Result<Option<Sample>, Failure> {
         let sent = Instant::now();
         let response = self.send(action, field, Headers { accept_encoding: false, idempotency_key: true }).await?;
-        Ok((response.status == 200).then(|| Sample {
+
+        let command = self.arguments.command(action, field).filter(|_| response.status == 200);
+        Ok(command.map(|command| self.player.request(command)).map(|request| Sample {
             sent,
             host: self.connection.host().to_owned(),
-            token: self.token.clone(),
-            key: self.key.clone(),
+            token: request.token.to_owned(),
+            key: request.key.unwrap_or_default().into(),
             field,
-            path: self.path.clone(),
-            body: self.arguments.of(action).text.clone(),
+            path: request.path.into(),
+            body: request.body.unwrap_or_default().into(),
             answer: response.body,
         }))
     }
 
     async fn send(&mut self, action: Action, field: FieldId, headers: Headers) -> Result<Response, Failure> {
-        self.path.clear();
-        write!(self.path, "/v1/fields/{}/{}", field.x(), field.y())?;
-        self.path.extend(action.verb().map_or(["?", "read=strong"], |verb| ["/", verb.word()]));
+        self.player.advance();
+        let request = match self.arguments.command(action, field) {
+            Some(command) => self.player.request(command),
+            None => self.player.read_field(field, "strong"),
+        };
 
-        let body = action.verb().map(|_| self.arguments.of(action).text.as_str().into());
-        let mut key = None;
-        if headers.idempotency_key && body.is_some() {
-            self.number += 1;
-            self.key.clear();
-            write!(self.key, "{:032x}", self.number)?;
-            key = Some(self.key.as_str().into());
-        }
-
-        let (path, compressed) = (self.path.as_str().into(), headers.accept_encoding);
-        Ok(self.connection.send(&Request { path, token: &self.token, compressed, key, body }).await?)
+        let key = request.key.filter(|_| headers.idempotency_key);
+        Ok(self.connection.send(&Request { compressed: headers.accept_encoding, key, ..request }).await?)
     }
 }
 
 #[derive(Debug)]
 pub struct OverSocket {
     socket: Socket,
+    player: Player,
     arguments: Rc<Arguments>,
-    /// The id of the last request, which is also the number of a command.
+    /// The id of the last request.
     id: u32,
 }
 
 impl OverSocket {
     async fn perform(&mut self, action: Action, field: FieldId) -> Result<Answer, Failure> {
         self.id += 1;
-        self.socket.send(encoded(&message(self.id, action, field, &self.arguments.of(action).value))).await?;
+        self.player.advance();
+        let message = match self.arguments.command(action, field) {
+            Some(command) => self.player.message(self.id, command),
+            None => Message::Field { id: self.id, x: field.x(), y: field.y(), read: "strong" },
+        };
+        self.socket.send(encoded(&message)).await?;
+
         loop {
             if let Some(answer) = parse(&socket::receive(&mut self.socket).await?, self.id, action)? {
                 return Ok(answer);
             }
         }
-    }
-}
-
-fn message(id: u32, action: Action, field: FieldId, arguments: &Value) -> Message<'_> {
-    let (number, x, y) = (id.into(), field.x(), field.y());
-    match action.verb() {
-        Some(verb) => Message::Command { id, number, floor: number, r#do: verb.word(), x, y, arguments },
-        None => Message::Field { id, x, y, read: "strong" },
     }
 }
 
@@ -269,16 +253,5 @@ mod tests {
     fn frames_and_other_answers_are_skipped() {
         assert_eq!(answer(&json!([[2, 1_000, []]])), None);
         assert_eq!(answer(&json!({ "type": "answer", "id": 6, "result": { "outcome": "claimed" } })), None);
-    }
-
-    #[test]
-    fn a_request_has_only_the_keys_of_its_action() {
-        let (field, arguments) = (FieldId::new(5, 6).unwrap(), json!({ "crop": "lichen" }));
-        let sent = |action| serde_json::to_value(message(7, action, field, &arguments)).unwrap();
-        assert_eq!(
-            sent(Action::Plant),
-            json!({ "type": "command", "id": 7, "number": 7, "floor": 7, "do": "plant", "x": 5, "y": 6, "crop": "lichen" })
-        );
-        assert_eq!(sent(Action::Read), json!({ "type": "field", "id": 7, "x": 5, "y": 6, "read": "strong" }));
     }
 }

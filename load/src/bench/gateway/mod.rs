@@ -27,14 +27,14 @@ mod workload;
 pub use args::GatewayArgs;
 
 use super::program::Program;
-use crate::Failure;
+use generator::{Failure, say};
 use report::Row;
 use tokio::task::LocalSet;
 
 /// Runs the rounds of each workload and prints the result.
 pub async fn bench(args: &GatewayArgs) -> Result<(), Failure> {
     super::raise_open_file_limit();
-    let tested = Program::open(&args.program.clone().map_or_else(crate::cluster::icefarm, Ok)?)?;
+    let tested = Program::open(&args.program.clone().map_or_else(generator::cluster::icefarm, Ok)?)?;
     if let Some(time) = args.sustain {
         return LocalSet::new().run_until(Box::pin(sustain::bench(args, tested.path(), time.0))).await;
     }

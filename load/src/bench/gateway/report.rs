@@ -1,8 +1,9 @@
 //! The report of `bench-gateway`: medians of the runs, ratios of the pairs, and their Markdown tables.
 
 use super::workload::Workload;
-use crate::common::grouped_rate;
-use crate::common::stats::{Summary, median};
+use crate::bench::table::Table;
+use generator::common::grouped_rate;
+use generator::common::stats::{Summary, median};
 use serde::Serialize;
 use std::fmt;
 
@@ -99,30 +100,28 @@ impl Row {
     }
 }
 
-/// The headings of the cells that [`Cells`] writes.
-const HEADINGS: &str = "| operations/s | p50 ms | p99 ms | servers, µs each | client, µs each | refused |";
+/// The headings of [`cells`].
+const HEADINGS: [&str; 6] = ["operations/s", "p50 ms", "p99 ms", "servers, µs each", "client, µs each", "refused"];
 
-/// A run as cells of a table.
-struct Cells(Run);
-
-impl fmt::Display for Cells {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Run { summary: Summary { per_s, p50_ms, p99_ms }, server_cpu_us, client_cpu_us, refused } = self.0;
-        let rate = grouped_rate(per_s);
-        write!(f, "| {rate} | {p50_ms:.1} | {p99_ms:.1} | {server_cpu_us:.1} | {client_cpu_us:.1} | {refused} |")
-    }
+fn cells(run: Run) -> impl Iterator<Item = String> {
+    let Run { summary: Summary { per_s, p50_ms, p99_ms }, server_cpu_us, client_cpu_us, refused } = run;
+    let figures = [p50_ms, p99_ms, server_cpu_us, client_cpu_us].map(|figure| format!("{figure:.1}"));
+    [grouped_rate(per_s)].into_iter().chain(figures).chain([refused.to_string()])
 }
 
 impl fmt::Display for Row {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "| {}, median of {} {HEADINGS}", self.workload, self.tested.runs.len())?;
-        writeln!(f, "{}|", "|---".repeat(7))?;
-        writeln!(f, "| tested {}", Cells(self.tested.median))?;
+        let title = format!("{}, median of {}", self.workload, self.tested.runs.len());
+        let mut table = Table::new([title.as_str()].into_iter().chain(HEADINGS));
+        table.row("tested", cells(self.tested.median));
         if let Some(Comparison { baseline, rate_ratio, server_cpu_ratio }) = &self.comparison {
-            writeln!(f, "| baseline {}", Cells(baseline.median))?;
-            writeln!(f, "| tested / baseline | {rate_ratio} | | | {server_cpu_ratio} | | |")?;
+            table.row("baseline", cells(baseline.median));
+            table.row(
+                "tested / baseline",
+                [rate_ratio.to_string(), String::new(), String::new(), server_cpu_ratio.to_string()],
+            );
         }
-        Ok(())
+        table.fmt(f)
     }
 }
 
@@ -133,17 +132,14 @@ pub struct Overview<'a>(pub &'a [Row]);
 impl fmt::Display for Overview<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let compares = self.0.iter().any(|row| row.comparison.is_some());
-        let (ratios, columns) = if compares { (" rate / baseline | servers' CPU / baseline |", 9) } else { ("", 7) };
-        writeln!(f, "| workload {HEADINGS}{ratios}")?;
-        writeln!(f, "{}|", "|---".repeat(columns))?;
+        let ratios = ["rate / baseline", "servers' CPU / baseline"].into_iter().filter(|_| compares);
+        let mut table = Table::new(["workload"].into_iter().chain(HEADINGS).chain(ratios));
         for row in self.0 {
-            write!(f, "| {} {}", row.workload, Cells(row.tested.median))?;
-            if let Some(Comparison { rate_ratio, server_cpu_ratio, .. }) = &row.comparison {
-                write!(f, " {rate_ratio} | {server_cpu_ratio} |")?;
-            }
-            writeln!(f)?;
+            let ratios =
+                row.comparison.iter().flat_map(|it| [it.rate_ratio.to_string(), it.server_cpu_ratio.to_string()]);
+            table.row(row.workload.clone(), cells(row.tested.median).chain(ratios));
         }
-        Ok(())
+        table.fmt(f)
     }
 }
 

@@ -1,8 +1,8 @@
 //! Checks the guarantees of idempotency keys on a sample of commands, at another gateway than the one that answered first.
 
-use crate::protocol::http::{Request, Response, fetch};
-use crate::{Failure, NoAnswer, WrongAnswer};
 use bytes::Bytes;
+use generator::protocol::http::{Request, Response, fetch};
+use generator::{Failure, NoAnswer, WrongAnswer};
 use serde::Serialize;
 use serde_json::{Map, Value};
 use std::time::Duration;
@@ -94,7 +94,7 @@ impl Sample {
     /// Sends a command with the sample's key, and again while the gateway is overloaded.
     async fn send(&self, host: &str, path: &str, body: &str) -> Result<Response, NoAnswer> {
         let (key, body) = (Some(self.key.as_str().into()), Some(body.into()));
-        let request = Request { path: path.into(), token: &self.token, compressed: false, key, body };
+        let request = Request { path: path.into(), token: &self.token, key, body, ..Request::default() };
         loop {
             let response = fetch(host, &request).await.map_err(|error| NoAnswer(format!("{host}: {error}")))?;
             let Some(delay) = response.retry_after else { return Ok(response) };

@@ -2,9 +2,9 @@
 
 use super::workload::Operation;
 use crate::bench::claims::{Claimants, check_claimed, claim};
-use crate::common::fresh_land::FreshLand;
-use crate::{Failure, WrongAnswer, closed_loop};
 use client::{Client, Job, Success};
+use generator::common::fresh_land::FreshLand;
+use generator::{Failure, WrongAnswer, closed_loop};
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;

@@ -1,13 +1,13 @@
 //! `bench-regions --day`: players wake up region by region, once with leaders pinned and once with leaders that follow the demand.
 
 use super::connect_from;
-use crate::cli::RegionsArgs;
-use crate::cluster::{Cluster, Shape};
-use crate::common::fresh_land::FreshLand;
-use crate::common::stats::percentile;
-use crate::{Failure, NoAnswer};
+use crate::bench::args::RegionsArgs;
 use client::{Client, Player};
 use futures_util::future::try_join_all;
+use generator::cluster::{Cluster, Shape};
+use generator::common::fresh_land::FreshLand;
+use generator::common::stats::percentile;
+use generator::{Failure, NoAnswer, say};
 use paxos::NodeId;
 use placement::{Regions, ShardId};
 use serde::Serialize;

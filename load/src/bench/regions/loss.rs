@@ -2,13 +2,13 @@
 
 use super::topology::Topology;
 use super::{connect_from, connect_with};
+use crate::bench::args::RegionsArgs;
 use crate::bench::failover::one_field_each;
 use crate::bench::wait_until;
-use crate::cli::RegionsArgs;
-use crate::cluster::Cluster;
-use crate::{Failure, NoAnswer, WrongAnswer};
 use client::{Client, Error, Options, ReadOptions};
 use futures_util::future::try_join_all;
+use generator::cluster::Cluster;
+use generator::{Failure, NoAnswer, WrongAnswer, say};
 use placement::{RegionName, Regions, ShardId};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

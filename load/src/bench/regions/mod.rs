@@ -17,13 +17,13 @@ mod topology;
 
 pub use players::PlayersArgs;
 
-use crate::cli::RegionsArgs;
-use crate::cluster::{Cluster, Shape};
-use crate::common::fresh_land::FreshLand;
-use crate::common::stats::percentile;
-use crate::{Failure, WrongAnswer};
+use crate::bench::args::RegionsArgs;
 use client::{Client, FieldRead, Options, Player, Profile, ReadOptions, WanSite};
 use futures_util::future::try_join_all;
+use generator::cluster::{Cluster, Shape};
+use generator::common::fresh_land::FreshLand;
+use generator::common::stats::percentile;
+use generator::{Failure, WrongAnswer, say};
 use placement::{RegionName, Regions};
 use serde::Serialize;
 use std::collections::BTreeMap;

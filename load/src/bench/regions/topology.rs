@@ -1,7 +1,7 @@
 //! The regions of a cluster's nodes and replicas, and the lower bounds that they set on the latency of claims and reads.
 
-use crate::Failure;
 use client::Client;
+use generator::Failure;
 use paxos::NodeId;
 use placement::{RegionName, Regions, ShardId};
 use std::collections::BTreeMap;

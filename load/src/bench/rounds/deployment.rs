@@ -1,11 +1,11 @@
 //! A node in each of five regions, each of which leads a fifth of the shards.
 
-use crate::Failure;
 use crate::bench::follower::TIMEOUT;
-use crate::cluster::{Cluster, Shape};
-use crate::common::fresh_land::FreshLand;
-use crate::wait::wait_until;
 use client::Client;
+use generator::Failure;
+use generator::cluster::{Cluster, Shape};
+use generator::common::fresh_land::FreshLand;
+use generator::wait::wait_until;
 use harness::TempDir;
 use placement::Regions;
 use std::path::PathBuf;

@@ -2,12 +2,12 @@
 
 use crate::bench::backup::points;
 use crate::bench::follower::{LOADED, TIMEOUT, await_output, history_command};
-use crate::cluster::Cluster;
-use crate::common::stats::figure;
-use crate::wait::wait_until;
-use crate::{Failure, NoAnswer};
 use client::Client;
 use futures_util::{StreamExt, stream};
+use generator::cluster::Cluster;
+use generator::common::stats::figure;
+use generator::wait::wait_until;
+use generator::{Failure, NoAnswer};
 use harness::Process;
 use std::path::Path;
 use std::process::Command;

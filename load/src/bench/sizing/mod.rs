@@ -9,8 +9,8 @@ mod plan;
 mod tables;
 
 use super::crowd::footprint::Footprint;
-use crate::{Failure, Usage};
 use clap::{Args, value_parser};
+use generator::{Failure, Usage, say};
 use plan::Plan;
 use serde::Deserialize;
 use std::fs;
@@ -62,15 +62,13 @@ fn tables(reports: &str, args: &SizingArgs) -> Result<String, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::{Cli, Verb};
-    use clap::Parser;
+    use clap::{Args, Command, FromArgMatches};
 
     const REPORTS: &str = include_str!("../../../sizing.jsonl");
 
     fn with_defaults(reports: &str) -> Result<String, String> {
-        let Verb::Sizing(args) = Cli::parse_from(["icefarm-load", "sizing", "FILE"]).verb else {
-            panic!("another verb")
-        };
+        let matches = SizingArgs::augment_args(Command::new("sizing")).get_matches_from(["sizing", "FILE"]);
+        let args = SizingArgs::from_arg_matches(&matches).unwrap();
         tables(reports, &args).map_err(|error| error.to_string())
     }
 

@@ -245,7 +245,7 @@ impl<'a> Plan<'a> {
 mod tests {
     use super::*;
     use crate::bench::crowd::footprint::Measures;
-    use crate::common::hardware::hardware;
+    use generator::common::hardware::hardware;
 
     /// A player causes two packets at nodes, of 10 µs each, and keeps a gateway busy for 100 µs. Each pair of servers idles at `heartbeats`.
     fn crowd(heartbeats: f64, viewers_per_change: f64) -> Footprint {

@@ -2,8 +2,8 @@
 
 use super::plan::{Limit, Plan};
 use crate::bench::crowd::footprint::{Footprint, Measure, quantity, rough};
-use crate::common::grouped;
-use crate::common::hardware::Hardware;
+use generator::common::grouped;
+use generator::common::hardware::Hardware;
 use std::fmt;
 
 pub struct Tables<'a> {

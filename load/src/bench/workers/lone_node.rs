@@ -1,6 +1,6 @@
 //! A node in this process that is the only voter of all shards. Its disk takes no time, and it has no network.
 
-use crate::{Failure, NoAnswer};
+use generator::{Failure, NoAnswer};
 use host::{BootRecords, Effect, Host, HostConfig, Micros, Mono, Now, RecoveredShard, UpgradeConfig, Workers};
 use paxos::{Incarnation, NodeId, Recovered};
 use placement::{Founding, KeyId, PolicyBook, ShardInfo, ShardMap};

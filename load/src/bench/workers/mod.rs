@@ -2,11 +2,11 @@
 
 mod lone_node;
 
-use crate::cli::WorkersArgs;
-use crate::common::fresh_land::FreshLand;
-use crate::common::stats::{figure, median, ratio};
-use crate::population::names::Names;
-use crate::{Failure, WrongAnswer};
+use crate::bench::args::WorkersArgs;
+use generator::common::fresh_land::FreshLand;
+use generator::common::stats::{figure, median, ratio};
+use generator::population::names::Names;
+use generator::{Failure, WrongAnswer, say};
 use host::Micros;
 use lone_node::LoneNode;
 use serde::Serialize;

@@ -20,7 +20,7 @@ use std::{
 };
 
 /// Files that are included unchanged: the path in the workspace, and the path in the archive.
-const FILES: [(&str, &str); 14] = [
+const FILES: [(&str, &str); 15] = [
     ("crates/icefarm/package/README.md", "README.md"),
     ("crates/icefarm/package/Containerfile", "Containerfile"),
     ("crates/icefarm/package/compose.yaml", "compose.yaml"),
@@ -33,6 +33,7 @@ const FILES: [(&str, &str); 14] = [
     ("docs", "docs"),
     ("LICENSE", "LICENSE"),
     ("maps/worlds", "share/icefarm/worlds"),
+    ("load/profiles", "share/icefarm/profiles"),
     ("maps/policies", "share/icefarm/policies"),
     ("maps/regions", "share/icefarm/regions"),
 ];
@@ -55,7 +56,14 @@ pub fn run(arguments: &[String]) -> Result<(), Failure> {
     setup::dist_programs()?;
     let workspace = Workspace::find()?;
     page::build(&workspace)?;
-    succeed(&mut workspace.cargo(&["build", "--release", "--locked", "--workspace", "--bin=icefarm"]))?;
+    succeed(&mut workspace.cargo(&[
+        "build",
+        "--release",
+        "--locked",
+        "--workspace",
+        "--bin=icefarm",
+        "--bin=icefarm-load",
+    ]))?;
 
     let name = format!("icefarm-{}-{}", version()?, env::consts::ARCH);
     let folder = workspace.target.join("dist");
@@ -74,7 +82,9 @@ fn stage(workspace: &Workspace, to: &Path) -> Result<(), Failure> {
     }
     let program = to.join("bin/icefarm");
     create_parent(&program)?;
-    succeed(Command::new("strip").arg("-o").arg(&program).arg(workspace.program("icefarm")))?;
+    for name in ["icefarm", "icefarm-load"] {
+        succeed(Command::new("strip").arg("-o").arg(to.join("bin").join(name)).arg(workspace.program(name)))?;
+    }
     for (from, name) in FILES {
         let target = to.join(name);
         create_parent(&target)?;

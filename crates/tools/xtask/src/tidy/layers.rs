@@ -83,10 +83,11 @@ pub const LAYERS: &[Layer] = &[
     ),
     layer("fuzz", Io, "primitives world land paxos placement wire shard storage archive auth"),
     layer("harness", Io, "paxos"),
+    layer("generator", Io, "harness world paxos placement wire checker storage transport client"),
     layer(
         "icefarm-load",
         Io,
-        "harness world paxos placement wire shard host checker hot-paths storage pool transport auth client-proto client",
+        "generator harness world paxos placement wire shard host checker hot-paths storage pool transport auth client-proto client",
     ),
     layer(
         "cluster-tests",

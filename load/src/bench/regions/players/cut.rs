@@ -1,16 +1,16 @@
 //! `--cut`: all players go on farming while a region is cut off, and every acorn arrives after the heal.
 
 use super::stage::Stage;
+use crate::bench::args::RegionsArgs;
 use crate::bench::deployment::{Variant, regions};
 use crate::bench::program::Program;
-use crate::cli::RegionsArgs;
-use crate::crowd::StepError;
-use crate::crowd::settler::{Round, Settler};
-use crate::crowd::tally::{Tally, Wait};
-use crate::verify::check_wallets;
-use crate::{Failure, Missed, Usage, WrongAnswer};
 use client::ReadOptions;
 use futures_util::future::{join_all, try_join_all};
+use generator::crowd::StepError;
+use generator::crowd::settler::{Round, Settler};
+use generator::crowd::tally::{Tally, Wait};
+use generator::verify::check_wallets;
+use generator::{Failure, Missed, Usage, WrongAnswer, say};
 use serde::Serialize;
 use std::fmt;
 use std::time::{Duration, Instant};

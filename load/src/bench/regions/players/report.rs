@@ -3,11 +3,12 @@
 use super::traffic::Traffic;
 use crate::bench::crowd::list;
 use crate::bench::deployment::Variant;
-use crate::common::grouped_rate;
-use crate::common::stats::Distribution;
-use crate::crowd::Layout;
-use crate::crowd::tally::Wait;
-use crate::{Failure, Missed};
+use crate::bench::table::Table;
+use generator::common::grouped_rate;
+use generator::common::stats::Distribution;
+use generator::crowd::Layout;
+use generator::crowd::tally::Wait;
+use generator::{Failure, Missed};
 use placement::Regions;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -118,18 +119,18 @@ impl Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let variants = self.runs.iter().map(|run| run.variant.name());
+        let mut table = Table::new(["p50 / p99 in ms (samples)", "from"].into_iter().chain(variants));
         let mut row = |name: &str, region: &str, cell: &dyn Fn(&Run) -> String| {
-            writeln!(f, "| {name} | {region} | {} |", self.runs.iter().map(cell).collect::<Vec<_>>().join(" | "))
+            table.row(name, [region.to_owned()].into_iter().chain(self.runs.iter().map(cell)));
         };
-        row("p50 / p99 in ms (samples)", "from", &|run| run.variant.name().to_owned())?;
-        row("---", "---", &|_| "---".to_owned())?;
 
         let waits = self.runs.iter().flat_map(|run| &run.waits);
         for (what, region) in waits.map(|waited| (waited.what, &waited.region)).collect::<BTreeSet<_>>() {
             row(title(what), region, &|run| match find(&run.waits, what, region) {
                 Some(Waited { p50_ms, p99_ms, count, .. }) => format!("{p50_ms:.1} / {p99_ms:.1} ({count})"),
                 None => "-".to_owned(),
-            })?;
+            });
         }
 
         let bytes = |rate: Option<f64>| match rate {
@@ -137,22 +138,22 @@ impl fmt::Display for Report {
             Some(..0.0) => "below the noise".to_owned(),
             Some(rate) => grouped_rate(rate),
         };
-        row("B/s between regions for each player, gross", "", &|run| bytes(run.traffic.gross))?;
-        row("net of the empty cluster", "", &|run| bytes(run.traffic.net))?;
-        row("B/s of the empty cluster", "", &|run| bytes(run.traffic.empty.quic))?;
-        row("players", "", &|run| format!("{} ({})", run.players, if run.polls { "poll" } else { "push" }))?;
-        row("towns", "", &|run| format!("{} ({})", run.towns, run.layout.name()))?;
-        row("this machine's CPU in use", "", &|run| format!("{:.0}%", 100.0 * run.machine_busy))?;
-        row("errors", "", &|run| list(&run.errors))?;
+        row("B/s between regions for each player, gross", "", &|run| bytes(run.traffic.gross));
+        row("net of the empty cluster", "", &|run| bytes(run.traffic.net));
+        row("B/s of the empty cluster", "", &|run| bytes(run.traffic.empty.quic));
+        row("players", "", &|run| format!("{} ({})", run.players, if run.polls { "poll" } else { "push" }));
+        row("towns", "", &|run| format!("{} ({})", run.towns, run.layout.name()));
+        row("this machine's CPU in use", "", &|run| format!("{:.0}%", 100.0 * run.machine_busy));
+        row("errors", "", &|run| list(&run.errors));
+        write!(f, "{table}")?;
 
-        if !self.thresholds.is_empty() {
-            writeln!(f, "\n| survive | median in ms | from | p50 | must | aim |\n|---|---|---|---|---|---|")?;
-        }
+        let mut table = Table::new(["survive", "median in ms", "from", "p50", "must", "aim"]);
         for Threshold { variant, what, region, p50_ms, must, aim } in &self.thresholds {
             let p50 = p50_ms.map_or_else(|| "-".to_owned(), |p50| format!("{p50:.1}"));
-            writeln!(f, "| {} | {} | {region} | {p50} | {must} | {aim} |", variant.name(), title(*what))?;
+            table
+                .row(variant.name(), [title(*what).to_owned(), region.clone(), p50, must.to_string(), aim.to_string()]);
         }
-        Ok(())
+        if self.thresholds.is_empty() { Ok(()) } else { write!(f, "\n{table}") }
     }
 }
 

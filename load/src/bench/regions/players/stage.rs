@@ -1,14 +1,14 @@
 //! A cluster and its players. They use two of each region's three gateways, so that the third has seen no land.
 
-use crate::Failure;
+use crate::bench::args::RegionsArgs;
 use crate::bench::deployment::{Deployment, Variant};
 use crate::bench::program::Program;
 use crate::bench::soak::FAST_CROPS;
-use crate::cli::RegionsArgs;
-use crate::cluster::{Gateway, Shape};
-use crate::crowd::settler::Settler;
-use crate::crowd::{Crowd, Options};
 use futures_util::future::try_join_all;
+use generator::Failure;
+use generator::cluster::{Gateway, Shape};
+use generator::crowd::settler::Settler;
+use generator::crowd::{Crowd, Options};
 use std::rc::Rc;
 use std::time::Duration;
 

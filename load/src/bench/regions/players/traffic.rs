@@ -1,9 +1,9 @@
 //! The bytes between regions.
 
-use crate::Failure;
 use crate::bench::deployment::Deployment;
 use crate::bench::packets::{Capture, Route};
-use crate::common::stats::figure;
+use generator::Failure;
+use generator::common::stats::figure;
 use harness::procfs;
 use serde::Serialize;
 use std::collections::BTreeMap;

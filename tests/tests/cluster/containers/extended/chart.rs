@@ -307,6 +307,7 @@ fn the_api_server_accepts_every_option_and_the_chart_refuses_mistakes() {
         "history": {"replicas": 2, "databaseSecret": "database", "webhooksSecret": "webhooks", "args": ["--keep-events", 7]},
         "archiver": {"target": "s3://backups/farm", "environmentSecret": "aws", "args": ["--interval", 10]},
         "monitoring": {"enabled": true, "labels": {"release": "prometheus"}},
+        "load": {"enabled": true, "parts": 3, "startAt": "2030-01-31T18:00:00Z", "args": ["--players", 900]},
     });
     let installed = plane.helm("farm", &values).expect(0);
     assert!(!installed.stderr.contains("Warning") && !installed.stderr.contains("unknown field"), "{installed:#?}");
@@ -325,7 +326,11 @@ fn the_api_server_accepts_every_option_and_the_chart_refuses_mistakes() {
     let scraped = plane.get(&format!("{monitoring}/podmonitors/farm-node"))["spec"]["podMetricsEndpoints"][0].take();
     assert_eq!(scraped["relabelings"][0]["replacement"], "icefarm");
 
+    let job = plane.get("/apis/batch/v1/namespaces/games/jobs")["items"][0]["spec"].take();
+    assert_eq!((text(&job["completionMode"]), &job["parallelism"]), ("Indexed", &json!(3)));
+
     let mut least = values;
+    least["load"] = json!({"enabled": false});
     (least["gateways"], least["admin"]) = (json!({"replicas": 0}), json!({"enabled": false}));
     (least["history"], least["archiver"]) = (json!({"replicas": 0}), json!({"enabled": false}));
     let _ = plane.helm("farm", &least).expect(0);

@@ -1,0 +1,397 @@
+//! The harness's cluster for benchmarks: it is founded from a [`Shape`], stops cleanly when dropped, and reports its resource usage.
+
+use crate::common::fresh_land::FreshLand;
+use crate::{Failure, NoAnswer, Usage};
+use client::{Client, NodeState, Profile};
+use harness::{Signal, Size, TempDir, procfs};
+use placement::Regions;
+use serde::Deserialize;
+use std::ffi::OsString;
+use std::fs;
+use std::io::ErrorKind;
+use std::ops::{Deref, DerefMut};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use wire::NodeFigures;
+
+/// Rate limits that no run reaches. All players come from one address.
+const LIVE_TOML: &str = "[http]\ncommands_per_s = 1000000\nrequests_per_s = 100000000\n";
+
+/// The limit for standalone gateways to be listed after the cluster is ready.
+const GATEWAYS_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A process that serves players.
+#[derive(Clone, Debug, Deserialize)]
+pub struct Gateway {
+    /// As in its `welcome`.
+    pub name: String,
+    /// `host:port`
+    pub http: String,
+    pub region: String,
+    pub pid: u32,
+}
+
+/// A running cluster.
+#[derive(Debug)]
+pub struct Cluster {
+    // Fields are dropped in order: the processes end before their files are removed.
+    inner: harness::Cluster,
+    /// The arguments of `icefarm up` that follow from the shape.
+    arguments: Vec<OsString>,
+    gateways: Vec<Gateway>,
+    folder: TempDir,
+}
+
+/// The size, the world and the program of a cluster.
+#[derive(Clone, Debug)]
+pub struct Shape {
+    pub nodes: u32,
+    /// The number of voters of each shard.
+    pub voters: u32,
+    /// The number of shards, a power of two.
+    pub shards: u32,
+    /// The number of standalone gateways.
+    pub gateways: u32,
+    pub world: World,
+    /// Whether the history service runs too.
+    pub history: bool,
+    /// A text in the world file, and its replacement.
+    pub world_edit: Option<(&'static str, String)>,
+    /// A file with regions, over which the nodes spread.
+    pub regions: Option<PathBuf>,
+    /// The program that the nodes run, if it is not [`icefarm`].
+    pub program: Option<PathBuf>,
+}
+
+impl Default for Shape {
+    fn default() -> Self {
+        Self {
+            nodes: 3,
+            voters: 3,
+            shards: 64,
+            gateways: 0,
+            world: World::IceAge,
+            history: false,
+            world_edit: None,
+            regions: None,
+            program: None,
+        }
+    }
+}
+
+impl Shape {
+    /// Keeps each shard in the region that leads it first, if there is one node in each.
+    #[must_use]
+    pub fn with_fixed_homes(self, regions: &Regions) -> Self {
+        let names: Vec<_> = regions.iter().map(|(name, _)| name).collect();
+        let fixed = (1..=self.shards).zip(names.iter().cycle());
+        let fixed =
+            fixed.map(|(shard, region)| format!("[[policies]]\nshards = [{shard}, {shard}]\nhome = '{region}'\n"));
+        let world_edit = Some(("[rules]\n", format!("{}\n[rules]\n", fixed.collect::<String>())));
+        Self { world_edit, ..self }
+    }
+}
+
+/// A world that is shipped in `maps/worlds`.
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+pub enum World {
+    IceAge,
+    Commons,
+}
+
+impl World {
+    /// The world's file, with one text replaced.
+    fn file(self, edit: Option<(&str, String)>) -> Result<String, Failure> {
+        let file = match self {
+            Self::IceAge => include_str!("../../../maps/worlds/ice-age.toml"),
+            Self::Commons => include_str!("../../../maps/worlds/commons.toml"),
+        };
+        match edit {
+            None => Ok(file.to_owned()),
+            Some((before, after)) if file.contains(before) => Ok(file.replacen(before, &after, 1)),
+            Some((before, _)) => Err(format!("the world file has no {before}").into()),
+        }
+    }
+}
+
+/// Whether `program` is of a release that refuses the world files of feature level 4.
+fn is_before_level_4(program: &Path) -> bool {
+    let output = std::process::Command::new(program).arg("--version").output();
+    output.is_ok_and(|output| {
+        ["0.1.", "0.2.", "0.3."].iter().any(|old| output.stdout.starts_with(format!("icefarm {old}").as_bytes()))
+    })
+}
+
+/// A shipped world's file without its signs and first orders. Each table is a paragraph there.
+fn for_level_3(file: &str) -> String {
+    let is_later =
+        |paragraph: &str| ["[[collections]]", "[[first_orders]]"].iter().any(|table| paragraph.starts_with(table));
+    file.split("\n\n").filter(|paragraph| !is_later(paragraph)).collect::<Vec<_>>().join("\n\n")
+}
+
+/// The resources that the nodes and this process have used so far.
+#[derive(Clone, Debug, Default)]
+pub struct Resources {
+    /// Each node's name, resident bytes and CPU seconds.
+    pub nodes: Vec<(String, u64, f64)>,
+    /// Log syncs of all nodes together.
+    pub syncs: u64,
+    /// Bytes written to the logs of all nodes together.
+    pub log_bytes: u64,
+    /// CPU seconds of this process.
+    pub client_cpu: f64,
+}
+
+impl Resources {
+    /// Asks the nodes, which must all be up and on this machine.
+    pub async fn of(client: &Client) -> Result<Self, Failure> {
+        let mut used = Self { client_cpu: procfs::cpu_seconds(std::process::id())?, ..Self::default() };
+        for node in client.nodes().await? {
+            let report = match node.state {
+                NodeState::Up(report) => report,
+                NodeState::Down(why) => return Err(NoAnswer(format!("{} is down: {why}", node.entry.id)).into()),
+            };
+            used.syncs += report.figures.syncs;
+            used.log_bytes += report.figures.log_bytes;
+            let (memory, cpu) = (procfs::memory_bytes(report.pid, "VmRSS")?, procfs::cpu_seconds(report.pid)?);
+            used.nodes.push((node.entry.id.to_string(), memory, cpu));
+        }
+        Ok(used)
+    }
+
+    /// CPU seconds of all nodes.
+    pub fn server_cpu(&self) -> f64 {
+        self.nodes.iter().map(|(_, _, cpu)| cpu).sum()
+    }
+
+    /// The resident megabytes of the largest node.
+    pub fn largest_mb(&self) -> f64 {
+        self.nodes.iter().map(|(_, bytes, _)| *bytes).max().unwrap_or_default() as f64 / 1e6
+    }
+}
+
+impl Cluster {
+    /// Founds a cluster in `data`, or else in a temporary directory, and waits until it is ready.
+    pub fn start(data: Option<PathBuf>, shape: Shape) -> Result<Self, Failure> {
+        if let Some(data) = data.as_ref().filter(|data| data.join("client.toml").exists()) {
+            // Its land has owners, which would look like wrong answers.
+            return Err(Usage(format!("--data: {} holds a cluster already, name another", data.display())).into());
+        }
+        let program = shape.program.map_or_else(icefarm, Ok)?;
+        let folder = TempDir::new("load")?;
+        let mut arguments = vec!["--voters".into(), shape.voters.to_string().into()];
+        // An older program may not read this tree's file, so it gets none if its own default will do.
+        if !matches!((shape.world, &shape.world_edit), (World::IceAge, None)) {
+            let text = shape.world.file(shape.world_edit)?;
+            let file =
+                folder.write("world.toml", if is_before_level_4(&program) { for_level_3(&text) } else { text })?;
+            arguments.extend(["--world".into(), file.into()]);
+        }
+        if shape.gateways > 0 {
+            arguments.extend(["--gateways".into(), shape.gateways.to_string().into()]);
+        }
+        arguments.extend(shape.history.then(|| "--history".into()));
+        arguments.extend(shape.regions.into_iter().flat_map(|file| ["--regions".into(), file.into()]));
+        let (data, size) =
+            (data.unwrap_or_else(|| folder.path().join("data")), Size { nodes: shape.nodes, shards: shape.shards });
+        let inner = harness::Cluster::new(program, data, size)?;
+        let mut cluster = Self { inner, arguments, gateways: Vec::new(), folder };
+
+        cluster.up()?;
+        if shape.gateways > 0 {
+            cluster.gateways = cluster.await_gateways(shape.gateways as usize)?;
+        }
+        Ok(cluster)
+    }
+
+    /// The standalone gateways with which the cluster has started.
+    pub fn gateways(&self) -> &[Gateway] {
+        &self.gateways
+    }
+
+    /// The gateways inside the nodes.
+    pub async fn node_gateways(&self, client: &Client) -> Result<Vec<Gateway>, Failure> {
+        let mut gateways = Vec::new();
+        for entry in client.nodes().await?.into_iter().map(|node| node.entry) {
+            let (name, region) = (entry.id.to_string(), entry.region.as_str().to_owned());
+            gateways.push(Gateway { name, region, pid: self.pid(entry.id)?, http: entry.http });
+        }
+        Ok(gateways)
+    }
+
+    fn await_gateways(&self, count: usize) -> Result<Vec<Gateway>, harness::Error> {
+        #[derive(Deserialize)]
+        struct Listed {
+            gateways: Vec<Gateway>,
+        }
+
+        harness::poll("all gateways are listed", GATEWAYS_TIMEOUT, || {
+            let json = self.run(&["admin", "gateways", "--json"]).map_err(|error| error.to_string())?;
+            let Listed { gateways } = serde_json::from_str(&json).map_err(|error| error.to_string())?;
+            if gateways.len() == count { Ok(gateways) } else { Err(json) }
+        })
+    }
+
+    /// Like [`Cluster::start`], and connects a client. Also returns a generator of the cluster's unclaimed fields.
+    pub async fn launch(data: Option<PathBuf>, shape: Shape) -> Result<(Self, Client, FreshLand), Failure> {
+        let cluster = Self::start(data, shape)?;
+        let client = cluster.connect().await?;
+        let land = FreshLand::new(client.terrain(), 0);
+        Ok((cluster, client, land))
+    }
+
+    /// Starts a stopped or killed cluster; returns how long it took until it was ready.
+    pub fn up(&mut self) -> Result<Duration, Failure> {
+        Ok(self.inner.up(&self.arguments).inspect_err(|_| self.folder.keep())?)
+    }
+
+    /// Connects a client to the cluster.
+    pub async fn connect(&self) -> Result<Client, Failure> {
+        Ok(Client::connect(Profile::load(&self.profile_file())?, client::Options::default()).await?)
+    }
+
+    /// Closes the client, and then stops the cluster.
+    pub async fn finish(mut self, client: Client) -> Result<(), Failure> {
+        client.close().await;
+        Ok(self.shut_down()?)
+    }
+
+    /// Has the nodes and gateways reload their limits. A player who registers before they have done so is within the default burst, or retries.
+    pub fn raise_rate_limits(&self) -> Result<(), Failure> {
+        self.reload("")
+    }
+
+    /// Like [`Cluster::raise_rate_limits`], with further `tables` for `live.toml`.
+    pub fn reload(&self, tables: &str) -> Result<(), Failure> {
+        let live = format!("{LIVE_TOML}{tables}");
+        for node in self.nodes() {
+            fs::write(self.home(node).join("live.toml"), &live)?;
+            self.signal(node, Signal::HUP)?;
+        }
+
+        // The list does not say which gateway has which directory.
+        for nth in 1..=self.gateways.len() {
+            fs::write(self.data().join(format!("g{nth}/live.toml")), &live)?;
+        }
+        for gateway in &self.gateways {
+            harness::signal(gateway.pid, Signal::HUP)?;
+        }
+        Ok(())
+    }
+
+    /// Like [`Cluster::finish`], but kills the servers: draining the gateways and writing checkpoints takes longer than a short run.
+    pub async fn discard(mut self, client: Client) -> Result<(), Failure> {
+        client.close().await;
+
+        // A stopped supervisor neither restarts nor reaps its children, so their list stays true.
+        let supervisor = self.supervisor()?.pid();
+        harness::signal(supervisor, Signal::STOP)?;
+        let killed = kill_children(supervisor);
+        self.kill_all();
+        killed
+    }
+
+    /// The disk space that is allocated to the cluster's files.
+    pub fn disk_bytes(&self) -> Result<u64, Failure> {
+        let (mut bytes, mut folders) = (0, vec![self.data().to_owned()]);
+        while let Some(folder) = folders.pop() {
+            for entry in fs::read_dir(&folder)? {
+                let entry = entry?;
+                match entry.metadata() {
+                    Ok(metadata) if metadata.is_dir() => folders.push(entry.path()),
+                    Ok(metadata) => bytes += metadata.blocks() * 512,
+                    // The node may delete a segment of its log in the meantime.
+                    Err(error) if error.kind() == ErrorKind::NotFound => {}
+                    Err(error) => return Err(error.into()),
+                }
+            }
+        }
+        Ok(bytes)
+    }
+}
+
+impl Deref for Cluster {
+    type Target = harness::Cluster;
+
+    fn deref(&self) -> &Self::Target {
+        &self.inner
+    }
+}
+
+impl DerefMut for Cluster {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.inner
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        let _ = self.shut_down();
+    }
+}
+
+/// The ids of the processes that `parent` has started.
+pub fn children(parent: u32) -> Result<Vec<u32>, Failure> {
+    let line = format!("\nPPid:\t{parent}\n");
+    let is_child = |pid: &u32| fs::read_to_string(format!("/proc/{pid}/status")).is_ok_and(|text| text.contains(&line));
+    let pids = fs::read_dir("/proc")?.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    Ok(pids.filter(is_child).collect())
+}
+
+fn kill_children(parent: u32) -> Result<(), Failure> {
+    let pids = children(parent)?;
+    pids.iter().try_for_each(|pid| harness::signal(*pid, Signal::KILL))?;
+    Ok(harness::poll("the servers have ended", Duration::from_mins(1), || {
+        pids.iter().find(|pid| procfs::is_running(**pid)).map_or(Ok(()), |pid| Err(format!("process {pid} runs")))
+    })?)
+}
+
+/// The sum of a counter over all nodes that are up.
+pub async fn total(client: &Client, counter: fn(&NodeFigures) -> u64) -> Result<u64, Failure> {
+    let count = |state| if let NodeState::Up(report) = state { counter(&report.figures) } else { 0 };
+    Ok(client.nodes().await?.into_iter().map(|node| count(node.state)).sum())
+}
+
+/// The path of `icefarm`, which must be in the same directory as this program.
+pub fn icefarm() -> Result<PathBuf, Failure> {
+    let path = std::env::current_exe()?.with_file_name("icefarm");
+    if !path.exists() {
+        return Err(format!("{} is not there: build it with `cargo build --release -p icefarm`", path.display()).into());
+    }
+    Ok(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cluster_of_an_earlier_run_is_not_taken_for_a_new_one() {
+        let data = TempDir::new("taken").unwrap();
+        data.write("client.toml", "").unwrap();
+        let started = Cluster::start(Some(data.path().to_owned()), Shape::default());
+        assert!(started.is_err_and(|failure| failure.is::<Usage>()));
+    }
+
+    #[test]
+    fn a_start_that_fails_keeps_its_files() {
+        let folder = TempDir::new("failed-start").unwrap();
+        let log = folder.write("node.log", "why").unwrap();
+        let inner =
+            harness::Cluster::new("false".into(), folder.path().join("data"), Size { nodes: 1, shards: 1 }).unwrap();
+
+        assert!(Cluster { inner, arguments: Vec::new(), gateways: Vec::new(), folder }.up().is_err());
+        assert!(log.exists());
+        std::fs::remove_dir_all(log.with_file_name("")).unwrap();
+    }
+
+    #[test]
+    fn an_older_program_gets_each_world_without_what_needs_level_4() {
+        for world in [World::IceAge, World::Commons] {
+            let rules = |text: &str| world::World::parse("w", text).unwrap().rules;
+            let file = world.file(None).unwrap();
+            assert_eq!(rules(&for_level_3(&file)), rules(&file).for_level(world::FeatureLevel::THIRD));
+        }
+    }
+}
