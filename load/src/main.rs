@@ -4,7 +4,7 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `cli`, `released` | the command line, and its earlier verbs |
+//! | `cli`, `earlier_verbs` | the command line, and its earlier verbs |
 //! | `bench` | the benchmarks |
 
 #![deny(clippy::print_stdout, reason = "`say!` does not panic on a closed pipe")]
@@ -12,7 +12,7 @@
 
 mod bench;
 mod cli;
-mod released;
+mod earlier_verbs;
 
 use clap::Parser;
 use cli::{Cli, Verb};
@@ -33,7 +33,7 @@ const UNAVAILABLE: u8 = 4;
 const MACHINE: u8 = 6;
 
 fn main() -> ExitCode {
-    let cli = Cli::parse_from(released::upgrade(std::env::args_os().collect()));
+    let cli = Cli::parse_from(earlier_verbs::upgrade(std::env::args_os().collect()));
     // The load runs on one thread. The servers are processes of their own, so their CPU is counted separately.
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,

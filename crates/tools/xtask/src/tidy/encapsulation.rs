@@ -47,7 +47,7 @@ fn mutable_types(code: &str) -> BTreeSet<&str> {
                 .split_once(" for ")
                 .map_or_else(|| line.split_once(' ').map_or("", |(_, rest)| rest), |(_, rest)| rest);
             of = name(rest);
-        } else if line.contains("&mut self)") || line.contains("&mut self,") {
+        } else if line.contains("&mut self,") || line.contains("&mut self)") && line.contains("fn ") {
             mutable_types.extend(of);
         }
     }

@@ -12,6 +12,7 @@ mod mechanics;
 mod pages;
 mod payments;
 mod random;
+mod released;
 mod standings;
 mod trades;
 
