@@ -53,7 +53,7 @@ fn prepared_players_are_used_again_by_parts_whose_logs_merge() {
     let merging = load(&cluster, "merge parts.log --out all");
     assert!(matches!(merging.status, Some(0 | 3)), "{merging:#?}");
     let merged: Value = must(serde_json::from_slice(&must(fs::read(cluster.folder().join("all/report.json")))));
-    for kind in ["claim", "plant", "cheer", "trade", "document"] {
+    for kind in ["claim", "plant", "cheer", "trade", "accept", "document"] {
         assert!(count(&merged, kind) > 0, "no {kind}: {merging:#?}");
         assert_eq!(count(&merged, kind), count(&parts[0], kind) + count(&parts[1], kind));
     }

@@ -94,7 +94,7 @@ archiver:
   nodeSelector: {}
   tolerations: []
 
-# A pod for the command line, and the only one with the operator's token.
+# A pod for the command line. Only it and the pods of `load` have the operator's token.
 admin:
   enabled: true
   resources:

@@ -63,6 +63,7 @@ pub struct Me {
 
 #[derive(Debug, Deserialize)]
 pub struct Trade {
+    #[serde(rename = "trade")]
     pub id: String,
     pub with: String,
     pub state: String,

@@ -14,6 +14,8 @@ const PRICE: u64 = 1;
 pub const FENCE_COST: u64 = 10;
 /// A farm stops growing at this size.
 const MOST_FIELDS: usize = 32;
+/// Nobody farms a field that is for sale, so a player without buyers stops offering.
+const MOST_OFFERS: usize = 4;
 /// A shard's clock may be a little behind this one.
 const RIPENING_MARGIN: Duration = Duration::from_millis(100);
 
@@ -130,7 +132,8 @@ impl Farm {
     /// Offers a field, but never the first one, at `home`: it may be a camp.
     pub fn offer(&self, home: (u32, u32)) -> Option<Order> {
         let (field, _) = self.kept().find(|(field, _)| (field.x(), field.y()) != home)?;
-        Some(self.order(Verb::Offer, field, json!({ "price": PRICE })))
+        (self.size() - self.kept().count() < MOST_OFFERS)
+            .then(|| self.order(Verb::Offer, field, json!({ "price": PRICE })))
     }
 
     /// Buys what a neighbour offers.

@@ -102,7 +102,12 @@ impl Fetch {
             Self::Register => Some((0, json!({ "name": name.as_str() }))),
             Self::RecoveryCode => Some((1, json!({ "name": name.as_str() }))),
             Self::Swap(Swap { with, give, want }, key) => {
-                Some((key, json!({ "with": crowd.name(with).as_str(), "give": goods(give), "want": goods(want) })))
+                // An offer to a player who is offline must not stay until the next run.
+                let with = crowd.name(with);
+                Some((
+                    key,
+                    json!({ "with": with.as_str(), "give": goods(give), "want": goods(want), "for_ms": 60_000 }),
+                ))
             }
             Self::Accept(_, key) => Some((key, json!({}))),
             Self::Document(_, key) => Some((key, json!({ "value": format!("Lichen for sale, lot {key}") }))),

@@ -52,6 +52,15 @@ impl Ledger {
         }
     }
 
+    /// A player has seen `version` after its command. In a shard that was recovered, a field's first change skips many versions.
+    pub fn note_seen(&mut self, field: FieldId, changes: u32, version: u32) {
+        if let Some(entry) =
+            self.0.get_mut(&field).filter(|entry| entry.acknowledged == 1 && version > entry.most + changes)
+        {
+            (entry.least, entry.most) = (version, version + entry.most - entry.least);
+        }
+    }
+
     /// The field is on the market.
     pub fn note_shared(&mut self, field: FieldId) {
         self.0.entry(field).or_default().is_shared = true;
@@ -109,6 +118,18 @@ mod tests {
         let audits = [0, 1, 2, 3].map(|version| ledger.audit(&BTreeMap::from([(field, version)])));
         let verdicts = audits.map(|audit| (audit.lost, audit.doubled, audit.first_mismatch.is_some()));
         assert_eq!(verdicts, [(1, 0, true), (0, 0, false), (0, 0, false), (0, 1, true)]);
+    }
+
+    #[test]
+    fn the_versions_that_a_recovery_skips_are_no_doubled_commands() {
+        let doubled = |version| {
+            let (field, mut ledger) = (FieldId::new(1, 2).unwrap(), Ledger::default());
+            ledger.note_command(field, 0, 1);
+            ledger.note_answer(field, 1, true);
+            ledger.note_seen(field, 1, version);
+            ledger.audit(&[(field, version)].into()).doubled
+        };
+        assert_eq!([1, 2, 70_000].map(doubled), [0, 1, 0]);
     }
 
     #[test]

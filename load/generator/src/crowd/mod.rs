@@ -300,7 +300,10 @@ pub async fn find_gateways(dialer: &Dialer, nodes: Vec<String>) -> Result<Vec<St
 
 async fn welcome(dialer: &Dialer, host: &str) -> Result<Welcome, NoAnswer> {
     let welcome = timeout(TIMEOUT, Welcome::fetch(dialer, host)).await.unwrap_or_else(|late| Err(late.into()));
-    welcome.map_err(|error| NoAnswer(format!("no welcome from {host}: {error}")))
+    welcome.map_err(|error| {
+        let hint = if error.to_string().contains("certificate") { "; --ca adds a private authority" } else { "" };
+        NoAnswer(format!("no welcome from {host}: {error}{hint}"))
+    })
 }
 
 fn check_names(habits: &CrowdProfile, rules: &control::Rules) -> Result<(), Usage> {

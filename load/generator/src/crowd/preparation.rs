@@ -99,7 +99,9 @@ impl Requester<'_> {
     /// Returns whether the player has settled just now.
     async fn prepare(&mut self, who: &mut Identity, operator: &str, homes: &Homes) -> Result<bool, Failure> {
         let registered = self.send(&Request { token: operator, ..Request::register(who.name) }).await?;
-        let taken = || Usage(format!("the name {} is taken, and gets no token: choose another --seed", who.name));
+        let answer = String::from_utf8_lossy(&registered);
+        let taken =
+            || Usage(format!("{} gets no token; if the name is taken, choose another --seed: {answer}", who.name));
         who.token = Some(token_in(&registered).ok_or_else(taken)?);
         let mut player = Player::new(who.token.clone());
 

@@ -32,11 +32,12 @@ pub async fn live(crowd: Rc<Crowd>, number: u32, role: Role, arrival: Arrival) {
     let who = crowd.identity(number);
     // A player who comes online again must not repeat its choices, or its keys.
     let rng = Rng::new(crowd.options.seed, number, crowd.arrived());
-    let mut routine = Routine { crowd, who, role, arrival, rng, has_arrived: false };
+    let mut routine = Routine { crowd, who, role, arrival, rng, has_arrived: false, next_command: None };
     loop {
         if let Err(error) = routine.visit().await {
             routine.crowd.steps().fail(number, &error.0);
             routine.crowd.counter.borrow_mut().note_error(error);
+            routine.skip_overdue_commands();
         }
         sleep(AWAY.mul_f64(0.5 + routine.rng.unit())).await;
     }
@@ -63,6 +64,8 @@ struct Routine {
     arrival: Arrival,
     rng: Rng,
     has_arrived: bool,
+    /// A farmer's schedule outlasts its page.
+    next_command: Option<Instant>,
 }
 
 impl Routine {
@@ -103,9 +106,11 @@ impl Routine {
     /// Gives commands on a fixed schedule, so that a slow answer also counts against the commands that it delays.
     async fn farm(&mut self, player: &mut Visitor) -> Result<(), StepError> {
         let interval = self.crowd.options.habits.command_every.0;
-        let mut due = Instant::now() + interval.mul_f64(self.rng.unit());
+        self.skip_overdue_commands();
         loop {
+            let due = *self.next_command.get_or_insert_with(|| Instant::now() + interval.mul_f64(self.rng.unit()));
             player.page().rest(due).await?;
+            self.next_command = Some(due + interval);
             if self.crowd.is_playing.get() {
                 match self.choose(player) {
                     Choice::Order(order) => {
@@ -118,7 +123,13 @@ impl Routine {
                     Choice::Post(kind, fetch) => player.post(kind, fetch, due).await?,
                 }
             }
-            due += interval;
+        }
+    }
+
+    fn skip_overdue_commands(&mut self) {
+        while let Some(due) = self.next_command.filter(|due| *due < Instant::now()) {
+            self.crowd.steps().skip(self.who.number, due);
+            self.next_command = Some(due + self.crowd.options.habits.command_every.0);
         }
     }
 

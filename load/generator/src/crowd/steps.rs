@@ -48,6 +48,11 @@ impl Steps {
         self.push(player, due.unwrap_or_else(Instant::now), StepEnd::Failed { kind, reason: reason.to_owned() });
     }
 
+    /// A command was due while the player had no page.
+    pub(super) fn skip(&mut self, player: u32, due: Instant) {
+        self.push(player, due, StepEnd::Failed { kind: None, reason: "not_begun".to_owned() });
+    }
+
     pub fn is_waiting(&self, player: u32) -> bool {
         self.current.contains_key(&player)
     }

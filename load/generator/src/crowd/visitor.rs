@@ -150,6 +150,7 @@ impl Visitor {
             let wait = if matches!(verb, Verb::Build | Verb::Buy) { Wait::Paid } else { Wait::Farming };
             self.crowd.note_wait(self.number, wait, due);
             self.page.expect("the player's own change", |page| page.farm().version(field) > version).await?;
+            self.crowd.ledger.borrow_mut().note_seen(field, changes, self.farm().version(field));
             self.survey(ATLAS_AGE).await?;
             return Ok(answer?.acorns.unwrap_or(0));
         }
@@ -169,8 +170,8 @@ impl Visitor {
 
     pub async fn cheer(&mut self, field: FieldId, due: Instant) -> Result<(), StepError> {
         self.crowd.steps().begin(self.number, ActionKind::Cheer, due);
-        self.page.cheer(field).await?;
-        self.crowd.steps().end(self.number, false);
+        let answer = self.page.cheer(field).await?;
+        self.crowd.steps().end(self.number, answer.outcome == "rejected");
         Ok(())
     }
 

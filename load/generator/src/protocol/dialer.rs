@@ -13,6 +13,7 @@ use std::path::Path;
 use std::str::FromStr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
 use tokio::net::{TcpSocket, TcpStream, lookup_host};
 use tokio::sync::Mutex;
 use tokio_rustls::TlsConnector;
@@ -60,14 +61,23 @@ impl Address {
     }
 }
 
+/// How long a name's addresses are used. A cloud's load balancer changes them as it grows.
+const DNS_LIFETIME: Duration = Duration::from_secs(30);
+
+#[derive(Debug)]
+struct Resolved {
+    at: Instant,
+    targets: Arc<[SocketAddr]>,
+}
+
 /// By default, the system chooses the source address, and its authorities are trusted.
 #[derive(Debug, Default)]
 pub struct Dialer {
     sources: Vec<IpAddr>,
     authorities: Vec<CertificateDer<'static>>,
     tls: OnceLock<Arc<ClientConfig>>,
-    /// Each name is resolved once, or every player would cost a query.
-    resolved: Mutex<BTreeMap<String, Arc<[SocketAddr]>>>,
+    /// Without this cache, every player would cost a query.
+    resolved: Mutex<BTreeMap<String, Resolved>>,
     dialled: AtomicUsize,
 }
 
@@ -115,13 +125,13 @@ impl Dialer {
 
     async fn resolve(&self, address: &Address) -> io::Result<Arc<[SocketAddr]>> {
         let mut resolved = self.resolved.lock().await;
-        if let Some(targets) = resolved.get(address.as_str()) {
-            return Ok(targets.clone());
+        if let Some(known) = resolved.get(address.as_str()).filter(|known| known.at.elapsed() < DNS_LIFETIME) {
+            return Ok(known.targets.clone());
         }
 
         let port = address.0.port_or_known_default().unwrap_or_default();
         let targets: Arc<[_]> = lookup_host((address.host(), port)).await?.collect();
-        resolved.insert(address.as_str().to_owned(), targets.clone());
+        resolved.insert(address.as_str().to_owned(), Resolved { at: Instant::now(), targets: targets.clone() });
         Ok(targets)
     }
 

@@ -13,22 +13,34 @@ use crate::run::results::Second;
 use crate::{Failure, Missed, Usage};
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Reads the parts, and writes the whole.
 pub fn run(args: &MergeArgs) -> Result<(), Failure> {
-    let mistake = |error: Failure| Failure::from(Usage(error.to_string()));
-    let (mut latencies, mut more) = (BTreeMap::new(), BTreeMap::new());
-    let mut reports = Vec::new();
-    for part in &args.parts {
-        reports.extend(read(part, &mut latencies, &mut more).map_err(mistake)?);
-    }
-    let whole = merged(reports, &latencies, &more).map_err(|problem| Usage(problem.to_owned()))?;
+    let whole = whole(&args.parts)?;
     fs::create_dir_all(&args.out).map_err(|error| format!("cannot make {}: {error}", args.out.display()))?;
     whole.write_pages(&args.out)?;
     say!("{}", whole.summary());
     say!("report: {}", args.out.join("report.html").display());
     whole.verdict(whole.interrupted.then(|| Missed("a part was ended early".to_owned()).into()), "a generator")
+}
+
+fn whole(parts: &[PathBuf]) -> Result<Report, Failure> {
+    // The log of a run with one part has no histograms, and needs none.
+    if let [log] = parts
+        && let Some(Ok([only])) = reports_in_log(log).map(<[_; 1]>::try_from)
+        && only.part.is_none_or(|(_, of)| of == 1)
+    {
+        return Ok(only);
+    }
+
+    let mistake = |error: Failure| Failure::from(Usage(error.to_string()));
+    let (mut latencies, mut more) = (BTreeMap::new(), BTreeMap::new());
+    let mut reports = Vec::new();
+    for part in parts {
+        reports.extend(read(part, &mut latencies, &mut more).map_err(mistake)?);
+    }
+    Ok(merged(reports, &latencies, &more).map_err(|problem| Usage(problem.to_owned()))?)
 }
 
 /// Parts that began within this time ran together, in milliseconds: clocks may differ by a part of it.
@@ -40,6 +52,10 @@ type Histograms = BTreeMap<String, Distribution>;
 fn read(path: &Path, latencies: &mut Histograms, more: &mut Histograms) -> Result<Vec<Report>, Failure> {
     let mut reports = Report::read(path).map(|one| vec![one]).or_else(|failure| reports_in_log(path).ok_or(failure))?;
     for report in &mut reports {
+        if let Some((nth, of @ 2..)) = report.part {
+            report.missed.iter_mut().for_each(|missed| *missed = format!("{missed} (part {nth}/{of})"));
+        }
+
         // Releases up to 0.4 have the histograms only in files of their own.
         if report.histograms.is_empty() {
             histograms::add(&path.join(HDR), latencies)?;

@@ -113,7 +113,10 @@ impl Runner<'_> {
                 next_second += SECOND;
                 seconds_behind += u32::from(players.is_behind(now, MAX_LATENESS));
                 self.show(&players.end_second(now), &scraper, progress);
-                scraper.scrape();
+                // The parts of a run take turns, so that the nodes are scraped once a second in all.
+                if now.as_secs() % u64::from(self.plan.part.of) == u64::from(self.plan.part.nth) {
+                    scraper.scrape();
+                }
             }
             if let Some(since) = now.checked_sub(warm_up) {
                 for (kind, node) in faults.due(since)? {

@@ -108,7 +108,7 @@ async fn reach_nodes(cluster: &mut TargetCluster, plan: &Plan) -> Result<(Vec<Cl
         Ok((clients, servers)) if servers::all(&servers).await.iter().all(Option::is_some) => {
             return Ok((clients, servers));
         }
-        Ok(_) => "they do not all serve /metrics over plain HTTP".to_owned(),
+        Ok(_) => "they do not all serve /metrics over plain HTTP, and without a token".to_owned(),
         Err(failure) => failure.to_string(),
     };
     eprintln!("     the report will lack the nodes' figures: {why}");

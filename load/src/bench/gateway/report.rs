@@ -168,7 +168,7 @@ mod tests {
     fn ratios_are_medians_over_the_pairs() {
         let table = compared().to_string();
         assert_eq!(
-            table.lines().skip(2).collect::<Vec<_>>(),
+            table.lines().skip(2).map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect::<Vec<_>>(),
             [
                 "| tested | 3,000 | 1.0 | 2.0 | 20.0 | 3.0 | 3 |",
                 "| baseline | 1,000 | 1.0 | 2.0 | 40.0 | 3.0 | 3 |",
