@@ -197,6 +197,11 @@ async fn exchange(
             {
                 return Ok((response.body, connection));
             }
+            // The page opens without its inbox: a cluster need not have a history service.
+            Ok((response, connection)) if fetch == Fetch::Inbox && response.status == 503 => {
+                crowd.counter.borrow_mut().note_error(StepError(format!("{}: status 503", fetch.kind())));
+                return Ok((Bytes::new(), connection));
+            }
             Ok((Response { status, retry_after: Some(pause), .. }, _)) => {
                 crowd.counter.borrow_mut().note_refusal(who.number);
                 (format!("status {status}"), pause)

@@ -194,7 +194,7 @@ impl<'a> CrowdRun<'a> {
 
             match end {
                 StepEnd::Answered { kind, .. } if at - due > self.timing.timeout.0 => {
-                    self.recorder.error(0, Some(kind), "timeout", at - due, is_measured)
+                    self.recorder.error(0, Some(kind), "timeout", at - due, is_measured);
                 }
                 StepEnd::Answered { kind, is_rejected } => {
                     self.recorder.answered(0, kind, at - due, is_measured);
