@@ -84,7 +84,12 @@ impl Leadership {
             let is_member =
                 |shard| replicas.get(shard).is_none_or(|replica| replica.paxos().configuration().contains(node));
             let watermarks = watermarks.since(node, known, is_member);
-            let (epoch, Micros(length)) = grants.give(now.mono, node);
+
+            // A node whose disk is in doubt goes on probing. If its boot number repeats, nobody has noticed its restart, and renewing its
+            // grant would protect its old ballots for ever.
+            let is_in_doubt = !cluster.rollback().is_boot_stored(node) && cluster.detector().suspects(now.mono, node);
+            let (epoch, Micros(length)) =
+                if is_in_doubt { (grants.epoch(node), Micros::ZERO) } else { grants.give(now.mono, node) };
             let reply = ProbeReply { seq, header: cluster.heartbeat_header(now, node), epoch, length, watermarks };
             outbox.send(node, PeerMessage::ProbeReply(reply));
         }
