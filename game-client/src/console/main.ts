@@ -160,6 +160,9 @@ function colourOf(nth: number): string {
   return `hue-${nth % 8}`;
 }
 
+/** The machine that each node named last. A node that is down names none. */
+const machines = new Map<string, string>();
+
 function drawNodes({ nodes, missing }: Cluster, now: Sample): void {
   const busiest = Math.max(1, ...nodes.map(({ leads }) => leads));
   const regions = new Map<string, HTMLElement[]>();
@@ -168,6 +171,9 @@ function drawNodes({ nodes, missing }: Cluster, now: Sample): void {
     const figures = h("dl", {});
     const figure = (name: string, value: string) => figures.append(h("dt", {}, name), h("dd", {}, value));
     if (node.zone) figure("Zone", node.zone);
+    if (node.machine) machines.set(node.node, node.machine);
+    const machine = machines.get(node.node);
+    if (machine && machine !== node.node) figure("Machine", machine);
     if (node.state === "up") {
       figure("Commands", rate ? `${grouped(Math.round(rate.commands))}/s` : "…");
       figure("Reads", rate ? `${grouped(Math.round(rate.reads))}/s` : "…");

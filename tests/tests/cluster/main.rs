@@ -28,6 +28,7 @@
 //! | `policy`, `health` | the policy that the cluster stores, and what it reports of itself |
 //! | `one_node` | every operator's verb on a cluster of one node |
 //! | `load`, `load_crowd` | the load generator: scripted players; the crowd as a profile |
+//! | `machines` | several nodes on a machine |
 //! | `crowd` | what a player of the web page costs, whatever the size of the cluster |
 //! | `lab` | `icefarm lab`, which needs no cluster |
 //! | `releases` | compatibility with earlier releases |
@@ -54,6 +55,7 @@ mod lab;
 mod load;
 mod load_crowd;
 mod lost_majority;
+mod machines;
 mod node_failures;
 mod one_node;
 mod operator_errors;

@@ -50,12 +50,28 @@ async fn start_and_wait(
     request: DirectoryAsk,
     detach: bool,
 ) -> Result<(), Failure> {
-    let DirectoryAnswer::Done(Some(job)) = query_directory(session, action, request.clone()).await? else {
-        return Err(Failure::new(Exit::Bug, format!("{action}: the cluster named no job")));
-    };
+    let job = start(session, action, request.clone()).await?;
     if let DirectoryAsk::Begin(Task::Drain(node) | Task::Remove(node)) = request {
         eprintln!("{action} goes on if you interrupt this; `icefarm admin undrain {node}` calls it off");
     }
+    follow(session, action, request, job, detach).await
+}
+
+pub async fn start(session: &Session<'_>, action: &str, request: DirectoryAsk) -> Result<JobId, Failure> {
+    match query_directory(session, action, request).await? {
+        DirectoryAnswer::Done(Some(job)) => Ok(job),
+        _ => Err(Failure::new(Exit::Bug, format!("{action}: the cluster named no job"))),
+    }
+}
+
+/// Reports the progress of the job that `request` has begun.
+pub async fn follow(
+    session: &Session<'_>,
+    action: &str,
+    request: DirectoryAsk,
+    job: JobId,
+    detach: bool,
+) -> Result<(), Failure> {
     let (mut last, mut printed) = (None, String::new());
     loop {
         let report = find(session, action, job).await?;
@@ -165,7 +181,7 @@ pub async fn plan(session: &Session<'_>) -> Result<(), Failure> {
     stdout::text(&format!("{lines}\n{}", text::table(&rows)))
 }
 
-fn describe(task: Task) -> String {
+pub fn describe(task: Task) -> String {
     match task {
         Task::DrainLeaders(node) => format!("draining the leaders of {node}"),
         Task::Drain(node) => format!("draining {node}"),

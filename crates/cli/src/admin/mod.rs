@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `status`, `shards`, `top`, `gateways`, `regions`, `why`, `consistency` | reports on nodes, shards, placement and reads |
 //! | `vitals` | warnings about clocks, keys and services |
-//! | `jobs` | drain, remove, rebalance, split and merge |
+//! | `jobs`, `machines` | drain, remove, rebalance, split and merge; the drain of a whole machine |
 //! | `simulate` | rehearses a loss, more nodes or another policy |
 //! | `replica`, `repair` | membership changes of single shards, and the repair of a wiped node |
 //! | `policy`, `rules`, `upgrade` | the placement policy, the game's rules and the feature level |
@@ -24,6 +24,7 @@ mod diff;
 mod gateways;
 mod jobs;
 mod keyed;
+mod machines;
 mod node_health;
 mod places;
 mod players;
@@ -155,8 +156,9 @@ pub enum AdminVerb {
         after_help = "Examples:\n  icefarm admin drain n2 --leaders   # for a short maintenance: its replicas stay\n  icefarm admin drain n2\n  icefarm admin undrain n2"
     )]
     Drain {
-        /// The node
-        node: NodeId,
+        /// The node, or a machine with all its nodes
+        #[arg(value_name = "NODE|MACHINE")]
+        node: String,
         /// Only let other nodes lead, and leave the replicas
         #[arg(long)]
         leaders: bool,
@@ -166,8 +168,9 @@ pub enum AdminVerb {
     },
     /// Let a drained node hold and lead shards again
     Undrain {
-        /// The node
-        node: NodeId,
+        /// The node, or a machine with all its nodes
+        #[arg(value_name = "NODE|MACHINE")]
+        node: String,
     },
     /// Move all shards off a node, and take it out of the cluster for good
     #[command(
@@ -317,10 +320,8 @@ async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Fai
         AdminVerb::Keyed(verb) => keyed::run(session, verb).await,
         AdminVerb::Token(verb) => players::revoke_token(session, verb).await,
         AdminVerb::Audit(args) => audit_log::run(session, args).await,
-        AdminVerb::Drain { node, leaders, detach } => {
-            jobs::begin(session, if leaders { Task::DrainLeaders(node) } else { Task::Drain(node) }, detach).await
-        }
-        AdminVerb::Undrain { node } => jobs::undrain(session, node).await,
+        AdminVerb::Drain { node, leaders, detach } => machines::drain(session, &node, leaders, detach).await,
+        AdminVerb::Undrain { node } => machines::undrain(session, &node).await,
         AdminVerb::RemoveNode { node, detach } => jobs::remove(session, node, detach).await,
         AdminVerb::Rebalance { dry_run: true, .. } => jobs::plan(session).await,
         AdminVerb::Rebalance { detach, .. } => jobs::begin(session, Task::Rebalance, detach).await,

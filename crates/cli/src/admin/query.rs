@@ -39,3 +39,11 @@ pub async fn query_shards(session: &Session<'_>, action: &str) -> Result<Shards,
     }
     Ok(shards)
 }
+
+/// All that the controller knows, also about nodes that are down.
+pub async fn query_snapshot(session: &Session<'_>, action: &str) -> Result<wire::ClusterSnapshot, Failure> {
+    match query_directory(session, action, DirectoryAsk::Snapshot).await? {
+        DirectoryAnswer::Snapshot(snapshot) => Ok(*snapshot),
+        _ => Err(unexpected_answer(action)),
+    }
+}

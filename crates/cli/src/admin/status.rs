@@ -1,24 +1,30 @@
 //! `icefarm admin status` and `admin nodes`: the cluster's health at a glance, and the list of its nodes.
 
 use super::node_health::NodeHealth;
-use super::query::{query_nodes, query_shards};
+use super::query::{query_nodes, query_shards, query_snapshot};
 use super::shards::{is_lag_unknown, lag, leader};
 use super::{node_health, policy, vitals};
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use client::{NodeState, NodeStatus, ShardStatus};
+use paxos::NodeId;
 use serde::Serialize;
 use serde_json::json;
 use std::collections::BTreeMap;
+use std::time::Duration;
 use world::Bucket;
 
 pub async fn nodes(session: &Session<'_>) -> Result<(), Failure> {
     let (nodes, shards) = tokio::join!(query_nodes(session, "admin nodes"), session.client.shards());
     let nodes = nodes?;
     let (health_by_node, _) = node_health::of(session, &nodes, &shards.unwrap_or_default().shards).await;
+    let machines = machines(session, &nodes).await;
     if session.globals.json {
-        let row =
-            |node: &NodeStatus| Row { node: api_json::Node::from(node), health: health_by_node.get(&node.entry.id) };
+        let row = |status: &NodeStatus| {
+            let mut node = api_json::Node::from(status);
+            node.machine = node.machine.or_else(|| machines.get(&status.entry.id).cloned());
+            Row { node, health: health_by_node.get(&status.entry.id) }
+        };
         return stdout::json(&json!({ "nodes": nodes.iter().map(row).collect::<Vec<_>>() }));
     }
     let heading = [
@@ -49,7 +55,37 @@ pub async fn nodes(session: &Session<'_>) -> Result<(), Failure> {
             NodeState::Down(why) => vec![id, "down".into(), node.entry.region.clone(), why.clone()],
         });
     }
+    if !machines.is_empty() {
+        let column = std::iter::once("machine")
+            .chain(nodes.iter().map(|node| machines.get(&node.entry.id).map_or("", String::as_str)));
+        rows.iter_mut().zip(column).for_each(|(row, machine)| row.insert(3, machine.to_owned()));
+    }
     stdout::text(&text::table(&rows))
+}
+
+/// The machines that the nodes name. Only the directory knows that of a node which is down.
+async fn machines(session: &Session<'_>, nodes: &[NodeStatus]) -> BTreeMap<NodeId, String> {
+    const DIRECTORY_TIMEOUT: Duration = Duration::from_secs(2);
+    let named = |node: &NodeStatus| match &node.state {
+        NodeState::Up(report) => Some((report.node, report.machine.clone())),
+        NodeState::Down(_) => None,
+    };
+
+    let mut machines: BTreeMap<NodeId, String> = nodes.iter().filter_map(named).collect();
+    if machines.len() < nodes.len()
+        && machines.values().any(|machine| !machine.is_empty())
+        && let Ok(Ok(cluster)) = tokio::time::timeout(DIRECTORY_TIMEOUT, query_snapshot(session, "admin nodes")).await
+    {
+        machines = cluster
+            .directory
+            .nodes()
+            .iter()
+            .map(|(node, listed)| (*node, listed.location.machine.clone()))
+            .chain(machines)
+            .collect();
+    }
+    machines.retain(|_, machine| !machine.is_empty());
+    machines
 }
 
 /// A node, and what is wrong with it.

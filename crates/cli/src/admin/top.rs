@@ -238,6 +238,7 @@ mod tests {
             node: NodeId(1),
             region: "local".into(),
             zone: String::new(),
+            machine: String::new(),
             pid,
             quic: String::new(),
             http: String::new(),

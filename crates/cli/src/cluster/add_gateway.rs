@@ -56,7 +56,8 @@ pub fn create(AddGatewayArgs { dir, http, region }: &AddGatewayArgs) -> Result<S
     let learned = Profile::load(&dir.join("client.toml")).map(|profile| profile.nodes).unwrap_or_default();
     let mut nodes = known_nodes(&template.file.nodes, own_rows(dir)?, &learned);
     nodes.retain(|node, _| !was_removed(dir, *node));
-    let nodes: Vec<NodeRow> = nodes.into_values().collect();
+    // A gateway needs no machines, and one of 0.4 would refuse the key.
+    let nodes: Vec<NodeRow> = nodes.into_values().map(|row| NodeRow { machine: String::new(), ..row }).collect();
     let region = choose_region(region.as_deref(), &nodes)?;
     labels::check(&nodes.iter().map(|row| (row.region.as_str(), "")).collect::<Vec<_>>(), [(region.as_str(), "")])?;
 

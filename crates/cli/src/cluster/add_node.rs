@@ -3,6 +3,7 @@
 use super::files::{NodeAddress, newest_node_keys, node_dirs, read_cluster_file, was_removed, write};
 use super::init::{Keys, create_node_dir, parse_node_address, profile_nodes};
 use super::key_files::KeyFiles;
+use super::machines::Siblings;
 use super::template::Template;
 use super::{labels, wan};
 use crate::output::{Failure, stdout, text};
@@ -33,6 +34,9 @@ pub struct AddNodeArgs {
     /// Its zone within the region, if `--node` does not say so
     #[arg(long, value_name = "NAME")]
     pub zone: Option<String>,
+    /// Its machine, if several nodes share one [default: that of the nodes with the same host]
+    #[arg(long, value_name = "NAME", value_parser = placement::labels::machine_name)]
+    pub machine: Option<String>,
     /// A node that is lost for good, whose address the new one may take; remove it once the new one runs
     #[arg(long, value_name = "NODE")]
     pub replaces: Option<NodeId>,
@@ -55,11 +59,18 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     let address = NodeAddress {
         region: args.region.as_deref().unwrap_or(&address.region).trim().to_owned(),
         zone: args.zone.as_deref().unwrap_or(&address.zone).trim().to_owned(),
+        machine: args.machine.clone().unwrap_or_default(),
         ..address
     };
     let homes = own_rows(dir)?;
     let is_gone = |node: NodeId| args.replaces == Some(node) || was_removed(dir, node);
     check_free(homes.iter().filter(|(node, _)| !is_gone(**node)), &address)?;
+
+    let names_region = args.region.is_some() || args.node.matches(',').count() > 1;
+    let present = homes.clone().into_iter().filter(|(node, _)| !is_gone(*node)).collect();
+    let siblings = Siblings::find(dir, present, &address, names_region)?;
+    let address = siblings.place(address)?;
+
     let profile = Profile::load(&dir.join("client.toml")).ok();
     let learned = profile.as_ref().map_or(&[][..], |profile| &profile.nodes);
     let others = known_nodes(&file.nodes, homes, learned);
@@ -70,7 +81,7 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     let displaced: Vec<NodeId> =
         others.iter().filter(|(_, row)| row.quic == address.quic).map(|(node, _)| *node).collect();
     file.nodes = without_departed(others, file.layout.voters, |node| is_gone(node) || displaced.contains(&node));
-    check_region(&file.nodes, &address, args.region.is_some() || args.node.matches(',').count() > 1)?;
+    check_region(&file.nodes, &address, names_region)?;
     check_labels(&file.nodes, id, &address)?;
 
     let cluster = file.cluster.parse().map_err(|error| Failure::cannot("read the cluster's id", error))?;
@@ -79,13 +90,8 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     tokens.check_switched()?;
 
     wan::add(dir, &address)?;
-    let row = NodeRow {
-        node: id.to_string(),
-        region: address.region,
-        zone: address.zone,
-        quic: address.quic,
-        http: address.http,
-    };
+    let row = address.row(id);
+    (file.nodes_per_machine, file.more_nodes) = (siblings.share(), None);
     file.node = id.to_string();
     file.nodes.retain(|known| known.node != row.node);
     file.nodes.push(row.clone());
@@ -106,6 +112,7 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     file.http = template.copy_to(&dir.join(id.to_string()), &[])?;
     template.announce();
     create_node_dir(dir, id, cluster, &keys, &file)?;
+    siblings.make_room()?;
     // The number tells a restore how recent these keys are.
     if let Some(number) = rotation {
         tokens.reissue_tokens(id, number)?;
@@ -164,6 +171,7 @@ pub(super) fn known_nodes(
                 node: id.to_string(),
                 region: region.clone(),
                 zone: zone_of(*id).unwrap_or_default(),
+                machine: String::new(),
                 quic,
                 http,
             },
@@ -203,12 +211,12 @@ fn check_region(others: &[NodeRow], address: &NodeAddress, is_named: bool) -> Re
 /// Refuses a second spelling of a known place, and points out a new place, which may be another typing error.
 fn check_labels(others: &[NodeRow], id: NodeId, address: &NodeAddress) -> Result<(), Failure> {
     let known: Vec<_> = others.iter().map(|row| (row.region.as_str(), row.zone.as_str())).collect();
-    labels::check(&known, [address.place()])?;
+    labels::check(&known, [address.labels()])?;
 
-    let (region, zone) = address.place();
+    let (region, zone) = address.labels();
     if zone.is_empty() && others.iter().any(|row| row.region == region && !row.zone.is_empty()) {
         stdout::note(format_args!("{id} names no zone, unlike others in {region}: it counts as a zone of its own"));
-    } else if !known.is_empty() && !known.contains(&address.place()) {
+    } else if !known.is_empty() && !known.contains(&address.labels()) {
         let places: BTreeSet<String> = known.iter().map(|(region, zone)| text::place(region, zone)).collect();
         stdout::note(format_args!(
             "{id} is the first node in {}; the others are in {}",
@@ -245,6 +253,7 @@ mod tests {
             node: format!("n{node}"),
             region: "local".to_owned(),
             zone: String::new(),
+            machine: String::new(),
             quic: format!("127.0.0.1:{node}").parse().expect("an address"),
             http: format!("127.0.0.1:{node}").parse().expect("an address"),
         };

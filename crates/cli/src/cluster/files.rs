@@ -16,8 +16,9 @@ use auth::TokenKey;
 use auth::secrets::PlayerKeys;
 use client::{NodeEntry, Profile};
 use node::NodeFile;
-use node::config::read_text;
+use node::config::{NodeRow, read_text};
 use paxos::NodeId;
+use placement::Place;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fs;
@@ -50,11 +51,22 @@ pub struct NodeAddress {
     pub region: String,
     /// Empty if it names none.
     pub zone: String,
+    /// The same.
+    pub machine: String,
 }
 
 impl NodeAddress {
+    pub fn row(self, node: NodeId) -> NodeRow {
+        let Self { quic, http, region, zone, machine } = self;
+        NodeRow { node: node.to_string(), region, zone, machine, quic, http }
+    }
+
+    pub fn place(&self) -> Place<'_> {
+        Place { region: &self.region, zone: &self.zone, machine: &self.machine }
+    }
+
     /// Its region and its zone.
-    pub fn place(&self) -> (&str, &str) {
+    pub fn labels(&self) -> (&str, &str) {
         (&self.region, &self.zone)
     }
 

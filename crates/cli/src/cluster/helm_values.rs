@@ -10,12 +10,15 @@ use auth::{Subject, Token, TokenKey};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use client::Profile;
 use node::NodeFile;
-use node::config::read_text;
+use node::config::{NodeList, read_text};
 use paxos::NodeId;
 use serde_json::{Map, Value, json};
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
+
+/// Above this number, the nodes share one list of addresses. Otherwise the values would grow with its square.
+const MAX_SEPARATE_LISTS: usize = 64;
 
 /// The contents of files in Base64, by their paths.
 type Files = Map<String, Value>;
@@ -34,23 +37,28 @@ pub fn run(HelmValuesArgs { dir }: &HelmValuesArgs) -> Result<(), Failure> {
     };
 
     // Of two nodes with one address, the later has replaced the other.
+    let mut rows = own_rows(dir)?;
+    rows.retain(|node, _| !was_removed(dir, *node));
+    let shares_list = rows.len() > MAX_SEPARATE_LISTS;
     let mut nodes = Map::new();
-    for (node, row) in own_rows(dir)?.into_iter().filter(|(node, _)| !was_removed(dir, *node)) {
-        nodes.insert(row.quic.to_string(), node_files(&dir.join(node.to_string()), &founded)?.into());
+    for (node, row) in &rows {
+        nodes.insert(row.quic.to_string(), node_files(&dir.join(node.to_string()), &founded, shares_list)?.into());
     }
+    let list = shares_list.then(|| toml::to_string(&NodeList { nodes: rows.into_values().collect() }));
 
     let world = dir.join("world.toml");
     let operator = Profile::load(&dir.join("client.toml")).map_err(Failure::usage)?;
     stdout::json(&json!({ "cluster": {
         "world": read_text(&world).map_err(|error| Failure::io("read", &world, &error))?,
         "nodes": nodes,
+        "nodeList": list.transpose().map_err(|error| Failure::cannot("list the nodes", error))?,
         "gateway": gateway_files(dir)?,
         "services": profile_files(&service_profile(dir, &operator)?)?,
         "operator": profile_files(&operator)?,
     }}))
 }
 
-fn node_files(home: &Path, founded: &ClusterFile) -> Result<Files, Failure> {
+fn node_files(home: &Path, founded: &ClusterFile, shares_list: bool) -> Result<Files, Failure> {
     let path = home.join("node.toml");
     let text = read_text(&path).map_err(|error| Failure::io("read", &path, &error))?;
     let mut file: NodeFile =
@@ -62,6 +70,11 @@ fn node_files(home: &Path, founded: &ClusterFile) -> Result<Files, Failure> {
     // Otherwise a node that was added later would take itself for a founder.
     if file.layout.founders.is_empty() {
         file.layout.founders = (1..=founded.nodes).map(|number| NodeId(number).to_string()).collect();
+    }
+
+    if shares_list {
+        file.nodes.retain(|row| row.node == file.node);
+        file.more_nodes = Some("../nodes.toml".into());
     }
 
     let mut files = Files::new();

@@ -2,6 +2,7 @@
 
 use super::files::{ClusterFile, NodeAddress, read_cluster_file, visible_entries, write};
 use super::labels;
+use super::machines::{self, MachineArgs};
 use super::template::Template;
 use super::wan::{self, RegionsText};
 use crate::output::{Failure, stdout};
@@ -11,8 +12,8 @@ use client::{NodeEntry, Profile};
 use node::NodeFile;
 use node::config::{FormerRow, Http, Layout, NodeRow, Storage, Threads, Timing, read_text};
 use paxos::NodeId;
-use placement::founding::interleave_zones;
-use placement::{Founding, PolicyBook, Topology};
+use placement::founding::interleave_places;
+use placement::{Founding, Place, PolicyBook, Topology};
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -33,6 +34,8 @@ pub struct InitArgs {
     /// for each node
     #[arg(long = "node", value_name = "HOST:PORT,HTTP-PORT[,REGION[,ZONE]]", required = true)]
     pub nodes: Vec<String>,
+    #[command(flatten)]
+    pub machines: MachineArgs,
     /// Voters in each shard, an odd number [default: 3, or 1 with fewer than 3 nodes]
     #[arg(long)]
     pub voters: Option<usize>,
@@ -88,15 +91,14 @@ impl Plan {
 
     /// How the world is divided among the nodes.
     pub fn founding(&self) -> Founding {
-        let nodes = self.ids().into_iter().zip(&self.addresses);
-        let placed: Vec<_> =
-            nodes.map(|(id, address)| (id, address.region.as_str(), address.failure_domain())).collect();
-        let placed: Vec<_> = placed.iter().map(|(id, region, domain)| (*id, *region, domain.as_str())).collect();
+        let zones: Vec<String> = self.addresses.iter().map(NodeAddress::failure_domain).collect();
+        let places = self.addresses.iter().zip(&zones).map(|(address, zone)| Place { zone, ..address.place() });
+        let placed: Vec<_> = self.ids().into_iter().zip(places).collect();
         Founding {
             seed: self.world.world.seed,
             shards: self.shards,
             voters: self.voters,
-            nodes: interleave_zones(&placed),
+            nodes: interleave_places(&placed),
         }
     }
 
@@ -137,6 +139,12 @@ pub fn check(plan: &Plan) -> Result<(), Failure> {
     for lack in policies.obstacles(&topology, (plan.shards, plan.voters)) {
         // Only a warning, because more nodes may join later.
         stdout::note(format_args!("{}: [[policies]] {lack}", plan.world.file));
+    }
+    if machines::count(&plan.addresses) < plan.voters {
+        stdout::note(format_args!(
+            "with fewer than {} machines, the voters of a shard share a machine, whose loss may stop it",
+            plan.voters
+        ));
     }
     for (nth, address) in plan.addresses.iter().enumerate() {
         if let Some(other) = plan.addresses[..nth].iter().position(|other| other.http == address.http) {
@@ -199,17 +207,10 @@ pub fn write_files(
     if let Some(regions) = &plan.regions {
         wan::create(dir, regions, &plan.addresses)?;
     }
-    let rows: Vec<NodeRow> = (plan.addresses.iter().zip(&ids))
-        .map(|(address, id)| NodeRow {
-            node: id.to_string(),
-            region: address.region.clone(),
-            zone: address.zone.clone(),
-            quic: address.quic.clone(),
-            http: address.http.clone(),
-        })
-        .collect();
+    let rows: Vec<NodeRow> = (plan.addresses.iter().zip(&ids)).map(|(address, id)| address.clone().row(*id)).collect();
     let keys = Keys { ca, cross_signed: None, tokens: key, players };
-    for id in &ids {
+    for (id, address) in ids.iter().zip(&plan.addresses) {
+        let on_machine = plan.addresses.iter().filter(|other| address.place().shares_machine(other.place()));
         let mut file = NodeFile {
             node: id.to_string(),
             cluster: cluster.to_string(),
@@ -217,6 +218,8 @@ pub fn write_files(
             keys: "keys".into(),
             world: "../world.toml".into(),
             wan: plan.regions.as_ref().map(|_| Path::new("..").join(wan::FILE)),
+            nodes_per_machine: machines::share(on_machine.count()),
+            more_nodes: None,
             token_key: keys.tokens.public(),
             player_key: keys.players.signing.public(),
             layout: plan.layout(),
@@ -288,28 +291,30 @@ pub fn default_voters(nodes: usize) -> usize {
 }
 
 /// Parses the values of `--node`.
-pub fn parse_node_addresses(nodes: &[String]) -> Result<Vec<NodeAddress>, Failure> {
-    let addresses = nodes.iter().map(|text| parse_node_address(text)).collect::<Result<Vec<_>, _>>()?;
+pub fn parse_node_addresses(nodes: &[String], machines: MachineArgs) -> Result<Vec<NodeAddress>, Failure> {
+    let addresses = machines.expand(nodes.iter().map(|text| parse_node_address(text)).collect::<Result<_, _>>()?)?;
     // HTTP addresses may collide, because they can be overridden at start-up.
     let mut taken = BTreeSet::new();
     if let Some(address) = addresses.iter().find(|address| !taken.insert(address.quic.to_string())) {
         return Err(Failure::usage(format!("--node: two nodes have the address {}", address.quic))
             .hint("nodes on the same machine need ports of their own"));
     }
-    labels::check(&[], addresses.iter().map(NodeAddress::place))?;
+    labels::check(&[], addresses.iter().map(NodeAddress::labels))?;
     Ok(addresses)
 }
 
 pub fn run(args: &InitArgs) -> Result<(), Failure> {
-    let addresses = parse_node_addresses(&args.nodes)?;
+    let addresses = parse_node_addresses(&args.nodes, args.machines)?;
     let world = read_world(args.world.as_deref())?;
     let voters = args.voters.unwrap_or_else(|| default_voters(addresses.len()));
     let plan = Plan { addresses, voters, shards: args.shards, world, regions: None, template: None };
     let founded = create(&args.dir, &plan)?;
     let dir = args.dir.display();
-    let folder =
-        |index| format!("  {dir}/n{index} and {dir}/world.toml, then: icefarm node --config n{index}/node.toml\n");
-    let node_dirs: String = (1..=founded.nodes).map(folder).collect();
+    let folder = |(index, NodeAddress { machine, quic, .. }): (u32, &NodeAddress)| {
+        let to = if machine.is_empty() { String::new() } else { format!(" to {machine} ({quic})") };
+        format!("  {dir}/n{index} and {dir}/world.toml{to}, then: icefarm node --config n{index}/node.toml\n")
+    };
+    let node_dirs: String = (1..).zip(&plan.addresses).map(folder).collect();
     stdout::text(&format!(
         "founded cluster {} of {} nodes in {dir}\n\nCopy a node's folder and the world to each machine, and start the node there:\n\
         {node_dirs}\
@@ -338,7 +343,7 @@ pub fn parse_node_address(text: &str) -> Result<NodeAddress, Failure> {
         return Err(wrong("there are too many parts, or an empty one"));
     }
     let http = quic.with_port(port);
-    Ok(NodeAddress { quic, http, region, zone: zone.unwrap_or_default().to_owned() })
+    Ok(NodeAddress { quic, http, region, zone: zone.unwrap_or_default().to_owned(), machine: String::new() })
 }
 
 pub fn profile_nodes(rows: &[NodeRow]) -> Result<Vec<NodeEntry>, Failure> {

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `init`, `add_node`, `add_gateway`, `token` | `icefarm cluster`: creates configurations, certificates and tokens |
 //! | `template`, `labels` | the settings that a new folder inherits; the check of typed regions and zones |
+//! | `machines` | several nodes on one machine |
 //! | `helm_values`, `found` | the same for containers: the files that the chart mounts; the permit to found a world |
 //! | `key_files`, `renewal` | the files of a key rotation; clients that follow one |
 //! | `inheritance` | the keys that a restored cluster takes over from the old one |
@@ -29,6 +30,7 @@ pub mod init;
 pub mod key_files;
 mod labels;
 mod local_gateways;
+pub mod machines;
 pub mod node;
 mod ports;
 mod processes;

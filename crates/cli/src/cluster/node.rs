@@ -42,6 +42,9 @@ pub struct NodeArgs {
     /// The node's zone, unless NAME is empty [default: as in the configuration]
     #[arg(long, value_name = "NAME", env = "ICEFARM_ZONE")]
     pub zone: Option<String>,
+    /// The node's machine, unless NAME is empty [default: as in the configuration]
+    #[arg(long, value_name = "NAME", env = "ICEFARM_MACHINE", value_parser = placement::labels::machine_name)]
+    pub machine: Option<String>,
     /// Found no world until `icefarm cluster found` permits it. Use it wherever the configuration is read-only, as in containers
     #[arg(long)]
     pub await_founding: bool,
@@ -62,6 +65,7 @@ fn serve(args: &NodeArgs, to_failure: ToFailure<'_>) -> Result<(), Failure> {
     config.gateway_threads = args.gateway_threads.unwrap_or(config.gateway_threads);
     config.workers = args.workers.unwrap_or(config.workers);
     config.data = args.data.clone().unwrap_or(config.data);
+    config.machine = args.machine.clone().filter(|name| !name.is_empty()).unwrap_or(config.machine);
     config.awaits_founding = args.await_founding;
     if let Some(zone) = args.zone.as_deref().map(str::trim).filter(|zone| !zone.is_empty()) {
         zone.clone_into(&mut config.zone);

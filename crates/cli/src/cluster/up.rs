@@ -244,6 +244,7 @@ pub fn local_addresses(
         http: http.into(),
         region: region.clone(),
         zone: String::new(),
+        machine: String::new(),
     };
     Ok(addresses.map(address).collect())
 }

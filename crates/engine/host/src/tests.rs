@@ -71,6 +71,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
             node: me,
             region: String::new(),
             zone: String::new(),
+            machine: String::new(),
             pid: me.0,
             quic: String::new(),
             http: String::new(),

@@ -37,6 +37,7 @@ fn main() {
             node: NodeId(id),
             region,
             zone: String::new(),
+            machine: String::new(),
             duty: Duty::Full,
             up: true,
             back: false,

@@ -11,10 +11,12 @@
 //! Invariants: the id of a removed node is never used again. A shard has at most one move under way.
 
 mod job;
+mod location;
 mod order;
 mod recovery;
 
 pub use job::{Job, JobId, JobOutcome, Move, PastMove, Reason, Task};
+pub use location::Location;
 pub use order::{Order, OrderError};
 
 use crate::cluster_record::{ClusterPolicy, ClusterRecord};
@@ -36,27 +38,6 @@ const MAX_PAST_MOVES: usize = 1_024;
 const MAX_PAST_SPLITS: usize = 1_024;
 /// How many jobs are remembered after they have ended.
 const MAX_ENDED_JOBS: usize = 64;
-
-/// A node's addresses, region and zone.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Location {
-    /// `host:port` for nodes and clients.
-    pub quic: String,
-    /// `host:port` for HTTP.
-    pub http: String,
-    /// The region in which the node stands.
-    pub region: String,
-    /// Its zone within the region; empty if it names none, and below feature level 4.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub zone: String,
-}
-
-impl Location {
-    /// The feature level from which this location can be sent and stored.
-    pub fn since(&self) -> FeatureLevel {
-        if self.zone.is_empty() { FeatureLevel::SECOND } else { FeatureLevel::FOURTH }
-    }
-}
 
 /// Says that the controller manages a node's standbys of a founding shard, and those of its children, which inherit them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -410,6 +391,11 @@ impl<R: Edition> Directory<R> {
         for job in ended.iter().take(ended.len().saturating_sub(MAX_ENDED_JOBS)) {
             self.jobs.remove(job);
         }
+    }
+
+    /// Adapts a copy of the directory to a reader of this feature level.
+    pub fn restrict_locations(&mut self, level: FeatureLevel) {
+        self.nodes.values_mut().for_each(|listed| listed.location = mem::take(&mut listed.location).for_level(level));
     }
 
     /// The nodes of the cluster.

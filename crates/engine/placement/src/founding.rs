@@ -1,6 +1,7 @@
 //! A cluster's bootstrap parameters. They permanently determine each shard's initial voters.
 
 use crate::map::{LayoutError, ShardMap};
+use crate::topology::Place;
 use paxos::NodeId;
 use primitives::WorldSeed;
 use serde::{Deserialize, Serialize};
@@ -28,24 +29,43 @@ pub fn interleave(nodes: &[(NodeId, &str)]) -> Vec<NodeId> {
         regions.entry(region).or_default().push(*node);
     }
     let mut regions: Vec<Vec<NodeId>> = regions.into_values().collect();
-    regions.sort_by_key(|nodes| (Reverse(nodes.len()), nodes[0]));
-    // Each round begins with a node of the largest region, and the other nodes are distributed over the rounds.
-    let mut rounds = vec![Vec::new(); regions.first().map_or(1, Vec::len)];
+    regions.sort_by_key(|nodes| nodes[0]);
+    take_turns(regions)
+}
+
+/// Each round begins with a node of the largest group, and the other nodes are distributed over the rounds.
+fn take_turns(mut groups: Vec<Vec<NodeId>>) -> Vec<NodeId> {
+    groups.sort_by_key(|nodes| Reverse(nodes.len()));
+    let mut rounds = vec![Vec::new(); groups.first().map_or(1, Vec::len)];
     let count = rounds.len();
-    for (nth, node) in regions.into_iter().flatten().enumerate() {
+    for (nth, node) in groups.into_iter().flatten().enumerate() {
         rounds[nth % count].push(node);
     }
     rounds.concat()
 }
 
 /// Like [`interleave`], for nodes with a region and a zone: the zones of each region take turns too.
-pub fn interleave_zones(nodes: &[(NodeId, &str, &str)]) -> Vec<NodeId> {
+fn interleave_zones(nodes: &[(NodeId, &str, &str)]) -> Vec<NodeId> {
     let mut regions: BTreeMap<&str, Vec<(NodeId, &str)>> = BTreeMap::new();
     for &(node, region, zone) in nodes {
         regions.entry(region).or_default().push((node, zone));
     }
     let ordered = regions.iter().flat_map(|(region, zones)| interleave(zones).into_iter().map(|node| (node, *region)));
     interleave(&ordered.collect::<Vec<_>>())
+}
+
+/// Orders the machines by their regions and zones, and lets them take turns with their nodes.
+pub fn interleave_places(nodes: &[(NodeId, Place<'_>)]) -> Vec<NodeId> {
+    // A machine goes by its first node.
+    let mut machines: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
+    for &(node, place) in nodes {
+        let first = nodes.iter().find(|(_, other)| place.shares_machine(*other)).map_or(node, |(first, _)| *first);
+        machines.entry(first).or_default().push(node);
+    }
+
+    let firsts = nodes.iter().filter(|(node, _)| machines.contains_key(node));
+    let order = interleave_zones(&firsts.map(|(node, place)| (*node, place.region, place.zone)).collect::<Vec<_>>());
+    take_turns(order.iter().filter_map(|first| machines.remove(first)).collect())
 }
 
 impl Founding {
@@ -99,6 +119,19 @@ mod tests {
         assert_eq!(founding.contradicts(8, 3), None);
         assert_eq!(founding.contradicts(16, 3), Some(FoundingMismatch::Shards { says: 16, founded: 8 }));
         assert_eq!(founding.contradicts(8, 1), Some(FoundingMismatch::Voters { says: 1, founded: 3 }));
+    }
+
+    #[test]
+    fn no_two_first_voters_share_a_machine_even_if_the_zones_are_unequal() {
+        for zones in ["aaa", "aab", "abc", "aaab", "aabbc"] {
+            let machine = |node: NodeId| node.0 as usize / 4..=node.0 as usize / 4;
+            let place = |node| Place { region: "VA", zone: &zones[machine(node)], machine: &"12345"[machine(node)] };
+            let nodes: Vec<_> = (0..).map(NodeId).take(4 * zones.len()).map(|node| (node, place(node))).collect();
+            for row in ShardMap::initial(32, &interleave_places(&nodes), 3).unwrap().shards() {
+                let machines: BTreeSet<&str> = row.voters.iter().map(|voter| place(*voter).machine).collect();
+                assert_eq!(machines.len(), 3, "{zones}: {row:?}");
+            }
+        }
     }
 
     #[test]

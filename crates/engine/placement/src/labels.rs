@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The limit of a Kubernetes label, from which zones are often taken.
 const MAX_ZONE_BYTES: usize = 63;
+/// The limit of a host name.
+const MAX_MACHINE_BYTES: usize = 253;
 
 /// What is wrong with a name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
@@ -58,6 +60,16 @@ pub fn problems<'a>(places: impl IntoIterator<Item = (&'a str, &'a str)>) -> BTr
         }
     }
     problems
+}
+
+/// Checks the name of a machine, and returns it without surrounding spaces. An empty name names none.
+pub fn machine_name(text: &str) -> Result<String, String> {
+    let name = text.trim();
+    if name.len() > MAX_MACHINE_BYTES || !name.chars().all(|it| it.is_ascii_alphanumeric() || "-_.".contains(it)) {
+        return Err(format!("the machine {name:?} is invalid (1 to {MAX_MACHINE_BYTES} of A-Z, a-z, 0-9, -, _ and .)"));
+    }
+    // As with host names, case makes no second machine.
+    Ok(name.to_ascii_lowercase())
 }
 
 /// The letters and digits of a name, in lower case. Numbers stay apart, because `r1-12` is not `r11-2`.

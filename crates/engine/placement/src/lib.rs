@@ -9,7 +9,7 @@
 //! | [`founding`] | a cluster's bootstrap parameters |
 //! | [`homes`] | leader placement by latency |
 //! | [`home_map`] | lasting homes, assigned by shares |
-//! | [`topology`] | the regions and zones of a set of nodes |
+//! | [`topology`] | the regions, zones and machines of a set of nodes |
 //! | [`labels`] | names of regions and zones that are probably typing errors |
 //! | [`layout`] | a compact form of the shard map |
 //! | [`read_level`] | the consistency levels of reads |
@@ -66,4 +66,4 @@ pub use quorum_policy::{FaultTolerance, QuorumPolicy};
 pub use read_level::{Level, NotALevel};
 pub use region::{RegionName, Regions};
 pub use sla::{NotAnSla, Rank, Sla};
-pub use topology::Topology;
+pub use topology::{Place, Topology};

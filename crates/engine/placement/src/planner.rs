@@ -7,8 +7,8 @@
 //! 2. A shard with a home ([`crate::homes`]) gets a replica there, and others nearby if that makes its decisions much faster. One that
 //!    should survive only a zone gets all its voters there, and skips the next step.
 //! 3. Voters are spread over regions: at once for shards that must survive the loss of a region, otherwise whenever nodes are evened out.
-//!    They are then spread over zones too.
-//! 4. Nodes with more than their share give replicas to nodes with less. This never crowds a region or a zone, and takes no
+//!    They are then spread over zones, and then over machines.
+//! 4. Nodes with more than their share give replicas to nodes with less. This never crowds a region, a zone or a machine, and takes no
 //!    replica further from its home. The replicas that must lead, as the only ones at home, are evened out first.
 //! 5. Leaders leave nodes that may not lead, move nearer to their shard's home, and are then evened out.
 //!
@@ -24,6 +24,7 @@ mod zones;
 use crate::directory::{Duty, Move, Reason};
 use crate::homes::Homes;
 use crate::map::ShardId;
+use crate::topology::Place;
 use paxos::{NodeId, QuorumSystem};
 use primitives::Bucket;
 use serde::{Deserialize, Serialize};
@@ -45,8 +46,10 @@ pub struct NodeView {
     pub node: NodeId,
     /// Its region.
     pub region: String,
-    /// Its zone. If this is empty, the node counts as a zone of its own.
+    /// Its zone; empty if it names none.
     pub zone: String,
+    /// Its machine; the same.
+    pub machine: String,
     /// What may be on it.
     pub duty: Duty,
     /// Whether it is up now: only then does anything move to it.
@@ -60,9 +63,9 @@ pub struct NodeView {
 }
 
 impl NodeView {
-    /// Its region and its zone.
-    pub fn place(&self) -> (&str, &str) {
-        (&self.region, &self.zone)
+    /// Its failure domains.
+    pub fn place(&self) -> Place<'_> {
+        Place { region: &self.region, zone: &self.zone, machine: &self.machine }
     }
 }
 
@@ -189,8 +192,9 @@ impl Balancing {
 #[derive(Debug)]
 struct NodeState {
     region: usize,
-    /// The first node of its zone.
+    /// The first node of its zone, and of its machine.
     zone: NodeId,
+    machine: NodeId,
     may_hold: bool,
     may_lead: bool,
     evacuation: Option<Reason>,
@@ -243,6 +247,7 @@ pub fn plan(
     planner.cluster_near_home(limits.moves);
     planner.spread(limits);
     planner.spread_over_zones(limits);
+    planner.spread_over_machines(limits.moves);
     planner.balance_home_voters(limits);
     planner.balance_replicas(limits);
     planner.hand_over(limits);
@@ -270,11 +275,8 @@ impl<'a> Planner<'a> {
         let rtt = regions.iter().map(|a| regions.iter().map(|b| homes.distances.between(a, b)).collect()).collect();
         let state = |node: &NodeView| NodeState {
             region: region_of(node),
-            zone: nodes
-                .iter()
-                .find(|other| !node.zone.is_empty() && other.place() == node.place())
-                .unwrap_or(node)
-                .node,
+            zone: nodes.iter().find(|other| node.place().shares_zone(other.place())).unwrap_or(node).node,
+            machine: nodes.iter().find(|other| node.place().shares_machine(other.place())).unwrap_or(node).node,
             may_hold: node.up && node.duty != Duty::Nothing,
             may_lead: node.up && node.duty == Duty::Full,
             evacuation: match node.duty {

@@ -1,17 +1,56 @@
-//! The regions and zones of a set of nodes, and how well voters can be spread over them.
+//! The regions, zones and machines of a set of nodes, and how well voters can be spread over them.
 
 use std::collections::BTreeMap;
 
-/// The number of nodes in each zone of each region. A node whose zone is `""` counts as a zone of its own.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Topology<'a>(BTreeMap<&'a str, BTreeMap<&'a str, usize>>);
+/// A node's failure domains. A node without a machine is one of its own, and a machine without a zone is a zone of its own.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Place<'a> {
+    /// The region. The other names count only within it.
+    pub region: &'a str,
+    /// The zone, or `""`.
+    pub zone: &'a str,
+    /// The machine, or `""`.
+    pub machine: &'a str,
+}
 
-/// Collects each node's region and zone.
-impl<'a> FromIterator<(&'a str, &'a str)> for Topology<'a> {
-    fn from_iter<I: IntoIterator<Item = (&'a str, &'a str)>>(nodes: I) -> Self {
+/// What counts as a zone within a region.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Zone<'a> {
+    Named(&'a str),
+    Machine(&'a str),
+    EachNode,
+}
+
+impl<'a> Place<'a> {
+    /// Whether the loss of one zone takes both nodes.
+    pub fn shares_zone(self, other: Self) -> bool {
+        self.effective_zone() != Zone::EachNode
+            && (self.region, self.effective_zone()) == (other.region, other.effective_zone())
+    }
+
+    /// Whether the loss of one machine takes both nodes.
+    pub fn shares_machine(self, other: Self) -> bool {
+        !self.machine.is_empty() && (self.region, self.machine) == (other.region, other.machine)
+    }
+
+    fn effective_zone(self) -> Zone<'a> {
+        match (self.zone, self.machine) {
+            ("", "") => Zone::EachNode,
+            ("", machine) => Zone::Machine(machine),
+            (zone, _) => Zone::Named(zone),
+        }
+    }
+}
+
+/// The number of nodes in each zone of each region.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Topology<'a>(BTreeMap<&'a str, BTreeMap<Zone<'a>, usize>>);
+
+impl<'a> FromIterator<Place<'a>> for Topology<'a> {
+    fn from_iter<I: IntoIterator<Item = Place<'a>>>(nodes: I) -> Self {
         let mut topology = Self::default();
-        for (region, zone) in nodes {
-            *topology.0.entry(region).or_default().entry(zone).or_default() += 1;
+        for place in nodes {
+            *topology.0.entry(place.region).or_default().entry(place.effective_zone()).or_default() += 1;
         }
         topology
     }
@@ -35,7 +74,7 @@ impl<'a> Topology<'a> {
 
     /// The number of nodes that name no zone.
     pub fn nodes_without_zone(&self) -> usize {
-        self.0.values().filter_map(|zones| zones.get("")).sum()
+        self.0.values().flatten().filter(|(zone, _)| !matches!(zone, Zone::Named(_))).map(|(_, nodes)| nodes).sum()
     }
 
     /// The fewest of `voters` that the most crowded region can be left with; `None` if there are fewer nodes than voters.
@@ -56,8 +95,8 @@ impl<'a> Topology<'a> {
     /// How many of a shard's `voters` fit into `region` if no zone may have half of them.
     pub fn room_in(&self, region: &str, voters: usize) -> usize {
         let minority = voters.saturating_sub(1) / 2;
-        let room = |(zone, nodes): (&&str, &usize)| {
-            if zone.is_empty() { nodes * minority.min(1) } else { minority.min(*nodes) }
+        let room = |(zone, nodes): (&Zone<'_>, &usize)| {
+            if *zone == Zone::EachNode { nodes * minority.min(1) } else { minority.min(*nodes) }
         };
         self.0.get(region).into_iter().flatten().map(room).sum::<usize>().min(voters)
     }

@@ -179,6 +179,7 @@ impl AnswerBody {
             Self::Vitals(_) | Self::Gateways(_) | Self::Time(_) | Self::Push(_) | Self::Homes(_) => {
                 FeatureLevel::FOURTH
             }
+            Self::Node(report) if !report.machine.is_empty() => FeatureLevel::FIFTH,
             Self::Node(report) if !report.zone.is_empty() => FeatureLevel::FOURTH,
             Self::Acted(acted, _) => acted.outcome.as_ref().map_or(FeatureLevel::THIRD, ActionOutcome::since),
             Self::ReadLevels(..) | Self::Cheered(_) | Self::Audit(_) | Self::Token(_) | Self::Keys(_) => {
@@ -319,7 +320,13 @@ impl DirectoryAnswer {
             Self::Regions(regions) if regions.iter().any(|region| region.standbys.is_some()) => FeatureLevel::FOURTH,
             Self::Jobs(_) | Self::Done(_) | Self::Regions(_) | Self::Rules { .. } => FeatureLevel::SECOND,
             Self::Policy(report) if report.read_standbys.is_none() => report.book.since(),
-            Self::Policy(_) | Self::Review(_) | Self::Snapshot(_) => FeatureLevel::FOURTH,
+            Self::Policy(_) | Self::Review(_) => FeatureLevel::FOURTH,
+            Self::Snapshot(snapshot) => snapshot
+                .directory
+                .nodes()
+                .values()
+                .map(|listed| listed.location.since())
+                .fold(FeatureLevel::FOURTH, Ord::max),
         }
     }
 }

@@ -13,8 +13,7 @@ use intershard::{Errand, EstateReport, Payment, Report};
 use paxos::{Ballot, Configuration, Incarnation, Message, NodeId, QuorumSystem, Slot};
 use placement::planner::ShardView;
 use placement::{Boot, Founding, Location, PeerBoots, ShardId};
-use serde::ser::SerializeStruct;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 use world::{Bucket, Millis, PlayerName};
 
 /// What the leader of a shard is asked to change.
@@ -332,33 +331,9 @@ pub struct StatusReport {
     pub standbys: Option<StandbyReport>,
 }
 
-/// Fields are encoded by position, so only trailing ones may be omitted. The derived encoder would decide for each field alone.
-impl Serialize for StatusReport {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { location, roster, in_doubt, replicas, by_hand, leads, round_trips, demand, ages, cheers, standbys } =
-            self;
-        let has_cheers = cheers.is_some() || standbys.is_some();
-        let len = 9 + usize::from(has_cheers) + usize::from(standbys.is_some());
-
-        let mut fields = serializer.serialize_struct("Surveyed", len)?;
-        fields.serialize_field("location", location)?;
-        fields.serialize_field("roster", roster)?;
-        fields.serialize_field("in_doubt", in_doubt)?;
-        fields.serialize_field("replicas", replicas)?;
-        fields.serialize_field("by_hand", by_hand)?;
-        fields.serialize_field("leads", leads)?;
-        fields.serialize_field("round_trips", round_trips)?;
-        fields.serialize_field("demand", demand)?;
-        fields.serialize_field("ages", ages)?;
-        if has_cheers {
-            fields.serialize_field("cheers", cheers)?;
-        }
-        if standbys.is_some() {
-            fields.serialize_field("standbys", standbys)?;
-        }
-        fields.end()
-    }
-}
+primitives::serialize_trailing!(StatusReport as "Surveyed" {
+    location, roster, in_doubt, replicas, by_hand, leads, round_trips, demand, ages; cheers, standbys
+});
 
 /// The standbys that need the controller's attention.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

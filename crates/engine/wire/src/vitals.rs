@@ -121,6 +121,8 @@ pub struct PlacementRisks {
 pub enum FailureDomain {
     /// Those of `REGION/ZONE`.
     Zone(String),
-    /// Those whose addresses have this host.
+    /// Those of this machine.
+    Machine(String),
+    /// Those that name no machine, and whose addresses have this host.
     Host(String),
 }

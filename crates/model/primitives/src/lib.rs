@@ -22,6 +22,7 @@
 //! | [`standing`] | a player's entry in the access list |
 //! | [`text`] | decoding of hand-edited text files |
 //! | [`time`] | log time |
+//! | [`trailing`] | the encoding of structs that have gained fields |
 
 pub mod access;
 pub mod actor;
@@ -43,6 +44,7 @@ pub mod splice;
 pub mod standing;
 pub mod text;
 pub mod time;
+pub mod trailing;
 
 pub use access::{AccessEntry, AccessKey, AccessList, AccessRecord, Expiry, Horizon, KeyMark, TokenId};
 pub use actor::{Actor, Role};

@@ -17,6 +17,10 @@ pub struct Node {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     zone: Option<String>,
+    /// Its machine, or its own name if it names none. It may be unknown while the node is down.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub machine: Option<String>,
     /// Its process id.
     pid: Option<u32>,
     /// `up` or `down`.
@@ -83,6 +87,7 @@ impl From<&NodeStatus> for Node {
                 node: entry.id.to_string(),
                 region: report.region.clone(),
                 zone: Some(report.zone.clone()).filter(|zone| !zone.is_empty()),
+                machine: Some(if report.machine.is_empty() { entry.id.to_string() } else { report.machine.clone() }),
                 pid: Some(report.pid),
                 state: "up",
                 leads: report.leads,
@@ -109,6 +114,7 @@ impl From<&NodeStatus> for Node {
                 node: entry.id.to_string(),
                 region: entry.region.clone(),
                 zone: None,
+                machine: None,
                 pid: None,
                 state: "down",
                 leads: 0,

@@ -3,6 +3,7 @@
 //! CPU quotas need no such module. [`std::thread::available_parallelism`] follows them in both versions of cgroups, rounded down.
 
 use std::fs;
+use std::num::NonZeroU16;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
@@ -10,6 +11,8 @@ use std::sync::LazyLock;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MemoryLimit {
     bytes: Option<u64>,
+    /// The memory of the machine, if it is known.
+    machine: Option<u64>,
 }
 
 impl MemoryLimit {
@@ -18,6 +21,13 @@ impl MemoryLimit {
         static LIMIT: LazyLock<MemoryLimit> =
             LazyLock::new(|| MemoryLimit::read(&|path| fs::read_to_string(path).unwrap_or_default()));
         *LIMIT
+    }
+
+    /// The limit of one of several processes that divide this limit, or else the machine.
+    #[must_use]
+    pub fn shared_by(self, processes: NonZeroU16) -> Self {
+        let whole = self.bytes.or(self.machine.filter(|_| processes.get() > 1));
+        Self { bytes: whole.map(|bytes| bytes / u64::from(processes.get())), ..self }
     }
 
     /// The limit in MiB.
@@ -57,8 +67,8 @@ impl MemoryLimit {
         }
 
         // Version 1 writes a huge number for no limit.
-        let machine = number_after("MemTotal:", &read(Path::new("/proc/meminfo"))).map_or(1 << 62, |kib| kib << 10);
-        Self { bytes: limits.into_iter().min().filter(|bytes| *bytes < machine) }
+        let machine = number_after("MemTotal:", &read(Path::new("/proc/meminfo"))).map(|kib| kib << 10);
+        Self { bytes: limits.into_iter().min().filter(|bytes| *bytes < machine.unwrap_or(1 << 62)), machine }
     }
 }
 
@@ -163,12 +173,20 @@ mod tests {
     #[test]
     fn the_cache_follows_the_limit_and_sockets_only_shrink() {
         let sizes = |mib: Option<u64>| {
-            let limit = MemoryLimit { bytes: mib.map(|mib| mib << 20) };
+            let limit = MemoryLimit { bytes: mib.map(|mib| mib << 20), machine: None };
             (limit.chunk_cache(1 << 30) >> 20, limit.sockets(16_384))
         };
         assert_eq!(sizes(None), (1_024, 16_384));
         assert_eq!(sizes(Some(512)), (128, 4_096));
         assert_eq!(sizes(Some(16_384)), (4_096, 16_384));
         assert_eq!(sizes(Some(0)), (1, 1));
+    }
+
+    #[test]
+    fn nodes_divide_their_limit_or_else_their_machine() {
+        let share = |bytes, nodes| {
+            MemoryLimit { bytes, machine: Some(64 << 20) }.shared_by(NonZeroU16::new(nodes).unwrap()).mib()
+        };
+        assert_eq!([share(None, 1), share(None, 8), share(Some(16 << 20), 8)], [None, Some(8), Some(2)]);
     }
 }

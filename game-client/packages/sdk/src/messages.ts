@@ -1285,6 +1285,10 @@ export type Node = { node: string, region: string,
  */
 zone?: string, 
 /**
+ * Its machine, or its own name if it names none. It may be unknown while the node is down.
+ */
+machine?: string, 
+/**
  * Its process id.
  */
 pid: number | null, 

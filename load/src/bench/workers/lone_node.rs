@@ -130,6 +130,7 @@ fn config(world: World, shards: u32, workers: Option<Arc<dyn Workers>>) -> Resul
             node: ME,
             region,
             zone: String::new(),
+            machine: String::new(),
             pid: 0,
             quic,
             http,

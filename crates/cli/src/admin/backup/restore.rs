@@ -11,6 +11,7 @@ use crate::cluster::files::NodeAddress;
 use crate::cluster::inheritance::{Inheritance, OldKeys};
 use crate::cluster::init::{self, Plan, TokenSecrets, WorldText};
 use crate::cluster::key_files::KeyFiles;
+use crate::cluster::machines::MachineArgs;
 use crate::cluster::up::local_addresses;
 use crate::output::text::moment;
 use crate::output::{Failure, stdout, text};
@@ -44,6 +45,8 @@ pub struct RestoreArgs {
     /// A node's address, as for `icefarm cluster init`; once for each node
     #[arg(long = "node", value_name = "HOST:PORT,HTTP-PORT[,REGION]", conflicts_with = "nodes")]
     pub addresses: Vec<String>,
+    #[command(flatten)]
+    pub machines: MachineArgs,
     /// Voters in each shard, an odd number [default: 3, or 1 with fewer than 3 nodes]
     #[arg(long)]
     pub voters: Option<usize>,
@@ -62,8 +65,11 @@ pub struct RestoreArgs {
 
 pub fn run(globals: &Globals, args: &RestoreArgs) -> Result<(), Failure> {
     let addresses = match &args.addresses[..] {
+        [] if args.machines.nodes_per_machine.is_some() => {
+            return Err(Failure::usage("--nodes-per-machine needs a --node for each machine"));
+        }
         [] => local_addresses(args.nodes.unwrap_or(3), (None, None), &["local".to_owned()])?,
-        named => init::parse_node_addresses(named)?,
+        named => init::parse_node_addresses(named, args.machines)?,
     };
     let is_inside = |keys: &PathBuf| Some(keys.canonicalize().ok()?.starts_with(args.data.canonicalize().ok()?));
     if args.keys.as_ref().and_then(is_inside) == Some(true) && !args.data.join("cluster.toml").exists() {

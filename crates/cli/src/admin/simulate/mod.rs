@@ -30,8 +30,8 @@ const ACTION: &str = "admin simulate";
     after_help = "Examples:\n  icefarm admin simulate --lose n3\n  icefarm admin simulate --lose VA/a --lose TO\n  icefarm admin simulate --add 6 --region IR\n  icefarm admin simulate --policy zones.toml --lose VA    # would that policy survive the loss?"
 )]
 pub struct SimulateArgs {
-    /// Lose this for good, after the other changes: a node, a zone (REGION/ZONE) or a region; may be repeated
-    #[arg(long, group = "change", value_name = "NODE|ZONE|REGION")]
+    /// Lose this for good, after the other changes: a node, a machine, a zone (REGION/ZONE) or a region; may be repeated
+    #[arg(long, group = "change", value_name = "NODE|MACHINE|ZONE|REGION")]
     lose: Vec<String>,
     /// Add this many nodes, each in the region and the zone that have the fewest
     #[arg(long, group = "change", value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000))]

@@ -271,6 +271,7 @@ fn reports_are_asked_for_once() {
         node: N1,
         region: "local".into(),
         zone: String::new(),
+        machine: String::new(),
         pid: 7,
         quic: String::new(),
         http: String::new(),

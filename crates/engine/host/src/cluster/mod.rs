@@ -104,6 +104,7 @@ impl Cluster {
                 http: about.http.clone(),
                 region: about.region.clone(),
                 zone: about.zone.clone(),
+                machine: about.machine.clone(),
             },
             new_world: config.former_world.unwrap_or(WorldId(random_seed)),
             // The disk does not store the roster's rules. A lower version makes the controller send the roster again.

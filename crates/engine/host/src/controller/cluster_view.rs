@@ -2,7 +2,7 @@
 
 use super::Action;
 use super::auto_split::Profiles;
-use super::move_budget::{MoveBudget, Transfer, max_moves};
+use super::move_budget::{Machine, MoveBudget, Transfer, max_moves};
 use super::standbys::Readers;
 use paxos::NodeId;
 use placement::directory::{Duty, Job, JobOutcome, Move, Reason, Task};
@@ -308,7 +308,16 @@ impl ClusterView<'_> {
 
     fn transfer(&self, next: &Move) -> Transfer {
         let view = self.shards.get(&next.shard);
-        Transfer { sender: view.map(|view| view.leader), receiver: next.to, fields: view.map_or(0, |view| view.fields) }
+        let machine = |node: NodeId| {
+            let place = self.node(node).map(NodeView::place).unwrap_or_default();
+            let mut nodes = self.nodes.iter().filter(|other| place.shares_machine(other.place()));
+            Machine { first: nodes.next().map_or(node, |first| first.node), nodes: 1 + nodes.count() }
+        };
+        Transfer {
+            sender: view.map(|view| machine(view.leader)),
+            receiver: machine(next.to),
+            fields: view.map_or(0, |view| view.fields),
+        }
     }
 
     pub(super) fn held(&self, node: NodeId) -> u32 {

@@ -333,14 +333,15 @@ impl ClusterView<'_> {
         view.voters.iter().map(|voter| (*voter, self.region(*voter).unwrap_or_default())).collect()
     }
 
-    /// How badly `node` suits a voter of the shard: it is far from the leader of a zoned shard, or shares its region with other voters.
-    fn crowding(&self, view: &ShardView, node: &NodeView) -> (usize, usize) {
+    /// How badly `node` suits a voter of the shard: it is far from the leader of a zoned shard, or shares domains with other voters.
+    fn crowding(&self, view: &ShardView, node: &NodeView) -> (usize, usize, usize) {
         let others = || view.voters.iter().filter(|voter| **voter != node.node).filter_map(|voter| self.node(*voter));
-        let in_zone = others().filter(|other| !node.zone.is_empty() && other.place() == node.place()).count();
+        let in_zone = others().filter(|other| node.place().shares_zone(other.place())).count();
+        let on_machine = others().filter(|other| node.place().shares_machine(other.place())).count();
         if self.homes.zoned.contains(&view.shard) {
-            (usize::from(self.region(view.leader) != Some(&node.region)), in_zone)
+            (usize::from(self.region(view.leader) != Some(&node.region)), in_zone, on_machine)
         } else {
-            (others().filter(|other| other.region == node.region).count(), in_zone)
+            (others().filter(|other| other.region == node.region).count(), in_zone, on_machine)
         }
     }
 

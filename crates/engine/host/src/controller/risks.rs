@@ -9,7 +9,7 @@ use wire::vitals::{FailureDomain, PlacementRisks};
 impl ClusterView<'_> {
     pub(super) fn risks(&self) -> PlacementRisks {
         let mut risks = PlacementRisks::default();
-        let partitions = [self.domains(zone), self.domains(host)];
+        let partitions = [self.domains(zone), self.domains(machine)];
         for view in self.shards.values() {
             risks.without_remote_copy += u32::from(self.lacks_remote_copy(view));
 
@@ -40,6 +40,9 @@ fn zone(Location { region, zone, .. }: &Location) -> Option<FailureDomain> {
     (!zone.is_empty()).then(|| FailureDomain::Zone(format!("{region}/{zone}")))
 }
 
-fn host(location: &Location) -> Option<FailureDomain> {
-    location.quic.rsplit_once(':').map(|(host, _)| FailureDomain::Host(host.to_owned()))
+fn machine(Location { region, machine, quic, .. }: &Location) -> Option<FailureDomain> {
+    if !machine.is_empty() {
+        return Some(FailureDomain::Machine(format!("{region}/{machine}")));
+    }
+    quic.rsplit_once(':').map(|(host, _)| FailureDomain::Host(host.to_owned()))
 }

@@ -53,10 +53,7 @@ pub(crate) fn status_report(
         }
     });
 
-    let mut location = cluster.location().clone();
-    if location.since() > cluster.upgrade().cluster() {
-        location.zone.clear();
-    }
+    let location = cluster.location().clone().for_level(cluster.upgrade().cluster());
     StatusReport {
         location,
         roster: cluster.roster().version,

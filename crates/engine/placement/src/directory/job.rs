@@ -123,7 +123,7 @@ pub enum Reason {
     Home,
     /// Too many of the shard's replicas were in one region.
     Crowded,
-    /// The shard's voters should be in different zones.
+    /// The shard's voters should be in different zones, and on different machines.
     Zones,
 }
 
@@ -148,7 +148,7 @@ impl fmt::Display for Reason {
             Self::Asked => "an operator asked for it",
             Self::Home => "the shard's leader should be in that region",
             Self::Crowded => "too many of its replicas were in one region",
-            Self::Zones => "its voters should be in different zones",
+            Self::Zones => "its voters should be in different zones, and on different machines",
         })
     }
 }

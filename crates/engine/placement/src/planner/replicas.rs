@@ -1,5 +1,6 @@
 //! The planner's passes that move replicas.
 
+use super::zones::Crowding;
 use super::{Balancing, Limits, Planner, ShardState};
 use crate::directory::{Move, Reason};
 use crate::homes::is_much_nearer;
@@ -18,8 +19,8 @@ impl Planner<'_> {
         at_home.next().filter(|_| at_home.next().is_none())
     }
 
-    /// The best node for the replica of `row` that leaves `from`: in the region and the zone with the fewest of the shard's other voters,
-    /// and with the least load. A shard that gathers prefers its home, and then the nearest region.
+    /// The best node for the replica of `row` that leaves `from`: in the region, zone and machine with the fewest of the shard's other
+    /// voters, and with the least load. A shard that gathers prefers its home, and then the nearest region.
     pub(super) fn target(&self, row: &ShardState<'_>, from: usize) -> Option<usize> {
         self.target_in(row, from, |_| true)
     }
@@ -31,10 +32,10 @@ impl Planner<'_> {
         from: usize,
         allowed: impl Fn(usize) -> bool,
     ) -> Option<usize> {
-        let in_zone = |at: &usize| self.voters_in_zone(row, *at, from);
+        let crowding = |at: &usize| self.crowding(row, *at, from);
         let best_of = |region: &BTreeSet<(u64, usize)>| {
             let free = || region.iter().map(|(_, at)| *at).filter(|at| !row.voters.contains(at));
-            free().find(|at| in_zone(at) == 0).or_else(|| free().min_by_key(in_zone))
+            free().find(|at| crowding(at) == Crowding::default()).or_else(|| free().min_by_key(crowding))
         };
 
         let candidates = self
@@ -48,7 +49,7 @@ impl Planner<'_> {
                 candidates.min_by_key(|&at| (self.misfit(row, at, from), self.rtt[home][self.states[at].region]))
             }
             None => candidates.min_by_key(|&at| {
-                (self.voters_in(row, self.states[at].region, from), in_zone(&at), self.states[at].replica_load, at)
+                (self.voters_in(row, self.states[at].region, from), crowding(&at), self.states[at].replica_load, at)
             }),
         }
     }
@@ -272,7 +273,7 @@ impl Planner<'_> {
             };
             if let Some(to) = self.target_in(shard, from, is_allowed)
                 && narrows_gap(self.states[to].replica_load)
-                && self.voters_in_zone(shard, to, from) <= self.voters_in_zone(shard, from, from)
+                && self.crowding(shard, to, from) <= self.crowding(shard, from, from)
             {
                 return Some((row, to));
             }

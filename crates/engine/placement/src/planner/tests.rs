@@ -6,6 +6,7 @@ fn nodes(count: u32, regions: &[&str]) -> Vec<NodeView> {
         node: NodeId(id),
         region: regions[(id as usize - 1) % regions.len()].to_owned(),
         zone: String::new(),
+        machine: String::new(),
         duty: Duty::Full,
         up: true,
         back: false,
@@ -364,4 +365,42 @@ fn a_new_node_relieves_its_region_although_a_distant_node_has_less() {
     uneven.iter_mut().filter(|view| view.voters.contains(&NodeId(1))).for_each(|view| view.fields += 400);
     let large = Limits { evens: Balancing::Large, ..Limits::NONE };
     assert_eq!(plan(&nodes, &uneven, &BTreeMap::new(), &homes, large).moves, []);
+}
+
+#[test]
+fn voters_end_on_different_machines_whatever_the_zones_and_the_policy() {
+    let layouts = [
+        ["A", "A", "A", "A"],
+        ["Aa", "Aa", "Aa", "Aa"],
+        ["Aa", "Aa", "Aa", "Ab"],
+        ["Aa", "Ba", "Ba", "Ba"],
+        ["Aa", "Ab", "Ba", "Ca"],
+    ];
+    for (places, is_zoned) in layouts.into_iter().flat_map(|places| [(places, false), (places, true)]) {
+        let machine = |node: NodeId| (node.0 as usize - 1) / 3;
+        let (mut nodes, mut shards) = (nodes(12, &[""]), shards(64, 12));
+        for node in &mut nodes {
+            let (region, zone) = places[machine(node.node)].split_at(1);
+            (node.region, node.zone, node.machine) = (region.into(), zone.into(), machine(node.node).to_string());
+        }
+        let homes =
+            Homes { zoned: shards.iter().map(|row| row.shard).filter(|_| is_zoned).collect(), ..Homes::default() };
+
+        for duty in [Duty::Full, Duty::Nothing] {
+            nodes[3..6].iter_mut().for_each(|node| node.duty = duty);
+            let settles = (0..20).any(|_| {
+                let plan = plan(&nodes, &shards, &BTreeMap::new(), &homes, Limits::NONE);
+                shards = carried_out(&plan, &shards);
+                plan.moves.is_empty()
+            });
+            assert!(settles, "{places:?}, {is_zoned}");
+            for row in &shards {
+                let machines: BTreeSet<usize> = row.voters.iter().map(|voter| machine(*voter)).collect();
+                assert!(
+                    machines.len() == 3 && (duty == Duty::Full || !machines.contains(&1)),
+                    "{places:?}, {is_zoned}: {row:?}"
+                );
+            }
+        }
+    }
 }

@@ -90,7 +90,12 @@ fn a_policy_that_is_shown_can_be_applied_again() {
 
 #[test]
 fn a_review_names_what_the_cluster_lacks() {
-    let regions = Topology::from_iter([("A", "1"), ("A", "1"), ("A", "2"), ("B", "")]);
+    let regions =
+        Topology::from_iter([("A", "1"), ("A", "1"), ("A", "2"), ("B", "")].map(|(region, zone)| crate::Place {
+            region,
+            zone,
+            machine: "",
+        }));
     let obstacles = |text| Vec::from_iter(book(text).unwrap().obstacles(&regions, (4, 3))).join("; ");
     assert_eq!(obstacles("[[policies]]\nhome = 'A'\nreplicas = 3\n"), "");
     assert_eq!(obstacles("[[policies]]\nreplicas = 5\n"), "ask for 5 replicas of a shard, and there are 4 nodes");

@@ -5,7 +5,7 @@ use placement::ShardId;
 use serde::{Deserialize, Serialize};
 
 /// A node's report about itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct NodeReport {
     /// The node.
     pub node: NodeId,
@@ -30,9 +30,16 @@ pub struct NodeReport {
     /// Its counters and measurements.
     pub figures: NodeFigures,
     /// Its zone; empty if it names none.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[serde(default)]
     pub zone: String,
+    /// Its machine; the same.
+    #[serde(default)]
+    pub machine: String,
 }
+
+primitives::serialize_trailing!(NodeReport as "NodeReport" {
+    node, region, pid, quic, http, data, version, leads, replicas, hears, figures; zone, machine
+});
 
 /// What a node counts and measures. Counters start at zero when the node starts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,7 +2,7 @@
 
 use crate::accounts::RecordReply;
 use crate::history::{HistoryAnswer, HistoryFailure, HistoryQuery, HistoryReply};
-use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, NodeReport, Refusal, Reply};
+use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, Refusal, Reply};
 use placement::directory::{Move, Reason};
 use world::{EventKind, FeatureLevel, Outcome, Rejection};
 
@@ -42,13 +42,19 @@ impl Answer {
             AnswerBody::Read { reply: Reply::Record(record), receipt } => {
                 AnswerBody::Read { reply: Reply::Record(Box::new(adapt_record(*record))), receipt }
             }
-            AnswerBody::Node(report) => AnswerBody::Node(Box::new(NodeReport { zone: String::new(), ..*report })),
+            AnswerBody::Node(mut report) => {
+                report.machine.clear();
+                if level < FeatureLevel::FOURTH {
+                    report.zone.clear();
+                }
+                AnswerBody::Node(report)
+            }
             AnswerBody::Vitals(mut vitals) => {
                 vitals.deployment = None;
                 AnswerBody::Vitals(vitals)
             }
             AnswerBody::Directory(mut answer) => {
-                remove_zones(&mut answer);
+                adapt_directory(&mut answer, level);
                 AnswerBody::Directory(answer)
             }
             body => body,
@@ -64,7 +70,7 @@ impl Answer {
 }
 
 /// A policy with zones or shares stays unreadable: applying a simplified copy again would move every shard.
-fn remove_zones(answer: &mut DirectoryAnswer) {
+fn adapt_directory(answer: &mut DirectoryAnswer, level: FeatureLevel) {
     let rename = |next: &mut Move| {
         if next.reason == Reason::Zones {
             next.reason = Reason::Home;
@@ -78,11 +84,11 @@ fn remove_zones(answer: &mut DirectoryAnswer) {
         DirectoryAnswer::Plan(plan) => plan.moves.iter_mut().for_each(rename),
         DirectoryAnswer::Regions(regions) => regions.iter_mut().for_each(|region| region.standbys = None),
         DirectoryAnswer::Policy(report) => report.read_standbys = None,
+        DirectoryAnswer::Snapshot(snapshot) => snapshot.directory.restrict_locations(level),
         DirectoryAnswer::Jobs(_)
         | DirectoryAnswer::Done(_)
         | DirectoryAnswer::Rules { .. }
-        | DirectoryAnswer::Review(_)
-        | DirectoryAnswer::Snapshot(_) => {}
+        | DirectoryAnswer::Review(_) => {}
     }
 }
 

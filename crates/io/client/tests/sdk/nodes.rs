@@ -376,6 +376,7 @@ fn node_report(node: NodeId) -> NodeReport {
         node,
         region: "local".into(),
         zone: String::new(),
+        machine: String::new(),
         pid: 1,
         quic: String::new(),
         http: String::new(),

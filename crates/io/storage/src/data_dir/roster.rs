@@ -15,6 +15,8 @@
 //!
 //! Format 3, from feature level 4 on, adds `zone n1 NAME`, `read_standbys N` and the lasting homes: `home REGION` for each region, `homes`
 //! with each founding shard's position among those lines, and `pin FIRST LAST REGION`.
+//!
+//! Format 4, from feature level 5 on, adds `machine n1 NAME`.
 
 use super::text_file::TextFile;
 use placement::home_map::{HomeMap, Pin};
@@ -27,13 +29,14 @@ impl TextFile for Roster<()> {
         let format = match self.since() {
             FeatureLevel::SECOND => 1,
             FeatureLevel::THIRD => 2,
-            _ => 3,
+            FeatureLevel::FOURTH => 3,
+            _ => 4,
         };
         let mut text = format!("icefarm roster {format}\nversion {}\n", self.version);
-        for (node, Location { quic, http, region, zone }) in &self.nodes {
+        for (node, Location { quic, http, region, zone, machine }) in &self.nodes {
             let _ = writeln!(text, "{node} {quic} {http} {}", one_line(region));
-            if !zone.is_empty() {
-                let _ = writeln!(text, "zone {node} {}", one_line(zone));
+            for (key, name) in [("zone", zone), ("machine", machine)].into_iter().filter(|(_, name)| !name.is_empty()) {
+                let _ = writeln!(text, "{key} {node} {}", one_line(name));
             }
         }
         let removed: Vec<String> = self.removed.iter().map(ToString::to_string).collect();
@@ -73,7 +76,7 @@ impl TextFile for Roster<()> {
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let text = text.strip_prefix("icefarm roster ")?.strip_prefix(['1', '2', '3'])?.strip_prefix('\n')?;
+        let text = text.strip_prefix("icefarm roster ")?.strip_prefix(['1', '2', '3', '4'])?.strip_prefix('\n')?;
         let (text, policies) =
             text.split_once("\npolicies\n").map_or((text, None), |(text, policies)| (text, Some(policies)));
         let mut lines = text.lines();
@@ -123,13 +126,14 @@ fn parse_line(line: &str, roster: &mut Roster<()>) -> Option<()> {
             let buckets = (Bucket(parts.next()?.parse().ok()?), Bucket(parts.next()?.parse().ok()?));
             record.homes.pins.push(Pin { buckets, region: parts.next()?.to_owned() });
         }
-        "zone" => {
-            let (node, zone) = rest.split_once(' ')?;
-            zone.clone_into(&mut roster.nodes.get_mut(&node.parse().ok()?)?.zone);
+        "zone" | "machine" => {
+            let (node, name) = rest.split_once(' ')?;
+            let location = roster.nodes.get_mut(&node.parse().ok()?)?;
+            name.clone_into(if keyword == "zone" { &mut location.zone } else { &mut location.machine });
         }
         node => {
             let (quic, http, region) = (parts.next()?.to_owned(), parts.next()?.to_owned(), parts.next()?.to_owned());
-            roster.nodes.insert(node.parse().ok()?, Location { quic, http, region, zone: String::new() });
+            roster.nodes.insert(node.parse().ok()?, Location { quic, http, region, ..Location::default() });
         }
     }
     Some(())
@@ -157,6 +161,7 @@ mod tests {
             http: format!("{at}:8080"),
             region: region.to_owned(),
             zone: region.replace("VA", ""),
+            machine: at.replace("n5.example", ""),
         };
         let nodes = [(NodeId(1), location("10.0.0.1", "VA")), (NodeId(5), location("n5.example", "West Wing"))];
         let (removed, ended) = ([NodeId(2), NodeId(3)].into(), [70_000, 106_497].map(ShardId).into_iter().collect());

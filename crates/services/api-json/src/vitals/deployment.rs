@@ -147,8 +147,11 @@ impl Views<'_> {
                 FailureDomain::Zone(zone) => {
                     (format!("zone {zone}"), "add nodes in another zone, or run `icefarm admin rebalance`")
                 }
+                FailureDomain::Machine(machine) => {
+                    (format!("machine {machine}"), "add nodes on another machine, or run `icefarm admin rebalance`")
+                }
                 FailureDomain::Host(host) => {
-                    (format!("host {host}"), "use three hosts, and give the nodes of a host the same zone")
+                    (format!("host {host}"), "use three hosts, and give the nodes of a host the same `machine`")
                 }
             };
             let problem = format!("the loss of {about} would stop {shards} of the shards");

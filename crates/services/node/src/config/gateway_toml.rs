@@ -1,5 +1,6 @@
 //! `gateway.toml`, which `icefarm cluster add-gateway` writes. The keys that `node.toml` has too mean the same.
 
+use super::share::Share;
 use super::{
     ConfigError, FormerRow, Http, NodeRow, ServingConfig, Threads, parse_former, parse_nodes, read_toml, resolve,
 };
@@ -88,8 +89,8 @@ impl GatewayConfig {
             listen_http: file.address.listen(),
             http: file.address,
             region: file.region,
-            public: ServingConfig::load(file.http, path)?,
-            threads: Threads::count("gateway", file.threads.gateway, 0).map_err(invalid)?,
+            public: ServingConfig::load(file.http, path, Share::WHOLE.memory())?,
+            threads: Share::WHOLE.threads("gateway", file.threads.gateway, 0).map_err(invalid)?,
             keys: resolve(directory, &file.keys),
             tokens,
             wan: file.wan.map(|wan| resolve(directory, &wan)),

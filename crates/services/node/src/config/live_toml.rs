@@ -122,7 +122,7 @@ fn unless_zero(ms: u32) -> Option<Duration> {
 
 impl ServingConfig {
     /// Reads the settings from the table `http` of `file`, and from `live.toml` beside it.
-    pub fn load(http: Http, file: &Path) -> Result<Self, ConfigError> {
+    pub fn load(http: Http, file: &Path, memory: MemoryLimit) -> Result<Self, ConfigError> {
         let directory = file.parent().unwrap_or(Path::new("."));
         let path = directory.join("live.toml");
         let text = match read_text(&path) {
@@ -206,7 +206,7 @@ impl ServingConfig {
             audit_interval: Duration::from_secs(1).checked_div(audit_per_s),
             allow_origins: http.allow_origins,
             tell_nodes: http.tell_nodes,
-            sockets: http.sockets.unwrap_or_else(|| MemoryLimit::of_process().sockets(DEFAULT_SOCKETS)),
+            sockets: http.sockets.unwrap_or_else(|| memory.sockets(DEFAULT_SOCKETS)),
             connections: http.connections.unwrap_or(DEFAULT_CONNECTIONS),
             behind_https: live.behind_https,
             idle,

@@ -7,6 +7,7 @@
 //! | `live_toml` | the settings that a running node reloads |
 //! | `accounts_table`, `game_server_table` | the tables `[accounts]` and `[game_server]` of `live.toml` |
 //! | `shared_settings` | the settings that should be equal in all processes |
+//! | `share` | a node's part of its machine |
 //! | `bounds` | the upper bound of numbers in both files |
 //! | `error` | errors in the files |
 
@@ -17,20 +18,22 @@ mod game_server_table;
 mod gateway_toml;
 mod live_toml;
 mod node_toml;
+mod share;
 mod shared_settings;
 
 pub use error::ConfigError;
 pub use game_server_table::GameServerTable;
 pub use gateway_toml::{GatewayConfig, GatewayFile};
 pub use live_toml::ServingConfig;
-pub use node_toml::{FormerRow, Http, Layout, NodeFile, NodeRow, Storage, Threads, Timing, read_text};
+pub use node_toml::{FormerRow, Http, Layout, NodeFile, NodeList, NodeRow, Storage, Threads, Timing, read_text};
 pub(crate) use shared_settings::SharedSettings;
 
-use crate::MemoryLimit;
 use auth::{FormerCluster, PublicKeys, TokenKeys};
 use paxos::NodeId;
 use placement::PolicyBook;
+use placement::labels::machine_name;
 use serde::de::DeserializeOwned;
+use share::Share;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::num::NonZeroUsize;
@@ -55,6 +58,8 @@ pub struct NodeConfig {
     pub region: String,
     /// The node's zone; empty if it names none.
     pub zone: String,
+    /// The node's machine; the same.
+    pub machine: String,
     /// The advertised address for peers and clients.
     pub quic: Address,
     /// The advertised HTTP address.
@@ -101,6 +106,8 @@ pub struct NodeConfig {
     pub snapshot_rate: u64,
     /// The size of the chunk cache.
     pub memory_bytes: usize,
+    /// The limit from which the default sizes follow.
+    pub memory_limit: crate::MemoryLimit,
     /// Disk space reserved for when the disk is full.
     pub reserve_bytes: u64,
     /// How much longer a sync of the log takes, for tests.
@@ -151,7 +158,13 @@ fn parse_nodes(rows: Vec<NodeRow>) -> Result<Vec<(NodeId, NodeRow)>, String> {
 impl NodeConfig {
     /// Reads and checks `node.toml`.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        Self::check(path, read_toml(path)?)
+        let mut file: NodeFile = read_toml(path)?;
+        if let Some(more) = &file.more_nodes {
+            let NodeList { mut nodes } = read_toml(&resolve(path.parent().unwrap_or(Path::new(".")), more))?;
+            nodes.retain(|row| file.nodes.iter().all(|own| own.node != row.node));
+            file.nodes.extend(nodes);
+        }
+        Self::check(path, file)
     }
 
     fn check(path: &Path, file: NodeFile) -> Result<Self, ConfigError> {
@@ -191,8 +204,8 @@ impl NodeConfig {
             sync_delay_ms,
         } = file.storage;
         file.storage.check_bounds().map_err(|what| invalid(format!("storage: {what}")))?;
-        let memory_mib =
-            memory_mib.unwrap_or_else(|| MemoryLimit::of_process().chunk_cache(DEFAULT_MEMORY_BYTES) >> 20);
+        let share = Share::of_one_in(file.nodes_per_machine);
+        let memory_mib = memory_mib.unwrap_or_else(|| share.memory().chunk_cache(DEFAULT_MEMORY_BYTES) >> 20);
         let at_least_one = [checkpoint_kib, memory_mib].iter().all(|value| *value > 0) && snapshot_mib_per_s > 0;
         if !(1..=1_024).contains(&segment_mib) || !at_least_one {
             return Err(invalid(format!(
@@ -214,6 +227,7 @@ impl NodeConfig {
             cluster,
             region: own.region.clone(),
             zone: own.zone.trim().to_owned(),
+            machine: machine_name(&own.machine).map_err(invalid)?,
             quic: own.quic.clone(),
             http: own.http.clone(),
             listen: own.quic.listen(),
@@ -228,7 +242,7 @@ impl NodeConfig {
                 retiring: None,
                 former,
             },
-            public: ServingConfig::load(file.http, path)?,
+            public: ServingConfig::load(file.http, path, share.memory())?,
             layout: file.layout,
             founders,
             awaits_founding: false,
@@ -240,12 +254,13 @@ impl NodeConfig {
             segment_bytes: segment_mib << 20,
             checkpoint_bytes: checkpoint_kib << 10,
             log_bytes: log_mib << 20,
-            snapshot_rate: snapshot_mib_per_s << 20,
+            snapshot_rate: share.of(snapshot_mib_per_s << 20),
             memory_bytes: memory_mib << 20,
+            memory_limit: share.memory(),
             reserve_bytes: u64::from(reserve_mib) << 20,
             sync_delay: Duration::from_millis(sync_delay_ms),
-            gateway_threads: Threads::count("gateway", file.threads.gateway, 1).map_err(invalid)?,
-            workers: Threads::count("workers", file.threads.workers, 0).map_err(invalid)?,
+            gateway_threads: share.threads("gateway", file.threads.gateway, 1).map_err(invalid)?,
+            workers: share.threads("workers", file.threads.workers, 0).map_err(invalid)?,
             nodes,
         })
     }

@@ -5,7 +5,7 @@ use super::bounds;
 use auth::TokenPublic;
 use paxos::NodeId;
 use serde::{Deserialize, Serialize};
-use std::num::NonZeroUsize;
+use std::num::NonZeroU16;
 use std::path::{Path, PathBuf};
 use transport::Address;
 
@@ -30,6 +30,12 @@ pub struct NodeFile {
     /// The file of an emulated network (`icefarm up --regions` writes it); for tests and demonstrations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wan: Option<PathBuf>,
+    /// The number of nodes that divide this machine's cores, memory and rate of snapshots.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nodes_per_machine: Option<NonZeroU16>,
+    /// A [`NodeList`] with further rows, which many nodes can share.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub more_nodes: Option<PathBuf>,
     /// How the world is divided when the cluster is founded.
     pub layout: Layout,
     /// Failure detection and leases.
@@ -251,15 +257,14 @@ impl Threads {
     pub(super) fn is_default(&self) -> bool {
         *self == Self::default()
     }
+}
 
-    /// Checks the number that `key` has, or supplies one thread for each core that is not `reserved`.
-    pub(super) fn count(key: &str, count: Option<usize>, reserved: usize) -> Result<NonZeroUsize, String> {
-        let cores =
-            || std::thread::available_parallelism().map_or(1, usize::from).saturating_sub(reserved).clamp(1, Self::MAX);
-        let count = count.unwrap_or_else(cores);
-        let valid = NonZeroUsize::new(count).filter(|count| count.get() <= Self::MAX);
-        valid.ok_or_else(|| format!("threads: {key} is {count} (1 to {}; omit it to use all cores)", Self::MAX))
-    }
+/// The file that [`NodeFile::more_nodes`] names.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NodeList {
+    /// A row of `node.toml` overrides that of the same node here.
+    pub nodes: Vec<NodeRow>,
 }
 
 /// A cluster that this one was restored from.
@@ -284,6 +289,9 @@ pub struct NodeRow {
     /// The node's zone within its region. Only a node's own row counts.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub zone: String,
+    /// The node's machine. Only a node's own row counts.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub machine: String,
     /// The address for peers and clients (UDP).
     pub quic: Address,
     /// The address for HTTP (TCP).

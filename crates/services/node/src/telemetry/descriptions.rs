@@ -159,7 +159,7 @@ pub fn describe() {
     );
     describe_gauge!("icefarm_process_fault", "1: this node, or a process that reports to it, has this fault");
     describe_gauge!("icefarm_shards_without_remote_copy", "Shards without a current copy outside their voters' region");
-    describe_gauge!("icefarm_shards_at_risk", "The most shards that the loss of one zone or one host would stop");
+    describe_gauge!("icefarm_shards_at_risk", "The most shards that the loss of one zone or machine would stop");
     describe_gauge!("icefarm_peers_unheard", "The other nodes that this node does not hear");
     describe_gauge!("icefarm_service_expected", "1: this service has run, and was not retired");
     describe_gauge!("icefarm_service_working", "1: this service reports to the node, and makes progress");

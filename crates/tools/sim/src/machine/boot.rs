@@ -164,6 +164,7 @@ fn about(node: NodeId, plan: &Plan) -> NodeReport {
         node,
         region: plan.region_of(node),
         zone: plan.zone_of(node),
+        machine: plan.machine_of(node),
         pid: node.0,
         quic: String::new(),
         http: String::new(),

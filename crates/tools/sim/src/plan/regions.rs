@@ -1,7 +1,8 @@
 //! Where a plan's machines are, and the policy that places shards on them.
 
 use super::Plan;
-use crate::clock::MS;
+use crate::clock::{MS, Time};
+use crate::fault::Fault;
 use crate::network::index;
 use paxos::NodeId;
 use placement::policy::PolicyEntry;
@@ -31,6 +32,24 @@ impl Plan {
     /// The machines of a region take turns in three zones.
     pub fn zone_of(&self, node: NodeId) -> String {
         if self.zones { format!("z{}", node.0 / self.regions % 3) } else { String::new() }
+    }
+
+    /// The name of the machine that `node` shares, or `""`.
+    pub fn machine_of(&self, node: NodeId) -> String {
+        self.shared_machines.map_or_else(String::new, |machines| format!("m{}", node.0 % machines))
+    }
+
+    /// The script, in which a machine's nodes lose power together and share a clock.
+    pub(super) fn script_for_whole_machines(&self) -> Vec<(Time, Fault)> {
+        let Some(machines) = self.shared_machines else { return self.script.clone() };
+        let with = |node: NodeId| self.node_ids().filter(move |other| other.0 % machines == node.0 % machines);
+        let widen = |fault: &Fault| match *fault {
+            Fault::Crash(node) => with(node).map(Fault::Crash).collect(),
+            Fault::Start(node) => with(node).map(Fault::Start).collect(),
+            Fault::StepClock(node, ms) => with(node).map(|node| Fault::StepClock(node, ms)).collect(),
+            _ => vec![fault.clone()],
+        };
+        self.script.iter().flat_map(|(at, fault)| widen(fault).into_iter().map(|fault| (*at, fault))).collect()
     }
 
     /// The machines in `region`.

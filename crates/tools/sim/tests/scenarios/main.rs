@@ -25,6 +25,7 @@ mod health;
 mod host_api;
 mod leases;
 mod liveness_limits;
+mod machines;
 mod operator_errors;
 mod overload;
 mod partitions;

@@ -16,7 +16,6 @@ use crate::gateway_setup::{Configured, PendingGateway};
 use crate::history_relay::HistoryRelay;
 use crate::keys::{KeyKeeper, KeySource, KeyUsers};
 use crate::log_thread::{LogConfig, LogLimits, LogThread};
-use crate::memory_limit::MemoryLimit;
 use crate::page_thread::PageThread;
 use crate::process_registry::ProcessRegistry;
 use crate::readiness::NodeReadiness;
@@ -213,7 +212,7 @@ fn configured_gateway(config: &NodeConfig) -> Configured<'_> {
 
 fn log_sizes(config: &NodeConfig) {
     tracing::info!(
-        memory_limit_mib = MemoryLimit::of_process().mib(),
+        memory_limit_mib = config.memory_limit.mib(),
         memory_mib = config.memory_bytes >> 20,
         sockets = config.public.sockets,
         workers = config.workers,

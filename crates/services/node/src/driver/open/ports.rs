@@ -55,6 +55,7 @@ pub fn report(config: &NodeConfig, transport: &Transport, listeners: &Listeners)
         node: config.node,
         region: config.region.clone(),
         zone: config.zone.clone(),
+        machine: config.machine.clone(),
         pid: std::process::id(),
         quic: quic_addr.to_string(),
         http: http_addr.to_string(),

@@ -1,0 +1,93 @@
+//! `icefarm admin drain` and `undrain` for a node, or for all nodes of a machine.
+
+use super::jobs::{self, describe};
+use super::places;
+use super::query::{query_directory, query_snapshot};
+use crate::output::{Exit, Failure, text};
+use crate::session::Session;
+use paxos::NodeId;
+use placement::Location;
+use placement::directory::{Duty, Task};
+use std::collections::{BTreeMap, BTreeSet};
+use wire::{ClusterSnapshot, DirectoryAsk};
+
+pub async fn drain(session: &Session<'_>, name: &str, only_leaders: bool, detach: bool) -> Result<(), Failure> {
+    const ACTION: &str = "admin drain";
+    let task = if only_leaders { Task::DrainLeaders } else { Task::Drain };
+    if let Ok(node) = name.parse() {
+        return jobs::begin(session, task(node), detach).await;
+    }
+
+    let cluster = query_snapshot(session, ACTION).await?;
+    let nodes = nodes_on(&cluster, ACTION, name)?;
+    if !only_leaders {
+        check_rest(&cluster, name, &nodes)?;
+    }
+
+    // All jobs begin first, or none, so that nothing moves to another node of the machine.
+    let mut begun = Vec::new();
+    for &node in &nodes {
+        match jobs::start(session, &describe(task(node)), DirectoryAsk::Begin(task(node))).await {
+            Ok(job) => begun.push((task(node), job)),
+            Err(failure) => {
+                for node in
+                    nodes[..begun.len()].iter().filter(|node| cluster.directory.nodes()[node].duty != Duty::Nothing)
+                {
+                    query_directory(session, &format!("undraining {node}"), DirectoryAsk::Undrain(*node)).await?;
+                }
+                return Err(failure);
+            }
+        }
+    }
+
+    eprintln!("draining {name} goes on if you interrupt this; `icefarm admin undrain {name}` calls it off");
+    for (task, job) in begun {
+        jobs::follow(session, &describe(task), DirectoryAsk::Begin(task), job, detach).await?;
+    }
+    Ok(())
+}
+
+pub async fn undrain(session: &Session<'_>, name: &str) -> Result<(), Failure> {
+    const ACTION: &str = "admin undrain";
+    let nodes = match name.parse() {
+        Ok(node) => vec![node],
+        Err(_) => nodes_on(&query_snapshot(session, ACTION).await?, ACTION, name)?,
+    };
+    for node in nodes {
+        jobs::undrain(session, node).await?;
+    }
+    Ok(())
+}
+
+fn nodes_on(cluster: &ClusterSnapshot, action: &str, name: &str) -> Result<Vec<NodeId>, Failure> {
+    let is = |other: &str| other.eq_ignore_ascii_case(name.trim());
+    let is_meant =
+        |at: &Location| !at.machine.is_empty() && (is(&at.machine) || is(&format!("{}/{}", at.region, at.machine)));
+
+    let listed = cluster.directory.nodes().iter().map(|(node, listed)| (*node, listed.location.clone()));
+    let nodes: BTreeMap<NodeId, Location> = listed.filter(|(_, at)| is_meant(at)).collect();
+    if nodes.is_empty() {
+        let message = format!("{action} {}: there is no such node or machine", text::printable(name));
+        return Err(Failure::usage(message).hint("`icefarm admin nodes` lists them"));
+    }
+    places::nodes_in(action, name, &nodes)
+}
+
+/// Refuses a drain after which two voters of a shard would have to share a machine.
+fn check_rest(cluster: &ClusterSnapshot, name: &str, drained: &[NodeId]) -> Result<(), Failure> {
+    let mut rest = BTreeSet::new();
+    for (node, listed) in cluster.directory.nodes() {
+        let Location { region, machine, .. } = &listed.location;
+        if !drained.contains(node) && listed.duty != Duty::Nothing {
+            rest.insert((region, machine, machine.is_empty().then_some(node)));
+        }
+    }
+
+    // A shard that is moving has one voter more, and so an even number.
+    let voters = cluster.shards.iter().map(|view| view.voters.len().saturating_sub(1) | 1).max().unwrap_or(0);
+    if rest.len() >= voters {
+        return Ok(());
+    }
+    let message = format!("draining {name}: a shard has {voters} voters, and {} machines would be left", rest.len());
+    Err(Failure::new(Exit::Rejected, message).hint("add a machine first, or use --leaders for a short maintenance"))
+}
