@@ -91,13 +91,13 @@ resources:
 {{- $set := printf "%s-node" .Release.Name }}
 {{- $nodes := required "pass the output of `icefarm cluster helm-values DIR` with --values" .Values.cluster.nodes }}
 {{- $pods := dict }}
+{{- range $address, $files := $nodes }}
+  {{- if regexMatch (printf "^%s-[0-9]+\\.%s(\\..+)?:4400$" $set $set) $address }}
+    {{- $_ := set $pods (regexFind (printf "^%s-[0-9]+" $set) $address) $files }}
+  {{- end }}
+{{- end }}
 {{- range $index := until (len $nodes) }}
   {{- $pod := printf "%s-%d" $set (add1 $index) }}
-  {{- range $address, $files := $nodes }}
-    {{- if regexMatch (printf "^%s\\.%s(\\..+)?:4400$" $pod $set) $address }}
-      {{- $_ := set $pods $pod $files }}
-    {{- end }}
-  {{- end }}
   {{- if not (hasKey $pods $pod) }}
     {{- fail (printf "no node has the address %s.%s:4400; the cluster's folder has %s" $pod $set (keys $nodes | sortAlpha | join ", ")) }}
   {{- end }}

@@ -1,18 +1,25 @@
 {{- $this := list . "node" .Values.nodes }}
 {{- $pods := include "icefarm.nodeFiles" . | fromJson }}
 {{- $paths := dict }}
+{{- /* A Secret holds at most 1 MiB, so each has the files of 64 pods. */}}
+{{- $perSecret := 64 }}
+{{- range $nth, $numbers := untilStep 1 (len $pods | add1 | int) 1 | chunk $perSecret }}
 apiVersion: v1
 kind: Secret
 metadata:
-  {{- include "icefarm.metadata" $this | nindent 2 }}
+  name: {{ $.Release.Name }}-node{{ with $nth }}-more-{{ . }}{{ end }}
+  labels:
+    {{- include "icefarm.selector" $this | nindent 4 }}
 data:
-  {{- range $pod, $files := $pods }}
-  {{- range $path, $content := $files }}
+  {{- range $numbers }}
+  {{- $pod := printf "%s-node-%d" $.Release.Name . }}
+  {{- range $path, $content := get $pods $pod }}
   {{- $_ := set $paths $path true }}
   {{ $pod }}_{{ replace "/" "_" $path }}: {{ quote $content }}
   {{- end }}
   {{- end }}
 ---
+{{- end }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -78,6 +85,9 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+            - name: ICEFARM_MACHINE
+              valueFrom:
+                fieldRef: { fieldPath: spec.nodeName }
             - name: ICEFARM_ZONE
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
@@ -102,19 +112,22 @@ spec:
                   name: {{ .Release.Name }}-config
                   items:
                     - { key: world.toml, path: world.toml }
+                    - { key: nodes.toml, path: nodes.toml }
                     {{- range $slots }}
                     - { key: live.toml, path: {{ $.Release.Name }}-node-{{ . }}/live.toml }
                     {{- end }}
+              {{- range $nth, $numbers := chunk $perSecret $slots }}
               - secret:
-                  name: {{ .Release.Name }}-node
+                  name: {{ $.Release.Name }}-node{{ with $nth }}-more-{{ . }}{{ end }}
                   optional: true
                   items:
-                    {{- range $slots }}
+                    {{- range $numbers }}
                     {{- $pod := printf "%s-node-%d" $.Release.Name . }}
                     {{- range keys $paths | sortAlpha }}
                     - { key: {{ $pod }}_{{ replace "/" "_" . }}, path: {{ $pod }}/{{ . }} }
                     {{- end }}
                     {{- end }}
+              {{- end }}
         {{- with .Values.liveSecret }}
         - name: secrets
           secret: { secretName: {{ quote . }}, defaultMode: 0440 }

@@ -343,3 +343,16 @@ fn the_api_server_accepts_every_option_and_the_chart_refuses_mistakes() {
         "node"
     );
 }
+
+#[test]
+#[ignore = "needs Kubernetes and Helm"]
+fn the_secrets_and_the_record_of_a_release_hold_320_nodes() {
+    let plane = ControlPlane::start();
+    let _ = plane.cli().words(&format!("cluster init farm {}", sites(320))).expect(0);
+    let _ = plane.helm("farm", &json!({"image": "a:1"})).expect(0);
+
+    let last = plane.get(&format!("{CORE}/secrets/farm-node-more-4"));
+    assert!(last["data"]["farm-node-320_node.toml"].is_string());
+    let list = plane.get(&format!("{CORE}/configmaps/farm-config"))["data"]["nodes.toml"].take();
+    assert_eq!(text(&list).matches("[[nodes]]").count(), 320);
+}

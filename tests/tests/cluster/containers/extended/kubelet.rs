@@ -225,6 +225,7 @@ fn variable_value(pod: &Value, variable: &Value) -> String {
     let value = match variable["valueFrom"]["fieldRef"]["fieldPath"].as_str() {
         None => text(&variable["value"]),
         Some("metadata.name") => text(&pod["metadata"]["name"]),
+        Some("spec.nodeName") => text(&pod["spec"]["nodeName"]),
         Some(path) => {
             let label = path.strip_prefix("metadata.labels['").and_then(|rest| rest.strip_suffix("']"));
             pod["metadata"]["labels"][label.expect("a label")].as_str().unwrap_or_default()
