@@ -70,7 +70,7 @@ pub enum Action {
     Release(PlayerName, ChunkId),
     /// Frees the player's fields in one chunk, if they were left alone for as long as the rules allow. A shard's leader proposes it.
     Lapse(PlayerName, ChunkId),
-    /// A player's change of the player's own [`Progress`](world::Progress).
+    /// A player's change of the player's own [`Progress`].
     Own(PlayerName, OwnAction),
     /// Like [`Action::Link`], unless a removal of logins has revoked the token of this generation, which asks.
     LinkAt(PlayerName, Link, u64),
