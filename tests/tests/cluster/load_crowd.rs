@@ -20,6 +20,13 @@ move_every = "2s"
 mix = { farm = 2, claim = 2, market = 1, cheer = 1, trade = 2, document = 1 }
 "#;
 
+/// A run waits for the steps that have begun, so even a busy machine settles these players.
+const NEWCOMERS: &str = r#"
+about = "A test."
+run = { warm_up = "1s", duration = "2s", timeout = "120s" }
+crowd = { players = 4, farmers = 1.0 }
+"#;
+
 fn load(cluster: &Cluster, words: &str) -> Answer {
     cli::run(Command::new(program::built("icefarm-load")).current_dir(cluster.folder()).args(words.split_whitespace()))
 }
@@ -71,13 +78,13 @@ fn newcomers_play_over_tls_only_if_they_trust_the_certificate() {
     must(fs::write(home.join("web.crt"), identity.cert.pem()));
     must(fs::write(home.join("web.key"), identity.signing_key.serialize_pem()));
     must(fs::write(home.join("live.toml"), "[http]\ntls_certificate = 'web.crt'\ntls_key = 'web.key'\n"));
-    must(fs::write(cluster.folder().join("crowd.toml"), PROFILE));
+    must(fs::write(cluster.folder().join("crowd.toml"), NEWCOMERS));
     cluster.up();
 
     let run = format!("run crowd.toml --json --gateway https://{}", cluster.http(N1));
     let _ = load(&cluster, &run).expect(4).mentions(&["certificate"]);
 
     let answer = load(&cluster, &format!("{run} --ca {} --source 127.0.0.2,127.0.0.3", home.join("web.crt").display()));
-    assert!(count(&report(&answer), "plant") > 0, "{answer:#?}");
+    assert!(report(&answer)["checked"]["fields"].as_u64() >= Some(4), "{answer:#?}");
     cluster.end();
 }
