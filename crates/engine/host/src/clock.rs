@@ -1,10 +1,9 @@
 //! The monotonic clock and the wall clock as values, and the log time that is derived from the nodes' wall clocks.
 
-use paxos::NodeId;
 use primitives::{FeatureLevel, Millis};
 use shard::LogClock;
 pub use shard::{MS, Micros, Mono};
-use std::collections::BTreeSet;
+use wire::NodeRuns;
 
 /// One moment, as both clocks show it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,14 +27,14 @@ const SLEW_DIVISOR: u64 = 16;
 #[derive(Debug, Default)]
 struct SlewedClock {
     last: Option<(Mono, Millis)>,
-    reachable: BTreeSet<NodeId>,
+    reachable: NodeRuns,
     /// How far the clocks are ahead of log time, in microseconds.
     ahead: i64,
 }
 
 impl SlewedClock {
     /// `wall` is the median of the clocks of this node and of the `reachable` nodes.
-    fn follow(&mut self, now: Mono, wall: Millis, reachable: &BTreeSet<NodeId>) {
+    fn follow(&mut self, now: Mono, wall: Millis, reachable: &NodeRuns) {
         // When the reachable nodes change, the median may jump although no clock was set.
         let same = self.reachable == *reachable;
         if let Some((at, before)) = self.last {
@@ -89,10 +88,9 @@ impl WorldClock {
         now.wall.0.abs_diff(last.wall.plus(now.mono.since(last.mono) / MS).0) > MAX_DIVERGENCE_MS
     }
 
-    /// Reads the clocks. `median` is that of this node and of the `reachable` ones among its `peers`.
-    pub fn follow(&mut self, now: Now, median: Millis, reachable: &BTreeSet<NodeId>, peers: usize) {
+    /// Reads the clocks. `median` is that of this node and of the `reachable` peers.
+    pub fn follow(&mut self, now: Now, median: Millis, reachable: &NodeRuns, is_majority: bool) {
         // A minority may consist of wrong clocks, so it extrapolates the majority's last reading.
-        let is_majority = 2 * reachable.len() >= peers;
         self.has_heard_majority |= is_majority;
         if self.has_heard_majority && !is_majority {
             return;
@@ -132,12 +130,13 @@ impl WorldClock {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use paxos::NodeId;
 
     #[test]
     fn a_jump_of_a_day_is_slewed() {
         const DAY: u64 = 86_400_000;
-        let (mut slewed, reachable) = (SlewedClock::default(), BTreeSet::from([NodeId(2), NodeId(3)]));
-        let mut follow = |second: u64, wall: u64, reachable: &BTreeSet<NodeId>| {
+        let (mut slewed, reachable) = (SlewedClock::default(), NodeRuns::from_iter([NodeId(2), NodeId(3)]));
+        let mut follow = |second: u64, wall: u64, reachable: &NodeRuns| {
             slewed.follow(Mono(second * 1_000_000), Millis(wall), reachable);
             slewed.current(Mono(second * 1_000_000)).expect("there was a reading").0
         };
@@ -146,7 +145,11 @@ mod tests {
         assert_eq!(follow(18, DAY + 23_000, &reachable), 24_000, "seventeen seconds in sixteen");
         assert_eq!(follow(19, 24_000, &reachable), 25_062, "set back again, and hardly anything to catch up with");
         assert_eq!(follow(36, 41_000, &reachable), 41_000);
-        assert_eq!(follow(37, DAY, &[NodeId(2)].into()), DAY, "other nodes are reachable, so the median may jump");
+        assert_eq!(
+            follow(37, DAY, &NodeRuns::from_iter([NodeId(2)])),
+            DAY,
+            "other nodes are reachable, so the median may jump"
+        );
     }
 
     #[test]

@@ -25,6 +25,7 @@ pub(crate) struct RoutingTable {
     /// For each shard led here, the nodes that have not acknowledged the announcement.
     unannounced: BTreeMap<ShardId, BTreeSet<NodeId>>,
     changes: ChangeLog,
+    local_version: u64,
 }
 
 /// Numbers the changes of members, and keeps the latest of each shard, by its first bucket.
@@ -47,7 +48,16 @@ impl ChangeLog {
 impl RoutingTable {
     pub fn new(map: ShardMap) -> Self {
         let (reads, standbys, known, unannounced, changes) = Default::default();
-        Self { map, reads, read_levels: PolicyBook::default().read_levels(1), standbys, known, unannounced, changes }
+        Self {
+            map,
+            reads,
+            read_levels: PolicyBook::default().read_levels(1),
+            standbys,
+            known,
+            unannounced,
+            changes,
+            local_version: 0,
+        }
     }
 
     pub fn map(&self) -> &ShardMap {
@@ -147,6 +157,7 @@ impl RoutingTable {
             return false;
         }
         debug_assert!(before.is_none_or(|(number, _)| number <= now.0), "{shard}: configurations are numbered upwards");
+        self.local_version += 1;
         self.set_members(shard, configuration);
         self.unannounced.remove(&shard);
         if let (1.., true) = now {
@@ -156,6 +167,11 @@ impl RoutingTable {
             }
         }
         true
+    }
+
+    /// Changes whenever a local replica comes, goes, or has other members.
+    pub fn local_version(&self) -> u64 {
+        self.local_version
     }
 
     /// The shards with unacknowledged announcements.
@@ -197,6 +213,7 @@ impl RoutingTable {
     }
 
     pub fn forget(&mut self, shard: ShardId) {
+        self.local_version += 1;
         self.known.remove(&shard);
         self.unannounced.remove(&shard);
     }

@@ -18,6 +18,7 @@
 //! | [`membership`] | whether a node belongs to a shard |
 //! | [`partition`] | how chunks spread over shards: hash, range, round robin |
 //! | [`planner`] | which replicas and leaders should move, and why |
+//! | `partners` | which nodes share a shard |
 //! | [`policy`] | default read levels, and where replicas and leaders should be |
 //! | [`splits`] | the limits above which shards are split, and where |
 //! | [`keyring`] | the public keys that rotations have introduced |
@@ -39,6 +40,7 @@ pub mod map;
 pub mod membership;
 pub mod merged_shards;
 pub mod partition;
+mod partners;
 pub mod planner;
 pub mod policy;
 pub mod quorum_policy;
@@ -61,6 +63,7 @@ pub use map::{RECOVERY_CONFIGURATION_STEP, SKIPPED_SLOTS, ShardId, ShardInfo, Sh
 pub use membership::Membership;
 pub use merged_shards::MergedShards;
 pub use partition::Partitioner;
+pub use partners::Partners;
 pub use policy::{HomePolicy, Policies, Policy, PolicyBook, PolicyError, ReadLevels, Survive};
 pub use quorum_policy::{FaultTolerance, QuorumPolicy};
 pub use read_level::{Level, NotALevel};

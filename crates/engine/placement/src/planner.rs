@@ -12,11 +12,13 @@
 //!    replica further from its home. The replicas that must lead, as the only ones at home, are evened out first.
 //! 5. Leaders leave nodes that may not lead, move nearer to their shard's home, and are then evened out.
 //!
-//! No move puts two replicas of a shard on one node.
+//! No move puts two replicas of a shard on one node. In a large cluster, a replica prefers a node that already shares shards with the
+//! other members.
 //!
 //! A shard's weight is its number of owned fields plus 10,000, since an empty shard has a cost too. Its leader also bears its command rate.
 //! Small imbalances are tolerated unless an operator asks for a rebalance, so that nothing oscillates.
 
+mod copysets;
 mod leaders;
 mod replicas;
 mod zones;
@@ -24,6 +26,7 @@ mod zones;
 use crate::directory::{Duty, Move, Reason};
 use crate::homes::Homes;
 use crate::map::ShardId;
+use crate::partners::Partners;
 use crate::topology::Place;
 use paxos::{NodeId, QuorumSystem};
 use primitives::Bucket;
@@ -38,6 +41,7 @@ const COMMANDS_PER_SHARD_WEIGHT: u64 = 100;
 /// Without an operator's order, nodes are evened out only if they differ by more than this many average shards, and by
 /// more than a tenth of what a node has on average.
 const TOLERATED_SHARDS: u64 = 2;
+const TOLERANCE_DIVISOR: u64 = 10;
 
 /// A node, as the planner sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -182,7 +186,7 @@ impl Balancing {
     fn should_balance(self, spread: u64, average: u64, shard: u64) -> bool {
         match self {
             Self::Nothing => false,
-            Self::Large => spread > (TOLERATED_SHARDS * shard).max(average / 10),
+            Self::Large => spread > (TOLERATED_SHARDS * shard).max(average / TOLERANCE_DIVISOR),
             Self::Everything => true,
         }
     }
@@ -263,6 +267,9 @@ struct Planner<'a> {
     rows: Vec<ShardState<'a>>,
     /// The nodes that may receive replicas, by region and load.
     eligible: Vec<BTreeSet<(u64, usize)>>,
+    partners: Partners,
+    /// How much more load than the lightest node a partner may have, and still be preferred.
+    slack: u64,
     moves: Vec<Move>,
     handovers: Vec<Handover>,
 }
@@ -326,36 +333,44 @@ impl<'a> Planner<'a> {
                 gathers_in,
             })
         };
+        let rows: Vec<ShardState<'a>> = shards.iter().filter_map(row).collect();
+        let load: u64 = rows.iter().map(|row| row.weight * row.voters.len() as u64).sum();
         let mut planner = Self {
             nodes,
             rtt,
-            rows: shards.iter().filter_map(row).collect(),
+            partners: Partners::new(nodes.len(), rows.iter().map(|row| row.members_but(nodes, usize::MAX))),
+            slack: load / (nodes.len() as u64).max(1) / TOLERANCE_DIVISOR,
+            rows,
             states,
             eligible: vec![BTreeSet::new(); regions.len()],
             moves: Vec::new(),
             handovers: Vec::new(),
         };
-        for row in &planner.rows {
+        planner.count_loads(&index);
+        planner
+    }
+
+    fn count_loads(&mut self, index: &BTreeMap<NodeId, usize>) {
+        for row in &self.rows {
             for &at in &row.voters {
-                planner.states[at].replica_load += row.weight;
-                planner.states[at].effect.replicas.1 += 1;
+                self.states[at].replica_load += row.weight;
+                self.states[at].effect.replicas.1 += 1;
             }
             for node in &row.view.voters {
                 if let Some(&at) = index.get(node) {
-                    planner.states[at].effect.replicas.0 += 1;
+                    self.states[at].effect.replicas.0 += 1;
                 }
             }
-            let leader = &mut planner.states[row.leader];
+            let leader = &mut self.states[row.leader];
             leader.leader_load += row.leader_weight;
             leader.effect.leads.0 += 1;
             leader.effect.leads.1 += 1;
         }
         for (at, state) in
-            planner.states.iter().enumerate().filter(|(_, state)| state.may_hold && state.evacuation.is_none())
+            self.states.iter().enumerate().filter(|(_, state)| state.may_hold && state.evacuation.is_none())
         {
-            planner.eligible[state.region].insert((state.replica_load, at));
+            self.eligible[state.region].insert((state.replica_load, at));
         }
-        planner
     }
 
     fn average(&self, weight: impl Fn(&ShardState<'_>) -> u64) -> u64 {

@@ -191,7 +191,10 @@ async fn wait_to_dial(shared: &Shared, node: NodeId, peer: &Peer) {
     const POLL_INTERVAL: Duration = Duration::from_millis(200);
     let mut disconnected_since = Instant::now();
     loop {
-        if peer.link().is_some() || peer.state().refused_at.is_some_and(|at| at.elapsed() < REFUSAL_BACKOFF) {
+        if let Some(link) = peer.link() {
+            link.connection.closed().await;
+            disconnected_since = Instant::now();
+        } else if peer.state().refused_at.is_some_and(|at| at.elapsed() < REFUSAL_BACKOFF) {
             disconnected_since = Instant::now();
         } else if node < shared.me || disconnected_since.elapsed() >= DIAL_BACK_DELAY {
             return;

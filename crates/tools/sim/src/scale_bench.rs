@@ -29,7 +29,7 @@ const REPLACE_AFTER: Micros = Micros::from_secs(5);
 const CHECK_INTERVAL: Micros = Micros::from_ms(250);
 /// The controller may begin to rebalance up to this long after the last change.
 const QUIET_PERIOD: Micros = Micros(STABLE_PERIOD.0 + 2 * SECOND.0);
-const STEADY_PERIOD: Micros = Micros::from_secs(10);
+const STEADY_PERIOD: Micros = Micros::from_secs(12);
 const PHASE_TIMEOUT: Micros = Micros::from_secs(600);
 
 /// The cluster of one run.
@@ -79,6 +79,12 @@ pub fn run(seed: u64, shape: Shape, progress: &dyn Fn(&str)) -> Result<Column, S
     let repaired = failed_over + wait(&mut cluster, "the repair", is_redundant)?;
     let repair = meter.stop(&mut cluster);
 
+    progress("resting again");
+    settle(&mut cluster)?;
+    let meter = Meter::start(&mut cluster);
+    cluster.run_for(STEADY_PERIOD);
+    let rest = meter.stop(&mut cluster);
+
     progress("checking");
     cluster.stop_playing();
     cluster.repair_all();
@@ -99,6 +105,7 @@ pub fn run(seed: u64, shape: Shape, progress: &dyn Fn(&str)) -> Result<Column, S
         growth,
         steady,
         repair,
+        rest,
     })
 }
 

@@ -60,8 +60,9 @@ impl Cluster {
         is_admitted
     }
 
-    /// A controller has polled this node, so its roster is current.
-    pub fn note_polled(&mut self, now: Mono) {
+    /// The `controller` has polled this node, so its roster is current.
+    pub fn note_polled(&mut self, now: Mono, controller: NodeId) {
+        self.close_peers.note_controller(controller);
         self.vetting.note_polled(now);
     }
 

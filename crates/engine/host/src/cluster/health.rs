@@ -1,8 +1,8 @@
 //! Health reports: which shards each node *serves*, meaning that it leads them and a write would be chosen now.
 //!
 //! A leader needs a reachable quorum of voters whose votes count and whose disks take writes, and its proposals must be applied in time.
-//! Nodes exchange the result with each round of probes, so every node knows what its clients would experience. Consensus does not depend on
-//! this module.
+//! Nodes exchange the result with their probes and whenever it changes, so every node knows what its clients would experience. Consensus
+//! does not depend on this module.
 
 use crate::clock::{Micros, Mono};
 use paxos::{NodeId, Slot};
@@ -17,6 +17,10 @@ struct Peer {
     founded: bool,
     /// The shards that it serves, with the version of that list.
     served: Option<(u64, Vec<ShardId>)>,
+    /// When that version first arrived.
+    listed_at: Mono,
+    /// Whether it has sent its list since this node's last report, and so waits for an acknowledgement.
+    awaits_ack: bool,
     /// The version of this node's list that the peer has.
     acknowledged: Option<u64>,
     unserved_children: Vec<ShardId>,
@@ -99,9 +103,16 @@ impl Health {
         }
     }
 
+    /// Whether this node and `peer` know that each has the other's list.
+    pub fn is_in_sync(&self, peer: NodeId) -> bool {
+        let peer = self.peers.get(&peer);
+        peer.is_some_and(|peer| peer.served.is_some() && !peer.awaits_ack && peer.acknowledged == Some(self.version))
+    }
+
     /// The report for `to`. It includes the list of shards only from the peer's first report until the peer acknowledges the list, so its
     /// size is constant in a steady cluster.
-    pub fn report(&self, to: NodeId, writable: bool, founded: bool) -> peer::Health {
+    pub fn report(&mut self, to: NodeId, writable: bool, founded: bool) -> peer::Health {
+        self.peers.entry(to).and_modify(|peer| peer.awaits_ack = false);
         let peer = self.peers.get(&to);
         let is_known = peer.is_none_or(|peer| peer.acknowledged == Some(self.version));
         peer::Health {
@@ -114,11 +125,15 @@ impl Health {
         }
     }
 
-    pub fn handle_report(&mut self, from: NodeId, report: peer::Health) {
+    pub fn handle_report(&mut self, now: Mono, from: NodeId, report: peer::Health) {
         let peer::Health { writable, founded, version, served, acknowledged, unserved_children } = report;
-        let before = self.peers.remove(&from).and_then(|peer| peer.served);
+        let (before, listed_at) = self.peers.remove(&from).map_or((None, now), |peer| (peer.served, peer.listed_at));
+        let listed_at = if before.as_ref().is_some_and(|(known, _)| *known == version) { listed_at } else { now };
+
+        let awaits_ack = served.is_some();
         let served = served.map(|served| (version, served)).or(before);
-        self.peers.insert(from, Peer { writable, founded, served, acknowledged, unserved_children });
+        self.peers
+            .insert(from, Peer { writable, founded, served, listed_at, awaits_ack, acknowledged, unserved_children });
     }
 
     /// `node` has restarted, or left the cluster.
@@ -129,6 +144,11 @@ impl Health {
     /// The shards that `node` has reported as served; `None` if it has not reported.
     pub fn served_by(&self, node: NodeId) -> Option<&[ShardId]> {
         Some(&self.peers.get(&node)?.served.as_ref()?.1)
+    }
+
+    /// When the list of `node` last changed.
+    pub fn listed_at(&self, node: NodeId) -> Option<Mono> {
+        Some(self.peers.get(&node)?.listed_at)
     }
 
     /// The child shards that `node` has reported as unserved.

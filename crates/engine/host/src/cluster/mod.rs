@@ -3,6 +3,7 @@
 //! | module | content |
 //! |---|---|
 //! | `failure_detector`, `reachable` | which peers are reachable, and which have restarted |
+//! | `close_peers`, `probe_schedule` | which peers are probed in every round, and when the others are |
 //! | `adaptive_timeout` | how long a peer may be silent |
 //! | `handshake`, `vetting` | introductions on a new connection; the verdict on a peer |
 //! | `incarnations` | which incarnation of a node's disk may vote |
@@ -17,12 +18,14 @@
 mod adaptive_timeout;
 mod bootstrap;
 mod checksum_audit;
+mod close_peers;
 pub(crate) mod failure_detector;
 pub(crate) mod founding;
 mod handshake;
 mod health;
 mod incarnations;
 mod policy_files;
+mod probe_schedule;
 mod reachable;
 mod regions;
 mod rollback;
@@ -38,7 +41,9 @@ use crate::config::HostConfig;
 use crate::effect::{Effect, StoredLevels};
 use crate::outbox::Outbox;
 use crate::replicas::Replicas;
+use crate::routing::RoutingTable;
 use checksum_audit::ChecksumAudit;
+use close_peers::ClosePeers;
 use failure_detector::{Changes, FailureDetector};
 use founding::FoundingAgreement;
 use health::Health;
@@ -69,6 +74,7 @@ pub(crate) struct Cluster {
     roster: Roster,
     is_roster_new: bool,
     detector: FailureDetector,
+    close_peers: ClosePeers,
     vetting: Vetting,
     incarnations: Incarnations,
     rollback: RollbackDetector,
@@ -112,6 +118,7 @@ impl Cluster {
             is_roster_new: false,
             detector: FailureDetector::new(me, boot, peers.clone(), timing, first_probe, now),
             peers,
+            close_peers: ClosePeers::default(),
             vetting: Vetting::new(world, now),
             incarnations: Incarnations::new(
                 (me, config.incarnation),
@@ -148,6 +155,11 @@ impl Cluster {
     /// All other nodes.
     pub fn peers(&self) -> &[NodeId] {
         &self.peers
+    }
+
+    /// The peers that are probed in every round. The controller is one, so what each node passes on to these reaches all in two hops.
+    pub fn close_peers(&self) -> impl Iterator<Item = NodeId> {
+        self.peers.iter().copied().filter(|peer| self.detector.is_close(*peer))
     }
 
     pub fn roster(&self) -> &Roster {
@@ -250,6 +262,7 @@ impl Cluster {
     /// A frame has arrived from `node` in this incarnation.
     pub fn meet(&mut self, node: NodeId, incarnation: Incarnation) -> Changes {
         self.incarnations.observe(node, incarnation);
+        self.detector.note_frame(node);
         self.detector.note_incarnation(node, incarnation)
     }
 
@@ -267,12 +280,39 @@ impl Cluster {
     }
 
     /// The number of the next round of probes, if one is due.
-    pub fn begin_probe_round(&mut self, now: Mono, outbox: &mut Outbox) -> Option<u64> {
+    pub fn begin_probe_round(
+        &mut self,
+        now: Mono,
+        replicas: &Replicas,
+        routing: &RoutingTable,
+        outbox: &mut Outbox,
+    ) -> Option<u64> {
+        if !self.detector.is_round_due(now) {
+            return None;
+        }
+
+        let has_far_peers = self.upgrade.cluster() >= FeatureLevel::FIFTH && self.rollback.may_vote();
+        let close = has_far_peers.then(|| self.close_peers.find(self.me, replicas, routing.local_version()));
+        self.detector.set_close(close.flatten());
+        if self.upgrade.take_changed() {
+            self.detector.expedite_all();
+        }
+
         let seq = self.detector.poll_probe(now)?;
         self.health.set_timeout(self.detector.timeout());
         self.vet_pending(now, outbox);
         self.upgrade.check(now, self.detector.reachable());
         Some(seq)
+    }
+
+    /// A request has left for `node`, which answers at once if it can.
+    pub fn expect_answer(&mut self, now: Mono, node: NodeId) {
+        self.detector.expect_answer(now, node);
+    }
+
+    /// This machine's clocks have diverged, so all readings of clocks between this node and its peers are outdated.
+    pub fn compare_clocks(&mut self) {
+        self.detector.expedite_all();
     }
 
     /// The number of an extra probe of `node`. Unless it `is_urgent`, there is none right after another probe.
@@ -287,10 +327,11 @@ impl Cluster {
 
     /// Sends the peers this node's levels, its boot and its founding, and the checksums of the shards that it `leads`.
     pub fn gossip(&mut self, now: Mono, leads: &BTreeSet<ShardId>, replicas: &Replicas, outbox: &mut Outbox) {
-        for (&peer, version) in self.peers.iter().filter_map(|peer| Some((peer, self.upgrade.own_version()?))) {
+        let addressed = self.detector.addressed();
+        for (&peer, version) in addressed.iter().filter_map(|peer| Some((peer, self.upgrade.own_version()?))) {
             outbox.send(peer, PeerMessage::Version(Box::new(version.clone())));
         }
-        self.rollback.send_all(&self.peers, outbox);
+        self.rollback.send_all(addressed, outbox);
         for &peer in &self.peers {
             self.ask_founding(peer, outbox);
         }

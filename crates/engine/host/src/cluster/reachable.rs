@@ -26,8 +26,8 @@ impl ClockOffset {
 /// What is indexed of a reachable peer.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Contact {
-    /// When the last probe that it answered was sent.
-    pub answered: Mono,
+    /// When its time-out began; `None` for a far peer that owes no answer.
+    pub silent_since: Option<Mono>,
     pub offset: ClockOffset,
 }
 
@@ -36,7 +36,7 @@ pub(super) struct Reachable {
     contacts: BTreeMap<NodeId, Contact>,
     nodes: BTreeSet<NodeId>,
     runs: NodeRuns,
-    by_answer: BTreeSet<(Mono, NodeId)>,
+    by_silence: BTreeSet<(Mono, NodeId)>,
     /// Ascending.
     offsets: Vec<ClockOffset>,
 }
@@ -50,16 +50,20 @@ impl Reachable {
         &self.runs
     }
 
-    /// The peer that has been silent for longest, and when its last answered probe was sent.
+    /// The peer that has been silent for longest, and since when.
     pub fn stalest(&self) -> Option<(Mono, NodeId)> {
-        self.by_answer.first().copied()
+        self.by_silence.first().copied()
+    }
+
+    pub fn get(&self, node: NodeId) -> Option<Contact> {
+        self.contacts.get(&node).copied()
     }
 
     /// Adds or updates `node`. Returns whether it is new.
     pub fn insert(&mut self, node: NodeId, contact: Contact) -> bool {
         self.unindex(node);
         self.contacts.insert(node, contact);
-        self.by_answer.insert((contact.answered, node));
+        self.by_silence.extend(contact.silent_since.map(|since| (since, node)));
         self.offsets.insert(self.offsets.partition_point(|offset| *offset < contact.offset), contact.offset);
 
         let is_new = self.nodes.insert(node);
@@ -94,8 +98,10 @@ impl Reachable {
     }
 
     fn unindex(&mut self, node: NodeId) {
-        let Some(Contact { answered, offset }) = self.contacts.remove(&node) else { return };
-        self.by_answer.remove(&(answered, node));
+        let Some(Contact { silent_since, offset }) = self.contacts.remove(&node) else { return };
+        if let Some(since) = silent_since {
+            self.by_silence.remove(&(since, node));
+        }
         self.offsets.remove(self.offsets.partition_point(|other| *other < offset));
     }
 }
@@ -114,7 +120,7 @@ mod tests {
                 walls.remove(&node);
             } else {
                 reachable
-                    .insert(node, Contact { answered: Mono(0), offset: ClockOffset::new(Millis(wall), Mono(500)) });
+                    .insert(node, Contact { silent_since: None, offset: ClockOffset::new(Millis(wall), Mono(500)) });
                 walls.insert(node, wall + 2);
             }
 

@@ -225,11 +225,12 @@ impl RollbackDetector {
         self.is_discarded = true;
     }
 
-    /// Repeats unfinished exchanges with `peers`, and announces the log position if it has advanced.
-    pub fn send_all(&mut self, peers: &[NodeId], outbox: &mut Outbox) {
+    /// Repeats unfinished exchanges with all peers, and announces the log position to the `addressed` ones if it has advanced.
+    pub fn send_all(&mut self, addressed: &[NodeId], outbox: &mut Outbox) {
         let reached = self.records.history.boots().last().map_or(0, |boot| boot.reached);
         let grown = std::mem::replace(&mut self.announced, reached) != reached;
-        for &peer in peers.iter().filter(|peer| grown || !self.is_boot_stored(**peer)) {
+        let finished = addressed.iter().filter(|peer| grown && self.is_boot_stored(**peer));
+        for &peer in self.unreported.union(&self.unstored).chain(finished) {
             self.send(peer, outbox);
         }
     }

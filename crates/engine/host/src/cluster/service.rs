@@ -96,8 +96,14 @@ impl Cluster {
             && self.detector.reachable().contains(&peer)
     }
 
-    pub fn handle_health(&mut self, from: NodeId, report: peer::Health) {
-        self.health.handle_report(from, report);
+    /// The voter that has last reported serving the shard. A far leader that has died is still reachable when its successor reports.
+    pub fn latest_server(&self, info: &ShardInfo) -> Option<NodeId> {
+        let servers = info.voters.iter().copied().filter(|voter| self.reports_serving(*voter, info.shard));
+        servers.max_by_key(|voter| self.health.listed_at(*voter))
+    }
+
+    pub fn handle_health(&mut self, now: Mono, from: NodeId, report: peer::Health) {
+        self.health.handle_report(now, from, report);
     }
 
     /// Measures the shards that this node `leads`, and reports to the peers.
@@ -122,7 +128,11 @@ impl Cluster {
             self.health.publish(served);
         }
         if self.upgrade.own_reads() >= FeatureLevel::THIRD {
-            for &peer in &self.peers {
+            let is_due = |peer: &NodeId| {
+                self.detector.addressed().binary_search(peer).is_ok()
+                    || !self.health.is_in_sync(*peer) && self.detector.reachable().contains(peer)
+            };
+            for peer in self.peers.iter().copied().filter(is_due).collect::<Vec<_>>() {
                 let mut report = self.health.report(peer, is_writable, self.is_founded());
                 // A node with a rolled-back disk never announces its boot.
                 if !self.rollback.is_boot_stored(peer) && self.upgrade.reads(peer) >= FeatureLevel::FIFTH {

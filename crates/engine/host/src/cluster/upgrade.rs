@@ -50,6 +50,8 @@ impl Peer {
 pub(crate) struct Upgrade {
     me: NodeId,
     own: NodeVersion,
+    /// What `own` was at the last round of probes.
+    announced: Option<NodeVersion>,
     peers: BTreeMap<NodeId, Peer>,
     finalize_after: Micros,
     /// The level to which every node could move, and since when all have been reachable and able to.
@@ -69,6 +71,7 @@ impl Upgrade {
             own: NodeVersion { program, reads, data, oldest, cluster: FeatureLevel::FIRST, hold },
             peers: nodes.into_iter().filter(|&node| node != me).map(|node| (node, Peer::default())).collect(),
             finalize_after,
+            announced: None,
             ready: None,
             wanted: stored,
             requested: stored,
@@ -103,6 +106,11 @@ impl Upgrade {
     /// What this node reports of itself; `None` if its program is too old for that.
     pub fn own_version(&self) -> Option<&NodeVersion> {
         Some(&self.own).filter(|own| own.reads >= FeatureLevel::SECOND)
+    }
+
+    /// Whether this node's report has changed since the last call.
+    pub fn take_changed(&mut self) -> bool {
+        self.announced.replace(self.own.clone()).as_ref() != Some(&self.own)
     }
 
     /// The highest level that `node` is known to read. Messages that came with a later level are not sent to it.

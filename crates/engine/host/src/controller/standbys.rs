@@ -5,15 +5,17 @@
 use super::{Action, ClusterView, change};
 use crate::clock::{Micros, Mono};
 use paxos::NodeId;
-use placement::ShardId;
 use placement::directory::{Duty, StandbyMark};
 use placement::planner::ShardView;
+use placement::{Partners, ShardId};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{Change, Order};
 
 /// The most standbys that one plan adds, and the most that it removes.
 const MAX_CHANGES_PER_PLAN: usize = 256;
+/// Each partner that a standby would add counts like this fraction of the node's replicas (one in N), and one more.
+const NEW_PARTNER_DIVISOR: usize = 20;
 /// The initial weight of a read. Weights decay by one part in `DECAY_DIVISOR` per plan.
 const READ_WEIGHT: u64 = 64;
 const DECAY_DIVISOR: u64 = 32;
@@ -172,13 +174,22 @@ impl ClusterView<'_> {
         gaps
     }
 
-    /// One node for each shard: the one that the last plan has marked, or else the least loaded of its region.
+    /// One node for each shard: the one that the last plan has marked, or else a lightly loaded one of its region, at best a partner.
     fn choose_nodes<'v>(&self, missing: &[(&'v ShardView, &str)]) -> Vec<(&'v ShardView, NodeId)> {
-        let (mut seen, mut added) = (BTreeSet::new(), BTreeMap::<NodeId, u32>::new());
+        if missing.is_empty() {
+            return Vec::new();
+        }
+
+        let mut partners = Partners::new(self.nodes.len(), self.shards.values().map(|view| view.members()));
+        let (mut seen, mut added) = (BTreeSet::new(), BTreeMap::<NodeId, usize>::new());
         let choose = |&(view, region): &(&'v ShardView, &str)| {
             let there = self.open_nodes().filter(|(_, of)| *of == region).map(|(node, _)| node);
-            let node = there
-                .min_by_key(|node| (!self.is_marked(view, *node), self.held(*node) + added.get(node).unwrap_or(&0)))?;
+            let cost = |node: NodeId| {
+                let load = self.held(node) as usize + added.get(&node).unwrap_or(&0);
+                load + partners.strangers(node, view.members()) * (1 + load / NEW_PARTNER_DIVISOR)
+            };
+            let node = there.min_by_key(|node| (!self.is_marked(view, *node), cost(*node)))?;
+            partners.join(node, view.members());
             *added.entry(node).or_default() += 1;
             Some((view, node))
         };

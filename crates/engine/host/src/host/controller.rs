@@ -28,7 +28,7 @@ impl Host {
     }
 
     pub(super) fn answer_status_poll(&mut self, now: Mono, from: NodeId) {
-        self.cluster.note_polled(now);
+        self.cluster.note_polled(now, from);
         let report = if self.cluster.rollback().may_vote() {
             self.status_report(now, self.cluster.upgrade().reads(from))
         } else {
@@ -66,7 +66,7 @@ impl Host {
 
     fn step_controller(&mut self, now: Now) {
         let (me, Some(state)) = (self.cluster.me(), led_directory(&self.routing, &self.replicas)) else { return };
-        self.cluster.note_polled(now.mono);
+        self.cluster.note_polled(now.mono, me);
         for act in self.controller.reconcile(now.mono, &self.cluster, state) {
             match act {
                 Action::Order(order) => {

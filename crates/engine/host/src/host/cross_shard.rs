@@ -1,13 +1,14 @@
 //! Routes a message from one shard to another, on this node or on a peer.
 
 use super::Host;
+use crate::clock::Mono;
 use paxos::NodeId;
 use placement::ShardId;
 use primitives::Bucket;
 use shard::{Destination, Outgoing, Replica, ShardMessage};
 
 impl Host {
-    pub(super) fn route(&mut self, (destination, message): Outgoing) {
+    pub(super) fn route(&mut self, now: Mono, (destination, message): Outgoing) {
         let (node, shard) = match destination {
             Destination::Bucket(bucket) => self.leader_of(bucket),
             Destination::Replica(address) => address,
@@ -15,6 +16,9 @@ impl Host {
         if node == self.cluster.me() {
             self.deliver(shard, message);
         } else {
+            if matches!(message, ShardMessage::Payment { .. } | ShardMessage::Errand { .. }) {
+                self.cluster.expect_answer(now, node);
+            }
             let message = message.into_peer_message(self.cluster.me(), shard);
             message.adapt(self.cluster.upgrade().reads(node), |message| self.outbox.send(node, message));
         }
@@ -28,10 +32,10 @@ impl Host {
 
     /// Delivers a request that a peer has sent. Its origin may be wrong about the leader, so a follower forwards it, but only once. The
     /// follower also replies if it has applied the request already, since the origin may not reach the leader.
-    pub(super) fn deliver_from(&mut self, from: NodeId, shard: ShardId, message: ShardMessage) {
+    pub(super) fn deliver_from(&mut self, now: Mono, from: NodeId, shard: ShardId, message: ShardMessage) {
         let leader = self.replicas.get(shard).and_then(Replica::leader).filter(|leader| *leader != self.cluster.me());
         if let Some(leader) = leader.filter(|_| message.origin() == Some(from)) {
-            self.route((Destination::Replica((leader, shard)), message.clone()));
+            self.route(now, (Destination::Replica((leader, shard)), message.clone()));
         }
         self.deliver(shard, message);
     }
@@ -46,7 +50,7 @@ impl Host {
     fn leader_of(&self, bucket: Bucket) -> (NodeId, ShardId) {
         let info = self.routing.map().shard_of(bucket);
         let followed = self.replicas.get(info.shard).and_then(Replica::leader);
-        let reported = || info.voters.iter().copied().find(|voter| self.cluster.reports_serving(*voter, info.shard));
+        let reported = || self.cluster.latest_server(info);
         let guess = || info.voters[self.guess() % info.voters.len()];
         (followed.or_else(reported).unwrap_or_else(guess), info.shard)
     }

@@ -45,11 +45,11 @@ impl Host {
         }
     }
 
-    /// Tells the peers which services the driver expects. Returns that, merged with what the peers have told.
+    /// Tells the close peers which services the driver expects. Returns that, merged with what the peers have told.
     pub fn gossip_services(&mut self, own: ServiceCounts) -> &ServiceCounts {
         self.merge_services(own);
-        for peer in self.cluster.peers().iter().filter(|_| !self.services.is_empty()) {
-            self.outbox.send(*peer, PeerMessage::Services(self.services.clone()));
+        for peer in self.cluster.close_peers().filter(|_| !self.services.is_empty()) {
+            self.outbox.send(peer, PeerMessage::Services(self.services.clone()));
         }
         &self.services
     }
@@ -57,8 +57,8 @@ impl Host {
     /// Like [`Host::gossip_services`], for the numbers of processes.
     pub fn gossip_expectations(&mut self, own: &Expectations) -> &Expectations {
         self.expectations.merge(own);
-        for peer in self.cluster.peers().iter().filter(|_| !self.expectations.is_empty()) {
-            self.outbox.send(*peer, PeerMessage::Expectations(self.expectations.clone()));
+        for peer in self.cluster.close_peers().filter(|_| !self.expectations.is_empty()) {
+            self.outbox.send(peer, PeerMessage::Expectations(self.expectations.clone()));
         }
         &self.expectations
     }
@@ -82,7 +82,7 @@ impl Host {
             }
 
             PeerMessage::Pay { from: payer, to, payment, causes } => {
-                self.deliver_from(from, to, ShardMessage::Payment { sender: (from, payer), payment, causes });
+                self.deliver_from(now.mono, from, to, ShardMessage::Payment { sender: (from, payer), payment, causes });
             }
             PeerMessage::ForwardedPay { sender, to, payment, causes } => {
                 self.deliver(to, ShardMessage::Payment { sender, payment, causes });
@@ -91,13 +91,13 @@ impl Host {
                 self.deliver(to, ShardMessage::PaymentAck { bucket, player, seq, causes });
             }
             PeerMessage::Errand { home, to, errand, causes } => {
-                self.deliver_from(from, to, ShardMessage::Errand { sender: home, errand, causes });
+                self.deliver_from(now.mono, from, to, ShardMessage::Errand { sender: home, errand, causes });
             }
             PeerMessage::Estate { sender, to, report } => {
-                self.deliver_from(from, to, ShardMessage::Estates { sender, reports: vec![report] });
+                self.deliver_from(now.mono, from, to, ShardMessage::Estates { sender, reports: vec![report] });
             }
             PeerMessage::Estates { sender, to, reports } => {
-                self.deliver_from(from, to, ShardMessage::Estates { sender, reports });
+                self.deliver_from(now.mono, from, to, ShardMessage::Estates { sender, reports });
             }
             PeerMessage::EstateAck { to, report } => self.deliver(to, ShardMessage::EstateAcks(vec![report])),
             PeerMessage::EstateAcks { to, reports } => self.deliver(to, ShardMessage::EstateAcks(reports)),
@@ -165,7 +165,7 @@ impl Host {
             PeerMessage::Services(counts) => self.merge_services(counts),
             PeerMessage::Expectations(theirs) => self.expectations.merge(&theirs),
             PeerMessage::LogTime(time) => self.clock.observe(now.mono, time),
-            PeerMessage::Health(report) => cluster.handle_health(from, *report),
+            PeerMessage::Health(report) => cluster.handle_health(now.mono, from, *report),
             PeerMessage::Checksums(checksums) => cluster.handle_checksums(from, &checksums, replicas),
 
             PeerMessage::StatusPoll => self.answer_status_poll(now.mono, from),

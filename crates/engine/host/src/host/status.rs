@@ -195,6 +195,11 @@ impl Host {
         self.cluster.detector().reachable()
     }
 
+    /// The peers that are probed in every round.
+    pub fn close_peers(&self) -> impl Iterator<Item = NodeId> {
+        self.cluster.close_peers()
+    }
+
     /// The records of chosen slots that wait to share a later write.
     pub fn delayed_records(&self) -> &[(ShardId, Record)] {
         self.disk.writes().records()

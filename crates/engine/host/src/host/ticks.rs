@@ -34,7 +34,7 @@ impl Host {
         let changes = self.cluster.check_liveness(now.mono);
         self.handle_liveness(now.mono, &changes);
         self.check_rollback(now);
-        if let Some(seq) = self.cluster.begin_probe_round(now.mono, &mut self.outbox) {
+        if let Some(seq) = self.cluster.begin_probe_round(now.mono, &self.replicas, &self.routing, &mut self.outbox) {
             self.probe_round(now, seq);
         }
         if self.controller.next_poll().is_some_and(|at| now.mono >= at) {
@@ -106,7 +106,7 @@ impl Host {
         }
     }
 
-    /// Probes all peers, and sends everything that is periodic or repeated until it is acknowledged.
+    /// Probes the peers that are due, and sends everything that is periodic or repeated until it is acknowledged.
     fn probe_round(&mut self, now: Now, seq: u64) {
         let Self { cluster, leadership, replicas, routing, disk, outbox, .. } = self;
         leadership.set_timeout(cluster.detector().timeout());
@@ -131,9 +131,12 @@ impl Host {
             outbox,
         );
         disk.expire_retention(now.mono, replicas);
-        self.access.announce(cluster.peers(), outbox);
+        let addressed = cluster.detector().addressed();
+        self.access.announce(addressed, outbox);
         if let Some(time) = self.clock.ahead(now).filter(|_| cluster.upgrade().cluster() >= FeatureLevel::FOURTH) {
-            cluster.peers().iter().for_each(|peer| outbox.send(*peer, PeerMessage::LogTime(time)));
+            for &peer in addressed {
+                outbox.send(peer, PeerMessage::LogTime(time));
+            }
         }
         self.leaders_current_at = None;
         for shard in self.schedule.take_retries(now.mono) {

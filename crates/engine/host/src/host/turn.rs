@@ -30,11 +30,13 @@ impl Host {
         self.clients.begin_turn();
         if self.clock.has_diverged(now) {
             self.leadership.distrust_clock(now.mono);
+            self.cluster.compare_clocks();
         }
         self.disk.begin_turn(&mut self.replicas);
         self.replicas.apply_ahead();
         let detector = self.cluster.detector();
-        self.clock.follow(now, detector.median_wall(now), detector.reachable(), self.cluster.peers().len());
+        let is_majority = 2 * detector.reachable().len() >= self.cluster.peers().len();
+        self.clock.follow(now, detector.median_wall(now), detector.reachable_runs(), is_majority);
         let time = self.log_time(now);
         let mut budget = self.schedule.read_budget();
         for shard in self.schedule.take_over_budget() {
@@ -118,7 +120,7 @@ impl Host {
             self.leadership.probe_now(now, leader, false, &mut self.cluster, &mut self.outbox);
         }
         for message in messages {
-            self.route(message);
+            self.route(now.mono, message);
         }
     }
 

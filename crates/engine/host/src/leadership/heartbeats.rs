@@ -40,9 +40,9 @@ impl Leadership {
         self.led.releases().confirm(from, answer.seq);
     }
 
-    /// Sends probe `seq` to every node, this one included.
+    /// Sends probe `seq` to the peers that this round addresses, and to this node.
     pub fn probe_all(&mut self, now: Now, seq: u64, cluster: &mut Cluster, outbox: &mut Outbox) {
-        for peer in cluster.peers().to_vec() {
+        for peer in cluster.detector().addressed().to_vec() {
             self.probe(now, peer, seq, cluster, outbox);
         }
         self.probes.own = true;

@@ -54,7 +54,12 @@ impl Planner<'_> {
         }
     }
 
+    /// Plans a move to `to`, or to a partner that does as well.
     pub(super) fn relocate(&mut self, row: usize, from: usize, to: usize, reason: Reason) {
+        self.plan_move(row, from, self.prefer_partner(&self.rows[row], (from, to), |_| true), reason);
+    }
+
+    fn plan_move(&mut self, row: usize, from: usize, to: usize, reason: Reason) {
         let (weight, shard) = (self.rows[row].weight, self.rows[row].view.shard);
         for (at, arrives) in [(from, false), (to, true)] {
             let state = &mut self.states[at];
@@ -67,6 +72,8 @@ impl Planner<'_> {
             }
         }
         let row = &mut self.rows[row];
+        self.partners.leave(self.nodes[from].node, row.members_but(self.nodes, from));
+        self.partners.join(self.nodes[to].node, row.members_but(self.nodes, from));
         row.voters.retain(|&at| at != from);
         row.voters.push(to);
         row.moves = true;
@@ -191,14 +198,21 @@ impl Planner<'_> {
 
             while self.moves.len() < limits.moves
                 && let Some((most, from)) = nodes.pop_last()
-                && let Some(&(least, to)) = nodes.first()
-                && limits.evens.should_balance(most - least, average, shard_weight)
+                && let Some(&(least, lightest)) = nodes.first()
+                && let is_worthwhile = (|load| limits.evens.should_balance(most - load, average, shard_weight))
+                && is_worthwhile(least)
             {
-                let narrows_gap = |row: &usize| least + self.rows[*row].weight < most;
-                let Some(row) = std::iter::from_fn(|| rows_of[from].pop()).find(narrows_gap) else { continue };
-                self.relocate(row, from, to, Reason::Uneven);
-                nodes.pop_first();
-                nodes.extend([(most - self.rows[row].weight, from), (least + self.rows[row].weight, to)]);
+                let target = |shard: &ShardState<'_>| {
+                    let fits = |load: u64| load + shard.weight < most && is_worthwhile(load);
+                    fits(least).then(|| self.prefer_partner_among(shard, from, (least, lightest), nodes.iter(), fits))
+                };
+                let Some((row, to)) = self.take_best_move(from, &mut rows_of[from], target) else { continue };
+
+                self.plan_move(row, from, to, Reason::Uneven);
+                nodes.remove(&(loads[to], to));
+                loads[from] -= self.rows[row].weight;
+                loads[to] += self.rows[row].weight;
+                nodes.extend([(loads[from], from), (loads[to], to)]);
             }
         }
     }
@@ -239,11 +253,14 @@ impl Planner<'_> {
             while self.moves.len() < limits.moves
                 && let Some((_, from)) = donors.pop_last()
             {
-                if let Some((row, to)) = self.next_balancing_move(from, rows_of.entry(from).or_default(), again)
-                    && let before = self.states[to].replica_load
-                    && is_worthwhile(self.states[from].replica_load - before)
-                {
-                    self.relocate(row, from, to, Reason::Uneven);
+                let target = |shard: &ShardState<'_>| {
+                    // The shard may have moved since the list was made.
+                    let may_move = shard.voters.contains(&from) && (again || !shard.moves);
+                    may_move.then(|| self.balancing_target(shard, from, is_worthwhile))?
+                };
+                if let Some((row, to)) = self.take_best_move(from, rows_of.entry(from).or_default(), target) {
+                    let before = self.states[to].replica_load;
+                    self.plan_move(row, from, to, Reason::Uneven);
                     donors.insert((self.states[from].replica_load, from));
                     if donors.remove(&(before, to)) {
                         donors.insert((self.states[to].replica_load, to));
@@ -253,31 +270,24 @@ impl Planner<'_> {
         }
     }
 
-    /// A replica that `from` should give up, and the node that should get it: the least loaded, provided the move narrows the gap. Replicas
-    /// without a target are not tried again.
-    fn next_balancing_move(&self, from: usize, rows: &mut Vec<usize>, again: bool) -> Option<(usize, usize)> {
-        while let Some(row) = rows.pop() {
-            let shard = &self.rows[row];
-            // It may have moved since the list was made.
-            if !shard.voters.contains(&from) || (shard.moves && !again) {
-                continue;
-            }
+    /// The node that should get the replica on `from`: a lightly loaded one, provided the move narrows a gap that `is_worthwhile`.
+    fn balancing_target(
+        &self,
+        shard: &ShardState<'_>,
+        from: usize,
+        is_worthwhile: impl Fn(u64) -> bool,
+    ) -> Option<usize> {
+        let here = &self.states[from];
+        let fits = |load: u64| load + shard.weight < here.replica_load && is_worthwhile(here.replica_load - load);
+        let is_allowed = |region: usize| {
+            // Use round-trip times, as `cluster_near_home` does, or each pass would undo the other.
+            shard.homes.first().is_none_or(|home| self.rtt[*home][region] <= self.rtt[*home][here.region])
+                && self.eligible[region].first().is_some_and(|(load, _)| fits(*load))
+                && self.voters_in(shard, region, from) <= self.voters_in(shard, here.region, from)
+        };
 
-            let here = &self.states[from];
-            let narrows_gap = |load: u64| load + shard.weight < here.replica_load;
-            let is_allowed = |region: usize| {
-                // Use round-trip times, as `cluster_near_home` does, or each pass would undo the other.
-                shard.homes.first().is_none_or(|home| self.rtt[*home][region] <= self.rtt[*home][here.region])
-                    && self.eligible[region].first().is_some_and(|(load, _)| narrows_gap(*load))
-                    && self.voters_in(shard, region, from) <= self.voters_in(shard, here.region, from)
-            };
-            if let Some(to) = self.target_in(shard, from, is_allowed)
-                && narrows_gap(self.states[to].replica_load)
-                && self.crowding(shard, to, from) <= self.crowding(shard, from, from)
-            {
-                return Some((row, to));
-            }
-        }
-        None
+        let to = self.target_in(shard, from, is_allowed).filter(|to| fits(self.states[*to].replica_load))?;
+        let is_as_safe = self.crowding(shard, to, from) <= self.crowding(shard, from, from);
+        is_as_safe.then(|| self.prefer_partner(shard, (from, to), fits))
     }
 }

@@ -404,3 +404,26 @@ fn voters_end_on_different_machines_whatever_the_zones_and_the_policy() {
         }
     }
 }
+
+#[test]
+fn a_node_has_few_partners_after_growth_and_a_repair() {
+    let mut nodes = nodes(100, &["a"]);
+    let settle = |nodes: &[NodeView], shards: &[ShardView]| {
+        let mut after = carried_out(&all(nodes, shards), shards);
+        for row in &mut after {
+            row.leader = row.voters[0];
+        }
+        after
+    };
+    let grown = settle(&nodes, &shards(4_096, 80));
+    nodes.iter_mut().step_by(10).for_each(|node| (node.up, node.lost) = (false, true));
+    let repaired = settle(&nodes, &grown);
+
+    let mut partners = 0;
+    for NodeView { node, .. } in nodes.iter().filter(|node| node.up) {
+        let shared = repaired.iter().filter(|row| row.voters.contains(node));
+        partners += shared.flat_map(ShardView::members).collect::<BTreeSet<_>>().len() - 1;
+        assert!((134..=139).contains(&counts(&repaired, *node).0));
+    }
+    assert!(partners <= 90 * 14, "{partners}");
+}

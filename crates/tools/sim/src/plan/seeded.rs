@@ -24,6 +24,8 @@ const DISASTER_EVERY: u64 = 13;
 const ZONES_EVERY: u64 = 31;
 /// One seed in this many has two nodes on each machine.
 const MACHINES_EVERY: u64 = 41;
+/// One seed in this many has so many nodes that most pairs of them are far peers.
+const SPARSE_EVERY: u64 = 29;
 /// One seed in this many has a policy that splits shards.
 const AUTO_SPLIT_EVERY: u64 = 23;
 /// One seed in this many has a large cluster.
@@ -46,6 +48,8 @@ impl Plan {
             (*random.pick(&[7, 9]), 3, 4)
         } else if let Some(machines) = shared_machines {
             (2 * machines, 3, 4)
+        } else if seed % SPARSE_EVERY == SPARSE_EVERY - 1 {
+            (9, 3, 8)
         } else {
             let nodes = *random.pick(&[3, 3, 3, 3, 4, 5]);
             (nodes, if nodes == 5 { *random.pick(&[3, 5]) } else { 3 }, *random.pick(&[1, 2, 2, 4]))

@@ -12,6 +12,8 @@ use std::time::Duration;
 /// What a phase costs in each simulated second.
 #[derive(Clone, Debug)]
 pub struct Cost {
+    /// The close peers of an average node, at the end.
+    pub close_peers: u64,
     /// The frames that an average node sends.
     pub frames: u64,
     /// Their bytes, without QUIC's.
@@ -66,7 +68,9 @@ impl Meter {
 
         let per_second = |count: u64| count * SECOND.0 / micros;
         let time = |time: Duration| per_second(u64::try_from(time.as_micros()).unwrap_or(0));
+        let hosts = cluster.machines().iter().filter_map(|machine| machine.host());
         Cost {
+            close_peers: hosts.flat_map(host::Host::close_peers).count() as u64 / nodes,
             frames: per_second(traffic.frames) / nodes,
             bytes: per_second(traffic.bytes) / nodes,
             messages: traffic

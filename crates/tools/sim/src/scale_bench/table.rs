@@ -33,6 +33,8 @@ pub struct Column {
     pub steady: Cost,
     /// The cost of the failover and the repair.
     pub repair: Cost,
+    /// The cost after the repair, while nothing moves.
+    pub rest: Cost,
 }
 
 /// One figure: its JSON key, its label and its value.
@@ -66,8 +68,11 @@ impl Column {
             .map(|(key, label, value)| Figure(key.to_owned(), label.to_owned(), value)),
         );
 
-        for (phase, cost) in [("steady", &self.steady), ("growth", &self.growth), ("repair", &self.repair)] {
+        for (phase, cost) in
+            [("steady", &self.steady), ("growth", &self.growth), ("repair", &self.repair), ("rest", &self.rest)]
+        {
             let costs = [
+                ("close_peers", "close peers of a node", cost.close_peers.to_string()),
                 ("messages", "messages a node and second", cost.messages.values().sum::<u64>().to_string()),
                 ("frames", "frames a node and second", cost.frames.to_string()),
                 ("bytes", "bytes a node and second", cost.bytes.to_string()),

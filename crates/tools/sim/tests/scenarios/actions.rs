@@ -68,7 +68,7 @@ fn a_wall_clock_that_is_months_ahead_expires_no_key() {
     recover_and_check(&mut cluster);
 }
 
-fn has_ban(cluster: &Cluster, node: NodeId) -> bool {
+pub fn has_ban(cluster: &Cluster, node: NodeId) -> bool {
     let status = |host: &host::Host| host.access().standing(name(cluster, 1)).status;
     cluster.machine(node).host().map(status) == Some(AccountStatus::Banned)
 }

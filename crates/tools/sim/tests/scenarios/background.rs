@@ -9,14 +9,14 @@ use sim::player::Operation;
 use wire::peer::PeerMessage;
 use world::{Command, CropId, FieldId};
 
-fn wide_cluster() -> Cluster {
+pub fn wide_cluster() -> Cluster {
     let mut cluster = managed_cluster_of(quiet(7, 8, 3, 8).with(|plan| plan.features.estate_index = true));
     must_do(&mut cluster, 0, Operation::Command(Command::Register));
     cluster
 }
 
 /// A shard that shares no node with the wallet of player 0.
-fn far_shard(cluster: &Cluster) -> ShardId {
+pub fn far_shard(cluster: &Cluster) -> ShardId {
     ShardId((wallet_of(cluster, 0).0 + 3) % 8 + 1)
 }
 
@@ -24,7 +24,7 @@ fn land(cluster: &Cluster, shard: ShardId) -> Option<&Land> {
     Some(cluster.machine(cluster.leader(shard)?).replica(shard)?.state().game()?.land())
 }
 
-fn acorns(cluster: &Cluster) -> u64 {
+pub fn acorns(cluster: &Cluster) -> u64 {
     land(cluster, wallet_of(cluster, 0)).and_then(|land| land.player(&name(cluster, 0))).expect("a wallet").acorns.0
 }
 
@@ -33,7 +33,7 @@ fn indexed(cluster: &Cluster, player: PlayerNo) -> usize {
 }
 
 /// Fields of player 0 in one chunk of the far shard, with ripe crops.
-fn ripe_fields(cluster: &mut Cluster) -> [FieldId; 2] {
+pub fn ripe_fields(cluster: &mut Cluster) -> [FieldId; 2] {
     let fields = [0, 8].map(|nth| field_of(cluster, far_shard(cluster), nth));
     for field in fields {
         must_claim(cluster, 0, field);
@@ -45,7 +45,7 @@ fn ripe_fields(cluster: &mut Cluster) -> [FieldId; 2] {
 
 /// Harvests, and asserts that the acorns arrive without a retry.
 #[track_caller]
-fn harvest(cluster: &mut Cluster, field: FieldId) {
+pub fn harvest(cluster: &mut Cluster, field: FieldId) {
     let before = acorns(cluster);
     must_do(cluster, 0, Operation::Command(Command::Harvest { field }));
     assert!(cluster.run_until(50 * MS, |cluster| acorns(cluster) > before));

@@ -40,6 +40,15 @@ fn the_replicas_of_a_dead_machine_are_replaced_on_machines_without_a_voter() {
     recover_and_check(&mut cluster);
 }
 
+#[test]
+fn a_move_within_a_machine_never_gives_that_machine_two_votes() {
+    let mut cluster = settled(Plan { shared_machines: Some(3), ..quiet(7, 6, 3, 1) });
+    begin_job(&mut cluster, placement::directory::Task::Drain(N2));
+
+    assert!(cluster.run_until(30 * SECOND, |cluster| voters(cluster, SHARD) != [N1, N2, N3]));
+    assert_eq!(voters(&cluster, SHARD), [N1, N3, N5]);
+}
+
 /// The nodes return before their lease grants expire, and with the boot numbers under which they have led.
 #[test]
 fn the_nodes_of_an_old_image_lose_their_shards_and_discard_their_disks() {

@@ -19,6 +19,7 @@ mod determinism;
 mod disasters;
 mod disks;
 mod drains;
+mod far_peers;
 mod feed;
 mod harness;
 mod health;
