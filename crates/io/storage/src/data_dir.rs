@@ -86,11 +86,13 @@ pub struct StoreOptions {
     pub cache_bytes: usize,
     /// Bytes of disk space kept in reserve for when the disk is full.
     pub reserve_bytes: u64,
+    /// See [`FilePages::with_split_rules`].
+    pub split_rules: Option<crate::SplitRules>,
 }
 
 impl Default for StoreOptions {
     fn default() -> Self {
-        Self { log: LogOptions::default(), cache_bytes: 16 << 20, reserve_bytes: 0 }
+        Self { log: LogOptions::default(), cache_bytes: 16 << 20, reserve_bytes: 0, split_rules: None }
     }
 }
 
@@ -179,7 +181,7 @@ impl DataDir {
         }
         self.reserve.resize(options.reserve_bytes);
         let pages = self.retry_without_reserve(|| Ok(FilePages::open(&pages, identity, options.cache_bytes)?))?;
-        let pages = pages.with_reserve(self.reserve.clone());
+        let pages = pages.with_reserve(self.reserve.clone()).with_split_rules(options.split_rules);
         let known = Checkpointed::read(&pages)?;
         let memberships: BTreeMap<ShardId, Membership> = pages.memberships()?.into_iter().collect();
         let (log, mut recovered) =

@@ -48,7 +48,7 @@ pub use log::{
 };
 pub use pages::{
     CheckpointDelta, CheckpointPart, FilePages, KeyedPage, MAX_PINNED, MemoryPages, NeededPrefix, PageCut, PageHomes,
-    PageSplit, Pages, PagesError, ShardPages, StagedSnapshot, next_part,
+    PageSplit, Pages, PagesError, ShardPages, SplitRules, StagedSnapshot, next_part,
 };
 pub use paxos::Incarnation;
 pub use reserve::Reserve;

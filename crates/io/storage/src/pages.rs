@@ -13,10 +13,11 @@ mod split;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod undivided;
 
 pub use file::FilePages;
 pub use memory::MemoryPages;
-pub use split::{KeyedPage, PageCut, PageHomes, PageSplit};
+pub use split::{KeyedPage, PageCut, PageHomes, PageSplit, SplitRules};
 
 use crate::{Identity, MergedLogs, fsops};
 use bytes::Bytes;
@@ -88,7 +89,7 @@ pub trait Pages {
     fn commit(&mut self, deltas: &[CheckpointDelta]) -> Result<(), PagesError>;
 
     /// Atomically commits `delta` and splits off a child shard. `share` divides the pages between the parent and the child, and `child` is
-    /// applied on top. The node joins the child shard in configuration `number`.
+    /// applied on top. The node joins the child shard in configuration `number`. Pages that are staged for either shard are dropped.
     ///
     /// Returns `false`, and leaves the child's state unchanged, if the node has already joined or left the child shard.
     fn split(
@@ -98,6 +99,16 @@ pub trait Pages {
         number: u64,
         share: PageSplit<'_>,
     ) -> Result<bool, PagesError>;
+
+    /// Takes one short step in dividing the pages of committed splits. Returns whether more are needed. No read can tell the difference.
+    fn advance_splits(&mut self) -> Result<bool, PagesError> {
+        Ok(false)
+    }
+
+    /// Whether `shard` has pages that are not divided yet. Any call for it but a commit or a load first takes all remaining steps.
+    fn is_splitting(&self, _shard: ShardId) -> bool {
+        false
+    }
 
     /// Atomically merges the shard of `child` into that of `delta`, after applying both deltas. Pages for which `goes` holds move over;
     /// where both shards have a key, the parent's page wins. The child shard can never be joined again.
@@ -253,6 +264,12 @@ pub enum PagesError {
         found: Identity,
         /// The owner that was expected.
         expected: Identity,
+    },
+    /// The store was opened without [`SplitRules`], and needs them.
+    #[error("{} has a split that is not finished: start its node, which finishes it", file.display())]
+    UnfinishedSplit {
+        /// The file.
+        file: PathBuf,
     },
     /// Another process has it open.
     #[error("{} is in use by another process: stop that one first", file.display())]

@@ -158,7 +158,7 @@ impl ExpiringMap {
     pub fn absorb(&mut self, other: Self) {
         let own = std::mem::take(&mut self.segments);
         self.changed.extend(own.keys());
-        self.positions.retain(|_, _| false);
+        self.positions.clear();
 
         let mut all: Vec<Segment> = own.into_values().chain(other.segments.into_values()).collect();
         all.sort_by_key(|segment| segment.period);

@@ -61,8 +61,11 @@ impl<K, V> Default for SeededMap<K, V> {
 }
 
 impl<K: Key, V> SeededMap<K, V> {
-    /// Mixes `secret` into the seed.
+    /// Mixes `secret` into the seed, unless that has one already.
     pub fn reseed(&mut self, secret: u64) {
+        if self.has_secret {
+            return;
+        }
         self.seed ^= secret;
         self.has_secret = true;
         self.rebuild_index();
@@ -148,20 +151,31 @@ impl<K: Key, V> SeededMap<K, V> {
         Some(at)
     }
 
-    /// Moves out the entries with these keys. Both maps are then in key order.
-    #[must_use]
-    pub fn split_off(&mut self, moves: impl Fn(&K) -> bool) -> Self {
-        let mut entries = std::mem::replace(&mut self.entries, Blocks(Vec::new())).into_sorted();
-        let moved = Self::of_distinct(entries.extract_if(.., |(key, _)| moves(key)));
-        self.fill(entries);
-        moved
+    /// Removes all entries.
+    pub fn clear(&mut self) {
+        self.entries.0.clear();
+        self.rebuild_index();
     }
 
-    /// Calls `keep` for every entry, in key order, and removes those for which it returns `false`.
-    pub fn retain(&mut self, mut keep: impl FnMut(K, &mut V) -> bool) {
-        let mut entries = std::mem::replace(&mut self.entries, Blocks(Vec::new())).into_sorted();
-        entries.retain_mut(|(key, value)| keep(*key, value));
-        self.fill(entries);
+    /// Moves out the entries with these keys. Both maps keep their order.
+    #[must_use]
+    pub fn split_off(&mut self, moves: impl Fn(&K) -> bool) -> Self {
+        self.divide(|key, value| if moves(key) { [None, Some(value)] } else { [Some(value), None] })
+    }
+
+    /// Like [`SeededMap::split_off`]. `halves` divides each value into what stays and what moves.
+    #[must_use]
+    pub fn divide(&mut self, mut halves: impl FnMut(&K, V) -> [Option<V>; 2]) -> Self {
+        let mut moved = Self { seed: self.seed, has_secret: self.has_secret, ..Self::default() };
+        for (key, value) in std::mem::take(&mut self.entries.0).into_iter().flatten() {
+            let [stays, moves] = halves(&key, value);
+            stays.map(|value| self.entries.push((key, value)));
+            moves.map(|value| moved.entries.push((key, value)));
+        }
+
+        self.rebuild_index();
+        moved.rebuild_index();
+        moved
     }
 
     /// The entries, in key order.
@@ -306,8 +320,8 @@ mod tests {
                 assert_eq!((map.len(), map.get(&key)), (model.len(), model.get(&key)));
                 if step % 1_500 == 0 {
                     map.reseed(secret);
-                    map.retain(|key, _| key % 97 != 0);
-                    model.retain(|key, _| key % 97 != 0);
+                    let moved = map.split_off(|key| key % 97 == 0);
+                    assert!(moved.into_sorted().into_iter().eq(model.extract_if(.., |key, _| key % 97 == 0)));
                     assert!(map.sorted().eq(&model) && model.iter().all(|(key, value)| map.get(key) == Some(value)));
                 }
             }

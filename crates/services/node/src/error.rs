@@ -198,6 +198,7 @@ fn is_permanent_pages(error: &PagesError) -> bool {
         PagesError::Damaged { .. }
         | PagesError::Missing { .. }
         | PagesError::OtherVersion { .. }
+        | PagesError::UnfinishedSplit { .. }
         | PagesError::OtherIdentity { .. } => true,
         PagesError::Io { source, .. } => is_permanent_io(source),
     }

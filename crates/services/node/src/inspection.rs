@@ -11,7 +11,8 @@ use storage::{DataDir, Inspection, Pages, Progress};
 /// shard is in memory at a time.
 pub fn inspect(path: &Path, progress: impl FnMut(Progress)) -> Result<Inspection, NodeError> {
     open_file_limit::raise();
-    let found = DataDir::inspect(path, progress)?;
+    let mut found = DataDir::inspect(path, progress)?;
+    found.store = found.store.with_split_rules(Some(page_thread::SPLIT_RULES));
     for (shard, _) in found.store.shards()? {
         let Some(stored) = page_thread::load(&found.store, shard)? else { continue };
         let mut state = State::restore(&stored).map_err(|source| host::HostError::Restore { shard, source })?;

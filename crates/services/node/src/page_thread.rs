@@ -7,6 +7,7 @@ use land::{LazyPage, PageKey};
 use paxos::Slot;
 use placement::Membership;
 use placement::ShardId;
+use shard::checkpoint::Division;
 use shard::{CheckpointDelta, ChildCheckpoint, RangeChange, Replica, RestoreError, Restored, StoredCheckpoint};
 use std::collections::VecDeque;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
@@ -26,9 +27,27 @@ const MAX_JOBS: usize = 65_536;
 const NICE: i32 = 5;
 const DISK_FULL_RETRY_DELAY: Duration = Duration::from_secs(1);
 
+/// After a split, the child's election and the commands that have waited go first.
+const SPLIT_STEPS_DELAY: Duration = Duration::from_secs(1);
+const MAX_PARKED: usize = 256;
 /// About how many bytes of a checkpoint are sent to another node at a time.
 const PART_BYTES: usize = 4 << 20;
 const _: () = assert!(2 * PART_BYTES <= codec::MAX_PEER_FRAME, "a part fits its frame, whatever page is its last");
+
+/// How the store goes on with a split after its commit.
+pub(crate) const SPLIT_RULES: storage::SplitRules = storage::SplitRules {
+    divide: |rule, key, page| {
+        // The store reports a panic in a transaction as damage.
+        let division = Division::decode(rule).expect("the rule of a split is as it was written");
+        let share = storage::PageSplit {
+            homes: &|key| division.page_homes(key),
+            cut: &|key, page| division.cut(key, page),
+            rule: None,
+        };
+        share.divide(key, page)
+    },
+    stem: PageKey::stem,
+};
 
 /// A job for the store.
 #[derive(Debug)]
@@ -92,7 +111,14 @@ impl PageThread {
             if let Err(error) = rustix::process::setpriority_process(None, NICE) {
                 tracing::debug!(%error, "cannot lower the checkpoint thread's priority");
             }
-            let mut worker = Worker { pages, done, waiting: VecDeque::new(), retry_at: Instant::now() };
+            let mut worker = Worker {
+                pages,
+                done,
+                waiting: VecDeque::new(),
+                retry_at: Instant::now(),
+                next_split_step: Some(Instant::now()),
+                parked: Vec::new(),
+            };
             if let Err(error) = worker.run(&queue) {
                 worker.report(PageDone::Failed(error));
             }
@@ -170,6 +196,10 @@ struct Worker<P> {
     waiting: VecDeque<Task>,
     /// When the waiting tasks are retried.
     retry_at: Instant,
+    /// When to divide further pages, while a split may have some left.
+    next_split_step: Option<Instant>,
+    /// The first reads of snapshots of such a split's shards. Each would finish the split, and keep all other jobs waiting.
+    parked: Vec<PartRead>,
 }
 
 impl<P: Pages> Worker<P> {
@@ -177,10 +207,11 @@ impl<P: Pages> Worker<P> {
         let mut next = None;
         loop {
             // Chunks are still served while writes wait: a full disk can be read.
-            let job = match next.take() {
-                Some(job) => Ok(job),
-                None if self.waiting.is_empty() => queue.recv().map_err(Into::into),
-                None => queue.recv_timeout(self.retry_at.saturating_duration_since(Instant::now())),
+            let wake_at = if self.waiting.is_empty() { self.next_split_step } else { Some(self.retry_at) };
+            let job = match (next.take(), wake_at) {
+                (Some(job), _) => Ok(job),
+                (None, None) => queue.recv().map_err(Into::into),
+                (None, Some(at)) => queue.recv_timeout(at.saturating_duration_since(Instant::now())),
             };
             if !self.waiting.is_empty() && Instant::now() >= self.retry_at {
                 self.run_waiting()?;
@@ -205,12 +236,48 @@ impl<P: Pages> Worker<P> {
                 Ok(PageJob::Stage(staging)) => self.write(Task::Stage(staging))?,
                 Ok(PageJob::Memberships(moves)) => self.write(Task::Memberships(moves))?,
                 Ok(PageJob::Load(shard, wanted)) => self.read(Task::Load(shard, wanted))?,
-                Ok(PageJob::ReadPart(read)) => self.read(Task::ReadPart(read))?,
+                Ok(PageJob::ReadPart(read)) => self.read_part(read)?,
                 Ok(PageJob::Drop(replicas)) => drop(replicas),
-                Ok(PageJob::Unpin(shard)) => self.pages.unpin(shard),
+                Ok(PageJob::Unpin(shard)) => self.unpin(shard),
                 Err(RecvTimeoutError::Timeout) => {}
                 Ok(PageJob::Stop) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
             }
+            self.advance_splits()?;
+        }
+    }
+
+    /// Takes a step if one is due. A pause as long as the step leaves the thread and the disk to other work; it is shorter while a snapshot
+    /// waits.
+    fn advance_splits(&mut self) -> Result<(), PagesError> {
+        let begun = Instant::now();
+        // A read that waits needs the step, which opens the store again.
+        let has_failed_write = !matches!(self.waiting.front(), None | Some(Task::Load(..) | Task::ReadPart(_)));
+        if has_failed_write || self.next_split_step.is_none_or(|at| begun < at) {
+            return Ok(());
+        }
+
+        let pause = match self.pages.advance_splits() {
+            Ok(has_more) => has_more.then(|| begun.elapsed() / if self.parked.is_empty() { 1 } else { 8 }),
+            Err(error) if error.is_full() => Some(DISK_FULL_RETRY_DELAY),
+            Err(error) => return Err(error),
+        };
+        self.next_split_step = pause.map(|pause| Instant::now() + pause);
+        std::mem::take(&mut self.parked).into_iter().try_for_each(|read| self.read_part(read))
+    }
+
+    fn read_part(&mut self, read: PartRead) -> Result<(), PagesError> {
+        if read.slot.is_none() && self.parked.len() < MAX_PARKED && self.pages.is_splitting(read.shard) {
+            self.parked.push(read);
+            return Ok(());
+        }
+        self.read(Task::ReadPart(read))
+    }
+
+    fn unpin(&mut self, shard: ShardId) {
+        self.pages.unpin(shard);
+        // Nothing would release the pins of these reads.
+        for read in self.parked.extract_if(.., |read| read.shard == shard).collect::<Vec<_>>() {
+            self.report(PageDone::PartRead(read, None));
         }
     }
 
@@ -262,8 +329,13 @@ impl<P: Pages> Worker<P> {
             }
             Task::Split(split) => {
                 let (delta, child_delta, child) = &**split;
-                let share =
-                    storage::PageSplit { homes: &|key| child.page_homes(key), cut: &|key, page| child.cut(key, page) };
+                let rule = child.may_defer.then(|| child.division.encode());
+                self.next_split_step.get_or_insert(Instant::now() + SPLIT_STEPS_DELAY);
+                let share = storage::PageSplit {
+                    rule: rule.as_deref(),
+                    homes: &|key| child.division.page_homes(key),
+                    cut: &|key, page| child.division.cut(key, page),
+                };
                 let begins = self.pages.split(delta, child_delta, child.number, share)?;
                 return Ok(vec![PageDone::Committed(delta.shard, delta.slot), PageDone::Split(child.shard, begins)]);
             }
@@ -327,7 +399,17 @@ mod tests {
     /// An idle worker and its result channel.
     fn idle() -> (Worker<MemoryPages>, mpsc::Receiver<PageDone>) {
         let (done, results) = mpsc::channel(10);
-        (Worker { pages: MemoryPages::new(), done, waiting: VecDeque::new(), retry_at: Instant::now() }, results)
+        (
+            Worker {
+                pages: MemoryPages::new(),
+                done,
+                waiting: VecDeque::new(),
+                retry_at: Instant::now(),
+                next_split_step: None,
+                parked: Vec::new(),
+            },
+            results,
+        )
     }
 
     #[test]

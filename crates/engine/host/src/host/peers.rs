@@ -78,7 +78,7 @@ impl Host {
             }
             PeerMessage::Paxos { shard, configuration, message } => {
                 let (membership, mut cx) = self.membership();
-                membership.consider_joining(from, shard, (configuration, &message), &mut cx);
+                membership.consider_joining(sender, shard, (configuration, message), &mut cx);
             }
 
             PeerMessage::Pay { from: payer, to, payment, causes } => {

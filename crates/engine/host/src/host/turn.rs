@@ -32,6 +32,9 @@ impl Host {
             self.leadership.distrust_clock(now.mono);
             self.cluster.compare_clocks();
         }
+        for (shard, (sender, number, pre_vote)) in self.membership.take_pre_votes(&self.replicas) {
+            self.elector(now.mono).deliver(sender, shard, number, pre_vote);
+        }
         self.disk.begin_turn(&mut self.replicas);
         self.replicas.apply_ahead();
         let detector = self.cluster.detector();

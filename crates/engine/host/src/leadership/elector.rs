@@ -23,7 +23,7 @@ pub(crate) struct Elector<'a> {
 }
 
 /// The sender of a frame.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Sender {
     pub node: NodeId,
     pub incarnation: Incarnation,

@@ -2,9 +2,12 @@
 
 use super::{Context, Membership, remove_replica};
 use crate::clock::Mono;
+use crate::leadership::Sender;
+use crate::replicas::Replicas;
 use paxos::{Configuration, Message, NodeId, Recovered};
 use placement::{ShardId, ShardMap};
 use shard::{Replica, Restored};
+use std::collections::BTreeMap;
 use wire::peer::PeerMessage;
 
 impl Membership {
@@ -14,21 +17,30 @@ impl Membership {
     /// may also need this node for its first election, if the node installed a snapshot from after the split and so never created it.
     pub fn consider_joining(
         &mut self,
-        from: NodeId,
+        sender: Sender,
         shard: ShardId,
-        (number, message): (u64, &Message),
+        (number, message): (u64, Message),
         cx: &mut Context<'_>,
     ) {
         let campaigns = matches!(message, Message::PreVote { .. }) && shard.begins().is_some();
         let proposes = campaigns || matches!(message, Message::Accept { .. } | Message::Watermark { .. });
-        if !proposes
-            || !cx.cluster.rollback().may_vote()
-            || !cx.cluster.agrees(from)
-            || self.will_split_off(shard, cx.replicas)
-        {
+        if !proposes || !cx.cluster.rollback().may_vote() || !cx.cluster.agrees(sender.node) {
             return;
         }
-        self.join(shard, number, cx);
+
+        if !self.will_split_off(shard, cx.replicas) {
+            self.join(shard, number, cx);
+        } else if campaigns {
+            self.early_pre_votes.insert(shard, (sender, number, message));
+        }
+    }
+
+    /// Takes the early pre-votes for the children that are no longer awaited.
+    pub fn take_pre_votes(&mut self, replicas: &Replicas) -> BTreeMap<ShardId, (Sender, u64, Message)> {
+        let all = std::mem::take(&mut self.early_pre_votes);
+        let (awaited, due) = all.into_iter().partition(|(shard, _)| self.will_split_off(*shard, replicas));
+        self.early_pre_votes = awaited;
+        due
     }
 
     /// Begins to join `shard` in configuration `number`.

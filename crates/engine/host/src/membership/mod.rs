@@ -18,13 +18,13 @@ use crate::config::HostConfig;
 use crate::disk::Disk;
 use crate::effect::Effect;
 use crate::error::HostError;
-use crate::leadership::Leadership;
+use crate::leadership::{Leadership, Sender};
 use crate::outbox::Outbox;
 use crate::replicas::Replicas;
 use crate::replicas::schedule::Schedule;
 use crate::routing::RoutingTable;
 use crate::snapshots::Snapshots;
-use paxos::{NodeId, QuorumSystem, Recovered};
+use paxos::{Message, NodeId, QuorumSystem, Recovered};
 use placement::{ShardId, ShardInfo, ShardMap};
 use primitives::{Millis, WorldSeed};
 use shard::game::RuleBook;
@@ -41,6 +41,8 @@ pub(crate) struct Membership {
     transitions: Transitions,
     /// Shards that were split off here and are not durable yet, each with its parent.
     children: BTreeMap<ShardId, (ShardId, ChildShard)>,
+    /// The last pre-vote for each child that another node has stored sooner. Without an answer, its election would wait for a time-out.
+    early_pre_votes: BTreeMap<ShardId, (Sender, u64, Message)>,
     /// Shards that this node leaves once their children are durable, each with the configuration in which it leaves.
     departures: BTreeMap<ShardId, u64>,
     /// The replicas that were frozen at their last step. While there is none, no step needs to look at its neighbour.
@@ -73,6 +75,7 @@ impl Membership {
             hash_seed: config.random_seed,
             transitions: Transitions::new(config.departed.clone()),
             children: BTreeMap::new(),
+            early_pre_votes: BTreeMap::new(),
             departures: BTreeMap::new(),
             frozen: BTreeSet::new(),
             placed_by_hand: Millis(0),

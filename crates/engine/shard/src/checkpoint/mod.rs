@@ -2,14 +2,17 @@
 //!
 //! | module | content |
 //! |---|---|
+//! | `division` | how a split divides the pages |
 //! | `head` | the part that every checkpoint rewrites |
 //! | `key` | the keys of the pages that are not the game's |
 //! | `page_buffer` | the pages of one delta, in a single allocation |
 
+mod division;
 mod head;
 mod key;
 mod page_buffer;
 
+pub use division::Division;
 pub use head::stored_genesis;
 pub(crate) use head::{Head, RangeHistory};
 pub use key::DIRECTORY_TAG;
@@ -21,7 +24,6 @@ use bytes::Bytes;
 use paxos::Slot;
 use placement::ShardId;
 use primitives::expiring_map::MalformedSegment;
-use primitives::{Bucket, WorldSeed};
 use wire::codec::CodecError;
 
 /// The difference between a checkpoint and the one before it.
@@ -57,30 +59,10 @@ pub struct ChildCheckpoint {
     pub head: Bytes,
     /// The pages that only the child has.
     pub pages: Vec<(Bytes, Option<Bytes>)>,
-    pub(crate) seed: WorldSeed,
-    pub(crate) first: Bucket,
-}
-
-impl ChildCheckpoint {
-    /// Whether the parent keeps the page with this key, and whether the child gets it; `None` if it must be [cut](ChildCheckpoint::cut).
-    pub fn page_homes(&self, key: &[u8]) -> Option<(bool, bool)> {
-        let home = match EngineKey::parse(key) {
-            Ok(Some(EngineKey::Client(_) | EngineKey::FirstRequests(_))) => PageHome::Both,
-            Ok(Some(EngineKey::Directory | EngineKey::Causes)) | Err(_) => PageHome::Parent,
-            Ok(None) => PageHome::of(self.seed, key),
-        };
-        match home {
-            PageHome::Bucket(bucket) => Some((bucket < self.first, bucket >= self.first)),
-            PageHome::Both => Some((true, true)),
-            PageHome::Parent => Some((true, false)),
-            PageHome::Cut => None,
-        }
-    }
-
-    /// The pages that replace this one in the parent and in the child, each with its key.
-    pub fn cut(&self, key: &[u8], page: &[u8]) -> [Option<(Bytes, Bytes)>; 2] {
-        PageHome::cut(key, page, self.first)
-    }
+    /// Which of the parent's pages it gets.
+    pub division: Division,
+    /// Whether the store may divide the pages after the commit. That needs feature level 5.
+    pub may_defer: bool,
 }
 
 /// Whether a merge moves the page with this key to the surviving shard. That shard rewrites the other pages.

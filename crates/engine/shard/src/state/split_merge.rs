@@ -1,11 +1,12 @@
 //! Splits a shard's state in two, or merges its right neighbour into it. A log item decides either, and it takes effect after the batch.
 
 use super::{Restored, State};
-use crate::checkpoint::{CheckpointDelta, ChildCheckpoint, RangeChange, RangeHistory};
+use crate::checkpoint::{CheckpointDelta, ChildCheckpoint, Division, RangeChange, RangeHistory};
 use crate::log::{Batch, Item};
 use paxos::{Configuration, Slot};
 use placement::{MergedShards, ShardId};
 use primitives::Bucket;
+use primitives::FeatureLevel;
 use primitives::part::{Cut, Part};
 
 /// A change of the shard's range that is due after a batch.
@@ -145,7 +146,8 @@ impl State {
         };
         self.history.split = true;
         let (parent, child) = (self.take_delta(slot), state.take_delta(slot));
-        let child = ChildCheckpoint { shard, number, head: child.head, pages: child.pages, seed, first };
+        let (division, may_defer) = (Division { seed, first }, self.level >= FeatureLevel::FIFTH);
+        let child = ChildCheckpoint { shard, number, head: child.head, pages: child.pages, division, may_defer };
         let pages = before.pages.into_iter().chain(parent.pages).collect();
         let range_change = Some(RangeChange::Split(Box::new(child)));
         let delta = CheckpointDelta { slot, head: parent.head, pages, range_change };

@@ -76,21 +76,21 @@ impl Stored {
         let first = Bucket(1 + u16::try_from(dice.below(u16::MAX.into())).unwrap());
         let configuration = Configuration::first(paxos::QuorumSystem::majority([crate::tests::ME]).unwrap());
         let (child, delta) = self.state.split(slot, first, configuration).unwrap();
-        let CheckpointDelta { head, pages, range_change: Some(RangeChange::Split(division)), .. } = delta else {
+        let CheckpointDelta { head, pages, range_change: Some(RangeChange::Split(split)), .. } = delta else {
             panic!("the delta lacks the split");
         };
 
         self.write(head, pages);
         let mut right = Stored { state: child.restored.state, ..Stored::default() };
         for (key, page) in std::mem::take(&mut self.pages) {
-            let [stays, moves] = match division.page_homes(&key) {
+            let [stays, moves] = match split.division.page_homes(&key) {
                 Some((stays, moves)) => [stays, moves].map(|has| has.then(|| (key.clone(), page.clone()))),
-                None => division.cut(&key, &page),
+                None => split.division.cut(&key, &page),
             };
             self.pages.extend(stays);
             right.pages.extend(moves);
         }
-        right.write(division.head, division.pages);
+        right.write(split.head, split.pages);
         self.check(slot, dice);
         right.check(slot, dice);
 

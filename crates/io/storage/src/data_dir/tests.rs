@@ -12,6 +12,7 @@ const SHARD: ShardId = ShardId(4);
 
 fn options() -> StoreOptions {
     StoreOptions {
+        split_rules: None,
         log: LogOptions { segment_bytes: 8192, rewrite_bytes: 1024 },
         cache_bytes: 1 << 20,
         reserve_bytes: 1 << 16,

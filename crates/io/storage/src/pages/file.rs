@@ -4,10 +4,12 @@
 //! also carries a checksum, to notice damage that happens later.
 
 use super::redb_error::guarded;
+use super::split::SplitRules;
 use super::tables::{
     self, FORMAT, HEADS, Head, MEMBERS, META, PAGES, PinnedCheckpoint, STAGED, full_key, key_range, other_generation,
     verified,
 };
+use super::undivided::PendingSplit;
 use super::{
     CheckpointDelta, CheckpointPart, MAX_PINNED, NeededPrefix, PageSplit, Pages, PagesError, ShardPages, StagedSnapshot,
 };
@@ -43,6 +45,7 @@ pub struct FilePages {
     syncs_every_part: bool,
     /// The shard that a failed split may have created. The file cannot tell it from one that this node had joined before.
     splitting: Option<ShardId>,
+    split_rules: Option<SplitRules>,
     reserve: Reserve,
 }
 
@@ -116,6 +119,7 @@ impl FilePages {
             unsynced: 0,
             syncs_every_part: false,
             splitting: None,
+            split_rules: None,
             reserve: Reserve::default(),
         }
     }
@@ -124,6 +128,42 @@ impl FilePages {
     #[must_use]
     pub fn with_reserve(self, reserve: Reserve) -> Self {
         Self { reserve, ..self }
+    }
+
+    /// Lets the store divide the pages of a split after its commit.
+    #[must_use]
+    pub fn with_split_rules(self, split_rules: Option<SplitRules>) -> Self {
+        Self { split_rules, ..self }
+    }
+
+    /// They are read from the file each time, because a commit that has failed may have changed them.
+    fn pending_splits(&self) -> Result<Vec<PendingSplit>, PagesError> {
+        let found = self.read(|database| PendingSplit::list(&database.begin_read()?, self.split_rules))?;
+        found.ok_or_else(|| PagesError::UnfinishedSplit { file: self.path.clone() })
+    }
+
+    fn pending_split(&self, shard: ShardId) -> Result<Option<PendingSplit>, PagesError> {
+        Ok(self.pending_splits()?.into_iter().find(|split| split.concerns(shard)))
+    }
+
+    /// Divides all pages that these shards have yet to get.
+    fn finish_splits(&mut self, shards: impl IntoIterator<Item = ShardId>) -> Result<(), PagesError> {
+        self.reopen()?;
+        for shard in shards {
+            while let Some(split) = self.pending_split(shard)? {
+                self.advance(&split)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn advance(&mut self, split: &PendingSplit) -> Result<(), PagesError> {
+        self.write("divide a checkpoint in", |database| tables::advance(database, split))
+    }
+
+    /// Opens the file if a full disk has closed it.
+    fn reopen(&mut self) -> Result<(), PagesError> {
+        if self.database.is_some() { Ok(()) } else { self.write("open", |_| Ok(())) }
     }
 
     fn database(&self) -> Result<&Database, PagesError> {
@@ -202,7 +242,9 @@ impl FilePages {
 
 impl Pages for FilePages {
     fn commit(&mut self, deltas: &[CheckpointDelta]) -> Result<(), PagesError> {
-        match self.write("commit a checkpoint to", |database| tables::commit(database, deltas))? {
+        self.reopen()?;
+        let splits = self.pending_splits()?;
+        match self.write("commit a checkpoint to", |database| tables::commit(database, deltas, &splits))? {
             None => Ok(()),
             Some(refusal) => Err(refusal),
         }
@@ -215,6 +257,10 @@ impl Pages for FilePages {
         number: u64,
         share: PageSplit<'_>,
     ) -> Result<bool, PagesError> {
+        if self.splitting != Some(child.shard) {
+            self.finish_splits([delta.shard])?;
+        }
+        let share = (share, self.split_rules);
         let created = Cell::new(self.splitting.take() == Some(child.shard));
         match self
             .write("split a checkpoint in", |database| tables::split(database, delta, child, number, share, &created))
@@ -228,12 +274,25 @@ impl Pages for FilePages {
         }
     }
 
+    fn advance_splits(&mut self) -> Result<bool, PagesError> {
+        self.reopen()?;
+        if let Some(split) = self.pending_splits()?.first() {
+            self.advance(split)?;
+        }
+        Ok(!self.pending_splits()?.is_empty())
+    }
+
+    fn is_splitting(&self, shard: ShardId) -> bool {
+        self.pending_split(shard).is_ok_and(|split| split.is_some())
+    }
+
     fn merge(
         &mut self,
         delta: &CheckpointDelta,
         child: &CheckpointDelta,
         goes: &dyn Fn(&[u8]) -> bool,
     ) -> Result<(), PagesError> {
+        self.finish_splits([delta.shard, child.shard])?;
         match self.write("merge checkpoints in", |database| tables::merge(database, delta, child, goes))? {
             None => Ok(()),
             Some(refusal) => Err(refusal),
@@ -241,43 +300,59 @@ impl Pages for FilePages {
     }
 
     fn load(&self, shard: ShardId, needed: NeededPrefix) -> Result<Option<ShardPages>, PagesError> {
-        let loaded = self.read(|database| {
+        let split = self.pending_split(shard)?;
+        let (mut pages, mut prefixes, mut damaged) = (Vec::new(), Vec::new(), None);
+        let mut take = |key: &[u8], value: &[u8]| {
+            let short = Bytes::copy_from_slice(key.get(5..).unwrap_or_default());
+            match verified(key, value).map(|page| (page, needed(&short, page))) {
+                Some((page, Some(bytes))) => prefixes.push((short, Bytes::copy_from_slice(&page[..bytes]))),
+                Some((page, None)) => pages.push((short, Bytes::copy_from_slice(page))),
+                None => _ = damaged.get_or_insert(short),
+            }
+        };
+
+        let head = self.read(|database| {
             let transaction = database.begin_read()?;
             let Some(head) = transaction.open_table(HEADS)?.get(shard.0)?.map(|value| value.value().to_vec()) else {
                 return Ok(None);
             };
-            let (mut pages, mut prefixes) = (Vec::new(), Vec::new());
-            let generation = Head::read(shard, &head).map_or(0, |head| head.generation);
-            let (first, end) = key_range(shard, generation);
-            for entry in transaction
-                .open_table(PAGES)?
-                .range::<&[u8]>((Bound::Included(first.as_slice()), Bound::Excluded(end.as_slice())))?
-            {
+            let (first, end) = key_range(shard, Head::read(shard, &head).map_or(0, |head| head.generation));
+            let table = transaction.open_table(PAGES)?;
+            for entry in table.range(first.as_slice()..end.as_slice())? {
                 let (key, value) = entry?;
-                let short = Bytes::copy_from_slice(key.value().get(5..).unwrap_or_default());
-                let Some(page) = verified(key.value(), value.value()) else { return Ok(Some(Err(short))) };
-                match needed(&short, page) {
-                    Some(bytes) => prefixes.push((short, Bytes::copy_from_slice(&page[..bytes]))),
-                    None => pages.push((short, Bytes::copy_from_slice(page))),
-                }
+                take(key.value(), value.value());
             }
-            Ok(Some(Ok((head, pages, prefixes))))
+            if let Some(split) = &split {
+                split.for_each_of(shard, &table, take)?;
+            }
+            Ok(Some(head))
         })?;
-        let Some(loaded) = loaded else { return Ok(None) };
-        let damaged = |key| self.damaged(format!("the checksum of page {key:?} of shard {shard}"));
-        let (head, pages, prefixes) = loaded.map_err(damaged)?;
+
+        let Some(head) = head else { return Ok(None) };
+        if let Some(key) = damaged {
+            return Err(self.damaged(format!("the checksum of page {key:?} of shard {shard}")));
+        }
+        if split.is_some() {
+            pages.sort();
+            prefixes.sort();
+        }
         let Head { slot, rest: head, .. } = self.head(shard, &head)?;
         Ok(Some(ShardPages { slot, head, pages, prefixes }))
     }
 
     fn page(&self, shard: ShardId, key: &[u8]) -> Result<Option<Bytes>, PagesError> {
+        let split = self.pending_split(shard)?;
         let found = self.read(|database| {
             let transaction = database.begin_read()?;
             let head = transaction.open_table(HEADS)?.get(shard.0)?.map(|value| value.value().to_vec());
             let Some(head) = head else { return Ok(None) };
             // If the head is damaged, loading the shard reports it.
             let full = full_key(shard, Head::read(shard, &head).map_or(0, |head| head.generation), key);
-            let value = transaction.open_table(PAGES)?.get(full.as_slice())?.map(|value| value.value().to_vec());
+            let table = transaction.open_table(PAGES)?;
+            let value = match (table.get(full.as_slice())?, split) {
+                (None, Some(split)) => split.find(&table, &full)?,
+                (value, _) => value.map(|value| value.value().to_vec()),
+            };
             Ok(value.map(|value| verified(&full, &value).map(Bytes::copy_from_slice)))
         })?;
         match found {
@@ -303,6 +378,7 @@ impl Pages for FilePages {
     }
 
     fn pin(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError> {
+        self.finish_splits([shard])?;
         let found = self.read(|database| {
             let transaction = database.begin_read()?;
             let head = transaction.open_table(HEADS)?.get(shard.0)?.map(|value| value.value().to_vec());
@@ -351,6 +427,7 @@ impl Pages for FilePages {
         after: Option<&[u8]>,
         pages: &[(Bytes, Bytes)],
     ) -> Result<bool, PagesError> {
+        self.finish_splits([shard])?;
         self.unsynced += 1;
         let durable = self.syncs_every_part || self.unsynced >= STAGE_SYNC;
         if durable {
@@ -381,6 +458,7 @@ impl Pages for FilePages {
     }
 
     fn install(&mut self, shard: ShardId, slot: Slot, head: &Bytes) -> Result<(), PagesError> {
+        self.finish_splits([shard])?;
         self.unsynced = 0;
         let doing = "install a checkpoint in";
         let install = |database: &Database| tables::install(database, shard, slot, head);
@@ -398,6 +476,7 @@ impl Pages for FilePages {
     }
 
     fn set_memberships(&mut self, memberships: &[(ShardId, Membership)]) -> Result<(), PagesError> {
+        self.finish_splits(memberships.iter().map(|(shard, _)| *shard))?;
         self.write("note memberships in", |database| {
             let mut transaction = database.begin_write()?;
             transaction.set_quick_repair(true);

@@ -163,6 +163,7 @@ impl Pages for MemoryPages {
         share: PageSplit<'_>,
     ) -> Result<bool, PagesError> {
         self.write(std::slice::from_ref(delta))?;
+        self.staged.remove(&delta.shard);
         let Some(parent) = self.shards.get_mut(&delta.shard) else { return Ok(false) };
         let mut pages = BTreeMap::new();
         for (key, page) in std::mem::take(&mut parent.pages) {
@@ -175,6 +176,7 @@ impl Pages for MemoryPages {
             let (slot, head) = (child.slot, child.head.clone());
             self.shards.insert(child.shard, Checkpoint { slot, base: slot, head, pages });
             self.memberships.insert(child.shard, Membership::Joined(number));
+            self.staged.remove(&child.shard);
             self.splitting = Some(child.shard);
         }
         self.written(())?;

@@ -13,6 +13,18 @@ pub struct PageSplit<'a> {
     pub homes: PageHomes<'a>,
     /// See [`PageCut`].
     pub cut: PageCut<'a>,
+    /// The same division as [`SplitRules`] read it. With it, a store that has such rules may divide the pages after the commit. Versions
+    /// up to 0.4 would miss those pages.
+    pub rule: Option<&'a [u8]>,
+}
+
+/// Interprets a stored [`PageSplit::rule`].
+#[derive(Clone, Copy, Debug)]
+pub struct SplitRules {
+    /// Like [`PageSplit::divide`], with the rule as the first argument.
+    pub divide: fn(&[u8], &Bytes, &Bytes) -> [Option<KeyedPage>; 2],
+    /// The prefix of a key that a cut preserves; `None` if no split changes such a key.
+    pub stem: fn(&[u8]) -> Option<&[u8]>,
 }
 
 /// Given a page's key, whether the parent shard keeps it and whether the child shard gets it; `None` if it must be cut.

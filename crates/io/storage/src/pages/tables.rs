@@ -8,6 +8,7 @@
 //! | `staged` | shard | slot of a checkpoint that is being received from another node |
 //! | `members` | shard | 0 (left) or 1 (joined), and the number of the configuration |
 //! | `merged` | shard | the first and the last slot at which the log of a merged shard can only hold chosen values |
+//! | `splits` | parent shard | the generation with its [undivided](super::undivided) pages, the child, and the rule; from feature level 5 |
 //!
 //! The first merge creates `merged`. Versions up to 0.4 never open it, and nothing but archivers depends on it.
 //!
@@ -17,12 +18,14 @@
 //! Each value carries a checksum of itself and its key. Commits also save redb's allocator state, so that no repair is
 //! needed after a crash.
 
+use super::split::SplitRules;
+use super::undivided::{PendingSplit, Undivided};
 use super::{CheckpointDelta, CheckpointPart, PageSplit, PagesError, ends_at};
 use crate::MergedLogs;
 use bytes::Bytes;
 use paxos::Slot;
 use placement::{Membership, ShardId};
-use redb::{Database, Durability, ReadTransaction, ReadableTable, TableDefinition, WriteTransaction};
+use redb::{Database, Durability, ReadTransaction, ReadableDatabase, ReadableTable, TableDefinition, WriteTransaction};
 use std::cell::Cell;
 use std::ops::Bound;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
@@ -35,10 +38,10 @@ pub(super) const MEMBERS: TableDefinition<'_, u32, (u8, u64)> = TableDefinition:
 pub(super) const MERGED: TableDefinition<'_, u32, (u64, u64)> = TableDefinition::new("merged");
 /// The version of the layout described above.
 pub(super) const FORMAT: u32 = 3;
-/// How many pages a split or a merge holds in memory at a time.
+/// How many pages a merge holds in memory at a time.
 const PAGES_PER_STEP: usize = 256;
 
-type PageTable<'a> = redb::Table<'a, &'static [u8], &'static [u8]>;
+pub(super) type PageTable<'a> = redb::Table<'a, &'static [u8], &'static [u8]>;
 
 /// A checkpoint's head as it is stored.
 pub(super) struct Head {
@@ -97,9 +100,20 @@ impl PinnedCheckpoint {
 }
 
 /// Commits the deltas, or returns why they are refused.
-pub(super) fn commit(database: &Database, deltas: &[CheckpointDelta]) -> Result<Option<PagesError>, redb::Error> {
+pub(super) fn commit(
+    database: &Database,
+    deltas: &[CheckpointDelta],
+    splits: &[PendingSplit],
+) -> Result<Option<PagesError>, redb::Error> {
     let mut transaction = database.begin_write()?;
     transaction.set_quick_repair(true);
+    for split in splits {
+        let mut pages = transaction.open_table(PAGES)?;
+        for (key, _) in deltas.iter().filter(|delta| split.concerns(delta.shard)).flat_map(|delta| &delta.pages) {
+            split.divide_sources_of(&mut pages, key)?;
+        }
+    }
+
     if let Some(refusal) = write(&transaction, deltas)? {
         return Ok(Some(refusal));
     }
@@ -144,63 +158,77 @@ pub(super) fn split(
     delta: &CheckpointDelta,
     child: &CheckpointDelta,
     number: u64,
-    share: PageSplit<'_>,
+    (share, rules): (PageSplit<'_>, Option<SplitRules>),
     created: &Cell<bool>,
 ) -> Result<Option<PagesError>, redb::Error> {
     let mut transaction = database.begin_write()?;
     transaction.set_quick_repair(true);
+    // The caller has finished earlier splits, so a pending one is this commit, which was durable although it failed.
+    if PendingSplit::list(&database.begin_read()?, rules)?.iter().flatten().any(|split| split.concerns(delta.shard)) {
+        transaction.commit()?;
+        return Ok(None);
+    }
     if let Some(refusal) = write(&transaction, std::slice::from_ref(delta))? {
         return Ok(Some(refusal));
     }
-    {
-        let (mut heads, mut pages) = (transaction.open_table(HEADS)?, transaction.open_table(PAGES)?);
-        let mut members = transaction.open_table(MEMBERS)?;
-        let generation = 1 - other_generation(delta.shard, &heads)?;
-        let creates = heads.get(child.shard.0)?.is_none() && members.get(child.shard.0)?.is_none();
-        for_each_page(&mut pages, key_range(delta.shard, generation), |pages, (key, value)| {
-            let short = key.get(5..).unwrap_or_default();
-            let (stays, goes) = match ((share.homes)(short), verified(key, value)) {
-                (Some(homes), _) => homes,
-                // A damaged page cannot be cut. Both shards report it when they read their checkpoints.
-                (None, None) => (true, true),
-                (None, Some(page)) => {
-                    let [kept, moved] = (share.cut)(short, page);
-                    let is_whole = kept.as_ref().is_some_and(|kept| kept.0 == short && kept.1 == page);
-                    if !is_whole {
-                        pages.remove(key)?;
-                    }
-                    let kept = kept.filter(|_| !is_whole).map(|half| (delta.shard, generation, half));
-                    let moved = moved.filter(|_| creates).map(|half| (child.shard, 0, half));
-                    for (shard, generation, (key, page)) in kept.into_iter().chain(moved) {
-                        let key = full_key(shard, generation, &key);
-                        pages.insert(key.as_slice(), checksummed(&key, &[&page]).as_slice())?;
-                    }
-                    return Ok(());
-                }
-            };
-            if goes && creates {
-                let (key, page) = rekeyed((key, value), full_key(child.shard, 0, short));
-                pages.insert(key.as_slice(), page.as_slice())?;
-            }
-            if !stays {
-                pages.remove(key)?;
-            }
-            Ok(())
-        })?;
 
-        if creates {
-            created.set(true);
-            for (key, page) in child.pages.iter().filter_map(|(key, page)| Some((key, page.as_ref()?))) {
-                let key = full_key(child.shard, 0, key);
-                pages.insert(key.as_slice(), checksummed(&key, &[page]).as_slice())?;
+    let source = begin_generations(&transaction, delta.shard, child, number)?;
+    created.set(created.get() || source.child.is_some());
+    {
+        // A repeat creates no child. It has written pages whose parts are stored already, so no read may see it half done.
+        let rule = share.rule.filter(|_| source.child.is_some());
+        let (mut pages, mut pending) = (transaction.open_table(PAGES)?, None);
+        while pending.is_none() && source.step(&mut pages, &|key, page| share.divide(key, page))? {
+            pending = rule.zip(rules).map(|(rule, rules)| source.defer(&transaction, rule, rules)).transpose()?;
+        }
+
+        for (key, page) in child.pages.iter().filter(|_| source.child.is_some()) {
+            let Some(page) = page else { continue };
+            if let Some(split) = &pending {
+                split.divide_sources_of(&mut pages, key)?;
             }
-            let head = Head { slot: child.slot, generation: 0, base: child.slot, rest: child.head.clone() };
-            heads.insert(child.shard.0, head.checksummed(child.shard).as_slice())?;
-            members.insert(child.shard.0, encode_membership(Membership::Joined(number)))?;
+            let key = full_key(child.shard, 0, key);
+            pages.insert(key.as_slice(), checksummed(&key, &[page]).as_slice())?;
         }
     }
     transaction.commit()?;
     Ok(None)
+}
+
+/// Gives `parent` an empty generation, and the child too unless this node has a record of it.
+fn begin_generations(
+    transaction: &WriteTransaction,
+    parent: ShardId,
+    child: &CheckpointDelta,
+    number: u64,
+) -> Result<Undivided, redb::Error> {
+    let (mut heads, mut members) = (transaction.open_table(HEADS)?, transaction.open_table(MEMBERS)?);
+    let (mut pages, mut staged) = (transaction.open_table(PAGES)?, transaction.open_table(STAGED)?);
+
+    let generation = other_generation(parent, &heads)?;
+    let head = heads.get(parent.0)?.and_then(|head| Head::read(parent, head.value()));
+    let head = Head { generation, ..head.expect("this transaction has written it") };
+    heads.insert(parent.0, head.checksummed(parent).as_slice())?;
+    staged.remove(parent.0)?;
+    clear(&mut pages, parent, generation)?;
+
+    let creates = heads.get(child.shard.0)?.is_none() && members.get(child.shard.0)?.is_none();
+    if creates {
+        let head = Head { slot: child.slot, generation: 0, base: child.slot, rest: child.head.clone() };
+        heads.insert(child.shard.0, head.checksummed(child.shard).as_slice())?;
+        members.insert(child.shard.0, encode_membership(Membership::Joined(number)))?;
+        staged.remove(child.shard.0)?;
+        clear(&mut pages, child.shard, 1)?;
+    }
+    Ok(Undivided { parent, generation: 1 - generation, child: creates.then_some(child.shard) })
+}
+
+/// See [`super::Pages::advance_splits`].
+pub(super) fn advance(database: &Database, split: &PendingSplit) -> Result<(), redb::Error> {
+    let mut transaction = database.begin_write()?;
+    transaction.set_quick_repair(true);
+    split.step(&transaction, &mut transaction.open_table(PAGES)?)?;
+    Ok(transaction.commit()?)
 }
 
 /// See [`super::Pages::merge`].
@@ -416,7 +444,7 @@ pub(super) fn key_range(shard: ShardId, generation: u8) -> ([u8; 5], [u8; 5]) {
 }
 
 /// Joins `parts` into one value and puts their checksum in front.
-fn checksummed(key: &[u8], parts: &[&[u8]]) -> Vec<u8> {
+pub(super) fn checksummed(key: &[u8], parts: &[&[u8]]) -> Vec<u8> {
     let mut value = vec![0; 8];
     for part in parts {
         value.extend_from_slice(part);

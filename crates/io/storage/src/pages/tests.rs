@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 mod damage;
 mod retries;
+mod undivided;
 
 const CACHE: usize = 1 << 20;
 const CHUNK: u8 = b'c';
@@ -27,6 +28,11 @@ fn cut(shard: u32, slot: u64, head: &str, pages: &[(&str, Option<&str>)]) -> Che
     let pages = pages.iter().map(|(key, value)| (bytes(key), value.map(bytes))).collect();
     CheckpointDelta { shard: ShardId(shard), slot: Slot(slot), head: bytes(head), pages }
 }
+
+const RULES: Option<SplitRules> = Some(SplitRules {
+    divide: |_, key, page| SHARE.divide(key, page),
+    stem: |key| key.get(..5).filter(|_| key[0] == b'x'),
+});
 
 /// A store of either kind; `restart` loses what was not committed.
 trait Backend {
@@ -58,7 +64,7 @@ impl OnDisk {
     fn new() -> Self {
         let dir = Scratch::new();
         let pages = FilePages::create(&dir.path().join("pages.redb"), identity(), CACHE).expect("a new store");
-        Self { dir, pages: Some(pages) }
+        Self { dir, pages: Some(pages.with_split_rules(RULES)) }
     }
 }
 
@@ -69,7 +75,11 @@ impl Backend for OnDisk {
 
     fn restart(&mut self) {
         self.pages = None;
-        self.pages = Some(FilePages::open(&self.dir.path().join("pages.redb"), identity(), CACHE).expect("sound"));
+        self.pages = Some(
+            FilePages::open(&self.dir.path().join("pages.redb"), identity(), CACHE)
+                .expect("sound")
+                .with_split_rules(RULES),
+        );
     }
 }
 
@@ -128,6 +138,7 @@ fn a_merge_moves_the_pages_and_ends_the_other_shard_for_good(backend: &mut dyn B
 
 /// Pages of `c...` stay, those of `d...` go, those of `x...` are cut at their `|`, and both shards get the others.
 const SHARE: PageSplit<'static> = PageSplit {
+    rule: None,
     homes: &|key| (key[0] != b'x').then_some((key[0] != b'd', key[0] != b'c')),
     cut: &|key, page| match page.iter().position(|byte| *byte == b'|') {
         Some(at) => [(b"<", &page[..at]), (b">", &page[at + 1..])]

@@ -103,6 +103,13 @@ impl LazyPage {
 }
 
 impl PageKey {
+    /// The prefix that the key of a segment shares with those of its parts; `None` for the key of any other page.
+    pub fn stem(key: &[u8]) -> Option<&[u8]> {
+        let [Self::SEGMENT_TAG, id @ ..] = key else { return None };
+        let SegmentId { buckets, .. } = decode_exact(id).ok()?;
+        key.strip_suffix(&rmp_serde::to_vec(&buckets).ok()?[..])
+    }
+
     /// The first byte of every chunk's key.
     pub(crate) const CHUNK_TAG: u8 = 1;
     /// The same for the journal's segments.
@@ -205,4 +212,13 @@ fn write_compound(into: &mut Vec<u8>, tag: u8, id: &impl Serialize) {
 fn name(bytes: &[u8]) -> Option<PlayerName> {
     let name = PlayerName::new(std::str::from_utf8(bytes).ok()?).ok()?;
     (name.as_str().as_bytes() == bytes).then_some(name)
+}
+
+#[test]
+fn the_parts_of_a_segment_have_its_stem() {
+    let whole = SegmentId::new(EntryId { time: primitives::Millis(1 << 40), bucket: Bucket(7), number: 1 });
+    let [whole, part] =
+        [whole, whole.narrowed((Bucket(200), Bucket(201)))].map(|id| PageKey::JournalSegment(id).to_bytes());
+    assert!(whole != part && PageKey::stem(&whole).is_some_and(|stem| stem.len() > 8));
+    assert_eq!(PageKey::stem(&whole), PageKey::stem(&part));
 }

@@ -120,8 +120,11 @@ impl Disk {
                     head: child.head.clone(),
                     pages: child.pages.clone(),
                 };
-                let share =
-                    storage::PageSplit { homes: &|key| child.page_homes(key), cut: &|key, page| child.cut(key, page) };
+                let share = storage::PageSplit {
+                    rule: None,
+                    homes: &|key| child.division.page_homes(key),
+                    cut: &|key, page| child.division.cut(key, page),
+                };
                 let begins = self.pages.split(&cut, &other, child.number, share)?;
                 if begins {
                     self.model.install(child.shard, slot);

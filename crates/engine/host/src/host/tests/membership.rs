@@ -2,10 +2,11 @@
 
 use super::*;
 use crate::cluster::failure_detector::Changes;
+use crate::leadership::Sender;
 use crate::membership::transitions::Transitions;
 use paxos::{Configuration, Incarnation, Message, QuorumSystem};
 use placement::Membership;
-use wire::peer::ShardChange;
+use wire::peer::{Epoch, ShardChange};
 use wire::{Change, Roster};
 use world::{Bucket, Millis};
 
@@ -253,7 +254,8 @@ fn only_a_leader_that_proposes_makes_a_node_join() {
     let mut joins = |shard, message: &Message| {
         let host = nodes.host(outsider);
         *host.membership.transitions() = Transitions::default();
-        host.with_membership(|part, cx| part.consider_joining(N1, shard, (5, message), cx));
+        let sender = Sender { node: N1, incarnation: Incarnation(1), epoch: Epoch::default() };
+        host.with_membership(|part, cx| part.consider_joining(sender, shard, (5, message.clone()), cx));
         Turn::of(host, now).write.is_some()
     };
     let ballot = paxos::Ballot { round: 9, node: N1 };

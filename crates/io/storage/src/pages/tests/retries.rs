@@ -35,7 +35,7 @@ fn assert_repeatable(writes: fn(Retry<'_>)) {
     for (has_reserve, failing) in [(false, 1), (true, 1), (false, 2)] {
         for first in 0.. {
             let (dir, kept, faults) = (Scratch::new(), Scratch::new(), Faults::default());
-            let mut pages = on_faulty_disk(&dir, &faults);
+            let mut pages = on_faulty_disk(&dir, &faults).with_split_rules(RULES);
             if has_reserve {
                 pages = pages.with_reserve(reserve_in(&kept).0);
             }
@@ -111,5 +111,14 @@ fn a_repeated_last_part_fits_and_its_checkpoint_keeps_its_pages() {
 fn a_shard_is_left_once_however_often_that_is_repeated() {
     assert_repeatable(|retry| {
         retry(&|pages| pages.set_memberships(&[(ShardId(1), Membership::Left(3))]).map(|()| true));
+    });
+}
+
+#[test]
+fn a_deferred_split_is_repeatable() {
+    assert_repeatable(|retry| {
+        let (parent, child) = (undivided::whole(2_100), cut(2, 5, "child", &[]));
+        assert!(retry(&|pages| pages.split(&parent, &child, 1, undivided::DEFERRED)));
+        retry(&|pages| pages.commit(&[cut(2, 6, "later", &[("x2099>", None)])]).and_then(|()| pages.advance_splits()));
     });
 }

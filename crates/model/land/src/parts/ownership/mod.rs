@@ -249,17 +249,19 @@ impl Part<PageKey> for Ownership {
     }
 
     fn split_off(&mut self, cut: Cut) -> Self {
-        let chunks = self.chunks.extract_if(.., |chunk, _| cut.moves_chunk(*chunk)).collect();
-        let mut moved = Vec::new();
-        self.players.retain(|player, estate| {
-            let (gone, kept): (Vec<_>, Vec<_>) = estate.chunks().iter().partition(|(chunk, _)| cut.moves_chunk(*chunk));
-            moved.extend(ChunkCounts::new(gone).map(|gone| (player, gone)));
-            ChunkCounts::new(kept).map(|kept| *estate = kept).is_some()
+        let chunks: BTreeMap<_, _> = self.chunks.extract_if(.., |chunk, _| cut.moves_chunk(*chunk)).collect();
+        let players = self.players.divide(|_, estate| match estate {
+            ChunkCounts::One((chunk, _)) if cut.moves_chunk(chunk) => [None, Some(estate)],
+            ChunkCounts::One(_) => [Some(estate), None],
+            ChunkCounts::Many(many) => {
+                let (moved, kept) = many.chunks.iter().partition(|(chunk, _)| cut.moves_chunk(*chunk));
+                [kept, moved].map(ChunkCounts::new)
+            }
         });
 
-        let owned = moved.iter().map(|(_, estate)| estate.fields()).sum();
+        let owned = chunks.values().flatten().map(|count| u64::from(*count)).sum();
         self.owned -= owned;
-        Self { players: SeededMap::of_distinct(moved), chunks, owned, dirty: BTreeSet::new(), ..*self }
+        Self { players, chunks, owned, dirty: BTreeSet::new(), ..*self }
     }
 
     fn absorb(&mut self, other: Self) {

@@ -55,6 +55,7 @@ pub fn store_options(config: &NodeConfig) -> StoreOptions {
     StoreOptions {
         log: LogOptions { segment_bytes: config.segment_bytes, rewrite_bytes: config.segment_bytes / REWRITE_DIVISOR },
         reserve_bytes: config.reserve_bytes,
+        split_rules: Some(page_thread::SPLIT_RULES),
         ..StoreOptions::default()
     }
 }
