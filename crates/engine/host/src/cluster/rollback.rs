@@ -56,8 +56,8 @@ pub(crate) struct RollbackDetector {
     unreported: BTreeSet<NodeId>,
     /// Peers whose last reported boot is not durable yet.
     unstored: BTreeSet<NodeId>,
-    /// The log position in the last announcement of this boot.
-    announced: u64,
+    /// The log position that a round of probes last announced to each peer.
+    announced: BTreeMap<NodeId, u64>,
     is_discarded: bool,
     /// The peers' boots must be stored again.
     is_dirty: bool,
@@ -131,6 +131,7 @@ impl RollbackDetector {
     /// it could leave only after enough of them had continued without it.
     pub fn forget(&mut self, node: NodeId) {
         self.awaited.remove(&node);
+        self.announced.remove(&node);
         self.confirmed.remove(&node);
         self.storing_peers.remove(&node);
         self.unreported.remove(&node);
@@ -228,8 +229,9 @@ impl RollbackDetector {
     /// Repeats unfinished exchanges with all peers, and announces the log position to the `addressed` ones if it has advanced.
     pub fn send_all(&mut self, addressed: &[NodeId], outbox: &mut Outbox) {
         let reached = self.records.history.boots().last().map_or(0, |boot| boot.reached);
-        let grown = std::mem::replace(&mut self.announced, reached) != reached;
-        let finished = addressed.iter().filter(|peer| grown && self.is_boot_stored(**peer));
+        let is_behind = |peer: &&NodeId| self.announced.insert(**peer, reached).unwrap_or(0) != reached;
+        let behind: Vec<&NodeId> = addressed.iter().filter(is_behind).collect();
+        let finished = behind.into_iter().filter(|peer| self.is_boot_stored(**peer));
         for &peer in self.unreported.union(&self.unstored).chain(finished) {
             self.send(peer, outbox);
         }

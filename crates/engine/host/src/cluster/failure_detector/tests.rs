@@ -1,4 +1,3 @@
-
 use super::*;
 use crate::tests::{N1, N2, N3};
 
