@@ -3,13 +3,13 @@
 use crate::admin::places;
 use crate::output::{Failure, text};
 use paxos::NodeId;
-use placement::Location;
+use placement::{Location, Place};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::Directory;
 
-/// `count` new nodes, each in the region and the zone with the fewest nodes so far.
+/// `count` new nodes. They fill machines like the cluster's largest, each in the region and the zone with the fewest nodes so far.
 pub fn added(directory: &Directory, count: u32, region: Option<&str>) -> Result<BTreeMap<NodeId, Location>, Failure> {
-    let mut regions: BTreeMap<&str, BTreeMap<&str, u32>> = BTreeMap::new();
+    let mut regions: BTreeMap<&str, BTreeMap<&str, usize>> = BTreeMap::new();
     for Location { region, zone, .. } in directory.nodes().values().map(|listed| &listed.location) {
         *regions.entry(region).or_default().entry(zone).or_default() += 1;
     }
@@ -22,15 +22,24 @@ pub fn added(directory: &Directory, count: u32, region: Option<&str>) -> Result<
         }
     }
 
-    let mut place = |node| {
-        let (region, zones) = regions.iter_mut().min_by_key(|(_, zones)| zones.values().sum::<u32>())?;
+    let locations = || directory.nodes().values().map(|listed| &listed.location);
+    let places = || locations().map(|Location { region, zone, machine, .. }| Place { region, zone, machine });
+    let sizes = places().map(|place| places().filter(|other| place.shares_machine(*other)).count());
+    let per_machine = sizes.fold(1, usize::max);
+
+    let place = |new: &[NodeId]| {
+        let (region, zones) = regions.iter_mut().min_by_key(|(_, zones)| zones.values().sum::<usize>())?;
         let (zone, nodes) = zones.iter_mut().min_by_key(|(_, nodes)| **nodes)?;
-        *nodes += 1;
-        Some((node, Location { region: (*region).to_owned(), zone: (*zone).to_owned(), ..Location::default() }))
+        *nodes += new.len();
+        let machine = if per_machine > 1 { format!("new-{}", new[0]) } else { String::new() };
+        let location =
+            Location { region: (*region).to_owned(), zone: (*zone).to_owned(), machine, ..Location::default() };
+        Some(new.iter().map(|node| (*node, location.clone())).collect::<Vec<_>>())
     };
     let unused =
         (1..).map(NodeId).filter(|node| !directory.nodes().contains_key(node) && !directory.was_removed(*node));
-    Ok(unused.take(count as usize).filter_map(&mut place).collect())
+    let new: Vec<NodeId> = unused.take(count as usize).collect();
+    Ok(new.chunks(per_machine).filter_map(place).flatten().collect())
 }
 
 /// The nodes that `names` cover, the `added` ones included.
@@ -60,6 +69,17 @@ mod tests {
             directory.apply(world::Millis(0), wire::Order::List(NodeId(node), location)).unwrap();
         }
         directory
+    }
+
+    #[test]
+    fn new_nodes_fill_machines_of_the_usual_size() {
+        let mut directory = directory();
+        for node in [2, 3].map(NodeId) {
+            let location = Location { machine: "m".into(), ..directory.nodes()[&node].location.clone() };
+            directory.apply(world::Millis(0), wire::Order::List(node, location)).unwrap();
+        }
+        let new = added(&directory, 3, None).unwrap();
+        assert!(new.values().map(|it| &it.machine).eq(["new-n5", "new-n5", "new-n7"]));
     }
 
     #[test]
