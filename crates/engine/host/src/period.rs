@@ -13,3 +13,8 @@ pub(crate) const QUIET_AFTER: Micros = Micros::from_ms(250);
 pub(crate) fn next_end(now: Now, lead_ms: u64) -> Mono {
     now.mono.plus(Micros::from_ms(PERIOD_MS - now.wall.plus(lead_ms).0 % PERIOD_MS))
 }
+
+/// The first end of a period from `end` on that is not before `earliest`.
+pub(crate) fn end_after(end: Mono, earliest: Mono) -> Mono {
+    end.plus(Micros(earliest.since(end).0.next_multiple_of(Micros::from_ms(PERIOD_MS).0)))
+}

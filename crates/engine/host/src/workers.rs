@@ -12,4 +12,10 @@ pub trait Workers: Debug + Send + Sync {
 
     /// Runs every job, and returns when all have finished.
     fn run(&self, jobs: Vec<Job<'_>>);
+
+    /// Like [`Workers::run`], but the calling thread takes only `own` if there are others for the `jobs`.
+    fn run_beside(&self, own: Job<'_>, jobs: Vec<Job<'_>>) {
+        own();
+        self.run(jobs);
+    }
 }

@@ -230,6 +230,7 @@ impl HistoryCall {
             HistoryQuery::Events(query) => of_events(query.filter.kinds.iter().copied()),
             HistoryQuery::Ranking(query) if query.period != Period::LastWeek => FeatureLevel::THIRD,
             HistoryQuery::Ranking(_) | HistoryQuery::News(_) => FeatureLevel::FOURTH,
+            HistoryQuery::NewsOf(..) => FeatureLevel::FIFTH,
         }
     }
 }

@@ -314,6 +314,8 @@ pub enum HistoryQuery {
     Ranking(RankingQuery),
     /// A gateway waits for news after this position, or asks for the position to begin at.
     News(Option<Cursor>),
+    /// The same for its own players. The reply comes with the next event of any player, so that the gateway can renew its filter.
+    NewsOf(Cursor, crate::NewsFilter),
 }
 
 /// A query, on its way to the service.
@@ -334,7 +336,7 @@ impl HistoryCall {
             HistoryQuery::Events(query) if !query.start.is_backwards() => {
                 Duration::from_millis(query.wait_ms.min(MAX_WAIT_MS).into())
             }
-            HistoryQuery::News(_) => Duration::from_millis(MAX_WAIT_MS.into()),
+            HistoryQuery::News(_) | HistoryQuery::NewsOf(..) => Duration::from_millis(MAX_WAIT_MS.into()),
             HistoryQuery::Events(_) | HistoryQuery::Ranking(_) => Duration::ZERO,
         }
     }

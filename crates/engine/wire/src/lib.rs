@@ -8,7 +8,7 @@
 //! | [`splits`] | the load of shards that may be split |
 //! | [`gateways`] | the heartbeats of standalone gateways |
 //! | [`accounts`] | actions, their records, and requests for tokens |
-//! | [`history`] | queries of the history service |
+//! | [`history`], `news_filter` | queries of the history service |
 //! | [`audit`] | samples and reports of the consistency audit |
 //! | [`cheers`] | cheers between clients, outboxes and shards |
 //! | [`backup`] | the requests of the archiver, and of recovery without a majority |
@@ -38,6 +38,7 @@ pub mod gateways;
 pub mod history;
 pub mod holdings;
 pub mod homes;
+mod news_filter;
 mod node_runs;
 pub mod peer;
 pub mod peer_handshake;
@@ -67,6 +68,7 @@ pub use directory::{
 pub use field_rows::{RowError, Rows};
 pub use holdings::{Holdings, LedHoldings, ShardSetDigest};
 pub use homes::HomesReport;
+pub use news_filter::NewsFilter;
 pub use node_runs::NodeRuns;
 pub use peer_handshake::{FileDigests, Introduction, PeerRefusal};
 pub use placement::{Level, NotALevel, NotAnSla, Rank, Sla};

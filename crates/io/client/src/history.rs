@@ -122,6 +122,15 @@ impl History {
         Ok(news)
     }
 
+    /// The same for some players. It returns with the next event of any player.
+    #[doc(hidden)]
+    pub async fn news_of(&self, after: Cursor, players: wire::NewsFilter) -> Result<News, Error> {
+        let HistoryReply::News(news) = self.call(HistoryQuery::NewsOf(after, players)).await? else {
+            return Err(mismatched());
+        };
+        Ok(news)
+    }
+
     /// Asks one node after the other, until one has the service.
     async fn call(&self, query: HistoryQuery) -> Result<HistoryReply, Error> {
         let call = HistoryCall { query, audience: self.audience, sync: self.sync };

@@ -32,15 +32,33 @@ impl Workers for Pool {
     }
 
     fn run(&self, jobs: Vec<Job<'_>>) {
-        let helpers = self.helpers.current_num_threads().min(jobs.len().saturating_sub(1));
+        self.share(None, jobs);
+    }
+
+    fn run_beside(&self, own: Job<'_>, jobs: Vec<Job<'_>>) {
+        self.share(Some(own), jobs);
+    }
+}
+
+impl Pool {
+    /// Without a job of its `own`, the calling thread takes part in the `jobs`.
+    fn share(&self, own: Option<Job<'_>>, jobs: Vec<Job<'_>>) {
+        let helpers = self.helpers.current_num_threads().min(jobs.len().saturating_sub(own.is_none().into()));
         let queue = Mutex::new(jobs.into_iter());
         let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-        let drain = || std::iter::from_fn(next).for_each(|job| job());
+        let drain = || {
+            while let Some(job) = next() {
+                job();
+                // The caller's own job may have shared further work, and waits for it.
+                self.helpers.yield_now();
+            }
+        };
+
         self.helpers.in_place_scope(|scope| {
             for _ in 0..helpers {
                 scope.spawn(|_| drain());
             }
-            drain();
+            own.map_or_else(drain, |job| job());
         });
     }
 }

@@ -62,7 +62,7 @@ pub(crate) fn audit_fields(world: &mut Replay) -> Result<Audit, Error> {
 
 /// The players who own land of `shard` in a chunk where they have no camp, if the rules ask for one.
 pub(crate) fn owners_without_camp(world: &mut Replay, shard: ShardId) -> Result<BTreeSet<PlayerName>, Error> {
-    world.checkpoint_shards(&[shard])?;
+    world.checkpoint_shards(&[shard], None)?;
 
     let mut owners = BTreeSet::new();
     let mut part = None;

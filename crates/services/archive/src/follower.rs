@@ -10,6 +10,7 @@ use crate::layout::Source;
 use crate::lineage::Lineage;
 use crate::logs::LogFetcher;
 use crate::nodes::Nodes;
+use crate::parallel::parallel_map;
 use crate::prefetch::Prefetcher;
 use crate::replay::{Replay, apply_in_memory};
 use crate::sequencer::{Entry, Sequencer};
@@ -156,12 +157,12 @@ impl Follower {
     }
 
     /// Stores the next `count` shards, so that the nodes can drop their logs up to here. The events so far must be durable.
-    pub fn checkpoint(&mut self, count: usize) -> Result<(), Error> {
+    pub fn checkpoint(&mut self, count: usize, workers: Option<&dyn Workers>) -> Result<(), Error> {
         let mut shards: Vec<ShardId> = self.world.shards().map(|(shard, ..)| shard).collect();
         let done = shards.partition_point(|shard| *shard <= self.last_checkpointed);
         shards.rotate_left(done);
         shards.truncate(count);
-        self.world.checkpoint_shards(&shards)?;
+        self.world.checkpoint_shards(&shards, workers)?;
 
         if shards.contains(&FIRST_SHARD) {
             self.earlier = [std::mem::take(&mut self.earlier[1]), self.checkpointed.clone()];
@@ -235,14 +236,30 @@ impl Follower {
         sink: &mut S,
     ) -> Result<(), S::Error> {
         let Some(&Entry { shard: last, changes_range, .. }) = sequence.last() else { return Ok(()) };
-        self.world.load_pages_of(sequence.iter().filter_map(|entry| Some((entry.shard, entry.batch.as_ref()?))))?;
 
         let (mut by_shard, mut bytes) = (BTreeMap::<ShardId, Vec<(usize, Entry)>>::new(), 0);
         for (place, entry) in sequence.into_iter().enumerate() {
-            self.world.count_log(entry.shard, entry.value.len());
             bytes += entry.value.len();
             by_shard.entry(entry.shard).or_default().push((place, entry));
         }
+        for (shard, entries) in &by_shard {
+            self.world.count_log(*shard, entries.iter().map(|(_, entry)| entry.value.len()).sum());
+        }
+
+        let jobs =
+            self.world.lend().filter_map(|(shard, restored)| Some((*shard, restored, by_shard.get(shard)?))).collect();
+        let missing = parallel_map(
+            workers,
+            bytes,
+            None,
+            jobs,
+            |(shard, restored, entries): (_, &mut Restored, &Vec<(_, Entry)>)| {
+                let batches = entries.iter().filter_map(|(_, entry)| entry.batch.as_ref());
+                batches.flat_map(|batch| restored.state.missing(batch)).map(|page| (shard, page)).collect::<Vec<_>>()
+            },
+        );
+        self.world.load_missing(missing.concat())?;
+
         let jobs =
             self.world.lend().filter_map(|(shard, restored)| Some((restored, by_shard.remove(shard)?))).collect();
         let mut flushed = Ok(());
@@ -277,27 +294,6 @@ fn record(restored: &mut Restored, Entry { shard, value, batch, .. }: &Entry) ->
     // Every shard adopts new rules.
     events.retain(|event| event.kind != EventKind::RulesChanged || *shard == FIRST_SHARD);
     (AppliedSlot { shard: *shard, slot: *slot, time: state.log_time(), level: state.level() }, events)
-}
-
-/// Maps `items`, which cover this many `bytes` of log, and keeps their order. `also` runs meanwhile.
-fn parallel_map<T: Send, R: Send>(
-    workers: Option<&dyn Workers>,
-    bytes: usize,
-    also: Option<Job<'_>>,
-    items: Vec<T>,
-    map: fn(T) -> R,
-) -> Vec<R> {
-    let mut results: Vec<Option<R>> = items.iter().map(|_| None).collect();
-    let mut jobs: Vec<Job<'_>> = also.into_iter().collect::<Vec<_>>();
-    for (item, result) in items.into_iter().zip(&mut results) {
-        jobs.push(Box::new(move || *result = Some(map(item))));
-    }
-
-    match workers.filter(|workers| bytes >= workers.min_bytes()) {
-        Some(workers) => workers.run(jobs),
-        None => jobs.into_iter().for_each(|job| job()),
-    }
-    results.into_iter().flatten().collect()
 }
 
 /// The last slot of the shard's log that the world does not need.

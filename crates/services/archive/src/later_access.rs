@@ -219,7 +219,7 @@ impl<'a> AccessMerge<'a> {
                 Item::Write(Envelope::Action(call)) => matches!(call.request.action, Action::Access(_)),
                 other => matches!(other, Item::Order(_)),
             });
-            self.world.load_pages_of([(FIRST_SHARD, &batch)].into_iter())?;
+            self.world.load_pages_of(FIRST_SHARD, &batch)?;
             for item in batch.items {
                 match item {
                     Item::Order(order) => _ = self.directory.apply(self.now, *order),

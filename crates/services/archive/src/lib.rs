@@ -19,6 +19,7 @@
 //! | `checkpoints`, `prefetch`, `logs`, `cut` | fetching one checkpoint, many small ones, logs, and a consistent cut |
 //! | `base`, `archiver` | uploading a base; the rounds of a backup |
 //! | `sequencer`, `follower` | the order of all shards' slots; a whole world that follows a cluster, for the history service |
+//! | `parallel` | work on several threads |
 //! | `restore`, `later_access`, `founding` | replaying an archive; the bans that follow its point; turning the result into a new cluster |
 //! | `recovery` | recovery without a majority |
 //!
@@ -46,6 +47,7 @@ mod lineage;
 mod logs;
 mod nodes;
 mod packs;
+mod parallel;
 mod prefetch;
 mod prune;
 pub mod recovery;
@@ -67,6 +69,7 @@ pub use later_access::{LaterAccess, Skipped, apply_later_access};
 pub use layout::{MARKER, Point, Source};
 pub use lineage::Lineage;
 pub use nodes::{Nodes, SLOW as SLOW_REQUEST_TIMEOUT, Unanswered};
+pub use parallel::parallel_map;
 pub use prune::{Pruned, prune};
 pub use replay::Replay;
 pub use restore::{check_files, restore};

@@ -2,8 +2,10 @@
 //! a batch needs them, as in a node.
 
 use crate::error::Error;
+use crate::parallel::parallel_map;
 use crate::world_store::{WorldStore, delta_of};
 use bytes::Bytes;
+use host::Workers;
 use land::{Land, LazyPage, WorldPart};
 use paxos::{Configuration, Slot, Value};
 use placement::{MergedShards, ShardId};
@@ -18,8 +20,10 @@ use world::{Bucket, ChunkId, FieldId, FieldView};
 
 /// Pages are committed in transactions of about this size.
 const COMMIT_BYTES: usize = 16 << 20;
-/// Changed pages are written after this much log, so that their chunks can be evicted.
+/// Changed pages are written after this much log, or a quarter of the memory budget, so that their chunks can be evicted.
 const CHECKPOINT_BYTES: usize = 64 << 20;
+/// The workers encode the deltas of this many shards at a time.
+const DELTAS_AT_ONCE: usize = 16;
 /// A world is opened in this many reads, which bounds both the round trips to a database and the pages in transit.
 const READS_PER_WORLD: usize = 64;
 /// The most pages that are read from the store at a time.
@@ -178,21 +182,20 @@ impl Replay {
             return Ok(Some(awaited));
         }
 
-        self.load_pages_of(batch.iter().map(|batch| (shard, batch)))?;
+        batch.iter().try_for_each(|batch| self.load_pages_of(shard, batch))?;
         self.count_log(shard, value.len());
         apply_in_memory(self.get_mut(shard)?, value, batch.as_ref());
         self.finish_slot(shard).map(|()| None)
     }
 
-    /// Loads the pages that the batches need. They stay in memory until their shard's next checkpoint.
-    pub(crate) fn load_pages_of<'a>(
-        &mut self,
-        batches: impl Iterator<Item = (ShardId, &'a Batch)>,
-    ) -> Result<(), Error> {
-        let mut missing = Vec::new();
-        for (shard, batch) in batches {
-            missing.extend(self.get_mut(shard)?.state.missing(batch).into_iter().map(|page| (shard, page)));
-        }
+    /// Loads the pages that a batch needs.
+    pub(crate) fn load_pages_of(&mut self, shard: ShardId, batch: &Batch) -> Result<(), Error> {
+        let missing = self.get_mut(shard)?.state.missing(batch);
+        self.load_missing(missing.into_iter().map(|page| (shard, page)).collect())
+    }
+
+    /// Loads pages of any shards, several with one read. They stay in memory until their shard's next checkpoint.
+    pub(crate) fn load_missing(&mut self, mut missing: Vec<(ShardId, LazyPage)>) -> Result<(), Error> {
         missing.sort_unstable();
         missing.dedup();
         missing.chunks(PAGES_PER_READ).try_for_each(|wanted| self.load_pages(wanted))
@@ -211,7 +214,7 @@ impl Replay {
 
     /// Whether [`Replay::finish_slot`] will write a checkpoint.
     pub(crate) fn is_checkpoint_due(&self) -> bool {
-        self.log_bytes >= CHECKPOINT_BYTES
+        self.log_bytes >= CHECKPOINT_BYTES.max(self.memory_bytes.unwrap_or(0) / 4)
     }
 
     /// The second half of [`Replay::apply`]: the split, freeze or merge that is due, and a checkpoint if there is enough log.
@@ -256,7 +259,11 @@ impl Replay {
         if let Some(RangeChange::Split(of_child)) = delta.range_change.take() {
             let (head, pages) = (of_child.head.clone(), of_child.pages.clone());
             let child_delta = storage::CheckpointDelta { shard: child.shard, slot, head, pages };
-            let share = PageSplit { homes: &|key| of_child.page_homes(key), cut: &|key, page| of_child.cut(key, page) };
+            let share = PageSplit {
+                rule: None,
+                homes: &|key| of_child.division.page_homes(key),
+                cut: &|key, page| of_child.division.cut(key, page),
+            };
             self.pages.split(&stored(shard, delta), &child_delta, child.number, share)?;
         }
         self.shards.insert(child.shard, child.restored);
@@ -301,19 +308,22 @@ impl Replay {
     /// Writes all changes to the store, and evicts the chunks that exceed the budget.
     pub(crate) fn checkpoint(&mut self) -> Result<(), Error> {
         let all: Vec<ShardId> = self.shards.keys().copied().collect();
-        self.checkpoint_shards(&all)
+        self.checkpoint_shards(&all, None)
     }
 
     /// Like [`Replay::checkpoint`], for some shards.
-    pub(crate) fn checkpoint_shards(&mut self, shards: &[ShardId]) -> Result<(), Error> {
-        for shard in shards {
-            if let (Some(bytes), Some(Restored { slot, state })) =
-                (self.changed.remove(shard), self.shards.get_mut(shard))
-            {
-                let delta = stored(*shard, state.take_delta(*slot));
-                self.log_bytes -= bytes;
-                self.queue(delta)?;
-            }
+    pub(crate) fn checkpoint_shards(&mut self, shards: &[ShardId], workers: Option<&dyn Workers>) -> Result<(), Error> {
+        for group in shards.chunks(if workers.is_some() { DELTAS_AT_ONCE } else { 1 }) {
+            let changed: Vec<(ShardId, usize)> =
+                group.iter().filter_map(|shard| self.changed.remove_entry(shard)).collect();
+            let bytes: usize = changed.iter().map(|(_, bytes)| bytes).sum();
+            self.log_bytes -= bytes;
+
+            let mut lent: Vec<_> = changed.iter().filter_map(|(shard, _)| self.shards.remove_entry(shard)).collect();
+            let encode = |(shard, it): &mut (ShardId, Restored)| stored(*shard, it.state.take_delta(it.slot));
+            let deltas = parallel_map(workers, bytes, None, lent.iter_mut().collect(), encode);
+            self.shards.extend(lent);
+            deltas.into_iter().try_for_each(|delta| self.queue(delta))?;
         }
         self.commit()?;
 

@@ -29,7 +29,7 @@ impl Redaction<'_> {
         match query {
             HistoryQuery::Events(query) => self.names(query.filter.player.iter_mut().chain(&mut query.filter.inbox)),
             HistoryQuery::Ranking(query) => self.names(&mut query.around),
-            HistoryQuery::News(_) => {}
+            HistoryQuery::News(_) | HistoryQuery::NewsOf(..) => {}
         }
     }
 

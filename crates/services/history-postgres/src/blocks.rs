@@ -2,6 +2,7 @@
 
 use crate::pool::Pool;
 use crate::statement::{Statement, altered, only, sql};
+use archive::{Workers, parallel_map};
 use history::store::{Row, Segment, StoredRow};
 use history::{DatabaseError, Error};
 use std::ops::Range;
@@ -14,12 +15,13 @@ const BLOCK: u64 = 128;
 pub(crate) const PARTITION: u64 = 4 * Segment::EVENTS;
 
 /// Stores `rows` from position `start` on.
-pub(crate) fn insert(start: u64, rows: &[Row]) -> Vec<Statement> {
+pub(crate) fn insert(start: u64, rows: &[Row], workers: Option<&dyn Workers>) -> Vec<Statement> {
     let (mut statements, numbered) = (Vec::new(), (start..).zip(rows).collect::<Vec<_>>());
     for partition in numbered.chunk_by(|a, b| a.0 / PARTITION == b.0 / PARTITION) {
         let low = partition[0].0 / PARTITION * PARTITION;
         statements.push(sql("SELECT icefarm_store.add_partition($1, $2)").number(low).number(low + PARTITION));
-        statements.extend(partition.chunk_by(|a, b| a.0 / BLOCK == b.0 / BLOCK).map(insert_block));
+        let blocks = partition.chunk_by(|a, b| a.0 / BLOCK == b.0 / BLOCK).collect();
+        statements.extend(parallel_map(workers, partition.len() * Row::WORK_BYTES, None, blocks, insert_block));
     }
     statements
 }

@@ -200,8 +200,8 @@ impl Store for Database {
     }
 
     fn commit(&self, commit: &Commit<'_>) -> Result<(), Error> {
-        let Commit { head, rows, segments, rankings, epochs, marks } = *commit;
-        let mut statements = blocks::insert(commit.start(), rows);
+        let Commit { head, rows, segments, rankings, epochs, marks, workers } = *commit;
+        let mut statements = blocks::insert(commit.start(), rows, workers);
         statements.extend(segments.iter().map(postings::insert));
         statements.extend(rankings.map_or_else(|| points::count(rows), points::replace));
 
@@ -245,6 +245,10 @@ impl Store for Database {
         let is_delayed = expired > 0 && blocks::expired_partitions(&self.pool, first)? == expired;
         *self.reclaimed() = Some(Reclamation { at: Instant::now(), kept, is_delayed });
         Ok(())
+    }
+
+    fn counts_points(&self) -> bool {
+        true
     }
 
     fn rows(&self, positions: &[u64]) -> Result<Vec<StoredRow>, Error> {

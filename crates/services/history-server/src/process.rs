@@ -22,8 +22,8 @@ use wire::vitals::{HEARTBEAT_INTERVAL, Service, VitalsAsk};
 
 /// Less log than this is replayed without waking another thread.
 const MIN_PARALLEL_BYTES: usize = 16 << 10;
-/// The most memory for chunks.
-const MAX_MEMORY_BYTES: usize = 512 << 20;
+/// The memory for chunks in a process without a limit.
+const DEFAULT_MEMORY_BYTES: usize = 512 << 20;
 /// How long a process that stops tries to release the lease.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -49,10 +49,12 @@ pub async fn run(client: &Client, config: Config, stop: impl Future<Output = ()>
     webhook_file::read(&directory.webhooks_file())?;
 
     let threads = config.threads.or_else(|| std::thread::available_parallelism().ok());
+    // The pool counts the writer as one of its threads, but the writer leaves the jobs to the others.
+    let threads = threads.filter(|threads| threads.get() > 1).map(|threads| threads.saturating_add(1));
     let workers =
         pool::start(threads.unwrap_or(NonZeroUsize::MIN), MIN_PARALLEL_BYTES).map_err(ServiceError::Threads)?;
     let limit = MemoryLimit::of_process();
-    let memory_bytes = limit.chunk_cache(MAX_MEMORY_BYTES).min(MAX_MEMORY_BYTES);
+    let memory_bytes = limit.chunk_cache(DEFAULT_MEMORY_BYTES);
     tracing::info!(memory_limit_mib = limit.mib(), memory_mib = memory_bytes >> 20, threads, "sized");
 
     let heartbeat = Arc::new(Heartbeat::default());

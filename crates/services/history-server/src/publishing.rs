@@ -66,7 +66,10 @@ async fn run_thread(
         }
     };
     let handle = tokio::runtime::Handle::current();
-    blocking(move || handle.block_on(run())).await
+    // Operators and benchmarks find the thread by its name.
+    let thread = std::thread::Builder::new().name("writer".to_owned()).spawn(move || handle.block_on(run()));
+    let thread = thread.expect("like tokio's blocking pool, the service cannot go on without a thread");
+    blocking(move || thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))).await
 }
 
 fn stored_world(shared: &SharedFeed) -> Option<Box<dyn WorldStore>> {

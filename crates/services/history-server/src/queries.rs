@@ -117,7 +117,16 @@ async fn reply<'a>(
                 query.start = PageStart::After(page.next);
                 page.next
             }
-            (HistoryReply::News(news), _) if news.players.as_ref().is_some_and(Vec::is_empty) && may_wait => news.next,
+            (HistoryReply::News(news), HistoryQuery::NewsOf(after, _))
+                if news.next == *after && news.players.is_some() && may_wait =>
+            {
+                news.next
+            }
+            (HistoryReply::News(news), HistoryQuery::News(_))
+                if news.players.as_ref().is_some_and(Vec::is_empty) && may_wait =>
+            {
+                news.next
+            }
             (reply, _) => return (reply, permit),
         };
 
@@ -144,7 +153,8 @@ fn read(shared: &SharedFeed, call: &HistoryCall, refreshes: bool) -> HistoryRepl
 
     let SharedFeed { feed, heartbeat, .. } = shared;
     let result = if refreshes { feed.refresh() } else { Ok(()) }.and_then(|()| match &call.query {
-        HistoryQuery::News(after) => Ok(feed.news(*after).map(HistoryReply::News)),
+        HistoryQuery::News(after) => Ok(feed.news(*after, None).map(HistoryReply::News)),
+        HistoryQuery::NewsOf(after, filter) => Ok(feed.news(Some(*after), Some(filter)).map(HistoryReply::News)),
         HistoryQuery::Ranking(query) => Ok(feed.ranking(*query, heartbeat.now()).map(HistoryReply::Ranking)),
         HistoryQuery::Events(query) => feed.page(query, call.audience).map(|page| page.map(HistoryReply::Events)),
     });

@@ -7,6 +7,7 @@ use crate::news::RecentNews;
 use crate::retention::{self, Retention};
 use crate::scoring::week_of;
 use crate::store::{self, Ages, Commit, Head, Loaded, Rankings, Row, Segment, Store, StoredRow, Tip};
+use archive::Workers;
 use placement::ClusterId;
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -135,13 +136,13 @@ impl Feed {
         Ok(Ranking { entries, players, cursor: epochs.cursor(head.next) })
     }
 
-    /// The players who have news after a position.
-    pub fn news(&self, after: Option<Cursor>) -> Result<News, HistoryFailure> {
+    /// The players who have news after a position, and pass `filter`.
+    pub fn news(&self, after: Option<Cursor>, filter: Option<&wire::NewsFilter>) -> Result<News, HistoryFailure> {
         let State { head, news, epochs, .. } = &*self.read();
         head.source.ok_or(HistoryFailure::Behind)?;
 
         let known = after.filter(|after| after.position <= head.next && epochs.cursor(after.position) == *after);
-        Ok(News { players: known.and_then(|after| news.since(after.position)), next: epochs.cursor(head.next) })
+        Ok(News { players: known.and_then(|after| news.since(after.position, filter)), next: epochs.cursor(head.next) })
     }
 
     /// Makes this process the writer. No other may write any more. After a failed write, call it again.
@@ -159,11 +160,16 @@ impl Feed {
 
     /// Stores `rows` and the changes to `head` atomically, and then shows them to readers.
     pub fn append(&self, head: Head, rows: &[Row]) -> Result<(), Error> {
+        self.append_with(head, rows, None)
+    }
+
+    /// The same, with `workers` that encode and count the events.
+    pub fn append_with(&self, head: Head, rows: &[Row], workers: Option<&dyn Workers>) -> Result<(), Error> {
         let updating = self.lock();
-        self.commit(&updating, head, rows, false)?;
+        self.commit(&updating, head, rows, false, workers)?;
 
         let is_due = self.read().are_rankings_due();
-        if is_due { self.commit(&updating, self.head(), &[], true) } else { Ok(()) }
+        if is_due { self.commit(&updating, self.head(), &[], true, None) } else { Ok(()) }
     }
 
     /// Like [`Feed::append`], for a new base, which has these owners and hides these players.
@@ -176,7 +182,7 @@ impl Feed {
         let updating = self.lock();
         self.write().revise().rebase(owners, hidden);
         let revision = self.read().head.revision;
-        self.commit(&updating, Head { revision, ..head }, gap, true)
+        self.commit(&updating, Head { revision, ..head }, gap, true, None)
     }
 
     /// Makes the week of `now` the current one.
@@ -187,7 +193,7 @@ impl Feed {
 
         let updating = self.lock();
         self.write().revise().enter_week(week_of(now));
-        self.commit(&updating, self.head(), &[], true)
+        self.commit(&updating, self.head(), &[], true, None)
     }
 
     /// The limits that apply where none is chosen.
@@ -203,8 +209,8 @@ impl Feed {
         let first = limits.first_kept(&self.read().ages, &kept, running);
         let mark = limits.due_mark(&self.read().ages, &kept, running);
 
-        if first > self.read().head.ranked {
-            self.commit(&updating, self.head(), &[], true)?;
+        if first > self.read().head.ranked && !self.store.counts_points() {
+            self.commit(&updating, self.head(), &[], true, None)?;
         }
         if first > kept.start || mark.is_some() {
             let head = Head { first, ..self.head() };
@@ -228,19 +234,18 @@ impl Feed {
         mut head: Head,
         rows: &[Row],
         stores_rankings: bool,
+        workers: Option<&dyn Workers>,
     ) -> Result<(), Error> {
         let state = self.read();
         let segments = state.last_segment.as_ref().map(|last| last.completed_by(head.next, rows)).unwrap_or_default();
         head.next += rows.len() as u64;
         head.ranked = if stores_rankings { head.next } else { head.ranked };
         let rankings = stores_rankings.then_some(&state.rankings);
-        self.store.commit(&Commit { rows, segments: &segments, rankings, ..Commit::of(&head) })?;
+        self.store.commit(&Commit { rows, segments: &segments, rankings, workers, ..Commit::of(&head) })?;
         drop(state);
 
         let mut state = self.write();
-        for row in rows {
-            state.push(row);
-        }
+        state.extend(rows, workers);
         (state.head, state.commits) = (head, if stores_rankings { 0 } else { state.commits + 1 });
         Ok(())
     }
@@ -261,7 +266,7 @@ impl Feed {
             let mut state = self.write();
             for StoredRow { position, row, .. } in &rows {
                 if are_valid && *position == state.head.next {
-                    state.push(row);
+                    state.extend(std::slice::from_ref(row), None);
                 }
             }
             Ok(())
@@ -305,7 +310,7 @@ impl State {
         store::scan(store, counted.min(indexed)..head.next, &mut |rows| {
             for StoredRow { position, row, .. } in &rows {
                 if *position >= counted {
-                    rankings.count(row);
+                    rankings.count(std::slice::from_ref(row), None);
                 }
                 if let Some(segment) = &mut last_segment {
                     segment.push(*position, row);
@@ -364,14 +369,16 @@ impl State {
         continues
     }
 
-    /// Takes the next event, which is stored.
-    fn push(&mut self, row: &Row) {
-        self.news.push(self.head.next, &row.event);
-        self.rankings.count(row);
-        if let Some(segment) = &mut self.last_segment {
-            segment.push(self.head.next, row);
+    /// Takes the next events, which are stored.
+    fn extend(&mut self, rows: &[Row], workers: Option<&dyn Workers>) {
+        self.rankings.count(rows, workers);
+        for row in rows {
+            self.news.push(self.head.next, &row.event);
+            if let Some(segment) = &mut self.last_segment {
+                segment.push(self.head.next, row);
+            }
+            self.head.next += 1;
         }
-        self.head.next += 1;
     }
 
     fn are_rankings_due(&self) -> bool {

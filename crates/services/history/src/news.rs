@@ -1,11 +1,14 @@
 //! The players that the latest [news](WorldEvent::is_news) names. Gateways ask for them, so that no player has to wait in a long poll.
 
 use std::collections::{BTreeSet, VecDeque};
+use wire::NewsFilter;
 use wire::history::News;
 use world::{EventKind, WorldEvent};
 
-/// A reply with all of them fits into a request's frame.
-const CAPACITY: usize = 32_768;
+/// About a minute of news from two million players.
+const CAPACITY: usize = 1 << 19;
+/// A reply with this many keys fits into a request's frame.
+const MAX_KEYS: usize = 32_768;
 
 #[derive(Debug)]
 pub(crate) struct RecentNews {
@@ -34,10 +37,12 @@ impl RecentNews {
         }
     }
 
-    /// The keys in the events from `position` on; `None` if some are not kept.
-    pub fn since(&self, position: u64) -> Option<Vec<u32>> {
+    /// The keys in the events from `position` on that pass `filter`; `None` if some are not kept, or they are too many.
+    pub fn since(&self, position: u64, filter: Option<&NewsFilter>) -> Option<Vec<u32>> {
         let recent = self.entries.iter().rev().take_while(|(at, _)| *at >= position).map(|(_, key)| *key);
-        (position >= self.floor).then(|| recent.collect::<BTreeSet<_>>().into_iter().collect())
+        let wanted = recent.filter(|key| filter.is_none_or(|filter| filter.may_contain(*key)));
+        let keys: BTreeSet<u32> = (position >= self.floor).then(|| wanted.collect())?;
+        (keys.len() <= MAX_KEYS).then(|| keys.into_iter().collect())
     }
 }
 
@@ -56,11 +61,14 @@ mod tests {
         let mut news = RecentNews::new(5);
         news.push(5, &event(EventKind::Granted, sid));
         news.push(6, &event(EventKind::Harvested, scrat));
-        assert_eq!([4, 5, 6].map(|at| news.since(at)), [None, Some(vec![News::key(&sid)]), Some(vec![])]);
+        assert_eq!([4, 5, 6].map(|at| news.since(at, None)), [None, Some(vec![News::key(&sid)]), Some(vec![])]);
 
         for position in 7..7 + CAPACITY as u64 {
             news.push(position, &event(EventKind::Granted, scrat));
         }
-        assert_eq!([5, 6].map(|at| news.since(at)), [None, Some(vec![News::key(&scrat)])]);
+        assert_eq!([5, 6].map(|at| news.since(at, None)), [None, Some(vec![News::key(&scrat)])]);
+
+        let of = |player| news.since(6, Some(&NewsFilter::new([News::key(player)].into_iter())));
+        assert_eq!((of(&sid), of(&scrat)), (Some(vec![]), Some(vec![News::key(&scrat)])));
     }
 }

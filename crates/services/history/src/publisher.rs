@@ -111,6 +111,7 @@ impl<'a> Publisher<'a> {
             cluster: self.config.cluster,
             nodes: self.nodes,
             rows: Vec::new(),
+            workers: self.config.workers,
             commit_events: self.config.commit_events,
         };
         let followed = match follower.round(self.nodes, horizon, self.config.workers, &mut sink).await {
@@ -150,7 +151,7 @@ impl<'a> Publisher<'a> {
         let shards = u32::try_from(follower.world().shards().count()).unwrap_or(u32::MAX).max(1);
         let (turn, waited) = (self.config.checkpoint_interval / shards, now.saturating_sub(self.checkpointed));
         let due = (1..=shards).take_while(|count| turn * *count <= waited).last().unwrap_or(0);
-        follower.checkpoint(due as usize)?;
+        follower.checkpoint(due as usize, self.config.workers)?;
         self.checkpointed = if due == shards { now } else { self.checkpointed + turn * due };
 
         self.feed.prune(self.config.retention, now)
@@ -235,6 +236,7 @@ struct Sink<'a> {
     cluster: ClusterId,
     nodes: &'a dyn Nodes,
     rows: Vec<Row>,
+    workers: Option<&'a dyn Workers>,
     commit_events: usize,
     is_head_changed: bool,
 }
@@ -264,19 +266,20 @@ impl EventSink for Sink<'_> {
 
     fn due_flush(&mut self) -> Option<Flush<'_, Error>> {
         (self.rows.len() >= self.commit_events)
-            .then(|| Box::new(|| append(self.feed, &mut self.head, &mut self.rows)) as _)
+            .then(|| Box::new(|| append(self.feed, &mut self.head, &mut self.rows, self.workers)) as _)
     }
 
     fn flush(&mut self) -> Result<(), Error> {
         if std::mem::take(&mut self.is_head_changed) || !self.rows.is_empty() {
-            append(self.feed, &mut self.head, &mut self.rows)?;
+            append(self.feed, &mut self.head, &mut self.rows, self.workers)?;
         }
         Ok(())
     }
 }
 
-fn append(feed: &Feed, head: &mut Head, rows: &mut Vec<Row>) -> Result<(), Error> {
-    feed.append(std::mem::take(head), &std::mem::take(rows))?;
+fn append(feed: &Feed, head: &mut Head, rows: &mut Vec<Row>, workers: Option<&dyn Workers>) -> Result<(), Error> {
+    feed.append_with(std::mem::take(head), rows, workers)?;
+    rows.clear();
     *head = feed.head();
     Ok(())
 }

@@ -2,6 +2,7 @@
 
 use crate::row::Row;
 use crate::scoring::{Points, week_of};
+use archive::{Workers, parallel_map};
 use indexset::BTreeSet as RankedSet;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
@@ -157,15 +158,36 @@ impl Rankings {
         self.restore_order();
     }
 
-    /// Counts an event.
-    pub(crate) fn count(&mut self, row: &Row) {
-        for Points { board, player, amount } in row.points() {
-            let is_hidden = self.hidden.contains(&player);
-            for boards in [&mut self.all_time, self.weeks.entry(row.week()).or_default()] {
-                boards.0[board as usize].add(player, amount, is_hidden);
+    /// Counts events.
+    pub(crate) fn count(&mut self, rows: &[Row], workers: Option<&dyn Workers>) {
+        for run in rows.split_inclusive(|row| row.hides().is_some()) {
+            self.add_points(run, workers);
+            if let Some(last) = run.last() {
+                self.follow_standing(last);
             }
         }
+    }
 
+    /// Each table is a job of its own. In a large world, nearly all the time goes into their cache misses.
+    fn add_points(&mut self, rows: &[Row], workers: Option<&dyn Workers>) {
+        let points: Vec<(u64, Points)> = rows.iter().flat_map(|row| row.points().map(|it| (row.week(), it))).collect();
+        for (week, _) in &points {
+            self.weeks.entry(*week).or_default();
+        }
+
+        let periods =
+            self.weeks.iter_mut().map(|(week, boards)| (Some(*week), boards)).chain([(None, &mut self.all_time)]);
+        let tables = periods.flat_map(|(period, boards)| boards.0.iter_mut().enumerate().map(move |it| (period, it)));
+        parallel_map(workers, points.len() * Row::WORK_BYTES, None, tables.collect(), |(period, (nth, table))| {
+            for &(week, Points { board, player, amount }) in &points {
+                if board as usize == nth && period.is_none_or(|period| period == week) {
+                    table.add(player, amount, self.hidden.contains(&player));
+                }
+            }
+        });
+    }
+
+    fn follow_standing(&mut self, row: &Row) {
         let Some((player, is_hidden)) = row.hides() else { return };
         if is_hidden {
             self.hidden.insert(player);

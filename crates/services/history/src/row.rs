@@ -19,6 +19,9 @@ pub struct Row {
 }
 
 impl Row {
+    /// Encoding or counting an event is about as much work as applying this many bytes of log.
+    pub const WORK_BYTES: usize = 64;
+
     /// Encodes all but the id into `buffer`, which is cleared first.
     pub fn encode_body(&self, buffer: &mut Vec<u8>) {
         codec::encode_into(&(self.time, self.stored, &self.event), buffer);

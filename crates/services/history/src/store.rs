@@ -30,6 +30,11 @@ pub trait Store: Debug + Send + Sync {
     /// Frees some of the space of the events before `first`, which have expired.
     fn reclaim(&self, first: u64) -> Result<(), Error>;
 
+    /// Whether each commit stores the points of its events, so that the rankings never need those events again.
+    fn counts_points(&self) -> bool {
+        false
+    }
+
     /// The events at these ascending positions, except those that are reclaimed.
     fn rows(&self, positions: &[u64]) -> Result<Vec<StoredRow>, Error>;
 
@@ -134,12 +139,14 @@ pub struct Commit<'a> {
     pub epochs: Option<&'a BTreeMap<u64, u64>>,
     /// New marks. If there are any, the earlier marks up to position `head.first` are dropped.
     pub marks: &'a [(u64, u64)],
+    /// The threads that may encode the rows.
+    pub workers: Option<&'a dyn archive::Workers>,
 }
 
 impl<'a> Commit<'a> {
     /// Changes only the head.
     pub fn of(head: &'a Head) -> Self {
-        Self { head, rows: &[], segments: &[], rankings: None, epochs: None, marks: &[] }
+        Self { head, rows: &[], segments: &[], rankings: None, epochs: None, marks: &[], workers: None }
     }
 
     /// The position of the first of `rows`.

@@ -238,7 +238,7 @@ fn subscribe(token: &Verified, ask: &StreamAsk) -> Result<(), String> {
 
 /// Sets the call's audience, by which the history service selects the events.
 fn read_history(token: &Verified, call: &mut HistoryCall) -> Result<(), String> {
-    if matches!(call.query, HistoryQuery::News(_)) {
+    if matches!(call.query, HistoryQuery::News(_) | HistoryQuery::NewsOf(..)) {
         let is_gateway = matches!(token.subject, Subject::Gateway(_));
         return is_gateway.then_some(()).ok_or_else(|| "only a gateway may ask which players have news".to_owned());
     }

@@ -18,6 +18,8 @@ const MAX_CALLS: usize = 4_096;
 const MAX_UNTRUSTED_CALLS: usize = 3_072;
 /// The most calls that wait for one connection, unless it is a gateway's.
 const MAX_CALLS_PER_CLIENT: usize = 64;
+/// The filters in the answer to one poll take at most half of a frame.
+const MAX_FILTERS_PER_POLL: usize = wire::codec::MAX_CLIENT_FRAME / 2 / wire::NewsFilter::MAX_BYTES;
 /// A process that has not polled for this long is gone.
 const PROCESS_TIMEOUT: Duration = Duration::from_secs(3);
 /// A process polls again at once. If it has not for this long, the others get its calls too.
@@ -178,11 +180,16 @@ impl HistoryRelay {
     fn dispatch(&mut self, now: Mono) {
         let open = self.processes.iter().filter(|(_, it)| it.poll.is_some()).map(|(conn, it)| (it.since, *conn));
         for (_, conn) in open.collect::<BTreeSet<_>>() {
-            let (process, mut calls) = (&self.processes[&conn], Vec::new());
+            let (process, mut calls, mut filters) = (&self.processes[&conn], Vec::new(), 0);
             self.unsent.retain(|number| {
                 let Some(waiting) = self.waiting.get_mut(number).filter(|it| it.suits(conn, process)) else {
                     return true;
                 };
+                filters += usize::from(matches!(waiting.call.query, HistoryQuery::NewsOf(..)));
+                if filters > MAX_FILTERS_PER_POLL {
+                    return true;
+                }
+
                 calls.push((*number, waiting.call.clone()));
                 waiting.sent_to.push(conn);
                 // A second process must not wait beyond the deadline.

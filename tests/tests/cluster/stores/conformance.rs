@@ -158,13 +158,13 @@ fn cursors_and_consumers_outlast_their_writer(feed: &Feed) {
 fn a_new_base_corrects_the_land_and_tells_gateways_that_anybody_may_have_news(feed: &Feed) {
     let start = Some(feed.end());
     append(feed, MONDAY, [claim("sid"), harvest("sid", 5), WorldEvent::of(EventKind::Granted, name("scrat"))]);
-    assert_eq!(feed.news(start).unwrap().players, Some(vec![News::key(&name("scrat"))]));
+    assert_eq!(feed.news(start, None).unwrap().players, Some(vec![News::key(&name("scrat"))]));
 
     let gap =
         Row { id: EventId(9), time: Millis(MONDAY), stored: Millis(MONDAY), event: WorldEvent::new(EventKind::Gap) };
     let owners = [(name("manny"), 2), (name("diego"), 3)];
     feed.rebase(feed.head(), &[gap], (owners.into_iter(), [name("diego")].into())).unwrap();
-    assert_eq!(feed.news(start).unwrap().players, None);
+    assert_eq!(feed.news(start, None).unwrap().players, None);
 
     feed.reload().unwrap();
     assert_eq!(

@@ -204,6 +204,7 @@ fn checkpoints_come_through_compactions_a_split_and_a_merge_as_in_a_page_store()
     let part_of =
         |key: &[u8]| [(10, 60), (18, 62)].into_iter().find(|(nth, _)| key_of(*nth) == key).map(|(_, part)| part);
     let share = storage::PageSplit {
+        rule: None,
         homes: &|key| part_of(key).is_none().then(|| (!goes(key), goes(key) || key == [2, 1])),
         cut: &|key, page| [0, 1].map(|side| Some((key_of(part_of(key)? + side), Bytes::copy_from_slice(&page[..900])))),
     };

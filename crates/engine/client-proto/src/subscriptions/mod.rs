@@ -76,6 +76,8 @@ pub(crate) struct Subscriptions {
     next_round: Option<Now>,
     round_deadline: Option<Now>,
     next_retry: Option<Now>,
+    /// When the first of the asks is due that the streams have held back.
+    next_ask: Option<Now>,
 }
 
 impl Subscriptions {
@@ -88,7 +90,7 @@ impl Subscriptions {
         }
 
         let Topic::Tiles(block) = topic else { return self.place(topic, cluster) };
-        self.tiles.insert(block);
+        self.tiles.insert(block, cluster.seed);
         if self.tiles.shares().is_empty() {
             self.next_retry = Some(cluster.now);
         } else {
@@ -119,15 +121,23 @@ impl Subscriptions {
 
     pub fn poll_ask(&mut self, now: Now) -> Option<(NodeId, StreamAsk)> {
         let has_consumed = self.notices.is_empty();
-        self.streams.iter_mut().find_map(|(node, stream)| Some((*node, stream.poll_ask(now, has_consumed)?)))
+        self.next_ask = None;
+        for (node, stream) in &mut self.streams {
+            if let Some(ask) = stream.poll_ask(now, has_consumed) {
+                return Some((*node, ask));
+            }
+            self.next_ask = self.next_ask.into_iter().chain(stream.next_ask()).min();
+        }
+        None
     }
 
     pub fn next_timeout(&self) -> Option<Now> {
-        [self.next_round, self.round_deadline, self.next_retry].into_iter().flatten().min()
+        [self.next_round, self.round_deadline, self.next_retry, self.next_ask].into_iter().flatten().min()
     }
 
     pub fn handle_timeout(&mut self, cluster: Cluster<'_>) {
         let is_due = |at: &mut Now| *at <= cluster.now;
+        self.next_ask.take_if(is_due);
         if self.round_deadline.take_if(is_due).is_some() {
             self.report_freshness();
         }
@@ -142,7 +152,7 @@ impl Subscriptions {
     fn begin_round(&mut self, cluster: Cluster<'_>) {
         let now = cluster.now;
         // The node ends a stream that asks for nothing.
-        self.streams.retain(|_, stream| !stream.is_unused());
+        self.streams.retain(|node, stream| !stream.is_unused() || self.tiles.shares().contains_key(node));
         self.selector.expire(now);
         if self.by_topic.is_empty() && self.streams.is_empty() {
             return;

@@ -178,8 +178,9 @@ impl Subscriptions {
     pub(super) fn place_block(&mut self, block: Block) {
         let topic = Topic::Tiles(block);
         let subscribe = Subscribe { id: self.assign_id(topic), resume: None };
-        for node in self.tiles.shares().keys() {
-            self.streams.entry(*node).and_modify(|stream| stream.subscribe(topic, subscribe));
+        self.tiles.assign(block);
+        for node in self.tiles.nodes_of(block) {
+            self.streams.entry(node).and_modify(|stream| stream.subscribe(topic, subscribe));
         }
     }
 
@@ -190,9 +191,9 @@ impl Subscriptions {
         self.by_id.remove(&id);
         self.unconfirmed.remove(&topic);
 
-        match subscription.source.take() {
-            Some((node, _)) => _ = self.streams.entry(node).and_modify(|stream| stream.unsubscribe(topic)),
-            None => self.streams.values_mut().for_each(|stream| stream.unsubscribe(topic)),
+        let counters = if let Topic::Tiles(block) = topic { Some(self.tiles.nodes_of(block)) } else { None };
+        for node in counters.into_iter().flatten().chain(subscription.source.take().map(|(node, _)| node)) {
+            self.streams.entry(node).and_modify(|stream| stream.unsubscribe(topic));
         }
     }
 

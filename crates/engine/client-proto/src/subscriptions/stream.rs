@@ -8,6 +8,10 @@ use world::Bucket;
 
 /// An ask with this many topics and the largest share fits into a frame.
 const MAX_TOPICS_PER_ASK: usize = 1_024;
+/// New subscriptions cause this many asks in a row, and then one in each interval. A gateway whose players zoom out would otherwise wake
+/// most nodes for each of them.
+const ASK_BURST: u64 = 8;
+const ASK_INTERVAL_MICROS: u64 = 125_000;
 
 /// The shards that one node counts for the tiles.
 pub(super) type Share = Vec<(ShardId, Bucket)>;
@@ -23,6 +27,10 @@ pub(super) struct Stream {
     acknowledged: u64,
     topics: BTreeSet<Topic>,
     unsent: BTreeMap<Topic, Option<Subscribe>>,
+    /// Whether those need an ask of their own. The end of a subscription can wait for the next heartbeat.
+    is_urgent: bool,
+    /// When the asks so far have left the stream its whole burst again.
+    refilled: u64,
     unsent_share: Option<Share>,
     wants_heartbeat: bool,
     /// The stamps of the latest heartbeats that were asked for and answered, and of the first that covers the share.
@@ -53,6 +61,7 @@ impl Stream {
     pub fn subscribe(&mut self, topic: Topic, subscribe: Subscribe) {
         self.topics.insert(topic);
         self.unsent.insert(topic, Some(subscribe));
+        self.is_urgent = true;
     }
 
     pub fn unsubscribe(&mut self, topic: Topic) {
@@ -93,10 +102,20 @@ impl Stream {
         push.seq == self.pushes
     }
 
+    /// When new subscriptions may be sent, if there are any.
+    pub fn next_ask(&self) -> Option<Now> {
+        self.is_urgent.then(|| Now(self.refilled.saturating_sub(ASK_BURST * ASK_INTERVAL_MICROS)))
+    }
+
     /// The next ask. Pushes are acknowledged only once the embedder `has_consumed` their notices.
     pub fn poll_ask(&mut self, now: Now, has_consumed: bool) -> Option<StreamAsk> {
         let consumed = if has_consumed { self.received } else { self.acknowledged };
-        if self.unsent.is_empty() && !self.wants_heartbeat && consumed - self.acknowledged < WINDOW / 4 {
+        if self.next_ask().is_some_and(|at| at <= now) {
+            self.refilled = self.refilled.max(now.0) + ASK_INTERVAL_MICROS;
+        } else if self.unsent.len() < MAX_TOPICS_PER_ASK
+            && !self.wants_heartbeat
+            && consumed - self.acknowledged < WINDOW / 4
+        {
             return None;
         }
 
@@ -107,6 +126,7 @@ impl Stream {
 
         (self.asks, self.acknowledged) = (self.asks + 1, consumed);
         let topics = std::iter::from_fn(|| self.unsent.pop_first()).take(MAX_TOPICS_PER_ASK).collect();
+        self.is_urgent = !self.unsent.is_empty();
         Some(StreamAsk { stream: self.id, seq: self.asks, consumed, topics, share, heartbeat })
     }
 }
@@ -114,4 +134,18 @@ impl Stream {
 /// The time before which everything is included, by a heartbeat's bound.
 pub(super) fn proven(heartbeat: &Heartbeat, bound_ms: Option<u64>) -> Option<Now> {
     heartbeat.asked.checked_sub(bound_ms?.saturating_mul(1_000)).map(Now)
+}
+
+#[test]
+fn subscriptions_share_an_ask_after_a_burst() {
+    let (mut stream, now) = (Stream::new(1), Now(10_000_000));
+    let is_sent_at_once = |nth: &u32| {
+        stream.subscribe(Topic::Chunk(world::ChunkId::new(*nth, 0).unwrap()), Subscribe { id: 1, resume: None });
+        stream.poll_ask(now, true).is_some()
+    };
+    assert_eq!((0..20).filter(is_sent_at_once).count(), 9);
+
+    let due = Now(now.0 + ASK_INTERVAL_MICROS);
+    assert_eq!(stream.next_ask(), Some(due));
+    assert_eq!((stream.poll_ask(due, true).unwrap().topics.len(), stream.next_ask()), (11, None));
 }

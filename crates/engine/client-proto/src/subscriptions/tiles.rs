@@ -5,17 +5,31 @@ use super::stream::Share;
 use crate::timers::Now;
 use paxos::NodeId;
 use placement::ShardId;
-use std::collections::{BTreeMap, BTreeSet};
-use world::{Block, Census};
+use std::collections::BTreeMap;
+use world::{Block, Bucket, Census, WorldSeed, Zoom};
 
-type Parts = BTreeMap<NodeId, BTreeMap<u16, Census>>;
+/// One node's counts, ascending by cell.
+type Part = Vec<(u16, Census)>;
+
+#[derive(Debug, Default)]
+struct Parts {
+    /// The buckets of a block with few chunks; `None` if any shard may have a part.
+    buckets: Option<Vec<Bucket>>,
+    /// The nodes whose shares have a part, each with that part once it has arrived.
+    by_node: BTreeMap<NodeId, Option<Part>>,
+    missing: usize,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Tiles {
     /// Empty while the blocks are subscribed nowhere.
     shares: BTreeMap<NodeId, Share>,
+    /// The node that counts each shard, by the shard's last bucket.
+    by_bucket: BTreeMap<Bucket, NodeId>,
     /// Each share lacks no change from before this time.
-    proven: BTreeMap<NodeId, Now>,
+    proofs: BTreeMap<NodeId, Now>,
+    /// The earliest of those, once every share has one.
+    proven: Option<Now>,
     blocks: BTreeMap<Block, Parts>,
 }
 
@@ -33,33 +47,48 @@ impl Tiles {
         self.blocks.keys().copied()
     }
 
-    pub fn insert(&mut self, block: Block) {
-        self.blocks.insert(block, Parts::new());
+    pub fn insert(&mut self, block: Block, seed: WorldSeed) {
+        let buckets =
+            (block.zoom() < Zoom::CHUNKS).then(|| block.chunks().map(|it| Bucket::of_chunk(seed, it)).collect());
+        self.blocks.insert(block, Parts { buckets, ..Parts::default() });
     }
 
     pub fn remove(&mut self, block: Block) {
         self.blocks.remove(&block);
     }
 
-    /// Replaces the shares. The parts so far would overlap the new ones, and are dropped.
+    /// Replaces the shares. Every block must be [assigned](Self::assign) again.
     pub fn set_shares(&mut self, shares: BTreeMap<NodeId, Share>) {
-        self.shares = shares;
-        self.proven.clear();
-        self.blocks.values_mut().for_each(Parts::clear);
+        self.by_bucket = shares.iter().flat_map(|(node, share)| share.iter().map(|(_, last)| (*last, *node))).collect();
+        (self.shares, self.proven) = (shares, None);
+        self.proofs.clear();
+    }
+
+    /// Drops the parts of `block`, and awaits one from each node whose share overlaps it.
+    pub fn assign(&mut self, block: Block) {
+        let Some(parts) = self.blocks.get_mut(&block) else { return };
+        let counter = |bucket: &Bucket| Some((*self.by_bucket.range(bucket..).next()?.1, None));
+        parts.by_node = match &parts.buckets {
+            Some(buckets) => buckets.iter().filter_map(counter).collect(),
+            None => self.shares.keys().map(|node| (*node, None)).collect(),
+        };
+        parts.missing = parts.by_node.len();
+    }
+
+    /// The nodes to which `block` is assigned.
+    pub fn nodes_of(&self, block: Block) -> impl Iterator<Item = NodeId> {
+        self.blocks.get(&block).into_iter().flat_map(|parts| parts.by_node.keys().copied())
     }
 
     pub fn prove(&mut self, node: NodeId, proven: Now) {
-        self.proven.insert(node, proven);
-    }
-
-    fn proven(&self) -> Option<Now> {
-        self.shares.keys().map(|node| self.proven.get(node).copied()).min().flatten()
+        self.proofs.insert(node, proven);
+        self.proven = self.proofs.values().min().copied().filter(|_| self.proofs.len() == self.shares.len());
     }
 
     /// The blocks that have all their parts, with their proof.
     pub fn freshness(&self) -> Vec<(Block, Now)> {
-        let complete = self.blocks.iter().filter(|(_, parts)| parts.len() == self.shares.len());
-        self.proven().map(|proven| complete.map(|(block, _)| (*block, proven)).collect()).unwrap_or_default()
+        let complete = self.blocks.iter().filter(|(_, parts)| parts.missing == 0);
+        self.proven.map(|proven| complete.map(|(block, _)| (*block, proven)).collect()).unwrap_or_default()
     }
 
     /// Takes cells of the part of `node`. Returns their sums, once every node has sent its part.
@@ -70,29 +99,41 @@ impl Tiles {
         is_whole: bool,
         cells: &[(u16, Census)],
     ) -> Option<TilesUpdate> {
-        let proven = self.proven();
-        let parts = self.blocks.get_mut(&block)?;
-        let part = parts.entry(node).or_default();
-        if is_whole {
-            part.clear();
+        let Parts { by_node, missing, .. } = self.blocks.get_mut(&block)?;
+        let part = by_node.get_mut(&node)?;
+        *missing -= usize::from(part.is_none());
+        match part {
+            Some(part) if !is_whole => cells.iter().for_each(|cell| set(part, *cell)),
+            _ => part.insert(cells.to_vec()).sort_by_key(|(offset, _)| *offset),
         }
-        part.extend(cells.iter().copied());
-        if parts.len() < self.shares.len() {
+        if *missing > 0 {
             return None;
         }
 
-        let offsets: BTreeSet<u16> = if is_whole {
-            parts.values().flat_map(BTreeMap::keys).copied().collect()
+        let parts = by_node.values().flatten();
+        let cells = if is_whole {
+            let mut all: Vec<&(u16, Census)> = parts.flatten().collect();
+            all.sort_by_key(|(offset, _)| *offset);
+            all.chunk_by(|a, b| a.0 == b.0).map(|cell| (cell[0].0, sum(cell.iter().map(|it| it.1)))).collect()
         } else {
-            cells.iter().map(|(offset, _)| *offset).collect()
+            let total = |offset| sum(parts.clone().filter_map(|part| Some(part[find(part, offset).ok()?].1)));
+            cells.iter().map(|&(offset, _)| (offset, total(offset))).collect()
         };
-        let sum =
-            |offset| parts.values().filter_map(|part| part.get(&offset)).fold(Census::NOBODY, |sum, part| sum + *part);
-        Some(TilesUpdate {
-            block,
-            is_whole,
-            cells: offsets.into_iter().map(|offset| (offset, sum(offset))).collect(),
-            proven,
-        })
+        Some(TilesUpdate { block, is_whole, cells, proven: self.proven })
     }
+}
+
+fn find(part: &Part, offset: u16) -> Result<usize, usize> {
+    part.binary_search_by_key(&offset, |(offset, _)| *offset)
+}
+
+fn set(part: &mut Part, cell: (u16, Census)) {
+    match find(part, cell.0) {
+        Ok(at) => part[at] = cell,
+        Err(at) => part.insert(at, cell),
+    }
+}
+
+fn sum(counts: impl Iterator<Item = Census>) -> Census {
+    counts.fold(Census::NOBODY, |sum, count| sum + count)
 }

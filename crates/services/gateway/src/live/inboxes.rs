@@ -1,15 +1,18 @@
 //! Tells this gateway's players that the event feed has news for them. One long poll serves them all.
 
-use client::History;
+use client::{Error, History};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
-use wire::history::News;
+use wire::NewsFilter;
+use wire::history::{Cursor, HistoryFailure, News};
 use world::PlayerName;
 
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// How long the gateway asks for the news of all players after a filter was refused, as the service of version 0.4 does.
+const UNFILTERED_PERIOD: Duration = Duration::from_secs(30);
 /// When all players must read the feed, they are told at this interval on average.
 const SPREAD: Duration = Duration::from_millis(1);
 
@@ -44,15 +47,43 @@ impl Inboxes {
 
     /// Follows the feed for ever.
     pub async fn follow(self, history: History) {
-        let mut after = None;
+        let (mut after, mut filters_from) = (None, Instant::now());
         loop {
-            let news = history.news(after).await.ok();
+            let news = match after.filter(|_| Instant::now() >= filters_from) {
+                None => history.news(after).await.ok(),
+                Some(after) => match self.own_news(after, |filter| history.news_of(after, filter)).await {
+                    Err(Error::History(HistoryFailure::NoService) | Error::Unreachable { .. }) => {
+                        filters_from = Instant::now() + UNFILTERED_PERIOD;
+                        continue;
+                    }
+                    news => news.ok(),
+                },
+            };
             after = news.as_ref().map(|news| news.next);
             self.notify(news);
             if after.is_none() {
+                filters_from = Instant::now();
                 sleep(RETRY_PAUSE).await;
             }
         }
+    }
+
+    /// Waits for the news of the players who have an inbox when the feed grows.
+    async fn own_news<E, F: Future<Output = Result<News, E>>>(
+        &self,
+        after: Cursor,
+        ask: impl Fn(NewsFilter) -> F,
+    ) -> Result<News, E> {
+        let filter = NewsFilter::new(self.lock().open.keys().copied());
+        let mut news = ask(filter.clone()).await?;
+
+        // A player who has come during the wait may have read the feed before it grew.
+        let latecomers: Vec<u32> = self.lock().open.keys().copied().filter(|key| !filter.may_contain(*key)).collect();
+        if news.next != after && !latecomers.is_empty() {
+            let theirs = ask(NewsFilter::new(latecomers.into_iter())).await?;
+            news.players = news.players.zip(theirs.players).map(|(some, more)| [some, more].concat());
+        }
+        Ok(news)
     }
 
     /// `None` means that the service has not answered.
@@ -101,7 +132,20 @@ impl Inbox {
 mod tests {
     use super::*;
     use futures_util::FutureExt;
-    use wire::history::Cursor;
+
+    #[tokio::test]
+    async fn a_gateway_gets_the_news_of_its_own_players_and_of_one_who_comes_during_the_poll() {
+        let (inboxes, names) = (Inboxes::default(), ["sid", "scrat", "diego"].map(|name| name.parse().unwrap()));
+        let (keys, _sid) = (names.each_ref().map(News::key), inboxes.open(&names[0]));
+        let service = |filter: NewsFilter| {
+            inboxes.open(&names[1]);
+            let players = Some(keys.into_iter().filter(|key| filter.may_contain(*key)).collect());
+            std::future::ready(Ok::<_, ()>(News { players, next: Cursor { feed: 1, position: 2 } }))
+        };
+
+        let news = inboxes.own_news(Cursor { feed: 1, position: 1 }, service).await.unwrap();
+        assert_eq!(news.players.unwrap(), keys[..2]);
+    }
 
     #[tokio::test]
     async fn news_wakes_only_its_players_and_an_outage_wakes_all_once() {

@@ -59,6 +59,13 @@ impl TileCache {
 
     /// Takes the counts of some cells or, if `is_whole`, of all. Either way, viewers get only the difference.
     pub fn set(&mut self, is_whole: bool, cells: Vec<(u16, Census)>, bound_ms: Option<u64>) {
+        self.bound_ms = bound_ms;
+        if is_whole && !self.is_known() {
+            self.cells = cells.into_iter().filter(|(_, census)| *census != Census::NOBODY).collect();
+            (self.version, self.floor) = (1, 1);
+            return;
+        }
+
         let emptied = self.cells.keys().take_while(|_| is_whole).map(|offset| (*offset, Census::NOBODY));
         let mut next: BTreeMap<u16, Census> = emptied.collect();
         next.extend(cells);
@@ -69,10 +76,6 @@ impl TileCache {
             if self.is_known() && before.unwrap_or_default() != census {
                 self.dirty.insert(offset);
             }
-        }
-        self.bound_ms = bound_ms;
-        if is_whole && !self.is_known() {
-            (self.version, self.floor) = (1, 1);
         }
     }
 

@@ -32,6 +32,10 @@ use subscription::Change;
 use wire::stream::{Push, StreamAsk, Topic};
 
 const EXPIRY_INTERVAL: Micros = Micros::from_secs(1);
+/// A packet costs more than the updates in it. So each busy stream beyond this many adds a millisecond between the pushes of all, up to a
+/// limit.
+const UNPACED_STREAMS: usize = 32;
+const MAX_GAP: Micros = Micros::from_ms(120);
 
 /// A node's subscriptions, for its metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -62,8 +66,10 @@ impl Marked {
 pub(crate) struct Streams {
     by_conn: BTreeMap<ConnId, Stream>,
     subscribers: BTreeMap<Topic, BTreeSet<ConnId>>,
-    /// The streams that may have something to push.
+    /// The streams that the end of this turn must look at.
     active: BTreeSet<ConnId>,
+    /// When each of the others becomes active, if it has something to push. An outdated entry does no harm.
+    timers: BTreeSet<(Mono, ConnId)>,
     /// The subscriptions that wait for a replica to catch up, or to load a chunk.
     parked: BTreeMap<ShardId, BTreeSet<(ConnId, Topic)>>,
     overview: Overview,
@@ -127,7 +133,7 @@ impl Streams {
     }
 
     pub fn is_idle(&self) -> bool {
-        self.by_conn.is_empty() && self.overview.is_empty()
+        self.by_conn.is_empty() && self.timers.is_empty() && self.overview.is_empty()
     }
 
     pub fn status(&self) -> StreamStatus {
@@ -233,7 +239,7 @@ impl Streams {
 impl Streams {
     pub fn next_tick(&self) -> Option<Mono> {
         let pushes = self.active.iter().filter_map(|conn| self.by_conn.get(conn)?.next_push());
-        pushes.chain(self.overview.has_due().then_some(Mono(0))).min()
+        pushes.chain(self.timers.first().map(|(at, _)| *at)).chain(self.overview.has_due().then_some(Mono(0))).min()
     }
 
     /// The pushes that are due. Counting and pushing may each read about `budget` fields. All replicas must have been stepped.
@@ -258,14 +264,27 @@ impl Streams {
             }
         }
 
+        while let Some(&(at, conn)) = self.timers.first()
+            && at <= now
+        {
+            self.timers.pop_first();
+            self.active.insert(conn);
+        }
+
+        let gap = Micros::from_ms(self.timers.len().saturating_sub(UNPACED_STREAMS) as u64).min(MAX_GAP);
+
         // The stream that has waited longest goes first.
         let mut due = Vec::new();
         self.active.retain(|conn| {
             let Some(stream) = self.by_conn.get_mut(conn) else { return false };
-            stream.schedule(now, self.period_end);
-            let next = stream.next_push();
-            due.extend(next.filter(|at| *at <= now).map(|at| (at, *conn)));
-            next.is_some()
+            stream.schedule(now, self.period_end, gap);
+            let Some(at) = stream.next_push() else { return false };
+            if at <= now {
+                due.push((at, *conn));
+            } else {
+                self.timers.insert((at, *conn));
+            }
+            at <= now
         });
         due.sort_unstable();
 

@@ -24,9 +24,16 @@ pub(super) struct BlockCount {
 }
 
 impl BlockCount {
-    /// The cells in which any replica has an owned field.
-    pub fn offsets(&self) -> BTreeSet<u16> {
-        self.cells.keys().map(|(offset, _)| *offset).collect()
+    /// The sums of the cells in which a shard that `is_shared` has an owned field.
+    pub fn sums(&self, is_shared: impl Fn(ShardId) -> bool) -> Vec<(u16, Census)> {
+        let mut sums: Vec<(u16, Census)> = Vec::new();
+        for (&(offset, _), &part) in self.cells.iter().filter(|((_, shard), _)| is_shared(*shard)) {
+            match sums.last_mut() {
+                Some((last, sum)) if *last == offset => *sum += part,
+                _ => sums.push((offset, part)),
+            }
+        }
+        sums
     }
 
     pub fn sum(&self, offset: u16, is_shared: impl Fn(ShardId) -> bool) -> Census {
@@ -61,7 +68,9 @@ impl Overview {
 
     pub fn watch(&mut self, block: Block) {
         self.blocks.entry(block).or_default().idle_since = None;
-        self.due.insert(block);
+        if self.complete(block).is_none() {
+            self.due.insert(block);
+        }
     }
 
     /// The block, if all replicas have counted it.

@@ -4,7 +4,7 @@ use super::Sources;
 use super::overview::Overview;
 use super::subscription::{Change, Subscription};
 use crate::clock::{Micros, Mono};
-use crate::period::QUIET_AFTER;
+use crate::period::{QUIET_AFTER, end_after};
 use crate::replicas::Replicas;
 use paxos::Slot;
 use placement::ShardId;
@@ -32,13 +32,17 @@ pub(super) struct Stream {
     heard: Mono,
     /// When the due topics are pushed; `None` until [`Stream::schedule`] has seen them.
     next_push: Option<Mono>,
-    busy_until: Mono,
+    /// When the last push with updates left.
+    updated: Option<Mono>,
     subscriptions: BTreeMap<Topic, Subscription>,
     /// The topics by [`Subscription::shard`].
     by_shard: BTreeMap<Option<ShardId>, BTreeSet<Topic>>,
     /// The dirty topics that can be read. They are served round-robin from `cursor`.
     due: BTreeSet<Topic>,
     cursor: Option<Topic>,
+    /// The dirty blocks that wait for the next heartbeat, because changes of tiles were pushed since the last. So a client gets each cell
+    /// about once a second, however busy the land in it is.
+    held_tiles: Option<BTreeSet<Topic>>,
     /// The number of subscriptions that are [behind](Subscription::is_behind).
     behind: usize,
     share: BTreeMap<ShardId, Bucket>,
@@ -91,6 +95,9 @@ impl Stream {
         (self.asks, self.heard, self.next_push) = (ask.seq, now, Some(now));
         self.consumed = ask.consumed.min(self.pushed);
         self.heartbeat = ask.heartbeat.or(self.heartbeat);
+        if self.heartbeat.is_some() {
+            self.due.extend(self.held_tiles.take().into_iter().flatten());
+        }
 
         if let Some(share) = &ask.share {
             self.share = share.iter().copied().collect();
@@ -117,6 +124,9 @@ impl Stream {
         let subscription = self.subscriptions.remove(&topic)?;
         self.behind -= usize::from(subscription.is_behind());
         self.due.remove(&topic);
+        if let Some(held) = &mut self.held_tiles {
+            held.remove(&topic);
+        }
         super::remove_from(&mut self.by_shard, &subscription.shard(), &topic);
         Some(subscription)
     }
@@ -128,7 +138,8 @@ impl Stream {
         let is_source = subscription.shard().map_or_else(|| self.share.contains_key(&shard), |own| own == shard);
         if is_source && subscription.mark(change, before) {
             self.behind += 1;
-            self.due.insert(topic);
+            let may_wait = matches!(topic, Topic::Tiles(_)) && self.heartbeat.is_none();
+            self.held_tiles.as_mut().filter(|_| may_wait).unwrap_or(&mut self.due).insert(topic);
         }
     }
 
@@ -154,20 +165,23 @@ impl Stream {
 
     /// Tries a parked topic again in this turn, before its chunk can be evicted.
     pub fn wake(&mut self, topic: Topic) {
-        if self.subscriptions.get(&topic).is_some_and(Subscription::is_dirty) {
+        let is_held = self.held_tiles.as_ref().is_some_and(|held| held.contains(&topic));
+        if !is_held && self.subscriptions.get(&topic).is_some_and(Subscription::is_dirty) {
             self.due.insert(topic);
             self.next_push = Some(Mono(0));
         }
     }
 
-    /// Sets the time for the changes that this turn has marked.
-    pub fn schedule(&mut self, now: Mono, period_end: Mono) {
+    /// Sets the time for the changes that this turn has marked. A busy stream waits for the end of a period, at least `gap` after its
+    /// last push.
+    pub fn schedule(&mut self, now: Mono, period_end: Mono, gap: Micros) {
         if self.due.is_empty() && self.moved.is_empty() {
             self.next_push = None;
             return;
         }
 
-        self.next_push.get_or_insert(if now < self.busy_until { period_end } else { now });
+        let recent = self.updated.filter(|at| now.since(*at) < QUIET_AFTER);
+        self.next_push.get_or_insert_with(|| recent.map_or(now, |at| end_after(period_end, at.plus(gap))));
     }
 
     /// When the next push is due, if there is something to push and the client has room for it.
@@ -189,6 +203,9 @@ impl Stream {
         {
             let was_behind = subscription.is_behind();
             let update = if let Topic::Tiles(block) = topic {
+                if was_behind {
+                    self.held_tiles.get_or_insert_default();
+                }
                 let count = overview.complete(block).filter(|_| self.is_share_valid);
                 count.map(|count| subscription.take_tiles(count, |shard| self.share.contains_key(&shard)))
             } else {
@@ -215,7 +232,7 @@ impl Stream {
             Push { stream: self.id, seq: self.pushes, updates, moved: std::mem::take(&mut self.moved), heartbeat };
         self.pushed += push.weight();
         if !push.updates.is_empty() {
-            self.busy_until = now.plus(QUIET_AFTER);
+            self.updated = Some(now);
         }
         (Some(push), leftovers)
     }

@@ -5,7 +5,6 @@ use super::overview::BlockCount;
 use paxos::Slot;
 use placement::ShardId;
 use primitives::{ChunkId, Rect};
-use shard::game::Census;
 use std::collections::BTreeSet;
 use wire::accounts::RecordQuery;
 use wire::stream::{Resume, Subscribe, Topic, Update};
@@ -126,11 +125,12 @@ impl Subscription {
     /// The update of a block.
     pub fn take_tiles(&mut self, count: &BlockCount, is_shared: impl Fn(ShardId) -> bool) -> Update {
         let is_whole = self.cells.is_none();
-        let offsets = self.cells.take().unwrap_or_else(|| count.offsets());
-        let cells = offsets.into_iter().map(|offset| (offset, count.sum(offset, &is_shared)));
-
+        let cells = match self.cells.take() {
+            None => count.sums(is_shared),
+            Some(offsets) => offsets.into_iter().map(|offset| (offset, count.sum(offset, &is_shared))).collect(),
+        };
         self.note_sent();
-        Update::Tiles { is_whole, cells: cells.filter(|(_, census)| !is_whole || *census != Census::NOBODY).collect() }
+        Update::Tiles { is_whole, cells }
     }
 
     fn note_sent(&mut self) {

@@ -171,3 +171,22 @@ fn a_block_is_counted_once_for_all_streams_and_only_for_a_share_that_matches() {
         [Push { stream: 3, seq: 1, moved: vec![SHARD], ..Push::default() }]
     );
 }
+
+#[test]
+fn busy_tiles_are_pushed_once_between_two_heartbeats() {
+    let (mut nodes, leader, _) = elected();
+    let fields = nodes.claim(leader, 4);
+    let world = Topic::Tiles(Block::of(Zoom::all().last().unwrap(), fields[0]));
+    let (topics, share) =
+        (vec![(world, Some(Subscribe { id: 1, resume: None }))], Some(vec![(SHARD, Bucket(u16::MAX))]));
+    ask(&mut nodes, leader, StreamAsk { seq: 1, topics, share, ..StreamAsk::default() });
+
+    let abandon = |field| {
+        nodes.command(leader, Command::Abandon { field });
+        pushes(&mut nodes).len()
+    };
+    assert_eq!(fields.into_iter().map(abandon).collect::<Vec<_>>(), [1, 0, 0, 0]);
+
+    let beat = ask(&mut nodes, leader, StreamAsk { seq: 2, heartbeat: Some(2), ..StreamAsk::default() });
+    assert!(beat[0].updates.len() == 1 && beat[0].heartbeat.as_ref().is_some_and(|it| it.lagging.is_empty()));
+}
