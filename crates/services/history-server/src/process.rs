@@ -50,9 +50,9 @@ pub async fn run(client: &Client, config: Config, stop: impl Future<Output = ()>
 
     let threads = config.threads.or_else(|| std::thread::available_parallelism().ok());
     // The pool counts the writer as one of its threads, but the writer leaves the jobs to the others.
-    let threads = threads.filter(|threads| threads.get() > 1).map(|threads| threads.saturating_add(1));
+    let pooled = threads.filter(|threads| threads.get() > 1).map(|threads| threads.saturating_add(1));
     let workers =
-        pool::start(threads.unwrap_or(NonZeroUsize::MIN), MIN_PARALLEL_BYTES).map_err(ServiceError::Threads)?;
+        pool::start(pooled.unwrap_or(NonZeroUsize::MIN), MIN_PARALLEL_BYTES).map_err(ServiceError::Threads)?;
     let limit = MemoryLimit::of_process();
     let memory_bytes = limit.chunk_cache(DEFAULT_MEMORY_BYTES);
     tracing::info!(memory_limit_mib = limit.mib(), memory_mib = memory_bytes >> 20, threads, "sized");
