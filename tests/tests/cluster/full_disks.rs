@@ -104,13 +104,16 @@ fn one_node_alone_refuses_claims_while_its_disk_is_full_also_after_kill_nine_and
     disk.fill_but(0);
     wait_full(&cluster, N1);
     let cli = cluster.cli();
-    let refused = || {
+    let claim = || {
         let refused = cli.words("claim 30980,8190 --as scrat --timeout 2s --json").expect(4);
         let body = refused.json();
-        assert_eq!((&body["outcome"], &body["applied"]), (&"unavailable".into(), &"no".into()), "{body}");
+        assert_eq!(body["outcome"], "unavailable", "{body}");
         assert_eq!((&body["reason"], &body["missing"]), (&"disk_full".into(), &serde_json::json!(["n1"])), "{body}");
         let _ = refused.mentions(&["space", "n1"]);
+        if body["applied"] == "no" { Ok(()) } else { Err(body.to_string()) }
     };
+    // The client retries until its time-out. If a retry is in flight then, the outcome is rightly unknown.
+    let refused = || until("a claim is known not to be applied", LONG, claim);
     refused();
     assert_eq!(cli.json("field 30980,8190 --read eventual", 0)["field"]["owner"], serde_json::Value::Null);
 
