@@ -111,7 +111,7 @@ impl Watcher {
 }
 
 /// Starts an admin job, and waits until it is done.
-async fn job(client: &Client, task: Task) -> Result<(), Failure> {
+pub(super) async fn job(client: &Client, task: Task) -> Result<(), Failure> {
     let DirectoryAnswer::Done(Some(id)) = client.directory(DirectoryAsk::Begin(task)).await? else {
         return Err(NoAnswer(format!("{task:?} is no job")).into());
     };

@@ -9,7 +9,10 @@
 //! | `calls` | what a call adds to the game server and its change |
 //! | `gateway` | claims, farming and reads over HTTP and WebSocket beside the SDK; two builds in turn |
 //! | `crowd` | what a player of the web page costs the servers, and how long it waits |
-//! | `sizing` | the machines for any number of such players (no cluster is started) |
+//! | `sockets` | tens of thousands of such players from several generators, while a node dies |
+//! | `slice` | one server of each kind at its share of millions of them, and the machines that they need |
+//! | `split` | how long the split of a large shard delays claims |
+//! | `sizing` | the disks and the traffic for any number of players (no cluster is started) |
 //! | `viewers` | viewers that watch land through a gateway |
 //! | `fanout` | a gateway's fan-out beside nats-server and Nchan |
 //! | `growth` | what players notice while all nodes are exchanged |
@@ -60,8 +63,11 @@ pub mod rounds;
 pub mod scale;
 pub mod sites;
 pub mod sizing;
+pub mod slice;
 pub mod slow_disk;
 pub mod soak;
+pub mod sockets;
+pub mod split;
 mod table;
 pub mod trades;
 mod verbs;

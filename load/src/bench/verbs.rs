@@ -2,7 +2,8 @@
 
 use super::{
     args, backup, calls, claims, crowd, events, failover, fanout, gateway, growth, memory, partitions, paths, reads,
-    rebuild, regions, restart, rounds, scale, sites, sizing, slow_disk, soak, trades, viewers, workers,
+    rebuild, regions, restart, rounds, scale, sites, sizing, slice, slow_disk, soak, sockets, split, trades, viewers,
+    workers,
 };
 use generator::Failure;
 use generator::crowd::visit;
@@ -45,6 +46,12 @@ pub enum Benchmark {
     Rebuild(args::RebuildArgs),
     /// Exchange all nodes under load: three join, and the first three leave
     Growth(args::GrowthArgs),
+    /// Split a shard with much land or a long journal: how long claims wait, there and in another shard
+    Split(split::SplitArgs),
+    /// 50,000 signed-in players through several gateways and generators, while a node is killed
+    Sockets(sockets::SocketsArgs),
+    /// One node, one gateway and the history service at their shares of a large world, and the machines that it needs
+    Slice(slice::SliceArgs),
     /// Players in every region of an emulated network: claims and reads, beside what the distances allow
     Regions(args::RegionsArgs),
     /// Newcomers settle at suggested sites: their tries, their neighbours, and their towns
@@ -91,6 +98,9 @@ impl Benchmark {
             Self::Rounds(args) => Box::pin(rounds::bench(&args)).await,
             Self::Rebuild(args) => rebuild::bench(&args).await,
             Self::Growth(args) => growth::bench(&args).await,
+            Self::Split(args) => Box::pin(split::bench(&args)).await,
+            Self::Sockets(args) => Box::pin(sockets::bench(&args)).await,
+            Self::Slice(args) => Box::pin(slice::bench(&args)).await,
             Self::Regions(args) => regions::bench(&args).await,
             Self::Calls(args) => Box::pin(calls::bench(&args)).await,
             Self::Sites(args) => Box::pin(sites::bench(&args)).await,

@@ -155,3 +155,23 @@ mod extended {
         assert_eq!(plays_without_errors("--world commons")["layout"], "sites");
     }
 }
+
+#[test]
+#[ignore = "takes a long time"]
+fn small_slices_of_a_node_and_of_a_gateway_are_measured() {
+    let _turn = Cluster::prepare("crowd-slice", SMALL);
+    for (server, players) in [("node", 100), ("gateway", 50)] {
+        let size = if server == "node" { "--nodes 10 --gateways 4" } else { "--gateways 20" };
+        let sample = load(&format!("bench slice --only {server} --players 1000 {size} --seconds 2"));
+        assert!(sample["players"] == players && sample["cores"]["all"].as_f64() > Some(0.0), "{sample}");
+    }
+}
+
+#[test]
+#[ignore = "takes a long time"]
+fn claims_go_on_while_the_store_divides_a_shard_with_a_journal() {
+    let place = Cluster::prepare("crowd-split", SMALL);
+    let size = "--fields 5000 --farm 1 --journal 3000 --nodes 1 --seconds 2";
+    let report = load(&format!("bench split --json {size} --data {}", place.data().display()));
+    assert!(report["longest_ms"]["tested"]["child"].as_f64() > Some(0.0), "{report}");
+}

@@ -88,12 +88,13 @@ pub fn bench(arguments: &[String]) -> Result<(), Failure> {
     };
     let verb = match what.as_str() {
         "claims" | "scale" | "slow-disk" | "reads" | "trades" | "viewers" | "failover" | "restart" | "rebuild"
-        | "backup" | "rounds" | "growth" | "regions" | "sites" | "calls" | "gateway" | "crowd" | "workers" => {
+        | "backup" | "rounds" | "growth" | "regions" | "sites" | "calls" | "gateway" | "crowd" | "workers"
+        | "split" | "sockets" => {
             format!("bench-{what}")
         }
-        "events" => {
+        "events" | "slice" => {
             postgres::provide()?;
-            "bench-events".to_owned()
+            format!("bench-{what}")
         }
         "fanout" => {
             setup::fanout_programs()?;

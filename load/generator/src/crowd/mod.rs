@@ -41,7 +41,7 @@ mod village;
 pub mod visit;
 mod visitor;
 
-pub use village::{Layout, VILLAGERS};
+pub use village::{Layout, VILLAGERS, lay_out, plot};
 
 use crate::population::names::Names;
 use crate::population::rng::Rng;
@@ -92,6 +92,8 @@ pub struct Options {
     pub polls: bool,
     /// A cluster that suggests no sites gets the fixed layout.
     pub layout: Layout,
+    /// Replaces the homes of the fixed layout.
+    pub homes: Option<Vec<(u32, u32)>>,
     pub network: Arc<Network>,
 }
 
@@ -137,9 +139,12 @@ impl Crowd {
             options.layout = Layout::Fixed;
         }
 
-        let fixed_homes = match options.layout {
-            Layout::Sites => Vec::new(),
-            Layout::Fixed => village::lay_out(&TerrainMap::new(WorldSeed(seed)), options.players)?,
+        let fixed_homes = match (options.layout, options.homes.take()) {
+            (Layout::Fixed, Some(homes)) => homes,
+            (Layout::Sites, _) => Vec::new(),
+            (Layout::Fixed, None) => {
+                village::lay_out(&TerrainMap::new(WorldSeed(seed)), options.players, village::SPACING)?
+            }
         };
         Ok(Rc::new(Self {
             names: Names::new(options.seed, 0),

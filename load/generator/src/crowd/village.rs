@@ -14,7 +14,7 @@ pub const VILLAGERS: u32 = 11;
 const CORNER: (u32, u32) = (384, 96);
 /// The width of the settled land, and the distance between villages; in chunks.
 const WIDTH: u32 = 126;
-const SPACING: usize = 3;
+pub const SPACING: usize = 3;
 /// The fields on each side of a plot's middle: what a camp reserves in the commons.
 const PLOT_RADIUS: u32 = 3;
 /// The changes that a village remembers: those of about a minute.
@@ -59,10 +59,10 @@ pub struct Village {
     changes: RefCell<VecDeque<Change>>,
 }
 
-/// The fixed layout: the middle of each player's plot, in villages where all plots can be claimed.
-pub fn lay_out(terrain: &TerrainMap, players: u32) -> Result<Vec<(u32, u32)>, Usage> {
-    let row = |cy| (CORNER.0..CORNER.0 + WIDTH).step_by(SPACING).map(move |cx| (cx, cy));
-    let chunks = (CORNER.1..CHUNKS - 1).step_by(SPACING).flat_map(row);
+/// The fixed layout: the middle of each player's plot, in villages where all plots can be claimed. They are `spacing` chunks apart.
+pub fn lay_out(terrain: &TerrainMap, players: u32, spacing: usize) -> Result<Vec<(u32, u32)>, Usage> {
+    let row = |cy| (CORNER.0..CORNER.0 + WIDTH).step_by(spacing).map(move |cx| (cx, cy));
+    let chunks = (CORNER.1..CHUNKS - 1).step_by(spacing).flat_map(row);
     // A screen around such a home touches two chunks on average, as it does around any field.
     let homes_in = |(cx, cy): (u32, u32)| {
         (0..VILLAGERS).map(move |nth| (cx * CHUNK + 12 + nth % 4 * 8, cy * CHUNK + 8 + nth / 4 * 8))

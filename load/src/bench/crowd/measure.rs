@@ -121,7 +121,7 @@ async fn network(args: &CrowdArgs, cluster: &Cluster, client: &Client, used: &[G
     Network::new(&regions, places, &[cluster.gateways(), &cluster.node_gateways(client).await?].concat()).await
 }
 
-async fn all_arrive(crowd: &Crowd, players: u32) -> Result<(), Failure> {
+pub async fn all_arrive(crowd: &Crowd, players: u32) -> Result<(), Failure> {
     while crowd.arrived() < players {
         let before = crowd.arrived();
         let waited = wait_until("a player arrives", TIMEOUT, async || Ok(crowd.arrived() > before)).await;

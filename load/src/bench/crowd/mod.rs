@@ -18,7 +18,7 @@
 mod args;
 mod claims;
 pub(super) mod footprint;
-mod measure;
+pub(super) mod measure;
 mod meter;
 mod newcomers;
 mod outage;

@@ -3,7 +3,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `plan` | the arithmetic and its assumptions (pure) |
-//! | `tables` | the plans side by side, as `docs/sizing.md` has them |
+//! | `tables` | the plans side by side |
 
 mod plan;
 mod tables;
@@ -73,10 +73,9 @@ mod tests {
     }
 
     #[test]
-    fn the_guide_has_the_tables_of_the_committed_reports() {
+    fn the_reports_of_version_0_4_give_the_same_traffic() {
         let tables = with_defaults(REPORTS).unwrap();
-        let figures = format!("<!-- figures: sizing -->\n{tables}<!-- end of sizing -->");
-        assert!(include_str!("../../../../docs/sizing.md").contains(&figures), "docs/sizing.md must have:\n{figures}");
+        assert!(tables.contains("| to browsers | 3.5 MB/s | 69 MB/s | 690 MB/s |"), "{tables}");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Scales a measured crowd to another number of players. `docs/sizing.md` explains the assumptions.
+//! Scales a measured crowd to another number of players.
 //!
 //! Costs grow with the players, with two exceptions. In a larger cluster a change goes to more gateways, and every node has more peers and
 //! gateways whose heartbeats it answers. Both are counted in packets, each of which costs what one has cost a consensus thread in the run.

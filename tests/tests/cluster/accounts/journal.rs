@@ -193,7 +193,7 @@ mod extended {
 
             let deltas =
                 [Self::delta(SHARD, self.slot, &mut self.land), Self::delta(ShardId(2), self.slot, &mut child)];
-            must(self.pages.split(&deltas[0], &deltas[1], 1, PageSplit { homes: &homes, cut: &cut }));
+            must(self.pages.split(&deltas[0], &deltas[1], 1, PageSplit { rule: None, homes: &homes, cut: &cut }));
             child.journal_len()
         }
 

@@ -28,8 +28,8 @@ const REPORTS: &str = "load/figures/reports.jsonl";
 const TEMPLATES: &str = "load/figures/tables.md";
 /// The pages that have these tables.
 const PAGES: [&str; 2] = ["README.md", "load/PERFORMANCE.md"];
-/// The sizing guide, and the reports from which `icefarm-load sizing` computes it.
-const SIZING: (&str, &str) = ("docs/sizing.md", "load/sizing.jsonl");
+/// The sizing guide, and the measurements from which `bench slice` computes it.
+const SIZING: (&str, &str) = ("docs/sizing.md", "load/slice.json");
 
 /// `figures [RUN ...]`: measures what the present build has no report of yet, and the named runs in any case.
 pub fn run(again: &[String]) -> Result<(), Failure> {
@@ -84,15 +84,15 @@ fn measure(workspace: &Workspace, run: &Run, origin: &Origin) -> Result<Report, 
 fn publish(workspace: &Workspace, mut reports: Vec<Report>) -> Result<(), Failure> {
     let minutes = reports.iter().map(|report| report.seconds).sum::<u64>() / 60;
     reports.sort_by_key(|report| RUNS.iter().position(|run| report.is_of(run)));
-    let (footprints, reports): (Vec<Report>, Vec<Report>) =
-        reports.into_iter().partition(|report| report.command.contains("--footprint"));
+    let (slices, reports): (Vec<Report>, Vec<Report>) = reports.into_iter().partition(|report| report.run == "slice");
     reports::write(&workspace.root.join(REPORTS), &reports)?;
     generate(workspace)?;
 
     let (guide, input) = (workspace.root.join(SIZING.0), workspace.root.join(SIZING.1));
-    let lines: Vec<String> = footprints.iter().map(|report| report.result.to_string() + "\n").collect();
+    let lines: Vec<String> = slices.iter().map(|report| report.result.to_string() + "\n").collect();
     write(&input, lines.concat().as_bytes())?;
-    let tables = capture(Command::new(workspace.program("icefarm-load")).arg("sizing").arg(&input))?;
+    let tables =
+        capture(Command::new(workspace.program("icefarm-load")).args(["bench", "slice", "--from"]).arg(&input))?;
     let text = fill(&read(&guide)?, |_| Ok(tables.clone())).map_err(|problem| malformed(SIZING.0, problem))?;
     write(&guide, text.as_bytes())?;
 

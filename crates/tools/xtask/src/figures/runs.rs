@@ -16,7 +16,7 @@ impl Run {
 }
 
 #[rustfmt::skip]
-pub const RUNS: [Run; 22] = [
+pub const RUNS: [Run; 20] = [
     Run { name: "crowd", arguments: "bench crowd --players 5000" },
     Run { name: "shards", arguments: "bench crowd --shards 4096 --against-shards 64" },
     Run { name: "idle", arguments: "bench crowd --idle --players 8000" },
@@ -36,9 +36,5 @@ pub const RUNS: [Run; 22] = [
     Run { name: "events", arguments: "bench events" },
     Run { name: "slas", arguments: "bench slas" },
     Run { name: "race", arguments: "race --works claims,puts,strong-reads --no-floors --no-cores --rounds 3 --seconds 2" },
-    Run { name: "footprint", arguments: "bench crowd --footprint --nodes 3 --gateways 4 --players 4000" },
-    Run { name: "footprint-zone", arguments: "bench crowd --footprint --nodes 9 --gateways 3 --players 600 --seconds 12 \
-        --regions maps/regions/three.toml --survive zone" },
-    Run { name: "footprint-region", arguments: "bench crowd --footprint --nodes 9 --gateways 3 --players 600 --seconds 12 \
-        --regions maps/regions/three.toml --survive region" },
+    Run { name: "slice", arguments: "bench slice" },
 ];
