@@ -147,6 +147,26 @@ groups:
         annotations:
           summary: "The gateway of {{ $labels.instance }} turns newcomers away"
           runbook: "Overload"
+      - alert: IcefarmMemoryHigh
+        # No `for`: the warning must come before the refusals, and the fault has hysteresis of its own.
+        expr: max(icefarm_process_fault{fault="memory_high"}) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "A node or a gateway has reached 70 % of its memory limit"
+          runbook: "Memory is short"
+      - alert: IcefarmMemoryFull
+        expr: max(icefarm_process_fault{fault="memory_full"}) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "A node or a gateway has reached 80 % of its memory limit: a node's shards refuse new accounts and documents"
+          runbook: "Memory is short"
+      - alert: IcefarmHeavyCallers
+        expr: max(icefarm_process_fault{fault="heavy_callers"}) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Some players or addresses keep exceeding their share: `icefarm admin status` names them"
+          runbook: "Heavy callers"
       - alert: IcefarmFalseReceipt
         expr: increase(icefarm_audit_false_receipts_total[15m]) > 0
         labels: { severity: critical }
