@@ -264,20 +264,32 @@ impl Cluster {
 
     /// Like [`Cluster::raise_rate_limits`], with further `tables` for `live.toml`.
     pub fn reload(&self, tables: &str) -> Result<(), Failure> {
-        let live = format!("{LIVE_TOML}{tables}");
+        self.write_live(&format!("{LIVE_TOML}{tables}"))?;
         for node in self.nodes() {
-            fs::write(self.home(node).join("live.toml"), &live)?;
             self.signal(node, Signal::HUP)?;
-        }
-
-        // The list does not say which gateway has which directory.
-        for nth in 1..=self.gateways.len() {
-            fs::write(self.data().join(format!("g{nth}/live.toml")), &live)?;
         }
         for gateway in &self.gateways {
             harness::signal(gateway.pid, Signal::HUP)?;
         }
         Ok(())
+    }
+
+    /// Restarts the cluster with this `live.toml`, for the keys that are read only at the start.
+    pub fn restart_with(&mut self, live: &str) -> Result<(), Failure> {
+        self.write_live(live)?;
+        self.shut_down()?;
+        self.up()?;
+        self.gateways = self.await_gateways(self.gateways.len())?;
+        Ok(())
+    }
+
+    fn write_live(&self, text: &str) -> std::io::Result<()> {
+        // The list does not say which gateway has which directory.
+        let gateways = (1..=self.gateways.len()).map(|nth| self.data().join(format!("g{nth}")));
+        self.nodes()
+            .map(|node| self.home(node))
+            .chain(gateways)
+            .try_for_each(|home| fs::write(home.join("live.toml"), text))
     }
 
     /// Like [`Cluster::finish`], but kills the servers: draining the gateways and writing checkpoints takes longer than a short run.

@@ -6,6 +6,7 @@
 //! | `profile` | the TOML file that describes a run |
 //! | `protocol` | a player's side of a gateway: connections, requests and answers |
 //! | `crowd` | players who do what the web page does |
+//! | `greedy` | clients beside a crowd that take all they can |
 //! | `population` | scripted players: where they live, when they act, what they own (pure) |
 //! | `gateway_players` | sends scripted players' actions through a gateway instead of the SDK |
 //! | `verify` | checks of receipts, linearizability and wallets |
@@ -29,6 +30,7 @@ pub mod cluster;
 pub mod crowd;
 mod errors;
 mod gateway_players;
+mod greedy;
 pub mod packed;
 pub mod population;
 pub mod profile;

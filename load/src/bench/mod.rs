@@ -23,6 +23,7 @@
 //! | `events` | the delay of events, and the cost of the history service and its queries |
 //! | `rounds` | the rounds of the history service and the archiver in five regions, with few and many shards |
 //! | `soak`, `memory` | whether disk and memory level off, and where |
+//! | `memory_limit` | a node with less memory than documents, and with registrations without end |
 //! | `partitions` | three ways to distribute chunks over shards (no cluster is started) |
 //! | `workers` | one node in this process, with one worker and with several |
 //! | `paths` | the hot pure paths alone: nanoseconds, and instructions for CI |
@@ -50,6 +51,7 @@ mod follower;
 pub mod gateway;
 pub mod growth;
 pub mod memory;
+pub mod memory_limit;
 mod open_loop;
 mod packets;
 pub mod partitions;

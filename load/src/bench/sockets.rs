@@ -22,6 +22,8 @@ use tokio::time::sleep;
 const PLAYERS_PER_PROCESS: u32 = 12_500;
 /// A dozen processes share the cores. With the default limit, the wait for a core would make the gateways refuse newcomers.
 const LAG_LIMIT: &str = "overload_lag_ms = 500\n";
+/// The addresses of one generator. `bind` prefers half of an address's 28,000 ports, and searches long once most of those are taken.
+const SOURCES: u32 = 4;
 const VICTIM: NodeId = NodeId(2);
 /// The seconds after the kill that count as the failover.
 const FAILOVER_S: u64 = 10;
@@ -44,8 +46,8 @@ pub struct SocketsArgs {
     /// The mean seconds after which a watcher pans, zooms out, or leaves and returns
     #[arg(long, value_name = "S", default_value_t = 600, value_parser = value_parser!(u64).range(1..=86_400))]
     move_every: u64,
-    /// The players who arrive in a second of the warm-up, on average; two cores are saturated at 150
-    #[arg(long, value_name = "N", default_value_t = 120, value_parser = value_parser!(u32).range(1..))]
+    /// The players who arrive in a second of the warm-up, on average; two cores are saturated at 120
+    #[arg(long, value_name = "N", default_value_t = 60, value_parser = value_parser!(u32).range(1..))]
     arrivals: u32,
 }
 
@@ -153,12 +155,8 @@ fn generators(args: &SocketsArgs, cluster: &Cluster, folder: &TempDir, flag: &st
     let start = |nth: u32| {
         let mut command = Command::new(std::env::current_exe()?);
         command.arg("run").arg(folder.path().join("sockets.toml")).arg("--cluster").arg(cluster.profile_file());
-        command.args([
-            "--json",
-            flag,
-            &format!("--part={nth}/{}", args.processes()),
-            &format!("--source=127.0.1.{nth}"),
-        ]);
+        command.args(["--json", flag, &format!("--part={nth}/{}", args.processes())]);
+        command.args((1..=SOURCES).map(|source| format!("--source=127.0.{source}.{nth}")));
         command.args(cluster.gateways().iter().map(|gateway| format!("--gateway=http://{}", gateway.http)));
         Ok(Process::spawn("a generator", command.arg("--out").arg(folder.path().join(nth.to_string())))?)
     };

@@ -1,9 +1,9 @@
 //! The list of benchmarks.
 
 use super::{
-    args, backup, calls, claims, crowd, events, failover, fanout, gateway, growth, memory, partitions, paths, reads,
-    rebuild, regions, restart, rounds, scale, sites, sizing, slice, slow_disk, soak, sockets, split, trades, viewers,
-    workers,
+    args, backup, calls, claims, crowd, events, failover, fanout, gateway, growth, memory, memory_limit, partitions,
+    paths, reads, rebuild, regions, restart, rounds, scale, sites, sizing, slice, slow_disk, soak, sockets, split,
+    trades, viewers, workers,
 };
 use generator::Failure;
 use generator::crowd::visit;
@@ -22,13 +22,13 @@ pub enum Benchmark {
     Trades(args::TradesArgs),
     /// Claims, farming and reads over HTTP and WebSocket beside the SDK, and compared with another build
     Gateway(gateway::GatewayArgs),
-    /// Players who do what the web page does: players for each core, memory, and how long they wait
+    /// Players who do what the web page does: players for each core, memory, `memory_limit`, and how long they wait
     Crowd(crowd::CrowdArgs),
     /// The machines, disks and traffic for some number of players, from reports of `bench crowd --footprint --json`
     Sizing(sizing::SizingArgs),
     /// One scripted visit of a player of the crowd; prints the requests of each step as JSON
     Visit(visit::VisitArgs),
-    /// People who watch busy land through one node's WebSocket: memory, CPU, bytes, and how late they see changes
+    /// People who watch busy land through one node's WebSocket: memory, `memory_limit`, CPU, bytes, and how late they see changes
     Viewers(args::ViewersArgs),
     /// A gateway's fan-out beside nats-server and nginx with Nchan: CPU for each delivery, memory for each socket, delay
     Fanout(fanout::FanoutArgs),
@@ -50,6 +50,8 @@ pub enum Benchmark {
     Split(split::SplitArgs),
     /// 50,000 signed-in players through several gateways and generators, while a node is killed
     Sockets(sockets::SocketsArgs),
+    /// One node with little memory: ten times as many documents, a restart, and registrations until it refuses them
+    MemoryLimit(memory_limit::MemoryLimitArgs),
     /// One node, one gateway and the history service at their shares of a large world, and the machines that it needs
     Slice(slice::SliceArgs),
     /// Players in every region of an emulated network: claims and reads, beside what the distances allow
@@ -100,6 +102,7 @@ impl Benchmark {
             Self::Growth(args) => growth::bench(&args).await,
             Self::Split(args) => Box::pin(split::bench(&args)).await,
             Self::Sockets(args) => Box::pin(sockets::bench(&args)).await,
+            Self::MemoryLimit(args) => Box::pin(memory_limit::bench(&args)).await,
             Self::Slice(args) => Box::pin(slice::bench(&args)).await,
             Self::Regions(args) => regions::bench(&args).await,
             Self::Calls(args) => Box::pin(calls::bench(&args)).await,

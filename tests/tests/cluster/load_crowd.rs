@@ -88,3 +88,20 @@ fn newcomers_play_over_tls_only_if_they_trust_the_certificate() {
     assert!(report(&answer)["checked"]["fields"].as_u64() >= Some(4), "{answer:#?}");
     cluster.end();
 }
+
+#[test]
+fn a_crowd_gets_into_a_gateway_that_greedy_clients_have_filled() {
+    const GREEDY: &str = r#"
+        about = "A test."
+        cluster = { nodes = 1, voters = 1, shards = 2 }
+        run = { warm_up = "4s", duration = "4s", timeout = "120s" }
+        crowd = { players = 8, farmers = 1.0, command_every = "1s", greedy = { room = 30, viewers = 1, quic_clients = 2, buyers = 1, key_senders = 1, registrars = 1 } }
+    "#;
+    let place = Cluster::prepare_exclusive("load-crowd-greedy", SMALL);
+    must(fs::write(place.folder().join("greedy.toml"), GREEDY));
+    let _ = load(&place, "run greedy.toml --gateway 127.0.0.1:1").expect(2).mentions(&["a cluster of its own"]);
+
+    let answer = load(&place, "run greedy.toml --json").mentions(&["sockets of address 127.0.1.1"]);
+    assert!(!answer.stderr.contains(": 0 served"), "{}", answer.stderr);
+    assert_eq!(report(&answer)["errors"], serde_json::json!({}));
+}

@@ -15,6 +15,7 @@
 //! | `processes` | starting and stopping `icefarm up` and its nodes |
 //! | `containers` | read-only mounts, empty volumes and limits; the Helm chart and the compose file |
 //! | `slow_clients`, `invalid_frames` | clients that misbehave, and invalid input from the network |
+//! | `shares` | who gives way when connections, memory or the nodes' time run short |
 //! | `node_failures`, `trades` | claims and trades while nodes are killed or paused |
 //! | `partitions`, `regions`, `zones` | links that are cut, emulated distances, and a region that is lost |
 //! | `consistency` | cheers, SLAs and the audit, in a region that is cut off |
@@ -68,6 +69,7 @@ mod releases;
 mod repair;
 mod restored_copies;
 mod self_management;
+mod shares;
 mod slow_clients;
 mod stale_offers;
 mod stores;

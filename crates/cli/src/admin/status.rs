@@ -138,6 +138,7 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
             "warnings": vitals.warnings,
             "time_offset_ms": vitals.time_offset_ms,
             "backup_age_ms": vitals.backup_age_ms,
+            "memory": vitals.memory,
         }))?;
         return check_served(&leaderless, unseen, down.len()).map_err(Failure::json_printed);
     }

@@ -40,7 +40,18 @@ pub fn status_lines(vitals: &api_json::Vitals) -> impl Iterator<Item = String> {
         format!("time    the world's time is {offset} the nodes' clocks, which have been wrong; it closes the gap by 90 min a day")
     });
     let warnings = vitals.warnings.iter().map(|warning| format!("warning {}", text::printable(&warning.to_string())));
-    backup.into_iter().chain(time).chain(warnings)
+    memory_line(vitals).into_iter().chain(backup).chain(time).chain(warnings)
+}
+
+/// The fullest node, with its largest kinds.
+fn memory_line(vitals: &api_json::Vitals) -> Option<String> {
+    let fullest = vitals.memory.iter().max_by_key(|it| it.used_bytes.saturating_mul(10_000) / it.limit_bytes.max(1))?;
+    let mut kinds: Vec<_> = fullest.kinds.iter().collect();
+    kinds.sort_by_key(|(_, bytes)| std::cmp::Reverse(**bytes));
+
+    let kinds: Vec<_> = kinds.iter().take(3).map(|(kind, bytes)| format!("{kind} {}", text::bytes(**bytes))).collect();
+    let [used, limit] = [fullest.used_bytes, fullest.limit_bytes].map(text::bytes);
+    Some(format!("memory  at most {used} of {limit}, on {}: {}", fullest.node, kinds.join(", ")))
 }
 
 /// Such as `2 h ahead of`; `None` if the world's time is that of the clocks.

@@ -55,6 +55,9 @@ fn unavailable_hint(applied: Applied, reason: Reason, missing: &[NodeId], contex
             "nothing was done; free space on the disk of {} (`icefarm admin nodes` says where the data is): the cluster then continues by itself",
             text::list(missing.iter())
         ),
+        (_, Reason::Overloaded) if !missing.is_empty() => {
+            "nothing was done; see \"Memory is short\" in docs/runbook.md".into()
+        }
         (_, Reason::NotLeader) => "leave --from out, or add --read eventual".into(),
         (_, Reason::TooStale | Reason::Behind) => {
             let level = context.level.map_or_else(String::new, |level| format!(" '{level}'"));

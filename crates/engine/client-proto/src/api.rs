@@ -267,7 +267,7 @@ pub enum Reason {
     NoReplica,
     /// There was no answer in time.
     Timeout,
-    /// A queue was full until the operation timed out.
+    /// A queue was full until the operation timed out; or the node that the failure names has no memory for a new account or document.
     Overloaded,
     /// No node that could answer is connected.
     NotConnected,
@@ -387,6 +387,7 @@ impl fmt::Display for Missing<'_> {
         write!(f, "{}{last}", if others.is_empty() { "" } else { " and " })?;
         f.write_str(match (self.0, others.is_empty()) {
             (Reason::DiskFull, _) => ")",
+            (Reason::Overloaded, _) => " has no memory for new accounts or documents)",
             (_, true) => " does not answer)",
             (_, false) => " do not answer)",
         })

@@ -1,11 +1,13 @@
 //! What a node starts from: its settings, and the state recovered from its disk.
 
 use crate::clock::Micros;
+use crate::error::HostError;
 use crate::workers::Workers;
 use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Recovered, Slot};
 use placement::{BootHistory, Founding, KeyId, PeerBoots, PolicyBook, ShardId, ShardInfo, ShardMap, WorldId};
 use primitives::{Cheer, FeatureLevel};
+use shard::Restored;
 use shard::StoredCheckpoint;
 use shard::game::RuleBook;
 use std::collections::BTreeMap;
@@ -94,15 +96,25 @@ pub struct HostConfig {
 
 /// A replica as recovered from disk.
 #[derive(Debug)]
-pub struct RecoveredShard {
+pub struct RecoveredShard<Checkpoint = Restored> {
     /// The shard's row of the map.
     pub info: ShardInfo,
     /// Its log.
     pub recovered: Recovered,
     /// Its checkpoint.
-    pub stored: Option<StoredCheckpoint>,
+    pub stored: Option<Checkpoint>,
     /// How much of another node's checkpoint has been fetched: its slot, and the last key.
     pub staged: Option<(Slot, Bytes)>,
+}
+
+impl RecoveredShard<StoredCheckpoint> {
+    /// Restores the state, and frees the pages. Those of all shards together might not fit into memory beside the states.
+    pub fn restore(self) -> Result<RecoveredShard, HostError> {
+        let Self { info, recovered, stored, staged } = self;
+        let restored = stored.as_ref().map(Restored::new).transpose();
+        let stored = restored.map_err(|source| HostError::Restore { shard: info.shard, source })?;
+        Ok(RecoveredShard { info, recovered, stored, staged })
+    }
 }
 
 /// The boots of this node and of its peers, as stored on its disk.

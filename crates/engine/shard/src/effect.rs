@@ -111,6 +111,10 @@ impl Effects {
         self.0.push_back(effect);
     }
 
+    pub fn heap_bytes(&self) -> usize {
+        self.0.capacity() * size_of::<Effect>()
+    }
+
     pub fn pop(&mut self) -> Option<Effect> {
         let effect = self.0.pop_front();
         if effect.is_none() {

@@ -21,7 +21,7 @@ const VERSIONED: [&str; 1] = ["Head"];
 
 /// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
 /// defaults, so that the first release can still read such values.
-const EXTENDED: [(&str, usize); 39] = [
+const EXTENDED: [(&str, usize); 41] = [
     ("AccountStanding", 3),
     ("Answer", 2),
     ("Answers", 3),
@@ -32,7 +32,9 @@ const EXTENDED: [(&str, usize); 39] = [
     ("Command::Build", 2),
     ("Command::Buy", 2),
     ("ErrandHistory", 3),
+    ("GatewayUpdate", 4),
     ("Health", 5),
+    ("IndexEntry", 3),
     ("LandHead", 4),
     ("Location", 3),
     ("Mechanics", 11),
@@ -138,7 +140,7 @@ fn lines() -> BTreeSet<String> {
         wire::vitals::Service, wire::vitals::VitalsAsk, wire::stream::Topic, wire::stream::Update, land::Backfill,
         wire::gateways::GatewayState, wire::gateways::KeyStep, wire::gateways::GatewaysAsk, wire::gateways::GatewaysAnswer,
         placement::splits::Load, wire::splits::ProfileMessage, wire::splits::SplitState,
-        wire::backup::ShardRead, wire::backup::ShardData,
+        wire::memory::MemoryPressure, wire::backup::ShardRead, wire::backup::ShardData,
         wire::BackupAsk, wire::BackupAnswer, wire::RecoveryAsk, wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
         wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>, primitives::AccessKey, land::PageKey,
         land::PhaseFormat, land::IntentFormat, land::PageFormats,

@@ -34,7 +34,7 @@ fn replica(me: NodeId, voters: &[NodeId], buckets: (Bucket, Bucket), recovered: 
     let quorum = QuorumSystem::majority(voters.clone()).unwrap();
     let info = ShardInfo { shard: ShardId(1), first: buckets.0, last: buckets.1, voters, configuration: 0, read: None };
     let genesis = Genesis { seed: SEED, rules: rules(), buckets };
-    Replica::new(&info, me, genesis, quorum, recovered, None).unwrap()
+    Replica::new(&info, me, genesis, quorum, recovered, None)
 }
 
 /// For elections: no leader is healthy, so any ballot may be joined.

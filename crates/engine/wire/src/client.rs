@@ -377,4 +377,6 @@ pub enum Refusal {
     LeaseExpired,
     /// The data has an intent of a trade whose outcome is not known yet.
     BeingTraded,
+    /// The write would add an account or a document, and this member of the shard has no memory for it. Not applied.
+    MemoryFull(NodeId),
 }

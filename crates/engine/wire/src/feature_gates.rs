@@ -356,6 +356,7 @@ impl Refusal {
             | Self::Invalid { .. }
             | Self::DiskFull => FeatureLevel::FIRST,
             Self::LeaseExpired | Self::BeingTraded => FeatureLevel::SECOND,
+            Self::MemoryFull(_) => FeatureLevel::FIFTH,
         }
     }
 }

@@ -127,6 +127,9 @@ pub struct GatewayUpdate {
     pub roster: Option<RosterExcerpt>,
     /// The cluster's feature level.
     pub level: FeatureLevel,
+    /// Whether the node is saturated. Only a gateway of feature level 5 is told.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_saturated: bool,
 }
 
 /// A request about standalone gateways.

@@ -5,6 +5,7 @@
 //! | [`client`] | the client protocol |
 //! | [`homes`] | the lasting homes, for clients |
 //! | [`directory`], [`policy`], [`upgrade`], [`checksums`], [`vitals`], [`processes`] | operators' requests and reports |
+//! | [`memory`] | a process's reports on its memory |
 //! | [`splits`] | the load of shards that may be split |
 //! | [`gateways`] | the heartbeats of standalone gateways |
 //! | [`accounts`] | actions, their records, and requests for tokens |
@@ -38,6 +39,7 @@ pub mod gateways;
 pub mod history;
 pub mod holdings;
 pub mod homes;
+pub mod memory;
 mod news_filter;
 mod node_runs;
 pub mod peer;

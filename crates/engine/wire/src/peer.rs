@@ -6,6 +6,7 @@
 use crate::accounts::AccessMessage;
 use crate::cheers::CheerMessage;
 use crate::codec::{self, CodecError};
+use crate::memory::MemoryState;
 use crate::splits::ProfileMessage;
 use crate::{Causes, Change, Checksum, Introduction, NodeRuns, NodeVersion, PeerRefusal, Receipt, Roster};
 use bytes::Bytes;
@@ -284,7 +285,7 @@ pub enum PeerMessage {
 }
 
 /// A node's own assessment of whether it can commit writes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Health {
     /// Whether its disk takes writes.
     pub writable: bool,
@@ -297,9 +298,14 @@ pub struct Health {
     /// The version of the receiver's list that the sender has.
     pub acknowledged: Option<u64>,
     /// The child shards that nobody serves, for a receiver of feature level 5 whose disk may be older than their splits.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default)]
     pub unserved_children: Vec<ShardId>,
+    /// Its memory, for a receiver of feature level 5.
+    #[serde(default)]
+    pub memory: MemoryState,
 }
+
+primitives::serialize_trailing!(Health as "Health" { writable, founded, version, served, acknowledged; unserved_children, memory });
 
 /// A node's status report to the controller.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]

@@ -48,11 +48,25 @@ pub enum ProcessFault {
     StaleSeeds,
     /// Queries keep the history's database from dropping expired events.
     RetentionDelayed,
+    /// The process is near its memory limit.
+    MemoryHigh,
+    /// It has no memory for new accounts and documents.
+    MemoryFull,
+    /// Something has run short, and its largest holders had to give way.
+    HeavyCallers,
 }
 
 impl ProcessFault {
     /// All faults.
-    pub const ALL: [Self; 4] = [Self::GameServer, Self::NotServing, Self::StaleSeeds, Self::RetentionDelayed];
+    pub const ALL: [Self; 7] = [
+        Self::GameServer,
+        Self::NotServing,
+        Self::StaleSeeds,
+        Self::RetentionDelayed,
+        Self::MemoryHigh,
+        Self::MemoryFull,
+        Self::HeavyCallers,
+    ];
 
     /// The kind of its warning, and its label in metrics.
     pub fn word(self) -> &'static str {
@@ -61,6 +75,9 @@ impl ProcessFault {
             Self::NotServing => "gateway_not_serving",
             Self::StaleSeeds => "gateway_seeds_stale",
             Self::RetentionDelayed => "retention_delayed",
+            Self::MemoryHigh => "memory_high",
+            Self::MemoryFull => "memory_full",
+            Self::HeavyCallers => "heavy_callers",
         }
     }
 }

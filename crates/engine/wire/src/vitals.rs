@@ -1,5 +1,6 @@
 //! What a node knows about the health of its cluster beyond the shards: clocks, keys, and the services that run beside the nodes.
 
+use crate::memory::MemoryReport;
 use crate::processes::{ProcessKind, ProcessReport, ProcessSummary};
 use crate::splits::HotSpot;
 use paxos::NodeId;
@@ -105,6 +106,8 @@ pub struct Deployment {
     pub risks: PlacementRisks,
     /// The node itself, and the processes that report to it.
     pub processes: ProcessSummary,
+    /// The node's memory.
+    pub memory: MemoryReport,
 }
 
 /// What a single loss would do to the shards.

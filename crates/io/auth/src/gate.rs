@@ -156,6 +156,13 @@ impl Gate {
         self.read().check_player(player)
     }
 
+    /// An estimate of the memory that the records of the access list take.
+    pub fn access_bytes(&self) -> usize {
+        let rules = self.read();
+        rules.standings.capacity() * size_of::<(PlayerName, PackedStanding)>()
+            + rules.revoked.capacity() * size_of::<(TokenId, u64, Option<Expiry>)>()
+    }
+
     /// The standing of `player`, as far as this node knows.
     pub fn standing(&self, player: PlayerName) -> Standing {
         self.read().standing(player)

@@ -23,6 +23,7 @@ mod pipeline;
 mod player;
 mod profile;
 mod profile_file;
+mod redaction;
 mod service;
 mod session_check;
 mod sites;
@@ -45,6 +46,8 @@ pub use history::{History, Subscription};
 pub use pipeline::{Completion, Completions, Job, Submitter};
 pub use player::{Following, Player, PlayerReport, ProgressReport, Reply, Submission};
 pub use profile::{NodeEntry, Profile, ProfileError};
+#[doc(hidden)]
+pub use redaction::{Deletions, Redaction};
 pub use service::{AccountInfo, AuditEntry, AuditQuery, Export, Keyed, Login, Omission, PlayerHistory, Score, Service};
 pub use sites::{ChunkHome, Site, SiteQuery};
 pub use status::{NodeState, NodeStatus, ShardStatus, Shards};

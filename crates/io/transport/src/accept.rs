@@ -12,17 +12,38 @@ use crate::quic;
 use paxos::NodeId;
 use primitives::FeatureLevel;
 use quinn::{Connection, Incoming, RecvStream, SendStream};
+use std::collections::HashMap;
+use std::net::IpAddr;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
+/// The last quarter of the handshakes is for addresses that have fewer than this under way.
+const SCARCE_HANDSHAKES_PER_ADDRESS: usize = 16;
+
 /// Takes connections until the endpoint closes.
 pub(crate) async fn accept_loop(shared: Arc<Shared>) {
+    // Each handshake holds a reference to the entry of its address.
+    let mut by_address = HashMap::<IpAddr, Arc<()>>::new();
+
     while let Some(incoming) = shared.endpoint.accept().await {
-        if let Ok(permit) = shared.handshakes.clone().try_acquire_owned() {
-            tokio::spawn(serve(shared.clone(), incoming, permit));
+        let is_scarce = shared.handshakes.available_permits() < shared.limits.handshakes / 4;
+        if is_scarce && !incoming.remote_address_validated() {
+            // A sender that never answers, perhaps because its address is forged, must not take the last permits.
+            let _ = incoming.retry();
+            continue;
+        }
+
+        if by_address.len() > 2 * shared.limits.handshakes {
+            by_address.retain(|_, entry| Arc::strong_count(entry) > 1);
+        }
+        let entry = by_address.entry(incoming.remote_address().ip()).or_default();
+        let has_share = !is_scarce || Arc::strong_count(entry) <= SCARCE_HANDSHAKES_PER_ADDRESS;
+
+        if has_share && let Ok(permit) = shared.handshakes.clone().try_acquire_owned() {
+            tokio::spawn(serve(shared.clone(), incoming, (permit, entry.clone())));
         } else {
             shared.counters.refused.add(1);
             incoming.refuse();
@@ -36,7 +57,7 @@ enum Remote {
     Client,
 }
 
-async fn serve(shared: Arc<Shared>, incoming: Incoming, permit: OwnedSemaphorePermit) {
+async fn serve(shared: Arc<Shared>, incoming: Incoming, permit: (OwnedSemaphorePermit, Arc<()>)) {
     let remote = incoming.remote_address();
     let accepted = timeout(shared.tuning.handshake, handshake(&shared, incoming)).await;
     drop(permit);

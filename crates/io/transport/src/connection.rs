@@ -38,6 +38,10 @@ pub(crate) const MAX_BULK_STREAMS: u8 = 4;
 const BULK_PRIORITY: i32 = -1;
 
 impl Link {
+    pub(crate) fn unsent_bytes(&self) -> usize {
+        self.outbox.bytes()
+    }
+
     pub(crate) fn new(connection: Connection, queue: usize, max_frame: usize, stall: Option<Duration>) -> Arc<Self> {
         Arc::new(Self {
             connection,

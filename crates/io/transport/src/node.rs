@@ -442,6 +442,22 @@ impl Transport {
         }
     }
 
+    /// Like [`Transport::close_client`], but drops what has yet to be sent.
+    pub fn abort_client(&self, conn: ConnId, reason: &str) {
+        if let Some(link) = self.shared().clients().get(&conn) {
+            link.close_now(CloseCode::Requested, reason);
+        }
+    }
+
+    /// The QUIC clients for which frames wait, each with their size.
+    pub fn unsent_bytes(&self) -> Vec<(ConnId, usize)> {
+        let unsent = |(conn, link): (&ConnId, &ClientLink)| {
+            let ClientLink::Quic(link) = link else { return None };
+            Some((*conn, link.unsent_bytes())).filter(|(_, bytes)| *bytes > 0)
+        };
+        self.shared().clients().iter().filter_map(unsent).collect()
+    }
+
     /// What is known about every peer.
     pub fn peers(&self) -> Vec<PeerStatus> {
         self.shared().peers().into_iter().map(|(node, peer)| peer.status(node)).collect()

@@ -62,6 +62,10 @@ impl Outbox {
         Self { queue: Mutex::default(), ready: Notify::new(), limit, max_frame }
     }
 
+    pub(crate) fn bytes(&self) -> usize {
+        self.lock().bytes
+    }
+
     /// Queues a frame, or returns why not. Never waits.
     pub(crate) fn push(&self, frame: Bytes) -> Result<(), Refused> {
         let len = u32::try_from(frame.len()).ok().filter(|_| frame.len() <= self.max_frame).ok_or(Refused::TooLarge)?;

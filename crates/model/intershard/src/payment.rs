@@ -11,7 +11,7 @@ pub struct Payment {
     pub from: Bucket,
     /// The player whose wallet it goes to.
     pub player: PlayerName,
-    /// Counts the payments from this bucket to this player, from 1.
+    /// Rises with each payment from this bucket to this player. It is never 0.
     pub seq: u64,
     /// How many acorns.
     pub amount: Acorns,

@@ -32,7 +32,7 @@ pub use formats::{IntentFormat, PageFormats, PhaseFormat};
 pub use land::Land;
 pub use land::actions::ActionEffects;
 pub use land::audit::{ChunkAudit, audit};
-pub use land::cache::Readiness;
+pub use land::cache::{Readiness, Rows};
 pub use land::reconcile::{
     Discrepancy, Reconciliation, WorldPart, chunks_in_trades, players_with_half_a_change, rebuild_estate_index,
     reconcile,
@@ -40,4 +40,5 @@ pub use land::reconcile::{
 pub use land::trades::Decided;
 pub use page::{Backfill, LazyPage, PageError, PageFault, PageKey, SegmentId};
 pub use parts::journal::SegmentHalves;
+pub use parts::paged_table::ROWS_EVICTED_SINCE;
 pub use totals::{Imbalance, Totals};

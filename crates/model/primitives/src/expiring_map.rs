@@ -202,6 +202,11 @@ impl ExpiringMap {
         self.segments.len()
     }
 
+    /// An upper bound of the size of its entries.
+    pub fn value_bytes(&self) -> usize {
+        self.segments.len() * SEGMENT_BYTES
+    }
+
     /// About how much memory the map takes.
     pub fn heap_bytes(&self) -> usize {
         self.positions.heap_bytes(|_| 0) + self.segments.values().map(|segment| segment.bytes.capacity()).sum::<usize>()

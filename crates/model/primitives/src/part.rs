@@ -23,7 +23,7 @@ pub trait Part<K: KeySpace>: Sized {
     /// Writes or deletes every page that has changed since the last call.
     fn drain_changes(&mut self, pages: &mut PageWriter<'_, K>);
 
-    /// The part's pages and memory. This may visit every entry.
+    /// The part's pages and memory. Every scrape of the metrics asks, so this must not visit every entry.
     fn size(&self) -> Size;
 
     /// Moves out what belongs to the child shard. All changes must have been drained, because the store divides the pages.
@@ -43,7 +43,7 @@ pub trait Part<K: KeySpace>: Sized {
 /// The size of a [`Part`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Size {
-    /// Its pages in the store, once its changes are written.
+    /// Its pages in the store, once its changes are written. A paged table counts only those that are loaded.
     pub pages: usize,
     /// An estimate of its memory.
     pub bytes: usize,
@@ -67,6 +67,12 @@ impl Sum for Size {
 pub const fn btree_bytes<T>(len: usize) -> usize {
     const NODE_OVERHEAD: usize = 16;
     len * (size_of::<T>() * 4 / 3 + NODE_OVERHEAD)
+}
+
+/// Like [`btree_bytes`], for a tree that may be smaller than its first node.
+pub fn small_btree_bytes<T>(len: usize) -> usize {
+    const NODE_CAPACITY: usize = 11;
+    btree_bytes::<T>(len).max(len.min(1) * NODE_CAPACITY * size_of::<T>())
 }
 
 /// Where a shard is split.

@@ -12,6 +12,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 const BLOCK: usize = 256;
 /// About as many cache misses as a core can have in flight.
 const PREFETCH_GROUP: usize = 16;
+/// The most values that an estimate of the memory visits.
+const SAMPLES: usize = 256;
 
 /// A key of a [`SeededMap`].
 pub trait Key: Copy + Ord {
@@ -190,10 +192,11 @@ impl<K: Key, V> SeededMap<K, V> {
         self.entries.into_sorted()
     }
 
-    /// About how much memory the map takes, given what each value has on the heap.
+    /// About how much memory the map takes, given what each value has on the heap. A large map is sampled.
     pub fn heap_bytes(&self, of_value: impl Fn(&V) -> usize) -> usize {
-        let entries = self.entries.iter().map(|(_, value)| size_of::<(K, V)>() + of_value(value));
-        self.index.allocation_size() + entries.sum::<usize>()
+        let stride = self.len() / SAMPLES + 1;
+        let sampled: usize = (0..self.entries.len()).step_by(stride).map(|at| of_value(&self.entries.get(at).1)).sum();
+        self.index.allocation_size() + self.len() * size_of::<(K, V)>() + sampled * stride
     }
 
     /// A map of `entries`, whose keys must differ.

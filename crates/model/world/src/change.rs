@@ -204,11 +204,22 @@ impl Change {
     #[doc(hidden)]
     #[must_use]
     pub fn digested(&self) -> Self {
+        self.with_values(Json::digest)
+    }
+
+    /// The change with the same placeholder for each value. A reader could guess a short value from its digest.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn masked(&self) -> Self {
+        self.with_values(|_| Json::placeholder())
+    }
+
+    fn with_values(&self, replacement: impl Fn(&Json) -> Json) -> Self {
         let mut change = self.clone();
         let of_field = change.field.iter_mut().flat_map(|part| &mut part.documents);
         for value in change.documents.iter_mut().chain(of_field).filter_map(|edit| edit.value.as_mut()) {
             if !value.is_null() {
-                *value = value.digest();
+                *value = replacement(value);
             }
         }
         change

@@ -58,6 +58,11 @@ impl Json {
         is_compact.then_some(()).ok_or_else(|| InvalidJson::Syntax("it has whitespace".to_owned()))
     }
 
+    /// The empty string.
+    pub(crate) fn placeholder() -> Self {
+        Self("\"\"".into())
+    }
+
     /// A hash of the value, as a string. It is not keyed, so a value from a small set can be guessed.
     pub(crate) fn digest(&self) -> Self {
         Self(format!("\"{:032x}\"", xxhash_rust::xxh3::xxh3_128(self.0.as_bytes())).into())

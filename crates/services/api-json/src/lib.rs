@@ -57,4 +57,4 @@ pub use sites::{HomeAnswer, SitesAnswer, site_terrain};
 pub use splits::Splits;
 pub use tiles::{TilesAnswer, tile_row};
 pub use trade::{Coordinates, Goods, Trade, TradeAnswer, TradesAnswer};
-pub use vitals::{Vitals, Warning};
+pub use vitals::{NodeMemory, Vitals, Warning};

@@ -25,6 +25,21 @@ pub struct Vitals {
     pub time_offset_ms: i64,
     /// The age of the last restore point, if the nodes know of one.
     pub backup_age_ms: Option<u64>,
+    /// The memory of each node.
+    pub memory: Vec<NodeMemory>,
+}
+
+/// The account of a node's memory.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct NodeMemory {
+    /// The node.
+    pub node: String,
+    /// What the node may use.
+    pub limit_bytes: u64,
+    /// What counts against that limit.
+    pub used_bytes: u64,
+    /// Estimates by kind, as in `icefarm_memory_bytes`.
+    pub kinds: BTreeMap<String, u64>,
 }
 
 /// A problem, and its remedy.
@@ -32,7 +47,8 @@ pub struct Vitals {
 pub struct Warning {
     /// `service_down`, `service_stalled`, `webhook_failing`, `rotation_unfinished`, `stale_keys`, `clock_off`, `replicas_differ`,
     /// `hot_spot`, `partition`, `gateway_down`, `gateway_not_serving`, `gateway_seeds_stale`, `game_server_failing`, `retention_delayed`,
-    /// `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect` or `unknown`. Later versions may add more.
+    /// `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect`, `memory_high`, `memory_full`, `heavy_callers` or `unknown`.
+    /// Later versions may add more.
     kind: &'static str,
     /// The service, webhook, key, node, shard, place or setting.
     about: String,
@@ -71,10 +87,17 @@ impl Vitals {
         warnings.extend(KeyKind::ALL.into_iter().filter(is_rotating).map(Warning::rotation_unfinished));
 
         let views = nodes.iter().filter_map(|(node, vitals)| Some((*node, vitals.deployment.as_deref()?)));
+        let memory = views.clone().map(|(node, vitals::Deployment { memory, .. })| NodeMemory {
+            node: node.to_string(),
+            limit_bytes: memory.limit,
+            used_bytes: memory.used,
+            kinds: memory.kinds.clone(),
+        });
         warnings.extend(Views(views.collect()).warnings(&down));
 
         Self {
             warnings,
+            memory: memory.collect(),
             time_offset_ms: nodes.values().map(|vitals| vitals.log_offset_ms).max().unwrap_or(0),
             backup_age_ms: nodes.values().filter_map(|vitals| vitals.backup_age_ms).min(),
         }

@@ -6,7 +6,7 @@ use crate::parallel::parallel_map;
 use crate::world_store::{WorldStore, delta_of};
 use bytes::Bytes;
 use host::Workers;
-use land::{Land, LazyPage, WorldPart};
+use land::{Land, LazyPage, PageKey, WorldPart};
 use paxos::{Configuration, Slot, Value};
 use placement::{MergedShards, ShardId};
 use shard::game::Game;
@@ -199,6 +199,38 @@ impl Replay {
         missing.sort_unstable();
         missing.dedup();
         missing.chunks(PAGES_PER_READ).try_for_each(|wanted| self.load_pages(wanted))
+    }
+
+    /// Loads the rows that the pending errands need at both ends.
+    pub(crate) fn load_rows_of_errands(&mut self) -> Result<(), Error> {
+        let ranges = self.ranges();
+        let holder = |bucket| Some(ranges.get(ranges.partition_point(|(_, (_, last))| *last < bucket))?.0);
+
+        let mut wanted = Vec::new();
+        for land in self.lands() {
+            for errand in land.errands_after(None) {
+                let documents = LazyPage::Documents(errand.id.player);
+                let pages = land.rows_for_errand(&errand).into_iter().flatten().chain([documents]);
+                wanted.extend(pages.filter_map(|page| Some((holder(page.key().bucket(land.seed())?)?, page))));
+            }
+        }
+        self.load_missing(wanted)
+    }
+
+    /// Loads every activity and every history of errands, which are the evidence for a reconciliation.
+    pub(crate) fn load_evidence(&mut self) -> Result<(), Error> {
+        self.commit()?;
+        for (shard, _) in self.ranges() {
+            let stored = self.pages.load(&[shard])?.into_iter().flatten().flat_map(|found| found.prefixes);
+            let pages = stored.filter_map(|(key, _)| LazyPage::of(PageKey::from_bytes(&key).ok()?));
+            let evidence = pages.filter(|page| matches!(page, LazyPage::Activity(_) | LazyPage::History(..)));
+            self.load_missing(evidence.map(|page| (shard, page)).collect())?;
+
+            if let Some(game) = self.get_mut(shard)?.state.game_mut() {
+                game.land_mut().note_evidence_loaded();
+            }
+        }
+        self.load_rows_of_errands()
     }
 
     /// Marks the shard as changed by this much log.

@@ -2,7 +2,7 @@
 
 use crate::error::Error;
 use bytes::Bytes;
-use land::{LazyPage, PageKey};
+use land::LazyPage;
 use placement::{Membership, ShardId};
 use storage::{CheckpointDelta, PageSplit, Pages, ShardPages};
 use wire::peer::SnapshotPart;
@@ -38,7 +38,7 @@ pub trait WorldStore {
     /// The shards that have a checkpoint, ascending.
     fn shards(&self) -> Result<Vec<ShardId>, Error>;
 
-    /// Each shard's checkpoint, with the [needed](PageKey::needed) prefix of each lazy page.
+    /// Each shard's checkpoint, with the [needed](LazyPage::needed) prefix of each lazy page.
     fn load(&self, shards: &[ShardId]) -> Result<Vec<Option<ShardPages>>, Error>;
 
     /// Each of these pages.
@@ -97,7 +97,7 @@ impl<P: Pages> WorldStore for P {
     }
 
     fn load(&self, shards: &[ShardId]) -> Result<Vec<Option<ShardPages>>, Error> {
-        shards.iter().map(|shard| Ok(Pages::load(self, *shard, PageKey::needed)?)).collect()
+        shards.iter().map(|shard| Ok(Pages::load(self, *shard, LazyPage::needed)?)).collect()
     }
 
     fn lazy_pages(&self, wanted: &[(ShardId, LazyPage)]) -> Result<Vec<Option<Bytes>>, Error> {

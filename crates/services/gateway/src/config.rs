@@ -65,6 +65,10 @@ pub struct ReloadableSettings {
     pub certificate: Option<CertificateFiles>,
     /// The most commands that a player may give in a second.
     pub commands_per_s: u32,
+    /// Whether the operator has chosen that rate, which then holds over QUIC too.
+    pub is_command_rate_set: bool,
+    /// The memory that the process may use, in bytes.
+    pub memory_limit: usize,
     /// The most requests that one address may make in a second.
     pub requests_per_s: u32,
     /// Proxies that are trusted to name the caller's address.

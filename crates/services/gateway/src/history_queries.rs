@@ -2,13 +2,18 @@
 
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::shutdown_signalled;
+use crate::shares::CallerId;
+use crate::shares::Permit;
 use crate::state::AppState;
 use auth::{Permission, Subject, Verified};
 use client::History;
+use futures_util::future::OptionFuture;
 use wire::history::{Audience, Cursor, EventFilter, EventQuery, MAX_EVENTS, MAX_WAIT_MS, PageStart};
 use world::{EventKind, PlayerName};
 
 const DEFAULT_EVENTS: u32 = 100;
+/// Those of players and the public. They leave room in a node's relay for queries that do not wait.
+pub const MAX_LONG_POLLS: usize = 2_560;
 
 /// The history as `audience` may read it.
 pub fn history(app: &AppState, audience: Audience, sync: bool) -> Result<History, Problem> {
@@ -29,13 +34,20 @@ pub fn audience(token: Option<&Verified>) -> Result<Audience, Problem> {
 /// Reads a page of events for the holder of `token`.
 pub async fn page(
     app: &AppState,
+    caller: CallerId,
     token: Option<&Verified>,
     query: EventQuery,
     sync: bool,
 ) -> Result<api_json::EventsAnswer, Problem> {
     let audience = audience(token)?;
     let (history, mut stopping) = (history(app, audience, sync)?, app.stopping.clone());
+    let caller = if let Audience::Player(player) = audience { CallerId::Player(player) } else { caller };
+    let displaced = || Problem::displaced("long polls");
+    let is_shared = query.wait_ms > 0 && audience != Audience::Trusted;
+    let mut permit = is_shared.then(|| app.long_polls.take(caller).ok_or_else(displaced)).transpose()?;
+
     let mut page = tokio::select! {
+        Some(()) = OptionFuture::from(permit.as_mut().map(Permit::revoked)) => return Err(displaced()),
         page = history.page(query) => page?,
         () = shutdown_signalled(&mut stopping) => return Err(Problem::stopping()),
     };

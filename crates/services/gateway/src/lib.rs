@@ -26,11 +26,11 @@
 //! | `handover` | the schedule for closing WebSockets before a shutdown |
 //! | [`outbound`] | the HTTP client for other people's servers |
 //! | `protocol` | WebSocket messages and problem details |
+//! | [`shares`] | who gives way when something runs short |
 //! | `server` | the HTTP server: listener, connection limits, TLS, request ids and timing |
 //! | `access` | tokens, login providers, rate limits, load shedding |
 //! | `cluster` | the SDK client, reads, idempotency, peer gateways, the consistency audit |
 //! | `live` | streams land, cheers, documents and news to viewers |
-//! | `redaction` | hides the names of deleted players |
 //! | `game_server` | signed requests to a studio's own server |
 //! | `state` | the state that all requests share |
 //! | `accounts` | registration, logins, credentials and deletion |
@@ -52,13 +52,13 @@ mod live;
 mod meters;
 pub mod outbound;
 mod protocol;
-mod redaction;
 mod routes;
 pub mod server;
+pub mod shares;
 mod startup;
 mod state;
 
-pub use access::rate_limits::{RateLimit, payload_cost};
+pub use access::rate_limits::{KeyedLimit, payload_cost};
 pub use cluster::link::{Link, LinkConfig};
 pub use cluster::tap::{NodeTap, OperatorNote, Tap, Unconfirmed, tap};
 pub use config::{
@@ -68,7 +68,6 @@ pub use config::{
 pub use error::{BindError, StartError};
 pub use meters::{AuditMeters, Meters, SlaMeters};
 pub use protocol::messages;
-pub use redaction::Redaction;
 pub use routes::api::document;
 pub use routes::health::{Missing, Readiness};
 pub use routes::metrics::{MetricsSource, Rendering};

@@ -15,6 +15,8 @@ use crate::config::{ReloadableSettings, Settings};
 use crate::error::StartError;
 use crate::game_server::GameServer;
 use crate::handover::Handover;
+use crate::history_queries::MAX_LONG_POLLS;
+use crate::live::SceneShares;
 use crate::live::{Hub, Inboxes};
 use crate::meters::Meters;
 use crate::routes::health::{OnceConnected, Readiness};
@@ -22,6 +24,7 @@ use crate::routes::{self, Listener, metrics::MetricsSource, middleware::cors};
 use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
 use crate::server::http::{serve, shutdown_signalled};
 use crate::server::tls::{Certificate, CertificateWatcher, acceptor};
+use crate::shares::{Pool, Resource};
 use crate::state::AppState;
 use std::convert::Infallible;
 use std::net::TcpListener;
@@ -47,6 +50,7 @@ const LAG_INTERVAL: Duration = Duration::from_millis(20);
 const IDLE_LAG_INTERVAL: Duration = Duration::from_millis(250);
 const NOTICEABLE_LAG: Duration = Duration::from_millis(5);
 
+const UPKEEP_INTERVAL: Duration = Duration::from_secs(2);
 /// The connection limits of the admin listener.
 const ADMIN_LIMITS: ConnectionLimits = ConnectionLimits { served: 56, refused: 8, files: 64 };
 
@@ -155,7 +159,8 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
     let runtime = runtime(settings.threads).map_err(system("start the gateway's runtime"))?;
 
     let (limits, sockets) = ConnectionLimits::divide(settings.files, settings.connections, settings.sockets);
-    let admission = Arc::new(Admission::new(sockets, node.meters.shed.clone(), node.meters.lag.clone()));
+    let admission =
+        Arc::new(Admission::new(sockets, node.tap.scarcity.clone(), node.meters.shed.clone(), node.meters.lag.clone()));
     let controls = Controls {
         stop: watch::Sender::default(),
         handover: watch::Sender::default(),
@@ -222,10 +227,18 @@ async fn run(
         samples,
         auditor,
         game_server,
+        scarcity,
     } = tap;
     tokio::spawn(auditor.run(samples, slow_link.clone(), meters.audit.clone()));
-    let hub =
-        Hub::spawn(settings.name.clone(), watch_link.clone(), slow_link.clone(), recoveries.clone(), meters.clone());
+    let shares = SceneShares::new(settings.live.borrow().memory_limit, scarcity.clone());
+    let hub = Hub::spawn(
+        settings.name.clone(),
+        watch_link.clone(),
+        slow_link.clone(),
+        recoveries.clone(),
+        shares,
+        meters.clone(),
+    );
     let scheme = if tls.is_some() || settings.behind_https { "https" } else { "http" };
     let peers =
         if settings.tell_nodes { PeerGateways::spawn(scheme, &settings, link.clone()) } else { PeerGateways::none() };
@@ -249,6 +262,8 @@ async fn run(
         idempotency_keys: ReuseDetector::default(),
         request_numbers: ReuseDetector::default(),
         limits: RateLimits::new(settings.live.borrow().clone()),
+        long_polls: Pool::new(Resource::LONG_POLLS, MAX_LONG_POLLS, scarcity.clone()),
+        scarcity,
         link,
         slow_link,
         summary_scans: ScanQueue::default(),
@@ -278,7 +293,9 @@ async fn run(
         Listener::Public(Box::new(cors)),
         settings.tell_nodes,
     );
-    let limiter = |limits| ConnectionLimiter::new(limits, app.meters.refused.clone());
+    let limiter = |limits| ConnectionLimiter::new(limits, app.meters.refused.clone(), app.scarcity.clone());
+    let connections = limiter(limits);
+    tokio::spawn(upkeep(app.clone(), connections.clone()));
     let shutdown = || {
         let mut stopping = controls.stop.subscribe();
         async move { shutdown_signalled(&mut stopping).await }
@@ -288,7 +305,7 @@ async fn run(
         let service = routes::service(&app, readiness, metrics, Listener::Admin, settings.tell_nodes);
         serve(admin, service, None, settings.timeouts, limiter(ADMIN_LIMITS), shutdown()).await
     };
-    let public = serve(listener, service, tls, settings.timeouts, limiter(limits), shutdown());
+    let public = serve(listener, service, tls, settings.timeouts, connections, shutdown());
     let monitor = async {
         for link in [&app.link, &app.slow_link, &app.watch_link] {
             link.client().await;
@@ -319,6 +336,17 @@ async fn sample_lag(app: &AppState) -> Infallible {
 
         let is_lagging = lag >= NOTICEABLE_LAG || app.admission.is_overloaded();
         pause = if is_lagging && app.admission.is_crowded() { LAG_INTERVAL } else { IDLE_LAG_INTERVAL };
+    }
+}
+
+/// Expires the tables of callers, and reports the connections for the account of memory.
+async fn upkeep(app: Arc<AppState>, connections: ConnectionLimiter) {
+    loop {
+        sleep(UPKEEP_INTERVAL).await;
+        app.scarcity.heavy_callers.expire();
+        app.summary_scans.sweep();
+        app.land_scans.sweep();
+        app.scarcity.set_connections(connections.open());
     }
 }
 

@@ -16,13 +16,14 @@ use crate::handover::Handover;
 use crate::live::{Hub, Inboxes};
 use crate::meters::Meters;
 use crate::protocol::problem::{Kind, Problem};
-use crate::redaction::Redaction;
 use crate::server::http::ClientAddr;
 use crate::server::timing::SlowLog;
+use crate::shares::{CallerId, Pool, Resource, Scarcity};
 use auth::{Subject, Verified};
 use axum::http::HeaderMap;
 use client::Client;
 use client::NodeEntry;
+use client::Redaction;
 use paxos::NodeId;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -55,6 +56,8 @@ pub struct AppState {
     pub access_watchers: Arc<AccessWatchers>,
     pub socket_idle: Duration,
     pub limits: RateLimits,
+    pub scarcity: Arc<Scarcity>,
+    pub long_polls: Arc<Pool>,
     pub idempotency_keys: ReuseDetector,
     /// Request numbers of WebSocket commands. They are so many that they would evict the idempotency keys from a shared table.
     pub request_numbers: ReuseDetector,
@@ -116,7 +119,7 @@ impl AppState {
 
     /// What hides deleted players in an answer to a player or the public.
     pub fn redaction(&self) -> Redaction<'_> {
-        Redaction(&self.auth.gate)
+        Redaction(&*self.auth.gate)
     }
 
     /// The SDK client. It uses all nodes, so a request that arrives just before this node stops is still served.
@@ -140,7 +143,7 @@ impl AppState {
 
     /// Charges `from` for a request that costs as much as `cost` ordinary ones.
     pub fn charge(&self, from: ClientAddr, cost: u32) -> Result<(), Problem> {
-        self.limits.request(from.0, cost).inspect_err(|_| self.meters.limited.increment(1))
+        self.limits.request(from.0, cost).inspect_err(|_| self.note_limited(CallerId::at(from.0), Resource::REQUESTS))
     }
 
     /// Charges `from` for the size of a rectangle that it reads.
@@ -149,12 +152,20 @@ impl AppState {
     }
 
     pub fn charge_commands(&self, player: PlayerName, count: usize) -> Result<(), Problem> {
-        self.limits.commands(player, count).inspect_err(|_| self.meters.limited.increment(1))
+        self.limits
+            .commands(player, count)
+            .inspect_err(|_| self.note_limited(CallerId::Player(player), Resource::COMMANDS))
     }
 
     /// Charges a player for a write or a call that carries this many bytes.
     pub fn charge_payload(&self, player: PlayerName, bytes: usize) -> Result<(), Problem> {
         self.charge_commands(player, payload_cost(bytes))
+    }
+
+    /// A rate limit has refused `caller`.
+    pub fn note_limited(&self, caller: CallerId, resource: Resource) {
+        self.meters.limited.increment(1);
+        self.scarcity.heavy_callers.note(caller, resource);
     }
 
     pub fn next_viewer(&self) -> u64 {

@@ -80,7 +80,7 @@ impl Server {
         };
         let routes = with_fallbacks(monitoring_routes(state, node.clone()).route("/socket", any(open)));
         let refused = Arc::new(AtomicU64::new(0));
-        let limiter = ConnectionLimiter::new(limits, Counter::from_arc(refused.clone()));
+        let limiter = ConnectionLimiter::new(limits, Counter::from_arc(refused.clone()), Arc::default());
         let service = Service {
             routes: Arc::new(routes),
             at_capacity: at_capacity_routes(),

@@ -2,6 +2,9 @@
 //!
 //! Only [lazy pages](LazyPage) are read one by one, so only they have a row each, in the table `chunks`. Their rows name no shard. All other
 //! pages, and the prefix of each lazy one, are in a shard's *layers*: a delta appends one, and they are compacted once their size has doubled.
+//!
+//! Version 0.4 knows fewer lazy pages. The others stay whole in the layers, and get their rows once the shard reaches the
+//! level at which they are evicted.
 
 use crate::lease::Lease;
 use crate::statement::{Record, Statement, altered, sql};
@@ -13,6 +16,7 @@ use paxos::Slot;
 use placement::ShardId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use storage::NeededPrefix;
 use storage::{CheckpointDelta, PageSplit, ShardPages};
 use wire::codec;
 use wire::peer::SnapshotPart;
@@ -47,17 +51,26 @@ impl Outline {
     }
 
     fn with(mut self, delta: &CheckpointDelta) -> Self {
-        self.add(layer_of(delta));
+        self.add(layer_of(delta, PageKey::needed));
         Self { slot: delta.slot, head: delta.head.clone(), ..self }
     }
 
     /// Replaces what is stored of `shard`.
-    fn store(self, shard: ShardId) -> Vec<Statement> {
-        let layer: Layer = self.pages.into_iter().map(|(key, page)| (key, Some(page))).collect();
+    fn store(self, shard: ShardId, needed: NeededPrefix) -> Vec<Statement> {
+        let mut layer: Layer = self.pages.into_iter().map(|(key, page)| (key, Some(page))).collect();
+        let is_whole = |(key, page): &&(Bytes, Option<Bytes>)| page.as_ref().is_some_and(|page| !is_prefix(key, page));
+        let mut statements = store_pages(layer.iter().filter(is_whole), needed);
+        for (key, page) in layer.iter_mut().filter_map(|(key, page)| Some((key, page.as_mut()?))) {
+            if !is_prefix(key, page) {
+                page.truncate(needed(key, page).unwrap_or(page.len()));
+            }
+        }
+
         let head =
             sql("INSERT INTO icefarm_store.shards VALUES ($1, $2, $3, $4)").number(shard.0.into()).number(self.slot.0);
         let head = head.bind(self.head.to_vec()).number(size(&layer).max(MIN_ROOM) as u64);
-        [forget(shard), head].into_iter().chain(append(shard, &layer)).collect()
+        statements.extend([forget(shard), head].into_iter().chain(append(shard, &layer)));
+        statements
     }
 }
 
@@ -91,6 +104,21 @@ impl World {
         Ok(self.outline(delta.shard)?.unwrap_or_default().with(delta))
     }
 
+    /// Gives their rows to the shards whose stored checkpoint is below the level of eviction.
+    fn upgrade(&self, deltas: &[CheckpointDelta]) -> Result<(), Error> {
+        let heads = sql("SELECT shard, head FROM icefarm_store.shards WHERE shard = ANY ($1)");
+        for record in self.0.read(heads.numbers(deltas.iter().map(|delta| delta.shard.0.into())))? {
+            if !evicts_rows(record.get("head")?) {
+                self.compact(shard_of(&record)?, LazyPage::needed)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn compact(&self, shard: ShardId, needed: NeededPrefix) -> Result<(), Error> {
+        self.write([self.outline(shard)?.unwrap_or_default().store(shard, needed)])
+    }
+
     fn read_chunks(&self, keys: Vec<Vec<u8>>) -> Result<BTreeMap<Bytes, Bytes>, DatabaseError> {
         let records = self.0.read(sql("SELECT key, page FROM icefarm_store.chunks WHERE key = ANY ($1)").bind(keys))?;
         records
@@ -106,9 +134,17 @@ impl World {
 
 impl WorldStore for World {
     fn commit(&mut self, deltas: &[CheckpointDelta]) -> Result<(), Error> {
-        let (mut statements, mut layers) = (store_chunks(&deltas.iter().collect::<Vec<_>>()), Vec::new());
+        let is_upgraded = deltas.iter().any(|delta| evicts_rows(&delta.head));
+        if is_upgraded {
+            self.upgrade(deltas)?;
+        }
+
+        let needed = layout(is_upgraded);
+        let mut statements = store_pages(deltas.iter().flat_map(|delta| &delta.pages), needed);
+        let mut layers = Vec::new();
         for delta in deltas {
-            let (layer, head) = (layer_of(delta), sql(ADVANCE).number(delta.shard.0.into()).number(delta.slot.0));
+            let (layer, head) =
+                (layer_of(delta, needed), sql(ADVANCE).number(delta.shard.0.into()).number(delta.slot.0));
             statements.push(head.bind(delta.head.to_vec()).number(size(&layer).max(MIN_LAYER_BYTES) as u64));
             layers.extend(append(delta.shard, &layer));
         }
@@ -117,8 +153,7 @@ impl WorldStore for World {
         statements.push(without_room.numbers(deltas.iter().map(|delta| delta.shard.0.into())));
 
         for record in self.0.write(statements)? {
-            let shard = shard_of(&record)?;
-            self.write([self.outline(shard)?.unwrap_or_default().store(shard)])?;
+            self.compact(shard_of(&record)?, needed)?;
         }
         Ok(())
     }
@@ -157,7 +192,12 @@ impl WorldStore for World {
 
         let [kept, moved] = &halves;
         let (left, right) = (left.with(kept), right.with(moved).with(child));
-        self.write([store_chunks(&[delta, kept, moved, child]), left.store(delta.shard), right.store(child.shard)])
+        let needed = layout(evicts_rows(&delta.head));
+        self.write([
+            store_chunks(&[delta, kept, moved, child]),
+            left.store(delta.shard, needed),
+            right.store(child.shard, needed),
+        ])
     }
 
     fn merge(
@@ -170,7 +210,11 @@ impl WorldStore for World {
         for (key, page) in self.outline_with(child)?.pages.into_iter().filter(|(key, _)| goes(key)) {
             merged.pages.entry(key).or_insert(page);
         }
-        self.write([store_chunks(&[child, delta]), vec![forget(child.shard)], merged.with(delta).store(delta.shard)])
+        self.write([
+            store_chunks(&[child, delta]),
+            vec![forget(child.shard)],
+            merged.with(delta).store(delta.shard, layout(evicts_rows(&delta.head))),
+        ])
     }
 
     fn remove(&mut self, shard: ShardId) -> Result<(), Error> {
@@ -202,7 +246,9 @@ impl WorldStore for World {
     /// The layers can only be read whole, so a checkpoint is one part.
     fn part(&mut self, shard: ShardId, _: Option<&SnapshotPart>) -> Result<Option<SnapshotPart>, Error> {
         let Some(mut outline) = self.outline(shard)? else { return Ok(None) };
-        outline.pages.extend(self.read_chunks(chunk_keys(&outline))?);
+        let prefixes = outline.pages.iter().filter(|(key, page)| is_prefix(key, page));
+        let whole = self.read_chunks(prefixes.map(|(key, _)| key.to_vec()).collect())?;
+        outline.pages.extend(whole);
 
         let Outline { slot, head, pages } = outline;
         Ok(Some(SnapshotPart { shard, slot, after: None, head, pages: pages.into_iter().collect(), last: true }))
@@ -219,15 +265,29 @@ fn shard_of(record: &Record) -> Result<ShardId, DatabaseError> {
 }
 
 fn is_lazy(key: &[u8]) -> bool {
-    PageKey::needed(key, &[]).is_some()
+    LazyPage::needed(key, &[]).is_some()
+}
+
+/// Whether a layer has less than the whole page.
+fn is_prefix(key: &[u8], page: &[u8]) -> bool {
+    PageKey::needed(key, &[]).is_some() || page.is_empty() && is_lazy(key)
+}
+
+/// A head that cannot be read is reported when its shard is restored.
+fn evicts_rows(head: &[u8]) -> bool {
+    shard::checkpoint::stored_level(head).is_ok_and(|level| level >= land::ROWS_EVICTED_SINCE)
+}
+
+fn layout(evicts_rows: bool) -> NeededPrefix {
+    if evicts_rows { LazyPage::needed } else { PageKey::needed }
 }
 
 fn chunk_keys(outline: &Outline) -> Vec<Vec<u8>> {
     outline.pages.keys().filter(|key| is_lazy(key)).map(|key| key.to_vec()).collect()
 }
 
-fn layer_of(delta: &CheckpointDelta) -> Layer {
-    let needed = |key: &Bytes, page: &Bytes| page.slice(..PageKey::needed(key, page).unwrap_or(page.len()));
+fn layer_of(delta: &CheckpointDelta, needed: NeededPrefix) -> Layer {
+    let needed = |key: &Bytes, page: &Bytes| page.slice(..needed(key, page).unwrap_or(page.len()));
     delta.pages.iter().map(|(key, page)| (key.clone(), page.as_ref().map(|page| needed(key, page)))).collect()
 }
 
@@ -249,15 +309,19 @@ fn forget(shard: ShardId) -> Statement {
         .number(shard.0.into())
 }
 
-/// A later delta wins.
 fn store_chunks(deltas: &[&CheckpointDelta]) -> Vec<Statement> {
+    store_pages(deltas.iter().flat_map(|delta| &delta.pages), PageKey::needed)
+}
+
+/// Writes or deletes the rows of the lazy ones among `pages`. A later page wins.
+fn store_pages<'a>(pages: impl Iterator<Item = &'a (Bytes, Option<Bytes>)>, needed: NeededPrefix) -> Vec<Statement> {
     const UPSERT: &str = "
         INSERT INTO icefarm_store.chunks SELECT * FROM unnest($1::bytea[], $2::bytea[])
         ON CONFLICT (key) DO UPDATE SET page = excluded.page";
     const CHUNKS_PER_STATEMENT: usize = 1_024;
 
     let changed: BTreeMap<_, _> =
-        deltas.iter().flat_map(|delta| &delta.pages).filter(|(key, _)| is_lazy(key)).cloned().collect();
+        pages.filter(|(key, page)| needed(key, &[]).is_some() || page.is_none() && is_lazy(key)).cloned().collect();
     let (written, removed): (Layer, Layer) = changed.into_iter().partition(|(_, page)| page.is_some());
     let keys = |pages: &[(Bytes, Option<Bytes>)]| pages.iter().map(|(key, _)| key.to_vec()).collect::<Vec<_>>();
 

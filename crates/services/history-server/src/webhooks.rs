@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 use wire::history::{
     Audience, Cursor, EventFilter, EventId, EventPage, EventQuery, FeedEvent, HistoryFailure, PageStart,
 };
-use world::{EventKind, WorldEvent};
+use world::{EventKind, PlayerName, WorldEvent};
 
 /// How often `webhooks.toml` is read.
 pub const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
@@ -204,9 +204,10 @@ impl Sender<'_> {
 
     /// Retries until the receiver accepts the event, which follows `cursor`. Returns false if the receiver is gone.
     async fn deliver(&mut self, event: &FeedEvent, cursor: Cursor) -> Result<bool, history::Error> {
-        let (message, hook, heartbeat) = (self.message(event), self.hook, &self.shared.heartbeat);
+        let (hook, heartbeat) = (self.hook, &self.shared.heartbeat);
         let mut pause = FIRST_PAUSE;
         loop {
+            let message = self.message(&self.redacted(event.clone()).await?);
             self.shared.exclusive().await;
             let Err(undelivered) = delivery::post(&self.http, hook, &message, heartbeat.now()).await else { break };
 
@@ -226,6 +227,35 @@ impl Sender<'_> {
 
         heartbeat.set_webhook(&hook.name, None);
         Ok(true)
+    }
+
+    /// Removes a document's value if its player has been deleted since.
+    async fn redacted(&self, mut event: FeedEvent) -> Result<FeedEvent, history::Error> {
+        if let Some((document, player)) = event.event.document.as_mut().zip(event.event.player)
+            && self.shared.feed.hides(player)
+            && self.is_deleted_after(player, event.cursor).await?
+        {
+            document.value = None;
+        }
+        Ok(event)
+    }
+
+    async fn is_deleted_after(&self, player: PlayerName, mut cursor: Cursor) -> Result<bool, history::Error> {
+        let mut filter = EventFilter::default().player(player);
+        filter.kinds.push(EventKind::Deleted);
+        let end = self.shared.feed.end();
+
+        while cursor.position < end.position {
+            let query = EventQuery { filter: filter.clone(), start: PageStart::After(cursor), limit: 1, wait_ms: 0 };
+            cursor = match self.page(query).await? {
+                Ok(page) if page.next != cursor && page.events.iter().all(|it| it.event.kind != EventKind::Deleted) => {
+                    page.next
+                }
+                // If the feed cannot tell, the value is withheld too.
+                Ok(_) | Err(_) => return Ok(true),
+            };
+        }
+        Ok(false)
     }
 
     fn message(&self, event: &FeedEvent) -> SignedMessage {

@@ -128,6 +128,11 @@ impl Feed {
         self.read().head.clone()
     }
 
+    /// Whether the player is banned or deleted.
+    pub fn hides(&self, player: world::PlayerName) -> bool {
+        self.read().rankings().hides(player)
+    }
+
     /// A part of a ranking. `now` selects the week.
     pub fn ranking(&self, query: RankingQuery, now: Millis) -> Result<Ranking, HistoryFailure> {
         let State { head, rankings, epochs, .. } = &*self.read();

@@ -201,6 +201,10 @@ impl Rankings {
         }
     }
 
+    pub(crate) fn hides(&self, player: PlayerName) -> bool {
+        self.hidden.contains(&player)
+    }
+
     /// Drops the scores of a hidden player.
     pub fn erase(&mut self, player: PlayerName) {
         self.tables().for_each(|table| _ = table.scores.remove(&player));

@@ -2,17 +2,22 @@
 
 use crate::authorization::authorize;
 use crate::clock::micros;
-use crate::edit_limit::EditLimit;
+use crate::player_limits::{PlayerLimits, Rates};
 use actions::MAX_REASON;
 use auth::{Gate, Subject, Verified};
 use bytes::Bytes;
 use gateway::Unconfirmed;
+use gateway::shares::{CallerId, Connections, Permit, Resource, Scarcity};
 use host::Mono;
+use host::Now;
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::{HashMap, VecDeque};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
+use wire::RequestBody;
+use wire::client::FIRST_INTERNAL_ID;
 use wire::client::{Hello, VERSION};
 use wire::codec;
 use wire::{Answer, AnswerBody, Greeting, Refusal, Request, Welcome};
@@ -20,6 +25,12 @@ use world::{Account, FeatureLevel, Millis, PlayerName};
 
 /// A connection that sends no `Hello` within this time is closed.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
+/// The connections of players, and of clients that have yet to greet. The transport's further ones are for gateways, services and operators.
+const MAX_SHARED: usize = 12_288;
+/// They are fewer if the process has less memory than this for each: four times an unfinished frame.
+const MEMORY_PER_CONNECTION: usize = 1 << 20;
+/// Why a connection must give way.
+pub const OVER_SHARE: &str = "this node is short of connections, and others hold fewer than this caller";
 
 /// The session of each client connection; `None` until the client has authenticated.
 #[derive(Debug)]
@@ -28,6 +39,11 @@ pub struct ClientSessions {
     /// The recovery counter, which grows when a recovery without a majority begins or ends.
     recoveries: u32,
     sessions: HashMap<ConnId, Option<Session>>,
+    shares: Connections,
+    permits: HashMap<ConnId, Permit>,
+    /// Whether a permit may have been revoked since the last search.
+    has_displaced: bool,
+    limits: PlayerLimits,
     /// Frames that could not be decoded.
     bad_frames: u64,
     /// Connections that owe a `Hello`, in order of arrival. Some may have authenticated or closed since.
@@ -44,9 +60,14 @@ pub struct Session {
     level: FeatureLevel,
     /// The node nearest to the client, if the client knew one when it connected.
     near: Option<NodeId>,
-    edits: EditLimit,
     /// Its requests for tokens that have no answer yet.
     token_requests: usize,
+}
+
+impl Session {
+    fn player(&self) -> Option<PlayerName> {
+        if let Subject::Player(player) = self.token.subject { Some(player) } else { None }
+    }
 }
 
 /// What to do with a client's frame.
@@ -66,14 +87,53 @@ pub enum Received {
 
 impl ClientSessions {
     /// `gate` verifies the clients' tokens.
-    pub fn new(gate: Arc<Gate>) -> Self {
-        Self { gate, recoveries: 0, sessions: HashMap::new(), bad_frames: 0, awaiting_hello: VecDeque::new() }
+    pub fn new(gate: Arc<Gate>, rates: Rates, memory_limit: usize, scarcity: &Arc<Scarcity>) -> Self {
+        Self {
+            gate,
+            recoveries: 0,
+            sessions: HashMap::new(),
+            shares: Connections::new(
+                Resource::QUIC_CONNECTIONS,
+                MAX_SHARED.min(memory_limit / MEMORY_PER_CONNECTION),
+                scarcity,
+            ),
+            permits: HashMap::new(),
+            has_displaced: false,
+            limits: PlayerLimits::new(rates, scarcity.clone()),
+            bad_frames: 0,
+            awaiting_hello: VecDeque::new(),
+        }
     }
 
     /// Registers a new, unauthenticated connection.
-    pub fn up(&mut self, conn: ConnId, now: Mono) {
+    pub fn up(&mut self, conn: ConnId, from: IpAddr, now: Mono) {
+        self.has_displaced |= self.shares.is_full();
+        self.permits.extend(self.shares.arrive(from).map(|permit| (conn, permit)));
         self.sessions.insert(conn, None);
         self.awaiting_hello.push_back((now, conn));
+    }
+
+    pub fn limits_mut(&mut self) -> &mut PlayerLimits {
+        &mut self.limits
+    }
+
+    /// The connections that must give way to others. They are not served any more.
+    pub fn take_displaced(&mut self) -> Vec<ConnId> {
+        if !std::mem::take(&mut self.has_displaced) {
+            return Vec::new();
+        }
+        let displaced = self.permits.extract_if(|_, permit| permit.is_revoked()).map(|(conn, _)| conn);
+        displaced.inspect(|conn| _ = self.sessions.remove(conn)).collect()
+    }
+
+    /// The player whose own connection this is.
+    pub fn player(&self, conn: ConnId) -> Option<PlayerName> {
+        self.session(conn)?.player()
+    }
+
+    /// Whether the connection is known to be no player's.
+    pub fn is_trusted(&self, conn: ConnId) -> bool {
+        self.session(conn).is_some_and(|session| session.player().is_none())
     }
 
     /// The connections whose `Hello` has timed out. Unauthenticated clients must not exhaust the node's connections.
@@ -126,6 +186,7 @@ impl ClientSessions {
     /// Forgets a closed connection.
     pub fn down(&mut self, conn: ConnId) {
         self.sessions.remove(&conn);
+        self.permits.remove(&conn);
     }
 
     /// How many clients are connected.
@@ -169,6 +230,13 @@ impl ClientSessions {
     pub fn admit(&mut self, conn: ConnId, checked: Result<Session, Unconfirmed>) -> Received {
         match (self.sessions.get_mut(&conn), checked) {
             (Some(session @ None), Ok(authenticated)) => {
+                if let Some((greeting, player)) = self.permits.remove(&conn).zip(authenticated.player()) {
+                    self.has_displaced |= self.shares.is_full();
+                    let Some(permit) = self.shares.settle(greeting, CallerId::Player(player)) else {
+                        return Received::Close(OVER_SHARE.to_owned());
+                    };
+                    self.permits.insert(conn, permit);
+                }
                 *session = Some(authenticated);
                 Received::Greet
             }
@@ -189,69 +257,70 @@ impl ClientSessions {
     }
 
     /// Handles a frame from `conn`.
-    pub fn receive(&mut self, conn: ConnId, frame: &[u8], now: Millis) -> Received {
-        match self.sessions.get_mut(&conn) {
-            None => Received::Close("this connection is closed".into()),
-            Some(session @ None) => {
-                let hello = match Hello::decode(frame) {
-                    Ok(hello) => hello,
-                    Err(error) => {
-                        self.bad_frames += 1;
-                        return goodbye(format!("the first frame is {error}"));
-                    }
-                };
-                if hello.version != VERSION {
-                    return goodbye(format!("you speak version {}, this node speaks {VERSION}", hello.version));
-                }
-                match self.gate.verify(&hello.token, now) {
-                    Ok(verified) => {
-                        let account = verified.required_account(self.recoveries);
-                        let mut reason = hello.reason.unwrap_or_default();
-                        reason.truncate(reason.floor_char_boundary(MAX_REASON));
-                        let authenticated = Session {
-                            token: verified,
-                            reason,
-                            level: hello.reads,
-                            near: hello.near,
-                            edits: EditLimit::default(),
-                            token_requests: 0,
-                        };
-                        if let Some(account) = account {
-                            return Received::CheckAccount(account, Box::new(authenticated));
-                        }
-                        *session = Some(authenticated);
-                        Received::Greet
-                    }
-                    Err(error) => goodbye(error.to_string()),
-                }
+    pub fn receive(&mut self, conn: ConnId, frame: &[u8], now: Now) -> Received {
+        let session = match self.sessions.get(&conn) {
+            None => return Received::Close("this connection is closed".into()),
+            Some(None) => return self.receive_hello(conn, frame, now.wall),
+            Some(Some(session)) => session,
+        };
+        let mut requests = match Request::decode_list(frame) {
+            Ok(requests) => requests,
+            Err(error) => {
+                self.bad_frames += 1;
+                return Received::Close(error.to_string());
             }
-            Some(Some(Session { token, edits, .. })) => match Request::decode_list(frame) {
-                Ok(mut requests) => {
-                    // The next sweep closes the connection. Until then, its requests are told why.
-                    let (validity, mut refused) =
-                        (self.gate.check(token, now).map_err(|error| error.to_string()), Vec::new());
-                    requests.retain_mut(|request| {
-                        let verdict = validity.clone().and_then(|()| authorize(&self.gate, token, request, now));
-                        let refusal = match verdict {
-                            Err(reason) => Refusal::NotAllowed { reason },
-                            Ok(()) if !matches!(token.subject, Subject::Player(_)) => return true,
-                            Ok(()) => match edits.admit(&request.body) {
-                                Ok(()) => return true,
-                                Err(refusal) => refusal,
-                            },
-                        };
-                        refused.push(Answer::new(request.id, AnswerBody::Refused(refusal)));
-                        false
-                    });
-                    Received::Requests(requests, refused)
-                }
-                Err(error) => {
-                    self.bad_frames += 1;
-                    Received::Close(error.to_string())
-                }
-            },
+        };
+
+        let player = session.player();
+        if requests.iter().any(is_play) {
+            self.limits.note_caller(now.mono, player);
+        }
+
+        // The next sweep closes the connection. Until then, its requests are told why.
+        let validity = self.gate.check(&session.token, now.wall).map_err(|error| error.to_string());
+        let mut refused = Vec::new();
+        requests.retain_mut(|request| {
+            let allowed = validity.clone().and_then(|()| authorize(&self.gate, &session.token, request, now.wall));
+            let admitted = match (allowed, player) {
+                (Err(reason), _) => Err(Refusal::NotAllowed { reason }),
+                (Ok(()), Some(player)) => self.limits.admit(now.mono, player, &request.body),
+                (Ok(()), None) => return true,
+            };
+            admitted.map_err(|refusal| refused.push(Answer::new(request.id, AnswerBody::Refused(refusal)))).is_ok()
+        });
+        Received::Requests(requests, refused)
+    }
+
+    fn receive_hello(&mut self, conn: ConnId, frame: &[u8], now: Millis) -> Received {
+        let hello = match Hello::decode(frame) {
+            Ok(hello) => hello,
+            Err(error) => {
+                self.bad_frames += 1;
+                return goodbye(format!("the first frame is {error}"));
+            }
+        };
+        if hello.version != VERSION {
+            return goodbye(format!("you speak version {}, this node speaks {VERSION}", hello.version));
+        }
+        let token = match self.gate.verify(&hello.token, now) {
+            Ok(token) => token,
+            Err(error) => return goodbye(error.to_string()),
+        };
+
+        let mut reason = hello.reason.unwrap_or_default();
+        reason.truncate(reason.floor_char_boundary(MAX_REASON));
+        let session = Session { token, reason, level: hello.reads, near: hello.near, token_requests: 0 };
+        match session.token.required_account(self.recoveries) {
+            Some(account) => Received::CheckAccount(account, Box::new(session)),
+            None => self.admit(conn, Ok(session)),
         }
     }
+}
+
+/// Whether somebody waits for the answer, unlike for that of a heartbeat or an audit.
+fn is_play(request: &Request) -> bool {
+    request.id < FIRST_INTERNAL_ID
+        && (matches!(request.body, RequestBody::Write { .. }) || request.body.read().is_some())
 }
 
 /// Encodes the reply to a valid `Hello`.
@@ -266,6 +335,36 @@ fn goodbye(reason: String) -> Received {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const HOME: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
+    const NOW: Now = Now { mono: Mono(0), wall: Millis(0) };
+
+    fn sessions(operator: &auth::TokenKey, memory_limit: usize) -> ClientSessions {
+        let rates = Rates { commands_per_s: 50, requests_per_s: 500, is_command_rate_set: false };
+        ClientSessions::new(gate(operator), rates, memory_limit, &Arc::default())
+    }
+
+    #[test]
+    fn one_token_loses_its_connections_to_other_players_and_keeps_no_operator_out() {
+        let key = key();
+        let mut clients = sessions(&key, 4 * MEMORY_PER_CONNECTION);
+        let mut conns = (0..).map(ConnId);
+        let mut connect = |subject| {
+            let token = key.issue(&auth::Token::new(transport::ClusterId(1), subject, Millis(0))).as_bytes().to_vec();
+            let hello = Hello { version: VERSION, token, reads: FeatureLevel::NEWEST, near: None, reason: None };
+            let conn = conns.next().unwrap();
+            clients.up(conn, HOME, Mono(0));
+            (
+                matches!(clients.receive(conn, &codec::encode_named(&hello), NOW), Received::Greet),
+                clients.take_displaced(),
+            )
+        };
+        let player = |name| Subject::Player(PlayerName::new(name).unwrap());
+
+        assert_eq!([(); 5].map(|()| connect(player("scrat")).0), [true, true, true, true, false]);
+        assert_eq!(connect(Subject::LocalOperator), (true, vec![]));
+        assert_eq!(connect(player("sid")), (true, vec![ConnId(0)]));
+    }
 
     fn key() -> auth::TokenKey {
         auth::TokenKey::create().expect("a key")
@@ -292,9 +391,9 @@ mod tests {
             near: None,
             reason: None,
         };
-        let mut clients = ClientSessions::new(gate(&key));
-        clients.up(ConnId(1), Mono(0));
-        clients.receive(ConnId(1), &codec::encode_named(&hello), Millis(0));
+        let mut clients = sessions(&key, usize::MAX);
+        clients.up(ConnId(1), HOME, Mono(0));
+        clients.receive(ConnId(1), &codec::encode_named(&hello), NOW);
 
         clients.begin_token_request(ConnId(1));
         clients
@@ -307,11 +406,11 @@ mod tests {
 
     #[test]
     fn a_client_that_does_not_greet_in_time_is_overdue_once() {
-        let mut clients = ClientSessions::new(gate(&key()));
+        let mut clients = sessions(&key(), usize::MAX);
         let [silent, gone, late] = [1, 2, 3].map(ConnId);
-        clients.up(silent, Mono(0));
-        clients.up(gone, Mono(0));
-        clients.up(late, Mono(1));
+        clients.up(silent, HOME, Mono(0));
+        clients.up(gone, HOME, Mono(0));
+        clients.up(late, HOME, Mono(1));
         clients.down(gone);
         let overdue = |clients: &mut ClientSessions, now| -> Vec<ConnId> {
             clients.overdue(Mono(now)).into_iter().map(|(conn, ..)| conn).collect()

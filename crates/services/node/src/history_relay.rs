@@ -11,12 +11,13 @@ use std::time::Duration;
 use wire::history::{Audience, HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply};
 use wire::{Answer, AnswerBody, Refusal};
 use world::FeatureLevel;
+use world::PlayerName;
 
 /// The most calls that wait.
 const MAX_CALLS: usize = 4_096;
 /// Players and anonymous callers leave room for a studio's own consumers.
 const MAX_UNTRUSTED_CALLS: usize = 3_072;
-/// The most calls that wait for one connection, unless it is a gateway's.
+/// The most calls that wait for one player, or for one connection of any other client but a gateway.
 const MAX_CALLS_PER_CLIENT: usize = 64;
 /// The filters in the answer to one poll take at most half of a frame.
 const MAX_FILTERS_PER_POLL: usize = wire::codec::MAX_CLIENT_FRAME / 2 / wire::NewsFilter::MAX_BYTES;
@@ -32,8 +33,8 @@ pub struct HistoryRelay {
     processes: BTreeMap<ConnId, Process>,
     /// The calls without a reply, by number.
     waiting: BTreeMap<u64, Waiting>,
-    /// How many of them each connection has.
-    counts: HashMap<ConnId, usize>,
+    /// How many of them each client has.
+    counts: HashMap<Asker, usize>,
     /// Those that a process has yet to get.
     unsent: BTreeSet<u64>,
     /// Whether an open poll may be able to take one of those.
@@ -47,7 +48,14 @@ pub struct HistoryRelay {
 pub struct Sender {
     pub conn: ConnId,
     pub is_gateway: bool,
+    pub player: Option<PlayerName>,
     pub level: FeatureLevel,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Asker {
+    Player(PlayerName),
+    Other(ConnId),
 }
 
 #[derive(Debug)]
@@ -62,6 +70,7 @@ struct Process {
 
 #[derive(Debug)]
 struct Waiting {
+    asker: Asker,
     conn: ConnId,
     id: u64,
     deadline: Mono,
@@ -148,9 +157,10 @@ impl HistoryRelay {
         std::mem::take(&mut self.answers)
     }
 
-    fn call(&mut self, now: Mono, Sender { conn, is_gateway, .. }: Sender, id: u64, call: HistoryCall) {
+    fn call(&mut self, now: Mono, Sender { conn, is_gateway, player, .. }: Sender, id: u64, call: HistoryCall) {
+        let asker = player.map_or(Asker::Other(conn), Asker::Player);
         let room = if call.audience == Audience::Trusted { MAX_CALLS } else { MAX_UNTRUSTED_CALLS };
-        let is_greedy = !is_gateway && self.counts.get(&conn).is_some_and(|count| *count >= MAX_CALLS_PER_CLIENT);
+        let is_greedy = !is_gateway && self.counts.get(&asker).is_some_and(|count| *count >= MAX_CALLS_PER_CLIENT);
         let has_service = self.processes.values().any(|process| process.level >= level_needed(&call));
         if !has_service || is_greedy || self.waiting.len() >= room {
             let failure = if has_service { HistoryFailure::Busy } else { HistoryFailure::NoService };
@@ -159,8 +169,8 @@ impl HistoryRelay {
 
         self.next_number += 1;
         let deadline = now.plus(micros(call.timeout()));
-        self.waiting.insert(self.next_number, Waiting { conn, id, deadline, call, sent_to: Vec::new() });
-        *self.counts.entry(conn).or_default() += 1;
+        self.waiting.insert(self.next_number, Waiting { asker, conn, id, deadline, call, sent_to: Vec::new() });
+        *self.counts.entry(asker).or_default() += 1;
         self.unsent.insert(self.next_number);
     }
 
@@ -221,11 +231,11 @@ impl HistoryRelay {
     }
 
     fn finish(&mut self, number: u64, reply: HistoryReply) {
-        let Some(Waiting { conn, id, .. }) = self.waiting.remove(&number) else { return };
+        let Some(Waiting { asker, conn, id, .. }) = self.waiting.remove(&number) else { return };
         self.unsent.remove(&number);
-        match self.counts.get_mut(&conn) {
+        match self.counts.get_mut(&asker) {
             Some(count @ 2..) => *count -= 1,
-            _ => _ = self.counts.remove(&conn),
+            _ => _ = self.counts.remove(&asker),
         }
         self.answer(conn, id, HistoryAnswer::Reply(reply));
     }
@@ -245,7 +255,7 @@ mod tests {
     use super::*;
     use wire::history::{Board, Period, RankingQuery};
 
-    const SERVICE: Sender = Sender { conn: ConnId(1), is_gateway: false, level: FeatureLevel::FOURTH };
+    const SERVICE: Sender = Sender { conn: ConnId(1), is_gateway: false, player: None, level: FeatureLevel::FOURTH };
     const PLAYER: Sender = Sender { conn: ConnId(2), ..SERVICE };
     const STANDBY: Sender = Sender { conn: ConnId(3), ..SERVICE };
 

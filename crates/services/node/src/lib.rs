@@ -10,7 +10,8 @@
 //! | [`config`] | `node.toml` and `live.toml` |
 //! | `log_thread`, `page_thread`, `metadata_thread` | the threads that write to the disk, each behind a bounded queue |
 //! | `client_sessions`, `authorization` | authentication of clients; what each token may request |
-//! | `edit_limit` | the rate at which a player's connection may write documents |
+//! | `player_limits` | the rate limits of players' own connections |
+//! | `load_monitor`, `memory_guard` | whether time or memory is short |
 //! | `keys` | the keys in use, and their rotation |
 //! | `history_relay`, `services` | queries on their way to the history service; its heartbeats, and the archiver's |
 //! | `process_registry`, `expectations_file` | the processes that report to the node, and how many it expects |
@@ -31,7 +32,6 @@ mod client_sessions;
 mod clock;
 pub mod config;
 mod driver;
-mod edit_limit;
 mod error;
 mod expectations_file;
 mod founding;
@@ -43,11 +43,14 @@ mod history_relay;
 mod inspection;
 mod keys;
 mod legacy_clients;
+mod load_monitor;
 mod log_thread;
+mod memory_guard;
 mod memory_limit;
 mod metadata_thread;
 mod open_file_limit;
 mod page_thread;
+mod player_limits;
 mod process_registry;
 mod readiness;
 mod services;

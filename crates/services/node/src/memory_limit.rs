@@ -30,6 +30,17 @@ impl MemoryLimit {
         Self { bytes: whole.map(|bytes| bytes / u64::from(processes.get())), ..self }
     }
 
+    /// The limit, lowered to what the operator has set.
+    #[must_use]
+    pub fn at_most(self, mib: Option<u64>) -> Self {
+        Self { bytes: self.bytes.into_iter().chain(mib.map(|mib| mib << 20)).min(), ..self }
+    }
+
+    /// The limit, or else the memory of the machine.
+    pub fn effective_bytes(self) -> usize {
+        self.bytes.or(self.machine).and_then(|bytes| bytes.try_into().ok()).unwrap_or(usize::MAX)
+    }
+
     /// The limit in MiB.
     pub fn mib(self) -> Option<u64> {
         self.bytes.map(|bytes| bytes >> 20)
@@ -44,6 +55,11 @@ impl MemoryLimit {
     /// How many WebSockets fit into half of the limit, up to `unlimited`. A signed-in page takes up to 64 KiB.
     pub fn sockets(self, unlimited: usize) -> usize {
         self.divided_by(2 * (64 << 10)).map_or(unlimited, |sockets| sockets.clamp(1, unlimited))
+    }
+
+    /// The number of HTTP connections whose unfinished bodies fit a quarter of the limit.
+    pub fn connections(self, unlimited: usize) -> usize {
+        self.divided_by(4 * (64 << 10)).map_or(unlimited, |connections| connections.clamp(1, unlimited))
     }
 
     fn divided_by(self, divisor: u64) -> Option<usize> {

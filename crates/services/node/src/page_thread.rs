@@ -144,7 +144,7 @@ impl PageThread {
 
 /// Loads a shard's checkpoint.
 pub(crate) fn load(pages: &impl Pages, shard: ShardId) -> Result<Option<StoredCheckpoint>, PagesError> {
-    Ok(pages.load(shard, PageKey::needed)?.map(|found| StoredCheckpoint {
+    Ok(pages.load(shard, LazyPage::needed)?.map(|found| StoredCheckpoint {
         slot: found.slot,
         head: found.head,
         pages: found.pages,

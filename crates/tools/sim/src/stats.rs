@@ -193,6 +193,7 @@ counters! {
     /// Chunks loaded again.
     chunk_loads = "chunk loads",
     segment_loads = "journal loads",
+    row_loads = "row loads",
     checkpoints = "checkpoints",
     /// Log trims.
     releases = "log releases",

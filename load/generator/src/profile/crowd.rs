@@ -28,6 +28,25 @@ pub struct CrowdProfile {
     pub character: String,
     pub crop: String,
     pub collection: String,
+    pub greedy: Option<GreedyProfile>,
+}
+
+/// Clients beside the crowd that take all they can.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct GreedyProfile {
+    /// Each gateway gets room for this many WebSockets and as many HTTP connections, and one address takes them all.
+    pub room: u16,
+    /// Sockets at the first gateway, each watching 128 blocks of its own.
+    pub viewers: u16,
+    /// The QUIC clients that share one player's token.
+    pub quic_clients: u16,
+    /// Players who send rejected purchases over QUIC, all over the world and without a pause.
+    pub buyers: u8,
+    /// Players who send commands with new idempotency keys, as fast as they may.
+    pub key_senders: u8,
+    /// Loops at one address that register a player and sign it out.
+    pub registrars: u8,
 }
 
 /// A steady change of the share of the players who are online.
@@ -110,6 +129,7 @@ impl Default for CrowdProfile {
             character: "mammoth".to_owned(),
             crop: "lichen".to_owned(),
             collection: "sign".to_owned(),
+            greedy: None,
         }
     }
 }

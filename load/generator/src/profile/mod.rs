@@ -18,7 +18,7 @@ mod values;
 
 pub use action_kind::ActionKind;
 pub use arrival::{Arrival, Curve};
-pub use crowd::{CrowdProfile, Intention};
+pub use crowd::{CrowdProfile, GreedyProfile, Intention};
 pub use groups::{Group, Join, MAX_GROUPS, Mix, Through};
 pub use values::{Period, Rate, Share, Weight};
 
@@ -304,6 +304,11 @@ impl Profile {
             if profile.crowd.is_some() { profile.with_crowd(text) } else { profile.in_groups() }.map_err(error)?;
         profile.check().map_err(error)?;
         Ok(profile)
+    }
+
+    /// The greedy clients beside the crowd.
+    pub fn greedy(&self) -> Option<GreedyProfile> {
+        self.crowd.as_ref()?.greedy
     }
 
     /// Refuses the tables that a crowd would ignore.

@@ -6,6 +6,7 @@ mod target;
 
 use crate::args::RunArgs;
 use crate::common::signals::Signals;
+use crate::greedy::{self, Greedy};
 use crate::population::Part;
 use crate::profile::{Changes, Profile};
 use crate::progress::Progress;
@@ -29,7 +30,9 @@ pub async fn run(args: &RunArgs) -> Result<(), Failure> {
     let out = folder(args, &name)?;
     let part = Part { nth: args.part.0 - 1, of: args.part.1 };
     let seed = seed(args, &profile)?;
-    let dialer = Dialer::new(&args.source, args.ca.as_deref())?.into();
+    let sources =
+        if profile.greedy().is_some() && args.source.is_empty() { &greedy::crowd_sources() } else { &args.source };
+    let dialer = Dialer::new(sources, args.ca.as_deref())?.into();
     let gateways = args.gateway.iter().map(|address| address.as_str().to_owned()).collect();
     if part.of > 1 && args.start_at.is_none() && !args.prepare_only {
         eprintln!("     only parts that begin together can be merged: see --start-at");
@@ -50,11 +53,18 @@ pub async fn run(args: &RunArgs) -> Result<(), Failure> {
         return Ok(());
     }
 
+    let greedy = match (&cluster, plan.profile.greedy()) {
+        (TargetCluster::Own(own), Some(profile)) => Some((Greedy::start(profile, own, &clients[0]).await?, own)),
+        _ => None,
+    };
     let command = command(args, seed);
     let ended = match args.find_knee {
         Some(bound) => Box::pin(knee::search(&mut plan, &clients, &servers, args, bound, &mut signals)).await,
         None => once(&plan, &clients, &servers, args, &name, &mut signals).await,
     };
+    if let Some((greedy, cluster)) = greedy {
+        greedy.finish(cluster)?;
+    }
     for client in clients {
         client.close().await;
     }

@@ -2,6 +2,7 @@
 
 use crate::args::RunArgs;
 use crate::cluster::{Cluster, Shape, World};
+use crate::greedy;
 use crate::profile::{LocalCluster, Profile};
 use crate::wait::wait_until;
 use crate::{Failure, Usage, run};
@@ -21,6 +22,11 @@ pub enum TargetCluster {
 impl TargetCluster {
     pub fn find(args: &RunArgs, profile: &Profile) -> Result<Self, Failure> {
         let has_slow_disk = profile.cluster.slow_disk.is_some();
+        if profile.greedy().is_some() && (args.cluster.is_some() || !args.gateway.is_empty()) {
+            return Err(
+                Usage("crowd.greedy needs a cluster of its own: leave --cluster and --gateway out".into()).into()
+            );
+        }
         if let Some(path) = &args.cluster {
             if has_slow_disk {
                 return Err(Usage("cluster.slow_disk needs a cluster of its own: leave --cluster out".into()).into());
@@ -37,7 +43,7 @@ impl TargetCluster {
             };
         }
         let usual = Path::new("icefarm-data/client.toml");
-        if usual.exists() && !args.own_cluster && !has_slow_disk {
+        if usual.exists() && !args.own_cluster && !has_slow_disk && profile.greedy().is_none() {
             return Ok(Self::Running(usual.to_owned()));
         }
         if args.prepare_only {
@@ -51,8 +57,10 @@ impl TargetCluster {
             shape = Shape { world: World::Commons, history: true, gateways: profile.cluster.gateways, ..shape };
         }
         eprintln!("     starting a cluster: {} nodes, {} shards", shape.nodes, shape.shards);
-        let cluster = Cluster::start(args.data.clone(), shape)?;
-        if profile.crowd.is_some() || profile.groups.iter().any(|group| group.through.is_some()) {
+        let mut cluster = Cluster::start(args.data.clone(), shape)?;
+        if let Some(greedy) = profile.greedy() {
+            greedy::limit_room(&mut cluster, greedy)?;
+        } else if profile.crowd.is_some() || profile.groups.iter().any(|group| group.through.is_some()) {
             // All players share this machine's address.
             cluster.raise_rate_limits()?;
         }

@@ -61,7 +61,7 @@ fn field(nth: u32) -> (u32, u32) {
     (30_930 + nth, 8_190)
 }
 
-fn register(cluster: &Cluster, name: &str) -> Value {
+pub fn register(cluster: &Cluster, name: &str) -> Value {
     Api::of(cluster, N1).post("/v1/players", &json!({ "name": name })).expect(201)
 }
 
@@ -72,7 +72,7 @@ fn recover(cluster: &Cluster, issued: &Value) -> u16 {
 }
 
 /// The cluster's profile, with the token of `issued`.
-fn profile_of(cluster: &Cluster, issued: &Value) -> Profile {
+pub fn profile_of(cluster: &Cluster, issued: &Value) -> Profile {
     Profile { token: must(issued["token"].as_str().expect("a token").parse()), ..cluster.profile() }
 }
 

@@ -66,6 +66,8 @@ fn assert_only_the_trusted_see_the_name(cluster: &Cluster, _history: &Program) {
     shown.push(format!("{:?}", must(sdk.run(player.trades()))));
     shown.push(format!("{:?}", must(sdk.run(player.state(ReadOptions::strong()))).trades));
     shown.push(format!("{:?}", must(sdk.run(player.follow().next())).trades));
+    shown.push(cluster.cli().json("admin player export fred", 0).to_string());
+    assert!(!format!("{:?}", must(sdk.run(player.progress()))).contains(ERIKA));
     for text in shown {
         assert!(!text.contains(ERIKA) && text.contains("~deleted"), "{text}");
     }

@@ -218,3 +218,15 @@ fn a_restore_brings_back_no_login_that_was_removed_later() {
     assert_eq!(["once", "a", "b", "c"].map(|id| desk.login(id).status), [200, 404, 404, 404]);
     desk.cluster.end();
 }
+
+#[test]
+fn unlinking_withdraws_the_offers_that_a_thief_has_made() {
+    let desk = Desk::open("stolen-offers");
+    let thief = Api::holding(&desk.cluster, N1, &desk.enrol("owner", "vera").expect(200));
+    let accomplice = Api::enter(&desk.cluster, N2, "fred");
+    let offer = thief.post("/v1/trades", &json!({"with": "fred", "give": {"acorns": 50}})).expect(201);
+    let id = offer["trade"].as_str().expect("an id");
+
+    desk.act("vera", "unlink", &json!({})).expect(200);
+    accomplice.post(&format!("/v1/trades/{id}/accept"), &json!({})).expect(409);
+}

@@ -3,6 +3,7 @@
 use super::*;
 use crate::backups::{await_point, restore};
 use crate::history::{events, types};
+use cluster_tests::http_server::HttpServer;
 use cluster_tests::viewer::Viewer;
 use cluster_tests::{LONG, until};
 
@@ -126,5 +127,36 @@ fn documents_are_pushed_fed_exported_and_restored_and_a_deletion_removes_them() 
             answer if answer["reason"] == "no_such_document" => Ok(()),
             answer => Err(answer.to_string()),
         });
+    }
+}
+
+#[test]
+fn the_events_of_a_deleted_player_lose_their_values() {
+    let mut cluster = founded("documents-deleted");
+    cluster.up();
+    let _history = crate::history::service(&cluster, "");
+    let (cli, sid) = (cluster.cli(), farmer(&cluster));
+    for path in [NOTES, SIGN] {
+        put(&sid, path, &json!({"value": "my address"})).expect(200);
+    }
+    put(&Api::enter(&cluster, N1, "fred"), "/v1/players/fred/data/notes", &json!({"value": "an insult"})).expect(200);
+    let written = || json!(events(&cli, "--type document_written")).to_string();
+    assert_eq!(written().matches("my address").count(), 2);
+
+    let _ = cli.words("admin player ban fred").expect(0);
+    let _ = cli.words("admin player delete sid").expect(0);
+    let (queried, receiver) = (written(), HttpServer::start());
+    let (url, secret) = (&receiver.url, "QUJD".repeat(10));
+    let hook = format!(
+        "webhook = [{{ name = 'late', url = '{url}', secret = 'whsec_{secret}', types = ['document_written'], from = 'oldest' }}]"
+    );
+    std::fs::write(cluster.folder().join("history/webhooks.toml"), hook).unwrap();
+    let delivered = until("the webhook has all events", LONG, || {
+        let bodies: String = receiver.requests().iter().map(|it| String::from_utf8_lossy(&it.body)).collect();
+        if bodies.matches("\"timestamp\"").count() >= 3 { Ok(bodies) } else { Err(bodies) }
+    });
+
+    for text in [queried, delivered] {
+        assert!(!text.contains("my address") && text.contains("an insult"), "{text}");
     }
 }

@@ -14,6 +14,9 @@ use paxos::NodeId;
 use wire::{Answer, AnswerBody, Envelope, Query, Receipt, Refusal, Reply};
 use world::{Bucket, FieldId, Millis};
 
+/// A full memory usually needs an operator.
+const MEMORY_RETRY_AFTER_MS: u64 = 60_000;
+
 impl ClientProto {
     /// Handles the answers that `node` sent.
     pub fn handle_answers(&mut self, now: Now, node: NodeId, answers: Vec<Answer>) {
@@ -254,6 +257,15 @@ impl ClientProto {
                 self.clear_leader(key, node);
                 self.back_off(key, Reason::DiskFull, 0);
             }
+            Refusal::MemoryFull(full) => {
+                let failure = Failure::Unavailable {
+                    applied: part.applied(),
+                    reason: Reason::Overloaded,
+                    missing: vec![full],
+                    retry_after_ms: MEMORY_RETRY_AFTER_MS,
+                };
+                self.finish(op, Err(failure));
+            }
             Refusal::TooStale { bound_ms } => {
                 let best = &mut self.operations.details(op).refused_bound_ms;
                 *best = best.iter().copied().chain(bound_ms).min();
@@ -325,6 +337,7 @@ impl ClientProto {
             | Refusal::NotAllowed { .. }
             | Refusal::Invalid { .. }
             | Refusal::DiskFull
+            | Refusal::MemoryFull(_)
             | Refusal::LeaseExpired
             | Refusal::BeingTraded => {}
         }

@@ -78,6 +78,10 @@ impl Admission {
         Ok(())
     }
 
+    pub fn pending(&self) -> usize {
+        self.waiting.total() + self.watching.total()
+    }
+
     /// From here on, the replicas count the requests that have arrived.
     pub fn begin_turn(&mut self) {
         (self.arrived, self.operator_requests) = (0, 0);

@@ -57,6 +57,10 @@ impl Clients {
         self.admission.admit(body)
     }
 
+    pub fn pending(&self) -> usize {
+        self.admission.pending()
+    }
+
     pub fn answer(&mut self, Origin { conn, id }: Origin, body: AnswerBody) {
         self.answers.push(conn, Answer::new(id, body), None);
     }

@@ -8,6 +8,7 @@ use crate::clock::{Micros, Mono};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::collections::BTreeMap;
+use wire::memory::MemoryState;
 use wire::peer;
 
 /// What a peer has reported on its current connection.
@@ -37,6 +38,8 @@ pub(crate) struct Health {
     version: u64,
     served: Vec<ShardId>,
     peers: BTreeMap<NodeId, Peer>,
+    /// The nodes that are short of memory, perhaps including this one.
+    memory: BTreeMap<NodeId, MemoryState>,
 }
 
 impl Health {
@@ -122,11 +125,13 @@ impl Health {
             served: (!is_known).then(|| self.served.clone()),
             acknowledged: peer.and_then(|peer| Some(peer.served.as_ref()?.0)),
             unserved_children: Vec::new(),
+            memory: MemoryState::default(),
         }
     }
 
     pub fn handle_report(&mut self, now: Mono, from: NodeId, report: peer::Health) {
-        let peer::Health { writable, founded, version, served, acknowledged, unserved_children } = report;
+        let peer::Health { writable, founded, version, served, acknowledged, unserved_children, memory } = report;
+        self.set_memory(from, memory);
         let (before, listed_at) = self.peers.remove(&from).map_or((None, now), |peer| (peer.served, peer.listed_at));
         let listed_at = if before.as_ref().is_some_and(|(known, _)| *known == version) { listed_at } else { now };
 
@@ -139,6 +144,19 @@ impl Health {
     /// `node` has restarted, or left the cluster.
     pub fn forget(&mut self, node: NodeId) {
         self.peers.remove(&node);
+        self.memory.remove(&node);
+    }
+
+    pub fn set_memory(&mut self, node: NodeId, state: MemoryState) {
+        if state == MemoryState::default() {
+            self.memory.remove(&node);
+        } else {
+            self.memory.insert(node, state);
+        }
+    }
+
+    pub fn memory(&self) -> &BTreeMap<NodeId, MemoryState> {
+        &self.memory
     }
 
     /// The shards that `node` has reported as served; `None` if it has not reported.

@@ -8,7 +8,9 @@ use paxos::{NodeId, Slot};
 use placement::{ShardId, ShardInfo, ShardMap};
 use primitives::FeatureLevel;
 use shard::Replica;
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
+use wire::memory::MemoryState;
 use wire::peer::{self, PeerMessage};
 
 /// What this node knows at one moment about the service of shards.
@@ -102,6 +104,15 @@ impl Cluster {
         servers.max_by_key(|voter| self.health.listed_at(*voter))
     }
 
+    /// The nodes that are short of memory, perhaps including this one.
+    pub fn short_of_memory(&self) -> &BTreeMap<NodeId, MemoryState> {
+        self.health.memory()
+    }
+
+    pub fn set_memory(&mut self, state: MemoryState) {
+        self.health.set_memory(self.me, state);
+    }
+
     pub fn handle_health(&mut self, now: Mono, from: NodeId, report: peer::Health) {
         self.health.handle_report(now, from, report);
     }
@@ -134,6 +145,9 @@ impl Cluster {
             };
             for peer in self.peers.iter().copied().filter(is_due).collect::<Vec<_>>() {
                 let mut report = self.health.report(peer, is_writable, self.is_founded());
+                if self.upgrade.reads(peer) >= FeatureLevel::FIFTH {
+                    report.memory = self.health.memory().get(&self.me).copied().unwrap_or_default();
+                }
                 // A node with a rolled-back disk never announces its boot.
                 if !self.rollback.is_boot_stored(peer) && self.upgrade.reads(peer) >= FeatureLevel::FIFTH {
                     report.unserved_children = Service { now, cluster: self, replicas, is_writable }.unserved(map);

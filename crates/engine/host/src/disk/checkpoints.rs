@@ -133,8 +133,12 @@ impl Checkpoints {
         self.in_flight.0.len()
     }
 
+    pub fn has_due(&self) -> bool {
+        !self.due.is_empty()
+    }
+
     pub fn is_busy(&self) -> bool {
-        self.len() > 0 || !self.due.is_empty()
+        self.len() > 0 || self.has_due()
     }
 
     /// Also drops a delta that was not emitted yet, since it would be written after the shard's data is deleted.

@@ -1,19 +1,27 @@
-//! The memory budget for chunks and the journal's segments, which all replicas of a node share. Cold ones are evicted, and reloaded from
-//! the store on demand.
+//! The memory budget for lazy pages, which all replicas of a node share. Cold ones are evicted, and reloaded from the store on demand.
+//!
+//! A changed page cannot be evicted, so the budget also bounds the *backlog*: the log that no checkpoint has yet.
 
 use crate::replicas::Replicas;
 use crate::replicas::tally::Tally;
 use placement::ShardId;
 use shard::Replica;
 use std::collections::BTreeSet;
+use wire::memory::{MemoryPressure, MemoryState};
 
 /// The most replicas that evict chunks in one turn.
 const EVICTORS_PER_TURN: usize = 8;
+/// A smaller backlog would make checkpoints too frequent.
+const MIN_BACKLOG: usize = 32 << 20;
 
 #[derive(Debug)]
 pub(crate) struct Memory {
     budget: usize,
+    /// A lower budget, from when the memory is full until there is room again.
+    reduced: Option<usize>,
+    pressure: MemoryPressure,
     bytes: Tally,
+    backlog: Tally,
     /// The round-robin cursor.
     next: ShardId,
     /// The replicas that evict chunks in this turn.
@@ -23,11 +31,21 @@ pub(crate) struct Memory {
 
 impl Memory {
     pub fn new(budget: usize) -> Self {
-        Self { budget, bytes: Tally::default(), next: ShardId(0), selected: BTreeSet::new(), evicted: 0 }
+        Self {
+            budget,
+            reduced: None,
+            pressure: MemoryPressure::Normal,
+            bytes: Tally::default(),
+            backlog: Tally::default(),
+            next: ShardId(0),
+            selected: BTreeSet::new(),
+            evicted: 0,
+        }
     }
 
     pub fn forget(&mut self, shard: ShardId) {
         self.bytes.set(shard, 0);
+        self.backlog.set(shard, 0);
         self.selected.remove(&shard);
     }
 
@@ -40,8 +58,28 @@ impl Memory {
         self.evicted
     }
 
+    pub fn set_pressure(&mut self, pressure: MemoryPressure) {
+        self.pressure = pressure;
+        self.reduced = match pressure {
+            MemoryPressure::Normal => None,
+            MemoryPressure::High => self.reduced,
+            MemoryPressure::Full => self.reduced.or(Some((self.total() / 2).max(MIN_BACKLOG).min(self.budget))),
+        };
+    }
+
+    /// A node whose disk is full takes no further log, so its backlog must not hold up the other members.
+    pub fn state(&self, is_disk_full: bool) -> MemoryState {
+        let unevicted = self.bytes.total().saturating_sub(self.budget);
+        let is_backlogged = !is_disk_full && self.backlog.total().max(unevicted) > self.max_backlog();
+        MemoryState { pressure: self.pressure, is_backlogged }
+    }
+
+    fn max_backlog(&self) -> usize {
+        (self.reduced.unwrap_or(self.budget) / 2).max(MIN_BACKLOG)
+    }
+
     fn excess(&self) -> usize {
-        self.bytes.total().saturating_sub(self.budget)
+        self.bytes.total().saturating_sub(self.reduced.unwrap_or(self.budget))
     }
 
     /// The next replica that has chunks in memory.
@@ -75,7 +113,15 @@ impl Memory {
             wants_checkpoint = evicted == 0 && replica.applied() > replica.checkpointed();
         }
         self.bytes.set(shard, replica.chunk_bytes());
+        self.backlog.set(shard, replica.backlog_bytes());
         wants_checkpoint
+    }
+
+    /// The shards with the larger backlogs, once all together have half of the limit.
+    pub fn backlogged_shards(&self) -> impl Iterator<Item = ShardId> {
+        let mean = self.backlog.total() / self.backlog.len().max(1);
+        let shards = (self.backlog.total() > self.max_backlog() / 2).then(|| self.backlog.at_least(mean));
+        shards.into_iter().flatten()
     }
 }
 

@@ -5,7 +5,7 @@
 //! | `writes` | one log write per turn, and the messages that wait for it |
 //! | `checkpoints` | when shards are checkpointed, and how far the log may be truncated |
 //! | `retention` | the log that archivers still need |
-//! | `memory` | the budget for chunks and journal segments in memory, and eviction |
+//! | `memory` | the budget for lazy pages and for the log that no checkpoint has |
 //! | `page_loads` | the queue of pages to read |
 
 pub(crate) mod checkpoints;
@@ -29,6 +29,7 @@ use placement::ShardId;
 use retention::Retention;
 use shard::Replica;
 use shard::game::LazyPage;
+use wire::memory::MemoryPressure;
 use wire::peer::PeerMessage;
 use writes::Writes;
 
@@ -76,6 +77,10 @@ impl Disk {
     /// A write that takes longer marks the disk as stuck.
     pub fn set_timeout(&mut self, timeout: Micros) {
         self.writes.set_timeout(timeout);
+    }
+
+    pub fn set_memory_pressure(&mut self, pressure: MemoryPressure) {
+        self.memory.set_pressure(pressure);
     }
 
     pub fn set_full(&mut self, full: bool) {
@@ -205,6 +210,10 @@ impl Disk {
 
     /// Emits this turn's write, truncations, page loads and checkpoints.
     pub fn finish_turn(&mut self, now: Mono, replicas: &mut Replicas, outbox: &mut Outbox) {
+        if !self.checkpoints.has_due() {
+            self.checkpoints.request(self.memory.backlogged_shards());
+        }
+
         // Checkpoints, reads of the log and changes of membership must not overtake a record.
         if self.checkpoints.is_busy() || outbox.has_effects() {
             self.writes.expedite();

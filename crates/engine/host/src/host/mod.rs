@@ -11,6 +11,7 @@
 //! | `cross_shard` | messages from one shard to another |
 //! | `cheers` | cheers, from clients and from peers |
 //! | `controller` | status polls, and the controller's actions |
+//! | `memory` | the pressure on the memory, and its account |
 //! | `status` | readiness and metrics, for the driver |
 
 mod backup;
@@ -18,6 +19,7 @@ mod cheers;
 mod completions;
 mod controller;
 mod cross_shard;
+mod memory;
 mod peers;
 mod requests;
 mod status;
@@ -89,8 +91,7 @@ impl Host {
         let (mut replicas, mut staged) = (BTreeMap::new(), BTreeMap::new());
         for RecoveredShard { info, recovered, stored, staged: part } in shards {
             staged.extend(part.map(|part| (info.shard, part)));
-            let replica =
-                membership.start_replica((config.me, config.founding.seed), &info, recovered, stored.as_ref())?;
+            let replica = membership.start_replica((config.me, config.founding.seed), &info, recovered, stored)?;
             replicas.insert(info.shard, replica);
         }
         let replicas = Replicas::new(replicas, config.workers.clone());

@@ -16,6 +16,7 @@ use wire::{
     Answer, AnswerBody, Envelope, LedHoldings, NodeFigures, NodeReport, Refusal, ReplicaReport, Request, RequestBody,
     ShardLocation, Welcome,
 };
+use wire::{ClientId, Ticket};
 
 /// A shard map with more rows than this is sent to clients as a layout, so that connecting costs the same in a large world.
 const MAX_WELCOME_ROWS: usize = 256;
@@ -60,6 +61,35 @@ impl Host {
         }
     }
 
+    /// A request on a player's own connection. `scoped` maps a ticket to a client id that no other player can name.
+    pub fn handle_player_request(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        mut request: Request,
+        scoped: fn(&Ticket) -> ClientId,
+    ) {
+        if let RequestBody::Write { shard, envelope } = &mut request.body
+            && let Some((replica, ticket)) = self.replicas.get(*shard).zip(envelope.ticket_mut())
+        {
+            // Such a leader cannot tell yet which id an earlier attempt has had.
+            if replica.takes_writes()
+                && replica.state().level() < FeatureLevel::FIFTH
+                && self.cluster_level() >= FeatureLevel::FIFTH
+            {
+                let refusal = Refusal::Overloaded { retry_after_ms: 50 };
+                return self.clients.answer(Origin { conn, id: request.id }, AnswerBody::Refused(refusal));
+            }
+            replica.state().scope_client(ticket, scoped(ticket));
+        }
+        self.handle_request(now, conn, request);
+    }
+
+    /// The clients' requests that wait at all replicas, and their watches.
+    pub fn pending_requests(&self) -> usize {
+        self.clients.pending()
+    }
+
     fn sample_read(&mut self, now: Mono, body: &RequestBody) {
         if let Some((shard, query, level)) = body.read()
             && let Some(replica) = self.replicas.get(shard)
@@ -75,7 +105,9 @@ impl Host {
             RequestBody::Write { envelope: Envelope::Cheer(cheer), .. } => {
                 return self.handle_cheer(now.mono, origin, cheer).err().map(AnswerBody::Refused);
             }
-            RequestBody::Write { shard, envelope } => self.replicas.touch(shard)?.handle_write(origin, envelope),
+            RequestBody::Write { shard, envelope } => {
+                return self.write(now.mono, origin, shard, envelope).err().map(AnswerBody::Refused);
+            }
             RequestBody::Read { shard, query, level, after, past } => {
                 let replica = self.replicas.touch(shard)?;
                 replica.handle_read(now.mono, origin, query, level, replica.session_floor(after, &past));

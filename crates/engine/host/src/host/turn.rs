@@ -62,6 +62,7 @@ impl Host {
         self.emit_snapshot_effects();
         self.membership.finish_turn(&mut self.disk, &mut self.outbox);
         self.disk.finish_turn(now.mono, &mut self.replicas, &mut self.outbox);
+        self.cluster.set_memory(self.disk.memory().state(self.is_disk_full()));
         self.cluster.finish_turn(&mut self.outbox);
         self.replication.finish_turn(now, &self.replicas, &mut self.outbox);
         self.outbox.emit(Effect::SendAnswers);

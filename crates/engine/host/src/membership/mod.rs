@@ -28,7 +28,7 @@ use paxos::{Message, NodeId, QuorumSystem, Recovered};
 use placement::{ShardId, ShardInfo, ShardMap};
 use primitives::{Millis, WorldSeed};
 use shard::game::RuleBook;
-use shard::{ChildShard, Genesis, Replica, StoredCheckpoint};
+use shard::{ChildShard, Genesis, Replica, Restored};
 use std::collections::{BTreeMap, BTreeSet};
 use transitions::Transitions;
 
@@ -102,14 +102,12 @@ impl Membership {
         (me, seed): (NodeId, WorldSeed),
         info: &ShardInfo,
         recovered: Recovered,
-        stored: Option<&StoredCheckpoint>,
+        stored: Option<Restored>,
     ) -> Result<Replica, HostError> {
         let (shard, voters) = (info.shard, info.voters.iter().copied());
         let genesis = Genesis { seed, rules: self.first_rules.clone(), buckets: (info.first, info.last) };
         let quorum = QuorumSystem::majority(voters).map_err(|source| HostError::Quorum { shard, source })?;
-        Replica::new(info, me, genesis, quorum, recovered, stored)
-            .map(|replica| replica.with_hash_seed(self.hash_seed))
-            .map_err(|source| HostError::Restore { shard, source })
+        Ok(Replica::new(info, me, genesis, quorum, recovered, stored).with_hash_seed(self.hash_seed))
     }
 
     /// Write `id` and all earlier writes are durable.

@@ -25,6 +25,11 @@ impl Tally {
         self.counts.len()
     }
 
+    /// The replicas with this count or a higher one.
+    pub fn at_least(&self, least: usize) -> impl Iterator<Item = ShardId> {
+        self.counts.iter().filter(move |(_, count)| **count >= least).map(|(shard, _)| *shard)
+    }
+
     /// The first such replica at or after `shard`, wrapping around.
     pub fn next_from(&self, shard: ShardId) -> Option<ShardId> {
         let next = self.counts.range(shard..).next().or_else(|| self.counts.first_key_value());

@@ -127,6 +127,11 @@ impl Replica {
         }
     }
 
+    /// The size of the entries in memory.
+    pub fn tail_bytes(&self) -> usize {
+        self.tail.bytes()
+    }
+
     /// How many bytes lie in slots that are not known to be chosen. Whoever asks for this replica's promise gets all of them in one message.
     pub fn open_bytes(&self) -> usize {
         self.tail.after(self.chosen).map(|(_, entry)| entry.value.len()).sum()

@@ -56,6 +56,10 @@ impl Tail {
         self.entries.range(index..).map(|(slot, entry)| (*slot, entry))
     }
 
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Whether it holds as much as it may.
     pub fn is_full(&self) -> bool {
         self.bytes > MAX_BYTES

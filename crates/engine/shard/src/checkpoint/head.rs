@@ -62,6 +62,11 @@ impl Head {
     }
 }
 
+/// The feature level of the checkpoint with this head.
+pub fn stored_level(head: &[u8]) -> Result<FeatureLevel, RestoreError> {
+    Head::decode(head).map(|head| head.level)
+}
+
 /// A shard's genesis according to its checkpoint or else its log, and whether the shard was split since; `None` if neither has it yet.
 pub fn stored_genesis(
     stored: Option<&StoredCheckpoint>,

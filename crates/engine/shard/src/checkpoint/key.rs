@@ -6,6 +6,7 @@ use wire::ClientId;
 
 const CLIENT_TAG: u8 = 0xC0;
 const FIRST_REQUESTS_TAG: u8 = 0xC1;
+const CLIENT_SCOPE_TAG: u8 = 0xC2;
 /// The key of the directory's page.
 pub const DIRECTORY_TAG: u8 = 0xD0;
 pub(crate) const CAUSES_TAG: u8 = 0xE0;
@@ -16,6 +17,8 @@ pub(crate) enum EngineKey {
     Client(ClientId),
     /// A segment of the outcomes of first requests. Written from feature level 4 on.
     FirstRequests(u64),
+    /// Written in an upgrade to feature level 5.
+    ClientScope,
     Directory,
     /// Written from feature level 3 on.
     Causes,
@@ -37,6 +40,7 @@ impl EngineKey {
             [FIRST_REQUESTS_TAG, number @ ..] => {
                 Self::FirstRequests(u64::from_be_bytes(number.try_into().map_err(malformed)?))
             }
+            [CLIENT_SCOPE_TAG] => Self::ClientScope,
             [DIRECTORY_TAG] => Self::Directory,
             [CAUSES_TAG] => Self::Causes,
             _ => return Ok(None),
@@ -53,6 +57,7 @@ impl EngineKey {
                 into.push(FIRST_REQUESTS_TAG);
                 into.extend(number.to_be_bytes());
             }
+            Self::ClientScope => into.push(CLIENT_SCOPE_TAG),
             Self::Directory => into.push(DIRECTORY_TAG),
             Self::Causes => into.push(CAUSES_TAG),
         }

@@ -320,7 +320,9 @@ impl CrossShard {
     /// Runs the round of reports to the estate index if it is due, and schedules the next if the shard owes any.
     pub fn report_estates(&mut self, now: Mono, rounds: Option<EstateRounds<'_>>, cx: &mut Context<'_>) {
         let state = cx.machine.state();
-        let may_report = cx.leads && state.level() >= FeatureLevel::FOURTH && state.frozen().is_none();
+        // A new leader that is still applying would repeat reports whose tombstones may have expired.
+        let is_current = cx.leads && cx.paxos.inherited().is_some_and(|slot| slot <= cx.machine.applied());
+        let may_report = is_current && state.level() >= FeatureLevel::FOURTH && state.frozen().is_none();
         let Some(rounds) = rounds.filter(|_| may_report) else { return self.estates.cancel_round() };
 
         if self.estates.next_round().is_some_and(|at| at <= now) {

@@ -15,14 +15,17 @@
 //! | `outcomes` | one client's outcomes, by request number |
 //! | `pages` | the table in checkpoints, splits and merges |
 //! | `quotas` | limits on how much of the table one player may take |
+//! | `scope` | keeps players from naming each other's client ids |
 
 mod outcomes;
 mod pages;
 mod quotas;
+mod scope;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use quotas::Quotas;
+pub(crate) use scope::ClientScope;
 
 use crate::game::{CommandEnded, Outcome, ShardSlot};
 use outcomes::Outcomes;
@@ -93,6 +96,8 @@ impl ClientRecord {
 pub struct RequestTable {
     /// By client id. Every player behind a gateway is a client of its own.
     clients: SeededMap<u128, ClientRecord>,
+    /// The memory of their outcomes.
+    outcome_bytes: usize,
     by_activity: BTreeSet<(Millis, ClientId)>,
     /// The clients whose pages the next checkpoint writes or deletes. One that was dropped and came back may be listed twice.
     changed: Vec<ClientId>,
@@ -169,6 +174,7 @@ impl RequestTable {
             {
                 outcomes.insert(FIRST_REQUEST, first);
             }
+            self.outcome_bytes += outcomes.heap_bytes();
             ClientRecord { floor: RequestNo(0), active: now, outcomes, decided_at: BTreeMap::new(), is_changed: false }
         });
         if now.0 >= record.active.0 + ACTIVITY_GRAIN_MS {
@@ -177,11 +183,13 @@ impl RequestTable {
             record.active = now;
         }
         record.floor = record.floor.max(ticket.floor);
+        self.outcome_bytes -= record.outcomes.heap_bytes();
         record.outcomes.forget_below(record.floor);
         while let Some(oldest) = record.decided_at.first_entry().filter(|oldest| *oldest.key() < record.floor) {
             oldest.remove();
         }
         record.outcomes.insert(ticket.number, outcome);
+        self.outcome_bytes += record.outcomes.heap_bytes();
         record.mark_changed(ticket.client, &mut self.changed);
     }
 
@@ -191,7 +199,9 @@ impl RequestTable {
         if let Some(record) = self.clients.get_mut(&client.0)
             && record.outcomes.get(number).is_some()
         {
+            self.outcome_bytes -= record.outcomes.heap_bytes();
             record.outcomes.insert(number, ended.outcome.clone());
+            self.outcome_bytes += record.outcomes.heap_bytes();
             record.decided_at.insert(number, ended.decided_at.clone());
             record.mark_changed(client, &mut self.changed);
         }
@@ -210,6 +220,7 @@ impl RequestTable {
             && active.plus(RETENTION_MS) <= now
         {
             self.by_activity.pop_first();
+            self.outcome_bytes -= self.clients.get(&client.0).map_or(0, |record| record.outcomes.heap_bytes());
             self.clients.remove(&client.0);
             self.changed.push(client);
         }
@@ -221,6 +232,17 @@ impl RequestTable {
 
     pub fn clients(&self) -> usize {
         self.clients.len() + self.first_requests.len()
+    }
+
+    /// The mean size of the client's outcomes, if the command's floor keeps their number from growing.
+    fn replaced_bytes(&self, ticket: &Ticket) -> Option<usize> {
+        let outcomes = &self.clients.get(&ticket.client.0)?.outcomes;
+        (ticket.number.0.saturating_sub(ticket.floor.0) < outcomes.len() as u64)
+            .then(|| outcomes.heap_bytes() / outcomes.len())
+    }
+
+    fn recount(&mut self) {
+        self.outcome_bytes = self.clients.at(0..u32::MAX).map(|(_, record)| record.outcomes.heap_bytes()).sum();
     }
 
     fn capacity(&self) -> usize {

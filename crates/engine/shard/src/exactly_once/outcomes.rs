@@ -1,5 +1,6 @@
 //! One client's outcomes, by request number.
 
+use crate::game;
 use crate::game::Outcome;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::{BTreeMap, VecDeque};
@@ -11,59 +12,67 @@ const SHRINK_FLOOR: usize = 32;
 /// A sorted deque. Numbers arrive almost in order and leave from the front, and outcomes are large: a change moves one outcome here,
 /// but half a node in a B-tree.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Outcomes(VecDeque<(RequestNo, Outcome)>);
+pub(crate) struct Outcomes {
+    list: VecDeque<(RequestNo, Outcome)>,
+    /// What the outcomes have on the heap.
+    payload: usize,
+}
 
 impl Outcomes {
     pub fn len(&self) -> usize {
-        self.0.len()
+        self.list.len()
     }
 
     pub fn heap_bytes(&self) -> usize {
-        self.0.capacity() * size_of::<(RequestNo, Outcome)>()
+        self.list.capacity() * size_of::<(RequestNo, Outcome)>() + self.payload
     }
 
     pub fn get(&self, number: RequestNo) -> Option<&Outcome> {
         // Fast path: almost every lookup is for a new number.
-        let newest = self.0.back().filter(|(newest, _)| number <= *newest)?;
+        let newest = self.list.back().filter(|(newest, _)| number <= *newest)?;
         if newest.0 == number {
             return Some(&newest.1);
         }
-        let at = self.0.binary_search_by_key(&number, |(number, _)| *number).ok()?;
-        Some(&self.0[at].1)
+        let at = self.list.binary_search_by_key(&number, |(number, _)| *number).ok()?;
+        Some(&self.list[at].1)
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &(RequestNo, Outcome)> {
-        self.0.iter()
+        self.list.iter()
     }
 
     pub fn oldest(&self) -> Option<RequestNo> {
-        self.0.front().map(|(number, _)| *number)
+        self.list.front().map(|(number, _)| *number)
     }
 
     /// Inserts or replaces the outcome of `number`.
     pub fn insert(&mut self, number: RequestNo, outcome: Outcome) {
-        if self.0.capacity() == 0 {
+        self.payload += game::heap_bytes(&outcome);
+        if self.list.capacity() == 0 {
             // Most clients never have more than one, and the default capacity would take four times the memory.
-            self.0.reserve_exact(1);
+            self.list.reserve_exact(1);
         }
-        if self.0.back().is_none_or(|(newest, _)| *newest < number) {
-            return self.0.push_back((number, outcome));
+        if self.list.back().is_none_or(|(newest, _)| *newest < number) {
+            return self.list.push_back((number, outcome));
         }
-        match self.0.binary_search_by_key(&number, |(number, _)| *number) {
-            Ok(at) => self.0[at].1 = outcome,
-            Err(at) => self.0.insert(at, (number, outcome)),
+        match self.list.binary_search_by_key(&number, |(number, _)| *number) {
+            Ok(at) => self.payload -= game::heap_bytes(&std::mem::replace(&mut self.list[at].1, outcome)),
+            Err(at) => self.list.insert(at, (number, outcome)),
         }
     }
 
     pub fn forget_below(&mut self, floor: RequestNo) {
         // Draining drops the outcomes in place, whereas popping would copy each.
-        let answered = self.0.iter().take_while(|(number, _)| *number < floor).count();
+        let answered = self.list.iter().take_while(|(number, _)| *number < floor).count();
+        if self.payload > 0 {
+            self.payload -= self.list.range(..answered).map(|(_, outcome)| game::heap_bytes(outcome)).sum::<usize>();
+        }
         if answered > 0 {
-            self.0.drain(..answered);
+            self.list.drain(..answered);
         }
 
-        if self.0.len().max(SHRINK_FLOOR) < self.0.capacity() / 4 {
-            self.0.shrink_to(self.0.len() * 2);
+        if self.list.len().max(SHRINK_FLOOR) < self.list.capacity() / 4 {
+            self.list.shrink_to(self.list.len() * 2);
         }
     }
 }
@@ -71,13 +80,14 @@ impl Outcomes {
 /// Serialized as a map, by number.
 impl Serialize for Outcomes {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_map(self.0.iter().map(|(number, outcome)| (number, outcome)))
+        serializer.collect_map(self.list.iter().map(|(number, outcome)| (number, outcome)))
     }
 }
 
 impl<'de> Deserialize<'de> for Outcomes {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Ok(Self(BTreeMap::deserialize(deserializer)?.into_iter().collect()))
+        let list: VecDeque<(RequestNo, Outcome)> = BTreeMap::deserialize(deserializer)?.into_iter().collect();
+        Ok(Self { payload: list.iter().map(|(_, outcome)| game::heap_bytes(outcome)).sum(), list })
     }
 }
 
@@ -117,6 +127,6 @@ mod tests {
             outcomes.insert(RequestNo(number), outcome(1));
         }
         outcomes.forget_below(RequestNo(9_990));
-        assert!(outcomes.0.capacity() < 200, "{}", outcomes.0.capacity());
+        assert!(outcomes.list.capacity() < 200, "{}", outcomes.list.capacity());
     }
 }

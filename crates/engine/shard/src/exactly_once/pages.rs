@@ -3,8 +3,11 @@
 use super::{ClientRecord, RequestTable};
 use crate::checkpoint::{EngineKey, EnginePages, RestoreError};
 use crate::game::Outcome;
+use crate::game::ShardSlot;
+use primitives::part::small_btree_bytes;
 use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
 use primitives::{FeatureLevel, Millis};
+use wire::RequestNo;
 use wire::{ClientId, codec};
 
 impl Part<EngineKey> for RequestTable {
@@ -18,9 +21,10 @@ impl Part<EngineKey> for RequestTable {
                     table.clients.get_or_insert_with(client.0, || record);
                 }
                 EngineKey::FirstRequests(number) => table.first_requests.restore(number, page)?,
-                EngineKey::Directory | EngineKey::Causes => {}
+                EngineKey::ClientScope | EngineKey::Directory | EngineKey::Causes => {}
             }
         }
+        table.recount();
         Ok(table)
     }
 
@@ -44,7 +48,10 @@ impl Part<EngineKey> for RequestTable {
     fn size(&self) -> Size {
         Size {
             pages: self.clients.len() + self.first_requests.pages(),
-            bytes: self.clients.heap_bytes(|record| record.outcomes.heap_bytes())
+            bytes: self
+                .clients
+                .heap_bytes(|record| small_btree_bytes::<(RequestNo, Vec<ShardSlot>)>(record.decided_at.len()))
+                + self.outcome_bytes
                 + btree_bytes::<(Millis, ClientId)>(self.by_activity.len())
                 + self.first_requests.heap_bytes(),
         }
@@ -52,7 +59,9 @@ impl Part<EngineKey> for RequestTable {
 
     /// A retry may reach either shard, so both keep the whole table.
     fn split_off(&mut self, _: Cut) -> Self {
-        self.clone()
+        let mut child = self.clone();
+        child.recount();
+        child
     }
 
     /// Both tables may have a request from before a split, of which only one has the final outcome.
@@ -83,6 +92,7 @@ impl Part<EngineKey> for RequestTable {
             ours.outcomes.forget_below(ours.floor);
             ours.decided_at.retain(|number, _| *number >= ours.floor);
         }
+        self.recount();
     }
 
     fn raise(&mut self, level: FeatureLevel) {

@@ -1,48 +1,74 @@
-//! Limits each player's share of the request table. A full table refuses every new client, so once it is half full the leader limits
-//! the new clients per player.
+//! Shares a crowded request table among players. The table evicts no unexpired outcome, so the leader refuses its largest holders.
+//!
+//! A player may add an eighth of the room that is *left* (the dynamic threshold of Choudhury and Hahne). However many players are greedy,
+//! they leave room for one who has added little.
 
 use super::{RETENTION_MS, RequestTable};
 use primitives::{Millis, PlayerName};
 use std::collections::BTreeMap;
 use wire::Ticket;
 
-/// In one retention period, a player's new clients may take one in this many entries.
 const SHARES: usize = 8;
+/// Room is counted in entries. A larger outcome counts as several.
+const ENTRY_BYTES: usize = 256;
+const MAX_OUTCOME_BYTES: usize = 128 << 20;
+/// The most room that a table has while a member of the shard is short of memory.
+const ROOM_UNDER_PRESSURE: usize = 16_384;
 
-/// Counts each player's new clients in the current retention period.
 #[derive(Debug, Default)]
 pub(crate) struct Quotas {
+    is_memory_short: bool,
     since: Millis,
-    taken: BTreeMap<PlayerName, usize>,
+    /// The entries that each player has added to a crowded table in this retention period, and in the one before.
+    current: BTreeMap<PlayerName, usize>,
+    previous: BTreeMap<PlayerName, usize>,
 }
 
 impl Quotas {
-    /// Whether the command with this ticket may be queued. Only a new client of a crowded table counts against its player's quota.
-    pub fn admit(&mut self, now: Millis, requests: &RequestTable, ticket: &Ticket) -> bool {
-        let capacity = requests.capacity();
-        requests.clients() < capacity / 2 || requests.knows(ticket.client) || self.take(now, ticket.player, capacity)
+    pub fn set_memory_short(&mut self, is_short: bool) {
+        self.is_memory_short = is_short;
     }
 
-    fn take(&mut self, now: Millis, player: PlayerName, capacity: usize) -> bool {
-        if now >= self.since.plus(RETENTION_MS) {
-            *self = Self { since: now, taken: BTreeMap::new() };
+    /// Whether the command with this ticket may be queued. Its outcome will keep a result of `result_bytes`.
+    pub fn admit(&mut self, now: Millis, requests: &RequestTable, ticket: &Ticket, result_bytes: usize) -> bool {
+        self.expire(now);
+        self.scarce_room(requests).is_none_or(|room| {
+            let added = requests
+                .replaced_bytes(ticket)
+                .map_or(ENTRY_BYTES + result_bytes, |old| result_bytes.saturating_sub(old));
+            let entries = added / ENTRY_BYTES;
+            entries == 0 || self.take(ticket.player, entries, room)
+        })
+    }
+
+    /// The free entries of a table that is at least half full.
+    fn scarce_room(&self, requests: &RequestTable) -> Option<usize> {
+        let clients = requests.capacity().saturating_sub(requests.clients());
+        let bytes = MAX_OUTCOME_BYTES.saturating_sub(requests.outcome_bytes + requests.first_requests.value_bytes());
+        let room = clients.min(bytes / ENTRY_BYTES);
+
+        if self.is_memory_short {
+            return Some(room.min(ROOM_UNDER_PRESSURE));
         }
-        let taken = self.taken.entry(player).or_default();
-        *taken += 1;
-        *taken <= capacity / SHARES
+        (clients <= requests.capacity() / 2 || bytes <= MAX_OUTCOME_BYTES / 2).then_some(room)
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+    fn expire(&mut self, now: Millis) {
+        if now >= self.since.plus(RETENTION_MS) {
+            self.previous = std::mem::take(&mut self.current);
+            if now >= self.since.plus(2 * RETENTION_MS) {
+                self.previous.clear();
+            }
+            self.since = now;
+        }
+    }
 
-    #[test]
-    fn one_player_cannot_fill_the_table() {
-        let (scrat, sid) = ("scrat".parse().unwrap(), "sid".parse().unwrap());
-        let (mut quotas, now) = (Quotas::default(), Millis(RETENTION_MS));
-        assert_eq!((0..800).filter(|_| quotas.take(now, scrat, 800)).count(), 100);
-        assert!(quotas.take(now, sid, 800));
-        assert!(quotas.take(now.plus(RETENTION_MS), scrat, 800), "the first ones are forgotten");
+    fn take(&mut self, player: PlayerName, entries: usize, room: usize) -> bool {
+        let current = self.current.entry(player).or_default();
+        let has_share = *current + self.previous.get(&player).unwrap_or(&0) <= room / SHARES;
+        if has_share {
+            *current += entries;
+        }
+        has_share
     }
 }

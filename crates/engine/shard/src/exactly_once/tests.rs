@@ -139,7 +139,7 @@ fn idempotency_keys_hold_their_rate_beyond_the_retention() {
         let now = Millis(key * INTERVAL_MS);
         requests.prune(now);
         let new = keyed(key, now.0);
-        assert!(quotas.admit(now, &requests, &new) && requests.verdict(&new, now) == Verdict::Fresh, "at {now}");
+        assert!(quotas.admit(now, &requests, &new, 0) && requests.verdict(&new, now) == Verdict::Fresh, "at {now}");
         requests.record(&new, now, outcome(key));
 
         let oldest = key.saturating_sub(RETENTION_MS / INTERVAL_MS);
@@ -210,4 +210,57 @@ fn retention_counts_from_the_last_activity() {
     assert_eq!(requests.clients(), 1);
     requests.prune(Millis(RETENTION_MS + ACTIVITY_GRAIN_MS));
     assert_eq!(requests.clients(), 0);
+}
+
+/// Lets `players` take turns with new client ids until none of them is admitted. Returns the admitted commands.
+fn flood(requests: &mut RequestTable, quotas: &mut Quotas, players: u32, result_bytes: usize) -> usize {
+    let names: Vec<_> = (0..players).map(|nth| format!("greedy{nth}").parse().unwrap()).collect();
+    loop {
+        let before = requests.clients();
+        for &player in &names {
+            let new = Ticket { client: ClientId(2 + requests.clients() as u128), player, ..ticket(1, 1, 1_000) };
+            if quotas.admit(Millis(0), requests, &new, result_bytes) {
+                requests.record(&new, Millis(0), outcome(0));
+            }
+        }
+        if requests.clients() == before {
+            return before;
+        }
+    }
+}
+
+#[test]
+fn greedy_players_leave_room_in_the_table() {
+    for players in [1, 18, 500] {
+        let (mut requests, mut quotas, modest) = (RequestTable::default(), Quotas::default(), ticket(1, 1, 1_000));
+        requests.raise(FeatureLevel::FOURTH);
+        assert!(flood(&mut requests, &mut quotas, players, 0) > requests.capacity() / 2);
+
+        assert!(quotas.admit(Millis(0), &requests, &modest, 0), "beside {players}");
+        assert_eq!(requests.verdict(&modest, Millis(0)), Verdict::Fresh, "beside {players}");
+    }
+}
+
+#[test]
+fn large_results_count_by_their_size_until_they_expire() {
+    let (mut requests, mut quotas) = (RequestTable::default(), Quotas::default());
+    requests.raise(FeatureLevel::FOURTH);
+    quotas.set_memory_short(true);
+    let kept = flood(&mut requests, &mut quotas, 1, 16 << 10) * (16 << 10);
+    assert!((256 << 10..1 << 20).contains(&kept), "{kept} bytes");
+
+    let again = Ticket { player: "greedy0".parse().unwrap(), ..ticket(1, 1, 1_000) };
+    assert!(!quotas.admit(Millis(RETENTION_MS), &requests, &again, 0));
+    assert!(quotas.admit(Millis(2 * RETENTION_MS), &requests, &again, 0));
+}
+
+#[test]
+fn one_outcome_does_not_pay_for_a_pipeline_of_commands() {
+    let (mut requests, mut quotas) = (RequestTable::default(), Quotas::default());
+    quotas.set_memory_short(true);
+    requests.record(&ticket(2, 2, 1_000), Millis(0), outcome(0));
+
+    let mut admit = |number, floor| quotas.admit(Millis(0), &requests, &ticket(number, floor, 1_000), 0);
+    assert!(!(3..10_000).all(|number| admit(number, 3)));
+    assert!(admit(3, 3), "one command at a time takes no further room");
 }

@@ -11,12 +11,14 @@
 //! | `cheers` | the counts of cheers in answers |
 //! | `pending` | the payments, errands and transactions that wait for other shards |
 //! | `pages` | checkpoint pages, eviction, split and merge |
+//! | `memory` | what writes and outcomes cost in memory |
 //! | `checksum` | the game's part of the rolling checksum |
 
 mod apply;
 mod checksum;
 mod cheers;
 mod input;
+mod memory;
 mod pages;
 mod pending;
 mod queries;
@@ -25,6 +27,7 @@ pub use apply::{CommandEnded, Event, FieldChange, Output};
 pub use cheers::OutboxCheers;
 pub(crate) use cheers::outbox_cheers;
 pub use input::{Input, ShardSlot};
+pub(crate) use memory::heap_bytes;
 pub(crate) use pages::PageHome;
 pub(crate) use pending::Channel;
 pub use queries::is_local;

@@ -2,7 +2,7 @@
 
 use super::{Game, Input};
 use bytes::Bytes;
-use land::{Land, LazyPage, PageError, PageKey, Readiness};
+use land::{Land, LazyPage, PageError, PageKey, Readiness, Rows};
 use primitives::part::Size;
 use primitives::{Bucket, ChunkId, FeatureLevel, WorldSeed};
 use std::collections::BTreeSet;
@@ -65,7 +65,7 @@ impl Game {
         for (key, prefix) in lazy {
             match LazyPage::of(PageKey::from_bytes(key)?) {
                 Some(LazyPage::Chunk(chunk)) => prefixes.push((chunk, &prefix[..])),
-                Some(segment @ LazyPage::Journal(_)) => pages.push((segment.key(), &prefix[..])),
+                Some(page) => pages.push((page.key(), &prefix[..])),
                 None => {}
             }
         }
@@ -96,7 +96,13 @@ impl Game {
     /// Whether applying `input` may need a page that is not in memory.
     #[inline]
     pub(crate) fn may_lack(&self, input: Input<'_>) -> bool {
-        matches!(input, Input::Write(Envelope::Action(_))) || input.chunk().is_some_and(|chunk| self.is_evicted(chunk))
+        match (input, input.chunk()) {
+            (Input::Write(Envelope::Action(_)), _) => true,
+            (Input::Write(_), Some(chunk)) => self.is_evicted(chunk),
+            (_, chunk) => {
+                chunk.is_some_and(|it| self.is_evicted(it)) || self.missing_rows(self.rows_for(input)).next().is_some()
+            }
+        }
     }
 
     /// Like [`Game::missing`], for the pages that `inputs` need.
@@ -104,11 +110,35 @@ impl Game {
         let mut missing = BTreeSet::new();
         for input in inputs {
             missing.extend(input.chunk().map(LazyPage::Chunk).filter(|page| self.0.lacks_page(*page)));
+            missing.extend(self.missing_rows(self.rows_for(input)));
             if let Input::Write(Envelope::Action(call)) = input {
                 missing.extend(self.0.segments_for(&call.request).filter(|page| self.0.lacks_page(*page)));
             }
         }
         missing
+    }
+
+    pub(super) fn missing_rows(&self, rows: Rows) -> impl Iterator<Item = LazyPage> {
+        rows.into_iter().flatten().filter(|page| self.0.lacks_page(*page))
+    }
+
+    fn rows_for(&self, input: Input<'_>) -> Rows {
+        match input {
+            Input::Write(Envelope::Command(ticket, command)) => Land::rows_for_command(&ticket.player, command),
+            Input::Write(Envelope::Guarded(ticket, command, _)) => Land::rows_for_command(&ticket.player, command),
+            Input::Write(Envelope::Action(call)) => Land::rows_for_action(&call.request.action),
+            Input::Errand(errand) => self.0.rows_for_errand(errand),
+            Input::Report(report, _) => Land::rows_for_report(report),
+            Input::Write(Envelope::Cheer(_))
+            | Input::Payment(_)
+            | Input::PaymentAck(..)
+            | Input::Abort(_)
+            | Input::Estate(_)
+            | Input::EstateAck(_)
+            | Input::Backfill(_)
+            | Input::Estates(_)
+            | Input::EstateAcks(_) => [None; 2],
+        }
     }
 
     /// Takes what the store has for `wanted`.

@@ -50,7 +50,7 @@ pub(crate) fn scanned_chunks(query: &Query) -> usize {
 }
 
 impl Game {
-    /// The chunks to load before `query` is answered. For [`Query::Changes`], `changed` lists the fields, if they are known.
+    /// The pages to load before `query` is answered. For [`Query::Changes`], `changed` lists the fields, if they are known.
     pub(crate) fn missing_for(&self, query: &Query, changed: Option<&BTreeSet<FieldId>>) -> BTreeSet<LazyPage> {
         match query {
             Query::Field(field) => self.missing([field.chunk()].into_iter()),
@@ -62,15 +62,27 @@ impl Game {
                 None => self.missing(rect.chunks()),
             },
             Query::Census(block) if block.zoom() < Zoom::CHUNKS => self.missing(block.chunks()),
-            Query::Record(query) => self.missing(query.selection().and_then(Selection::chunk).into_iter()),
+            Query::Trades(player) => self.missing_rows([Some(LazyPage::Activity(*player)), None]).collect(),
+            Query::Record(query) => self.missing_for_record(query),
             Query::Player(_)
             | Query::Purse(..)
             | Query::Holdings(_)
             | Query::Dues(_)
             | Query::Estate(_)
             | Query::Census(_)
-            | Query::Account(_)
-            | Query::Trades(_) => BTreeSet::new(),
+            | Query::Account(_) => BTreeSet::new(),
+        }
+    }
+
+    fn missing_for_record(&self, query: &RecordQuery) -> BTreeSet<LazyPage> {
+        if let RecordQuery::Player(player) = *query {
+            return self.missing_rows([LazyPage::Activity(player), LazyPage::Documents(player)].map(Some)).collect();
+        }
+        match query.selection() {
+            Some(Selection::Player(player) | Selection::One(Holder::Player(player), _)) => {
+                self.missing_rows([Some(LazyPage::Documents(player)), None]).collect()
+            }
+            selection => self.missing(selection.and_then(Selection::chunk).into_iter()),
         }
     }
 

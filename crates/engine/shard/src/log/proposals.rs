@@ -166,6 +166,11 @@ impl Proposals {
         self.urgent += 1;
     }
 
+    pub fn heap_bytes(&self) -> usize {
+        let proposed: usize = self.in_flight.values().map(|proposal| proposal.waiters.len()).sum();
+        (self.queue.capacity() + proposed) * size_of::<(Item, Waiter)>() + self.payload
+    }
+
     pub fn queued(&self) -> usize {
         self.queue.len()
     }

@@ -33,6 +33,7 @@ use crate::state::machine::StateMachine;
 use paxos::Slot;
 use paxos::replica::ReadTicket;
 use placement::SKIPPED_SLOTS;
+use primitives::part::btree_bytes;
 use primitives::{Bucket, ChunkId};
 use recent_changes::RecentChanges;
 use std::collections::{BTreeSet, VecDeque};
@@ -229,6 +230,14 @@ impl Reads {
 
     pub fn next_watch(&self) -> Option<Mono> {
         self.watchers.next_due()
+    }
+
+    pub fn queue_bytes(&self) -> usize {
+        self.waiting.capacity() * size_of::<Read>() + btree_bytes::<Watcher>(self.watchers.len())
+    }
+
+    pub fn change_bytes(&self) -> usize {
+        self.changes.heap_bytes()
     }
 
     pub fn view_bytes(&self) -> usize {

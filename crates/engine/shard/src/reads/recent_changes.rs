@@ -21,6 +21,10 @@ impl RecentChanges {
         Self { changes: VecDeque::new(), floor }
     }
 
+    pub fn heap_bytes(&self) -> usize {
+        self.changes.capacity() * size_of::<(Slot, FieldChange)>()
+    }
+
     pub fn push(&mut self, slot: Slot, change: FieldChange) {
         if self.changes.len() >= CAPACITY
             && let Some((oldest, _)) = self.changes.pop_front()

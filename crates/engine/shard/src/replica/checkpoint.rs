@@ -15,17 +15,23 @@ pub(super) struct CheckpointProgress {
     released: Slot,
     /// The slot of the delta that is being written.
     writing: Option<Slot>,
+    /// Whether that delta splits or merges the shard.
+    changes_range: bool,
     /// Whether a snapshot is replacing the checkpoint. Meanwhile nothing is applied and no delta is taken.
     installing: bool,
 }
 
 impl CheckpointProgress {
     pub fn at(durable: Slot) -> Self {
-        Self { durable, released: Slot::ZERO, writing: None, installing: false }
+        Self { durable, released: Slot::ZERO, writing: None, changes_range: false, installing: false }
     }
 
     pub fn is_installing(&self) -> bool {
         self.installing
+    }
+
+    fn is_moving_pages(&self) -> bool {
+        self.writing.is_some() && self.changes_range || self.installing
     }
 
     pub fn is_writing(&self) -> bool {
@@ -44,6 +50,11 @@ impl Replica {
         self.machine.bytes_since_delta()
     }
 
+    /// About how much log no checkpoint has yet. It takes memory now, and again after a crash.
+    pub fn backlog_bytes(&self) -> usize {
+        self.bytes_since_delta() + if self.machine.is_holding() { self.paxos.tail_bytes() } else { 0 }
+    }
+
     /// Whether there are changes to checkpoint, and no delta is being written.
     pub fn has_delta(&self) -> bool {
         !self.checkpoint.is_writing() && (self.has_unstored_range_change() || self.applied() > self.checkpoint.durable)
@@ -56,6 +67,7 @@ impl Replica {
         }
         let delta = self.machine.take_range_change().unwrap_or_else(|| self.machine.take_delta());
         self.checkpoint.writing = Some(delta.slot);
+        self.checkpoint.changes_range = delta.range_change.is_some();
         Some(delta)
     }
 
@@ -120,7 +132,7 @@ impl Replica {
 
     /// Takes the page that [`Effect::LoadPage`](crate::Effect::LoadPage) asked for; `None` if the store has none.
     pub fn handle_page(&mut self, wanted: LazyPage, page: Option<&[u8]>) -> Result<(), PageError> {
-        if page.is_none() && (self.has_unstored_range_change() || self.checkpoint.is_writing()) {
+        if page.is_none() && (self.has_unstored_range_change() || self.checkpoint.is_moving_pages()) {
             // The page may still be stored under the shard that it was merged from, or not be cut yet. Whatever needs it asks again.
             self.machine.forget_load(wanted);
             return Ok(());
@@ -128,7 +140,7 @@ impl Replica {
         self.machine.load_page(wanted, page)
     }
 
-    /// The bytes of the chunks and the journal's segments in memory, and of the cached views.
+    /// The bytes of the lazy pages in memory, and of the cached views.
     pub fn chunk_bytes(&self) -> usize {
         self.machine.game().map_or(0, Game::loaded_bytes) + self.reads.view_bytes()
     }

@@ -22,7 +22,6 @@ mod split_merge;
 mod status;
 mod subscriptions;
 
-use crate::checkpoint::{RestoreError, StoredCheckpoint};
 use crate::clock::{Micros, Mono};
 use crate::context::StepContext;
 use crate::cross_shard::{self, CrossShard, Outgoing, ShardMessage};
@@ -32,7 +31,7 @@ use crate::log::Genesis;
 use crate::log::log_clock::LogClock;
 use crate::log::proposals::Proposals;
 use crate::reads::Reads;
-use crate::state::State;
+use crate::state::Restored;
 use crate::state::machine::StateMachine;
 use checkpoint::CheckpointProgress;
 use leadership::Leadership;
@@ -70,14 +69,14 @@ impl Replica {
         genesis: Genesis,
         quorum: QuorumSystem,
         recovered: Recovered,
-        stored: Option<&StoredCheckpoint>,
-    ) -> Result<Self, RestoreError> {
-        let state = stored.map(State::restore).transpose()?.unwrap_or_default();
+        restored: Option<Restored>,
+    ) -> Self {
+        debug_assert_eq!(recovered.applied, restored.as_ref().map_or(Slot::ZERO, |restored| restored.slot));
+        let state = restored.map(|restored| restored.state).unwrap_or_default();
         let configuration = state.configuration().cloned().unwrap_or_else(|| Configuration::first(quorum));
         let recovered = Recovered { since: state.since(), ..recovered };
         let applied = recovered.applied;
-        debug_assert_eq!(applied, stored.map_or(Slot::ZERO, |stored| stored.slot));
-        Ok(Self {
+        Self {
             paxos: paxos::Replica::new(me, configuration, recovered),
             cross_shard: CrossShard::new((me, info.shard), genesis.seed),
             machine: StateMachine::new((info.shard, me), genesis, state, applied),
@@ -91,7 +90,7 @@ impl Replica {
             absorbing: None,
             meter: None,
             effects: Effects::default(),
-        })
+        }
     }
 
     /// Seeds the replica's hash tables with a number that clients cannot know. It affects nothing but speed.

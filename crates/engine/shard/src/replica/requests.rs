@@ -26,6 +26,11 @@ impl Replica {
         }
     }
 
+    /// While a member of the shard is short of memory, each player gets a small share of the request table.
+    pub fn set_memory_short(&mut self, is_short: bool) {
+        self.quotas.set_memory_short(is_short);
+    }
+
     /// Refuses a client's write that is invalid, or that this replica cannot propose.
     fn check_write(&self, envelope: &Envelope) -> Result<(), Refusal> {
         if let Some(reason) = envelope.defect() {
@@ -60,7 +65,8 @@ impl Replica {
         if envelope.is_recall() {
             return Err(Refusal::Invalid { reason: "no answer to this request is recorded".to_owned() });
         }
-        if !self.proposals.has_room() || !self.quotas.admit(state.log_time(), requests, ticket) {
+        if !self.proposals.has_room() || !self.quotas.admit(state.log_time(), requests, ticket, envelope.result_bytes())
+        {
             return Err(OVERLOADED);
         }
         self.submit(origin, envelope)

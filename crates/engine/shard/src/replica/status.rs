@@ -51,6 +51,17 @@ impl Replica {
         self.machine.checksums()
     }
 
+    /// An estimate of the replica's memory, by kind.
+    pub fn memory(&self) -> impl Iterator<Item = (&'static str, usize)> {
+        let own = [
+            ("replicas", size_of::<Self>()),
+            ("log", self.paxos.tail_bytes()),
+            ("queues", self.proposals.heap_bytes() + self.effects.heap_bytes() + self.reads.queue_bytes()),
+            ("views", self.reads.view_bytes() + self.reads.change_bytes()),
+        ];
+        self.state().sizes().into_iter().map(|(kind, size)| (kind, size.bytes)).chain(own)
+    }
+
     /// Whether items wait for a batch.
     pub fn has_queued(&self) -> bool {
         self.queued() > 0

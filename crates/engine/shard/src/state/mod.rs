@@ -25,6 +25,7 @@ pub use persistence::Restored;
 pub use split_merge::{ChildShard, FrozenShard, RangeOperation};
 
 use crate::checkpoint::{EngineKey, RangeHistory};
+use crate::exactly_once::ClientScope;
 use crate::exactly_once::{RequestTable, Verdict};
 use crate::game::{Event, Game, Input, LazyPage, Outcome, Output, ShardSlot};
 use crate::log::{Batch, Genesis, Item};
@@ -35,6 +36,7 @@ use placement::JobId;
 use primitives::part::{Part, Size};
 use primitives::{Bucket, FeatureLevel, Millis};
 use std::collections::BTreeSet;
+use wire::{ClientId, Ticket};
 use wire::{Directory, Order, OrderError, Refusal};
 
 /// A smaller batch has too few cache misses to overlap.
@@ -69,6 +71,7 @@ primitives::parts! {
     #[derive(Debug, Default)]
     struct EngineParts: Part<EngineKey> {
         requests: RequestTable,
+        client_scope: ClientScope,
         directory: StoredDirectory,
         causes: HighestCauses,
     }
@@ -139,7 +142,7 @@ impl State {
         &self.parts.causes
     }
 
-    /// The name and the size of each part. It is for reports, since it visits every entry.
+    /// The name and the size of each part.
     pub fn sizes(&self) -> Vec<(&'static str, Size)> {
         self.parts.sizes().into_iter().chain(self.game().into_iter().flat_map(Game::sizes)).collect()
     }
@@ -148,12 +151,32 @@ impl State {
         &self.parts.requests
     }
 
+    /// Replaces the client id in a ticket from a player's own connection by `scoped`, which no other player can name.
+    pub fn scope_client(&self, ticket: &mut Ticket, scoped: ClientId) {
+        if self.level >= ClientScope::SINCE {
+            let has_outcome = |client| self.has_outcome(&Ticket { client, ..*ticket });
+            ticket.client = self.parts.client_scope.choose(ticket, scoped, self.log_time, has_outcome);
+        }
+    }
+
+    /// Whether the command with this ticket has been applied, and its outcome is still known.
+    pub fn has_outcome(&self, ticket: &Ticket) -> bool {
+        matches!(self.parts.requests.verdict(ticket, self.log_time), Verdict::Repeat(_))
+    }
+
     /// The pages to load before `batch` is applied.
     pub fn missing(&self, batch: &Batch) -> BTreeSet<LazyPage> {
         let inputs = || batch.items.iter().filter_map(Item::input);
         // Usually no page is missing, and then none has to be pinned.
         let game = self.game().filter(|game| inputs().any(|input| game.may_lack(input)));
-        game.map_or_else(BTreeSet::new, |game| game.missing_to_apply(inputs()))
+        let mut missing = game.map_or_else(BTreeSet::new, |game| game.missing_to_apply(inputs()));
+        missing.retain(|page| self.holds_page(*page));
+        missing
+    }
+
+    /// A row that a split has moved must not enter this shard's cache, where it would be stale after a merge.
+    fn holds_page(&self, page: LazyPage) -> bool {
+        self.genesis().and_then(|genesis| page.key().bucket(genesis.seed)).is_some_and(|bucket| self.holds(bucket))
     }
 
     /// Applies the configuration change that was chosen at `slot`.
@@ -237,6 +260,14 @@ impl State {
             // A second leader has proposed it too.
             (Item::Genesis(_), Some(_), _) => {}
             (Item::Raise(level), game, _) => {
+                // A founding rises from the first level, before any command.
+                let is_in_use = self.level > FeatureLevel::FIRST
+                    || self.parts.requests.clients() > 0
+                    || game.as_ref().is_some_and(|it| it.owned_fields() > 0);
+                if is_in_use && self.level < ClientScope::SINCE && *level >= ClientScope::SINCE {
+                    self.parts.client_scope.postpone(self.log_time);
+                }
+
                 self.level = self.level.max(*level);
                 self.parts.raise(self.level);
                 if let Some(game) = game {

@@ -51,7 +51,8 @@ impl State {
 
     /// Takes a page that was evicted; `None` if the store has none.
     pub fn load_page(&mut self, wanted: LazyPage, page: Option<&[u8]>) -> Result<(), PageError> {
-        self.game.as_mut().map_or(Ok(()), |game| game.load_page(wanted, page))
+        let is_own = self.holds_page(wanted);
+        self.game.as_mut().filter(|_| is_own).map_or(Ok(()), |game| game.load_page(wanted, page))
     }
 
     /// Takes the changes since the last delta. `slot` is the last one applied.

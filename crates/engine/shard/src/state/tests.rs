@@ -1,9 +1,11 @@
 //! Holds every part of the state to the contract of [`Part`].
 //!
-//! Two states apply the same random log. One is never written until the end. The other is checkpointed, restored, split and merged all the
+//! Two states apply the same random log. One is never written until the end. The other is checkpointed, evicted, restored, split and merged all the
 //! time. The test fails for a part that the log never fills, so a new part needs an item in `workload`.
 
+mod scope;
 mod workload;
+mod year;
 
 use super::*;
 use crate::checkpoint::{CheckpointDelta, RangeChange, StoredCheckpoint, moves_in_merge};
@@ -13,6 +15,8 @@ use std::collections::BTreeMap;
 use workload::{Dice, Workload};
 
 const STEPS: u64 = 600;
+/// These parts do not know their stored pages.
+const PAGED_TABLES: [&str; 3] = ["activities", "histories", "documents"];
 
 /// A state, and a model of its store.
 #[derive(Default)]
@@ -24,11 +28,22 @@ struct Stored {
 
 impl Stored {
     fn apply(&mut self, slot: Slot, batch: &Batch) -> Applied {
-        for wanted in self.state.missing(batch) {
+        self.load(self.state.missing(batch));
+        self.state.apply(slot, batch)
+    }
+
+    fn load(&mut self, pages: impl IntoIterator<Item = LazyPage>) {
+        for wanted in pages {
             let page = self.pages.get(&wanted.key().to_bytes()[..]);
             self.state.load_page(wanted, page.map(|page| &page[..])).unwrap();
         }
-        self.state.apply(slot, batch)
+    }
+
+    /// Must follow a checkpoint.
+    fn evict_all(&mut self) {
+        let game = self.state.game.as_mut().unwrap();
+        // A pass may only clear reference bits.
+        while game.evict_cold(usize::MAX) + game.evict_cold(usize::MAX) > 0 {}
     }
 
     fn write(&mut self, head: Bytes, pages: Vec<(Bytes, Option<Bytes>)>) {
@@ -50,19 +65,22 @@ impl Stored {
     fn check(&mut self, slot: Slot, dice: &mut Dice) {
         let mut stored = StoredCheckpoint { slot, head: self.head.clone(), ..StoredCheckpoint::default() };
         for (key, page) in &self.pages {
-            match PageKey::needed(key, page) {
+            match LazyPage::needed(key, page) {
                 Some(prefix) => stored.chunks.push((key.clone(), page.slice(..prefix))),
                 None => stored.pages.push((key.clone(), page.clone())),
             }
         }
         let mut restored = State::restore(&stored).unwrap();
 
-        let sizes = self.state.sizes();
-        for ((part, size), (_, after)) in sizes.iter().zip(restored.sizes()) {
+        let [sizes, restored_sizes] = [&self.state, &restored].map(|state| {
+            state.sizes().into_iter().filter(|(part, _)| !PAGED_TABLES.contains(part)).collect::<Vec<_>>()
+        });
+        for ((part, size), (_, after)) in sizes.iter().zip(restored_sizes) {
             assert_eq!(size.pages, after.pages, "the pages of {part} in memory, and in the store");
             assert!(size.bytes > 0 || size.pages == 0, "{part} reports no memory");
         }
-        assert_eq!(sizes.iter().map(|(_, size)| size.pages).sum::<usize>(), self.pages.len(), "{sizes:?}");
+        let rows = stored.chunks.iter().filter(|(key, _)| PageKey::needed(key, &[]).is_none()).count();
+        assert_eq!(rows + sizes.iter().map(|(_, size)| size.pages).sum::<usize>(), self.pages.len(), "{sizes:?}");
         for state in [&mut self.state, &mut restored] {
             assert_eq!(state.take_delta(slot).pages, [], "unchanged pages are written again");
         }
@@ -131,7 +149,11 @@ fn every_part_survives_checkpoints_restores_splits_and_merges() {
                 _ => continue,
             }
             restless.check(slot, &mut dice);
+            restless.load(workload::observed_rows());
             assert_eq!(workload::observe(&restless.state), workload::observe(&plain.state));
+            if dice.below(2) == 0 {
+                restless.evict_all();
+            }
             for (part, size) in plain.state.sizes() {
                 let bytes = largest.entry(part).or_default();
                 *bytes = size.bytes.max(*bytes);

@@ -115,6 +115,13 @@ impl Envelope {
         }
     }
 
+    /// The size of a call's result, which the request table keeps.
+    #[inline]
+    pub fn result_bytes(&self) -> usize {
+        let Some(Command::Call(answer)) = self.command() else { return 0 };
+        if let CallAnswer::Done(Some(result), _) = &**answer { result.bytes() } else { 0 }
+    }
+
     /// Whether the write speaks for the game server, which only a gateway has heard.
     pub fn needs_gateway(&self) -> bool {
         matches!(self, Self::Guarded(..) | Self::Command(_, Command::Call(_)))

@@ -31,6 +31,9 @@ impl Answer {
             AnswerBody::Refused(Refusal::BeingTraded) => {
                 AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: 50 })
             }
+            AnswerBody::Refused(Refusal::MemoryFull(node)) => AnswerBody::Refused(Refusal::NotAllowed {
+                reason: format!("{node} has no memory for new accounts or documents"),
+            }),
             AnswerBody::History(mut answer) => {
                 adapt_history(&mut answer, level);
                 AnswerBody::History(answer)

@@ -1,6 +1,7 @@
 //! Reads an account's status, and everything that the world holds about a player.
 
 use super::{AuditEntry, Login, Omission, PlayerHistory, Service};
+use crate::Redaction;
 use crate::client::ReadOptions;
 use crate::error::Error;
 use crate::history::History;
@@ -8,14 +9,15 @@ use crate::player::{ProgressReport, mismatched_answer};
 use actions::journal::{JournalFilter, MAX_PAGE};
 use actions::{Action, Link, Note};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use std::collections::BTreeSet;
 use wire::accounts::{RecordQuery, RecordReply};
 use world::document::{Reader, Selection};
 use world::grid::CHUNK;
 use world::rules::logic::HolderKind;
 use world::{Account, AccountStatus, Acorns, ChunkId, Document, FieldView, Millis, PlayerName, Rect, Standing, Trade};
 
-/// How many chunks of a player's land are read at a time.
-const CONCURRENT_CHUNKS: usize = 16;
+/// How many chunks or standings are read at a time.
+const CONCURRENT_READS: usize = 16;
 
 /// A player's account.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,8 +90,9 @@ impl Service {
 
     /// Everything about a player; `None` if nobody ever had this name. The audit log records the export.
     pub async fn export(&self, name: PlayerName) -> Result<Option<Export>, Error> {
-        let export = self.export_unaudited(name, Reader::Service, &self.client.history()).await?;
-        if export.is_some() {
+        let mut export = self.export_unaudited(name, Reader::Service, &self.client.history()).await?;
+        if let Some(export) = &mut export {
+            Redaction(&self.deleted_players(export).await?).export(export);
             let note = Note { verb: "export".to_owned(), detail: String::new(), player: Some(name) };
             self.act(Action::Note(note)).await?;
         }
@@ -115,7 +118,7 @@ impl Service {
         let documents = self.documents_of(name, reader, &chunks).await?;
         let fields = stream::iter(chunks)
             .map(|chunk| self.fields_of(name, chunk))
-            .buffered(CONCURRENT_CHUNKS)
+            .buffered(CONCURRENT_READS)
             .try_concat()
             .await?;
         let player = self.client.player(name.as_str())?;
@@ -123,6 +126,24 @@ impl Service {
 
         let actions = self.actions_of(name).await?;
         Ok(Some(Export { account, fields, trades, progress, actions, history, documents }))
+    }
+
+    /// The deleted ones among the players that an export names.
+    async fn deleted_players(&self, export: &Export) -> Result<BTreeSet<PlayerName>, Error> {
+        let mut names: BTreeSet<_> = export.progress.blocked.iter().copied().collect();
+        let events = || export.history.events.iter().map(|it| &it.event);
+        for event in events() {
+            names.extend(
+                [event.player, event.other, event.state.as_ref().and_then(|it| it.owner)].into_iter().flatten(),
+            );
+        }
+        for Trade { offer, .. } in events().filter_map(|event| event.trade.as_deref()).chain(&export.trades) {
+            names.extend([offer.id.by, offer.with]);
+        }
+
+        let reads = stream::iter(names.clone()).map(|name| self.standing(name));
+        let standings: Vec<Standing> = reads.buffered(CONCURRENT_READS).try_collect().await?;
+        Ok(names.into_iter().zip(standings).filter(|(_, it)| it.status.is_deleted()).map(|(name, _)| name).collect())
     }
 
     async fn actions_of(&self, name: PlayerName) -> Result<Vec<AuditEntry>, Error> {
@@ -149,7 +170,7 @@ impl Service {
         }
 
         let reads = stream::iter(selections).map(|selection| self.client.documents(selection, reader));
-        reads.buffered(CONCURRENT_CHUNKS).try_concat().await
+        reads.buffered(CONCURRENT_READS).try_concat().await
     }
 
     async fn fields_of(&self, name: PlayerName, chunk: ChunkId) -> Result<Vec<FieldView>, Error> {

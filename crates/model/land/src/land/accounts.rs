@@ -101,7 +101,13 @@ impl Land {
         self.link(player, link)
     }
 
-    pub(super) fn remove_logins(&mut self, player: PlayerName, removal: &LoginRemoval) -> ActionOutcome {
+    pub(super) fn remove_logins(
+        &mut self,
+        now: Millis,
+        player: PlayerName,
+        removal: &LoginRemoval,
+        effects: &mut ActionEffects,
+    ) -> ActionOutcome {
         let generation = removal.generation;
         if self.removed_logins(&player).is_none_or(|removed| removed.generation < generation) {
             self.update_profile(player, |profile| {
@@ -109,6 +115,10 @@ impl Land {
                 let identities = removed.map(|link| link.id).collect();
                 profile.removed = Some(Box::new(RemovedLogins { generation, identities }));
             });
+            // A thief may have made them.
+            if self.level >= FeatureLevel::FIFTH {
+                effects.begun = self.decline_all(now, player, |offer| offer.id.by == player);
+            }
         }
 
         ActionOutcome::Removed(self.removed_logins(&player).map(|it| it.identities.clone()).unwrap_or_default())

@@ -2,6 +2,7 @@
 
 use super::Land;
 use crate::page::LazyPage;
+use crate::parts::expiry::Sweep;
 use actions::journal::{JournalEntry, JournalFilter};
 use actions::{
     AccessChange, Acted, Action, ActionOutcome, ActionRejection, ActionRequest, Binding, BindingId, KeyedCommand,
@@ -23,7 +24,7 @@ pub struct ActionEffects {
 }
 
 impl Land {
-    /// Applies an action at log time `now`. Its chunk and its [segments](Land::segments_for) must be in memory.
+    /// Applies an action at log time `now`. Its chunk, its [rows](Land::rows_for_action) and its [segments](Land::segments_for) must be in memory.
     pub fn act(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {
         match request.action {
             // An event with an origin was caused by a service or an operator.
@@ -67,7 +68,7 @@ impl Land {
             Action::Enrol(player, link) => self.enrol(now, *player, link, &request.key),
             Action::Link(player, link) => self.link(*player, link),
             Action::LinkAt(player, link, generation) => self.link_at(*player, link, *generation),
-            Action::RemoveLogins(player, removal) => Ok(self.remove_logins(*player, removal)),
+            Action::RemoveLogins(player, removal) => Ok(self.remove_logins(now, *player, removal, &mut effects)),
             Action::Unlink(player, id) => Ok(self.unlink(*player, *id)),
             Action::Bind(id, binding) => Ok(ActionOutcome::Bound(self.bind(now, *id, *binding))),
             Action::Rebind(id, binding, other) => Ok(ActionOutcome::Bound(self.rebind(now, *id, *binding, *other))),
@@ -93,14 +94,23 @@ impl Land {
         }
     }
 
-    /// Counts `ticks` more hours, and forgets the journal's expired entries.
+    /// Counts `ticks` more hours, and forgets what has expired.
     pub fn tick(&mut self, ticks: u64) {
         self.parts.journal.advance(self.level, ticks);
+        if self.level >= FeatureLevel::FIFTH {
+            let sweep = Sweep { hours: ticks, ticks: self.parts.journal.ticks() };
+            self.parts.ledger.expire_channels(sweep);
+            self.parts.estate_index.expire(sweep);
+        }
     }
 
     /// Whether anything ages by ticks.
     pub fn needs_ticks(&self) -> bool {
-        self.parts.journal.len() > 0 || !self.parts.tenures.is_empty() || self.access().is_ageing()
+        let may_expire = !self.parts.ledger.outbox().is_empty() || self.parts.estate_index.may_have_tombstones();
+        may_expire && self.level >= FeatureLevel::FIFTH
+            || self.parts.journal.len() > 0
+            || !self.parts.tenures.is_empty()
+            || self.access().is_ageing()
     }
 
     /// The number of entries in the journal.

@@ -11,7 +11,8 @@ use world::{ChunkId, PlayerName};
 /// that its receiver already has, but that its source still counts as in flight, counts once. So does what an errand has
 /// spent, although the wallet's land still counts it as set aside. What recoveries have booked is added to either side.
 ///
-/// `lands` must hold every land of the world exactly once, each from its most up-to-date replica.
+/// `lands` must hold every land of the world exactly once, each from its most up-to-date replica. The [rows](Land::rows_for_errand) of
+/// pending errands must be in memory.
 pub fn audit(lands: &[&Land]) -> Result<Totals, Imbalance> {
     lands.iter().try_for_each(|land| land.totals().check())?;
     let (held, created) = held_and_created(lands);

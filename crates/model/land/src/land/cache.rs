@@ -1,8 +1,15 @@
-//! Loads and evicts chunks and segments of the journal.
+//! Loads and evicts chunks, segments of the journal, and the rows of paged tables.
 
 use super::Land;
+use super::Parts;
 use crate::page::{LazyPage, PageError};
+use actions::Action;
+use intershard::{Errand, Report, Site};
 use world::ChunkId;
+use world::{Command, Outcome, PlayerName};
+
+/// The rows of paged tables that an input needs.
+pub type Rows = [Option<LazyPage>; 2];
 
 /// Whether a chunk can be read and changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +45,9 @@ impl Land {
                 self.parts.chunks.is_stored(chunk)
             }
             LazyPage::Journal(id) => self.parts.journal.segments().is_stored(id),
+            LazyPage::Activity(player) => self.parts.activities.lacks(&player),
+            LazyPage::History(bucket, player) => self.parts.histories.rows().lacks(&(bucket, player)),
+            LazyPage::Documents(player) => self.parts.documents.lacks(&player),
         }
     }
 
@@ -52,7 +62,16 @@ impl Land {
                 .segments_mut()
                 .load(id, page.unwrap_or_default())
                 .map_err(|fault| fault.at(wanted.key())),
+            (LazyPage::Activity(player), page) => self.parts.activities.load(player, page),
+            (LazyPage::History(bucket, player), page) => self.parts.histories.rows_mut().load((bucket, player), page),
+            (LazyPage::Documents(player), page) => self.parts.documents.load(player, page),
         }
+    }
+
+    /// The caller has loaded every activity and every history that the store has, so any other does not exist.
+    pub fn note_evidence_loaded(&mut self) {
+        self.parts.activities.note_all_loaded();
+        self.parts.histories.rows_mut().note_all_loaded();
     }
 
     /// Evicts a chunk from memory, if it is there and has not changed since [`Land::take_changes`]; returns whether it did.
@@ -69,10 +88,27 @@ impl Land {
     pub fn evict_cold(&mut self, bytes: usize) -> usize {
         // Segments go first: most are never read again.
         let target = self.loaded_bytes().saturating_sub(bytes);
-        let segments = self.parts.journal.segments_mut().evict_cold(bytes);
+        let mut evicted = self.parts.journal.segments_mut().evict_cold(bytes);
 
-        let for_chunks = target.saturating_sub(self.parts.journal.segments().loaded_bytes());
-        segments + self.parts.chunks.evict_down_to(for_chunks)
+        // All other kinds give up the same fraction.
+        let excess = self.loaded_bytes().saturating_sub(target);
+        let total = (self.chunk_bytes() + self.row_bytes()).max(1);
+        let share = |loaded: usize| {
+            usize::try_from((loaded as u128 * excess as u128).div_ceil(total as u128)).unwrap_or(loaded)
+        };
+        let Parts { chunks, activities, histories, documents, .. } = &mut self.parts;
+        let histories = histories.rows_mut();
+        evicted += histories.evict_cold(share(histories.loaded_bytes(self.level)), self.level);
+        evicted += activities.evict_cold(share(activities.loaded_bytes(self.level)), self.level);
+        evicted += documents.evict_cold(share(documents.loaded_bytes(self.level)), self.level);
+        evicted + chunks.evict_down_to(chunks.resident_bytes().saturating_sub(share(chunks.resident_bytes())))
+    }
+
+    fn row_bytes(&self) -> usize {
+        let Parts { activities, histories, documents, .. } = &self.parts;
+        activities.loaded_bytes(self.level)
+            + histories.rows().loaded_bytes(self.level)
+            + documents.loaded_bytes(self.level)
     }
 
     /// The size of the chunks in memory, in bytes; a chunk that has changed since the last checkpoint counts as it was then.
@@ -82,16 +118,65 @@ impl Land {
 
     /// The size of the [lazy pages](LazyPage) that eviction can free, in bytes.
     pub fn loaded_bytes(&self) -> usize {
-        self.parts.chunks.resident_bytes() + self.parts.journal.segments().loaded_bytes()
+        self.chunk_bytes() + self.parts.journal.segments().loaded_bytes() + self.row_bytes()
     }
 
     /// How many they are.
     pub fn loaded_pages(&self) -> usize {
-        self.parts.chunks.resident().len() + self.parts.journal.segments().loaded()
+        let Parts { chunks, journal, activities, histories, documents, .. } = &self.parts;
+        let rows = activities.loaded() + histories.rows().loaded() + documents.loaded();
+        chunks.resident().len() + journal.segments().loaded() + rows
     }
 
     /// The chunks in memory.
     pub fn resident(&self) -> impl Iterator<Item = ChunkId> {
         self.parts.chunks.resident()
+    }
+}
+
+/// Rows are loaded before a whole batch is applied, so they must follow from the input alone.
+impl Land {
+    /// The rows for [`Land::apply`].
+    #[inline]
+    pub fn rows_for_command(player: &PlayerName, command: &Command) -> Rows {
+        if command.chunk().is_some() || matches!(command, Command::Register) {
+            return [None; 2];
+        }
+        [Some(LazyPage::Activity(*player)), command.change().map(|_| LazyPage::Documents(*player))]
+    }
+
+    /// The rows for [`Land::act`].
+    pub fn rows_for_action(action: &Action) -> Rows {
+        match *action {
+            Action::Change(Some(player), _) | Action::Close(player) => {
+                [Some(LazyPage::Activity(player)), Some(LazyPage::Documents(player))]
+            }
+            Action::Own(player, _) | Action::RemoveLogins(player, _) => [Some(LazyPage::Activity(player)), None],
+            Action::Change(None, _)
+            | Action::Keyed(_)
+            | Action::Access(_)
+            | Action::Note(_)
+            | Action::Enrol(..)
+            | Action::Link(..)
+            | Action::LinkAt(..)
+            | Action::Unlink(..)
+            | Action::Bind(..)
+            | Action::Rebind(..)
+            | Action::Unbind(..)
+            | Action::Release(..)
+            | Action::Lapse(..) => [None; 2],
+        }
+    }
+
+    /// The rows for [`Land::run`].
+    pub fn rows_for_errand(&self, errand: &Errand) -> Rows {
+        let site = errand.chore.site();
+        let activity = if let Site::Home(player) = site { Some(LazyPage::Activity(player)) } else { None };
+        [Some(LazyPage::History(site.bucket(self.seed), errand.id.player)), activity]
+    }
+
+    /// The rows for [`Land::conclude`]. An activity that waits for a report is never evicted.
+    pub fn rows_for_report(report: &Report) -> Rows {
+        [matches!(report.outcome, Outcome::Changed(_)).then_some(LazyPage::Documents(report.id.player)), None]
     }
 }

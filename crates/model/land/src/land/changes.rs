@@ -116,7 +116,7 @@ impl Land {
     }
 
     fn prepared_changes(&self, player: &PlayerName) -> impl Iterator<Item = (u64, &PreparedChange)> {
-        self.parts.activities.get(player).into_iter().flat_map(PlayerActivity::prepared_changes)
+        self.parts.activities.peek(player).into_iter().flat_map(PlayerActivity::prepared_changes)
     }
 
     fn begin_change(

@@ -3,13 +3,15 @@
 //! A document does not change its field's version, or it would void purchases and offers.
 
 use super::Land;
+use crate::page::LazyPage;
 use crate::parts::documents::DocumentSet;
 use std::collections::BTreeSet;
 use world::document::{Reader, Selection};
 use world::rules::logic::{Access, Collection};
+use world::{Change, Edit};
 use world::{ChunkId, CollectionName, Document, Holder, Json, Millis, PlayerName, Rejection, WorldEvent};
 
-/// The chunks concerned must be [`Readiness::Ready`](crate::Readiness::Ready).
+/// The pages concerned must be in memory.
 impl Land {
     /// The selected documents that exist, and that `reader` may read. Only the read of a single document can be rejected.
     pub fn read_documents(&self, selection: Selection, reader: Reader) -> Result<Vec<Document>, Rejection> {
@@ -39,6 +41,23 @@ impl Land {
 
         let fields = offsets.iter().filter_map(|offset| chunk.field(*offset));
         fields.flat_map(|field| self.documents_on(field.into())).filter(is_public).cloned().collect()
+    }
+
+    /// Whether a change would create a document, as far as the pages in memory tell. Only the part that begins here counts.
+    pub fn adds_document(&self, player: Option<PlayerName>, change: &Change) -> bool {
+        let (holder, page, edits) = match (change.only_field(), player) {
+            (Some(part), _) => (Holder::Field(part.field), LazyPage::Chunk(part.field.chunk()), &part.documents),
+            (None, Some(player)) => (player.into(), LazyPage::Documents(player), &change.documents),
+            (None, None) => return false,
+        };
+        // The change that has locked a document may be an earlier attempt of this one.
+        let is_locked = |edit: &Edit| player.is_some_and(|player| self.is_locked(&player, edit.collection));
+        let is_new = |edit: &Edit| {
+            edit.stored().is_some() && !is_locked(edit) && self.document(holder, edit.collection).is_none()
+        };
+        // A call begins at its player even if it changes only a field, whose chunk is then in another shard.
+        let is_here = holder.field().is_none_or(|field| self.parts.chunks.peek(field.chunk()).is_some());
+        is_here && !self.lacks_page(page) && edits.iter().any(is_new)
     }
 
     /// A document or its tombstone.

@@ -19,7 +19,7 @@ fn delivered(id: ErrandId, result: Result<Option<ErrandId>, Rejection>) -> Run {
 
 impl Land {
     /// Runs an errand, or repeats its report if it ran before; `None` if its number is below the sender's low-water mark. The errand's
-    /// chunk must be [`Readiness::Ready`](crate::Readiness::Ready).
+    /// chunk and its [rows](Land::rows_for_errand) must be in memory.
     pub fn run(&mut self, now: Millis, errand: &Errand) -> Option<Run> {
         let Errand { id, floor, ref chore, .. } = *errand;
         if let Some(report) = self.report(errand) {
@@ -120,9 +120,9 @@ impl Land {
         }
     }
 
-    /// The report of an errand that ran here, if it is still retained.
+    /// The report of an errand that ran here, if it is still retained and its page is in memory.
     pub fn report(&self, errand: &Errand) -> Option<Report> {
         let from = errand.chore.site().bucket(self.seed);
-        self.parts.histories.get(&(from, errand.id.player))?.report(errand.id)
+        self.parts.histories.rows().peek(&(from, errand.id.player))?.report(errand.id)
     }
 }

@@ -85,7 +85,7 @@ impl Land {
 
     /// An errand of a player of this land, if it has no report yet.
     pub fn errand(&self, id: ErrandId) -> Option<Errand> {
-        self.parts.activities.get(&id.player)?.errand(id)
+        self.parts.activities.peek(&id.player)?.errand(id)
     }
 
     /// The errands without a report, in order, beginning after this one.
@@ -101,7 +101,7 @@ impl Land {
     /// The outcome that the player can be sent before this report is in the log; `None` if the player must wait for that.
     pub fn heard(&self, report: &Report) -> Option<Outcome> {
         let ErrandId { player, number } = report.id;
-        let PendingErrand { chore, funds, .. } = self.parts.activities.get(&player)?.pending(number)?;
+        let PendingErrand { chore, funds, .. } = self.parts.activities.peek(&player)?.pending(number)?;
         match chore.command() {
             Some(command) => Some(self.explain_shortfall(player, command, *funds, &report.outcome)),
             None if report.outcome == Outcome::Agreed => self.notification_outcome(&player, chore),
@@ -113,7 +113,7 @@ impl Land {
     pub fn conclude(&mut self, report: &Report, mark: Mark) -> Option<Concluded> {
         let ErrandId { player, number } = report.id;
         let PendingErrand { chore, funds, asker, transaction, change } =
-            self.parts.activities.get(&player)?.pending(number)?.clone();
+            self.parts.activities.peek(&player)?.pending(number)?.clone();
         let remove = |land: &mut Self| land.update_activity(player, |activity| activity.end_errand(number));
         let outcome = match &chore {
             Chore::Do(command, _) => self.explain_shortfall(player, command, funds, &report.outcome),

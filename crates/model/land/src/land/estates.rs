@@ -3,6 +3,7 @@
 use super::Land;
 use crate::page::Backfill;
 use crate::parts::estate_index::IndexEntry;
+use crate::parts::expiry::IdleDays;
 use intershard::{EstateReport, EstateReportId};
 use std::collections::BTreeSet;
 use world::document::{Reader, Selection};
@@ -83,16 +84,21 @@ impl Land {
 
 /// At the player's shard.
 impl Land {
-    /// The state of a player whose bucket belongs to this land, at log time `now`.
+    /// The state of a player whose bucket belongs to this land, at log time `now`. The activity and the documents must be in memory.
     pub fn player_state(&self, player: &PlayerName, now: Millis) -> PlayerState {
         PlayerState {
             time: now,
             wallet: self.player(player),
             progress: self.progress(player),
             trades: self.trades(player, now),
-            estate: self.parts.estate_reports.is_enabled().then(|| self.indexed_estate(player).collect()),
+            estate: self.has_estate_index().then(|| self.indexed_estate(player).collect()),
             documents: self.read_documents(Selection::Player(*player), Reader::Player(*player)).unwrap_or_default(),
         }
+    }
+
+    /// Whether the land keeps the index, as it does from feature level 4 on.
+    pub fn has_estate_index(&self) -> bool {
+        self.parts.estate_reports.is_enabled()
     }
 
     /// The chunks in which the index says that a player has fields, and how many in each.
@@ -116,6 +122,10 @@ impl Land {
     /// Applies a report, unless it is outdated or its player is deleted. Returns whether the player's state has changed.
     pub fn index_estate(&mut self, &EstateReport { chunk, player, fields, version }: &EstateReport) -> bool {
         !self.is_deleted(&player)
-            && self.parts.estate_index.update(player, IndexEntry { chunk, fields, version }, self.level)
+            && self.parts.estate_index.update(
+                player,
+                IndexEntry { chunk, fields, version, idle: IdleDays::default() },
+                self.level,
+            )
     }
 }

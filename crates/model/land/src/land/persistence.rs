@@ -26,8 +26,8 @@ impl StoredHead {
 
 impl Land {
     /// Restores the land from a checkpoint: `pages` in any order (chunks among them are in memory at once), and in
-    /// `stored` the chunks that are only in the store, each with what is [needed](PageKey::needed) of its page. That much
-    /// suffices for a segment of the journal too, which stays in the store.
+    /// `stored` the chunks that are only in the store, each with what is [needed](crate::LazyPage::needed) of its page. That much
+    /// suffices for any other lazy page too, which then stays in the store.
     pub fn restore<B: AsRef<[u8]>, C: AsRef<[u8]>>(
         seed: WorldSeed,
         rules: RuleBook,
@@ -62,7 +62,7 @@ impl Land {
         self.parts.drain_changes(pages);
     }
 
-    /// The name and the size of each part. It is for reports, since it visits every entry.
+    /// The name and the size of each part.
     pub fn sizes(&self) -> Vec<(&'static str, Size)> {
         let has_head = self.head.counters.is_some() || self.head.is_outdated(&self.counters());
         let mut sizes = self.parts.sizes();
@@ -133,6 +133,7 @@ impl Land {
             ticks: self.parts.journal.ticks(),
             latest_entry: self.parts.journal.latest_entry(),
             report_version: self.parts.estate_reports.version(),
+            payment_floor: self.parts.ledger.payment_floor(),
             backfill: self.parts.estate_reports.backfill(),
         }
     }

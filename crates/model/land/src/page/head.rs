@@ -14,6 +14,7 @@ pub struct Counters {
     pub latest_entry: Option<LatestEntry>,
     pub report_version: u64,
     pub backfill: Backfill,
+    pub payment_floor: u64,
 }
 
 /// How far the backfill has got. The variants are in the order of its progress.
@@ -36,7 +37,7 @@ pub struct LatestEntry {
 }
 
 /// The page of [`PageKey::Head`](crate::PageKey::Head).
-#[derive(Serialize, Deserialize)]
+#[derive(Deserialize)]
 #[serde(rename = "LandHead")]
 pub struct Head {
     granted: Acorns,
@@ -44,21 +45,28 @@ pub struct Head {
     harvested: Acorns,
     settled: Acorns,
     /// `spent`, `brought` and `gone`. Omitted while they are zero, so that the first release can read the page.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     spending: Option<(Acorns, Acorns, Acorns)>,
     /// `surplus`, `missing` and the version floor. Omitted until a recovery, which takes feature level 3.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     recovery: Option<(Acorns, Acorns, u32)>,
     /// The journal's ticks. Omitted until the first.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     ticks: Option<u64>,
     /// The highest version of a report to the estate index, and the progress of the backfill. Omitted below feature level 4.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     reports: Option<(u64, Backfill)>,
     /// Omitted until the journal has had a segment.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     journal: Option<LatestEntry>,
+    /// Omitted until a payment channel has expired, which takes feature level 5.
+    #[serde(default)]
+    payment_floor: u64,
 }
+
+primitives::serialize_trailing!(Head as "LandHead" {
+    granted, received, harvested, settled; spending, recovery, ticks, reports, journal, payment_floor
+});
 
 impl From<Counters> for Head {
     fn from(counters: Counters) -> Self {
@@ -74,12 +82,25 @@ impl From<Counters> for Head {
         let ticks = unless_omitted(counters.ticks, reports.is_some());
         let recovery = unless_omitted((surplus, missing, counters.version_floor), ticks.is_some());
         let spending = unless_omitted((spent, brought, gone), recovery.is_some());
-        Self { granted, received, harvested, settled, spending, recovery, ticks, reports, journal }
+        Self {
+            granted,
+            received,
+            harvested,
+            settled,
+            spending,
+            recovery,
+            ticks,
+            reports,
+            journal,
+            payment_floor: counters.payment_floor,
+        }
     }
 }
 
 impl From<Head> for Counters {
-    fn from(Head { granted, received, harvested, settled, spending, recovery, ticks, reports, journal }: Head) -> Self {
+    fn from(
+        Head { granted, received, harvested, settled, spending, recovery, ticks, reports, journal, payment_floor }: Head,
+    ) -> Self {
         let (spent, brought, gone) = spending.unwrap_or_default();
         let (surplus, missing, version_floor) = recovery.unwrap_or_default();
         let (report_version, backfill) = reports.unwrap_or_default();
@@ -96,6 +117,14 @@ impl From<Head> for Counters {
             missing,
             ..Totals::default()
         };
-        Self { totals, version_floor, ticks: ticks.unwrap_or(0), latest_entry: journal, report_version, backfill }
+        Self {
+            totals,
+            version_floor,
+            ticks: ticks.unwrap_or(0),
+            latest_entry: journal,
+            report_version,
+            backfill,
+            payment_floor,
+        }
     }
 }

@@ -81,6 +81,12 @@ pub enum LazyPage {
     Chunk(ChunkId),
     /// See [`PageKey::JournalSegment`].
     Journal(SegmentId),
+    /// See [`PageKey::Affairs`].
+    Activity(PlayerName),
+    /// See [`PageKey::Ran`].
+    History(Bucket, PlayerName),
+    /// See [`PageKey::Documents`].
+    Documents(PlayerName),
 }
 
 impl LazyPage {
@@ -89,6 +95,9 @@ impl LazyPage {
         match key {
             PageKey::Chunk(chunk) => Some(Self::Chunk(chunk)),
             PageKey::JournalSegment(id) => Some(Self::Journal(id)),
+            PageKey::Affairs(player) => Some(Self::Activity(player)),
+            PageKey::Ran(bucket, player) => Some(Self::History(bucket, player)),
+            PageKey::Documents(player) => Some(Self::Documents(player)),
             _ => None,
         }
     }
@@ -98,6 +107,9 @@ impl LazyPage {
         match self {
             Self::Chunk(chunk) => PageKey::Chunk(chunk),
             Self::Journal(id) => PageKey::JournalSegment(id),
+            Self::Activity(player) => PageKey::Affairs(player),
+            Self::History(bucket, player) => PageKey::Ran(bucket, player),
+            Self::Documents(player) => PageKey::Documents(player),
         }
     }
 }
@@ -110,10 +122,12 @@ impl PageKey {
         key.strip_suffix(&rmp_serde::to_vec(&buckets).ok()?[..])
     }
 
-    /// The first byte of every chunk's key.
+    /// The first bytes of the keys of lazy pages.
     pub(crate) const CHUNK_TAG: u8 = 1;
-    /// The same for the journal's segments.
+    pub(crate) const ACTIVITY_TAG: u8 = 5;
+    pub(crate) const HISTORY_TAG: u8 = 6;
     pub(crate) const SEGMENT_TAG: u8 = 15;
+    pub(crate) const DOCUMENTS_TAG: u8 = 16;
 
     /// The bucket that a page belongs to; `None` if the page describes the whole land. A segment of the journal has entries of other
     /// buckets too, so a split must [cut](SegmentId::cut) it.
@@ -151,8 +165,8 @@ impl PageKey {
             Self::Player(name) => (2, &[][..], Some(name)),
             Self::Channel(bucket, name) => (3, &bucket.0.to_be_bytes()[..], Some(name)),
             Self::Estate(name) => (4, &[][..], Some(name)),
-            Self::Affairs(name) => (5, &[][..], Some(name)),
-            Self::Ran(bucket, name) => (6, &bucket.0.to_be_bytes()[..], Some(name)),
+            Self::Affairs(name) => (Self::ACTIVITY_TAG, &[][..], Some(name)),
+            Self::Ran(bucket, name) => (Self::HISTORY_TAG, &bucket.0.to_be_bytes()[..], Some(name)),
             Self::Profile(name) => (7, &[][..], Some(name)),
             Self::Binding(id) => return write_compound(into, 8, id),
             Self::Journal(id) => return write_compound(into, 9, id),
@@ -162,7 +176,7 @@ impl PageKey {
             Self::EstateIndex(name) => (13, &[][..], Some(name)),
             Self::RequestKeys(number) => (14, &number.to_be_bytes()[..], None),
             Self::JournalSegment(id) => return write_compound(into, Self::SEGMENT_TAG, id),
-            Self::Documents(name) => (16, &[][..], Some(name)),
+            Self::Documents(name) => (Self::DOCUMENTS_TAG, &[][..], Some(name)),
             Self::EstateGroup(number) => (17, &number.to_be_bytes()[..], None),
         };
         let name = name.map_or(&[][..], PlayerName::as_bytes);
@@ -180,8 +194,10 @@ impl PageKey {
             [2, ref text @ ..] => name(text).map(Self::Player),
             [3, a, b, ref text @ ..] => name(text).map(|name| Self::Channel(Bucket(u16::from_be_bytes([a, b])), name)),
             [4, ref text @ ..] => name(text).map(Self::Estate),
-            [5, ref text @ ..] => name(text).map(Self::Affairs),
-            [6, a, b, ref text @ ..] => name(text).map(|name| Self::Ran(Bucket(u16::from_be_bytes([a, b])), name)),
+            [Self::ACTIVITY_TAG, ref text @ ..] => name(text).map(Self::Affairs),
+            [Self::HISTORY_TAG, a, b, ref text @ ..] => {
+                name(text).map(|name| Self::Ran(Bucket(u16::from_be_bytes([a, b])), name))
+            }
             [7, ref text @ ..] => name(text).map(Self::Profile),
             [8, ref id @ ..] => decode_exact(id).ok().map(Self::Binding),
             [9, ref id @ ..] => decode_exact(id).ok().map(Self::Journal),
@@ -193,7 +209,7 @@ impl PageKey {
             [13, ref text @ ..] => name(text).map(Self::EstateIndex),
             [14, ref number @ ..] => number.try_into().ok().map(u64::from_be_bytes).map(Self::RequestKeys),
             [Self::SEGMENT_TAG, ref id @ ..] => decode_exact(id).ok().map(Self::JournalSegment),
-            [16, ref text @ ..] => name(text).map(Self::Documents),
+            [Self::DOCUMENTS_TAG, ref text @ ..] => name(text).map(Self::Documents),
             [17, a, b, c, d] => Some(Self::EstateGroup(u32::from_be_bytes([a, b, c, d]))),
             _ => None,
         };

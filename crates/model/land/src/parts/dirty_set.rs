@@ -32,6 +32,10 @@ impl<K: Copy + Ord> DirtySet<K> {
         self.keys.contains(key)
     }
 
+    pub fn iter(&self) -> impl Iterator<Item = &K> {
+        self.keys.iter()
+    }
+
     pub fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }

@@ -2,13 +2,14 @@
 //!
 //! A removal leaves a tombstone, so that versions only grow and copies of a document converge in any order.
 
-use super::table::{Row, Table};
+use super::paged_table::{PagedRow, PagedTable};
+use super::table::Row;
 use crate::page::{PageFault, PageKey};
 use serde::{Deserialize, Serialize};
 use world::rules::logic::{Collection, GameLogic};
 use world::{ChunkId, CollectionName, Document, FieldId, Holder, PlayerName};
 
-pub type PlayerDocuments = Table<DocumentSet>;
+pub type PlayerDocuments = PagedTable<DocumentSet>;
 
 /// The documents of one player or one chunk, by field and collection.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -81,5 +82,11 @@ impl Row for DocumentSet {
 
     fn extra_bytes(&self) -> usize {
         self.bytes()
+    }
+}
+
+impl PagedRow for DocumentSet {
+    fn is_idle(&self) -> bool {
+        true
     }
 }

@@ -1,17 +1,18 @@
 //! The estate index: the chunks in which this land's players have fields, wherever those chunks are.
 //!
 //! It follows the [reports](super::estate_reports) of the chunks' shards, and is exact once they have all arrived. An entry without fields
-//! stays as a tombstone, so that a delayed report cannot revive it.
+//! stays as a tombstone for [a week](super::expiry), so that a delayed report cannot revive it.
 //!
 //! From feature level 5, small estates share a checkpoint page, in *groups* that fill in the order of arrival. A wave of newcomers then
 //! appends a few pages, where a page for each name would rewrite most of the store's B-tree.
 
 use super::dirty_set::DirtySet;
+use super::expiry::{IdleDays, Sweep};
 use crate::page;
 use crate::page::{Checkpoint, PageError, PageFault, PageKey, of_kind};
 use primitives::SeededMap;
 use primitives::part::{Cut, PageWriter, Part, Size};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use smallvec::SmallVec;
 use std::collections::BTreeSet;
 use world::{ChunkId, FeatureLevel, PlayerName};
@@ -22,12 +23,17 @@ const GROUP: u32 = 64;
 const MAX_GROUPED_CHUNKS: usize = 16;
 
 /// The latest report of one chunk. A list of them, by chunk, is the page of [`PageKey::EstateIndex`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 pub struct IndexEntry {
     pub chunk: ChunkId,
     pub fields: u16,
     pub version: u64,
+    /// The age of a tombstone.
+    #[serde(default)]
+    pub idle: IdleDays,
 }
+
+primitives::serialize_trailing!(IndexEntry as "IndexEntry" { chunk, fields, version; idle });
 
 /// A player's entries. Most players have one chunk, which needs no allocation.
 type Entries = SmallVec<[IndexEntry; 1]>;
@@ -44,6 +50,7 @@ pub struct EstateIndex {
     single: SeededMap<PlayerName, Entries>,
     changed_groups: DirtySet<u32>,
     changed_single: BTreeSet<PlayerName>,
+    may_have_tombstones: bool,
 }
 
 impl EstateIndex {
@@ -63,6 +70,8 @@ impl EstateIndex {
 
     /// Returns false if the index has a later version of `entry`.
     pub fn update(&mut self, player: PlayerName, entry: IndexEntry, level: FeatureLevel) -> bool {
+        self.may_have_tombstones |= entry.fields == 0;
+
         // A merge may have brought groups into a log of level 4.
         let may_group = level >= FeatureLevel::FIFTH || self.grouped.get(&player).is_some();
         if !may_group || !self.single.is_empty() && self.single.get(&player).is_some() {
@@ -90,6 +99,46 @@ impl EstateIndex {
         } else if self.single.remove(&player).is_some() {
             self.changed_single.insert(player);
         }
+    }
+
+    pub fn may_have_tombstones(&self) -> bool {
+        self.may_have_tombstones
+    }
+
+    /// Ages the tombstones, and removes those that have expired.
+    pub fn expire(&mut self, sweep: Sweep) {
+        if !self.may_have_tombstones {
+            return;
+        }
+        let is_due = |entry: &IndexEntry| entry.fields == 0 && sweep.reaches(entry.chunk.pack());
+        let due = self.estates().filter(|(_, entries)| entries.iter().any(is_due));
+
+        for player in due.map(|(player, _)| *player).collect::<Vec<_>>() {
+            let entries = if let Some(entries) = self.single.get_mut(&player) {
+                self.changed_single.insert(player);
+                entries
+            } else {
+                let (position, entries) = self.grouped.locate_or_insert_with(player, Entries::new);
+                self.changed_groups.insert(position / GROUP);
+                entries
+            };
+
+            entries.retain(|entry| !is_due(entry) || entry.idle.next().inspect(|idle| entry.idle = *idle).is_some());
+            entries.shrink_to_fit();
+            if entries.is_empty() {
+                self.remove(player);
+            }
+        }
+        self.may_have_tombstones = self.has_tombstones();
+    }
+
+    fn has_tombstones(&self) -> bool {
+        self.estates().flat_map(|(_, entries)| entries).any(|entry| entry.fields == 0)
+    }
+
+    /// Only the grouped estates have the same order on every replica.
+    fn estates(&self) -> impl Iterator<Item = &(PlayerName, Entries)> {
+        self.grouped.at(0..u32::MAX).chain(self.single.at(0..u32::MAX))
     }
 
     fn restore_group(&mut self, number: u32, group: Group) -> Result<(), PageFault> {
@@ -125,6 +174,7 @@ impl Part<PageKey> for EstateIndex {
             let restored = page::decode(page).and_then(|group| index.restore_group(number, group));
             restored.map_err(|fault| fault.at(PageKey::EstateGroup(number)))?;
         }
+        index.may_have_tombstones = index.has_tombstones();
         Ok(index)
     }
 
@@ -153,13 +203,18 @@ impl Part<PageKey> for EstateIndex {
         self.changed_groups.extend(0..self.groups());
 
         let moves = |player: &PlayerName| cut.moves_player(player);
-        let mut child =
-            Self { grouped: self.grouped.split_off(moves), single: self.single.split_off(moves), ..Self::default() };
+        let mut child = Self {
+            grouped: self.grouped.split_off(moves),
+            single: self.single.split_off(moves),
+            may_have_tombstones: self.may_have_tombstones,
+            ..Self::default()
+        };
         child.changed_groups.extend(0..child.groups());
         child
     }
 
     fn absorb(&mut self, other: Self) {
+        self.may_have_tombstones |= other.may_have_tombstones;
         for (player, entries) in other.grouped.into_sorted() {
             let (position, _) = self.grouped.locate_or_insert_with(player, || entries);
             self.changed_groups.insert(position / GROUP);

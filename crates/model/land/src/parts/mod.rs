@@ -7,12 +7,12 @@
 //! | `tenures` | when each player last worked in each chunk |
 //! | `estate_reports`, `estate_index` | both ends of the index that tells a player's shard where the player has land |
 //! | `ledger` | wallets, the outbox of payments to them, and the totals |
-//! | `profiles`, `documents` | players' logins and progress; a studio's own data |
-//! | `activities`, `histories` | players' outgoing errands and trades; the errands that ran here |
+//! | `profiles`, `documents` | players' logins and progress; a studio's own data, loaded on demand |
+//! | `activities`, `histories` | players' outgoing errands and trades; the errands that ran here; idle ones are loaded on demand |
 //! | `journal` | audited actions; loaded on demand |
 //! | `bindings`, `request_keys` | first-wins records |
 //! | `access` | bans and revocations |
-//! | `table`, `dirty_set` | what parts are built from |
+//! | `table`, `paged_table`, `key_filter`, `dirty_set`, `expiry` | what parts are built from |
 
 pub mod access;
 pub mod activities;
@@ -22,28 +22,54 @@ mod dirty_set;
 pub mod documents;
 pub mod estate_index;
 pub mod estate_reports;
+pub mod expiry;
 pub mod histories;
 pub mod journal;
+mod key_filter;
 pub mod ledger;
 pub mod ownership;
+pub mod paged_table;
 pub mod profiles;
 pub mod request_keys;
 pub mod table;
 pub mod tenures;
 
+use crate::page::LazyPage;
 use crate::page::PageKey;
+use paged_table::PagedRow;
+use std::collections::BTreeMap;
 
-/// The most chunks, and the most segments, that one eviction looks at.
+/// The most pages of one kind that one eviction looks at.
 const MAX_SCANNED: usize = 4_096;
 
+/// A map that loses its last entry would keep its root, which is larger than most rows.
+fn remove_and_shrink<K: Ord, V>(map: &mut BTreeMap<K, V>, key: &K) -> Option<V> {
+    let removed = map.remove(key);
+    if map.is_empty() {
+        *map = BTreeMap::new();
+    }
+    removed
+}
+
 impl PageKey {
-    /// The length of the prefix of this page that recovery needs; `None` for all of it. Of a [lazy page](crate::LazyPage), only a chunk's owners or a
-    /// segment's summary are loaded at once.
+    /// The length of a chunk's owners or a segment's summary, with which their pages begin; `None` for any other page.
     pub fn needed(key: &[u8], page: &[u8]) -> Option<usize> {
         match *key.first()? {
             Self::CHUNK_TAG => Some(chunks::encoding::owner_prefix(page).len()),
             Self::SEGMENT_TAG => Some(journal::needed_len(page)),
             _ => None,
+        }
+    }
+}
+
+impl LazyPage {
+    /// The length of the prefix of a lazy page that a restore needs; `None` for any other page.
+    pub fn needed(key: &[u8], page: &[u8]) -> Option<usize> {
+        match *key.first()? {
+            PageKey::ACTIVITY_TAG => Some(activities::PlayerActivity::needed_len(page)),
+            PageKey::HISTORY_TAG => Some(histories::ErrandHistory::needed_len(page)),
+            PageKey::DOCUMENTS_TAG => Some(0),
+            _ => PageKey::needed(key, page),
         }
     }
 }

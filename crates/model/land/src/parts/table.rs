@@ -27,6 +27,16 @@ pub trait Row: Serialize + DeserializeOwned {
 
     /// The memory that the row has on the heap and in the index.
     fn extra_bytes(&self) -> usize;
+
+    fn from_page(key: Self::Key, page: &[u8]) -> Result<Self, PageError> {
+        let row = page::decode(page).and_then(|row: Self| row.check().map(|()| row));
+        row.map_err(|fault| fault.at(Self::page_key(key)))
+    }
+
+    /// Whether the child shard gets the row.
+    fn moves(key: Self::Key, cut: Cut) -> bool {
+        Self::page_key(key).bucket(cut.seed).is_some_and(|bucket| cut.moves(bucket))
+    }
 }
 
 /// A secondary index or a sum. A row is removed from it before each change, and added again afterwards.
@@ -42,10 +52,29 @@ impl<R: Row> Index<R> for () {
     fn remove(&mut self, _: &R::Key, _: &R) {}
 }
 
+/// The declared index, and the sum of [`Row::extra_bytes`].
+#[derive(Clone, Debug, Default)]
+struct Derived<I> {
+    declared: I,
+    extra_bytes: usize,
+}
+
+impl<R: Row, I: Index<R>> Index<R> for Derived<I> {
+    fn add(&mut self, key: &R::Key, row: &R) {
+        self.declared.add(key, row);
+        self.extra_bytes += row.extra_bytes();
+    }
+
+    fn remove(&mut self, key: &R::Key, row: &R) {
+        self.declared.remove(key, row);
+        self.extra_bytes = self.extra_bytes.saturating_sub(row.extra_bytes());
+    }
+}
+
 #[derive(Clone, Debug)]
 pub struct Table<R: Row> {
     rows: BTreeMap<R::Key, R>,
-    index: R::Index,
+    index: Derived<R::Index>,
     dirty: DirtySet<R::Key>,
 }
 
@@ -57,7 +86,7 @@ impl<R: Row> Default for Table<R> {
 
 impl<R: Row> Table<R> {
     fn of_stored(rows: BTreeMap<R::Key, R>) -> Self {
-        let mut index = R::Index::default();
+        let mut index = Derived::<R::Index>::default();
         for (key, row) in &rows {
             index.add(key, row);
         }
@@ -77,7 +106,7 @@ impl<R: Row> Table<R> {
     }
 
     pub fn index(&self) -> &R::Index {
-        &self.index
+        &self.index.declared
     }
 
     /// Changes a row, which is created if it is missing.
@@ -111,11 +140,8 @@ impl<R: Row> Table<R> {
 
 impl<R: Row> Part<PageKey> for Table<R> {
     fn restore(checkpoint: &Checkpoint<'_>) -> Result<Self, PageError> {
-        let decode = |(key, page): (R::Key, &[u8])| {
-            let row = page::decode(page).and_then(|row: R| row.check().map(|()| row));
-            Ok((key, row.map_err(|fault| fault.at(R::page_key(key)))?))
-        };
-        checkpoint.pages(R::key_of).map(decode).collect::<Result<_, _>>().map(Self::of_stored)
+        let rows = checkpoint.pages(R::key_of).map(|(key, page)| Ok((key, R::from_page(key, page)?)));
+        rows.collect::<Result<_, _>>().map(Self::of_stored)
     }
 
     fn drain_changes(&mut self, pages: &mut PageWriter<'_, PageKey>) {
@@ -125,14 +151,12 @@ impl<R: Row> Part<PageKey> for Table<R> {
     }
 
     fn size(&self) -> Size {
-        let extra: usize = self.rows.values().map(R::extra_bytes).sum();
-        Size { pages: self.rows.len(), bytes: btree_bytes::<(R::Key, R)>(self.rows.len()) + extra }
+        Size { pages: self.rows.len(), bytes: btree_bytes::<(R::Key, R)>(self.rows.len()) + self.index.extra_bytes }
     }
 
     fn split_off(&mut self, cut: Cut) -> Self {
         debug_assert!(self.dirty.is_empty(), "a checkpoint of the whole comes first");
-        let moves = |key: &R::Key| R::page_key(*key).bucket(cut.seed).is_some_and(|bucket| cut.moves(bucket));
-        let moved = self.rows.extract_if(.., |key, _| moves(key));
+        let moved = self.rows.extract_if(.., |key, _| R::moves(*key, cut));
         Self::of_stored(moved.inspect(|(key, row)| self.index.remove(key, row)).collect())
     }
 

@@ -110,6 +110,11 @@ impl Views<'_> {
                 }
                 ProcessFault::NotServing => (format!("players are refused by {about}"), "A gateway is down"),
                 ProcessFault::StaleSeeds => (format!("{about} could not start again"), "A gateway is down"),
+                ProcessFault::MemoryHigh => (format!("memory is short on {about}"), "Memory is short"),
+                ProcessFault::MemoryFull => {
+                    (format!("there is no memory for new accounts and documents on {about}"), "Memory is short")
+                }
+                ProcessFault::HeavyCallers => (format!("heavy callers had to give way on {about}"), "Heavy callers"),
                 ProcessFault::RetentionDelayed => {
                     ("the history's database keeps expired events".to_owned(), "Retention is delayed")
                 }

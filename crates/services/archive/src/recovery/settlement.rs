@@ -113,6 +113,7 @@ fn reconcile_shards(world: &mut Replay, recovered: &BTreeSet<ShardId>) -> Result
     let Some(seed) = world.shards().find_map(|(.., state)| Some(state.genesis()?.seed)) else {
         return Ok(Report::default());
     };
+    world.load_evidence()?;
     for chunk in chunks_in_trades(&world.lands()) {
         world.load_chunk(holder(Bucket::of_chunk(seed, chunk)), chunk)?;
     }

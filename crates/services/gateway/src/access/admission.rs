@@ -1,10 +1,12 @@
 //! Load shedding: a saturated gateway turns newcomers away, so that those who play stay served.
 //!
 //! The signal is the *lag*: how long a task waits until it runs. Unlike a count of sockets it needs no tuning to the machine, and unlike
-//! the latency of requests it does not rise when the cluster is slow.
+//! the latency of requests it does not rise when a shard fails over. Nodes measure their own saturation, which counts like an overload here.
 
 use crate::protocol::problem::Problem;
+use crate::shares::{CallerId, Connections, Permit, Resource, Scarcity};
 use metrics::{Counter, Gauge};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -34,6 +36,7 @@ pub enum Arrival {
 enum Pressure {
     #[default]
     Normal,
+    NodesSaturated,
     Overloaded,
     Severe,
 }
@@ -47,9 +50,11 @@ struct Load {
 /// Counts the gateway's clients, and decides whom it serves.
 #[derive(Debug)]
 pub struct Admission {
-    /// One permit for each WebSocket that may be open.
+    shares: Connections,
+    /// One permit for each WebSocket that may be open, including those that greet or are being displaced.
     sockets: Arc<Semaphore>,
     max_sockets: usize,
+    scarcity: Arc<Scarcity>,
     requests: AtomicUsize,
     load: watch::Sender<Load>,
     shed: Counter,
@@ -66,14 +71,31 @@ impl Drop for RequestPermit<'_> {
 }
 
 impl Admission {
-    pub fn new(max_sockets: usize, shed: Counter, lag: Gauge) -> Self {
+    pub fn new(capacity: usize, scarcity: Arc<Scarcity>, shed: Counter, lag: Gauge) -> Self {
+        let shares = Connections::new(Resource::SOCKETS, capacity, &scarcity);
+        let max_sockets = capacity + 4 * Connections::MAX_GREETING;
         let sockets = Arc::new(Semaphore::new(max_sockets));
-        Self { sockets, max_sockets, requests: AtomicUsize::new(0), load: watch::Sender::default(), shed, lag }
+        Self {
+            shares,
+            sockets,
+            max_sockets,
+            scarcity,
+            requests: AtomicUsize::new(0),
+            load: watch::Sender::default(),
+            shed,
+            lag,
+        }
     }
 
-    pub fn open_socket(&self) -> Result<OwnedSemaphorePermit, Problem> {
-        let permit = self.sockets.clone().try_acquire_owned();
-        permit.map_err(|_| Problem::at_capacity("this node has as many WebSockets as it may: use another node"))
+    /// Returns what counts the socket until it has closed, and the permit with which it may greet.
+    pub fn open_socket(&self, from: IpAddr) -> Result<(OwnedSemaphorePermit, Permit), Problem> {
+        let open = self.sockets.clone().try_acquire_owned().ok().filter(|_| self.shares.has_room_for_player());
+        open.and_then(|open| Some((open, self.shares.arrive(from)?))).ok_or_else(no_socket)
+    }
+
+    /// The socket's `hello` has named its caller.
+    pub fn settle_socket(&self, greeting: Permit, caller: CallerId) -> Result<Permit, Problem> {
+        self.shares.settle(greeting, caller).ok_or_else(no_socket)
     }
 
     pub fn begin_request(&self) -> RequestPermit<'_> {
@@ -103,7 +125,10 @@ impl Admission {
             || match arrival {
                 Arrival::Newcomer => false,
                 Arrival::Resuming => pressure != Pressure::Severe,
-                Arrival::Request => self.requests.load(Ordering::Relaxed) < MAX_REQUESTS_IN_OVERLOAD,
+                Arrival::Request => {
+                    pressure == Pressure::NodesSaturated
+                        || self.requests.load(Ordering::Relaxed) < MAX_REQUESTS_IN_OVERLOAD
+                }
             };
         if is_admitted {
             return Ok(());
@@ -125,17 +150,24 @@ impl Admission {
         let pressure = match limit.filter(|_| was_overloaded || self.is_crowded()) {
             Some(limit) if lag >= SEVERE_FACTOR * limit => Pressure::Severe,
             Some(limit) if lag >= limit || was_overloaded && lag >= limit / 2 => Pressure::Overloaded,
+            Some(_) if self.scarcity.are_nodes_saturated() => Pressure::NodesSaturated,
             Some(_) | None => Pressure::Normal,
         };
         self.load.send_replace(Load { lag, pressure });
         self.lag.set(lag);
 
         match (was_overloaded, self.is_overloaded()) {
-            (false, true) => tracing::warn!(?lag, sockets = self.sockets(), "overloaded: turning newcomers away"),
+            (false, true) => {
+                tracing::warn!(?lag, ?pressure, sockets = self.sockets(), "overloaded: turning newcomers away");
+            }
             (true, false) => tracing::info!(sockets = self.sockets(), "admitting newcomers again"),
             _ => {}
         }
     }
+}
+
+fn no_socket() -> Problem {
+    Problem::at_capacity("this node has as many WebSockets as it may: use another node")
 }
 
 #[cfg(test)]
@@ -151,10 +183,11 @@ mod tests {
 
     #[test]
     fn newcomers_are_shed_first_and_admitted_again_when_the_lag_has_halved() {
-        let admission = Admission::new(MIN_CLIENTS, Counter::noop(), Gauge::noop());
+        let admission = Admission::new(MIN_CLIENTS, Arc::default(), Counter::noop(), Gauge::noop());
         assert_eq!(admitted_after(&admission, 1_000), [true; 3], "an empty gateway on a starved machine");
 
-        let _sockets: Vec<_> = (0..MIN_CLIENTS).map(|_| admission.open_socket().unwrap()).collect();
+        let _sockets: Vec<_> =
+            (0..MIN_CLIENTS).map(|_| admission.open_socket([127, 0, 0, 1].into()).unwrap()).collect();
         assert_eq!(admitted_after(&admission, 1_000), [false, false, true]);
         assert_eq!(admitted_after(&admission, 30), [false, true, true]);
 
@@ -162,5 +195,10 @@ mod tests {
         assert_eq!(admitted_after(&admission, 15), [false, true, false]);
         assert_eq!(admitted_after(&admission, 5), [true; 3]);
         assert_eq!(admitted_after(&admission, 15), [true; 3]);
+
+        admission.scarcity.set_nodes_saturated(true);
+        assert_eq!(admitted_after(&admission, 0), [false, true, true]);
+        admission.scarcity.set_nodes_saturated(false);
+        assert_eq!(admitted_after(&admission, 0), [true; 3]);
     }
 }

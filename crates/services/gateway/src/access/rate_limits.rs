@@ -3,11 +3,12 @@
 use super::proxies;
 use crate::config::ReloadableSettings;
 use crate::protocol::problem::Problem;
+use crate::shares::network;
 use axum::http::HeaderMap;
 use governor::clock::Clock;
 use governor::{DefaultDirectRateLimiter, DefaultKeyedRateLimiter, Quota, RateLimiter};
 use std::hash::Hash;
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::num::NonZeroU32;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{PoisonError, RwLock, RwLockReadGuard};
@@ -18,6 +19,9 @@ use world::PlayerName;
 const MIN_SWEEP_INTERVAL: usize = 65_536;
 /// The most commands in one request.
 pub const MAX_BATCH: NonZeroU32 = NonZeroU32::new(256).unwrap();
+
+/// The share of an address while memory is short, unless the operator has set one.
+const SCARCE_REGISTRATIONS_PER_HOUR: NonZeroU32 = NonZeroU32::new(600).unwrap();
 
 /// How many commands a write or a call with this many bytes counts as.
 pub fn payload_cost(bytes: usize) -> usize {
@@ -36,7 +40,7 @@ struct Limiters {
     /// The same rate, with room for a batch beyond the burst of `players`, which can charge no more than its burst. `None` if
     /// every batch fits that burst.
     batches: Option<KeyedLimit<PlayerName>>,
-    registrations: Option<KeyedLimit<IpAddr>>,
+    registrations: KeyedLimit<IpAddr>,
 }
 
 impl RateLimits {
@@ -73,15 +77,14 @@ impl RateLimits {
         taken.map_err(|wait_ms| Problem::too_many(player.as_str(), wait_ms))
     }
 
-    /// Whether registrations are limited per address.
+    /// Whether the operator limits registrations per address.
     pub fn limits_registrations(&self) -> bool {
-        self.current().registrations.is_some()
+        self.current().settings.accounts.registrations_per_hour.is_some()
     }
 
     /// Charges an address for a new player.
     pub fn registration(&self, from: IpAddr) -> Result<(), Problem> {
-        let taken = self.current().registrations.as_ref().map_or(Ok(()), |limit| limit.take(&network(from), 1));
-        taken.map_err(Problem::too_many_registrations)
+        self.current().registrations.take(&network(from), 1).map_err(Problem::too_many_registrations)
     }
 
     /// The address of the caller, which may be behind a proxy.
@@ -101,10 +104,9 @@ impl Limiters {
             addresses: KeyedLimit::new(quota(settings.requests_per_s)),
             players: KeyedLimit::new(commands),
             batches: (commands.burst_size() < MAX_BATCH).then(|| KeyedLimit::new(commands.allow_burst(MAX_BATCH))),
-            registrations: settings
-                .accounts
-                .registrations_per_hour
-                .map(|limit| KeyedLimit::new(Quota::per_hour(limit))),
+            registrations: KeyedLimit::new(Quota::per_hour(
+                settings.accounts.registrations_per_hour.unwrap_or(SCARCE_REGISTRATIONS_PER_HOUR),
+            )),
             settings,
         }
     }
@@ -112,7 +114,7 @@ impl Limiters {
 
 /// One allowance for each key.
 #[derive(Debug)]
-struct KeyedLimit<K: Hash + Eq + Clone> {
+pub struct KeyedLimit<K: Hash + Eq + Clone> {
     limiter: DefaultKeyedRateLimiter<K>,
     /// The checks until idle keys are evicted. A sweep visits every key, so the interval is at least the number of keys that the last
     /// sweep has left. That keeps the cost per check constant.
@@ -124,8 +126,14 @@ impl<K: Hash + Eq + Clone> KeyedLimit<K> {
         Self { limiter: RateLimiter::keyed(quota), until_sweep: AtomicUsize::new(MIN_SWEEP_INTERVAL) }
     }
 
-    /// Like [`RateLimit::take`], for the allowance of `key`.
-    fn take(&self, key: &K, cost: u32) -> Result<(), u64> {
+    /// A limit of `per_s` a second. A burst may have twice as many, or as many as one batch.
+    pub fn with_batches(per_s: u32) -> Self {
+        let quota = quota(per_s);
+        Self::new(quota.allow_burst(quota.burst_size().max(MAX_BATCH)))
+    }
+
+    /// Takes `cost` from the allowance of `key`, or returns after how many milliseconds the caller may try again.
+    pub fn take(&self, key: &K, cost: u32) -> Result<(), u64> {
         if self.until_sweep.fetch_sub(1, Ordering::Relaxed) == 1 {
             self.limiter.retain_recent();
             self.until_sweep.store(self.limiter.len().max(MIN_SWEEP_INTERVAL), Ordering::Relaxed);
@@ -167,17 +175,6 @@ fn quota(per_s: u32) -> Quota {
     Quota::per_second(per_s).allow_burst(per_s.saturating_mul(NonZeroU32::MIN.saturating_add(1)))
 }
 
-/// The network that counts as one address: the owner of one IPv6 address usually has 2^64 of them.
-fn network(address: IpAddr) -> IpAddr {
-    match address {
-        IpAddr::V6(v6) if v6.to_ipv4_mapped().is_none() => {
-            let [a, b, c, d, ..] = v6.segments();
-            IpAddr::V6(Ipv6Addr::new(a, b, c, d, 0, 0, 0, 0))
-        }
-        other => other.to_canonical(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -200,6 +197,8 @@ mod tests {
             game_server: None,
             certificate: None,
             commands_per_s: 2,
+            is_command_rate_set: true,
+            memory_limit: usize::MAX,
             requests_per_s: 5,
             trusted_proxies: Vec::new(),
             operators_only: false,

@@ -5,6 +5,7 @@ use crate::access::tokens::now;
 use crate::cluster::idempotency;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
+use crate::shares::{CallerId, Resource};
 use crate::state::AppState;
 use auth::TokenError;
 use client::Submission;
@@ -21,10 +22,10 @@ pub struct NameTaken(pub Option<Receipt>);
 
 /// Charges the address `from` for a registration, unless the name is known to be taken.
 pub async fn charge(app: &AppState, name: PlayerName, from: Option<ClientAddr>) -> Result<(), Problem> {
-    if let Some(ClientAddr(from)) = from.filter(|_| app.limits.limits_registrations())
+    if let Some(ClientAddr(from)) = from.filter(|_| app.limits.limits_registrations() || app.scarcity.is_memory_short())
         && !names::is_taken(&app.client()?, name).await?
     {
-        app.limits.registration(from).inspect_err(|_| app.meters.limited.increment(1))?;
+        app.limits.registration(from).inspect_err(|_| app.note_limited(CallerId::at(from), Resource::REGISTRATIONS))?;
     }
     Ok(())
 }

@@ -3,6 +3,7 @@
 use crate::cluster::access_watch::AccessWatchers;
 use crate::cluster::auditor::SharedAuditor;
 use crate::cluster::game_server_health::GameServerHealth;
+use crate::shares::Scarcity;
 use actions::{Actor, Note};
 use auth::Verified;
 use std::sync::Arc;
@@ -65,6 +66,7 @@ pub struct Tap {
     pub(crate) samples: mpsc::Receiver<Box<Sample>>,
     pub(crate) auditor: Arc<SharedAuditor>,
     pub(crate) game_server: Arc<GameServerHealth>,
+    pub(crate) scarcity: Arc<Scarcity>,
 }
 
 /// The node's end of the channel.
@@ -81,6 +83,7 @@ pub struct NodeTap {
     samples: mpsc::Sender<Box<Sample>>,
     auditor: Arc<SharedAuditor>,
     game_server: Arc<GameServerHealth>,
+    scarcity: Arc<Scarcity>,
 }
 
 /// Creates the channel, and the auditor for a cluster whose clocks drift by at most `drift_ppm`.
@@ -88,6 +91,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
     let (samples_tx, samples) = mpsc::channel(MAX_QUEUED_SAMPLES);
     let auditor = Arc::new(SharedAuditor::new(drift_ppm));
     let game_server = Arc::<GameServerHealth>::default();
+    let scarcity = Arc::<Scarcity>::default();
     let (level_tx, level) = watch::channel(FeatureLevel::FIRST);
     let (recoveries_tx, recoveries) = watch::channel(0);
     let (calls_tx, calls) = mpsc::channel(MAX_QUEUED_REQUESTS);
@@ -109,6 +113,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
             samples,
             auditor: auditor.clone(),
             game_server: game_server.clone(),
+            scarcity: scarcity.clone(),
         },
         NodeTap {
             level: level_tx,
@@ -122,6 +127,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
             samples: samples_tx,
             auditor,
             game_server,
+            scarcity,
         },
     )
 }
@@ -142,6 +148,11 @@ impl NodeTap {
     /// Why the latest call or guard has had no valid answer.
     pub fn game_server_failure(&self) -> Option<&'static str> {
         self.game_server.failure()
+    }
+
+    /// What is short, and who has had to give way.
+    pub fn scarcity(&self) -> &Arc<Scarcity> {
+        &self.scarcity
     }
 
     /// What the auditor has found recently.

@@ -17,11 +17,18 @@ pub struct DocumentCache {
     /// The latest version of each document.
     by_arrival: BTreeMap<DocumentCursor, Document>,
     arrivals: BTreeMap<(Option<FieldId>, CollectionName), DocumentCursor>,
+    bytes: usize,
     /// The last encoded frame, the cursor that it follows, and the one that it leads to.
     last: Option<(DocumentCursor, Bytes, DocumentCursor)>,
 }
 
 impl DocumentCache {
+    pub fn bytes(&self) -> usize {
+        /// A document's place in both trees.
+        const OVERHEAD: usize = 150;
+        self.bytes + self.arrivals.len() * OVERHEAD + self.last.as_ref().map_or(0, |(_, frame, _)| frame.len())
+    }
+
     /// Returns whether any of the documents is news.
     pub fn merge(&mut self, documents: Vec<Document>) -> bool {
         let before = self.end();
@@ -29,7 +36,8 @@ impl DocumentCache {
             let next = self.end() + 1;
             let arrival = self.arrivals.entry((document.field, document.collection)).or_default();
             if self.by_arrival.get(arrival).is_none_or(|known| known.version < document.version) {
-                self.by_arrival.remove(&std::mem::replace(arrival, next));
+                let replaced = self.by_arrival.remove(&std::mem::replace(arrival, next));
+                self.bytes = self.bytes + document.bytes() - replaced.as_ref().map_or(0, Document::bytes);
                 self.by_arrival.insert(next, document);
                 self.last = None;
             }

@@ -23,6 +23,7 @@ struct Inner {
     /// When the oldest change in these frames reached the gateway.
     since: Option<Instant>,
     closed: bool,
+    is_displaced: bool,
     waker: Option<Waker>,
 }
 
@@ -51,6 +52,15 @@ impl Mailbox {
         state.since = [state.since, since].into_iter().flatten().min();
         wakers.extend(state.waker.take());
         true
+    }
+
+    /// The mailbox will be closed because its viewer must give way to others.
+    pub(super) fn displace(&self) {
+        self.lock().is_displaced = true;
+    }
+
+    pub fn is_displaced(&self) -> bool {
+        self.lock().is_displaced
     }
 
     pub(super) fn close(&self) {

@@ -30,7 +30,7 @@ mod mailbox;
 mod tile_cache;
 
 pub use frames::{new_rules, write_message};
-pub use hub::{Consistency, Follows, Hub, ViewError};
+pub use hub::{Consistency, Follows, Hub, SceneShares, ViewError};
 pub use ids::ViewerId;
 pub use inboxes::{Inbox, Inboxes};
 pub use mailbox::{Delivery, Mailbox};

@@ -3,6 +3,7 @@
 use actions::ActionRejection;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use client::Reason;
 use client::{Error, Unmet};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -201,7 +202,14 @@ impl Problem {
         Self { applied: Some("no"), retry_after_ms: Some(1_000), ..Self::new(Kind::Unavailable, detail) }
     }
 
-    /// The gateway's threads are saturated. The pause is random, so that those who are turned away do not return together.
+    /// Something has run short, and the caller holds more of it than others.
+    pub fn displaced(what: &str) -> Self {
+        let problem =
+            Self::at_capacity(format!("this gateway is short of {what}, and others hold fewer than this caller"));
+        Self { reason: Some("over_share"), ..problem }
+    }
+
+    /// The gateway's threads or the nodes are saturated. The pause is random, so that those who are turned away do not return together.
     pub fn overloaded() -> Self {
         let problem = Self::at_capacity("this gateway is overloaded: try again in a moment, or use another gateway");
         Self { reason: Some("overloaded"), retry_after_ms: Some(fastrand::u64(2_000..6_000)), ..problem }
@@ -260,6 +268,7 @@ impl From<Error> for Problem {
         };
         match &error {
             Error::Unavailable { applied, reason, missing, retry_after_ms, .. } => {
+                let is_memory_full = *reason == Reason::Overloaded && !missing.is_empty();
                 let missing = missing.iter().map(ToString::to_string).collect();
                 let problem = match error.unmet() {
                     Some(Unmet::Sla { .. }) => Self::new(Kind::SlaUnmet, &error).with("missing", missing),
@@ -270,7 +279,7 @@ impl From<Error> for Problem {
                 };
                 Self {
                     applied: Some(applied.word()),
-                    reason: Some(reason.word()),
+                    reason: Some(if is_memory_full { "memory_full" } else { reason.word() }),
                     retry_after_ms: Some(*retry_after_ms),
                     ..problem
                 }

@@ -1,7 +1,9 @@
 //! Admission control: limits the number of open connections, because the node needs file descriptors for its log.
 
 use super::counted_stream::CountedStream;
+use crate::shares::{CallerId, Permit, Pool, Resource, Scarcity};
 use metrics::Counter;
+use std::net::IpAddr;
 use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -35,7 +37,7 @@ impl ConnectionLimits {
 #[derive(Clone, Debug)]
 pub struct ConnectionLimiter {
     limits: ConnectionLimits,
-    served: Arc<Semaphore>,
+    served: Arc<Pool>,
     refused: Arc<Semaphore>,
     files: Arc<Semaphore>,
     /// Counts refused connections.
@@ -46,19 +48,36 @@ pub struct ConnectionLimiter {
 #[derive(Debug)]
 pub(crate) struct Admitted {
     pub stream: CountedStream,
-    /// If `false`, the connection gets one 503 and is closed.
-    pub is_served: bool,
     /// To be held until the connection ends or becomes a WebSocket.
-    pub permit: OwnedSemaphorePermit,
+    pub permit: ConnectionPermit,
+}
+
+#[derive(Debug)]
+pub(crate) enum ConnectionPermit {
+    Served(Permit),
+    /// The connection gets one 503 and is closed.
+    Refused {
+        _counted: OwnedSemaphorePermit,
+    },
+}
+
+impl ConnectionPermit {
+    /// Completes when the connection must make room for one from another address.
+    pub async fn revoked(&mut self) {
+        match self {
+            Self::Served(permit) => permit.revoked().await,
+            Self::Refused { .. } => std::future::pending().await,
+        }
+    }
 }
 
 impl ConnectionLimiter {
     /// `refusals` counts the connections above the limit.
-    pub fn new(limits: ConnectionLimits, refusals: Counter) -> Self {
+    pub fn new(limits: ConnectionLimits, refusals: Counter, scarcity: Arc<Scarcity>) -> Self {
         let semaphore = |count: usize| Arc::new(Semaphore::new(count.min(Semaphore::MAX_PERMITS)));
         Self {
             limits,
-            served: semaphore(limits.served),
+            served: Pool::new(Resource::HTTP_CONNECTIONS, limits.served, scarcity),
             refused: semaphore(limits.refused),
             files: semaphore(limits.files),
             refusals,
@@ -68,20 +87,25 @@ impl ConnectionLimiter {
     /// Whether fewer than a quarter of the permits are left. Keep-alive is then disabled, because idle connections would hold theirs for a
     /// minute.
     pub(crate) fn is_nearly_full(&self) -> bool {
-        self.served.available_permits() < self.limits.served / 4
+        self.served.free() < self.limits.served / 4
+    }
+
+    /// The open connections, WebSockets included.
+    pub(crate) fn open(&self) -> usize {
+        self.limits.files.min(Semaphore::MAX_PERMITS) - self.files.available_permits()
     }
 
     /// Admits a connection, or closes it if even the limit for refusals is reached.
-    pub(crate) fn admit(&self, stream: TcpStream) -> Option<Admitted> {
+    pub(crate) fn admit(&self, stream: TcpStream, from: IpAddr) -> Option<Admitted> {
         let take = |semaphore: &Arc<Semaphore>| Arc::clone(semaphore).try_acquire_owned().ok();
         let file = take(&self.files);
-        let served = file.as_ref().and_then(|_| take(&self.served));
-        let is_served = served.is_some();
-        if !is_served {
+        let served = file.as_ref().and_then(|_| self.served.take(CallerId::at(from)));
+        if served.is_none() {
             self.refusals.increment(1);
         }
-        let (file, permit) = (file?, served.or_else(|| take(&self.refused))?);
-        Some(Admitted { stream: CountedStream::new(stream, file), is_served, permit })
+        let refused = || take(&self.refused).map(|counted| ConnectionPermit::Refused { _counted: counted });
+        let permit = served.map(ConnectionPermit::Served).or_else(refused)?;
+        Some(Admitted { stream: CountedStream::new(stream, file?), permit })
     }
 }
 

@@ -1,5 +1,6 @@
 //! The HTTP/1.1 server: the accept loop, time-outs, size limits and graceful shutdown.
 
+use super::connection_limits::ConnectionPermit;
 use crate::config::Timeouts;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::connection_limits::{Admitted, ConnectionLimiter};
@@ -28,7 +29,7 @@ use std::{
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::{TcpListener, TcpStream},
-    sync::{OwnedSemaphorePermit, watch},
+    sync::watch,
     task::JoinSet,
     time,
 };
@@ -58,6 +59,8 @@ const REFUSAL_TIMEOUTS: Timeouts = Timeouts {
 const MAX_ACCEPTED_AT_SHUTDOWN: usize = 1_024;
 /// After shutdown begins, connections still read for this long: a proxy's request may be in flight.
 const IN_FLIGHT_WINDOW: Duration = Duration::from_millis(200);
+/// How long a request in flight may take once its connection has been displaced.
+const DISPLACEMENT_GRACE: Duration = Duration::from_secs(1);
 /// The pause after `accept` fails, usually for lack of descriptors or memory.
 const ACCEPT_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -109,10 +112,11 @@ pub async fn serve(
     let mut connections = JoinSet::new();
     let mut shutdown = pin!(shutdown);
     let admit = |(stream, from): (TcpStream, SocketAddr)| -> Option<ConnectionTask> {
-        let Some(Admitted { stream, is_served, permit }) = limiter.admit(stream) else {
+        let Some(Admitted { stream, permit }) = limiter.admit(stream, from.ip()) else {
             tracing::debug!(%from, "connection closed: the limit for refusals is reached");
             return None;
         };
+        let is_served = matches!(permit, ConnectionPermit::Served(_));
         let (routes, timeouts) = if is_served { (&routes, timeouts) } else { (&at_capacity, REFUSAL_TIMEOUTS) };
         let routes = ConnectionRoutes {
             routes: routes.clone(),
@@ -122,12 +126,15 @@ pub async fn serve(
             timeout: timeouts.response,
             limiter: limiter.clone(),
         };
-        let options =
-            ConnectionOptions { timeouts, keep_alive: is_served, stopping: stopping.clone(), _permit: permit };
+        let mut options = ConnectionOptions { timeouts, keep_alive: is_served, stopping: stopping.clone(), permit };
         Some(match tls.clone() {
             None => Box::pin(serve_connection(stream, routes, options)),
             Some(tls) => Box::pin(async move {
-                match time::timeout(timeouts.header, tls.accept(stream)).await {
+                let accepted = tokio::select! {
+                    accepted = time::timeout(timeouts.header, tls.accept(stream)) => accepted,
+                    () = options.permit.revoked() => return,
+                };
+                match accepted {
                     Ok(Ok(stream)) => serve_connection(stream, routes, options).await,
                     Ok(Err(error)) => tracing::debug!(%error, "TLS handshake failed"),
                     Err(_) => tracing::debug!("TLS handshake timed out"),
@@ -296,7 +303,7 @@ struct ConnectionOptions {
     keep_alive: bool,
     /// Whether the server is shutting down.
     stopping: watch::Receiver<bool>,
-    _permit: OwnedSemaphorePermit,
+    permit: ConnectionPermit,
 }
 
 /// Serves one connection, request after request, to its end.
@@ -305,7 +312,7 @@ async fn serve_connection(
     routes: ConnectionRoutes,
     options: ConnectionOptions,
 ) {
-    let ConnectionOptions { timeouts, keep_alive, mut stopping, _permit } = options;
+    let ConnectionOptions { timeouts, keep_alive, mut stopping, mut permit } = options;
     let mut stream = TimeoutStream::new(stream);
     stream.set_write_timeout(Some(timeouts.write));
     let routes = &routes;
@@ -321,6 +328,10 @@ async fn serve_connection(
     let mut connection = pin!(connection);
     let ended = tokio::select! {
         ended = connection.as_mut() => Some(ended),
+        () = permit.revoked() => {
+            connection.as_mut().graceful_shutdown();
+            Some(time::timeout(DISPLACEMENT_GRACE, connection.as_mut()).await.unwrap_or(Ok(())))
+        }
         () = shutdown_signalled(&mut stopping) => None,
     };
     let ended = if let Some(ended) = ended {

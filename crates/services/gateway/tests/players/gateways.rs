@@ -68,6 +68,8 @@ impl Gateways {
                 game_server: None,
                 certificate: None,
                 commands_per_s: 1_000,
+                is_command_rate_set: true,
+                memory_limit: usize::MAX,
                 requests_per_s: 1_000,
                 trusted_proxies: Vec::new(),
                 operators_only: false,

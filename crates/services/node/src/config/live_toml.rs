@@ -12,6 +12,7 @@ use placement::ClusterPolicy;
 use serde::Deserialize;
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
+use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -40,6 +41,7 @@ struct LiveFile {
     http_admin: Option<SocketAddr>,
     replace_after_s: Option<u64>,
     audit_per_s: Option<u32>,
+    memory_limit_mib: Option<NonZeroU32>,
     http: LiveHttp,
     accounts: AccountsTable,
     game_server: Option<GameServerTable>,
@@ -85,6 +87,8 @@ impl TryFrom<String> for Network {
 pub struct ServingConfig {
     /// The settings that may change while the node runs.
     pub live: gateway::ReloadableSettings,
+    /// The limit from which the default sizes follow.
+    pub memory: MemoryLimit,
     /// The log level, if the file sets one.
     pub log: Option<String>,
     /// The address that serves the console and the operators' routes without a token.
@@ -129,9 +133,17 @@ impl ServingConfig {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             read => read.map_err(|source| ConfigError::Read { path: path.clone(), source })?,
         };
-        let LiveFile { log, http_admin, replace_after_s, audit_per_s, http: live, accounts, game_server } =
-            toml::from_str(&text)
-                .map_err(|error| ConfigError::Malformed { path: path.clone(), detail: bounds::explain(&error) })?;
+        let LiveFile {
+            log,
+            http_admin,
+            replace_after_s,
+            audit_per_s,
+            memory_limit_mib,
+            http: live,
+            accounts,
+            game_server,
+        } = toml::from_str(&text)
+            .map_err(|error| ConfigError::Malformed { path: path.clone(), detail: bounds::explain(&error) })?;
         let times =
             [("replace_after_s", replace_after_s), ("http: idle_s", live.idle_s), ("http: drain_s", live.drain_s)];
         bounds::check(&times.map(|(key, seconds)| (key, seconds.unwrap_or(0))))
@@ -187,10 +199,16 @@ impl ServingConfig {
         let certificate = http.tls_certificate.zip(http.tls_key);
         let certificate =
             certificate.map(|(chain, key)| CertificateFiles { chain: directory.join(chain), key: directory.join(key) });
+        let memory = memory.at_most(memory_limit_mib.map(|mib| mib.get().into()));
         Ok(Self {
+            memory,
             live: gateway::ReloadableSettings {
                 certificate,
                 commands_per_s: http.commands_per_s,
+                // `cluster init` writes the default into node.toml.
+                is_command_rate_set: live.commands_per_s.is_some()
+                    || http.commands_per_s != Http::default().commands_per_s,
+                memory_limit: memory.effective_bytes(),
                 requests_per_s: http.requests_per_s,
                 trusted_proxies: live.trusted_proxies.into_iter().map(|Network(network)| network).collect(),
                 // A separate address for operators would be pointless if the public one showed the same.
@@ -207,7 +225,7 @@ impl ServingConfig {
             allow_origins: http.allow_origins,
             tell_nodes: http.tell_nodes,
             sockets: http.sockets.unwrap_or_else(|| memory.sockets(DEFAULT_SOCKETS)),
-            connections: http.connections.unwrap_or(DEFAULT_CONNECTIONS),
+            connections: http.connections.unwrap_or_else(|| memory.connections(DEFAULT_CONNECTIONS)),
             behind_https: live.behind_https,
             idle,
             drain,

@@ -106,8 +106,6 @@ pub struct NodeConfig {
     pub snapshot_rate: u64,
     /// The size of the chunk cache.
     pub memory_bytes: usize,
-    /// The limit from which the default sizes follow.
-    pub memory_limit: crate::MemoryLimit,
     /// Disk space reserved for when the disk is full.
     pub reserve_bytes: u64,
     /// How much longer a sync of the log takes, for tests.
@@ -205,7 +203,8 @@ impl NodeConfig {
         } = file.storage;
         file.storage.check_bounds().map_err(|what| invalid(format!("storage: {what}")))?;
         let share = Share::of_one_in(file.nodes_per_machine);
-        let memory_mib = memory_mib.unwrap_or_else(|| share.memory().chunk_cache(DEFAULT_MEMORY_BYTES) >> 20);
+        let public = ServingConfig::load(file.http, path, share.memory())?;
+        let memory_mib = memory_mib.unwrap_or_else(|| public.memory.chunk_cache(DEFAULT_MEMORY_BYTES) >> 20);
         let at_least_one = [checkpoint_kib, memory_mib].iter().all(|value| *value > 0) && snapshot_mib_per_s > 0;
         if !(1..=1_024).contains(&segment_mib) || !at_least_one {
             return Err(invalid(format!(
@@ -242,7 +241,7 @@ impl NodeConfig {
                 retiring: None,
                 former,
             },
-            public: ServingConfig::load(file.http, path, share.memory())?,
+            public,
             layout: file.layout,
             founders,
             awaits_founding: false,
@@ -256,7 +255,6 @@ impl NodeConfig {
             log_bytes: log_mib << 20,
             snapshot_rate: share.of(snapshot_mib_per_s << 20),
             memory_bytes: memory_mib << 20,
-            memory_limit: share.memory(),
             reserve_bytes: u64::from(reserve_mib) << 20,
             sync_delay: Duration::from_millis(sync_delay_ms),
             gateway_threads: share.threads("gateway", file.threads.gateway, 1).map_err(invalid)?,

@@ -2,10 +2,12 @@
 
 use super::{Node, audit_log};
 use crate::authorization::delay_deletion;
+use crate::authorization::scoped_client;
+use crate::client_sessions::OVER_SHARE;
 use crate::client_sessions::{Received, greet};
 use crate::history_relay::Sender;
 use auth::Subject;
-use gateway::Redaction;
+use client::Redaction;
 use shard::ConnId;
 use wire::history::HistoryAsk;
 use wire::vitals::{Service, ServiceReport};
@@ -65,10 +67,11 @@ impl Node {
                         self.operator_changes.requested(conn, session, request);
                     }
                 }
+                let is_trusted = self.clients.is_trusted(conn);
                 for mut request in requests {
                     delay_deletion(&mut request, || self.live.borrow().accounts.deletion_wait);
                     audit_log::requested(&request.body);
-                    self.host.handle_request(now, conn, request);
+                    self.submit(now, conn, is_trusted, request);
                 }
                 if !refused.is_empty() {
                     self.answer_all(conn, &refused);
@@ -83,6 +86,31 @@ impl Node {
                 tracing::info!(conn = conn.0, reason, "client closed");
                 self.close_client(conn, &reason);
             }
+        }
+    }
+
+    /// Passes a request to the host.
+    #[inline]
+    pub(super) fn submit(&mut self, now: host::Now, conn: ConnId, is_trusted: bool, request: Request) {
+        if is_trusted {
+            self.host.handle_request(now, conn, request);
+        } else {
+            self.host.handle_player_request(now, conn, request, scoped_client);
+        }
+    }
+
+    pub(super) fn close_displaced(&mut self) {
+        for conn in self.clients.take_displaced() {
+            self.transport.abort_client(transport::ConnId(conn.0), OVER_SHARE);
+        }
+    }
+
+    pub(super) fn send_history_answers(&mut self, now: host::Mono) {
+        for (conn, mut answers) in self.history.take_answers(now) {
+            for answer in &mut answers {
+                Redaction(&*self.gate).document_values(&mut answer.body);
+            }
+            self.answer_all(conn, &answers);
         }
     }
 
@@ -127,7 +155,12 @@ impl Node {
             }
 
             let is_gateway = matches!(session.token.subject, Subject::Gateway(_));
-            self.history.request(now, Sender { conn, is_gateway, level: self.clients.level(conn) }, id, *ask);
+            self.history.request(
+                now,
+                Sender { conn, is_gateway, player: self.clients.player(conn), level: self.clients.level(conn) },
+                id,
+                *ask,
+            );
         }
     }
 
@@ -142,15 +175,13 @@ impl Node {
     /// Sends answers, as many per frame as fit. Every answer passes here, and is adapted to the client's token and feature level.
     pub(super) fn answer_all(&mut self, conn: ConnId, answers: &[Answer]) {
         // A gateway redacts for its own callers. A connection without a session may have been a player's, and is about to be closed.
-        let is_trusted =
-            self.clients.session(conn).is_some_and(|session| !matches!(session.token.subject, Subject::Player(_)));
-        if is_trusted || !answers.iter().any(|answer| Redaction::concerns(&answer.body)) {
+        if self.clients.is_trusted(conn) || !answers.iter().any(|answer| Redaction::concerns(&answer.body)) {
             return self.answer_at_level(conn, answers);
         }
 
         let mut answers = answers.to_vec();
         for answer in &mut answers {
-            Redaction(&self.gate).answer(&mut answer.body);
+            Redaction(&*self.gate).answer(&mut answer.body);
         }
         self.answer_at_level(conn, &answers);
     }

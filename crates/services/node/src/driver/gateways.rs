@@ -5,6 +5,7 @@ use host::Mono;
 use shard::ConnId;
 use wire::gateways::{GatewayHeartbeat, GatewayUpdate, GatewaysAnswer, GatewaysAsk, RosterExcerpt, RosterVersion};
 use wire::{Answer, AnswerBody, Request, RequestBody};
+use world::FeatureLevel;
 
 /// The most records of the access list in one answer.
 const MAX_RECORDS: usize = 8_192;
@@ -18,7 +19,7 @@ impl Node {
             let answer = match *ask {
                 GatewaysAsk::List => GatewaysAnswer::List(self.gateways.list()),
                 GatewaysAsk::Heartbeat(heartbeat) => {
-                    let update = self.update_for(&heartbeat);
+                    let update = self.update_for(conn, &heartbeat);
                     self.gateways.record(now, heartbeat.report);
                     GatewaysAnswer::Update(update)
                 }
@@ -27,7 +28,7 @@ impl Node {
         }
     }
 
-    fn update_for(&self, heartbeat: &GatewayHeartbeat) -> GatewayUpdate {
+    fn update_for(&self, conn: ConnId, heartbeat: &GatewayHeartbeat) -> GatewayUpdate {
         let (access, roster) = (self.host.access(), self.host.roster());
         let version = RosterVersion { recoveries: roster.record.recoveries, version: roster.version };
         let excerpt =
@@ -37,6 +38,7 @@ impl Node {
             access: access.version(),
             roster: (heartbeat.roster != Some(version)).then(excerpt),
             level: self.host.cluster_level(),
+            is_saturated: self.load.is_saturated() && self.clients.level(conn) >= FeatureLevel::FIFTH,
         }
     }
 }

@@ -6,6 +6,7 @@
 //! | `client_io` | requests from clients, and their answers |
 //! | `vitals` | the report on clocks, keys and services; the time that clients are told |
 //! | `gateways` | the heartbeats of standalone gateways |
+//! | `shortages` | the load and the memory |
 //! | `disk_io` | jobs and results of the log and checkpoint threads |
 //! | `effects` | carrying out a turn's effects |
 //! | `metadata` | metadata updates, and the work that waits for them |
@@ -22,7 +23,9 @@ use crate::gateway_setup::{GATEWAY_GRACE, PendingGateway};
 use crate::history_relay::HistoryRelay;
 use crate::keys::KeyKeeper;
 use crate::legacy_clients::LegacyClients;
+use crate::load_monitor::LoadMonitor;
 use crate::log_thread::{LogDone, LogThread};
+use crate::memory_guard::MemoryGuard;
 use crate::page_thread::{PageDone, PageThread};
 use crate::process_registry::ProcessRegistry;
 use crate::readiness::{DataInfo, NodeReadiness};
@@ -54,6 +57,7 @@ mod open;
 mod operator_changes;
 mod peer_admission;
 mod roster;
+mod shortages;
 #[cfg(test)]
 mod tests;
 mod vitals;
@@ -83,6 +87,8 @@ pub struct Node {
     pages: PageThread,
     page_done: mpsc::Receiver<PageDone>,
     clients: ClientSessions,
+    load: LoadMonitor,
+    memory: MemoryGuard,
     gate: Arc<Gate>,
     /// The settings of `live.toml`.
     live: tokio::sync::watch::Receiver<gateway::ReloadableSettings>,
@@ -234,8 +240,9 @@ impl Node {
         for event in events.drain(..) {
             self.event(now, event);
         }
+        self.close_displaced();
         while let Some((conn, request)) = self.legacy_clients.take_due(now.mono) {
-            self.host.handle_request(now, conn, request);
+            self.submit(now, conn, self.clients.is_trusted(conn), request);
         }
         if now.mono >= self.host.next_tick() {
             self.host.handle_tick(now);
@@ -243,6 +250,7 @@ impl Node {
         let effects = self.host.finish_turn(now);
         let took = clock::now().mono.since(now.mono);
         self.telemetry.turn(Duration::from_micros(took.0));
+        self.load.note_turn(took, self.host.is_stalled(), self.host.pending_requests());
         self.tap.set_level(self.host.cluster_level());
         self.carry_out(effects)?;
         if !self.pending_welcomes.is_empty() && self.host.may_welcome(now.mono) {
@@ -253,6 +261,7 @@ impl Node {
         if now.mono >= self.readiness_at {
             self.readiness_at = now.mono.plus(micros(READINESS_INTERVAL));
             self.ready.update(now.mono, &self.host, &self.data, self.key_problem());
+            self.check_shortages(now.mono);
             self.announce_time(now);
             self.push_locations();
             self.transport.note_cluster_level(self.host.cluster_level());
@@ -265,9 +274,7 @@ impl Node {
             self.gateways.sweep(now.mono);
             self.sweep_processes(now.mono);
         }
-        for (conn, answers) in self.history.take_answers(now.mono) {
-            self.answer_all(conn, &answers);
-        }
+        self.send_history_answers(now.mono);
         if now.mono >= self.upkeep_at {
             self.upkeep_at = now.mono.plus(micros(UPKEEP_INTERVAL));
             self.telemetry.upkeep();
@@ -311,17 +318,18 @@ impl Node {
             }
             Event::ClientUp { conn, remote } => {
                 tracing::debug!(conn = conn.0, %remote, "client connected");
-                self.clients.up(ConnId(conn.0), now.mono);
+                self.clients.up(ConnId(conn.0), remote.ip(), now.mono);
             }
             Event::ClientDown { conn } => {
                 self.clients.down(ConnId(conn.0));
+                self.pending_welcomes.retain(|pending| pending.0 != conn.0);
                 self.host.handle_disconnected(ConnId(conn.0));
                 self.legacy_clients.down(ConnId(conn.0));
                 self.history.disconnected(ConnId(conn.0));
             }
             Event::ClientFrame { conn, frame } => {
                 let conn = ConnId(conn.0);
-                let received = self.clients.receive(conn, &frame, now.wall);
+                let received = self.clients.receive(conn, &frame, now);
                 self.received(now, conn, received);
             }
         }

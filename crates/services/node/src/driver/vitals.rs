@@ -30,9 +30,13 @@ impl Node {
         let own = ProcessState {
             label: self.data.node.to_string(),
             settings: self.shared_settings.current(),
-            faults: game_server.into_iter().collect(),
+            faults: game_server.into_iter().chain(self.memory.faults(self.tap.scarcity())).collect(),
         };
-        let deployment = Deployment { processes: self.processes.summary(own), ..self.host.deployment(now.mono) };
+        let deployment = Deployment {
+            processes: self.processes.summary(own),
+            memory: self.memory_report(),
+            ..self.host.deployment(now.mono)
+        };
         Vitals { deployment: Some(Box::new(deployment)), ..self.vitals(now) }
     }
 

@@ -13,7 +13,7 @@ use crate::config::{GatewayConfig, SharedSettings};
 use crate::error::NodeError;
 use crate::gateway_setup::{self, Configured, GATEWAY_GRACE};
 use crate::keys::{KeyKeeper, KeySource, KeyUsers};
-use crate::memory_limit::MemoryLimit;
+use crate::memory_guard::MemoryGuard;
 use crate::open_file_limit;
 use crate::telemetry::GatewayTelemetry;
 use access_lease::AccessLease;
@@ -21,8 +21,10 @@ use auth::Gate;
 use client::NodeEntry;
 use gateway::{Link, LinkConfig, Listeners, LocalNode, Missing, NodeTap, Readiness, ReloadableSettings, Running};
 use heartbeats::{Answer, Heartbeats};
+use paxos::NodeId;
 use placement::Keyring;
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -57,6 +59,10 @@ pub struct StandaloneGateway {
     id: u32,
     started: Instant,
     shared_settings: SharedSettings,
+    live: watch::Receiver<ReloadableSettings>,
+    memory: MemoryGuard,
+    /// The nodes whose last answer has said so.
+    saturated: BTreeSet<NodeId>,
     lease: AccessLease,
     level: FeatureLevel,
     key_source: KeySource,
@@ -118,7 +124,8 @@ impl StandaloneGateway {
         let configured = Configured { node: None, name: about.name.clone(), region, nodes, public, threads: *threads };
         let far = config.wan.as_ref().map(|wan| WanSite::new(wan, region)).transpose()?;
         let descriptors = open_file_limit::for_connections(open_file_limit::raise());
-        let settings = gateway_setup::settings(configured, far.clone(), live, (gate, secrets.clone()), descriptors);
+        let settings =
+            gateway_setup::settings(configured, far.clone(), live.clone(), (gate, secrets.clone()), descriptors);
         let link = Link::connect(LinkConfig {
             cluster: config.tokens.cluster,
             node: None,
@@ -140,7 +147,7 @@ impl StandaloneGateway {
         };
         let gateway = gateway::start(listeners, settings, local)?;
 
-        let memory_limit_mib = MemoryLimit::of_process().mib();
+        let memory_limit_mib = public.memory.mib();
         tracing::info!(memory_limit_mib, sockets = public.sockets, gateway_threads = *threads, "sized");
         tracing::info!(name = %about.name, http = %about.http, "started");
         Ok(Self {
@@ -156,6 +163,9 @@ impl StandaloneGateway {
             id,
             started: Instant::now(),
             shared_settings,
+            live,
+            memory: MemoryGuard::default(),
+            saturated: BTreeSet::new(),
             lease: AccessLease::default(),
             level: FeatureLevel::FIRST,
             key_source,
@@ -239,7 +249,7 @@ impl StandaloneGateway {
     }
 
     fn process_report(&self, state: GatewayState, nodes: &[NodeEntry]) -> ProcessReport {
-        let mut faults = BTreeMap::new();
+        let mut faults: BTreeMap<_, _> = self.memory.faults(self.tap.scarcity()).collect();
         faults.extend(self.tap.game_server_failure().map(|why| (ProcessFault::GameServer, why.to_owned())));
         if state == GatewayState::Starting && self.started.elapsed() > HEARTBEAT_TIMEOUT {
             faults.insert(ProcessFault::NotServing, "it lacks a current access list".to_owned());
@@ -266,6 +276,7 @@ impl StandaloneGateway {
         let Some(client) = self.link.try_client() else { return };
         let (heartbeat, nodes) = (self.heartbeat(state), client.known_nodes());
         self.nodes = nodes.len();
+        self.saturated.retain(|saturated| nodes.iter().any(|node| node.id == *saturated));
         client.report_process(&self.process_report(state, &nodes));
         for node in nodes {
             self.heartbeats.send(client.clone(), node.id, heartbeat.clone());
@@ -273,6 +284,12 @@ impl StandaloneGateway {
     }
 
     async fn handle_answer(&mut self, Answer { node, sent, update }: Answer) {
+        if update.as_ref().is_ok_and(|update| update.is_saturated) {
+            self.saturated.insert(node);
+        } else {
+            self.saturated.remove(&node);
+        }
+
         match update {
             Err(why) => self.status.send_modify(|status| status.failure = Some(format!("{node}: {why}"))),
             Ok(update) => {
@@ -315,7 +332,12 @@ impl StandaloneGateway {
     }
 
     fn upkeep(&mut self) {
-        self.telemetry.upkeep();
+        let scarcity = self.tap.scarcity();
+        // One hot node among many is the controller's business.
+        scarcity.set_nodes_saturated(4 * self.saturated.len() > self.nodes);
+        self.memory.check(self.live.borrow().memory_limit, &self.key_users.gate, scarcity);
+        self.telemetry.upkeep(&self.memory.report(&self.key_users.gate, scarcity, []));
+
         self.publish();
         if self.status.borrow().has_lease {
             return;

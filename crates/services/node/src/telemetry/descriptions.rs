@@ -4,7 +4,7 @@ use metrics::{Unit, describe_counter, describe_gauge, describe_histogram};
 use wire::Refusal;
 
 /// Every kind of refusal, as [`reason`] names it.
-pub const REFUSALS: [&str; 18] = [
+pub const REFUSALS: [&str; 19] = [
     "being_traded",
     "cannot_change",
     "catching_up",
@@ -16,6 +16,7 @@ pub const REFUSALS: [&str; 18] = [
     "invalid",
     "too_stale",
     "behind",
+    "memory_full",
     "moved",
     "no_quorum",
     "lease_expired",
@@ -37,6 +38,7 @@ pub fn reason(refusal: &Refusal) -> &'static str {
         Refusal::Moved { .. } => "moved",
         Refusal::Deposed => "deposed",
         Refusal::DiskFull => "disk_full",
+        Refusal::MemoryFull(_) => "memory_full",
         Refusal::Overloaded { .. } => "overloaded",
         Refusal::NoQuorum { .. } => "no_quorum",
         Refusal::Expired { .. } => "expired",
@@ -206,7 +208,10 @@ pub fn describe() {
     describe_gauge!("icefarm_access_records", "Records in the node's copy of the access list");
     describe_gauge!("icefarm_journal_entries", "Keys and audit entries in the replicas' journals");
     describe_gauge!("icefarm_fullest_journal_entries", "Keys and audit entries in the fullest of these journals");
-    describe_gauge!("icefarm_chunk_memory_bytes", Unit::Bytes, "Memory that chunks and journal segments take");
-    describe_gauge!("icefarm_evicted_chunks", "Chunks and journal segments evicted from memory since the start");
+    describe_gauge!("icefarm_chunk_memory_bytes", Unit::Bytes, "Memory that the cache of pages takes");
+    describe_gauge!("icefarm_memory_bytes", Unit::Bytes, "Estimated memory, by kind");
+    describe_gauge!("icefarm_memory_used_bytes", Unit::Bytes, "Memory that counts against the limit");
+    describe_gauge!("icefarm_memory_limit_bytes", Unit::Bytes, "Memory that the process may use");
+    describe_gauge!("icefarm_evicted_chunks", "Pages evicted from memory since the start");
     describe_gauge!("process_resident_memory_bytes", Unit::Bytes, "Resident memory");
 }

@@ -4,6 +4,9 @@ use super::{describe_process, float, process, recorder};
 use gateway::{AuditMeters, Meters, MetricsSource, Rendering, SlaMeters};
 use metrics::{Gauge, counter, gauge, histogram, with_local_recorder};
 use metrics_exporter_prometheus::PrometheusHandle;
+use metrics_exporter_prometheus::PrometheusRecorder;
+use std::sync::Arc;
+use wire::memory::MemoryReport;
 
 /// Registers the metrics that every gateway has.
 pub(super) fn meters(has_certificate: bool) -> Meters {
@@ -42,23 +45,26 @@ pub struct GatewayTelemetry {
     pub meters: Meters,
     memory: Gauge,
     handle: PrometheusHandle,
+    recorder: Arc<PrometheusRecorder>,
 }
 
 impl GatewayTelemetry {
     pub fn new(has_certificate: bool) -> Self {
-        let recorder = recorder();
-        with_local_recorder(&recorder, || {
+        let recorder = Arc::new(recorder());
+        with_local_recorder(&*recorder, || {
             describe_process();
             Self {
                 meters: meters(has_certificate),
                 memory: gauge!("process_resident_memory_bytes"),
                 handle: recorder.handle(),
+                recorder: recorder.clone(),
             }
         })
     }
 
-    /// Drains the histograms' sample buffers; must be called regularly.
-    pub fn upkeep(&self) {
+    /// Drains the histograms' sample buffers, and sets the account of memory; must be called regularly.
+    pub fn upkeep(&self, memory: &MemoryReport) {
+        with_local_recorder(&*self.recorder, || super::sampled::set_memory(memory));
         self.handle.run_upkeep();
     }
 }

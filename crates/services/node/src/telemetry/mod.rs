@@ -19,7 +19,7 @@ mod descriptions;
 mod gateway_metrics;
 mod health;
 mod per_shard;
-mod process;
+pub(crate) mod process;
 mod sampled;
 
 pub use gateway_metrics::GatewayTelemetry;

@@ -18,6 +18,12 @@ pub fn usage() -> Usage {
     Usage { cpu_ms, resident_bytes }
 }
 
+/// The resident memory that no file backs, and that the kernel therefore cannot reclaim.
+pub fn anonymous_bytes() -> u64 {
+    let statm = fs::read_to_string("/proc/self/statm").unwrap_or_default();
+    resident(&statm).zip(bytes_at(&statm, 2)).map_or(0, |(resident, shared)| resident.saturating_sub(shared))
+}
+
 /// The CPU time in Prometheus' text format. It is rendered here because the recorder's counters hold only whole numbers.
 pub fn render_cpu(usage: Usage) -> String {
     const NAME: &str = "process_cpu_seconds_total";
@@ -33,7 +39,11 @@ fn cpu_ms(stat: &str) -> Option<u64> {
 }
 
 fn resident(statm: &str) -> Option<u64> {
-    let pages: u64 = statm.split(' ').nth(1)?.parse().ok()?;
+    bytes_at(statm, 1)
+}
+
+fn bytes_at(statm: &str, column: usize) -> Option<u64> {
+    let pages: u64 = statm.split(' ').nth(column)?.parse().ok()?;
     Some(pages * u64::try_from(rustix::param::page_size()).ok()?)
 }
 

@@ -4,6 +4,7 @@ use super::float;
 use host::{NodeStatus, ReplicaStatus};
 use metrics::{counter, gauge};
 use placement::KeyKind;
+use wire::memory::MemoryReport;
 use wire::processes::{ProcessFault, ProcessKind};
 use wire::vitals::{Deployment, Service, Vitals};
 
@@ -84,7 +85,16 @@ pub(super) fn set_vitals(vitals: &Vitals) {
     }
 }
 
-fn set_deployment(Deployment { processes, risks, .. }: &Deployment) {
+pub(super) fn set_memory(memory: &MemoryReport) {
+    gauge!("icefarm_memory_limit_bytes").set(float(memory.limit));
+    gauge!("icefarm_memory_used_bytes").set(float(memory.used));
+    for (kind, bytes) in &memory.kinds {
+        gauge!("icefarm_memory_bytes", "kind" => kind.clone()).set(float(*bytes));
+    }
+}
+
+fn set_deployment(Deployment { processes, risks, memory, .. }: &Deployment) {
+    set_memory(memory);
     for kind in ProcessKind::ALL {
         let groups = processes.groups.iter().filter(|(group, _)| group.kind == kind);
         let missing: u32 = groups.map(|(_, size)| size.expected.saturating_sub(size.running)).sum();

@@ -71,7 +71,7 @@ fn sample(level: FeatureLevel) -> Parts {
     let mut parts: Parts = delta.pages.into_iter().filter_map(|(key, page)| Some((key.into(), page?.into()))).collect();
     parts.push((Vec::new(), delta.head.into()));
     parts.sort();
-    assert!(parts.iter().any(|(key, page)| PageKey::needed(key, page).is_some()), "the sample has no chunk");
+    assert!(parts.iter().any(|(key, page)| land::LazyPage::needed(key, page).is_some()), "the sample has no chunk");
     parts
 }
 
@@ -101,7 +101,7 @@ pub fn check_pages(input: &[u8]) -> bool {
     parts.sort_by_key(|(key, _)| key.clone());
     parts.dedup_by_key(|(key, _)| key.clone());
     for (key, page) in &parts {
-        match PageKey::needed(key, page) {
+        match land::LazyPage::needed(key, page) {
             Some(prefix) => stored.chunks.push((key.clone(), page.slice(..prefix))),
             None => stored.pages.push((key.clone(), page.clone())),
         }

@@ -192,6 +192,9 @@ impl Cluster {
                 match wanted {
                     land::LazyPage::Chunk(_) => self.stats.chunk_loads += 1,
                     land::LazyPage::Journal(_) => self.stats.segment_loads += 1,
+                    land::LazyPage::Activity(_) | land::LazyPage::History(..) | land::LazyPage::Documents(_) => {
+                        self.stats.row_loads += 1;
+                    }
                 }
                 if let Err(error) = host.handle_page(shard, wanted, page.as_deref()) {
                     self.oracle.report(self.now, "storage", format!("{node}: {error}"));

@@ -127,7 +127,10 @@ impl Cluster {
                         Refusal::Expired { .. } => self.stats.expired += 1,
                         Refusal::Forgotten => self.stats.forgotten += 1,
                         // Not counted.
-                        Refusal::Moved { .. } | Refusal::NotAllowed { .. } | Refusal::Invalid { .. } => {}
+                        Refusal::Moved { .. }
+                        | Refusal::NotAllowed { .. }
+                        | Refusal::Invalid { .. }
+                        | Refusal::MemoryFull(_) => {}
                     }
                 }
             }

@@ -9,7 +9,8 @@ use crate::player::{Operation, Player};
 use crate::test_world::{self, FieldPool};
 use archive::SLOW_REQUEST_TIMEOUT;
 use host::STABLE_PERIOD;
-use land::{Land, PageKey, Readiness};
+use land::Land;
+use land::LazyPage;
 use paxos::{Configuration, NodeId};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -310,20 +311,18 @@ impl Cluster {
         self.oracle.check_final_state(self.now, self.plan.nodes, &lands, |player| self.players[player].client());
     }
 
-    /// The land of a replica, with these chunks in memory.
+    /// The land of a replica, with these chunks and the players' rows in memory.
     pub(super) fn land(&self, shard: ShardId, node: NodeId, chunks: &BTreeSet<ChunkId>) -> Result<Land, String> {
         let machine = &self.machines[index(node)];
         let replica = machine.replica(shard);
         let land = replica.and_then(|replica| replica.state().game().map(shard::game::Game::land));
         let mut land = land.ok_or_else(|| format!("{node} has no land of shard {shard}"))?.clone();
-        for &chunk in chunks {
-            if land.readiness(chunk) != Readiness::Stored {
-                continue;
+        let rows = self.oracle.players().flat_map(|player| [LazyPage::Activity(player), LazyPage::Documents(player)]);
+        for wanted in chunks.iter().copied().map(LazyPage::Chunk).chain(rows) {
+            if land.lacks_page(wanted) {
+                let page = machine.disk().page(shard, wanted).map_err(|error| error.to_string())?;
+                land.load_page(wanted, page.as_deref()).map_err(|error| format!("{node}, shard {shard}: {error}"))?;
             }
-            let page = machine.disk().page(shard, chunk).map_err(|error| error.to_string())?;
-            let page =
-                page.ok_or_else(|| format!("{node} has no page {:?} of shard {shard}", PageKey::Chunk(chunk)))?;
-            land.load_chunk(chunk, &page).map_err(|error| error.to_string())?;
         }
         Ok(land)
     }

@@ -93,7 +93,11 @@ impl Disk {
     }
 
     /// Recovers the node's shards at boot.
-    pub fn recover(&mut self, map: &ShardMap, me: paxos::NodeId) -> Result<Vec<RecoveredShard>, DiskError> {
+    pub fn recover(
+        &mut self,
+        map: &ShardMap,
+        me: paxos::NodeId,
+    ) -> Result<Vec<RecoveredShard<shard::StoredCheckpoint>>, DiskError> {
         let memberships: BTreeMap<ShardId, Membership> = self.pages.memberships()?.into_iter().collect();
         let mut logs = self.log.recover(&Checkpointed::read(&self.pages)?)?;
         let mut found = Vec::new();

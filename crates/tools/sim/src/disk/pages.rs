@@ -3,13 +3,11 @@
 use super::{Completion, Disk, DiskError};
 use bytes::Bytes;
 use host::PartRead;
-use land::PageKey;
 use paxos::Slot;
 use placement::{Membership, ShardId};
 use shard::{CheckpointDelta, RangeChange, StoredCheckpoint};
 use storage::{Pages, PagesError};
 use wire::peer::SnapshotPart;
-use world::ChunkId;
 
 /// The size of a snapshot part: small, so that even the test world's snapshots have several parts.
 const PART_BYTES: usize = 700;
@@ -181,7 +179,7 @@ impl Disk {
     }
 
     pub(super) fn stored(&self, shard: ShardId) -> Result<Option<StoredCheckpoint>, PagesError> {
-        Ok(self.pages.load(shard, PageKey::needed)?.map(|pages| StoredCheckpoint {
+        Ok(self.pages.load(shard, land::LazyPage::needed)?.map(|pages| StoredCheckpoint {
             slot: pages.slot,
             head: pages.head,
             pages: pages.pages,
@@ -190,8 +188,8 @@ impl Disk {
     }
 
     /// Reads a chunk's page immediately, for the oracle.
-    pub fn page(&self, shard: ShardId, chunk: ChunkId) -> Result<Option<Bytes>, DiskError> {
-        Ok(self.pages.page(shard, &PageKey::Chunk(chunk).to_bytes())?)
+    pub fn page(&self, shard: ShardId, page: land::LazyPage) -> Result<Option<Bytes>, DiskError> {
+        Ok(self.pages.page(shard, &page.key().to_bytes())?)
     }
 }
 

@@ -24,7 +24,7 @@ pub struct BootState {
     /// The founding map plus the splits that the disk has recorded.
     pub known: ShardMap,
     /// What the disk holds of each shard.
-    pub shards: Vec<RecoveredShard>,
+    pub shards: Vec<RecoveredShard<shard::StoredCheckpoint>>,
     /// The shards that the node has left, each with the configuration in which it left.
     pub left: BTreeMap<ShardId, u64>,
     /// What the log holds of merged shards.
@@ -130,6 +130,7 @@ impl Machine {
             upgrade,
         };
         let applied = shards.iter().map(|shard| (shard.info.shard, shard.recovered.applied)).collect();
+        let shards = shards.into_iter().map(RecoveredShard::restore).collect::<Result<_, _>>()?;
         let host = Host::new(config, shards, self.now(time))?;
         let (auditor, leads) = (NodeAuditor::new(self.clock, plan.settings.clock_drift_ppm), BTreeMap::new());
         self.process = Some(Process {

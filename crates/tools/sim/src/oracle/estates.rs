@@ -4,7 +4,7 @@ use super::{Lands, Oracle};
 use crate::clock::Time;
 use land::Land;
 use std::collections::BTreeSet;
-use world::{Millis, PlayerName};
+use world::PlayerName;
 
 impl Oracle {
     /// Checks the index of every replica.
@@ -22,7 +22,7 @@ impl Oracle {
 
         for player in players {
             // An upgrade is under way.
-            if world.iter().any(|land| land.player_state(&player, Millis(0)).estate.is_none()) {
+            if world.iter().any(|land| !land.has_estate_index()) {
                 return;
             }
 

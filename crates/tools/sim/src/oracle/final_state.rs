@@ -23,6 +23,11 @@ impl Oracle {
         self.touched_fields().chain(self.cheers.fields()).chain(self.changes.fields()).map(FieldId::chunk).collect()
     }
 
+    /// The players of the run.
+    pub fn players(&self) -> impl Iterator<Item = PlayerName> {
+        self.players.iter().copied()
+    }
+
     /// The fields with which players have done anything.
     pub fn touched_fields(&self) -> impl Iterator<Item = FieldId> {
         self.histories.fields()

@@ -549,3 +549,24 @@ fn a_crop_that_lapsed_before_the_offer_is_no_loss_to_the_trade() {
     assert!(is_traded(&result(&mut market.cluster, 1, op, 5)));
     recover_and_check(&mut market.cluster);
 }
+
+#[test]
+fn players_trade_again_after_their_rows_were_evicted_and_their_tombstones_have_expired() {
+    let cluster = managed_cluster_of(Plan::quiet(7, 3, 3, SHARDS).with(|plan| {
+        plan.workload.players = 2;
+        plan.settings.memory_bytes = 1;
+    }));
+    let fields = [0, 1].map(|nth| cluster.pools()[nth].field(100).unwrap());
+    let mut market = Market::with(cluster, fields);
+    market.must_trade(0);
+
+    for _ in 0..9 * 24 {
+        market.cluster.skip_hour();
+        market.cluster.run_for(200 * MS);
+    }
+    let trade = market.offer(0, fields[1], fields[0]);
+    let op = market.accept(1, trade, fields[1], fields[0]);
+    assert!(is_traded(&result(&mut market.cluster, 1, op, 5)));
+    assert!(market.cluster.stats().row_loads > 0);
+    recover_and_check(&mut market.cluster);
+}

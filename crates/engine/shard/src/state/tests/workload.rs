@@ -4,7 +4,7 @@ use crate::log::{Batch, Genesis, Item};
 use crate::state::State;
 use crate::tests::{SEED, claimable, named};
 use actions::{AccessChange, Action, ActionRequest, Actor, Binding, BindingId, KeyedCommand, OwnAction};
-use land::Land;
+use land::{Land, LazyPage};
 use paxos::Slot;
 use placement::ShardId;
 use std::fmt::Debug;
@@ -163,9 +163,13 @@ impl Workload {
     }
 }
 
-fn genesis() -> Item {
+pub fn world_file() -> String {
     let small = include_str!("../../../../../model/world/tests/small.toml");
-    let text = format!("{COLLECTIONS}\n{}", small.replace("[rules]", "[rules]\nlapses_after = '1d'"));
+    format!("{COLLECTIONS}\n{small}")
+}
+
+pub fn genesis() -> Item {
+    let text = world_file().replace("[rules]", "[rules]\nlapses_after = '1d'");
     let rules = World::parse("small.toml", &text).unwrap().rules;
     Item::Genesis(Box::new(Genesis { seed: SEED, rules, buckets: (Bucket(0), Bucket(u16::MAX)) }))
 }
@@ -181,4 +185,9 @@ pub fn observe(state: &State) -> impl Debug + PartialEq + use<> {
         land.lapsed().collect::<Vec<_>>(),
         (land.totals(), land.wallets_digest(), land.journal_len(), state.requests().clients()),
     )
+}
+
+/// The rows that [`observe`] reads.
+pub fn observed_rows() -> impl Iterator<Item = LazyPage> {
+    PLAYERS.map(named).into_iter().flat_map(|player| [LazyPage::Activity(player), LazyPage::Documents(player)])
 }

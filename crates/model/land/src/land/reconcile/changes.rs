@@ -11,7 +11,7 @@ pub fn players_with_half_a_change(parts: &mut [WorldPart<'_>]) -> BTreeSet<Playe
     let world = Reconciler { lands: parts, result: Reconciliation::default() };
 
     let mut players = BTreeSet::new();
-    for (&(_, player), history) in world.lands().flat_map(|land| land.parts.histories.iter()) {
+    for (&(_, player), history) in world.lands().flat_map(|land| land.parts.histories.resident()) {
         let known = world.land(Site::Home(player)).parts.activities.get(&player).map_or(0, PlayerActivity::last_number);
         players.extend(history.has_change_after(known).then_some(player));
     }

@@ -25,10 +25,10 @@ impl Reconciler<'_, '_> {
             }
         };
         for land in self.lands() {
-            for ((_, player), history) in land.parts.histories.iter() {
+            for ((_, player), history) in land.parts.histories.resident() {
                 see(*player, history.highest_number(), 0);
             }
-            for (player, activity) in land.parts.activities.iter() {
+            for (player, activity) in land.parts.activities.resident() {
                 see(*player, 0, 0);
                 activity.book().trades().for_each(|trade| see(trade.offer.id.by, 0, trade.offer.id.number));
             }
@@ -52,7 +52,7 @@ impl Reconciler<'_, '_> {
     /// Concludes each pending errand of a recovered land that has run, and then those that follow from it.
     pub(super) fn conclude_errands(&mut self) {
         let mut floors = BTreeMap::<PlayerName, u64>::new();
-        for ((_, player), history) in self.lands().flat_map(|land| land.parts.histories.iter()) {
+        for ((_, player), history) in self.lands().flat_map(|land| land.parts.histories.resident()) {
             let floor = floors.entry(*player).or_default();
             *floor = history.floor().max(*floor);
         }

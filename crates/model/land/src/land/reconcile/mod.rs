@@ -35,7 +35,8 @@ use world::{Acorns, Bucket, ErrandId, Outcome, PlayerName};
 /// One land of a world.
 #[derive(Debug)]
 pub struct WorldPart<'a> {
-    /// The land. The chunks of [`chunks_in_trades`] must be in memory.
+    /// The land. Its activities, its histories, the documents that its changes lock and the chunks of [`chunks_in_trades`] must be
+    /// in memory.
     pub land: &'a mut Land,
     /// Its first bucket.
     pub first: Bucket,

@@ -29,8 +29,9 @@ impl Reconciler<'_, '_> {
             wallets.flat_map(|(player, wallet)| wallet.received.iter().map(|(from, seq)| (*from, *player, *seq)));
         let is_forgotten = |(from, player, seq): &Numbered| {
             let payer = &self.lands[self.index(*from)];
-            payer.is_recovered
-                && payer.land.parts.ledger.outbox().get(&(*from, *player)).is_none_or(|channel| channel.seq < *seq)
+            let ledger = &payer.land.parts.ledger;
+            let begun = ledger.outbox().get(&(*from, *player)).map_or(ledger.payment_floor(), |channel| channel.seq);
+            payer.is_recovered && begun < *seq
         };
         received.filter(is_forgotten).collect()
     }
@@ -38,8 +39,7 @@ impl Reconciler<'_, '_> {
     /// The acknowledged payments that a recovered wallet lacks.
     fn forgotten_by_wallets(&self) -> Vec<Numbered> {
         let channels = self.lands().flat_map(|land| land.parts.ledger.outbox().iter());
-        let acknowledged =
-            channels.map(|((from, player), channel)| (*from, *player, channel.seq - u64::from(channel.is_sending())));
+        let acknowledged = channels.map(|((from, player), channel)| (*from, *player, channel.acknowledged()));
         let is_forgotten = |&(from, player, seq): &Numbered| {
             let (home, payment) = (Site::Home(player), Payment::new(from, player, seq, Acorns::ZERO));
             seq > 0 && self.is_recovered(home) && !self.land(home).has_received(&payment)

@@ -19,7 +19,7 @@ pub fn chunks_in_trades(lands: &[&Land]) -> BTreeSet<ChunkId> {
     let mut chunks = BTreeSet::new();
     let mut acceptors = BTreeSet::new();
     for land in lands {
-        for ((_, acceptor), history) in land.parts.histories.iter() {
+        for ((_, acceptor), history) in land.parts.histories.resident() {
             for intent in history.intents() {
                 acceptors.insert(*acceptor);
                 if let Intent::Fields(fields) = intent {
@@ -30,13 +30,15 @@ pub fn chunks_in_trades(lands: &[&Land]) -> BTreeSet<ChunkId> {
         acceptors.extend(
             land.parts
                 .activities
-                .iter()
+                .resident()
                 .filter(|(_, activity)| !activity.book().is_settled())
                 .map(|(player, _)| *player),
         );
     }
-    let trades =
-        lands.iter().flat_map(|land| land.parts.activities.iter()).flat_map(|(_, activity)| activity.book().trades());
+    let trades = lands
+        .iter()
+        .flat_map(|land| land.parts.activities.resident())
+        .flat_map(|(_, activity)| activity.book().trades());
     for trade in trades.filter(|trade| acceptors.contains(&trade.offer.with)) {
         chunks.extend(transfers(&trade.offer).into_keys());
     }
@@ -96,7 +98,7 @@ impl Reconciler<'_, '_> {
 
     fn open_transactions(&self) -> Vec<OpenTransaction> {
         let mut open = Vec::new();
-        for (&player, activity) in self.lands().flat_map(|land| land.parts.activities.iter()) {
+        for (&player, activity) in self.lands().flat_map(|land| land.parts.activities.resident()) {
             for (number, transaction, offer) in activity.book().transactions() {
                 let fields = transfers(offer).into_iter().map(|(chunk, fields)| Chore::HoldFields(chunk, fields));
                 // `Land::accept` numbers the prepares in this order, each followed by its resolution.
@@ -227,7 +229,7 @@ impl Reconciler<'_, '_> {
         let covered: BTreeSet<ErrandId> =
             open.iter().flat_map(|open| &open.participants).map(|(prepare, _)| prepare.id).collect();
         let mut orphans = Vec::new();
-        for (&(_, player), history) in self.lands().flat_map(|land| land.parts.histories.iter()) {
+        for (&(_, player), history) in self.lands().flat_map(|land| land.parts.histories.resident()) {
             for (number, intent) in history.numbered_intents() {
                 let prepare = ErrandId { player, number };
                 let Some((site, other)) = site_and_other_player(intent, player) else { continue };

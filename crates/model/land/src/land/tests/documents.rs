@@ -215,6 +215,16 @@ fn the_journal_names_a_change_without_its_text() {
 }
 
 #[test]
+fn an_auditor_cannot_try_values_against_the_journal() {
+    let [yes, no] = ["true", "false"].map(|value| {
+        let (mut land, sid, _) = farm();
+        act(&mut land, "key", Action::Change(Some(sid), Box::new(Change::of(sid.into(), write("flags", value)))));
+        land.journal(JournalFilter { limit: 9, ..JournalFilter::default() }).unwrap().remove(0)
+    });
+    assert_eq!(yes, no);
+}
+
+#[test]
 fn a_player_learns_of_no_document_from_the_journal() {
     let (mut land, sid, _) = farm();
     for key in ["done", "stale"] {

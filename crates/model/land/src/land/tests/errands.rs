@@ -1,5 +1,6 @@
 //! Paid commands spend at most the agreed amount, exactly once, although errands are lost, duplicated and delayed.
 
+use super::pages::{Pages, checkpoint};
 use super::*;
 use intershard::{Errand, Mark, Report};
 use world::{BuildingId, ErrandId};
@@ -168,4 +169,36 @@ fn an_unreported_errand_blocks_its_player_only_after_many_later_ones() {
     assert!(matches!(outcome, Outcome::Rejected(Rejection::TooManyErrands { .. })));
     home.conclude(&run(&mut land, &first), Mark::default()).expect("it was under way");
     pay(&mut home, &late);
+}
+
+/// Checkpoints `land`, and evicts all that it can.
+fn evict_all(land: &mut Land, store: &mut Pages) {
+    land.raise(FeatureLevel::FIFTH);
+    checkpoint(land, store);
+    // The first pass clears the reference bits.
+    for _ in 0..2 {
+        land.evict_cold(usize::MAX);
+    }
+}
+
+#[test]
+fn a_settled_errand_leaves_memory_and_its_duplicate_still_does_not_run() {
+    let (mut land, mut home, field) = market(None);
+    let (mut store, mut home_store) = (Pages::new(), Pages::new());
+    let errand = pay(&mut home, &Command::Buy { field, at_most: Acorns(30), version: None });
+    let rejection = run(&mut land, &errand);
+    done(land.apply(Millis(3), &name("sid"), &Command::Offer { field, price: Some(Acorns(30)) }));
+
+    evict_all(&mut home, &mut home_store);
+    home.conclude(&rejection, Mark::default()).expect("a pending errand is not evicted");
+    evict_all(&mut home, &mut home_store);
+    evict_all(&mut land, &mut store);
+    assert_eq!((land.loaded_pages(), home.loaded_pages()), (0, 0));
+
+    for page in land.rows_for_errand(&errand).into_iter().flatten().chain([LazyPage::Chunk(field.chunk())]) {
+        assert!(land.lacks_page(page));
+        land.load_page(page, Some(&store[&page.key()])).unwrap();
+    }
+    assert_eq!(run(&mut land, &errand), rejection);
+    assert_eq!(land.field(field).owner, Some(name("sid")));
 }

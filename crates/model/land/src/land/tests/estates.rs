@@ -173,3 +173,19 @@ fn a_report_has_a_page_only_if_it_is_pending_at_a_checkpoint() {
         assert_eq!(land.pending_estate_reports(), left);
     }
 }
+
+#[test]
+fn a_tombstone_lasts_a_week() {
+    let (mut land, mut store) = (indexing_land(), Store::new());
+    land.raise(FeatureLevel::FIFTH);
+    index(&mut land, 0..2, 0);
+    land.index_estate(&EstateReport { chunk: ChunkId::new(0, 0).unwrap(), player: name("p0"), fields: 0, version: 2 });
+
+    for entries in [2, 2, 2, 2, 2, 2, 2, 1] {
+        assert!(land.needs_ticks());
+        (0..24).for_each(|_| land.tick(1));
+        restart(&mut land, &mut store);
+        assert_eq!(land.parts.estate_index.entries().count(), entries);
+    }
+    assert!(!land.needs_ticks());
+}

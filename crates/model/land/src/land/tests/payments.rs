@@ -159,3 +159,34 @@ fn a_harvest_worth_nothing_owes_nothing() {
     harvest(&mut land, "sid", field);
     assert_eq!((land.payments().count(), land.holdings(&name("sid"))), (0, (1, Acorns(0))));
 }
+
+#[test]
+fn an_idle_channel_expires_and_its_successor_pays_exactly_once() {
+    let ((mut source, field, from), mut home) = (farm(), land());
+    let mut store = pages::Pages::new();
+    home.apply(Millis(0), &name("sid"), &Command::Register);
+    let mut sent = Vec::new();
+
+    for expected in [111, 122, 133] {
+        source.raise(FeatureLevel::FIFTH);
+        harvest(&mut source, "sid", field);
+        (0..30 * 24).for_each(|_| source.tick(1));
+        let payment = source.payments().next().expect("a payment in flight does not expire");
+        let seq = payment.seq;
+        sent.push(payment);
+        audit(&[&source, &home]).unwrap();
+
+        for payment in sent.iter().chain(&sent) {
+            home.receive(payment);
+        }
+        source.settle(from, &name("sid"), seq);
+        assert_eq!(wallet(&home, "sid"), Some(Acorns(expected)));
+
+        (0..8 * 24).for_each(|_| source.tick(1));
+        audit(&[&source, &home]).unwrap();
+        pages::checkpoint(&mut source, &mut store);
+        assert!(!store.contains_key(&PageKey::Channel(from, name("sid"))));
+        source = pages::reopen(&store).unwrap();
+        pages::load_all(&mut source, &store);
+    }
+}

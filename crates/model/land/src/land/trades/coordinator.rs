@@ -96,13 +96,13 @@ impl Land {
 
     /// The transaction that a pending errand belongs to.
     pub fn transaction_of(&self, id: ErrandId) -> Option<ErrandId> {
-        let number = self.parts.activities.get(&id.player)?.pending(id.number)?.transaction?;
+        let number = self.parts.activities.peek(&id.player)?.pending(id.number)?.transaction?;
         Some(ErrandId { number, ..id })
     }
 
     /// Whether a transaction still lacks votes. `known` says which reports have arrived but are not in the log yet.
     pub fn lacks_votes(&self, id: ErrandId, known: impl Fn(ErrandId) -> bool) -> bool {
-        let found = self.parts.activities.get(&id.player).and_then(|activity| activity.book().transaction(id.number));
+        let found = self.parts.activities.peek(&id.player).and_then(|activity| activity.book().transaction(id.number));
         found.is_some_and(|Transaction { phase, outstanding, .. }| {
             matches!(phase, Phase::Preparing(_)) && outstanding.iter().any(|&number| !known(ErrandId { number, ..id }))
         })
@@ -112,7 +112,7 @@ impl Land {
     ///
     /// No commit may have been sent for it, which only the leader that began the transaction can know.
     pub fn give_up(&mut self, id: ErrandId) -> Option<Concluded> {
-        let txn = self.parts.activities.get(&id.player)?.book().transaction(id.number)?;
+        let txn = self.parts.activities.peek(&id.player)?.book().transaction(id.number)?;
         let Transaction { trade, phase: Phase::Preparing(_), .. } = *txn else { return None };
         Some(self.advance(id, None, &Outcome::Rejected(Rejection::Unanswered { trade }), Mark::default()))
     }
@@ -122,7 +122,7 @@ impl Land {
     ///
     /// The votes determine the outcome, so the leader may answer and send the commits at once: any later leader would do the same.
     pub fn decided(&self, id: ErrandId, agreed: impl Fn(ErrandId) -> Option<Mark>) -> Option<Decided> {
-        let activity = self.parts.activities.get(&id.player)?;
+        let activity = self.parts.activities.peek(&id.player)?;
         let number = activity.pending(id.number)?.transaction?;
         let txn = activity.book().transaction(number)?;
         let Phase::Preparing(votes) = &txn.phase else { return None };

@@ -24,8 +24,7 @@ impl Land {
 
     /// Whether any trade of this player is accepted and not yet committed or aborted.
     pub fn is_trading(&self, player: &PlayerName) -> bool {
-        let mut trades = self.parts.activities.get(player).into_iter().flat_map(|activity| activity.book().trades());
-        trades.any(|trade| trade.state == TradeState::UnderWay)
+        self.parts.activities.peek(player).is_some_and(|activity| activity.book().is_trading())
     }
 
     /// Withdraws or declines the chosen open offers of a player, as far as the limit on errands allows. Returns the first notification.

@@ -1,5 +1,6 @@
 //! The versions at which the fields of one player's trades are offered.
 
+use crate::parts::remove_and_shrink;
 use intershard::{Asker, Report, Versions};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -49,7 +50,7 @@ impl Appraisals {
     }
 
     pub fn remove(&mut self, id: TradeId) {
-        self.received.remove(&id);
+        remove_and_shrink(&mut self.received, &id);
     }
 
     /// Adds an offer that waits for versions, under the number reserved for its delivery.
@@ -64,6 +65,6 @@ impl Appraisals {
         if versions.len() < offer.gives.fields.len() + offer.wants.fields.len() {
             return None;
         }
-        self.pending.remove_entry(&number)
+        Some((number, remove_and_shrink(&mut self.pending, &number)?))
     }
 }

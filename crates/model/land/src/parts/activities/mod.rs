@@ -8,11 +8,13 @@
 pub mod appraisals;
 pub mod trade_book;
 
-use super::table::{Index, Row, Table};
+use super::paged_table::{PagedRow, PagedTable};
+use super::remove_and_shrink;
+use super::table::{Index, Row};
 use crate::page::{PageFault, PageKey};
 use actions::ActionRequest;
 use intershard::{Asker, Chore, Errand};
-use primitives::part::btree_bytes;
+use primitives::part::small_btree_bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -24,7 +26,7 @@ pub const MAX_PENDING: u32 = 256;
 /// The limit on errands begun since a player's oldest pending one, whose reports the receivers must all retain.
 const MAX_SPAN: u64 = 4_096;
 
-pub type Activities = Table<PlayerActivity>;
+pub type Activities = PagedTable<PlayerActivity>;
 
 /// One player's outgoing errands and trades: the page of [`PageKey::Affairs`](crate::PageKey::Affairs).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,7 +117,7 @@ impl PlayerActivity {
 
     /// Removes an errand whose report has arrived.
     pub fn end_errand(&mut self, number: u64) {
-        self.pending.remove(&number);
+        remove_and_shrink(&mut self.pending, &number);
     }
 
     pub fn book(&self) -> &TradeBook {
@@ -176,7 +178,13 @@ impl Row for PlayerActivity {
     }
 
     fn extra_bytes(&self) -> usize {
-        btree_bytes::<(u64, PendingErrand)>(self.pending.len()) + self.book.heap_bytes()
+        small_btree_bytes::<(u64, PendingErrand)>(self.pending.len()) + self.book.heap_bytes()
+    }
+}
+
+impl PagedRow for PlayerActivity {
+    fn is_idle(&self) -> bool {
+        self.floor() > self.last && !self.book.is_trading()
     }
 }
 
@@ -197,14 +205,14 @@ impl Index<PlayerActivity> for WithPending {
 impl Activities {
     /// The acorns in escrow for all players.
     pub fn escrowed(&self) -> Acorns {
-        self.iter().filter_map(|(_, activity)| activity.escrowed()).sum()
+        self.resident().filter_map(|(_, activity)| activity.escrowed()).sum()
     }
 
     /// The errands without a report, in order, beginning after this one.
     pub fn errands_after(&self, after: Option<ErrandId>) -> impl Iterator<Item = Errand> {
         let from = after.map_or(Bound::Unbounded, |after| Bound::Included(after.player));
         let players = self.index().0.range((from, Bound::Unbounded));
-        players.filter_map(|player| Some((*player, self.get(player)?))).flat_map(move |(player, activity)| {
+        players.filter_map(|player| Some((*player, self.peek(player)?))).flat_map(move |(player, activity)| {
             let first = after.filter(|after| after.player == player).map_or(0, |after| after.number + 1);
             activity.pending.range(first..).filter_map(move |(&number, _)| activity.errand(ErrandId { player, number }))
         })
@@ -212,6 +220,6 @@ impl Activities {
 
     /// Whether no player has a pending errand or a transaction.
     pub fn is_settled(&self) -> bool {
-        self.index().0.is_empty() && self.iter().all(|(_, activity)| activity.book.is_settled())
+        self.index().0.is_empty() && self.resident().all(|(_, activity)| activity.book.is_settled())
     }
 }

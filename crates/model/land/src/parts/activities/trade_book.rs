@@ -1,8 +1,9 @@
 //! One player's offers, and the transactions that the player coordinates.
 
 use super::appraisals::Appraisals;
+use crate::parts::remove_and_shrink;
 use intershard::{Asker, Mark, Site};
-use primitives::part::btree_bytes;
+use primitives::part::small_btree_bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use world::{Acorns, Millis, Offer, PlayerName, Rejection, Trade, TradeId, TradeState};
@@ -128,7 +129,7 @@ impl TradeBook {
     }
 
     pub fn take_transaction(&mut self, number: u64) -> Option<Transaction> {
-        self.transactions.remove(&number)
+        remove_and_shrink(&mut self.transactions, &number)
     }
 
     pub fn insert_transaction(&mut self, number: u64, transaction: Transaction) {
@@ -136,8 +137,11 @@ impl TradeBook {
     }
 
     pub fn heap_bytes(&self) -> usize {
-        btree_bytes::<(TradeId, Trade)>(self.trades.len())
-            + btree_bytes::<(u64, Transaction)>(self.transactions.len())
+        let fields =
+            |trade: &Trade| size_of_val(&trade.offer.gives.fields[..]) + size_of_val(&trade.offer.wants.fields[..]);
+        small_btree_bytes::<(TradeId, Trade)>(self.trades.len())
+            + self.trades.values().map(fields).sum::<usize>()
+            + small_btree_bytes::<(u64, Transaction)>(self.transactions.len())
             + self.ended.capacity() * size_of::<TradeId>()
     }
 
@@ -174,6 +178,11 @@ impl TradeBook {
     /// Whether the player coordinates no transaction.
     pub fn is_settled(&self) -> bool {
         self.transactions.is_empty()
+    }
+
+    /// Whether a trade is accepted, and not yet committed or aborted.
+    pub fn is_trading(&self) -> bool {
+        self.trades().any(|trade| trade.state == TradeState::UnderWay)
     }
 
     /// The number of the oldest transaction.

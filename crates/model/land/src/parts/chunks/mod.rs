@@ -188,9 +188,11 @@ impl Part<PageKey> for Chunks {
     }
 
     fn size(&self) -> Size {
+        let changed = self.dirty.iter().filter_map(|id| self.resident.get(id));
+        let resident = changed.fold(self.resident_bytes, |sum, chunk| sum - chunk.counted_bytes() + chunk.bytes());
         Size {
             pages: self.resident.len() + self.stored.len(),
-            bytes: self.resident.values().map(Chunk::bytes).sum::<usize>() + btree_bytes::<ChunkId>(self.stored.len()),
+            bytes: resident + btree_bytes::<ChunkId>(self.stored.len()),
         }
     }
 

@@ -2,11 +2,13 @@
 
 pub mod intents;
 
-use super::table::{Row, Table};
+use super::paged_table::{PagedRow, PagedTable};
+use super::remove_and_shrink;
+use super::table::Row;
 use crate::page::{Checkpoint, PageError, PageKey};
 use intents::{Intent, IntentIndex};
 use intershard::{Report, Versions};
-use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
+use primitives::part::{Cut, PageWriter, Part, Size, small_btree_bytes};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use world::{Acorns, Bucket, ErrandId, Outcome, PlayerName};
@@ -16,7 +18,7 @@ pub type HistoryKey = (Bucket, PlayerName);
 
 #[derive(Clone, Debug, Default)]
 pub struct Histories {
-    table: Table<ErrandHistory>,
+    table: PagedTable<ErrandHistory>,
     intents: IntentIndex,
 }
 
@@ -25,8 +27,18 @@ impl Histories {
         self.table.get(key)
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = (&HistoryKey, &ErrandHistory)> {
-        self.table.iter()
+    pub fn resident(&self) -> impl Iterator<Item = (&HistoryKey, &ErrandHistory)> {
+        self.table.resident()
+    }
+
+    /// The rows, for the cache.
+    pub fn rows(&self) -> &PagedTable<ErrandHistory> {
+        &self.table
+    }
+
+    /// The same, for loading and evicting them.
+    pub fn rows_mut(&mut self) -> &mut PagedTable<ErrandHistory> {
+        &mut self.table
     }
 
     pub fn intents(&self) -> &IntentIndex {
@@ -35,12 +47,12 @@ impl Histories {
 
     /// Whether no intent is unresolved.
     pub fn is_settled(&self) -> bool {
-        self.intents.is_empty() && self.iter().all(|(_, history)| history.intents.is_empty())
+        self.intents.is_empty() && self.resident().all(|(_, history)| history.intents.is_empty())
     }
 
     /// The acorns in escrow for all intents.
     pub fn escrowed(&self) -> Acorns {
-        self.iter().flat_map(|(_, history)| history.intents()).map(Intent::acorns).sum()
+        self.resident().flat_map(|(_, history)| history.intents()).map(Intent::acorns).sum()
     }
 
     /// Records the report of an errand that ran in `bucket`.
@@ -58,7 +70,7 @@ impl Histories {
     pub fn take_intent(&mut self, bucket: Bucket, prepare: ErrandId) -> Option<Intent> {
         let key = (bucket, prepare.player);
         self.intents.remove(self.table.get(&key)?.intents.get(&prepare.number)?);
-        self.table.update(key, |history| history.intents.remove(&prepare.number))
+        self.table.update(key, |history| remove_and_shrink(&mut history.intents, &prepare.number))
     }
 
     /// See [`IntentIndex::expose`].
@@ -69,9 +81,9 @@ impl Histories {
 
 impl Part<PageKey> for Histories {
     fn restore(checkpoint: &Checkpoint<'_>) -> Result<Self, PageError> {
-        let table = Table::<ErrandHistory>::restore(checkpoint)?;
+        let table = PagedTable::<ErrandHistory>::restore(checkpoint)?;
         let mut intents = IntentIndex::default();
-        for ((_, player), history) in table.iter() {
+        for ((_, player), history) in table.resident() {
             history.intents().for_each(|intent| intents.add(intent, *player, 0));
         }
         Ok(Self { table, intents })
@@ -159,7 +171,7 @@ impl ErrandHistory {
     fn record(&mut self, Report { id, outcome, spent, versions }: &Report, floor: u64) {
         self.floor = self.floor.max(floor);
         self.reports.retain(|(number, ..)| *number >= floor);
-        self.versions.retain(|number, _| *number >= floor);
+        self.versions = std::mem::take(&mut self.versions).into_iter().filter(|(number, _)| *number >= floor).collect();
         if !versions.is_empty() {
             self.versions.insert(id.number, versions.clone());
         }
@@ -184,7 +196,13 @@ impl Row for ErrandHistory {
 
     fn extra_bytes(&self) -> usize {
         self.reports.capacity() * size_of::<(u64, Outcome, Acorns)>()
-            + btree_bytes::<(u64, Intent)>(self.intents.len())
-            + btree_bytes::<(u64, Versions)>(self.versions.len())
+            + small_btree_bytes::<(u64, Intent)>(self.intents.len())
+            + small_btree_bytes::<(u64, Versions)>(self.versions.len())
+    }
+}
+
+impl PagedRow for ErrandHistory {
+    fn is_idle(&self) -> bool {
+        self.intents.is_empty()
     }
 }

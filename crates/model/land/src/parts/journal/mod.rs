@@ -169,6 +169,11 @@ impl Journal {
         entries.extend(self.resident.latest(before, filter.player, limit).cloned());
         entries.sort_by_key(|entry| Reverse(entry.id));
         entries.truncate(limit);
+        for entry in &mut entries {
+            if let Action::Change(_, change) = &mut entry.request.action {
+                **change = change.masked();
+            }
+        }
 
         Ok(if filter.redacted { entries.into_iter().map(JournalEntry::redacted).collect() } else { entries })
     }

@@ -16,6 +16,9 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::ops::Bound;
 use world::{Bucket, PlayerName};
 
+/// A split cuts only the latest segments in memory, and evicts the others. Copying a full cache would stall the node for seconds.
+const CUT_IN_MEMORY: usize = 256;
+
 #[derive(Clone, Debug)]
 struct Segment {
     id: SegmentId,
@@ -266,6 +269,7 @@ impl Segments {
         debug_assert!(self.changed.is_empty() && !self.has_open_changed, "a checkpoint of the whole comes first");
         self.close();
         let mut whole = std::mem::take(self);
+        let first_recent = whole.list.len().saturating_sub(CUT_IN_MEMORY);
         let mut child = Self { keys: whole.keys.split_off(first), ..Self::default() };
         self.keys = std::mem::take(&mut whole.keys);
 
@@ -277,15 +281,19 @@ impl Segments {
             }
 
             let mut numbers = Vec::with_capacity(shares.len());
-            for (segment, (entries, buckets)) in whole.list.iter().zip(shares) {
+            for (number, (segment, (entries, buckets))) in whole.list.iter().zip(shares).enumerate() {
                 numbers.push((entries > 0).then_some(half.list.len()));
                 if entries == 0 {
                     continue;
                 }
                 let id = if entries == segment.entries { segment.id } else { segment.id.narrowed(buckets) };
                 half.add(Segment { id, outline: segment.outline.clone(), entries });
-                if let Some(loaded) = whole.loaded.get(&segment.id) {
-                    half.keep(id, std::mem::take(&mut loaded.body.cut(first)[side]));
+                match whole.loaded.get_mut(&segment.id) {
+                    Some(loaded) if entries == segment.entries => half.keep(id, std::mem::take(&mut loaded.body)),
+                    Some(loaded) if number >= first_recent => {
+                        half.keep(id, std::mem::take(&mut loaded.body.cut(first)[side]));
+                    }
+                    Some(_) | None => {}
                 }
             }
             half.keys.renumber(&numbers);

@@ -1,15 +1,19 @@
 //! Wallets, and the transactional outbox that pays acorns into them exactly once across shards.
 //!
-//! A harvest is queued on the *channel* from its field's bucket to its player. A channel has at most one payment in flight, numbered from
-//! 1; later earnings accrue and become the next payment. A payment is retransmitted until the player's shard acknowledges it
+//! A harvest is queued on the *channel* from its field's bucket to its player. A channel has at most one payment in flight, with a rising
+//! number; later earnings accrue and become the next payment. A payment is retransmitted until the player's shard acknowledges it
 //! ([`Ledger::settle`]), and the wallet deduplicates by the last number from each bucket ([`Ledger::receive`]). Both ends are replicated
 //! state, so messages between them may be lost, duplicated or delayed.
 //!
-//! Channels belong to their bucket and wallets to their player's, so a split moves both whole. Numbers are never forgotten.
+//! Channels belong to their bucket and wallets to their player's, so a split moves both whole.
+//!
+//! An idle channel [expires](super::expiry), and raises the *payment floor* to its last number. New channels begin above the floor, and a
+//! wallet never forgets a number, so no payment is mistaken for a duplicate, nor a duplicate for a payment.
 
 pub mod outbox;
 pub mod wallets;
 
+use super::expiry::Sweep;
 use crate::page::{Checkpoint, PageError, PageKey};
 use crate::totals::Totals;
 use intershard::{Debt, Payment};
@@ -24,6 +28,7 @@ use world::{Acorns, Birth, PlayerName};
 pub struct Ledger {
     wallets: Wallets,
     outbox: Outbox,
+    payment_floor: u64,
     /// The acorns in escrow. The errands and intents that hold them are in other parts.
     escrowed: Acorns,
     /// The totals that do not follow from the fields above.
@@ -37,6 +42,10 @@ impl Ledger {
 
     pub fn outbox(&self) -> &Outbox {
         &self.outbox
+    }
+
+    pub fn payment_floor(&self) -> u64 {
+        self.payment_floor
     }
 
     /// The totals for the head page.
@@ -119,8 +128,12 @@ impl Ledger {
     pub fn pay_out(&mut self, debt: Debt, amount: Acorns, tally: Tally) {
         // An empty payment could not be told from no payment.
         if amount > Acorns::ZERO || !tally.is_empty() {
-            self.outbox.earn(debt, amount, tally);
+            self.outbox.earn(debt, amount, tally, self.payment_floor);
         }
+    }
+
+    pub fn expire_channels(&mut self, sweep: Sweep) {
+        self.payment_floor = self.payment_floor.max(self.outbox.expire(sweep));
     }
 
     /// Applies the acknowledgement of a payment, and starts the next one if acorns have accrued.
@@ -174,6 +187,7 @@ impl Part<PageKey> for Ledger {
         Ok(Self {
             wallets: Wallets::restore(checkpoint)?,
             outbox: Outbox::restore(checkpoint)?,
+            payment_floor: checkpoint.counters().payment_floor,
             escrowed: Acorns::ZERO,
             flows: checkpoint.counters().totals,
         })
@@ -189,8 +203,12 @@ impl Part<PageKey> for Ledger {
     }
 
     fn split_off(&mut self, cut: Cut) -> Self {
-        let mut child =
-            Self { wallets: self.wallets.split_off(cut), outbox: self.outbox.split_off(cut), ..Self::default() };
+        let mut child = Self {
+            wallets: self.wallets.split_off(cut),
+            outbox: self.outbox.split_off(cut),
+            payment_floor: self.payment_floor,
+            ..Self::default()
+        };
         let Totals { wallets, in_flight, accruing, .. } = child.totals();
 
         self.move_origin(&mut child, wallets);
@@ -202,6 +220,7 @@ impl Part<PageKey> for Ledger {
     fn absorb(&mut self, other: Self) {
         self.wallets.absorb(other.wallets);
         self.outbox.absorb(other.outbox);
+        self.payment_floor = self.payment_floor.max(other.payment_floor);
         book(&mut self.escrowed, other.escrowed);
         self.flows = self.flows.plus(&other.flows);
     }

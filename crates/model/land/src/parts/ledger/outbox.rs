@@ -1,26 +1,34 @@
 //! The sending side of payments: one channel from each bucket to each player.
 
 use crate::page::{PageFault, PageKey};
+use crate::parts::expiry::{IdleDays, Sweep};
 use crate::parts::table::{Index, Row, Table};
 use intershard::{Debt, Due, Payment};
 use primitives::part::btree_bytes;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::ops::Bound;
 use world::progress::Tally;
 use world::{Acorns, Bucket, PlayerName};
 
 /// One bucket's debt to one player.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub struct Channel {
     /// The number of the payment in flight, or of the last one.
     pub seq: u64,
     pub in_flight: Acorns,
     pub accruing: Acorns,
     /// The tallies in flight and accruing, unless both are empty. Boxed, because nearly all channels are idle.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     tallies: Option<Box<(Tally, Tally)>>,
+    #[serde(default)]
+    idle: IdleDays,
+    /// Whether the first payment is in flight, with a number above 1.
+    #[serde(default)]
+    skips_numbers: bool,
 }
+
+primitives::serialize_trailing!(Channel as "Channel" { seq, in_flight, accruing; tallies, idle, skips_numbers });
 
 impl Channel {
     /// A channel whose payments up to `seq` are acknowledged.
@@ -48,6 +56,11 @@ impl Channel {
     /// Whether something accrues although no payment is in flight.
     pub fn is_stuck(&self) -> bool {
         !self.is_sending() && (self.accruing != Acorns::ZERO || self.tallies.is_some())
+    }
+
+    /// The number of the last acknowledged payment, or 0.
+    pub fn acknowledged(&self) -> u64 {
+        if self.skips_numbers { 0 } else { self.seq - u64::from(self.is_sending()) }
     }
 
     /// The lost camps that the channel has yet to report.
@@ -111,7 +124,8 @@ impl Index<Channel> for Unsettled {
 }
 
 impl Outbox {
-    pub(super) fn earn(&mut self, debt: Debt, amount: Acorns, tally: Tally) {
+    /// A new channel numbers its payments from above `floor`.
+    pub(super) fn earn(&mut self, debt: Debt, amount: Acorns, tally: Tally, floor: u64) {
         self.update(debt, |channel| {
             if channel.is_sending() {
                 let (in_flight, mut accruing) = channel.tallies();
@@ -119,7 +133,9 @@ impl Outbox {
                 channel.tallies = Channel::boxed((in_flight, accruing));
                 channel.accruing = channel.accruing.plus(amount);
             } else {
-                channel.seq += 1;
+                channel.skips_numbers = channel.seq == 0 && floor > 0;
+                channel.seq = 1 + if channel.skips_numbers { floor } else { channel.seq };
+                channel.idle = IdleDays::default();
                 channel.in_flight = amount;
                 channel.tallies = Channel::boxed((tally, Tally::NONE));
             }
@@ -133,8 +149,26 @@ impl Outbox {
             channel.in_flight = std::mem::take(&mut channel.accruing);
             channel.tallies = Channel::boxed((channel.tallies().1, Tally::NONE));
             channel.seq += u64::from(channel.is_sending());
+            channel.skips_numbers = false;
         });
         Some(settled)
+    }
+
+    /// Ages the idle channels. Returns the highest payment number of those that have expired.
+    pub(super) fn expire(&mut self, sweep: Sweep) -> u64 {
+        let due = self.iter().filter(|((from, _), channel)| sweep.reaches(from.0) && !channel.is_sending());
+        let due: Vec<_> = due.map(|(debt, channel)| (*debt, channel.seq, channel.idle.next())).collect();
+
+        let mut highest = 0;
+        for (debt, seq, idle) in due {
+            if let Some(idle) = idle {
+                self.update(debt, |channel| channel.idle = idle);
+            } else {
+                self.remove(debt);
+                highest = highest.max(seq);
+            }
+        }
+        highest
     }
 
     pub(super) fn in_flight(&self) -> Acorns {

@@ -9,6 +9,7 @@ use crate::access::rate_limits::RateLimit;
 use crate::live::fetcher::Query;
 use crate::live::{chunk_cache, tile_cache};
 use crate::protocol::messages::Have;
+use crate::shares::CallerId;
 use api_json::TilesAnswer;
 use paxos::Slot;
 use placement::ShardId;
@@ -20,8 +21,9 @@ use world::{Block, Zoom};
 impl HubState {
     pub(super) fn on_message(&mut self, message: HubMessage) {
         match message {
-            HubMessage::Join { id, mailbox, follows } => {
+            HubMessage::Join { id, caller, mailbox, follows } => {
                 let viewer = Viewer {
+                    caller,
                     mailbox,
                     looks: RateLimit::new(NEW_BLOCKS_PER_S),
                     consistency: Consistency::Session,
@@ -83,7 +85,7 @@ impl HubState {
         let cost = u32::try_from(1 + blocks.len() / 16 + new).unwrap_or(u32::MAX);
         viewer.looks.take(cost).map_err(|retry_after_ms| ViewError::TooFast { retry_after_ms })?;
         let keys = blocks.iter().map(|(block, _)| SceneKey { block: *block, level: consistency.level() });
-        self.make_room(keys.collect())?;
+        self.make_room(&keys.collect::<Vec<_>>(), Some(viewer.caller))?;
 
         let Some(viewer) = self.viewers.get_mut(&id) else { return Ok(()) };
         let before = std::mem::take(&mut viewer.view);
@@ -122,7 +124,7 @@ impl HubState {
     /// The counts of a zoomed-out block, which stays subscribed for a while; `None` until they have arrived.
     fn tiles(&mut self, block: Block) -> Result<Option<TilesAnswer>, ViewError> {
         let key = SceneKey::streamed(block);
-        self.make_room(vec![key])?;
+        self.make_room(&[key], None)?;
         let scene = self.scenes.entry(key).or_insert_with(|| Scene::new(block));
         scene.idle_since = scene.viewers.is_empty().then_some(self.ticks);
 
@@ -135,13 +137,27 @@ impl HubState {
         Ok(None)
     }
 
-    /// Makes room for the scenes `keys` by evicting scenes without viewers, least recently used first.
-    fn make_room(&mut self, keys: Vec<SceneKey>) -> Result<(), ViewError> {
+    /// Makes room for the scenes `keys`. Scenes without viewers go first, and then those of a larger holder than `caller`.
+    fn make_room(&mut self, keys: &[SceneKey], caller: Option<CallerId>) -> Result<(), ViewError> {
         let new = keys.iter().filter(|key| !self.scenes.contains_key(key)).count();
-        if self.scenes.len() + new <= self.max_scenes {
+        if new > 0 && caller.is_some_and(|caller| self.shares.is_barred(caller)) {
+            return Err(ViewError::TooMuch);
+        }
+        if self.drop_idle_scenes(keys, new) {
             return Ok(());
         }
-        let wanted: BTreeSet<SceneKey> = keys.into_iter().collect();
+
+        self.free_scenes(caller.ok_or(ViewError::TooMuch)?, new);
+        self.drop_idle_scenes(keys, new).then_some(()).ok_or(ViewError::TooMuch)
+    }
+
+    /// Evicts the least recently used scenes, unless `new` ones fit anyway. Returns whether they fit.
+    fn drop_idle_scenes(&mut self, wanted: &[SceneKey], new: usize) -> bool {
+        if self.scenes.len() + new <= self.max_scenes {
+            return true;
+        }
+
+        let wanted: BTreeSet<&SceneKey> = wanted.iter().collect();
         let left = self.scenes.iter().filter(|(key, scene)| scene.is_droppable() && !wanted.contains(key));
         let mut left: Vec<(u64, SceneKey)> =
             left.map(|(key, scene)| (scene.idle_since.unwrap_or_default(), *key)).collect();
@@ -150,7 +166,7 @@ impl HubState {
         for (_, key) in left.into_iter().take(new.max(self.max_scenes / 16)) {
             self.drop_scene(key);
         }
-        if self.scenes.len() + new <= self.max_scenes { Ok(()) } else { Err(ViewError::TooMuch) }
+        self.scenes.len() + new <= self.max_scenes
     }
 
     /// Sends a delta to a viewer that holds the block from an earlier connection.

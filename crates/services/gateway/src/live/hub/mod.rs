@@ -8,8 +8,11 @@ mod freshness;
 mod ingest;
 mod maintenance;
 mod scene;
+mod shares;
 #[cfg(test)]
 mod tests;
+
+pub use shares::SceneShares;
 
 use super::document_cache::DocumentCursor;
 use super::fetcher::{Fetched, Fetcher};
@@ -19,6 +22,7 @@ use crate::access::rate_limits::RateLimit;
 use crate::cluster::link::Link;
 use crate::meters::Meters;
 use crate::protocol::messages::Have;
+use crate::shares::CallerId;
 use api_json::TilesAnswer;
 use client::{LandStream, StreamClock};
 use foldhash::HashMap;
@@ -113,6 +117,7 @@ pub struct Follows {
 enum HubMessage {
     Join {
         id: ViewerId,
+        caller: CallerId,
         mailbox: Arc<Mailbox>,
         follows: Follows,
     },
@@ -136,13 +141,21 @@ pub struct Hub(mpsc::Sender<HubMessage>);
 
 impl Hub {
     /// Starts the hub of the gateway `name`; it ends when its last handle is dropped.
-    pub fn spawn(name: String, link: Link, slow_link: Link, recoveries: watch::Receiver<u32>, meters: Meters) -> Self {
+    pub fn spawn(
+        name: String,
+        link: Link,
+        slow_link: Link,
+        recoveries: watch::Receiver<u32>,
+        shares: SceneShares,
+        meters: Meters,
+    ) -> Self {
         let (sender, messages) = mpsc::channel(MAX_QUEUED_MESSAGES);
         let (fetched_tx, fetched) = mpsc::channel(MAX_QUEUED_FETCHES);
         // Boxed, so that tokio does not instantiate it several times, which saves build time.
         let work: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(async move {
             let Some(stream) = link.client().await.map(|client| client.land_stream()) else { return };
-            let state = HubState::new(name, Fetcher { link, slow_link, fetched: fetched_tx }, stream.clock(), meters);
+            let state =
+                HubState::new(name, Fetcher { link, slow_link, fetched: fetched_tx }, stream.clock(), shares, meters);
             state.run(stream, messages, fetched, recoveries).await;
         });
         tokio::spawn(work);
@@ -150,8 +163,8 @@ impl Hub {
     }
 
     /// Adds a viewer, which sees nothing yet.
-    pub async fn join(&self, id: ViewerId, mailbox: Arc<Mailbox>, follows: Follows) {
-        self.send(HubMessage::Join { id, mailbox, follows }).await;
+    pub async fn join(&self, id: ViewerId, caller: CallerId, mailbox: Arc<Mailbox>, follows: Follows) {
+        self.send(HubMessage::Join { id, caller, mailbox, follows }).await;
     }
 
     /// The counts of a zoomed-out block; `None` if they do not arrive in time.
@@ -225,6 +238,7 @@ enum Cursor {
 }
 
 struct Viewer {
+    caller: CallerId,
     mailbox: Arc<Mailbox>,
     looks: RateLimit,
     consistency: Consistency,
@@ -271,6 +285,7 @@ struct HubState {
     fetcher: Fetcher,
     meters: Meters,
     max_scenes: usize,
+    shares: SceneShares,
     viewers: HashMap<ViewerId, Viewer>,
     scenes: HashMap<SceneKey, Scene>,
     /// What the event loop has yet to pass to the stream.
@@ -293,12 +308,13 @@ struct HubState {
 }
 
 impl HubState {
-    fn new(name: String, fetcher: Fetcher, clock: StreamClock, meters: Meters) -> Self {
+    fn new(name: String, fetcher: Fetcher, clock: StreamClock, shares: SceneShares, meters: Meters) -> Self {
         Self {
             name,
             fetcher,
             meters,
             max_scenes: MAX_SCENES,
+            shares,
             viewers: HashMap::default(),
             scenes: HashMap::default(),
             stream_changes: Vec::new(),
@@ -420,6 +436,7 @@ impl HubState {
         }
         if self.ticks.is_multiple_of(EVICTION_TICKS) {
             self.evict();
+            self.enforce_shares();
         }
     }
 

@@ -5,10 +5,12 @@ use crate::live::chunk_cache::ChunkCache;
 use crate::live::document_cache::DocumentCache;
 use crate::live::ids::{LossEpoch, ViewerId};
 use crate::live::tile_cache::TileCache;
+use paxos::Slot;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use tokio::task::AbortHandle;
 use world::Block;
+use world::FieldView;
 
 pub enum Cache {
     Land(ChunkCache),
@@ -73,6 +75,13 @@ impl Scene {
             proven: None,
             idle_since: None,
         }
+    }
+
+    pub fn heap_bytes(&self) -> usize {
+        /// The sets of viewers, and the subscription in the gateway's client.
+        const OVERHEAD: usize = 600;
+        let history = if let Cache::Land(land) = &self.cache { land.history_len() } else { 0 };
+        OVERHEAD + self.cache.encoded_bytes() + history * size_of::<(Slot, FieldView)>() + self.documents.bytes()
     }
 
     pub fn is_droppable(&self) -> bool {

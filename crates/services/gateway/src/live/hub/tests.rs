@@ -9,6 +9,7 @@ use world::{Census, ChunkId, FieldId, FieldView, Terrain, Zoom};
 
 const NODE: NodeId = NodeId(1);
 const SHARD: ShardId = ShardId(4);
+const MEMORY_LIMIT: usize = 8 << 20;
 
 struct Harness {
     state: HubState,
@@ -24,12 +25,19 @@ impl Harness {
     fn with(viewers: u64) -> Self {
         let (fetched_tx, fetched) = mpsc::channel(MAX_QUEUED_FETCHES);
         let fetcher = Fetcher { link: Link::disconnected(), slow_link: Link::disconnected(), fetched: fetched_tx };
-        let state = HubState::new(NODE.to_string(), fetcher, StreamClock(Instant::now()), Meters::noop());
+        let state = HubState::new(
+            NODE.to_string(),
+            fetcher,
+            StreamClock(Instant::now()),
+            SceneShares::new(MEMORY_LIMIT, Arc::default()),
+            Meters::noop(),
+        );
         let mut hub = Self { state, fetched, mailboxes: Vec::new() };
         for id in 0..viewers {
             let mailbox = Arc::<Mailbox>::default();
             hub.state.on_message(HubMessage::Join {
                 id: ViewerId(id),
+                caller: CallerId::at([10, 0, 0, 1].into()),
                 mailbox: mailbox.clone(),
                 follows: Follows { cheers: id == 0, ..Follows::default() },
             });
@@ -512,4 +520,40 @@ fn the_worst_bound_is_the_largest_and_an_unknown_one_is_worse() {
     assert_eq!(worst([Some(3), Some(9), Some(1)]), Some(9));
     assert_eq!(worst([Some(3), None]), None);
     assert_eq!(worst([]), Some(0));
+}
+
+#[tokio::test]
+async fn a_player_gets_blocks_from_the_address_that_watches_them_all() {
+    let mut hub = Harness::with(4);
+    hub.state.max_scenes = 300;
+    for viewer in 0..3 {
+        hub.look(viewer.into(), viewer * 100..(viewer + 1) * 100).unwrap();
+    }
+    (0..300).for_each(|column| hub.answered(hub.query_for(key(column)), receipt(1), &[]));
+    assert!(hub.look(3, 500..510).is_err());
+
+    let caller = CallerId::Player("sid".parse().unwrap());
+    hub.state.on_message(HubMessage::Join {
+        id: ViewerId(9),
+        caller,
+        mailbox: Arc::default(),
+        follows: Follows::default(),
+    });
+    hub.look(9, 500..510).unwrap();
+    assert_eq!(hub.mailboxes.iter().map(|it| it.is_displaced()).collect::<Vec<_>>(), [true, false, false, false]);
+    assert!(hub.look(3, 600..601).is_err(), "the freed room is for others");
+}
+
+#[tokio::test]
+async fn cached_documents_stay_within_their_budget() {
+    let mut hub = Harness::watching(1).await;
+    let value = world::Json::parse(&format!("\"{}\"", "x".repeat(1_000))).unwrap();
+    let sign =
+        |view: &FieldView| world::Document::new(Some(view.field), "sign".parse().unwrap(), 1, Some(value.clone()));
+
+    for (count, is_over) in [(500, false), (1_500, true)] {
+        hub.push(ChunkUpdate { documents: fields(count, 1).iter().map(sign).collect(), ..update(10, 10, Vec::new()) });
+        hub.state.enforce_shares();
+        assert_eq!((hub.mailboxes[0].is_displaced(), hub.state.scenes.is_empty()), (is_over, is_over));
+    }
 }

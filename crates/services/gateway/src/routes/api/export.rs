@@ -55,13 +55,7 @@ pub async fn export(
     let mut export =
         client.service().export_unaudited(player, reader, &history).await?.ok_or_else(|| no_such_player(&name))?;
 
-    // A service hands the export to the player, unless there is no such player any more.
-    if !export.account.status.is_deleted() {
-        let redaction = app.redaction();
-        redaction.events(&mut export.history.events);
-        redaction.trades(&mut export.trades);
-        redaction.progress(&mut export.progress);
-    }
+    app.redaction().export(&mut export);
 
     if !caller.is(player) {
         notes::record(&app, &caller.verified, ("export", player), &reason).await?;

@@ -8,6 +8,7 @@ use crate::access::tokens::bearer;
 use crate::history_queries as history;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
+use crate::shares::CallerId;
 use crate::state::AppState;
 use auth::Verified;
 use axum::Extension;
@@ -229,7 +230,10 @@ async fn page(
         app.charge(from, query.limit / EVENTS_PER_REQUEST)?;
         query.filter.area.map(|area| app.charge_area(from, area)).transpose()?;
     }
-    Ok(no_store(StatusCode::OK, &history::page(app, token.as_ref(), query, sync == Some(true)).await?))
+    Ok(no_store(
+        StatusCode::OK,
+        &history::page(app, CallerId::at(from.0), token.as_ref(), query, sync == Some(true)).await?,
+    ))
 }
 
 async fn token(app: &AppState, headers: &HeaderMap) -> Result<Option<Verified>, Problem> {

@@ -8,6 +8,7 @@ use crate::accounts::registration::{self, NameTaken};
 use crate::accounts::{credentials, notes};
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
+use crate::shares::CallerId;
 use crate::state::AppState;
 use auth::{Subject, Verified};
 use axum::Extension;
@@ -166,7 +167,7 @@ pub async fn player(
     let read_as = async |player: PlayerName| {
         let summary = |asked| client.player_summary(player.as_str(), asked);
         // It usually asks each node once, and each shard only if that fails.
-        app.summary_scans.admit(1).await?;
+        app.summary_scans.admit(CallerId::at(peer.0), 1).await?;
         let read = session.read_with(&app, &client, client::Read::Player(player), consistency.clone(), summary).await;
         app.summary_scans
             .charge(read.as_ref().map_or(0, |read| read.receipts.len()) + client.founding_shards() / SHARDS_PER_SUM);
@@ -214,13 +215,13 @@ pub async fn land(
             .await
     };
     let typed = parse_name(&name)?;
-    app.land_scans.admit(client.founding_shards()).await?;
+    app.land_scans.admit(CallerId::at(peer.0), client.founding_shards()).await?;
     let mut read = read_as(typed).await;
     if read.as_ref().is_ok_and(|read| read.chunks.is_empty())
         && let Ok(Some(player)) = names::find(&client, &name).await
         && player != typed
     {
-        app.land_scans.admit(client.founding_shards()).await?;
+        app.land_scans.admit(CallerId::at(peer.0), client.founding_shards()).await?;
         read = read_as(player).await;
     }
     match read {

@@ -23,6 +23,10 @@ impl Close {
         Self::with(CloseCode::Again, problem)
     }
 
+    pub fn displaced(what: &str) -> Self {
+        Self::unavailable(Problem::displaced(what))
+    }
+
     /// A client whose account cannot be read just now must try again, and keep its token.
     pub fn unauthenticated(problem: Problem) -> Self {
         if problem.status().is_server_error() { Self::unavailable(problem) } else { Self::refused(problem) }

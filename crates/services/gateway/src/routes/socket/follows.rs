@@ -2,8 +2,8 @@
 
 use crate::live::Inbox;
 use crate::protocol::messages::Pushed;
-use crate::redaction::Redaction;
 use auth::Gate;
+use client::Redaction;
 use client::{Client, Following, Player};
 use futures_util::StreamExt;
 use futures_util::stream::{BoxStream, unfold};
@@ -52,7 +52,7 @@ impl OwnState {
 
             match report {
                 Ok(Some(mut report)) => {
-                    Redaction(&self.gate).player(&mut report);
+                    Redaction(&*self.gate).player(&mut report);
                     self.orders_until = report.progress.orders.first().map(|order| order.until);
                     if let Some(me) = api_json::Me::new(self.name, &report, &self.client.rules()) {
                         return Pushed::Me(Box::new(me));

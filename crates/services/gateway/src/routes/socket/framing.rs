@@ -6,11 +6,13 @@
 use super::close::{Close, CloseCode};
 use super::wake_flag::WakeFlag;
 use crate::protocol::messages::MAX_MESSAGE;
+use crate::protocol::messages::ToGateway;
 use crate::protocol::problem::Problem;
 use bytes::Bytes;
 use futures_util::{SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
+use serde::Deserialize;
 use std::future::poll_fn;
 use std::task::{Context, Poll, ready};
 use tokio::io::AsyncWriteExt;
@@ -126,4 +128,10 @@ impl Socket {
         let _ = self.stream.close(Some(CloseFrame { code, reason })).await;
         let _ = self.stream.flush().await;
     }
+}
+
+pub fn decode(bytes: &[u8]) -> Result<ToGateway, Problem> {
+    let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
+    ToGateway::deserialize(&mut reader)
+        .map_err(|error| Problem::bad_request(format!("not a message of the protocol: {error}")))
 }

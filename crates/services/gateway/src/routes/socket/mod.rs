@@ -6,6 +6,7 @@ mod credential;
 mod events;
 mod follows;
 mod framing;
+mod hello;
 mod requests;
 mod seen_slots;
 mod session;
@@ -14,7 +15,9 @@ mod wake_flag;
 
 pub use crate::cluster::commands::MAX_FIELDS as MAX_EACH;
 use crate::protocol::problem::{Kind, Problem};
+use crate::server::http::ClientAddr;
 use crate::state::AppState;
+use axum::Extension;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -29,7 +32,11 @@ pub(crate) fn routes(app: Arc<AppState>) -> Router {
     Router::new().route("/v1/ws", get(open)).with_state(app)
 }
 
-async fn open(State(app): State<Arc<AppState>>, mut request: Request) -> Result<Response, Problem> {
+async fn open(
+    State(app): State<Arc<AppState>>,
+    Extension(from): Extension<ClientAddr>,
+    mut request: Request,
+) -> Result<Response, Problem> {
     let response = create_response_with_body(&request, Body::empty)
         .map_err(|error| Problem::bad_request(format!("this is a WebSocket: {error}")))?;
     if !is_origin_allowed(&app, request.headers()) {
@@ -42,8 +49,8 @@ async fn open(State(app): State<Arc<AppState>>, mut request: Request) -> Result<
         return Err(Problem::stopping());
     }
 
-    let permit = app.admission.open_socket()?;
-    tokio::spawn(session::run(hyper::upgrade::on(&mut request), app, permit));
+    let (counted, greeting) = app.admission.open_socket(from.0)?;
+    tokio::spawn(session::run(hyper::upgrade::on(&mut request), app, counted, greeting));
     Ok(response)
 }
 

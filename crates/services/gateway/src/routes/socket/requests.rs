@@ -7,6 +7,7 @@ use crate::history_queries as history;
 use crate::protocol::messages::{FromGateway, Outcome, ReadEvents, ReadField};
 use crate::protocol::problem::Problem;
 use crate::server::timing::{Label, Timing};
+use crate::shares::CallerId;
 use crate::state::AppState;
 use auth::Verified;
 use client::{Client, Player, ReadOptions, Unmet};
@@ -85,6 +86,7 @@ pub fn cheers(
 /// Reads a page of events, with the message's token or else the connection's.
 pub fn events(
     app: Arc<AppState>,
+    caller: CallerId,
     (token, permit): (Option<Verified>, OwnedSemaphorePermit),
     request: ReadEvents,
 ) -> impl Future<Output = Completion> {
@@ -106,7 +108,7 @@ pub fn events(
         if history::audience(token.as_ref())? != Audience::Trusted {
             query.limit = query.limit.min(MAX_UNTRUSTED_EVENTS);
         }
-        Ok(FromGateway::Events { id, result: history::page(&app, token.as_ref(), query, false).await? })
+        Ok(FromGateway::Events { id, result: history::page(&app, caller, token.as_ref(), query, false).await? })
     };
     async move { completion(id, read.await) }
 }

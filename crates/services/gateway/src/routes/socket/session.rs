@@ -8,6 +8,8 @@ use super::command_batch::CommandBatch;
 use super::credential::Credential;
 use super::events::{Completion, Event, Events};
 use super::framing::Socket;
+use super::framing::decode;
+use super::hello;
 use super::seen_slots::SeenSlots;
 use super::{follows, requests, viewport};
 use crate::access::admission::Arrival;
@@ -19,6 +21,7 @@ use crate::protocol::messages::{
     Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Look, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
 };
 use crate::protocol::problem::{Kind, Problem};
+use crate::shares::{CallerId, Permit};
 use crate::state::AppState;
 use bytes::Bytes;
 use client::{Client, Player};
@@ -37,8 +40,6 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use wire::{ClientId, Receipt, RequestNo};
 use world::{FeatureLevel, FieldId};
 
-/// A connection without a hello after this long is closed.
-const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the last messages may take.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How many messages of a client are handled in a second; twice as many in a burst.
@@ -54,13 +55,17 @@ const MAX_MALFORMED: u32 = 16;
 /// Serves one client until the client leaves, breaks the protocol, or the gateway stops.
 ///
 /// The steps that a session takes rarely are boxed, because its task is as large as its largest step.
-pub async fn run(upgrade: OnUpgrade, app: Arc<AppState>, _permit: OwnedSemaphorePermit) {
+pub async fn run(upgrade: OnUpgrade, app: Arc<AppState>, _counted: OwnedSemaphorePermit, greeting: Permit) {
     let Ok(upgraded) = upgrade.await else { return };
     let (mut socket, viewer) = (Box::pin(Socket::new(upgraded)).await, ViewerId(app.next_viewer()));
 
-    let end = match Box::pin(handshake(&mut socket, &app, viewer)).await {
-        Ok(mut session) => {
-            let Err(end) = session.serve(&mut socket).await;
+    let end = match Box::pin(handshake(&mut socket, &app, viewer, greeting)).await {
+        Ok((mut session, mut permit)) => {
+            let end = tokio::select! {
+                biased;
+                () = permit.revoked() => Close::displaced("sockets"),
+                Err(end) = session.serve(&mut socket) => end,
+            };
             app.hub.leave(viewer).await;
             end
         }
@@ -93,6 +98,7 @@ struct Session {
     /// The player, and the client id under which its commands are numbered. `None` without a token.
     player: Option<(Player, ClientId)>,
     credential: Option<Credential>,
+    caller: CallerId,
     viewer: ViewerId,
     seen: SeenSlots,
     seen_at_hello: Arc<wire::Session>,
@@ -112,28 +118,16 @@ struct Session {
 }
 
 /// Reads `hello`, and answers with `welcome`.
-async fn handshake(socket: &mut Socket, app: &Arc<AppState>, viewer: ViewerId) -> Result<Box<Session>, Close> {
-    let first = timeout(HELLO_TIMEOUT, socket.next_message()).await.map_err(|_| {
-        let late = format!("no `hello` arrived within {} s", HELLO_TIMEOUT.as_secs());
-        Close::refused(Problem::new(Kind::Late, late))
-    })??;
-    let hello = match decode(&first) {
-        Ok(ToGateway::Hello(hello)) => hello,
-        Ok(_) => return Err(Close::refused(Problem::bad_request("the first message must be `hello`"))),
-        Err(problem) => return Err(Close::with(CloseCode::Protocol, problem)),
+async fn handshake(
+    socket: &mut Socket,
+    app: &Arc<AppState>,
+    viewer: ViewerId,
+    mut greeting: Permit,
+) -> Result<(Box<Session>, Permit), Close> {
+    let Hello { client: instance, token, mut seen, renews, follows, resumes, quiet, .. } = tokio::select! {
+        hello = hello::read(socket) => hello?,
+        () = greeting.revoked() => return Err(Close::displaced("sockets")),
     };
-    let Hello { protocol, client: instance, token, mut seen, renews, follows, resumes, quiet } = hello;
-    if protocol != PROTOCOL {
-        let other = format!("this gateway speaks protocol {PROTOCOL}, the client {protocol}: reload the page");
-        return Err(Close::refused(Problem::new(Kind::OtherProtocol, other)));
-    }
-    let fits = (16..=64).contains(&instance.len())
-        && instance.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_');
-    if !fits {
-        let what = "`client` must be 16 to 64 letters, digits, `-` and `_`, drawn at random";
-        return Err(Close::refused(Problem::bad_request(what)));
-    }
-
     // Released clients do not send `resumes`.
     let arrival = if resumes || !seen.is_empty() { Arrival::Resuming } else { Arrival::Newcomer };
     app.admission.admit(arrival).map_err(Close::unavailable)?;
@@ -152,6 +146,9 @@ async fn handshake(socket: &mut Socket, app: &Arc<AppState>, viewer: ViewerId) -
         None => None,
     };
     let player = credential.as_ref().map(Credential::player);
+    let caller = player.map_or(greeting.caller(), CallerId::Player);
+    let permit = app.admission.settle_socket(greeting, caller).map_err(Close::unavailable)?;
+
     let client = app.client().map_err(Close::unavailable)?;
     let rules = client.rules();
     let welcome = Welcome {
@@ -187,6 +184,7 @@ async fn handshake(socket: &mut Socket, app: &Arc<AppState>, viewer: ViewerId) -
         app: app.clone(),
         client,
         player,
+        caller,
         viewer,
         seen: seen_slots,
         seen_at_hello: Arc::new(seen_at_hello),
@@ -204,7 +202,7 @@ async fn handshake(socket: &mut Socket, app: &Arc<AppState>, viewer: ViewerId) -
         malformed: 0,
     };
     session.join(&follows).await;
-    Ok(Box::new(session))
+    Ok((Box::new(session), permit))
 }
 
 /// The events that end a session.
@@ -229,7 +227,7 @@ impl Session {
         let is_followed = |word: &str| words.iter().any(|given| given == word);
         let follows =
             Follows { cheers: is_followed("cheers"), documents: is_followed("documents"), is_quiet: self.is_quiet };
-        self.app.hub.join(self.viewer, self.mailbox.clone(), follows).await;
+        self.app.hub.join(self.viewer, self.caller, self.mailbox.clone(), follows).await;
 
         let Some(name) = self.player.as_ref().map(|(player, _)| player.name()) else { return };
         if is_followed("news") {
@@ -250,6 +248,7 @@ impl Session {
                 Step::Receive(bytes) => self.receive(socket, bytes?).await?,
                 Step::React(event) => self.react(socket, event).await?,
                 Step::Deliver(Some(delivery)) => self.deliver(socket, delivery).await?,
+                Step::Deliver(None) if self.mailbox.is_displaced() => return Err(Close::displaced("watched blocks")),
                 Step::Deliver(None) => return Err(Close::with(CloseCode::Away, Problem::stopping())),
                 Step::Flush => socket.flush().await?,
             }
@@ -387,7 +386,8 @@ impl Session {
                 let (id, (rate, waiting)) = (request.id, &mut self.event_reads);
                 let permit = rate.take(1).and_then(|()| waiting.clone().try_acquire_owned().map_err(|_| 1_000));
                 let token = self.credential.as_ref().map(|credential| credential.token().clone());
-                let work = permit.map(|permit| requests::events(self.app.clone(), (token, permit), request));
+                let work =
+                    permit.map(|permit| requests::events(self.app.clone(), self.caller, (token, permit), request));
                 refused(id, self.spawn(work.map_err(|wait_ms| Problem::too_many("this connection", wait_ms))))
             }
             ToGateway::Cheers { id, x, y, w, h } => {
@@ -495,10 +495,4 @@ fn message_id(bytes: &[u8]) -> Option<u32> {
     }
     let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
     WithId::deserialize(&mut reader).ok().map(|WithId { id }| id)
-}
-
-fn decode(bytes: &[u8]) -> Result<ToGateway, Problem> {
-    let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
-    ToGateway::deserialize(&mut reader)
-        .map_err(|error| Problem::bad_request(format!("not a message of the protocol: {error}")))
 }

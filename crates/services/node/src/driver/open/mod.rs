@@ -15,7 +15,9 @@ use crate::gateway_registry::GatewayRegistry;
 use crate::gateway_setup::{Configured, PendingGateway};
 use crate::history_relay::HistoryRelay;
 use crate::keys::{KeyKeeper, KeySource, KeyUsers};
+use crate::load_monitor::LoadMonitor;
 use crate::log_thread::{LogConfig, LogLimits, LogThread};
+use crate::memory_guard::MemoryGuard;
 use crate::page_thread::PageThread;
 use crate::process_registry::ProcessRegistry;
 use crate::readiness::NodeReadiness;
@@ -133,7 +135,14 @@ impl Node {
             log_done,
             pages,
             page_done,
-            clients: ClientSessions::new(gate.clone()),
+            clients: ClientSessions::new(
+                gate.clone(),
+                (&config.public.live).into(),
+                config.public.live.memory_limit,
+                tap.scarcity(),
+            ),
+            load: LoadMonitor::default(),
+            memory: MemoryGuard::default(),
             gate,
             live,
             keys,
@@ -212,7 +221,7 @@ fn configured_gateway(config: &NodeConfig) -> Configured<'_> {
 
 fn log_sizes(config: &NodeConfig) {
     tracing::info!(
-        memory_limit_mib = config.memory_limit.mib(),
+        memory_limit_mib = config.public.memory.mib(),
         memory_mib = config.memory_bytes >> 20,
         sockets = config.public.sockets,
         workers = config.workers,

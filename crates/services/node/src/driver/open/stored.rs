@@ -87,7 +87,7 @@ pub fn load_replicas(
             let stored = page_thread::load(&*pages, info.shard)?;
             genesis = founding::check(config, info, stored.as_ref(), &recovered)?.or(genesis);
             let staged = pages.staged(info.shard)?.map(|staged| (staged.slot, staged.after));
-            shards.push(RecoveredShard { info: info.clone(), recovered, stored, staged });
+            shards.push(RecoveredShard { info: info.clone(), recovered, stored, staged }.restore()?);
         }
     }
 

@@ -1,27 +1,49 @@
 //! Hides the names of deleted players from players and the public.
 //!
 //! Stored events and trades keep the names, because services and operators may read them. The access list says for good who is deleted,
-//! so answers are redacted as they leave: by a gateway, and by a node for a player's own connection.
+//! so answers are redacted as they leave: by a gateway, by a node for a player's own connection, and by a service that exports.
 
+use crate::{Export, PlayerReport, ProgressReport};
+use actions::ActionOutcome;
 use auth::Gate;
-use client::{PlayerReport, ProgressReport};
+use std::collections::BTreeSet;
+use std::fmt::Debug;
 use wire::accounts::RecordReply;
 use wire::history::{FeedEvent, HistoryAnswer, HistoryQuery, HistoryReply, Ranking};
 use wire::stream::Update;
 use wire::{AnswerBody, Reply};
+use world::Progress;
 use world::{Outcome, PlayerName, Trade};
 
 /// Stands for every deleted player. Nobody can register a name that begins with a tilde.
 const DELETED_PLAYER: &str = "~deleted";
 
-/// Redacts by the access list of a gate.
+/// Knows who is deleted.
+pub trait Deletions: Debug + Sync {
+    /// Whether the deletion of this player has begun.
+    fn is_deleted(&self, player: PlayerName) -> bool;
+}
+
+impl Deletions for Gate {
+    fn is_deleted(&self, player: PlayerName) -> bool {
+        self.standing(player).status.is_deleted()
+    }
+}
+
+impl Deletions for BTreeSet<PlayerName> {
+    fn is_deleted(&self, player: PlayerName) -> bool {
+        self.contains(&player)
+    }
+}
+
+/// Redacts answers.
 #[derive(Clone, Copy, Debug)]
-pub struct Redaction<'a>(pub &'a Gate);
+pub struct Redaction<'a>(pub &'a dyn Deletions);
 
 impl Redaction<'_> {
     /// Whether the name is hidden.
     pub fn hides(self, player: PlayerName) -> bool {
-        self.0.standing(player).status.is_deleted()
+        self.0.is_deleted(player)
     }
 
     /// Makes a query by a hidden name find nothing. Filtering its reply would not do: the reply's cursor points at the player's events.
@@ -40,7 +62,7 @@ impl Redaction<'_> {
                 matches!(outcome, Outcome::Trade(_))
             }
             AnswerBody::Read { reply, .. } => matches!(reply, Reply::Trades(_) | Reply::Record(_)),
-            AnswerBody::Push(_) | AnswerBody::History(_) => true,
+            AnswerBody::Push(_) | AnswerBody::History(_) | AnswerBody::Acted(..) => true,
             _ => false,
         }
     }
@@ -50,6 +72,11 @@ impl Redaction<'_> {
         match body {
             AnswerBody::Applied { outcome, .. } | AnswerBody::Settled { outcome, .. } => self.outcome(outcome),
             AnswerBody::Read { reply, .. } => self.reply(reply),
+            AnswerBody::Acted(acted, _) => {
+                if let Ok(ActionOutcome::Progress(progress)) = &mut acted.outcome {
+                    self.block_list(progress);
+                }
+            }
             AnswerBody::Push(push) => {
                 for (_, update) in &mut push.updates {
                     if let Update::State { reply, .. } = update {
@@ -66,7 +93,30 @@ impl Redaction<'_> {
         }
     }
 
-    pub(crate) fn events(self, events: &mut [FeedEvent]) {
+    /// Removes the values of deleted players' documents from a page of events. This holds for every reader.
+    pub fn document_values(self, body: &mut AnswerBody) {
+        let AnswerBody::History(answer) = body else { return };
+        let HistoryAnswer::Reply(HistoryReply::Events(page)) = &mut **answer else { return };
+        for FeedEvent { event, .. } in &mut page.events {
+            if let Some((document, _)) =
+                event.document.as_mut().zip(event.player).filter(|(_, player)| self.hides(*player))
+            {
+                document.value = None;
+            }
+        }
+    }
+
+    /// A service hands an export to its player, unless there is no such player any more.
+    pub fn export(self, export: &mut Export) {
+        if !export.account.status.is_deleted() {
+            self.events(&mut export.history.events);
+            self.trades(&mut export.trades);
+            self.progress(&mut export.progress);
+        }
+    }
+
+    /// Redacts events.
+    pub fn events(self, events: &mut [FeedEvent]) {
         for FeedEvent { event, .. } in events {
             let owner = event.state.as_mut().and_then(|state| state.owner.as_mut());
             self.names([event.player.as_mut(), event.other.as_mut(), owner].into_iter().flatten());
@@ -75,11 +125,12 @@ impl Redaction<'_> {
     }
 
     /// The history service drops a deleted player from the rankings, but it may lag.
-    pub(crate) fn ranking(self, ranking: &mut Ranking) {
+    pub fn ranking(self, ranking: &mut Ranking) {
         self.names(ranking.entries.iter_mut().map(|entry| &mut entry.player));
     }
 
-    pub(crate) fn trades<'t>(self, trades: impl IntoIterator<Item = &'t mut Trade>) {
+    /// Redacts trades.
+    pub fn trades<'t>(self, trades: impl IntoIterator<Item = &'t mut Trade>) {
         for Trade { offer, .. } in trades {
             // Two deleted players' offers may have the same number, and clients tell trades apart by their ids.
             if self.hides(offer.id.by) {
@@ -90,28 +141,41 @@ impl Redaction<'_> {
     }
 
     /// A deleted player makes no offers, so the entry in a block list means nothing.
-    pub(crate) fn progress(self, progress: &mut ProgressReport) {
+    pub fn progress(self, progress: &mut ProgressReport) {
         progress.blocked.retain(|player| !self.hides(*player));
     }
 
-    pub(crate) fn player(self, report: &mut PlayerReport) {
+    /// Redacts a player's own state.
+    pub fn player(self, report: &mut PlayerReport) {
         self.trades(&mut report.trades);
         self.progress(&mut report.progress);
     }
 
-    pub(crate) fn outcome(self, outcome: &mut Outcome) {
+    /// Redacts a command's outcome.
+    pub fn outcome(self, outcome: &mut Outcome) {
         if let Outcome::Trade(trade) = outcome {
             self.trades([&mut **trade]);
         }
     }
 
     fn reply(self, reply: &mut Reply) {
-        if let Reply::Trades(trades) = reply {
-            self.trades(trades);
-        } else if let Reply::Record(record) = reply
-            && let RecordReply::Player(state) = &mut **record
-        {
-            self.trades(&mut state.trades);
+        match reply {
+            Reply::Trades(trades) => self.trades(trades),
+            Reply::Record(record) => match &mut **record {
+                RecordReply::Player(state) => {
+                    self.trades(&mut state.trades);
+                    self.block_list(&mut state.progress);
+                }
+                RecordReply::Progress(progress) => self.block_list(progress),
+                _ => {}
+            },
+            _ => {}
+        }
+    }
+
+    fn block_list(self, progress: &mut Progress) {
+        for player in progress.blocked().iter().copied().filter(|player| self.hides(*player)).collect::<Vec<_>>() {
+            progress.unblock(player);
         }
     }
 

@@ -1,0 +1,67 @@
+//! Keeps a node within its memory limit. Every member of a shard applies every write, so the leader goes by the fullest member, and
+//! decides before it proposes.
+
+use super::Host;
+use crate::Mono;
+use paxos::NodeId;
+use placement::ShardId;
+use shard::Origin;
+use std::collections::BTreeMap;
+use wire::memory::MemoryPressure;
+use wire::{Envelope, Refusal};
+
+/// About the time of a checkpoint.
+const BACKLOGGED: Refusal = Refusal::Overloaded { retry_after_ms: 100 };
+
+impl Host {
+    /// The driver has measured the process's memory.
+    pub fn set_memory_pressure(&mut self, pressure: MemoryPressure) {
+        self.disk.set_memory_pressure(pressure);
+        self.cluster.set_memory(self.disk.memory().state(self.is_disk_full()));
+    }
+
+    /// An estimate of the host's memory, by kind. It visits every replica.
+    pub fn memory(&self) -> BTreeMap<&'static str, usize> {
+        let mut kinds = BTreeMap::new();
+        for (kind, bytes) in self.replicas.iter().flat_map(|(_, replica)| replica.memory()) {
+            *kinds.entry(kind).or_default() += bytes;
+        }
+        kinds
+    }
+
+    /// Passes a write to the leader of `shard`, unless a member has no memory for it.
+    #[inline]
+    pub(super) fn write(
+        &mut self,
+        now: Mono,
+        origin: Origin,
+        shard: ShardId,
+        envelope: Envelope,
+    ) -> Result<(), Refusal> {
+        let Some(replica) = self.replicas.touch(shard) else { return Ok(()) };
+        let counts =
+            |node: NodeId| replica.paxos().configuration().contains(node) && self.cluster.is_reachable(now, node);
+        // A write for a bucket that has moved is redirected instead.
+        let would_grow = || {
+            replica.holds(envelope.bucket(self.cluster.founding().seed))
+                && replica.state().game().is_some_and(|game| game.would_grow(&envelope))
+        };
+
+        let is_repeat = || envelope.ticket().is_some_and(|ticket| replica.state().has_outcome(ticket));
+
+        let mut is_short = false;
+        for (&node, state) in self.cluster.short_of_memory().iter().filter(|(node, _)| counts(**node) && !is_repeat()) {
+            if state.pressure == MemoryPressure::Full && would_grow() {
+                return Err(Refusal::MemoryFull(node));
+            }
+            if state.is_backlogged && envelope.payload_bytes() > 0 && replica.paxos().quorum().contains(node) {
+                return Err(BACKLOGGED);
+            }
+            is_short |= state.pressure >= MemoryPressure::High;
+        }
+
+        replica.set_memory_short(is_short);
+        replica.handle_write(origin, envelope);
+        Ok(())
+    }
+}

@@ -1,0 +1,24 @@
+//! Who gives way when something runs short. While there is room, no caller has a limit, so a school or a proxy loses nothing.
+//!
+//! A node uses the same tables for its QUIC clients.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `caller` | players and addresses, and how their holdings compare |
+//! | `pool` | permits that a smaller holder takes from the largest |
+//! | `connections` | such permits for connections, whose callers are known only after a greeting |
+//! | `heavy_callers` | who has had to give way, for operators |
+//! | `scarcity` | what a gateway and its driver tell each other about shortages |
+
+mod caller;
+mod connections;
+mod heavy_callers;
+mod pool;
+mod scarcity;
+
+pub use caller::CallerId;
+pub(crate) use caller::network;
+pub use connections::Connections;
+pub use heavy_callers::{HeavyCallers, Resource};
+pub use pool::{Permit, Pool};
+pub use scarcity::Scarcity;

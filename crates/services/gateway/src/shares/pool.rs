@@ -1,0 +1,162 @@
+//! A fixed number of permits, and who holds them. When none is free, the largest holder loses its oldest to a smaller one.
+
+use super::{CallerId, Resource, Scarcity};
+use dashmap::{DashMap, Entry};
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
+use tokio::sync::oneshot;
+
+/// A caller's permits, the oldest first. Dropping a sender revokes its permit.
+type Holdings = BTreeMap<u64, oneshot::Sender<Infallible>>;
+
+/// See the [module](super).
+#[derive(Debug)]
+pub struct Pool {
+    resource: Resource,
+    free: AtomicUsize,
+    holders: DashMap<CallerId, Holdings>,
+    next_id: AtomicU64,
+    scarcity: Arc<Scarcity>,
+}
+
+/// The right to one unit of a [`Pool`], until it is dropped or revoked.
+#[derive(Debug)]
+pub struct Permit {
+    pool: Arc<Pool>,
+    caller: CallerId,
+    id: u64,
+    revocation: oneshot::Receiver<Infallible>,
+}
+
+impl Pool {
+    /// A pool of `capacity` permits.
+    pub fn new(resource: Resource, capacity: usize, scarcity: Arc<Scarcity>) -> Arc<Self> {
+        Arc::new(Self { resource, free: capacity.into(), holders: DashMap::new(), next_id: 0.into(), scarcity })
+    }
+
+    pub(crate) fn free(&self) -> usize {
+        self.free.load(Relaxed)
+    }
+
+    /// A free permit, or else one of a larger holder.
+    pub fn take(self: &Arc<Self>, caller: CallerId) -> Option<Permit> {
+        self.take_free(caller).or_else(|| {
+            let held = self.holders.get(&caller).map_or(0, |holdings| holdings.len());
+            let permit = self.displace(caller, caller.weight(held + 1));
+            if permit.is_none() && held > 1 {
+                self.scarcity.heavy_callers.note(caller, self.resource);
+            }
+            permit
+        })
+    }
+
+    pub(super) fn take_free(self: &Arc<Self>, caller: CallerId) -> Option<Permit> {
+        self.free.fetch_update(Relaxed, Relaxed, |free| free.checked_sub(1)).ok().map(|_| self.grant(caller))
+    }
+
+    /// Takes a permit from the largest holder, if its holdings weigh more than `weight`.
+    pub(super) fn displace(self: &Arc<Self>, caller: CallerId, weight: usize) -> Option<Permit> {
+        // Another thread may take the same holder's last permit first.
+        let (largest, held) = std::iter::from_fn(|| self.largest_above(weight))
+            .find(|(largest, _)| self.remove(*largest, Holdings::pop_first).is_some())?;
+        if held > 1 {
+            self.scarcity.heavy_callers.note(largest, self.resource);
+        }
+        Some(self.grant(caller))
+    }
+
+    /// It visits every holder, which costs about as much as accepting a connection, and only in a full pool.
+    pub(super) fn largest_above(&self, weight: usize) -> Option<(CallerId, usize)> {
+        let holders = self.holders.iter().map(|entry| (*entry.key(), entry.len()));
+        holders.max_by_key(|(caller, held)| caller.weight(*held)).filter(|(caller, held)| caller.weight(*held) > weight)
+    }
+
+    fn grant(self: &Arc<Self>, caller: CallerId) -> Permit {
+        let id = self.next_id.fetch_add(1, Relaxed);
+        let (revoke, revocation) = oneshot::channel();
+        self.holders.entry(caller).or_default().insert(id, revoke);
+        Permit { pool: self.clone(), caller, id, revocation }
+    }
+
+    fn remove<T>(&self, caller: CallerId, remove: impl FnOnce(&mut Holdings) -> Option<T>) -> Option<T> {
+        let Entry::Occupied(mut holdings) = self.holders.entry(caller) else { return None };
+        let removed = remove(holdings.get_mut());
+        if holdings.get().is_empty() {
+            holdings.remove();
+        }
+        removed
+    }
+}
+
+impl Permit {
+    /// Its holder.
+    pub fn caller(&self) -> CallerId {
+        self.caller
+    }
+
+    /// Completes when another caller has taken the permit.
+    pub async fn revoked(&mut self) {
+        if !self.revocation.is_terminated() {
+            let _ = (&mut self.revocation).await;
+        }
+    }
+
+    /// Whether another caller has taken the permit.
+    pub fn is_revoked(&mut self) -> bool {
+        self.revocation.try_recv() == Err(oneshot::error::TryRecvError::Closed)
+    }
+}
+
+impl Drop for Permit {
+    fn drop(&mut self) {
+        if self.pool.remove(self.caller, |holdings| holdings.remove(&self.id)).is_some() {
+            self.pool.free.fetch_add(1, Relaxed);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn player(name: &str) -> CallerId {
+        CallerId::Player(world::PlayerName::new(name).unwrap())
+    }
+
+    fn take_all(pool: &Arc<Pool>, caller: CallerId) -> Vec<Permit> {
+        std::iter::from_fn(|| pool.take(caller)).collect()
+    }
+
+    #[test]
+    fn one_address_may_fill_the_pool_and_then_loses_its_oldest_permits_to_others() {
+        let pool = Pool::new(Resource::SOCKETS, 1_000, Arc::default());
+        let mut school: Vec<_> = (0..1_000).map(|_| pool.take(CallerId::at([10, 0, 0, 1].into())).unwrap()).collect();
+        assert_eq!(pool.scarcity.heavy_callers.summary(), None);
+
+        let other = take_all(&pool, CallerId::at([10, 0, 0, 2].into()));
+        assert_eq!(other.len(), 500);
+        assert_eq!(school.iter_mut().position(|permit| !permit.is_revoked()), Some(500));
+        assert!(pool.scarcity.heavy_callers.summary().unwrap().starts_with("sockets of address 10.0.0.1"));
+
+        drop((school, other));
+        assert_eq!((pool.free(), pool.holders.len()), (1_000, 0));
+    }
+
+    #[test]
+    fn a_visitor_gives_way_to_a_player_but_not_to_one_who_hoards() {
+        let visitor = CallerId::at([10, 0, 0, 1].into());
+        let pool = Pool::new(Resource::SOCKETS, 3, Arc::default());
+        let mut held = [player("sid"), player("sid"), visitor].map(|caller| pool.take(caller).unwrap());
+        let _manny = pool.take(player("manny")).unwrap();
+        assert_eq!(held.each_mut().map(Permit::is_revoked), [false, false, true]);
+        assert!(pool.take(visitor).is_none());
+
+        let pool = Pool::new(Resource::SOCKETS, 100, Arc::default());
+        let _hoard = take_all(&pool, player("scrat"));
+        let mut visit = pool.take(visitor).unwrap();
+        assert!(pool.take(player("scrat")).is_none() && !visit.is_revoked());
+    }
+}

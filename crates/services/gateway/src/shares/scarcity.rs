@@ -1,0 +1,52 @@
+//! What a gateway and its driver tell each other about shortages.
+
+use super::HeavyCallers;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
+
+/// The task, buffers and subscriptions of a signed-in page, without its land.
+const SOCKET_BYTES: usize = 16 << 10;
+
+/// The state that both share.
+#[derive(Debug, Default)]
+pub struct Scarcity {
+    /// Both record their callers here.
+    pub heavy_callers: HeavyCallers,
+    are_nodes_saturated: AtomicBool,
+    is_memory_short: AtomicBool,
+    connections: AtomicUsize,
+    scene_bytes: AtomicUsize,
+}
+
+impl Scarcity {
+    /// While the nodes are saturated, newcomers wait.
+    pub fn set_nodes_saturated(&self, are_saturated: bool) {
+        self.are_nodes_saturated.store(are_saturated, Relaxed);
+    }
+
+    pub(crate) fn are_nodes_saturated(&self) -> bool {
+        self.are_nodes_saturated.load(Relaxed)
+    }
+
+    /// While memory is short, each address has a share of the registrations.
+    pub fn set_memory_short(&self, is_short: bool) {
+        self.is_memory_short.store(is_short, Relaxed);
+    }
+
+    pub(crate) fn is_memory_short(&self) -> bool {
+        self.is_memory_short.load(Relaxed)
+    }
+
+    pub(crate) fn set_connections(&self, count: usize) {
+        self.connections.store(count, Relaxed);
+    }
+
+    pub(crate) fn set_scene_bytes(&self, bytes: usize) {
+        self.scene_bytes.store(bytes, Relaxed);
+    }
+
+    /// An estimate of the gateway's memory, by kind.
+    pub fn memory(&self) -> [(&'static str, usize); 2] {
+        [("sockets", self.connections.load(Relaxed) * SOCKET_BYTES), ("scenes", self.scene_bytes.load(Relaxed))]
+    }
+}
