@@ -1,7 +1,7 @@
 //! The oracle's model of one disk, per shard: submitted and durable log values, the checkpoint's slot and the durable chosen slot. It is
 //! independent of `storage`, which is under test.
 
-use paxos::{Record, Slot, Value};
+use paxos::{Configuration, Record, Slot, Value};
 use placement::ShardId;
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64;
@@ -99,6 +99,14 @@ impl DiskModel {
     /// Whether it would still be known after a power failure that `slot` is chosen.
     pub fn knows(&self, shard: ShardId, slot: Slot) -> bool {
         slot <= self.shards.get(&shard).map_or(Slot::ZERO, |model| model.known)
+    }
+
+    /// The configurations that were submitted for the slots from `slot` to `last`.
+    pub fn configurations(&self, shard: ShardId, slot: Slot, last: Slot) -> impl Iterator<Item = &Configuration> {
+        let later = self.shards.get(&shard).into_iter().flat_map(move |model| model.written.range(slot..));
+        later.take_while(move |(at, _)| **at <= last).filter_map(|(_, (_, value))| {
+            if let Value::Reconfigure(configuration) = value { Some(&**configuration) } else { None }
+        })
     }
 
     /// Whether a configuration change was submitted for a slot after `slot`.

@@ -238,8 +238,12 @@ impl Oracle {
     fn check_durable(&mut self, time: Time, machines: &[Machine], shard: ShardId, slot: Slot, hash: u64) {
         let Some(configuration) = self.configuration(shard) else { return };
         // Replicas learn of configuration changes before they apply them, and a former member may have left with its log.
-        let replicas = machines.iter().filter_map(|machine| machine.replica(shard));
-        let later = replicas.map(|replica| replica.paxos().configuration()).filter(|c| c.number > configuration.number);
+        let replicas = machines.iter().filter_map(|machine| Some((machine, machine.replica(shard)?.paxos())));
+        let known = replicas.flat_map(|(machine, paxos)| {
+            let log = machine.model(paxos.configuration()).into_iter();
+            log.flat_map(|log| log.configurations(shard, slot, paxos.chosen())).chain([paxos.configuration()])
+        });
+        let later = known.filter(|known| known.number > configuration.number);
         let holds = |configuration: &Configuration, node: NodeId| {
             // A disk that has since been replaced still counts.
             machines[index(node)].model(configuration).is_some_and(|model| model.holds(shard, slot, hash))

@@ -151,3 +151,9 @@ fn redundant_and_impossible_changes_leave_the_configuration_alone() {
     assert!(configuration.standbys.is_empty() && !configuration.incarnations.contains_key(&N1), "{configuration:?}");
     recover_and_check(&mut cluster);
 }
+
+/// In this seed, the replicas wait for evicted pages while two voters are removed. Only the configuration between has a quorum with the slot.
+#[test]
+fn a_slot_that_is_applied_two_configurations_later_counts_as_durable() {
+    assert_eq!(sim::run::run(Plan::of_seed(9_006_621), false).failure, None);
+}
