@@ -69,7 +69,7 @@ fn change(operator: &Operator, shard: ShardId, change: Change) {
 #[test]
 fn shards_move_from_two_nodes_to_two_others_under_load() {
     let plan = Plan { clients: 32, distinct: 8_000, contested: 1_000, timeout: Duration::from_secs(50) };
-    let mut cluster = Cluster::prepare("members-move", Size { nodes: 5, shards: SHARDS });
+    let mut cluster = Cluster::prepare_exclusive("members-move", Size { nodes: 5, shards: SHARDS });
     cluster.up_with(&["--voters", "3"]);
     let operator = cluster.operator();
     let wanted: BTreeSet<NodeId> = [3, 4, 5].map(NodeId).into();

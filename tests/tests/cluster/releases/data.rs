@@ -47,6 +47,14 @@ fn the_data_feed_and_backup_of_release_4_open_whole_with_documents_and_the_estat
     assert_data_feed_and_backup(4);
 }
 
+/// The cluster may add a read standby at any time, so a slow run would see one.
+fn without_read_standbys(mut answer: serde_json::Value) -> serde_json::Value {
+    if let Some(replicas) = answer.get_mut("replicas").and_then(|it| it.as_array_mut()) {
+        replicas.retain(|replica| replica["role"] != "read_standby");
+    }
+    answer
+}
+
 #[test]
 fn the_zoned_cluster_of_release_4_keeps_its_homes_copies_and_towns() {
     let mut cluster = Cluster::prepare("release-zones", Size { nodes: 9, shards: 8 });
@@ -58,7 +66,7 @@ fn the_zoned_cluster_of_release_4_keeps_its_homes_copies_and_towns() {
     for (words, expected) in facts["answers"].as_object().expect("answers") {
         // Leaders return to their homes a moment after the start.
         until(&format!("`{words}` answers {expected}"), LONG, || match cli.words(&format!("{words} --json")) {
-            answer if answer.status == Some(0) && includes(&answer.json(), expected) => Ok(()),
+            answer if answer.status == Some(0) && includes(&without_read_standbys(answer.json()), expected) => Ok(()),
             answer => Err(format!("{answer:?}")),
         });
     }
