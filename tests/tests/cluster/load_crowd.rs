@@ -3,11 +3,10 @@
 use cluster_tests::cli::{self, Answer};
 use cluster_tests::{Cluster, N1, SMALL, must, program};
 use serde_json::Value;
-use std::fs;
 use std::net::SocketAddr;
 use std::process::Command;
-use std::thread;
 use std::time::{Duration, SystemTime};
+use std::{fs, thread};
 
 const PROFILE: &str = r#"
 about = "A test."

@@ -74,4 +74,4 @@ pub use prune::{Pruned, prune};
 pub use replay::Replay;
 pub use restore::{check_files, restore};
 pub use store::{MemoryStore, Store, StoreError};
-pub use world_store::{WorldStore, copy_world};
+pub use world_store::{WorldStore, copy_world, evicts_rows};

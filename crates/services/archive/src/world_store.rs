@@ -48,6 +48,11 @@ pub trait WorldStore {
     fn part(&mut self, shard: ShardId, before: Option<&SnapshotPart>) -> Result<Option<SnapshotPart>, Error>;
 }
 
+/// Whether the shard with this checkpoint asks its store for single rows. A head that cannot be read is reported at its restore.
+pub fn evicts_rows(head: &[u8]) -> bool {
+    shard::checkpoint::stored_level(head).is_ok_and(|level| level >= land::ROWS_EVICTED_SINCE)
+}
+
 /// Copies every checkpoint into an empty store.
 pub fn copy_world(from: &mut dyn WorldStore, to: &mut dyn WorldStore) -> Result<(), Error> {
     for shard in from.shards()? {

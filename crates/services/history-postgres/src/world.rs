@@ -8,7 +8,7 @@
 
 use crate::lease::Lease;
 use crate::statement::{Record, Statement, altered, sql};
-use archive::{Error, WorldStore};
+use archive::{Error, WorldStore, evicts_rows};
 use bytes::Bytes;
 use history::DatabaseError;
 use land::{LazyPage, PageKey};
@@ -16,8 +16,7 @@ use paxos::Slot;
 use placement::ShardId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use storage::NeededPrefix;
-use storage::{CheckpointDelta, PageSplit, ShardPages};
+use storage::{CheckpointDelta, NeededPrefix, PageSplit, ShardPages};
 use wire::codec;
 use wire::peer::SnapshotPart;
 
@@ -271,11 +270,6 @@ fn is_lazy(key: &[u8]) -> bool {
 /// Whether a layer has less than the whole page.
 fn is_prefix(key: &[u8], page: &[u8]) -> bool {
     PageKey::needed(key, &[]).is_some() || page.is_empty() && is_lazy(key)
-}
-
-/// A head that cannot be read is reported when its shard is restored.
-fn evicts_rows(head: &[u8]) -> bool {
-    shard::checkpoint::stored_level(head).is_ok_and(|level| level >= land::ROWS_EVICTED_SINCE)
 }
 
 fn layout(evicts_rows: bool) -> NeededPrefix {

@@ -1314,6 +1314,27 @@ level?: number,
 why?: string, };
 
 /**
+ * The account of a node's memory.
+ */
+export type NodeMemory = { 
+/**
+ * The node.
+ */
+node: string, 
+/**
+ * What the node may use.
+ */
+limit_bytes: bigint, 
+/**
+ * What counts against that limit.
+ */
+used_bytes: bigint, 
+/**
+ * Estimates by kind, as in `icefarm_memory_bytes`.
+ */
+kinds: { [key in string]: bigint }, };
+
+/**
  * A number before and after.
  */
 export type NowAndThen = { now: number, then: number, };
@@ -2182,7 +2203,11 @@ time_offset_ms: bigint,
 /**
  * The age of the last restore point, if the nodes know of one.
  */
-backup_age_ms: bigint | null, };
+backup_age_ms: bigint | null, 
+/**
+ * The memory of each node.
+ */
+memory: Array<NodeMemory>, };
 
 /**
  * A problem, and its remedy.
@@ -2191,7 +2216,8 @@ export type Warning = {
 /**
  * `service_down`, `service_stalled`, `webhook_failing`, `rotation_unfinished`, `stale_keys`, `clock_off`, `replicas_differ`,
  * `hot_spot`, `partition`, `gateway_down`, `gateway_not_serving`, `gateway_seeds_stale`, `game_server_failing`, `retention_delayed`,
- * `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect` or `unknown`. Later versions may add more.
+ * `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect`, `memory_high`, `memory_full`, `heavy_callers` or `unknown`.
+ * Later versions may add more.
  */
 kind: string, 
 /**

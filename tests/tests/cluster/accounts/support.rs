@@ -228,5 +228,9 @@ fn unlinking_withdraws_the_offers_that_a_thief_has_made() {
     let id = offer["trade"].as_str().expect("an id");
 
     desk.act("vera", "unlink", &json!({})).expect(200);
+    until("the removal has reached the player's shard", LONG, || {
+        let trades = accomplice.get("/v1/trades").body;
+        if trades.contains("\"withdrawn\"") { Ok(()) } else { Err(trades) }
+    });
     accomplice.post(&format!("/v1/trades/{id}/accept"), &json!({})).expect(409);
 }

@@ -7,11 +7,8 @@ use history::{Consumer, DatabaseFault, Error, Retention};
 use land::PageKey;
 use paxos::Slot;
 use placement::ShardId;
-use shard::state::State;
-use shard::{Batch, Item};
 use storage::{CheckpointDelta, MemoryPages};
-use world::FeatureLevel;
-use world::{ChunkId, FieldId};
+use world::{ChunkId, FeatureLevel, FieldId};
 
 fn fault<T>(result: Result<T, impl Into<Error>>) -> Option<DatabaseFault> {
     if let Error::Database(error) = result.err()?.into() { Some(error.fault) } else { None }
@@ -265,14 +262,14 @@ fn documents_from_before_an_upgrade_can_be_loaded_one_by_one_after_it() {
     let server = Postgres::start().unwrap();
     let (mut ours, mut expected) = (Process::holder(&server, 1).database.world(), MemoryPages::new());
     let rows = ["sid", "scrat"].map(|name| (ShardId(1), land::LazyPage::Documents(name.parse().unwrap())));
-    let mut state = State::default();
 
     for (slot, level, (shard, row)) in
         [(Slot(1), FeatureLevel::FOURTH, rows[0]), (Slot(2), FeatureLevel::FIFTH, rows[1])]
     {
-        state.apply(slot, &Batch { time: world::Millis(0), items: vec![Item::Raise(level)] });
+        // The format, the log time, no genesis, no configuration, its slot, and the level.
+        let head = wire::codec::encode(&(4, 0, (), (), 0, level));
         let pages = vec![(row.key().to_bytes().into(), Some(format!("{row:?}").into()))];
-        let deltas = [CheckpointDelta { shard, slot, head: state.take_delta(slot).head, pages }];
+        let deltas = [CheckpointDelta { shard, slot, head, pages }];
         ours.commit(&deltas).and(WorldStore::commit(&mut expected, &deltas)).unwrap();
     }
     assert_same_world(&mut *ours, &mut expected);
