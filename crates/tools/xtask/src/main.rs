@@ -12,6 +12,7 @@
 //! | [`test`](mod@test) | everything that CI runs, step by step |
 //! | [`background`] | runs steps at idle priority beside the tests |
 //! | [`executables`] | builds and runs test executables |
+//! | [`failed_tests`] | repeats the output of failed tests at the end |
 //! | [`lint`] | rustfmt, clippy and rustdoc |
 //! | [`api`] | checks the HTTP API against its OpenAPI document |
 //! | [`releases`] | prepares earlier releases, for the tests that compare this version with them |
@@ -30,6 +31,7 @@ mod check;
 mod csharp;
 mod dist;
 mod executables;
+mod failed_tests;
 mod failure;
 mod figures;
 mod generate;

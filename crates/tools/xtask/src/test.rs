@@ -6,7 +6,7 @@
 use crate::{
     Failure, api, background, csharp, dist,
     executables::{self, TestExecutable},
-    generate, lint, orchestrators, page, postgres, python, releases, run, setup, tidy,
+    failed_tests, generate, lint, orchestrators, page, postgres, python, releases, run, setup, tidy,
     workspace::{PROGRAMS_BUILT, Workspace, succeed},
 };
 use std::{
@@ -281,7 +281,7 @@ fn install_for_clusters(workspace: &Workspace, extended: bool) -> Result<(), Fai
 
 fn cargo_test(run: &mut Run) -> Result<(), Failure> {
     let mut cargo = run.workspace.cargo(&["test", "--no-fail-fast", "--"]);
-    succeed(cargo.args(&run.options.passed_on).env(PROGRAMS_BUILT, "1"))
+    failed_tests::run(cargo.args(&run.options.passed_on).env(PROGRAMS_BUILT, "1"))
 }
 
 fn paths(run: &mut Run) -> Result<(), Failure> {
