@@ -2,7 +2,7 @@
 
 use client::ReadOptions;
 use cluster_tests::workload::{Plan, Workload, land};
-use cluster_tests::{Cluster, LONG, N1, N2, Operator, Size, THREE, copy, log_damage};
+use cluster_tests::{Cluster, LONG, N1, N2, Operator, Size, THREE, copy, log_damage, until};
 use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -26,6 +26,13 @@ fn three_nodes_all_killed_one_with_a_torn_log_tail_start_and_have_everything() {
         println!("{what}: {} frames, torn around byte {}", segment.frames.len(), segment.end);
         cluster.run_nodes(&THREE);
         let operator = cluster.operator();
+
+        // A new leader may not know yet that the last slots were chosen. A strong read of all shards waits until it does.
+        until("every shard serves", LONG, || {
+            operator
+                .run(operator.client().estate("stormer-0", ReadOptions::strong()))
+                .map_err(|error| error.to_string())
+        });
         operator.wait_caught_up(LONG);
         for node in THREE {
             history.assert_included_at(&operator, node);

@@ -152,6 +152,21 @@ fn a_node_and_admin_verify_wait_for_a_killed_node_to_release_its_lock() {
 }
 
 #[test]
+fn up_waits_for_a_node_that_takes_long_to_open_its_data() {
+    let mut cluster = Cluster::start("slow-start", SMALL);
+    cluster.kill_together(&cluster_tests::THREE);
+    let lock = must(fs::File::open(cluster.home(N2).join("data/LOCK")));
+    until("the dead node lets go", LONG, || lock.try_lock().map_err(|error| error.to_string()));
+
+    // Each start waits for the lock as long as `up` waits for a running node.
+    for _ in 0..2 {
+        cluster.refused_start(N2);
+    }
+    assert!(!cluster.up_process().stderr().contains("all nodes have ended"));
+    cluster.end();
+}
+
+#[test]
 fn nodes_do_not_outlive_an_up_that_was_killed() {
     let mut cluster = Cluster::start("orphans", SMALL);
     cluster.cli().json("claim 30980,8190 --as scrat", 0);

@@ -278,7 +278,9 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
             }
             let runs =
                 |node: &ChildProcess| !node.has_exited() || processes::running(&self.data.join(node.name())).is_some();
-            if self.nodes.iter().any(runs) {
+            // A node writes its pid file only after it has recovered its data, which can take longer than the time-out.
+            let starts = |node: &ChildProcess| processes::started_from(&self.data.join(node.name())).is_some();
+            if self.nodes.iter().any(runs) || self.nodes.iter().any(starts) {
                 last_alive = Instant::now();
             } else if last_alive.elapsed() >= ALL_DOWN_TIMEOUT {
                 return Err(Failure::machine("all nodes have ended, and none was started again")
