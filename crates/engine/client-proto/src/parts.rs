@@ -12,9 +12,8 @@ use std::collections::VecDeque;
 use wire::{Change, DirectoryAsk, Envelope, Level, Query, RequestNo, Ticket, UpgradeOrder};
 use world::{Bucket, FeatureLevel, Millis, PlayerName};
 
-/// The year 3000. A shard refuses a command with this deadline, and reveals its log time. A command gets this deadline only while none of
-/// its earlier attempts can take effect.
-pub(crate) const FAR_FUTURE: Millis = Millis(32_503_680_000_000);
+/// A command gets this deadline only while none of its earlier attempts can take effect.
+pub(crate) const FAR_FUTURE: Millis = wire::Ticket::PROBE_DEADLINE;
 
 /// The label of an attempt is its number, shifted by this many bits, plus the index of its part.
 const INDEX_BITS: u32 = 24;

@@ -226,6 +226,14 @@ impl RequestTable {
         }
     }
 
+    /// Whether the request has an outcome, or its client's floor has passed it.
+    fn has_decided(&self, ticket: &Ticket) -> bool {
+        let is_in =
+            |record: &ClientRecord| ticket.number < record.floor || record.outcomes.get(ticket.number).is_some();
+        self.clients.get(&ticket.client.0).is_some_and(is_in)
+            || ticket.number == FIRST_REQUEST && self.first_requests.get(ticket.client.0).is_some()
+    }
+
     pub fn knows(&self, client: ClientId) -> bool {
         self.clients.get(&client.0).is_some() || self.first_requests.get(client.0).is_some()
     }

@@ -29,7 +29,7 @@ use crate::exactly_once::ClientScope;
 use crate::exactly_once::{RequestTable, Verdict};
 use crate::game::{Event, Game, Input, LazyPage, Outcome, Output, ShardSlot};
 use crate::log::{Batch, Genesis, Item};
-use crate::refusals::MOVED;
+use crate::refusals::{MOVED, OVERLOADED};
 use directory::StoredDirectory;
 use paxos::{Configuration, Slot};
 use placement::JobId;
@@ -154,8 +154,7 @@ impl State {
     /// Replaces the client id in a ticket from a player's own connection by `scoped`, which no other player can name.
     pub fn scope_client(&self, ticket: &mut Ticket, scoped: ClientId) {
         if self.level >= ClientScope::SINCE {
-            let has_outcome = |client| self.has_outcome(&Ticket { client, ..*ticket });
-            ticket.client = self.parts.client_scope.choose(ticket, scoped, self.log_time, has_outcome);
+            *ticket = self.parts.client_scope.choose(*ticket, scoped, self.log_time, &self.parts.requests);
         }
     }
 
@@ -243,6 +242,7 @@ impl State {
                 return ItemResult::Output(output);
             }
             Verdict::Repeat(outcome) => return ItemResult::Repeated(outcome, self.parts.requests.decided_at(ticket)),
+            Verdict::Forgotten | Verdict::Expired if self.parts.client_scope.has_shortened(ticket) => OVERLOADED,
             Verdict::Forgotten => Refusal::Forgotten,
             Verdict::Expired => Refusal::Expired { log_time: now },
             Verdict::TooFarAhead => Refusal::TooFarAhead { log_time: now },

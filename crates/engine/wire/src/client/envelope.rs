@@ -42,6 +42,11 @@ pub struct Ticket {
     pub player: PlayerName,
 }
 
+impl Ticket {
+    /// The year 3000. A shard refuses a command with this deadline, and reveals its log time.
+    pub const PROBE_DEADLINE: Millis = Millis(32_503_680_000_000);
+}
+
 /// A write, from the client to the log. The variants differ in why a retry takes effect only once.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Envelope {

@@ -6,30 +6,100 @@ use crate::tests::named;
 use wire::{Envelope, RequestNo};
 use world::Command;
 
+const PLAIN: ClientId = ClientId(1);
+const SCOPED: ClientId = ClientId(2);
+const UPGRADE: u64 = 1_000;
+const CUTOVER: u64 = UPGRADE + RETENTION_MS;
+
+struct Log {
+    state: State,
+    slot: Slot,
+}
+
+impl Log {
+    /// Request 1 was applied before the upgrade.
+    fn upgraded_at(time: u64) -> Self {
+        let mut log = Self { state: State::default(), slot: Slot(0) };
+        log.apply(0, workload::genesis());
+        log.apply(0, Item::Raise(FeatureLevel::FOURTH));
+        assert!(log.takes_effect(0, log.admit(1, 9_000)));
+        log.apply(time, Item::Raise(FeatureLevel::FIFTH));
+        log
+    }
+
+    fn apply(&mut self, time: u64, item: Item) -> ItemResult {
+        self.slot = self.slot.next();
+        self.state.apply(self.slot, &Batch { time: Millis(time), items: vec![item] }).results.remove(0)
+    }
+
+    /// The ticket that a leader with this state proposes.
+    fn admit(&self, number: u64, deadline: u64) -> Ticket {
+        let number = RequestNo(number);
+        let mut ticket =
+            Ticket { client: PLAIN, number, floor: number, deadline: Millis(deadline), player: named("sid") };
+        self.state.scope_client(&mut ticket, SCOPED);
+        ticket
+    }
+
+    fn takes_effect(&mut self, time: u64, ticket: Ticket) -> bool {
+        matches!(self.apply(time, write(ticket)), ItemResult::Output(_))
+    }
+}
+
+fn write(ticket: Ticket) -> Item {
+    Item::Write(Envelope::Command(ticket, Command::Register))
+}
+
 #[test]
 fn a_retry_across_the_upgrade_keeps_its_id_and_later_commands_are_scoped() {
-    let (plain, scoped) = (ClientId(1), ClientId(2));
-    let ticket = |number, deadline| Ticket {
-        client: plain,
-        number: RequestNo(number),
-        floor: RequestNo(1),
-        deadline: Millis(deadline),
-        player: named("sid"),
-    };
-    let id = |state: &State, number, deadline| {
-        let mut ticket = ticket(number, deadline);
-        state.scope_client(&mut ticket, scoped);
-        ticket.client
-    };
-    let batch = |time, items| Batch { time: Millis(time), items };
+    let mut log = Log::upgraded_at(UPGRADE);
+    assert!(!log.takes_effect(UPGRADE, log.admit(1, 20_000)));
 
-    let mut state = State::default();
-    let first_attempt = Item::Write(Envelope::Command(ticket(1, 9_000), Command::Register));
-    state.apply(Slot(1), &batch(0, vec![workload::genesis(), Item::Raise(FeatureLevel::FOURTH), first_attempt]));
-    state.apply(Slot(2), &batch(1_000, vec![Item::Raise(FeatureLevel::FIFTH)]));
-    assert_eq!([id(&state, 2, 9_000), id(&state, 2, RETENTION_MS + 9_000)], [plain, scoped]);
-    assert_eq!(id(&state, 1, RETENTION_MS + 9_000), plain, "a repeat with a new deadline");
+    log.apply(3 * RETENTION_MS, Item::Tick(1));
+    assert_eq!(log.admit(1, 9_000).client, SCOPED, "an old deadline must not open the plain ids for ever");
+}
 
-    state.apply(Slot(3), &batch(3 * RETENTION_MS, vec![Item::Tick(1)]));
-    assert_eq!(id(&state, 1, 9_000), scoped, "an old deadline must not open the unscoped ids for ever");
+#[test]
+fn two_attempts_in_flight_with_deadlines_on_both_sides_of_the_cutover_take_effect_once() {
+    let mut log = Log::upgraded_at(UPGRADE);
+    let attempts = [CUTOVER - 1, CUTOVER + 1].map(|deadline| log.admit(2, deadline));
+    assert_eq!(attempts.map(|ticket| log.takes_effect(CUTOVER - 5_000, ticket)), [true, false]);
+}
+
+#[test]
+fn an_attempt_that_is_chosen_after_the_cutover_is_retried_under_the_scoped_id() {
+    let mut log = Log::upgraded_at(UPGRADE);
+    let late = log.admit(2, CUTOVER + 9_000);
+    assert_eq!(log.apply(CUTOVER, write(late)), ItemResult::Refused(OVERLOADED));
+
+    let retry = log.admit(2, CUTOVER + 9_000);
+    assert_eq!(retry.client, SCOPED);
+    assert_eq!([retry, late].map(|ticket| log.takes_effect(CUTOVER, ticket)), [true, false]);
+}
+
+#[test]
+fn a_duplicate_below_the_floor_does_not_run_again_after_the_cutover() {
+    let mut log = Log::upgraded_at(UPGRADE);
+    for number in [2, 3] {
+        assert!(log.takes_effect(CUTOVER - 1, log.admit(number, CUTOVER + 9_000)));
+    }
+    log.apply(CUTOVER, Item::Tick(1));
+    assert!(!log.takes_effect(CUTOVER, log.admit(2, CUTOVER + 9_000)));
+}
+
+#[test]
+fn a_merge_with_a_later_cutover_does_not_change_the_id_of_an_attempt_in_flight() {
+    let mut log = Log::upgraded_at(UPGRADE);
+    log.apply(CUTOVER, Item::Tick(1));
+    let first = log.admit(2, CUTOVER + 9_000);
+
+    log.state.parts.client_scope.absorb(Log::upgraded_at(UPGRADE + 60_000).state.parts.client_scope);
+    let attempts = [first, log.admit(2, CUTOVER + 9_000)];
+    assert_eq!(attempts.map(|ticket| log.takes_effect(CUTOVER, ticket)), [true, false]);
+}
+
+#[test]
+fn a_probe_for_the_log_time_just_before_the_cutover_takes_no_effect() {
+    let mut log = Log::upgraded_at(UPGRADE);
+    assert!(!log.takes_effect(CUTOVER - 1, log.admit(2, Ticket::PROBE_DEADLINE.0)));
 }
