@@ -207,7 +207,9 @@ fn report(phases: &[Phase], is_json: bool) -> Result<(), Failure> {
 
     let mut table = Table::new(["", "seconds", "peak, MiB", "at the end, MiB", "explained, %"]);
     for Phase { what, seconds, peak, used, kinds } in phases {
-        let explained = 100.0 * kinds.values().sum::<f64>() / *used as f64;
+        // Those buffers are allocated, but hardly resident.
+        let resident = kinds.values().sum::<f64>() - kinds.get("quic_buffers").unwrap_or(&0.0);
+        let explained = 100.0 * resident / *used as f64;
         table.row(what, [*seconds, *peak as f64 / MIB, *used as f64 / MIB, explained].map(|it| format!("{it:.0}")));
     }
     say!("{table}");

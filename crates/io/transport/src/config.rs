@@ -100,6 +100,15 @@ pub struct Tuning {
 /// The largest size at which ten datagrams, the most that quinn hands to the kernel at once, stay below 64 KiB.
 const LARGEST_DATAGRAM: u16 = 6_500;
 
+impl Tuning {
+    /// The receive buffer that quinn allocates for an endpoint. Only the pages that datagrams have reached are resident.
+    pub fn receive_buffer_bytes(&self) -> usize {
+        /// The most datagrams that Linux coalesces into one message.
+        const GRO_SEGMENTS: usize = 64;
+        usize::from(self.largest_datagram) * GRO_SEGMENTS * quinn::udp::BATCH_SIZE
+    }
+}
+
 impl Default for Tuning {
     fn default() -> Self {
         Self {

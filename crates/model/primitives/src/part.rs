@@ -63,10 +63,11 @@ impl Sum for Size {
     }
 }
 
-/// The memory of a B-tree with `len` entries of type `T`, if its nodes are three quarters full.
+/// The memory of a B-tree with `len` entries of type `T`. Insertions leave its nodes a half to two thirds full, and the
+/// allocator rounds their size up.
 pub const fn btree_bytes<T>(len: usize) -> usize {
     const NODE_OVERHEAD: usize = 16;
-    len * (size_of::<T>() * 4 / 3 + NODE_OVERHEAD)
+    len * (size_of::<T>() * 7 / 4 + NODE_OVERHEAD)
 }
 
 /// Like [`btree_bytes`], for a tree that may be smaller than its first node.

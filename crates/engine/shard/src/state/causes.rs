@@ -80,5 +80,5 @@ fn the_causes_of_four_thousand_shards_are_small() {
     let mut causes = HighestCauses::default();
     causes.record((0..4_096).map(|shard| (ShardId(shard), Slot(1_000_000_000))));
     assert!(codec::encode(&causes.slots).len() < 33_000);
-    assert!(causes.size().bytes < 160_000, "{:?}", causes.size());
+    assert!(causes.size().bytes < 190_000, "{:?}", causes.size());
 }

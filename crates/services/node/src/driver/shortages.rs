@@ -11,6 +11,8 @@ use wire::memory::{MemoryPressure, MemoryReport};
 const UNREAD_DIVISOR: usize = 16;
 /// The state and the buffers of an idle QUIC connection.
 const CONNECTION_BYTES: usize = 64 << 10;
+/// The node's own QUIC endpoint, and those of its gateway's three clients.
+const ENDPOINTS: usize = 4;
 /// A record in the host's copy of the access list, with its indices.
 const ACCESS_RECORD_BYTES: usize = 200;
 
@@ -53,6 +55,7 @@ impl Node {
         let unsent: usize = self.transport.unsent_bytes().into_iter().map(|(_, bytes)| bytes).sum();
         let own = [
             ("quic", (self.clients.len() + self.host.reachable().len()) * CONNECTION_BYTES + unsent),
+            ("quic_buffers", ENDPOINTS * transport::Tuning::default().receive_buffer_bytes()),
             ("access", self.host.access().len() * ACCESS_RECORD_BYTES),
             ("store", storage::StoreOptions::default().cache_bytes),
         ];
