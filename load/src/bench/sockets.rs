@@ -22,6 +22,8 @@ use tokio::time::sleep;
 const PLAYERS_PER_PROCESS: u32 = 12_500;
 /// A dozen processes share the cores. With the default limit, the wait for a core would make the gateways refuse newcomers.
 const LAG_LIMIT: &str = "overload_lag_ms = 500\n";
+/// With 20,000 open files, the default for HTTP connections would leave a gateway only 10,500 sockets.
+const CONNECTIONS: &str = "connections = 2048\n";
 /// The addresses of one generator. `bind` prefers half of an address's 28,000 ports, and searches long once most of those are taken.
 const SOURCES: u32 = 4;
 const VICTIM: NodeId = NodeId(2);
@@ -46,8 +48,8 @@ pub struct SocketsArgs {
     /// The mean seconds after which a watcher pans, zooms out, or leaves and returns
     #[arg(long, value_name = "S", default_value_t = 600, value_parser = value_parser!(u64).range(1..=86_400))]
     move_every: u64,
-    /// The players who arrive in a second of the warm-up, on average; two cores are saturated at 120
-    #[arg(long, value_name = "N", default_value_t = 60, value_parser = value_parser!(u32).range(1..))]
+    /// The players who arrive in a second of the warm-up, on average
+    #[arg(long, value_name = "N", default_value_t = 80, value_parser = value_parser!(u32).range(1..))]
     arrivals: u32,
 }
 
@@ -114,8 +116,10 @@ struct Figures {
 
 pub async fn bench(args: &SocketsArgs) -> Result<(), Failure> {
     let shape = Shape { gateways: args.processes(), world: World::Commons, history: true, ..Shape::default() };
-    let (mut cluster, client, _) = Cluster::launch(args.common.data.clone(), shape).await?;
-    cluster.reload(LAG_LIMIT)?;
+    let mut cluster = Cluster::start(args.common.data.clone(), shape)?;
+    cluster.restart_with(&format!("[http]\n{CONNECTIONS}"))?;
+    cluster.reload(&format!("{CONNECTIONS}{LAG_LIMIT}"))?;
+    let client = cluster.connect().await?;
     let folder = TempDir::new("sockets")?;
     folder.write("sockets.toml", args.profile())?;
 

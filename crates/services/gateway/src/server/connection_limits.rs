@@ -84,10 +84,12 @@ impl ConnectionLimiter {
         }
     }
 
-    /// Whether fewer than a quarter of the permits are left. Keep-alive is then disabled, because idle connections would hold theirs for a
-    /// minute.
-    pub(crate) fn is_nearly_full(&self) -> bool {
-        self.served.free() < self.limits.served / 4
+    /// Whether a connection of this address may stay open after its response. An idle connection holds its permit for a minute. So once
+    /// three quarters of the permits are taken, that is left to addresses with less than half of an equal share.
+    pub(crate) fn allows_keep_alive(&self, from: IpAddr) -> bool {
+        let capacity = self.limits.served;
+        self.served.free() >= capacity / 4
+            || self.served.held_by(CallerId::at(from)) * self.served.holders() < capacity / 2
     }
 
     /// The open connections, WebSockets included.
@@ -112,6 +114,19 @@ impl ConnectionLimiter {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_address_that_fills_the_pool_does_not_cost_others_their_keep_alive() {
+        let address = |nth: u8| IpAddr::from([10, 0, 0, nth]);
+        let allowed = |holders: [u8; 8]| {
+            let limits = ConnectionLimits { served: 8, refused: 0, files: 8 };
+            let limiter = ConnectionLimiter::new(limits, Counter::noop(), Arc::default());
+            let _held = holders.map(|nth| limiter.served.take(CallerId::at(address(nth))));
+            [1, 2].map(|nth| limiter.allows_keep_alive(address(nth)))
+        };
+        assert_eq!(allowed([1, 2, 2, 2, 2, 2, 2, 2]), [true, false]);
+        assert_eq!(allowed([1, 2, 3, 4, 5, 6, 7, 8]), [false, false], "a newcomer could displace none of them");
+    }
 
     #[test]
     fn descriptors_that_one_kind_does_not_need_go_to_the_other() {

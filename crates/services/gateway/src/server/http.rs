@@ -221,7 +221,7 @@ impl ConnectionRoutes {
 
             response.headers_mut().insert(&REQUEST_ID, ids.id);
             response.headers_mut().insert(&SERVER_TIMING, timing.header());
-            if self.limiter.is_nearly_full() { close_after(response) } else { response }
+            if self.limiter.allows_keep_alive(self.from.0) { response } else { close_after(response) }
         }
     }
 

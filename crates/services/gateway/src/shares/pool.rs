@@ -2,15 +2,19 @@
 
 use super::{CallerId, Resource, Scarcity};
 use dashmap::{DashMap, Entry};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::oneshot;
 
 /// A caller's permits, the oldest first. Dropping a sender revokes its permit.
 type Holdings = BTreeMap<u64, oneshot::Sender<Infallible>>;
+
+/// Callers by weight, each with its number of permits. A full pool consults it for every arrival, and those who are refused come again,
+/// so a search of all holders would take the whole CPU. A player with one permit never gives way, and is left out.
+type Ranking = BTreeSet<(usize, CallerId, usize)>;
 
 /// See the [module](super).
 #[derive(Debug)]
@@ -18,6 +22,7 @@ pub struct Pool {
     resource: Resource,
     free: AtomicUsize,
     holders: DashMap<CallerId, Holdings>,
+    ranking: Mutex<Ranking>,
     next_id: AtomicU64,
     scarcity: Arc<Scarcity>,
 }
@@ -34,17 +39,32 @@ pub struct Permit {
 impl Pool {
     /// A pool of `capacity` permits.
     pub fn new(resource: Resource, capacity: usize, scarcity: Arc<Scarcity>) -> Arc<Self> {
-        Arc::new(Self { resource, free: capacity.into(), holders: DashMap::new(), next_id: 0.into(), scarcity })
+        Arc::new(Self {
+            resource,
+            free: capacity.into(),
+            holders: DashMap::new(),
+            ranking: Mutex::default(),
+            next_id: 0.into(),
+            scarcity,
+        })
     }
 
     pub(crate) fn free(&self) -> usize {
         self.free.load(Relaxed)
     }
 
+    pub(crate) fn holders(&self) -> usize {
+        self.holders.len()
+    }
+
+    pub(crate) fn held_by(&self, caller: CallerId) -> usize {
+        self.holders.get(&caller).map_or(0, |holdings| holdings.len())
+    }
+
     /// A free permit, or else one of a larger holder.
     pub fn take(self: &Arc<Self>, caller: CallerId) -> Option<Permit> {
         self.take_free(caller).or_else(|| {
-            let held = self.holders.get(&caller).map_or(0, |holdings| holdings.len());
+            let held = self.held_by(caller);
             let permit = self.displace(caller, caller.weight(held + 1));
             if permit.is_none() && held > 1 {
                 self.scarcity.heavy_callers.note(caller, self.resource);
@@ -68,22 +88,40 @@ impl Pool {
         Some(self.grant(caller))
     }
 
-    /// It visits every holder, which costs about as much as accepting a connection, and only in a full pool.
+    /// The largest holder, if its holdings weigh more than `weight`.
     pub(super) fn largest_above(&self, weight: usize) -> Option<(CallerId, usize)> {
-        let holders = self.holders.iter().map(|entry| (*entry.key(), entry.len()));
-        holders.max_by_key(|(caller, held)| caller.weight(*held)).filter(|(caller, held)| caller.weight(*held) > weight)
+        self.ranking().last().filter(|(largest, ..)| *largest > weight).map(|&(_, caller, held)| (caller, held))
+    }
+
+    /// The caller's entry in `holders` must be locked, so that its changes arrive here in order.
+    fn rerank(&self, caller: CallerId, before: usize, after: usize) {
+        let [before, after] = [before, after].map(|held| (caller.weight(held), caller, held));
+        if before.0 > 1 || after.0 > 1 {
+            let mut ranking = self.ranking();
+            ranking.remove(&before);
+            ranking.extend((after.0 > 1).then_some(after));
+        }
+    }
+
+    fn ranking(&self) -> MutexGuard<'_, Ranking> {
+        self.ranking.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn grant(self: &Arc<Self>, caller: CallerId) -> Permit {
         let id = self.next_id.fetch_add(1, Relaxed);
         let (revoke, revocation) = oneshot::channel();
-        self.holders.entry(caller).or_default().insert(id, revoke);
+        let mut holdings = self.holders.entry(caller).or_default();
+        holdings.insert(id, revoke);
+        self.rerank(caller, holdings.len() - 1, holdings.len());
         Permit { pool: self.clone(), caller, id, revocation }
     }
 
     fn remove<T>(&self, caller: CallerId, remove: impl FnOnce(&mut Holdings) -> Option<T>) -> Option<T> {
         let Entry::Occupied(mut holdings) = self.holders.entry(caller) else { return None };
+        let before = holdings.get().len();
         let removed = remove(holdings.get_mut());
+        self.rerank(caller, before, holdings.get().len());
+
         if holdings.get().is_empty() {
             holdings.remove();
         }
