@@ -246,7 +246,7 @@ impl HubState {
         // Changes from before the viewer first saw the block do not count as delayed.
         let since = self.oldest_unsent.filter(|_| seen.is_some());
         if viewer.reporting.is_due && !updates.is_empty() {
-            self.reports.early.push(id);
+            self.reports.expedite(id);
         }
         let mut has_room = true;
         for (frame, cursor) in updates {

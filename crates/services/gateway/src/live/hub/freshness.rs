@@ -5,7 +5,7 @@
 //!
 //! A *quiet* viewer gets a message for a report alone only after it has moved or pinged, and while its bound is poor.
 
-use super::scene::Cache;
+use super::scene::{Cache, Scene};
 use super::{FRESHNESS_TICKS, HubState, SceneKey, Viewer, ViewerId, worst};
 use crate::live::frames;
 use crate::protocol::messages;
@@ -19,7 +19,9 @@ use world::Millis;
 
 /// A round takes at most this many flushes. A page expects the next report within one and a half seconds.
 const FLUSHES_PER_ROUND: usize = 12;
-const MIN_REPORTS_PER_FLUSH: usize = 128;
+/// The cost of a flush is counted in blocks, since a report looks up each block of its view. Sending one costs as much as this many.
+const SEND_COST: usize = 16;
+const MIN_COST_PER_FLUSH: usize = 2_560;
 /// A higher bound is poor. Heartbeats keep it below this, and a page calls its land outdated at three seconds.
 const GOOD_BOUND_MS: u64 = 2_000;
 /// A change brings a quiet viewer a report once in this many rounds.
@@ -60,17 +62,33 @@ fn is_poor(bound_ms: Option<u64>) -> bool {
 /// The reports of the current round.
 #[derive(Default)]
 pub(super) struct DueReports {
-    /// Sorted by view, and sent from the end.
-    queue: Vec<ViewerId>,
-    per_flush: usize,
+    /// Each viewer with the cost of its report. Sorted by view, and sent from the end.
+    queue: Vec<(ViewerId, usize)>,
+    cost_per_flush: usize,
     rounds: u64,
     /// Viewers that are about to get a message anyway.
-    pub early: Vec<ViewerId>,
+    early: Vec<ViewerId>,
 }
 
 impl DueReports {
     pub fn is_empty(&self) -> bool {
         self.queue.is_empty() && self.early.is_empty()
+    }
+
+    /// Lets the next flush tell this viewer.
+    pub fn expedite(&mut self, id: ViewerId) {
+        self.early.push(id);
+    }
+
+    /// Takes the viewers whom the next flush tells.
+    fn take_part(&mut self) -> Vec<ViewerId> {
+        let mut part = std::mem::take(&mut self.early);
+        let mut spent = 0;
+        while let Some((id, cost)) = self.queue.pop_if(|_| spent < self.cost_per_flush) {
+            part.push(id);
+            spent += cost;
+        }
+        part
     }
 }
 
@@ -86,17 +104,20 @@ impl HubState {
         if self.reports.queue.is_empty() {
             self.note_poor_scenes();
             let waiting = self.up_to_date().filter(|(_, viewer)| viewer.reporting.is_periodic());
-            let mut due: Vec<_> = waiting.filter_map(|(id, viewer)| Some((viewer.corners()?, *id))).collect();
+            let mut due: Vec<_> =
+                waiting.filter_map(|(id, viewer)| Some((viewer.corners()?, *id, viewer.view.len()))).collect();
             due.sort_unstable();
             self.reports.rounds += 1;
             let includes_quiet = self.reports.rounds.is_multiple_of(QUIET_ROUNDS);
             for Viewer { reporting, .. } in self.viewers.values_mut() {
                 reporting.is_due |= includes_quiet || reporting.is_periodic();
             }
-            self.reports.per_flush = due.len().div_ceil(FLUSHES_PER_ROUND).max(MIN_REPORTS_PER_FLUSH);
-            self.reports.queue = due.into_iter().map(|(_, id)| id).collect();
+
+            self.reports.queue = due.into_iter().map(|(_, id, blocks)| (id, SEND_COST + blocks)).collect();
+            let cost: usize = self.reports.queue.iter().map(|(_, cost)| cost).sum();
+            self.reports.cost_per_flush = cost.div_ceil(FLUSHES_PER_ROUND).max(MIN_COST_PER_FLUSH);
         } else {
-            self.reports.per_flush = self.reports.queue.len();
+            self.reports.cost_per_flush = usize::MAX;
         }
         self.flush();
     }
@@ -114,15 +135,13 @@ impl HubState {
         if let Some(viewer) = self.viewers.get_mut(&id) {
             viewer.reporting.is_due = true;
             viewer.reporting.is_owed = true;
-            self.reports.early.push(id);
+            self.reports.expedite(id);
         }
     }
 
     /// Sends the next part of the round. No scene may have undelivered changes.
     pub(super) fn send_reports(&mut self) {
-        let DueReports { queue, per_flush, early, .. } = &mut self.reports;
-        let mut due = std::mem::take(early);
-        due.extend(queue.drain(queue.len().saturating_sub(*per_flush)..));
+        let due = self.reports.take_part();
         let Some(time) = self.fetcher.link.try_client().map(|client| client.time()) else { return };
 
         let mut shared = HashMap::default();
@@ -149,15 +168,11 @@ impl HubState {
             return Some(report.clone());
         }
 
-        let receipts = Some(self.freshness(id, viewer)).filter(|receipts| !receipts.is_empty())?;
+        let scenes = self.scenes_of(viewer);
+        let receipts = Some(self.freshness(id, &scenes)).filter(|receipts| !receipts.is_empty())?;
         let is_poor = receipts.iter().any(|messages::Receipt(.., bound_ms)| is_poor(*bound_ms));
         let report = Report { frame: frames::fresh(time, receipts), is_poor };
-        if viewer
-            .view
-            .keys()
-            .filter_map(|block| self.scenes.get(&viewer.key(*block)))
-            .all(|scene| scene.waiting.is_empty())
-        {
+        if scenes.iter().all(|scene| scene.waiting.is_empty()) {
             shared.insert(corners, report.clone());
         }
         Some(report)
@@ -168,13 +183,17 @@ impl HubState {
         self.viewers.iter().filter(|(_, viewer)| !viewer.full)
     }
 
+    /// In a loop of their own, the cache misses of these lookups overlap.
+    pub(super) fn scenes_of(&self, viewer: &Viewer) -> Vec<&Scene> {
+        viewer.view.keys().filter_map(|block| self.scenes.get(&viewer.key(*block))).collect()
+    }
+
     /// The staleness bounds of a view: a receipt for each shard, and one for all zoomed-out blocks.
-    pub(super) fn freshness(&self, id: ViewerId, viewer: &Viewer) -> Vec<messages::Receipt> {
+    pub(super) fn freshness(&self, id: ViewerId, scenes: &[&Scene]) -> Vec<messages::Receipt> {
         let now = Instant::now();
         let mut receipts = BTreeMap::<ShardId, Receipt>::new();
         let mut of_many = Vec::new();
-        for block in viewer.view.keys() {
-            let Some(scene) = self.scenes.get(&viewer.key(*block)) else { continue };
+        for scene in scenes {
             let since = scene.waiting_since.filter(|_| scene.waiting.contains(&id));
             if since.is_some_and(|since| self.ticks - since >= FRESHNESS_TICKS) {
                 // No node could answer for a while.

@@ -1,32 +1,64 @@
-//! Evicts idle scenes, and trims oversized caches.
+//! The hub's work of each second: it evicts idle scenes, trims oversized caches, and counts polled blocks again.
 
-use super::scene::{Cache, Scene};
+use super::scene::{Cache, Scene, Source};
 use super::{HubState, IDLE_SCENE_TICKS, MAX_ENCODED_BYTES, MAX_FIELD_HISTORY, SceneKey};
 
+/// What one pass over all scenes finds. A full hub has more of them than the CPU caches, so each pass delays commands by milliseconds.
+#[derive(Default)]
+struct Survey {
+    expired: Vec<SceneKey>,
+    to_recount: Vec<SceneKey>,
+    encoded_bytes: usize,
+    field_history: usize,
+    document_bytes: usize,
+    heap_bytes: usize,
+}
+
 impl HubState {
-    /// Evicts idle scenes, and trims the caches if they exceed their limits.
-    pub(super) fn evict(&mut self) {
-        let old = |scene: &Scene| {
-            scene.is_droppable() && scene.idle_since.is_some_and(|left| self.ticks - left >= IDLE_SCENE_TICKS)
-        };
-        let gone: Vec<SceneKey> = self.scenes.iter().filter(|(_, scene)| old(scene)).map(|(key, _)| *key).collect();
-        for key in gone {
+    pub(super) fn maintain(&mut self) {
+        let survey = self.survey();
+        for key in survey.expired {
             self.drop_scene(key);
         }
-
-        let encoded_bytes: usize = self.scenes.values().map(|scene| scene.cache.encoded_bytes()).sum();
-        if encoded_bytes > MAX_ENCODED_BYTES {
-            self.scenes.values_mut().for_each(|scene| scene.cache.drop_encoded());
+        for key in survey.to_recount {
+            self.read(key);
         }
 
-        let history_len = |scene: &Scene| if let Cache::Land(land) = &scene.cache { land.history_len() } else { 0 };
-        if self.scenes.values().map(history_len).sum::<usize>() > MAX_FIELD_HISTORY {
+        if survey.encoded_bytes > MAX_ENCODED_BYTES {
+            self.scenes.values_mut().for_each(|scene| scene.cache.drop_encoded());
+        }
+        if survey.field_history > MAX_FIELD_HISTORY {
             for scene in self.scenes.values_mut() {
                 if let Cache::Land(land) = &mut scene.cache {
                     land.trim_history();
                 }
             }
         }
+
+        self.enforce_shares(survey.document_bytes);
+        self.shares.report_memory(self.scenes.capacity() * size_of::<(SceneKey, Scene)>() + survey.heap_bytes);
+    }
+
+    fn survey(&self) -> Survey {
+        let mut survey = Survey::default();
+        for (key, scene) in &self.scenes {
+            if scene.is_droppable() && scene.idle_since.is_some_and(|left| self.ticks - left >= IDLE_SCENE_TICKS) {
+                survey.expired.push(*key);
+                continue;
+            }
+
+            match &scene.cache {
+                Cache::Land(land) => survey.field_history += land.history_len(),
+                Cache::Tiles(_) => {
+                    let is_wanted = key.level.is_none() || !scene.viewers.is_empty();
+                    survey.to_recount.extend((is_wanted && scene.source == Source::Polling).then_some(*key));
+                }
+            }
+            survey.encoded_bytes += scene.cache.encoded_bytes();
+            survey.document_bytes += scene.documents.bytes();
+            survey.heap_bytes += scene.heap_bytes();
+        }
+        survey
     }
 
     pub(super) fn drop_scene(&mut self, key: SceneKey) {

@@ -30,7 +30,7 @@ use freshness::{DueReports, Reporting};
 use futures_util::FutureExt;
 use paxos::Slot;
 use placement::ShardId;
-use scene::{Cache, Scene, Source};
+use scene::{Cache, Scene};
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -55,10 +55,8 @@ const MAX_WINDOW: Duration = Duration::from_millis(33);
 const MIN_WINDOW: Duration = Duration::from_millis(8);
 const TICK: Duration = Duration::from_millis(250);
 const FRESHNESS_TICKS: u64 = 4;
-/// Ticks between two recounts of a block that is polled.
-const RECOUNT_TICKS: u64 = 4;
-/// Ticks between two evictions, each of which visits all scenes.
-const EVICTION_TICKS: u64 = 4;
+/// Ticks between two passes over all scenes.
+const MAINTENANCE_TICKS: u64 = 4;
 /// How long a scene without viewers is kept, in case one scrolls back.
 const IDLE_SCENE_TICKS: u64 = 40;
 /// How many blocks may be in view at a time, for all viewers together.
@@ -407,6 +405,8 @@ impl HubState {
         self.oldest_unsent = None;
 
         let window = WINDOW_PER_VIEWER * u32::try_from(self.wakers.len()).unwrap_or(u32::MAX);
+        // Without a pause between its parts, a round of reports would keep the thread.
+        let window = if self.reports.is_empty() { window } else { window.max(MIN_WINDOW) };
         self.next_flush = Instant::now() + if window < MIN_WINDOW { Duration::ZERO } else { window.min(MAX_WINDOW) };
     }
 
@@ -416,27 +416,13 @@ impl HubState {
             self.escalate(key);
             self.read(key);
         }
-        if self.ticks.is_multiple_of(RECOUNT_TICKS) {
-            let due: Vec<SceneKey> = self
-                .scenes
-                .iter()
-                .filter(|(_, scene)| scene.source == Source::Polling && matches!(scene.cache, Cache::Tiles(_)))
-                .filter(|(key, scene)| key.level.is_none() || !scene.viewers.is_empty())
-                .map(|(key, _)| *key)
-                .collect();
-            for key in due {
-                self.read(key);
-            }
-        }
-
         // While there are subscriptions, viewers are told right after the heartbeats, when the bounds are lowest.
         let has_rounds = self.last_round.is_some_and(|tick| self.ticks - tick <= FRESHNESS_TICKS + 1);
         if !has_rounds && self.ticks % FRESHNESS_TICKS == 1 {
             self.begin_reports();
         }
-        if self.ticks.is_multiple_of(EVICTION_TICKS) {
-            self.evict();
-            self.enforce_shares();
+        if self.ticks.is_multiple_of(MAINTENANCE_TICKS) {
+            self.maintain();
         }
     }
 

@@ -1,7 +1,7 @@
 //! When scenes or the memory for documents run short, the caller who keeps the most of them in view loses viewers.
 
 use super::scene::Scene;
-use super::{HubMessage, HubState, SceneKey, ViewerId};
+use super::{HubMessage, HubState, ViewerId};
 use crate::shares::{CallerId, Resource, Scarcity};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,6 +25,10 @@ impl SceneShares {
     /// Documents get an eighth of the process's `memory_limit`.
     pub fn new(memory_limit: usize, scarcity: Arc<Scarcity>) -> Self {
         Self { max_document_bytes: memory_limit / 8, barred: BTreeMap::new(), scarcity }
+    }
+
+    pub(super) fn report_memory(&self, bytes: usize) {
+        self.scarcity.set_scene_bytes(bytes);
     }
 
     pub(super) fn is_barred(&self, caller: CallerId) -> bool {
@@ -61,11 +65,11 @@ impl HubState {
         }
     }
 
-    /// Brings the documents within their budget, ends bars, and reports the scenes' memory.
-    pub(super) fn enforce_shares(&mut self) {
+    /// Brings the documents within their budget, and ends bars.
+    pub(super) fn enforce_shares(&mut self, document_bytes: usize) {
         self.shares.barred.retain(|_, until| *until > self.ticks);
 
-        if self.excess_document_bytes() > 0 {
+        if document_bytes > self.shares.max_document_bytes {
             self.drop_idle_documents();
             let holdings = self.holdings(|scene| scene.documents.bytes());
             if let (excess @ 1.., Some((caller, 1..))) = (self.excess_document_bytes(), largest(&holdings)) {
@@ -74,9 +78,6 @@ impl HubState {
                 self.drop_idle_documents();
             }
         }
-
-        let table = self.scenes.capacity() * size_of::<(SceneKey, Scene)>();
-        self.shares.scarcity.set_scene_bytes(table + self.scenes.values().map(Scene::heap_bytes).sum::<usize>());
     }
 
     fn excess_document_bytes(&self) -> usize {

@@ -1,5 +1,6 @@
 //! Tests the hub without a cluster: the tests supply the results of its reads.
 
+use super::scene::Source;
 use super::*;
 use crate::live::fetcher::Query;
 use client::{ChunkUpdate, Freshness, Notice, Now, TilesUpdate};
@@ -394,7 +395,7 @@ async fn a_viewer_with_a_full_mailbox_gets_no_freshness_report() {
         hub.answered(query, remote(bound_ms), &[]);
     }
     let bound = |hub: &Harness| {
-        let receipts = hub.state.freshness(ViewerId(0), &hub.state.viewers[&ViewerId(0)]);
+        let receipts = hub.state.freshness(ViewerId(0), &hub.state.scenes_of(&hub.state.viewers[&ViewerId(0)]));
         assert_eq!(receipts.len(), 1);
         receipts[0].4.unwrap()
     };
@@ -410,7 +411,7 @@ async fn a_block_without_an_answer_is_of_unknown_age_and_one_with_an_answer_is_n
     hub.queries().await;
     hub.answer(10, &fields(5, 1));
     let bounds = |hub: &Harness| {
-        let receipts = hub.state.freshness(ViewerId(0), &hub.state.viewers[&ViewerId(0)]);
+        let receipts = hub.state.freshness(ViewerId(0), &hub.state.scenes_of(&hub.state.viewers[&ViewerId(0)]));
         receipts.into_iter().map(|receipt| (receipt.0, receipt.4.is_some())).collect::<Vec<_>>()
     };
     assert_eq!(bounds(&hub), [(SHARD.0, true)], "the other was asked for just now");
@@ -474,10 +475,10 @@ async fn an_idle_scene_expires() {
     }
     hub.look(0, 0..1).unwrap();
     hub.state.ticks += IDLE_SCENE_TICKS - 1;
-    hub.state.evict();
+    hub.state.maintain();
     assert_eq!(hub.state.scenes.len(), 2, "it has not expired yet");
     hub.state.ticks += 1;
-    hub.state.evict();
+    hub.state.maintain();
     assert_eq!(hub.state.scenes.len(), 1);
 }
 
@@ -493,7 +494,7 @@ async fn the_total_history_is_bounded() {
     let of = |scene: &Scene| if let Cache::Land(land) = &scene.cache { land.history_len() } else { 0 };
     let history_len = |hub: &Harness| hub.state.scenes.values().map(of).sum::<usize>();
     assert!(history_len(&hub) > MAX_FIELD_HISTORY);
-    hub.state.evict();
+    hub.state.maintain();
     assert!(history_len(&hub) <= MAX_FIELD_HISTORY);
 }
 
@@ -506,7 +507,7 @@ async fn tiles_are_subscribed_once_and_counted_only_on_older_nodes() {
     }
     let cells = vec![(0, Census([1; 8]))];
     hub.state.on_notice(Notice::Tiles(TilesUpdate { block, is_whole: true, cells: cells.clone(), proven: None }));
-    (0..RECOUNT_TICKS).for_each(|_| hub.state.tick());
+    (0..MAINTENANCE_TICKS).for_each(|_| hub.state.tick());
 
     assert_eq!(hub.mailboxes[1].take().await.unwrap().frames, [crate::live::frames::tiles(block, true, None, cells)]);
     assert_eq!(hub.state.stream_changes, [StreamChange::Subscribe(Topic::Tiles(block), None)]);
@@ -553,7 +554,7 @@ async fn cached_documents_stay_within_their_budget() {
 
     for (count, is_over) in [(500, false), (1_500, true)] {
         hub.push(ChunkUpdate { documents: fields(count, 1).iter().map(sign).collect(), ..update(10, 10, Vec::new()) });
-        hub.state.enforce_shares();
+        hub.state.maintain();
         assert_eq!((hub.mailboxes[0].is_displaced(), hub.state.scenes.is_empty()), (is_over, is_over));
     }
 }
