@@ -2,10 +2,10 @@
 
 import { fileURLToPath } from "node:url";
 import { expect, type Page, test } from "@playwright/test";
-import { Api } from "../packages/sdk/src/index.ts";
+import { Api, drawId } from "../packages/sdk/src/index.ts";
 import { Cluster, gatewaysKnownAt } from "./cluster.ts";
 import { Farmer, link, type Spot } from "./farmer.ts";
-import { chooseMiddle, follow, press, register, stored } from "./seat.ts";
+import { chooseMiddle, follow, owner, press, register, stored } from "./seat.ts";
 import { HASTIEST } from "./worlds.ts";
 
 const REGIONS = fileURLToPath(new URL("../../maps/regions/three.toml", import.meta.url));
@@ -16,7 +16,7 @@ const FAR_MS = 400;
 let cluster: Cluster;
 test.beforeAll(async () => {
   const world = `${HASTIEST}\n[[policies]]\nhomes = { IR = 1, TO = 1, VA = 1 }\n`;
-  cluster = await Cluster.of(world, "--regions", REGIONS, "--nodes", "3");
+  cluster = await Cluster.of(world, "--regions", REGIONS, "--nodes", "3", "--local-wallets");
   await expect.poll(() => gatewaysKnownAt(cluster.at(IRELAND))).toContain(cluster.at(TOKYO));
   for (const node of [TOKYO, VIRGINIA]) {
     await expect.poll(async () => (await new Api(cluster.at(node)).home(0, 0)).rtt_ms).not.toBeNull();
@@ -71,6 +71,35 @@ test("a newcomer moves to Tokyo, settles there, and farms on without a wallet", 
   expect(await chosen(page)).toEqual(own);
   await page.locator('#panel [data-what="lichen"]').click();
   await expect(page.locator("#purse .reap")).toBeVisible();
+});
+
+test("two Annas are told apart by their tags, also in a trade, and one returns on a phone", async ({ page }) => {
+  const api = new Api(cluster.at(TOKYO));
+  const [first, second] = await Promise.all([api.enter("Anna", drawId()), api.enter("Anna", drawId())]);
+  const [site] = await api.sites();
+  const spot: Spot = [site?.x ?? 0, site?.y ?? 0];
+  const headers = { Authorization: `Bearer ${second.token}` };
+  await page.request.post(`${cluster.at(TOKYO)}/v1/fields/${spot.join("/")}/claim`, { headers, data: {} });
+  const goods = { give: { fields: [], acorns: 3 }, want: { fields: [], acorns: 0 } };
+  await api.offerTrade(second.token, { with: first.player.name, ...goods });
+
+  await page.setViewportSize({ width: 390, height: 844 });
+  await page.goto(`${cluster.at(TOKYO)}/${link(spot)}`);
+  await expect(page.getByText("A few digits are added")).toBeVisible();
+  await page.getByLabel("Choose a name").fill("A".repeat(28));
+  await press(page, "Start playing");
+  await expect(page.getByRole("alert")).toContainText("too long");
+
+  await page.getByLabel("Choose a name").fill(first.player.name);
+  await press(page, "Start playing");
+  await page.getByLabel("Recovery code").fill(first.recovery_code ?? "");
+  await press(page, "Start playing");
+  await expect(page.locator("#purse .name-tag")).toHaveText(first.player.name.replace("Anna", ""));
+  await expect(page.locator("#trades")).toContainText(second.player.name);
+
+  await follow(page, link(spot));
+  await chooseMiddle(page);
+  await expect(owner(page)).toContainText(second.player.name);
 });
 
 test("the console shows zones, standby budgets and a shard's home", async ({ page }) => {

@@ -12,7 +12,7 @@ namespace IceFarm
             RecoveryCode = answer["recovery_code"].AsStringOrNull();
         }
 
-        /// <summary>The player's name, as everybody sees it.</summary>
+        /// <summary>The player's name, as everybody sees it. It may have got a tag, as in <c>Anna.4821</c>.</summary>
         public string Player { get; }
 
         /// <summary>For <see cref="GameClient.ConnectAsync"/>. Store it on the device.</summary>

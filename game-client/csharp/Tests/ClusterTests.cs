@@ -35,6 +35,23 @@ namespace IceFarm.Tests
             Assert.Equal("banned", second.Status.Cause?.Reason);
         }
 
+        public static void WithLocalWalletsRegistrationsAndLoginsGetTags()
+        {
+            using var provider = new IdentityProvider();
+            using var cluster = new Cluster();
+            cluster.Configure(1, "[accounts]\nlocal_wallets = true\n" + provider.Settings);
+            var client = cluster.Client(1);
+
+            Task<Credentials> LogIn() => client.Ended(client.Accounts.LogInAsync(IdentityProvider.Name, provider.IdToken("17"), "Anna"));
+            Frames.Until("the node knows the provider", () => LogIn().Exception == null);
+            var registered = client.Await(client.Accounts.RegisterAsync("Anna"));
+            var names = new[] { Assert.Done(LogIn()).Player, registered.Player };
+            Assert.Equal(2, names.Distinct().Count(name => name.StartsWith("Anna.", System.StringComparison.Ordinal)));
+
+            client.Await(client.ConnectAsync(registered.Token));
+            Assert.Equal(registered.Player, client.Player);
+        }
+
         public static void EveryVerbAndATradeReachANeighbour()
         {
             using var cluster = new Cluster();

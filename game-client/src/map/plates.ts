@@ -1,6 +1,7 @@
 /** Words on the map: dark plates, which can be read on any ground, and the room that they take. */
 
 import type { Rect } from "@icefarm/sdk";
+import { splitTag } from "../name-tag.ts";
 import type { Camera, Screen } from "./camera.ts";
 import type { At } from "./marks.ts";
 
@@ -26,6 +27,15 @@ export interface Words {
 const KEPT = 256;
 /** The most letters of a player's name that a plate shows. */
 const LETTERS = 16;
+const FAINT = "#b5cbe0";
+
+/** A piece of a line. */
+interface Run {
+  readonly says: string;
+  readonly font: string;
+  readonly ink: string;
+  readonly width: number;
+}
 
 const plates = new Map<string, HTMLCanvasElement>();
 
@@ -34,10 +44,11 @@ export function onScreen({ camera, screen }: Pick<View, "camera" | "screen">, x:
   return { x: (x - camera.x) * camera.z + screen.w / 2, y: (y - camera.y) * camera.z + screen.h / 2 };
 }
 
-/** A name that is short enough for a plate. */
+/** A name that is short enough for a plate. It keeps its tag. */
 export function shortened(name: string): string {
-  const letters = [...name];
-  return letters.length > LETTERS ? `${letters.slice(0, LETTERS - 1).join("")}…` : name;
+  const [base, tag] = splitTag(name);
+  const letters = [...base];
+  return letters.length > LETTERS ? `${letters.slice(0, LETTERS - 1).join("")}…${tag}` : name;
 }
 
 /** Whether two rectangles are less than `gap` apart. */
@@ -68,13 +79,17 @@ export function plate({ name, note, rim, size }: Words, ratio: number): HTMLCanv
   const to = picture.getContext("2d");
   if (!to) return picture;
   const em = size * ratio;
-  const lines = [[name, `600 ${em}px system-ui,sans-serif`, "#fff"]];
-  if (note) lines.push([note, `${em * 0.85}px system-ui,sans-serif`, "#c9dcee"]);
-  const widths = lines.map(([says = "", font = ""]) => {
+  const run = (says: string, style: string, ink: string): Run => {
+    const font = `${style} system-ui,sans-serif`;
     to.font = font;
-    return to.measureText(says).width;
-  });
-  picture.width = Math.ceil(Math.max(...widths) + em);
+    return { says, font, ink, width: to.measureText(says).width };
+  };
+  const widthOf = (line: readonly Run[]) => line.reduce((sum, { width }) => sum + width, 0);
+  const [base, tag] = splitTag(name);
+  const lines = [[run(base, `600 ${em}px`, "#fff"), run(tag, `${em * 0.85}px`, FAINT)]];
+  if (note) lines.push([run(note, `${em * 0.85}px`, "#c9dcee")]);
+
+  picture.width = Math.ceil(Math.max(...lines.map(widthOf)) + em);
   picture.height = Math.ceil(em * (0.4 + 1.1 * lines.length));
   to.fillStyle = "rgba(15,33,54,.86)";
   to.strokeStyle = rim;
@@ -82,11 +97,15 @@ export function plate({ name, note, rim, size }: Words, ratio: number): HTMLCanv
   to.roundRect(ratio, ratio, picture.width - 2 * ratio, picture.height - 2 * ratio, em * 0.5);
   to.fill();
   to.stroke();
-  to.textAlign = "center";
-  lines.forEach(([says = "", font = "", ink = ""], nth) => {
-    to.font = font;
-    to.fillStyle = ink;
-    to.fillText(says, picture.width / 2, em * 1.1 * (nth + 1));
+
+  lines.forEach((line, nth) => {
+    let x = (picture.width - widthOf(line)) / 2;
+    for (const { says, font, ink, width } of line) {
+      to.font = font;
+      to.fillStyle = ink;
+      to.fillText(says, x, em * 1.1 * (nth + 1));
+      x += width;
+    }
   });
   return picture;
 }

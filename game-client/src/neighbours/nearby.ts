@@ -7,7 +7,7 @@ import type { At } from "../map/marks.ts";
 import type { Settlement } from "../map/settlements.ts";
 import { dwellers } from "../map/words.ts";
 import { grouped, text } from "../text/index.ts";
-import { button, chip, h } from "../ui/dom.ts";
+import { button, chip, h, playerName } from "../ui/dom.ts";
 import { focusIn, refocus } from "../ui/focus.ts";
 import { isPressed } from "../ui/press.ts";
 import type { Atlas } from "./atlas.ts";
@@ -48,7 +48,7 @@ export function ownersInView({ game, map }: Pick<Around, "game" | "map">): (read
 /** A button with a player's name and a figure. */
 export function playerButton(game: Game, name: string, figure: string, does: () => void): HTMLElement {
   const own = name === game.player;
-  const label = h("span", { class: "name" }, own ? `${name} (${text.you})` : name);
+  const label = h("span", { class: "name" }, playerName(name), own && ` (${text.you})`);
   const parts = [chip(own ? "own" : bannerOf(name)), label, h("b", {}, figure)];
   return button(
     [words.visit(name), figure].filter(Boolean).join(", "),

@@ -22,6 +22,8 @@ export const de: Text = {
     "Eine Welt für alle, eine Million Felder breit. Nimm dir ein Feld, pflanze etwas an und lerne deine Nachbarn kennen.",
   chooseName: "Such dir einen Namen aus",
   yourName: "Dein Name",
+  tagAdded: "Dein Name bekommt ein paar Ziffern dazu, wie in Anna.4821.",
+  tagNeeded: "Wenn dein Name auf Ziffern endet, wie Anna.4821, gib sie mit ein.",
   start: "Losspielen",
   lookAround: "Nur mal umsehen",
   returning: "Ich habe schon einen Hof",

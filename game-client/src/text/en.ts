@@ -18,6 +18,8 @@ export const en = {
   intro: "One shared world, a million fields wide. Claim a field, plant something, and meet your neighbours.",
   chooseName: "Choose a name",
   yourName: "Your name",
+  tagAdded: "A few digits are added to your name, as in Anna.4821.",
+  tagNeeded: "If your name has digits at the end, as in Anna.4821, type them too.",
   start: "Start playing",
   lookAround: "Just look around",
   returning: "I already have a farm",

@@ -1,6 +1,7 @@
 /** Creates elements in one line. Text always stays text: nothing that a player wrote is ever treated as markup. */
 
 import type { Sprites } from "../art/sprites.ts";
+import { splitTag } from "../name-tag.ts";
 
 type Child = Node | string | undefined | false;
 type Attributes = Readonly<Record<string, string | boolean | undefined>>;
@@ -53,6 +54,12 @@ export function byId<Kind extends HTMLElement>(id: string, kind: new () => Kind)
 /** The colour of a banner, or of the player's own land, as a class: the page's security policy allows no inline styles. */
 export function chip(banner: number | "own"): HTMLElement {
   return h("span", { class: `chip banner-${banner}`, "aria-hidden": "true" });
+}
+
+/** A player's name, with a faint tag if it has one. */
+export function playerName(name: string): Node | string {
+  const [base, tag] = splitTag(name);
+  return tag ? h("bdi", { class: "tagged" }, h("span", {}, base), h("span", { class: "name-tag" }, tag)) : name;
 }
 
 /** The drawing of an entry of the rule book; its letter, until the drawings have arrived. */

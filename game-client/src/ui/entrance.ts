@@ -3,6 +3,7 @@
 import { ApiError, drawId, type Game, type Login, type messages } from "@icefarm/sdk";
 import { whenAdmitted } from "../admission.ts";
 import { type Identity, keepDeparture, onIdentity } from "../keep.ts";
+import { LONGEST_UNTAGGED } from "../name-tag.ts";
 import { text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
 
@@ -80,11 +81,14 @@ export function askName(
       offer();
     };
     const closed = h("p", {});
+    const tagHint = h("p", { class: "aside" });
     const logins = h("div", { class: "list" });
     /** Shows the ways in that this world has. */
     const offer = () => {
       const isClosed = !options.registration_open && !login && !returns;
       for (const part of [label, name, enter]) part.hidden = isClosed;
+      tagHint.hidden = isClosed || !options.local_wallets;
+      tagHint.textContent = returns ? text.tagNeeded : text.tagAdded;
       closed.hidden = !isClosed;
       closed.textContent = options.providers.length > 0 ? text.closedLogin : text.closedWorld;
       logins.hidden = login !== undefined || options.providers.length === 0;
@@ -114,6 +118,7 @@ export function askName(
       logins,
       label,
       name,
+      tagHint,
       returning,
       problem,
       h(
@@ -156,6 +161,8 @@ export function askName(
         const asked = whenAdmitted(() => admit(game, wanted, key, recoveryCode, login), waits, closing.signal);
         entering = asked.catch(() => undefined);
         entered = enteredAs(await asked);
+        // The next newcomer at this page may choose the same name, and must not get this account.
+        attempt = undefined;
         dialog.close();
       } catch (error) {
         const kind = error instanceof ApiError ? error.kind : "";
@@ -206,10 +213,14 @@ export function whyRefused(error: unknown, name: string, otherwise = text.noAnsw
   return (error instanceof ApiError ? REFUSED[error.kind]?.(name) : undefined) ?? otherwise;
 }
 
+function longestName(): number {
+  return options.local_wallets ? LONGEST_UNTAGGED : LONGEST;
+}
+
 const REFUSED: Readonly<Record<string, (name: string) => string>> = {
   name_taken: text.nameTaken,
   "wrong-recovery-code": text.wrongCode,
-  "bad-request": (name) => (new TextEncoder().encode(name).length > LONGEST ? text.nameLong : text.nameBad),
+  "bad-request": (name) => (new TextEncoder().encode(name).length > longestName() ? text.nameLong : text.nameBad),
   "too-many-requests": () => text.tooFast,
   "registration-closed": () => text.closedLogin,
   "bad-login": () => text.loginFailed,

@@ -5,7 +5,7 @@ import type { Sprites } from "../art/sprites.ts";
 import type { At } from "../map/marks.ts";
 import { groundNamed, grouped, named, text } from "../text/index.ts";
 import { effects } from "../words.ts";
-import { chip, h, picture } from "./dom.ts";
+import { chip, h, picture, playerName } from "./dom.ts";
 
 /** The parts that show a crop's growth, which change without a rebuild. */
 export interface Meter {
@@ -25,7 +25,7 @@ function ownerOf(terrain: number, { state, seen }: Shown, player: string | undef
   if (owner === null) return [text.nobody];
   if (owner === player) return [chip("own"), text.you];
   const banner = bannerOf(owner);
-  return [chip(banner), owner, h("span", { class: "hidden" }, `, ${text.banners[banner] ?? ""}`)];
+  return [chip(banner), playerName(owner), h("span", { class: "hidden" }, `, ${text.banners[banner] ?? ""}`)];
 }
 
 /** The facts of a field, and the meter among them if something grows there. */

@@ -4,7 +4,7 @@ import type { Game, Me } from "@icefarm/sdk";
 import { type Career, isReady, ordersOf } from "../progress.ts";
 import { grouped, text } from "../text/index.ts";
 import { namesOf, nextUnlock } from "../unlocks.ts";
-import { button, chip, h, put } from "./dom.ts";
+import { button, chip, h, playerName, put } from "./dom.ts";
 
 /** Stands in until the player's wallet is known. */
 const NOTHING = { acorns: 0, pending: 0 };
@@ -95,7 +95,7 @@ export class Purse {
     if (player === undefined) return;
     const { acorns, pending = 0 } = this.wallet ?? NOTHING;
     const fields = this.#errands.fields();
-    put(this.#name, player);
+    if (this.#name.textContent !== player) this.#name.replaceChildren(playerName(player));
     this.#name.title = player;
     put(this.#acorns, this.wallet ? grouped(acorns) : "…");
     put(this.#currency, ` ${text.currency(acorns)}`);

@@ -10,7 +10,7 @@
 //! | `inheritance` | the keys that a restored cluster takes over from the old one |
 //! | `node`, `gateway`, `daemon` | `icefarm node` and `gateway`: one process in the foreground |
 //! | `up`, `supervisor`, `processes`, `local_gateways`, `bots` | `icefarm up`: a local cluster, its processes and its demo players |
-//! | `game_server` | `icefarm up --game-server` |
+//! | `live_tables` | the flags of `icefarm up` that go into `live.toml` |
 //! | `wan` | `icefarm wan`: the emulated network between regions |
 //! | `files`, `erase` | the layout of a cluster's directory; deleting a cluster from it |
 //! | `ports`, `public_address` | free local ports; the readiness probe of a node |
@@ -22,13 +22,13 @@ mod daemon;
 pub mod erase;
 pub mod files;
 mod found;
-mod game_server;
 pub mod gateway;
 mod helm_values;
 pub mod inheritance;
 pub mod init;
 pub mod key_files;
 mod labels;
+mod live_tables;
 mod local_gateways;
 pub mod machines;
 pub mod node;

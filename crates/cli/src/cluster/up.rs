@@ -6,7 +6,7 @@ use super::erase::Contents;
 use super::files::{ClusterFile, NodeAddress};
 use super::init::{Plan, TokenSecrets};
 use super::supervisor::{Extras, Supervisor};
-use super::{files, game_server, init, ports, wan};
+use super::{files, init, live_tables, ports, wan};
 use crate::args::parse_listen;
 use crate::output::{Failure, stdout, text};
 use crate::runtime;
@@ -64,6 +64,9 @@ pub struct UpArgs {
     /// Send calls and guards to this server, signed with the secret in `ICEFARM_GAME_SECRET`; it is kept in each live.toml
     #[arg(long, value_name = "URL")]
     pub game_server: Option<String>,
+    /// Give new players names like Anna.4821, whose wallets are in their own region; it is kept in each live.toml
+    #[arg(long)]
+    pub local_wallets: bool,
     /// Delete the cluster in --data first, unless it is running; other files there stay
     #[arg(long)]
     pub fresh: bool,
@@ -72,7 +75,7 @@ pub struct UpArgs {
 /// Runs the cluster until it is told to stop.
 pub fn run(args: &UpArgs) -> Result<(), Failure> {
     let world = init::read_world(args.world.as_deref())?;
-    let game_server = args.game_server.as_deref().map(game_server::table).transpose()?;
+    let game_server = args.game_server.as_deref().map(live_tables::game_server).transpose()?;
     let known = files::read_cluster_file(&args.data)?;
     if let Some(node) = known.as_ref().and_then(|_| files::first_remote_node(&args.data)) {
         let (id, data) = (node.id, args.data.display());
@@ -98,8 +101,8 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         files::set_http(&args.data, &ports::http_addrs(http, founded.nodes as usize)?)?;
     }
     let extras = Extras { bots: args.bots, history: args.history, gateways: gateway_folders(args)? };
-    if let Some(table) = game_server {
-        game_server::install(&args.data, &table)?;
+    for table in game_server.into_iter().chain(args.local_wallets.then(live_tables::local_wallets)) {
+        live_tables::install(&args.data, &table)?;
     }
     let result = runtime::block_on(Supervisor::run(&args.data, &founded, extras));
     drop(lock);

@@ -128,6 +128,13 @@ pub enum FirstLogin {
         /// The recovery code; needed if the token expires.
         recovery_code: Option<String>,
     },
+    /// Registers a player whose wallet is in a region.
+    RegisterIn {
+        /// The name, without its tag.
+        name: String,
+        /// The region.
+        region: String,
+    },
 }
 
 /// The answer to a [`TokenAsk`].

@@ -3,7 +3,7 @@
 //!
 //! Each match names every variant, so that a new variant does not compile until it has been given a level.
 
-use crate::accounts::{RecordQuery, RecordReply, TokenAsk};
+use crate::accounts::{FirstLogin, RecordQuery, RecordReply, TokenAsk};
 use crate::backup::{BackupAnswer, BackupAsk};
 use crate::client::{AnswerBody, Change, Query, Refusal, Reply, RequestBody};
 use crate::directory::{DirectoryAnswer, DirectoryAsk};
@@ -110,12 +110,22 @@ impl RequestBody {
             Self::Backup(ask) => ask.since(),
             Self::Vitals(ask) => ask.since(),
             Self::Gateways(_) | Self::Stream(_) | Self::Homes => FeatureLevel::FOURTH,
-            Self::Token(ask) if matches!(**ask, TokenAsk::Unlink { .. }) => FeatureLevel::FOURTH,
-            Self::Recovery(_) | Self::Audit | Self::Token(_) | Self::Keys => FeatureLevel::THIRD,
+            Self::Token(ask) => ask.since(),
+            Self::Recovery(_) | Self::Audit | Self::Keys => FeatureLevel::THIRD,
             Self::Node | Self::Shards => FeatureLevel::FIRST,
             Self::Upgrade(_) | Self::Checksums | Self::Holdings(_) | Self::Locate(_) | Self::Gather { .. } => {
                 FeatureLevel::SECOND
             }
+        }
+    }
+}
+
+impl TokenAsk {
+    fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Login { first: Some(FirstLogin::RegisterIn { .. }), .. } => FeatureLevel::FIFTH,
+            Self::Unlink { .. } => FeatureLevel::FOURTH,
+            Self::Login { .. } | Self::Renew | Self::SignOut { .. } => FeatureLevel::THIRD,
         }
     }
 }

@@ -49,6 +49,8 @@ pub use profile::{NodeEntry, Profile, ProfileError};
 #[doc(hidden)]
 pub use redaction::{Deletions, Redaction};
 pub use service::{AccountInfo, AuditEntry, AuditQuery, Export, Keyed, Login, Omission, PlayerHistory, Score, Service};
+#[doc(hidden)]
+pub use sites::LocalBuckets;
 pub use sites::{ChunkHome, Site, SiteQuery};
 pub use status::{NodeState, NodeStatus, ShardStatus, Shards};
 #[doc(hidden)]

@@ -192,6 +192,11 @@ pub enum BindingId {
 }
 
 impl BindingId {
+    /// The id of an idempotency key with this hash, moved into `bucket`.
+    pub fn request_in(bucket: Bucket, hash: u128) -> Self {
+        Self::Request(u128::from(bucket.0) << 112 | hash >> 16)
+    }
+
     /// The bucket that holds the binding.
     pub fn bucket(self) -> Bucket {
         let (Self::Name(hash) | Self::Identity(hash) | Self::Request(hash)) = self;

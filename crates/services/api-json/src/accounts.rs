@@ -271,13 +271,28 @@ pub struct LoginOptions {
     /// For how many seconds support can cancel a deletion that a player asks for.
     #[ts(type = "number")]
     deletion_wait_s: u64,
+    /// Only if a new player's name gets a tag, as in `Anna.4821`, and so may have at most 27 bytes: `true`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    local_wallets: Option<bool>,
 }
 
 impl LoginOptions {
     /// The options of one node.
-    pub fn new(registration_open: bool, providers: Vec<String>, deletion_wait: Option<Duration>) -> Self {
+    pub fn new(
+        registration_open: bool,
+        providers: Vec<String>,
+        deletion_wait: Option<Duration>,
+        local_wallets: bool,
+    ) -> Self {
         let deletion_wait_s = deletion_wait.map_or(0, |wait| wait.as_secs());
-        Self { outcome: "ok", registration_open, providers, deletion_wait_s }
+        Self {
+            outcome: "ok",
+            registration_open,
+            providers,
+            deletion_wait_s,
+            local_wallets: local_wallets.then_some(true),
+        }
     }
 }
 

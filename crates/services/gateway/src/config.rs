@@ -103,6 +103,8 @@ pub struct AccountSettings {
     pub is_registration_closed: bool,
     /// The most players that one address may register in an hour.
     pub registrations_per_hour: Option<NonZeroU32>,
+    /// Whether a new player's name gets a tag that puts the wallet into the gateway's region.
+    pub has_local_wallets: bool,
     /// The lifetime of the tokens that the gateway issues.
     pub token_lifetime: Option<Duration>,
     /// For this long, support can cancel a deletion that a player has asked for.

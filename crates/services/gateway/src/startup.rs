@@ -6,7 +6,7 @@ use crate::access::rate_limits::RateLimits;
 use crate::access::tokens::Authenticator;
 use crate::accounts::{cleanup, node_calls, notes};
 use crate::cluster::birth_checks::BirthChecks;
-use crate::cluster::idempotency::ReuseDetector;
+use crate::cluster::idempotency::{IdempotencyKeys, ReuseDetector};
 use crate::cluster::link::{Link, LinkConfig};
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::scans::ScanQueue;
@@ -159,6 +159,13 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
     let runtime = runtime(settings.threads).map_err(system("start the gateway's runtime"))?;
 
     let (limits, sockets) = ConnectionLimits::divide(settings.files, settings.connections, settings.sockets);
+    if sockets < settings.sockets || limits.served < settings.connections {
+        tracing::info!(
+            sockets,
+            connections = limits.served,
+            "the hard limit on open files allows fewer than are configured"
+        );
+    }
     let admission =
         Arc::new(Admission::new(sockets, node.tap.scarcity.clone(), node.meters.shed.clone(), node.meters.lag.clone()));
     let controls = Controls {
@@ -217,6 +224,7 @@ async fn run(
     let (slow_link, watch_link) = (link.with_own_client(), link.with_own_client());
     let Tap {
         level,
+        key_places,
         recoveries,
         calls,
         notes,
@@ -259,7 +267,7 @@ async fn run(
         gate_version,
         access_watchers,
         socket_idle: settings.timeouts.socket_idle,
-        idempotency_keys: ReuseDetector::default(),
+        idempotency_keys: IdempotencyKeys::new(key_places),
         request_numbers: ReuseDetector::default(),
         limits: RateLimits::new(settings.live.borrow().clone()),
         long_polls: Pool::new(Resource::LONG_POLLS, MAX_LONG_POLLS, scarcity.clone()),

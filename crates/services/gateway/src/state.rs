@@ -6,7 +6,7 @@ use crate::access::rate_limits::{RateLimits, payload_cost};
 use crate::access::tokens::{Authenticator, bearer};
 use crate::cluster::access_watch::AccessWatchers;
 use crate::cluster::birth_checks::BirthChecks;
-use crate::cluster::idempotency::ReuseDetector;
+use crate::cluster::idempotency::{IdempotencyKeys, ReuseDetector};
 use crate::cluster::link::Link;
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::scans::ScanQueue;
@@ -58,7 +58,7 @@ pub struct AppState {
     pub limits: RateLimits,
     pub scarcity: Arc<Scarcity>,
     pub long_polls: Arc<Pool>,
-    pub idempotency_keys: ReuseDetector,
+    pub idempotency_keys: IdempotencyKeys,
     /// Request numbers of WebSocket commands. They are so many that they would evict the idempotency keys from a shared table.
     pub request_numbers: ReuseDetector,
     pub link: Link,

@@ -1,6 +1,7 @@
 //! Validates the name of a new player: words that follow RFC 8265 (PRECIS, usernames with their case preserved), with single spaces between.
 
 use crate::lookalikes::PLACEHOLDER_PREFIX;
+use crate::tags::MAX_BASE;
 use crate::typing::normalize;
 use icu_properties::props::{BidiClass, DefaultIgnorableCodePoint, GeneralCategory};
 use icu_properties::{CodePointMapData, CodePointSetData};
@@ -18,6 +19,9 @@ pub enum InvalidName {
     /// The name breaks a rule.
     #[error("no new player can be called {0:?}: {1}")]
     Refused(String, &'static str),
+    /// The name is too long for a tag.
+    #[error("no new player can be called {:?}: it gets a tag like .4821, so it may have at most {MAX_BASE} bytes", .0.as_str())]
+    NoRoomForTag(PlayerName),
     /// The name is too long.
     #[error(transparent)]
     Name(#[from] NameError),

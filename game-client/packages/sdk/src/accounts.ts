@@ -15,7 +15,8 @@ import type {
 
 /** What becomes of an identity that has no player yet: a new player called `name`, or the player whose token is `link`. */
 export type FirstLogin =
-  | { readonly name: string }
+  /** With a `walletRegion`, the name gets a tag, as in `Anna.4821`, which puts the wallet into that region. */
+  | { readonly name: string; readonly walletRegion?: string | undefined }
   /** A token that expires needs the recovery code too. */
   | { readonly link: string; readonly recoveryCode?: string | undefined };
 
@@ -35,7 +36,9 @@ export interface Deletion {
 
 /** The members of a request to `POST /v1/logins` that concern a first login. */
 export function firstLoginKeys(first: FirstLogin | undefined): object | undefined {
-  return first && "link" in first ? { link: first.link, recovery_code: first.recoveryCode } : { name: first?.name };
+  return first && "link" in first
+    ? { link: first.link, recovery_code: first.recoveryCode }
+    : { name: first?.name, wallet_region: first?.walletRegion };
 }
 
 /** What players do with their own accounts. `game.accounts` is one that follows the game's gateway. */

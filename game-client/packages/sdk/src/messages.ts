@@ -1144,7 +1144,11 @@ providers: Array<string>,
 /**
  * For how many seconds support can cancel a deletion that a player asks for.
  */
-deletion_wait_s: number, };
+deletion_wait_s: number, 
+/**
+ * Only if a new player's name gets a tag, as in `Anna.4821`, and so may have at most 27 bytes: `true`.
+ */
+local_wallets?: boolean, };
 
 /**
  * The beginning of a login at a provider. Keep `state`, `nonce` and `verifier` until the player returns.

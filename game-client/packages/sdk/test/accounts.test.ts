@@ -84,6 +84,11 @@ describe("a service", () => {
     expect(asked[2]?.headers).toEqual({ authorization: "Bearer secret", "icefarm-reason": "gr%C3%BC%C3%9Ft" });
   });
 
+  it("asks for a new player's wallet in a region", async () => {
+    await service().login("acct-2", { name: "Anna", walletRegion: "TO" });
+    expect(asked[0]?.body).toEqual({ external_id: "acct-2", name: "Anna", wallet_region: "TO" });
+  });
+
   it("does support's work, and sends new members only when they are asked for", async () => {
     replies = [ok({ player: { name: "sid" } })];
     expect(await service().findAccount({ external_id: "a/b" }, "ticket 7")).toEqual({ name: "sid" });

@@ -85,13 +85,13 @@ impl Drill {
         Studio { gateways: self.site.gateways(), token: self.site.operator_token() }
     }
 
-    fn new_id(&mut self) -> String {
+    pub(super) fn new_id(&mut self) -> String {
         self.guests.numbers += 1;
         format!("guest{}", self.guests.numbers)
     }
 
     /// Crashes a node, unless a shard would lose its quorum.
-    fn disturb(&mut self) {
+    pub(super) fn disturb(&mut self) {
         if self.site.damaged().is_none() {
             let node = *self.dice.pick(self.site.running());
             self.log(&format!("    {node} crashes"));

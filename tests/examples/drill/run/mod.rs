@@ -2,6 +2,7 @@
 
 mod accounts;
 mod checks;
+mod local_wallets;
 mod procedures;
 
 pub use procedures::procedure_names;

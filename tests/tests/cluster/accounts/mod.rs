@@ -5,6 +5,7 @@
 //! | `logins` | external ids, closed and limited registration, what a token may yield |
 //! | `providers` | `OpenID` Connect, with the habits of real providers |
 //! | `names` | one rule for names in HTTP and on the command line |
+//! | `local_wallets` | tagged names, whose wallets are in their players' region |
 //! | `revocation` | bans, revoked tokens and sign-outs, on open connections and across restarts |
 //! | `keyed` | keyed commands, service tokens and the audit log |
 //! | `journal` | a journal that is larger than the memory |
@@ -17,6 +18,7 @@
 mod deletion;
 mod journal;
 mod keyed;
+mod local_wallets;
 mod logins;
 mod names;
 mod privacy;

@@ -45,6 +45,24 @@ fn the_data_feed_and_backup_of_release_3_open_whole() {
 #[test]
 fn the_data_feed_and_backup_of_release_4_open_whole_with_documents_and_the_estate_index() {
     assert_data_feed_and_backup(4);
+    assert_a_key_stays_bound_across_the_upgrade();
+}
+
+/// Level 5 binds keys in another bucket. This is no test of its own, because the archive fixes the ports.
+fn assert_a_key_stays_bound_across_the_upgrade() {
+    let (cluster, _) = open(4);
+    let player = Api::enter(&cluster, NodeId(1), "latecomer");
+    let site = player.get("/v1/sites").expect(200)["sites"][0].take();
+    let send = |node, verb: &str| {
+        let line = format!("POST /v1/fields/{}/{}/{verb}", site["x"], site["y"]);
+        player.at(&cluster, NodeId(node)).ask(&line, &[("Idempotency-Key", "once")], Some("{}"))
+    };
+    let first = send(1, "claim").expect(200);
+
+    let _ = cluster.cli().words("admin upgrade finalize").expect(0);
+    assert_eq!(send(2, "abandon").problem(422), "key-reused");
+    assert_eq!(send(3, "claim").expect(200)["field"], first["field"]);
+    cluster.end();
 }
 
 /// The cluster may add a read standby at any time, so a slow run would see one.

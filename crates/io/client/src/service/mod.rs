@@ -215,6 +215,12 @@ impl Service {
         self.login_with(external_id, Some(FirstLogin::Register(name.to_owned()))).await
     }
 
+    /// Like [`Service::login_or_register`]. A new player's name gets a tag, as in `Anna.4821`, which puts the wallet into `region`.
+    pub async fn login_or_register_in(&self, external_id: &str, name: &str, region: &str) -> Result<Issued, Error> {
+        let first = FirstLogin::RegisterIn { name: name.to_owned(), region: region.to_owned() };
+        self.login_with(external_id, Some(first)).await
+    }
+
     /// Gives the id to the existing player whose `token` this is. A token that expires needs the player's `recovery_code` as well.
     pub async fn link(&self, external_id: &str, token: &str, recovery_code: Option<&str>) -> Result<Issued, Error> {
         let first = FirstLogin::Link { token: token.to_owned(), recovery_code: recovery_code.map(str::to_owned) };

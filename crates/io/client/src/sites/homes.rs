@@ -1,5 +1,6 @@
 //! The client's copy of the lasting homes. It is fetched from a node nearby when it is needed.
 
+use super::towns::HomeFilter;
 use super::{READ_TIMEOUT, unavailable};
 use crate::{Client, Error, Reason, Unanswered};
 use std::sync::Arc;
@@ -24,6 +25,20 @@ pub struct ChunkHome {
     pub round_trip: Option<Duration>,
 }
 
+/// The buckets in which the newcomers of one region get their sites.
+#[derive(Clone, Debug)]
+pub struct LocalBuckets {
+    homes: Arc<HomesReport>,
+    filter: HomeFilter,
+}
+
+impl LocalBuckets {
+    /// Whether `bucket` is one of them. In a world without lasting homes, every bucket is.
+    pub fn contains(&self, bucket: Bucket) -> bool {
+        self.filter.admits(&self.homes.map, bucket)
+    }
+}
+
 /// The last copy, and when it expires.
 #[derive(Debug, Default)]
 pub(super) struct HomesCache(Mutex<Option<(Arc<HomesReport>, Instant)>>);
@@ -36,6 +51,17 @@ impl Client {
             region: region.to_owned(),
             round_trip: homes.round_trips.get(region).copied().map(Duration::from_micros),
         }))
+    }
+
+    /// The buckets that are at home in `region`, or else in the home that is nearest to this client.
+    #[doc(hidden)]
+    pub async fn local_buckets(&self, region: &str) -> Result<LocalBuckets, Error> {
+        let homes = self.homes().await?;
+        let mut ranked = HomeFilter::ranked(&homes, Some(region));
+
+        // A wallet never moves, so a home that is unreachable at this moment still counts.
+        let own = ranked.iter().position(|home| matches!(home, HomeFilter::Home(Some(home)) if home == region));
+        Ok(LocalBuckets { filter: ranked.swap_remove(own.unwrap_or(0)), homes })
     }
 
     pub(super) async fn homes(&self) -> Result<Arc<HomesReport>, Error> {

@@ -23,7 +23,7 @@ mod search;
 mod tests;
 mod towns;
 
-pub use homes::ChunkHome;
+pub use homes::{ChunkHome, LocalBuckets};
 
 use crate::{Applied, Client, Error, ReadOptions, Reason, ViewRead};
 use failover::HomeFailover;

@@ -43,7 +43,7 @@ impl HomeFilter {
         choices.into_iter().map(|home| Self::Home(home.map(str::to_owned))).collect()
     }
 
-    fn admits(&self, map: &HomeMap, bucket: Bucket) -> bool {
+    pub fn admits(&self, map: &HomeMap, bucket: Bucket) -> bool {
         match self {
             Self::Any => true,
             // The directory's shard has voters in several regions, whatever the policy.

@@ -6,7 +6,8 @@ use primitives::part::{Cut, PageWriter, Part, Size};
 use primitives::{ExpiringMap, compact};
 use world::Millis;
 
-/// Beyond this number, the oldest keys are forgotten early. That only lets a client's misuse of a key go unnoticed.
+/// Beyond this number, the oldest keys are forgotten early. A client's misuse of such a key goes unnoticed, and a repeat of a
+/// registration draws another tag.
 const MAX_KEYS: usize = 524_288;
 
 #[derive(Clone, Debug, Default)]

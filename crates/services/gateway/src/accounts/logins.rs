@@ -1,11 +1,12 @@
 //! Enters a player by an external identity: a subject at an `OpenID` Connect provider, or an id at the studio.
 
 use super::first_login::{Intent, Progress};
+use super::local_names::LocalNames;
 use super::{credentials, identities, notes, registration};
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
 use crate::state::AppState;
-use actions::{BindingId, Link};
+use actions::{ActionRejection, BindingId, Link};
 use auth::identity::STUDIO;
 use auth::{Permission, TokenError, Verified};
 use wire::accounts::{FirstLogin, TokenAnswer};
@@ -35,7 +36,7 @@ pub async fn for_service(
             external_id.len()
         )));
     }
-    let (answer, is_first) = enter(app, &identity(STUDIO, STUDIO, external_id), first, (None, caller.expires)).await?;
+    let (answer, is_first) = enter(app, &identity(STUDIO, STUDIO, external_id), first, None, caller.expires).await?;
     if let (TokenAnswer::Issued(issued), true) = (&answer, is_first) {
         notes::record(app, caller, ("link", issued.player.name), "").await?;
     }
@@ -49,16 +50,19 @@ pub async fn enter(
     app: &AppState,
     identity: &Link,
     first: Option<FirstLogin>,
-    (from, limit): (Option<ClientAddr>, Option<Millis>),
+    mut from: Option<ClientAddr>,
+    limit: Option<Millis>,
 ) -> Result<(TokenAnswer, bool), Problem> {
     let service = app.client()?.service();
     let to_link = match &first {
         Some(FirstLogin::Link { token, recovery_code }) => Some(owner(app, token, recovery_code.as_deref()).await?),
-        Some(FirstLogin::Register(_)) | None => None,
+        Some(FirstLogin::Register(_) | FirstLogin::RegisterIn { .. }) | None => None,
     };
 
     let mut own = to_link.map(|(player, generation)| Intent::link(player, generation));
-    let (mut is_new, mut is_first) = (false, false);
+    let is_tagged = matches!(first, Some(FirstLogin::RegisterIn { .. }));
+    let mut is_new = false;
+    let mut is_first = false;
     for _ in 0..=MAX_INTENTS {
         match identities::holder(app, identity.id).await? {
             Some((player, ..)) if to_link.is_some_and(|(to_link, _)| to_link != player) => {
@@ -76,6 +80,15 @@ pub async fn enter(
             registration::charge(app, name, from).await?;
             own = Some(Intent::register(name));
         }
+        if let (None, Some(FirstLogin::RegisterIn { name, region })) = (own, &first) {
+            let base = names::validate(name).map_err(Problem::bad_request)?;
+            let Some(name) = free_name(app, base, region).await? else {
+                return Ok((TokenAnswer::Rejected(ActionRejection::NameTaken(base)), false));
+            };
+            registration::charge_address(app, from.take())?;
+            own = Some(Intent::register(name));
+        }
+
         let intent = match own {
             Some(own) => Some(own.propose(&service, identity).await?),
             None => Intent::find(&service, identity).await?,
@@ -84,12 +97,25 @@ pub async fn enter(
 
         let is_own = own == Some(intent);
         match intent.carry_out(app, identity).await? {
+            // Another registration was first with this tag.
+            Progress::Rejected(ActionRejection::NameTaken(_)) if is_own && is_tagged => own = None,
             Progress::Rejected(rejection) if is_own => return Ok((TokenAnswer::Rejected(rejection), false)),
             Progress::Rejected(_) => {}
             progress => (is_new, is_first) = (progress == Progress::Registered, is_own),
         }
     }
     Err(Problem::at_capacity("too many first logins of this identity overlap: try again"))
+}
+
+/// A tagged name that is free. It is not reserved yet, because the intent of another login may win.
+async fn free_name(app: &AppState, base: PlayerName, region: &str) -> Result<Option<PlayerName>, Problem> {
+    let mut candidates = LocalNames::new(app, base, region).await?;
+    while let Some(name) = candidates.next().await? {
+        if !names::is_taken(&app.client()?, name).await? {
+            return Ok(Some(name));
+        }
+    }
+    Ok(None)
 }
 
 /// The player whose farm the holder of `token` may link, and the token's generation. A link outlives any token, so it takes the owner.

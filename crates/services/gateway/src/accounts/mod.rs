@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `credentials` | issuing and renewing tokens; recovery codes; signing out everywhere |
 //! | `registration` | new players |
+//! | `local_names` | names whose wallets are in a region |
 //! | `logins` | entering by an external identity |
 //! | `first_login` | registering or linking an identity, exactly once |
 //! | `identities` | which account an identity belongs to; removing logins |
@@ -15,6 +16,7 @@ pub mod cleanup;
 pub mod credentials;
 mod first_login;
 mod identities;
+pub mod local_names;
 pub mod logins;
 pub mod node_calls;
 pub mod notes;

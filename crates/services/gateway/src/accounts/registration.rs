@@ -1,20 +1,24 @@
 //! Registers new players.
 
 use super::credentials;
+use super::local_names::LocalNames;
 use crate::access::tokens::now;
 use crate::cluster::idempotency;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
 use crate::shares::{CallerId, Resource};
 use crate::state::AppState;
+use actions::Binding;
 use auth::TokenError;
 use client::Submission;
 use wire::Receipt;
 use wire::accounts::Issued;
-use world::{Command, Outcome, PlayerName};
+use world::{Command, Millis, Outcome, PlayerName, PlayerView};
 
 /// For this long, a registration is answered again when it is repeated with its key.
 const REPLAY_WINDOW_MS: u64 = 600_000;
+/// The most tagged names that one registration may lose to simultaneous ones.
+const MAX_CHOICES: u8 = 8;
 
 /// The name belongs to another player. The receipt is that of the name's own shard, if that has decided.
 #[derive(Clone, Copy, Debug)]
@@ -22,12 +26,19 @@ pub struct NameTaken(pub Option<Receipt>);
 
 /// Charges the address `from` for a registration, unless the name is known to be taken.
 pub async fn charge(app: &AppState, name: PlayerName, from: Option<ClientAddr>) -> Result<(), Problem> {
-    if let Some(ClientAddr(from)) = from.filter(|_| app.limits.limits_registrations() || app.scarcity.is_memory_short())
-        && !names::is_taken(&app.client()?, name).await?
-    {
-        app.limits.registration(from).inspect_err(|_| app.note_limited(CallerId::at(from), Resource::REGISTRATIONS))?;
+    if from.is_some() && is_limited(app) && !names::is_taken(&app.client()?, name).await? {
+        charge_address(app, from)?;
     }
     Ok(())
+}
+
+pub fn charge_address(app: &AppState, from: Option<ClientAddr>) -> Result<(), Problem> {
+    let Some(ClientAddr(from)) = from.filter(|_| is_limited(app)) else { return Ok(()) };
+    app.limits.registration(from).inspect_err(|_| app.note_limited(CallerId::at(from), Resource::REGISTRATIONS))
+}
+
+fn is_limited(app: &AppState) -> bool {
+    app.limits.limits_registrations() || app.scarcity.is_memory_short()
 }
 
 /// Reserves `name` for a new player; false if it is taken.
@@ -36,33 +47,113 @@ pub async fn reserve(app: &AppState, name: PlayerName) -> Result<bool, Problem> 
     Ok(!is_barred && names::reserve(&app.client()?, name).await?)
 }
 
-/// Registers a player who has no login. `from` is `None` for an operator, whom no setting restricts.
-pub async fn register(
-    app: &AppState,
-    name: PlayerName,
-    key: Option<&str>,
-    (from, limit): (Option<ClientAddr>, Option<world::Millis>),
-) -> Result<Result<Issued, NameTaken>, Problem> {
-    if from.is_some() && app.settings.borrow().accounts.is_registration_closed {
-        return Err(Problem::new(Kind::RegistrationClosed, "`GET /v1/logins` lists the ways to enter"));
-    }
-    charge(app, name, from).await?;
-    if !reserve(app, name).await? {
-        return Ok(Err(NameTaken(None)));
-    }
-    let player = app.client()?.player(name.as_str())?;
-    let numbered = key.map(|key| idempotency::for_key(name, key, &idempotency::fingerprint(&Command::Register)));
-    let registered = player.submit(Submission::from(Command::Register).numbered(numbered)).await?;
-    let Outcome::Registered { player: wallet, new } = registered.outcome else {
-        return Err(Problem::unexpected_answer());
-    };
+/// A request to register a player who has no login.
+pub struct Registration<'a> {
+    pub name: PlayerName,
+    /// With a region, the name gets a tag.
+    pub wallet_region: Option<String>,
+    pub key: Option<&'a str>,
+    /// `None` for an operator, whom no setting restricts.
+    pub from: Option<ClientAddr>,
+    /// The latest expiry of the token.
+    pub limit: Option<Millis>,
+}
 
-    // A name can have an older generation from before a restore. A recent one has revoked this very registration, which is being replayed.
-    let standing = app.auth.gate.standing(name);
-    if !new || standing.generation / 1_000 + REPLAY_WINDOW_MS > now().0 {
-        return Ok(Err(NameTaken(Some(registered.receipt))));
+/// The wallet that this request, or an earlier one with its key, has created.
+type Created = Result<(PlayerView, Receipt), NameTaken>;
+
+impl Registration<'_> {
+    pub async fn carry_out(&self, app: &AppState) -> Result<Result<Issued, NameTaken>, Problem> {
+        if self.from.is_some() && app.settings.borrow().accounts.is_registration_closed {
+            return Err(Problem::new(Kind::RegistrationClosed, "`GET /v1/logins` lists the ways to enter"));
+        }
+
+        let created = match &self.wallet_region {
+            Some(region) => self.create_tagged(app, region).await?,
+            None => self.create_as_asked(app).await?,
+        };
+        match created {
+            Ok((wallet, receipt)) => self.issue(app, wallet, receipt).await,
+            Err(taken) => Ok(Err(taken)),
+        }
     }
-    TokenError::check_standing(name, standing.generation, standing)?;
-    let holder = (name, credentials::account_after_write(app, name).await?, standing.generation);
-    Ok(Ok(credentials::sign(app, holder, (wallet, registered.receipt), true, limit).await))
+
+    async fn create_as_asked(&self, app: &AppState) -> Result<Created, Problem> {
+        charge(app, self.name, self.from).await?;
+        if reserve(app, self.name).await? { self.create(app, self.name).await } else { Ok(Err(NameTaken(None))) }
+    }
+
+    /// Gateways draw different tags, so each choice of a name is a first-wins binding of the key. Only the logged outcome that the name
+    /// is another player's leads to the next choice. Every repeat therefore walks the same chain, and ends at the same account.
+    async fn create_tagged(&self, app: &AppState, region: &str) -> Result<Created, Problem> {
+        let mut names = LocalNames::new(app, self.name, region).await?;
+        for nth in 0..MAX_CHOICES {
+            let Some(name) = self.choose(app, &mut names, nth).await? else { break };
+            if let created @ Ok(_) = self.create(app, name).await? {
+                return Ok(created);
+            }
+        }
+        Ok(Err(NameTaken(None)))
+    }
+
+    /// The reserved name that is this key's `nth` choice.
+    async fn choose(&self, app: &AppState, names: &mut LocalNames<'_>, nth: u8) -> Result<Option<PlayerName>, Problem> {
+        let from = self.from.filter(|_| nth == 0);
+        let Some(key) = self.key else { return reserve_any(app, names, from).await };
+        let service = app.client()?.service();
+        let id = idempotency::for_name_choice(self.name, key, nth);
+
+        // The reservation of an interrupted attempt may have run out.
+        if let Some(Binding { player, .. }) = service.binding(id).await? {
+            return Ok(reserve(app, player).await?.then_some(player));
+        }
+
+        let Some(player) = reserve_any(app, names, from).await? else { return Ok(None) };
+        Ok(Some(service.bind(id, Binding { player, tag: 0 }).await?.player))
+    }
+
+    async fn create(&self, app: &AppState, name: PlayerName) -> Result<Created, Problem> {
+        let player = app.client()?.player(name.as_str())?;
+        let numbered =
+            self.key.map(|key| idempotency::for_key(name, key, &idempotency::fingerprint(&Command::Register)));
+        let registered = player.submit(Submission::from(Command::Register).numbered(numbered)).await?;
+
+        let Outcome::Registered { player: wallet, new } = registered.outcome else {
+            return Err(Problem::unexpected_answer());
+        };
+        Ok(if new { Ok((wallet, registered.receipt)) } else { Err(NameTaken(Some(registered.receipt))) })
+    }
+
+    async fn issue(
+        &self,
+        app: &AppState,
+        wallet: PlayerView,
+        receipt: Receipt,
+    ) -> Result<Result<Issued, NameTaken>, Problem> {
+        // A name can have an older generation from before a restore. A recent one has revoked this very registration, which is replayed.
+        let name = wallet.name;
+        let standing = app.auth.gate.standing(name);
+        if standing.generation / 1_000 + REPLAY_WINDOW_MS > now().0 {
+            return Ok(Err(NameTaken(Some(receipt))));
+        }
+
+        TokenError::check_standing(name, standing.generation, standing)?;
+        let holder = (name, credentials::account_after_write(app, name).await?, standing.generation);
+        Ok(Ok(credentials::sign(app, holder, (wallet, receipt), true, self.limit).await))
+    }
+}
+
+/// Reserves one of `names`, and charges `from` once.
+async fn reserve_any(
+    app: &AppState,
+    names: &mut LocalNames<'_>,
+    mut from: Option<ClientAddr>,
+) -> Result<Option<PlayerName>, Problem> {
+    while let Some(name) = names.next().await? {
+        charge_address(app, from.take())?;
+        if reserve(app, name).await? {
+            return Ok(Some(name));
+        }
+    }
+    Ok(None)
 }

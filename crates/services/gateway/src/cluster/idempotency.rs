@@ -1,17 +1,18 @@
 //! Maps idempotency keys and WebSocket clients to the cluster's client ids, and detects keys or numbers that are reused for another
 //! command.
 
+use super::key_places::KeyPlaces;
 use crate::protocol::problem::{Kind, Problem};
 use actions::{Binding, BindingId};
 use api_json::as_requested;
 use bytes::Bytes;
 use client::{Client, Error, Given, Reply};
 use foldhash::HashMap;
-use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 use tokio::time::timeout;
 use wire::{ClientId, Envelope, RequestNo, codec};
-use world::{Command, Deed, PlayerName};
+use world::{Bucket, Command, Deed, PlayerName};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 /// The request number and client id for an `Idempotency-Key`. The id depends on the command, so a reused key never returns the answer to
@@ -19,6 +20,42 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 pub fn for_key(player: PlayerName, key: &str, command: &[u8]) -> (RequestNo, Given) {
     let client = hash_parts(&[b"key", player.as_str().as_bytes(), key.as_bytes(), command]);
     (RequestNo(1), Given { client, floor: RequestNo(1) })
+}
+
+/// The id of the binding that holds the `nth` tagged name which a registration with this key has chosen.
+pub fn for_name_choice(base: PlayerName, key: &str, nth: u8) -> BindingId {
+    BindingId::Request(hash_parts(&[b"tag", base.as_bytes(), key.as_bytes(), &[nth]]).0)
+}
+
+/// Detects an `Idempotency-Key` that came with another command before, at any gateway.
+#[derive(Debug)]
+pub struct IdempotencyKeys {
+    recent: ReuseDetector,
+    places: Arc<KeyPlaces>,
+}
+
+impl IdempotencyKeys {
+    pub fn new(places: Arc<KeyPlaces>) -> Self {
+        Self { recent: ReuseDetector::default(), places }
+    }
+
+    /// Records the command for `key` in a first-wins binding. Fails if another command was first.
+    ///
+    /// The check only reports a client's mistake. So a command goes ahead without it if the binding's shard does not answer in time.
+    pub async fn claim(&self, client: &Client, player: PlayerName, key: &str, command: &[u8]) -> Result<(), Problem> {
+        let (name, command_hash) = key_use(player, key, command);
+        self.recent.record_all(&[(name, command_hash)]).map_err(|_| key_reused())?;
+
+        let binding = Binding { player, tag: xxh3_64(&command_hash.0.to_le_bytes()) };
+        for id in self.places.of(name.0, Bucket::of_player(client.seed(), &player), Instant::now()) {
+            if matches!(timeout(CLAIM_TIMEOUT, client.service().bind(id, binding)).await, Ok(Ok(first)) if first != binding)
+            {
+                self.recent.forget(name);
+                return Err(key_reused());
+            }
+        }
+        Ok(())
+    }
 }
 
 /// Remembers which command came with each recent key or request number on this node.
@@ -34,23 +71,6 @@ const GENERATION_SIZE: usize = 32_768;
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl ReuseDetector {
-    /// Records the command for `key`. Fails if the key came with another command before, at any node: a first-wins binding in the key's
-    /// bucket decides.
-    ///
-    /// The check only reports a client's mistake. So a command goes ahead without it if that shard does not answer in time.
-    pub async fn claim(&self, client: &Client, player: PlayerName, key: &str, command: &[u8]) -> Result<(), Problem> {
-        let (name, command_hash) = key_use(player, key, command);
-        self.record_all(&[(name, command_hash)]).map_err(|_| key_reused())?;
-        let binding = Binding { player, tag: xxh3_64(&command_hash.0.to_le_bytes()) };
-        match timeout(CLAIM_TIMEOUT, client.service().bind(BindingId::Request(name.0), binding)).await {
-            Ok(Ok(first)) if first != binding => {
-                self.forget(name);
-                Err(key_reused())
-            }
-            Ok(_) | Err(_) => Ok(()),
-        }
-    }
-
     /// Records the command for each number. Fails, and records nothing, if a number came with another command before.
     pub fn record_numbers(&self, client: ClientId, commands: &[(RequestNo, Command)]) -> Result<(), Problem> {
         let entry = |(number, command): &(RequestNo, Command)| {

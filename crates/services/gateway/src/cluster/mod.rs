@@ -6,6 +6,7 @@ pub mod birth_checks;
 pub mod commands;
 pub mod game_server_health;
 pub mod idempotency;
+pub mod key_places;
 pub mod link;
 pub mod peer_gateways;
 pub mod reads;

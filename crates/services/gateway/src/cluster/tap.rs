@@ -3,6 +3,7 @@
 use crate::cluster::access_watch::AccessWatchers;
 use crate::cluster::auditor::SharedAuditor;
 use crate::cluster::game_server_health::GameServerHealth;
+use crate::cluster::key_places::KeyPlaces;
 use crate::shares::Scarcity;
 use actions::{Actor, Note};
 use auth::Verified;
@@ -55,6 +56,7 @@ pub enum Unconfirmed {
 #[derive(Debug)]
 pub struct Tap {
     pub(crate) level: watch::Receiver<FeatureLevel>,
+    pub(crate) key_places: Arc<KeyPlaces>,
     pub(crate) recoveries: watch::Receiver<u32>,
     pub(crate) calls: mpsc::Receiver<NodeCall>,
     pub(crate) notes: mpsc::Receiver<OperatorNote>,
@@ -73,6 +75,7 @@ pub struct Tap {
 #[derive(Debug)]
 pub struct NodeTap {
     level: watch::Sender<FeatureLevel>,
+    key_places: Arc<KeyPlaces>,
     recoveries: watch::Sender<u32>,
     calls: mpsc::Sender<NodeCall>,
     notes: mpsc::Sender<OperatorNote>,
@@ -92,6 +95,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
     let auditor = Arc::new(SharedAuditor::new(drift_ppm));
     let game_server = Arc::<GameServerHealth>::default();
     let scarcity = Arc::<Scarcity>::default();
+    let key_places = Arc::<KeyPlaces>::default();
     let (level_tx, level) = watch::channel(FeatureLevel::FIRST);
     let (recoveries_tx, recoveries) = watch::channel(0);
     let (calls_tx, calls) = mpsc::channel(MAX_QUEUED_REQUESTS);
@@ -103,6 +107,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
     (
         Tap {
             level,
+            key_places: key_places.clone(),
             recoveries,
             calls,
             notes,
@@ -117,6 +122,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
         },
         NodeTap {
             level: level_tx,
+            key_places,
             recoveries: recoveries_tx,
             calls: calls_tx,
             notes: notes_tx,
@@ -211,6 +217,10 @@ impl NodeTap {
 
     /// Reports the cluster's feature level.
     pub fn set_level(&self, level: FeatureLevel) {
-        self.level.send_if_modified(|known| std::mem::replace(known, level) != level);
+        let before = *self.level.borrow();
+        if before != level {
+            self.key_places.handle_level(before, level, Instant::now());
+            self.level.send_replace(level);
+        }
     }
 }

@@ -53,7 +53,7 @@ pub async fn make(app: &AppState, call: &Call<'_>, key: Option<&str>) -> Result<
     let fingerprint = format!("call {} {}", call.name, call.arguments.0.as_str());
     let numbered = key.map(|key| idempotency::for_key(player, key, fingerprint.as_bytes()));
 
-    // The key's binding may be in another region, so it runs while the server thinks.
+    // The key is bound while the server thinks.
     let id = numbered.map_or_else(|| fastrand::u128(..), |(_, given)| given.client.0);
     let claim = async {
         let Some(key) = key else { return Ok(()) };

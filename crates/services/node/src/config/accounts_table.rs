@@ -19,6 +19,7 @@ const MAX_DELETION_WAIT_DAYS: u64 = 365;
 pub(super) struct AccountsTable {
     registration: Registration,
     registrations_per_hour: Option<u32>,
+    local_wallets: bool,
     token_days: Option<u32>,
     deletion_wait: Option<String>,
     providers: Vec<ProviderRow>,
@@ -84,6 +85,7 @@ impl AccountsTable {
         Ok(AccountSettings {
             is_registration_closed: self.registration == Registration::Closed,
             registrations_per_hour: self.registrations_per_hour.and_then(NonZeroU32::new),
+            has_local_wallets: self.local_wallets,
             token_lifetime: self.token_days.map(|days| Duration::from_hours(24 * u64::from(days))),
             deletion_wait: deletion_wait.map(Duration::from_millis),
             providers,

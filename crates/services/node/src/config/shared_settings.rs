@@ -40,6 +40,7 @@ impl SharedSettings {
         let AccountSettings {
             is_registration_closed,
             registrations_per_hour,
+            has_local_wallets,
             token_lifetime,
             deletion_wait,
             providers,
@@ -52,6 +53,7 @@ impl SharedSettings {
             ("game_server", optional(live.game_server.as_ref().map(|_| "set"))),
             ("registration", if *is_registration_closed { "closed" } else { "open" }.to_owned()),
             ("registrations_per_hour", optional(*registrations_per_hour)),
+            ("local_wallets", has_local_wallets.to_string()),
             ("token_days", optional(token_lifetime.map(|time| time.as_secs() / 86_400))),
             ("deletion_wait", optional(deletion_wait.map(|time| format!("{} s", time.as_secs())))),
             ("providers", set(providers.iter().map(|provider| &provider.name))),

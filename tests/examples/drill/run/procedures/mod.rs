@@ -61,6 +61,7 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "revoke", weight: 1, is_possible: Drill::has_spare_player, run: Drill::revoke },
     Procedure { name: "delete", weight: 2, is_possible: Drill::has_spare_player, run: Drill::delete },
     Procedure { name: "race first logins", weight: 4, is_possible: |_| true, run: Drill::race_first_logins },
+    Procedure { name: "repeat registrations", weight: 4, is_possible: |_| true, run: Drill::repeat_registrations },
     Procedure { name: "unlink a thief", weight: 4, is_possible: Drill::has_guest, run: Drill::unlink_thief },
     Procedure { name: "delete a guest", weight: 3, is_possible: Drill::has_guest, run: Drill::delete_guest },
     Procedure { name: "kill the history service", weight: 1, is_possible: |it| it.site.history().is_running(), run: |it| it.site.history_mut().kill() },

@@ -7,7 +7,7 @@ use super::responses::{CommonErrors, ServiceErrors, no_store};
 use crate::access::oidc::CodeGrant;
 use crate::access::tokens::{bearer, now};
 use crate::accounts::credentials::{self, Unlink};
-use crate::accounts::logins;
+use crate::accounts::{local_names, logins};
 use crate::config::Provider;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
@@ -59,6 +59,10 @@ pub struct Login {
     /// If the identity has no player yet: the name of a new one.
     #[schema(min_length = 1, max_length = 32, example = "scrat")]
     name: Option<String>,
+    /// The region for a new player's wallet. The name then gets a tag, as in `Anna.4821`, and may have at most 27 bytes. With
+    /// `local_wallets`, the default is the gateway's region, except for `external_id`.
+    #[schema(min_length = 1, max_length = 24)]
+    wallet_region: Option<String>,
     /// In place of `name`: the token of an existing player, whose farm gets this login.
     link: Option<String>,
     /// If the token in `link` expires: that player's recovery code.
@@ -88,7 +92,12 @@ pub async fn options(State(app): State<Arc<AppState>>) -> Response {
     let providers = startable.map(|provider| provider.name.clone()).collect();
     no_store(
         StatusCode::OK,
-        &api_json::LoginOptions::new(!accounts.is_registration_closed, providers, accounts.deletion_wait),
+        &api_json::LoginOptions::new(
+            !accounts.is_registration_closed,
+            providers,
+            accounts.deletion_wait,
+            accounts.has_local_wallets,
+        ),
     )
 }
 
@@ -135,14 +144,20 @@ pub async fn enter(
         nonce,
         redirect_uri,
         name,
+        wallet_region,
         link,
         recovery_code,
     } = body;
+    let wallet_region = wallet_region.or_else(|| local_names::default_region(&app).filter(|_| external_id.is_none()));
+    let register = |name| match wallet_region {
+        Some(region) => FirstLogin::RegisterIn { name, region },
+        None => FirstLogin::Register(name),
+    };
     let first = match (name, link) {
         (Some(_), Some(_)) => {
             return Err(Problem::bad_request("give `name` for a new player or `link` for an existing one, not both"));
         }
-        (name, link) => name.map(FirstLogin::Register).or(link.map(|token| FirstLogin::Link { token, recovery_code })),
+        (name, link) => name.map(register).or(link.map(|token| FirstLogin::Link { token, recovery_code })),
     };
     let (provider, (verified, id_token)) = match (external_id, provider_name, id_token, (code, verifier, redirect_uri))
     {
@@ -170,7 +185,7 @@ pub async fn enter(
     };
     let identity = logins::identity(&provider.name, &verified.issuer, &verified.subject);
     // A code works only once, so the next attempt needs the ID token.
-    let entered = logins::enter(&app, &identity, first, (Some(from), None)).await;
+    let entered = logins::enter(&app, &identity, first, Some(from), None).await;
     entered.and_then(|(answer, _)| respond(answer)).map_err(|problem| problem.with("id_token", id_token.into()))
 }
 

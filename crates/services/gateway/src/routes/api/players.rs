@@ -4,8 +4,8 @@ use super::extract::{Body, IdempotencyKey, PathParam, QueryParams, ReadParams, l
 use super::responses::{CommonErrors, no_store, refused};
 use super::session::ClientSession;
 use crate::access::tokens;
-use crate::accounts::registration::{self, NameTaken};
-use crate::accounts::{credentials, notes};
+use crate::accounts::registration::{NameTaken, Registration};
+use crate::accounts::{credentials, local_names, notes};
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
 use crate::shares::CallerId;
@@ -37,6 +37,11 @@ pub struct NewPlayer {
     /// quotes and other spaces are normalized first. It never changes, and must not look like another player's name.
     #[schema(min_length = 1, max_length = 32, example = "scrat")]
     name: String,
+    /// The region for a new player's wallet. The name then gets a tag, as in `Anna.4821`, and may have at most 27 bytes. With
+    /// `local_wallets`, the default is the gateway's region, except for an operator.
+    #[serde(default)]
+    #[schema(min_length = 1, max_length = 24)]
+    wallet_region: Option<String>,
     /// To play as an existing player on another device: the `recovery_code` that the first device received.
     #[serde(default)]
     #[schema(max_length = 64, example = "3F7K-0QXN-VJ2M-9T4C")]
@@ -61,6 +66,8 @@ pub struct PageParams {
 /// A name that is taken is refused, unless the caller can prove to be that player: with the same `Idempotency-Key` as the first time, for
 /// ten minutes, with the player's token, sent as for commands, or with the recovery code. The caller then gets a token again. So does an
 /// operator, for a player who has lost everything. A token that expires gets no recovery code, and only a token that expires no later.
+///
+/// Keep the name in the answer, which may have a tag. Such a registration is safe to repeat only with its `Idempotency-Key`.
 #[utoipa::path(
     post, path = "/v1/players", tag = "players", request_body = NewPlayer,
     params(("Idempotency-Key" = Option<String>, Header, pattern = "^[!-~]([ -~]{0,62}[!-~])?$", description = "1 to 64 printable ASCII characters, drawn at random: anyone who knows it gets the token")),
@@ -90,8 +97,16 @@ pub async fn enter(
     } else {
         let name = names::validate(&body.name).map_err(Problem::bad_request)?;
         let operator = caller.filter(|caller| caller.subject == Subject::LocalOperator);
-        let limits = operator.map_or((Some(from), None), |operator| (None, operator.expires));
-        registration::register(&app, name, key.as_deref(), limits).await?.map_err(|taken| (name, taken))
+        let registration = Registration {
+            name,
+            wallet_region: body
+                .wallet_region
+                .or_else(|| local_names::default_region(&app).filter(|_| operator.is_none())),
+            key: key.as_deref(),
+            from: operator.is_none().then_some(from),
+            limit: operator.and_then(|operator| operator.expires),
+        };
+        registration.carry_out(&app).await?.map_err(|taken| (name, taken))
     };
     Ok(match issued {
         Ok(issued) => no_store(StatusCode::CREATED, &api_json::Registered::from(issued)),
@@ -114,7 +129,11 @@ async fn existing_player(
             names::validate(&body.name).map_err(Problem::bad_request)?;
             return Err(Problem::new(
                 Kind::WrongRecoveryCode,
-                "nobody has this name here: enter without a recovery code",
+                if local_names::default_region(app).is_some() {
+                    "nobody has this name here: give the whole name, with its digits"
+                } else {
+                    "nobody has this name here: enter without a recovery code"
+                },
             ));
         };
         let Some(holder) = credentials::holder(app, player).await?.filter(|holder| app.auth.recovers(*holder, code))
@@ -125,11 +144,18 @@ async fn existing_player(
         return credentials::issue(app, holder, false, None).await.map(Some);
     }
     let Some(caller) = caller else { return Ok(None) };
+
+    // A program may have kept the name that it asked for. With the token, that name must not lead to a second account.
+    let would_tag = body.wallet_region.is_some() || local_names::default_region(app).is_some();
+    let is_called = |player: PlayerName| {
+        body.name.trim() == player.as_str() || would_tag && names::lacks_only_tag(&body.name, player)
+    };
     match caller.subject {
-        Subject::Player(player) if body.name.trim() == player.as_str() || find().await? == Some(player) => {
+        Subject::Player(player) if is_called(player) || find().await? == Some(player) => {
             credentials::renew(app, player, caller).await.map(Some)
         }
         Subject::Player(_) => Ok(None),
+        Subject::LocalOperator if body.wallet_region.is_some() => Ok(None),
         Subject::LocalOperator => {
             let Some(player) = find().await? else { return Ok(None) };
             let Some(holder) = credentials::holder(app, player).await? else { return Ok(None) };

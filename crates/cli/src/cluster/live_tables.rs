@@ -1,4 +1,4 @@
-//! `up --game-server`: writes the table `[game_server]` into the `live.toml` of every node and gateway.
+//! `up --game-server` and `--local-wallets`: writes their keys into the `live.toml` of every node and gateway.
 
 use super::files;
 use crate::output::Failure;
@@ -9,10 +9,19 @@ use std::path::Path;
 use toml::Table;
 
 const SECRET_VARIABLE: &str = "ICEFARM_GAME_SECRET";
-const KEY: &str = "game_server";
+
+/// Some keys of one table.
+pub struct LiveTable {
+    name: &'static str,
+    keys: Table,
+}
+
+pub fn local_wallets() -> LiveTable {
+    LiveTable { name: "accounts", keys: Table::from_iter([("local_wallets".to_owned(), true.into())]) }
+}
 
 /// The table for `url`, with the secret from the environment. An argument would show the secret to every user of the machine.
-pub fn table(url: &str) -> Result<Table, Failure> {
+pub fn game_server(url: &str) -> Result<LiveTable, Failure> {
     let secret = std::env::var(SECRET_VARIABLE).map_err(|_| {
         Failure::usage(format!("--game-server needs a secret in {SECRET_VARIABLE}"))
             .hint(format!("export {SECRET_VARIABLE}=whsec_$(openssl rand -base64 32)"))
@@ -20,11 +29,12 @@ pub fn table(url: &str) -> Result<Table, Failure> {
 
     let table = GameServerTable { url: url.to_owned(), secret: Some(secret.clone()), ..GameServerTable::default() };
     table.check(Path::new(".")).map_err(|why| Failure::usage(format!("--game-server and {SECRET_VARIABLE}: {why}")))?;
-    Ok(Table::from_iter([("url".to_owned(), table.url.into()), ("secret".to_owned(), secret.into())]))
+    let keys = Table::from_iter([("url".to_owned(), table.url.into()), ("secret".to_owned(), secret.into())]);
+    Ok(LiveTable { name: "game_server", keys })
 }
 
 /// Sets the keys of `table` in all folders of the cluster in `data`.
-pub fn install(data: &Path, table: &Table) -> Result<(), Failure> {
+pub fn install(data: &Path, table: &LiveTable) -> Result<(), Failure> {
     let nodes = files::node_dirs(data)?.into_iter().map(|node| node.to_string());
     for folder in nodes.chain(files::gateway_dirs(data)?.into_iter().map(|gateway| gateway.name)) {
         let path = data.join(folder).join("live.toml");
@@ -42,21 +52,21 @@ pub fn install(data: &Path, table: &Table) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The file keeps its comments, unless it names another server or secret.
-fn with_table(text: &str, table: &Table) -> Result<String, toml::de::Error> {
+/// The file keeps its comments, unless a table that it already has must change.
+fn with_table(text: &str, LiveTable { name, keys }: &LiveTable) -> Result<String, toml::de::Error> {
     let mut live: Table = text.parse()?;
-    let Some(known) = live.get_mut(KEY).and_then(toml::Value::as_table_mut) else {
-        return Ok(format!("{text}\n[{KEY}]\n{table}"));
+    let Some(known) = live.get_mut(*name).and_then(toml::Value::as_table_mut) else {
+        return Ok(format!("{text}\n[{name}]\n{keys}"));
     };
 
     let before = known.clone();
-    known.extend(table.clone());
+    known.extend(keys.clone());
     Ok(if *known == before { text.to_owned() } else { live.to_string() })
 }
 
 #[test]
 fn other_settings_survive() {
-    let table = |url: &str| Table::from_iter([("url".to_owned(), url.into())]);
+    let table = |url: &str| LiveTable { name: "game_server", keys: Table::from_iter([("url".to_owned(), url.into())]) };
     let first = with_table("# mine\nlog = 'debug'", &table("a")).unwrap() + "timeout_ms = 5\n";
     assert!(first.starts_with("# mine\n"));
     assert_eq!(with_table(&first, &table("a")).unwrap(), first);
