@@ -4,6 +4,7 @@
 //! call without and with an `Idempotency-Key`.
 
 use crate::bench::args::Common;
+use crate::bench::game_server::GameServer;
 use clap::{Args, value_parser};
 use client::Profile;
 use generator::cluster::{Cluster, Shape};
@@ -15,14 +16,11 @@ use generator::{Failure, say};
 use serde::Serialize;
 use std::fmt;
 use std::time::Duration;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
 use tokio::time::Instant;
 
 const COLLECTION: &str =
     "[[collections]]\nname = 'pack'\non = 'player'\nread = 'owner'\nwrite = 'service'\nmax_bytes = 64\n\n[rules]\n";
 const DOCUMENTS: &str = r#""documents":{"pack":{"value":{"fertiliser":3}}}"#;
-const SECRET: &str = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
 /// The nodes read their settings within this time.
 const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -43,13 +41,11 @@ pub async fn bench(args: &CallsArgs) -> Result<(), Failure> {
     let shape =
         Shape { shards: args.shards, world_edit: Some(("[rules]\n", COLLECTION.to_owned())), ..Shape::default() };
     let (cluster, client, _) = Cluster::launch(args.common.data.clone(), shape).await?;
-    let listener = TcpListener::bind("127.0.0.1:0").await?;
-    let server = listener.local_addr()?.to_string();
-    let serving = tokio::spawn(serve(listener));
-    cluster.reload(&format!("[game_server]\nurl = 'http://{server}/'\nsecret = '{SECRET}'\n"))?;
+    let server = GameServer::start(DOCUMENTS).await?;
+    cluster.reload(&server.table())?;
 
     let gateway = cluster.node_gateways(&client).await?.swap_remove(0).http;
-    let mut connections = [Connection::open(&server).await?, Connection::open(&gateway).await?];
+    let mut connections = [Connection::open(&server.address().to_string()).await?, Connection::open(&gateway).await?];
     let registered = connections[1].send(&Request::register("scrat".parse()?)).await?;
     let player = token_in(&registered.body).ok_or("a registration has no token")?;
     let operator = Profile::load(&cluster.profile_file())?.token.to_hex();
@@ -73,34 +69,10 @@ pub async fn bench(args: &CallsArgs) -> Result<(), Failure> {
             }
         }
     }
-    serving.abort();
     cluster.discard(client).await?;
 
     let report = Report::new(&times);
     say!("{}", if args.common.json { serde_json::to_string(&report)? } else { report.to_string() });
-    Ok(())
-}
-
-/// A game server that answers every request at once, with the same change.
-async fn serve(listener: TcpListener) {
-    while let Ok((stream, _)) = listener.accept().await {
-        tokio::spawn(answer(stream));
-    }
-}
-
-async fn answer(mut stream: TcpStream) -> std::io::Result<()> {
-    let body = format!(r#"{{"result":true,"change":{{{DOCUMENTS}}}}}"#);
-    let response = format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{body}", body.len());
-    stream.set_nodelay(true)?;
-
-    // Requests come one at a time, and each ends with its JSON object.
-    let mut request = Vec::new();
-    while stream.read_buf(&mut request).await? > 0 {
-        if request.ends_with(b"}") {
-            request.clear();
-            stream.write_all(response.as_bytes()).await?;
-        }
-    }
     Ok(())
 }
 

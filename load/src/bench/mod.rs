@@ -29,6 +29,7 @@
 //! | `paths` | the hot pure paths alone: nanoseconds, and instructions for CI |
 //! | `floors` | baselines that no system can beat on this machine |
 //! | `open_loop` | (claims at a fixed rate, as background load) |
+//! | `game_server` | (a game server with one answer) |
 //! | `deployment` | (nine nodes for players in three regions) |
 //! | `packets` | (the traffic at a cluster's ports) |
 //! | `follower` | (a process of the history service or the archiver) |
@@ -48,6 +49,7 @@ pub mod failover;
 pub mod fanout;
 pub mod floors;
 mod follower;
+mod game_server;
 pub mod gateway;
 pub mod growth;
 pub mod memory;

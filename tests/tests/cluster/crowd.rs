@@ -139,11 +139,22 @@ fn a_killed_gateways_players_move_and_their_commands_take_effect_once() {
 fn players_farm_through_a_cut_and_get_their_acorns_after_it() {
     let place = Cluster::prepare_exclusive("crowd-cut", SMALL);
     let size = "--players 4 --shards 8 --seconds 1";
-    let report = load(&format!("bench-regions --json --cut TO {size} --data {}", place.data().display()));
+    let report = load(&format!("bench-regions --json --cut TO --far-wallets {size} --data {}", place.data().display()));
 
     for count in [&report["wallets_abroad"], &report["reconnected"]["commands"], &report["outstanding"]] {
         assert!(count.as_u64() > Some(0), "{report}");
     }
+}
+
+#[test]
+#[ignore = "takes a long time"]
+fn players_with_local_wallets_build_deliver_and_trade_in_a_region_that_is_cut_off() {
+    let place = Cluster::prepare_exclusive("crowd-local", SMALL);
+    let size = "--players 6 --shards 8 --seconds 1";
+    let report = load(&format!("bench-regions --json --cut TO {size} --data {}", place.data().display()));
+
+    assert_eq!(report["wallets_abroad"], 0, "{report}");
+    assert_eq!(report["spent"]["delivery"]["commands"], 6, "{report}");
 }
 
 mod extended {

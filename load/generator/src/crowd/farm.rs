@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use world::{FieldId, Verb};
 
 /// The price of a field. One harvest pays for it.
-const PRICE: u64 = 1;
+pub const PRICE: u64 = 1;
 /// What a fence costs in both shipped worlds.
 pub const FENCE_COST: u64 = 10;
 /// A farm stops growing at this size.
@@ -138,9 +138,21 @@ impl Farm {
 
     /// Buys what a neighbour offers.
     pub fn buy(&self) -> Option<Order> {
-        let (field, known) = self.fields.iter().find(|(_, known)| known.is_offered && known.neighbour.is_some())?;
-        (self.size() < MOST_FIELDS)
-            .then(|| self.order(Verb::Buy, *field, json!({ "at_most": PRICE, "version": known.version })))
+        let (field, _) = self.fields.iter().find(|(_, known)| known.is_offered && known.neighbour.is_some())?;
+        (self.size() < MOST_FIELDS).then(|| self.purchase_of(*field))
+    }
+
+    pub fn purchase_of(&self, field: FieldId) -> Order {
+        self.order(Verb::Buy, field, json!({ "at_most": PRICE, "version": self.version(field) }))
+    }
+
+    /// One of the player's fields that has no crop, and is not for sale.
+    pub fn fallow(&self) -> Option<FieldId> {
+        self.kept().find(|(_, known)| known.ripe_ms.is_none()).map(|(field, _)| field)
+    }
+
+    pub fn owns(&self, field: FieldId) -> bool {
+        self.fields.get(&field).is_some_and(|known| known.is_own)
     }
 
     /// A trade with a neighbour, if both have a field for sale.

@@ -103,7 +103,7 @@ impl Fetch {
             Self::RecoveryCode => Some((1, json!({ "name": name.as_str() }))),
             Self::Swap(Swap { with, give, want }, key) => {
                 // An offer to a player who is offline must not stay until the next run.
-                let with = crowd.name(with);
+                let with = crowd.identity(with).name;
                 Some((
                     key,
                     json!({ "with": with.as_str(), "give": goods(give), "want": goods(want), "for_ms": 60_000 }),

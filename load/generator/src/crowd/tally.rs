@@ -15,6 +15,13 @@ pub enum Wait {
     /// The answer to a command that needs no wallet, and to one that does.
     Farming,
     Paid,
+    /// The answer to a purchase from a neighbour.
+    Purchase,
+    /// The answers over HTTP, each with an `Idempotency-Key`: to a command on a field, a call, accepting a trade, and delivering an order.
+    KeyedCommand,
+    Call,
+    Trade,
+    Delivery,
     /// A harvest's acorns.
     Wallet,
     /// A neighbour's change, from its command.

@@ -8,7 +8,7 @@ use super::view::{DISTRICT_LEVEL, View, WORLD_LEVEL};
 use super::village::plot;
 use super::{Crowd, Layout, StepError};
 use crate::profile::ActionKind;
-use crate::protocol::player::{Answer, token_in};
+use crate::protocol::player::{Answer, credentials_in};
 use crate::protocol::sites;
 use std::rc::Rc;
 use std::time::Duration;
@@ -147,7 +147,11 @@ impl Visitor {
         }
         if is_done {
             self.crowd.steps().end(self.number, false);
-            let wait = if matches!(verb, Verb::Build | Verb::Buy) { Wait::Paid } else { Wait::Farming };
+            let wait = match verb {
+                Verb::Build => Wait::Paid,
+                Verb::Buy => Wait::Purchase,
+                _ => Wait::Farming,
+            };
             self.crowd.note_wait(self.number, wait, due);
             self.page.expect("the player's own change", |page| page.farm().version(field) > version).await?;
             self.crowd.ledger.borrow_mut().note_seen(field, changes, self.farm().version(field));
@@ -226,8 +230,9 @@ impl Visitor {
         // The dialog that asks for a name reads the logins again.
         self.page.fetch(Fetch::Logins).await?;
         let body = self.page.fetch(Fetch::Register).await?;
-        let token = token_in(&body);
-        who.token = Some(token.ok_or_else(|| StepError("a registration has no token".to_owned()))?);
+        let (name, token) = credentials_in(&body).ok_or_else(|| StepError("a registration has no token".to_owned()))?;
+        who.name = name;
+        who.token = Some(token);
         self.crowd.remember(who);
         self.page.sign_in(who).await?;
         self.page.fetch(Fetch::RecoveryCode).await?;

@@ -5,7 +5,7 @@ use crate::population::rng::mix;
 use crate::profile::GreedyProfile;
 use crate::protocol::dialer::Dialer;
 use crate::protocol::http::{Connection, Request, Response};
-use crate::protocol::player::{FieldCommand, Player, token_in};
+use crate::protocol::player::{FieldCommand, Player, credentials_in};
 use crate::protocol::socket::{self, Message};
 use client::{Client, Options, Profile};
 use futures_util::SinkExt;
@@ -174,7 +174,7 @@ impl Clients {
     async fn register(&self, http: &mut Http<'_>) -> Result<(PlayerName, String), Failure> {
         let name = format!("greedy{}", self.next()).parse()?;
         let response = served(http.send(&Request::register(name)).await?)?;
-        Ok((name, token_in(&response.body).ok_or_else(|| response.to_string())?))
+        Ok(credentials_in(&response.body).ok_or_else(|| response.to_string())?)
     }
 
     async fn connect(&self, token: &str) -> Result<Client, Failure> {

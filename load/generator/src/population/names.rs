@@ -44,6 +44,8 @@ impl Names {
     /// The number of the player with this name; `None` if it is not a player of this run.
     pub fn player(&self, name: &PlayerName) -> Option<u32> {
         let (tag, number) = name.as_str().split_once(DASH)?;
+        // A world with `local_wallets` appends digits of its own.
+        let number = number.split_once('.').map_or(number, |(number, _)| number);
         (tag == self.tag).then(|| number.trim_end_matches(PAD).parse().ok())?
     }
 }
@@ -63,6 +65,7 @@ mod tests {
             }
             assert_eq!([0, 7].map(|part| names.player(&names.marker(part))), [None; 2]);
         }
+        assert_eq!(Names::new(7, 0).player(&"p7-12.4821".parse().unwrap()), Some(12));
         let others = Names::new(8, 0);
         assert_eq!(others.player(&Names::new(7, 0).of(1)), None);
         assert_eq!(others.player(&PlayerName::new("scrat").unwrap()), None);

@@ -5,7 +5,7 @@ use super::socket::Message;
 use serde::Deserialize;
 use serde_json::Value;
 use std::hash::{BuildHasher, RandomState};
-use world::{FieldId, Rect, Verb};
+use world::{FieldId, PlayerName, Rect, Verb};
 
 /// A command about a field, in the gateway's terms.
 #[derive(Clone, Copy, Debug)]
@@ -100,11 +100,22 @@ pub struct Answer {
 
 /// The token in the answer to a registration.
 pub fn token_in(body: &[u8]) -> Option<String> {
+    credentials_in(body).map(|(_, token)| token)
+}
+
+/// The same with the player's name, which may have got a tag.
+pub fn credentials_in(body: &[u8]) -> Option<(PlayerName, String)> {
+    #[derive(Deserialize)]
+    struct Named {
+        name: PlayerName,
+    }
     #[derive(Deserialize)]
     struct Registered {
+        player: Named,
         token: String,
     }
-    serde_json::from_slice(body).ok().map(|Registered { token }| token)
+
+    serde_json::from_slice(body).ok().map(|Registered { player, token }| (player.name, token))
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! `--at-once`: measures the empty cluster, then the farming, and then the looks, on a new cluster for each variant.
+//! `--at-once`: measures the empty cluster, the farming, the looks, and then deals between neighbours, on a new cluster for each variant.
 
 use super::report::{Report, Run, Waited};
 use super::stage::{REGIONS, Stage};
@@ -7,6 +7,7 @@ use crate::bench::args::RegionsArgs;
 use crate::bench::deployment::{Variant, regions};
 use crate::bench::program::Program;
 use clap::ValueEnum;
+use futures_util::TryFutureExt;
 use futures_util::future::try_join_all;
 use generator::crowd::StepError;
 use generator::crowd::onlooker::Onlooker;
@@ -14,6 +15,7 @@ use generator::crowd::settler::{Round, Settler};
 use generator::crowd::tally::{Tally, Wait};
 use generator::{Failure, say};
 use harness::procfs::machine_cpu_seconds;
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -21,6 +23,7 @@ use world::FieldId;
 
 /// The looks at each town through the gateway that watches it. Another gateway gets one, because it then watches the town itself.
 const REPEATED_LOOKS: u32 = 4;
+const DEALINGS: [Wait; 4] = [Wait::Purchase, Wait::KeyedCommand, Wait::Call, Wait::Trade];
 const LOOK_PAUSE: Duration = Duration::from_millis(50);
 
 /// Measures the variants, and prints them side by side.
@@ -51,6 +54,7 @@ async fn measure(stage: &Stage, variant: Variant, time: Duration) -> Result<Run,
     let homes = settlers.iter().flat_map(|settler| FieldId::new(settler.who().home.0, settler.who().home.1));
     let towns: Vec<_> = homes.map(|home| (home.chunk(), home)).collect::<BTreeMap<_, _>>().into_values().collect();
 
+    let is_farming = Cell::new(true);
     let observe = async {
         sleep(time / 4).await;
         stage.crowd.take_tally();
@@ -61,9 +65,11 @@ async fn measure(stage: &Stage, variant: Variant, time: Duration) -> Result<Run,
 
         eprintln!("{}: every region watches {} towns", variant.name(), towns.len());
         look_around(stage, &towns, time, &mut tally).await?;
-        Ok(Run {
+        is_farming.set(false);
+        Ok::<_, Failure>(Run {
             variant,
             players: stage.players,
+            local_wallets: stage.has_local_wallets,
             towns: towns.len(),
             layout: stage.crowd.layout(),
             polls: stage.crowd.polls(),
@@ -73,16 +79,23 @@ async fn measure(stage: &Stage, variant: Variant, time: Duration) -> Result<Run,
             errors: tally.errors,
         })
     };
-    tokio::select! {
-        run = observe => run,
-        Err(error) = try_join_all(settlers.iter_mut().map(farm)) => Err(error.into()),
-    }
+    let farming = try_join_all(settlers.iter_mut().map(|settler| farm(settler, &is_farming)));
+    let (mut run, _) = tokio::try_join!(observe, farming.err_into())?;
+
+    // A page is not read while its player waits for the neighbour, so this phase has no valid times of pushes.
+    eprintln!("{}: neighbours buy and trade", variant.name());
+    stage.deal(&mut settlers).await?;
+    let waits = stage.crowd.take_tally().waits;
+    let dealings = waits.iter().filter(|((what, _), _)| DEALINGS.contains(what));
+    run.waits.extend(dealings.map(|((what, region), times)| Waited::new(*what, region, times)));
+    Ok(run)
 }
 
-async fn farm(settler: &mut Settler) -> Result<(), StepError> {
-    loop {
+async fn farm(settler: &mut Settler, is_farming: &Cell<bool>) -> Result<(), StepError> {
+    while is_farming.get() {
         settler.play(Round::LandAndWallet).await?;
     }
+    Ok(())
 }
 
 /// Has one gateway of each region watch all towns for this time, and then measures looks at them.

@@ -1,5 +1,6 @@
-//! `--cut`: all players go on farming while a region is cut off, and every acorn arrives after the heal.
+//! `--cut`: all players go on while a region is cut off, and every acorn is accounted for after the heal.
 
+use super::report::title;
 use super::stage::Stage;
 use crate::bench::args::RegionsArgs;
 use crate::bench::deployment::{Variant, regions};
@@ -12,12 +13,18 @@ use generator::crowd::tally::{Tally, Wait};
 use generator::verify::check_wallets;
 use generator::{Failure, Missed, Usage, WrongAnswer, say};
 use serde::Serialize;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::{Duration, Instant};
 
+/// What the first order of the shipped world asks for.
+const ORDERED_HARVESTS: u32 = 4;
+/// What the region's players must have done during the cut, if their wallets are local.
+const SPENDING: [Wait; 6] = [Wait::Paid, Wait::Delivery, Wait::Call, Wait::KeyedCommand, Wait::Purchase, Wait::Trade];
+
 /// The answered commands of the region's players.
-#[derive(Debug, Serialize)]
-struct Farmed {
+#[derive(Debug, Default, Serialize)]
+struct Answered {
     commands: u64,
     p50_ms: f64,
     p99_ms: f64,
@@ -65,29 +72,34 @@ async fn play(args: &RegionsArgs, stage: &Stage, region: &str) -> Result<(), Fai
     let (cut, time) = (Instant::now(), Duration::from_secs(args.players.seconds));
     tell(format!("{region} is cut off"));
     stage.crowd.take_tally();
-    all_farm(&mut settlers, region, async |settler| {
+    all_play(&mut settlers, region, async |settler| {
         while cut.elapsed() < time {
             settler.play(Round::Land).await?;
         }
         Ok(())
     })
     .await?;
-    let stayed = Farmed::new(stage.crowd.take_tally(), region);
+    let stayed = Answered::new(&stage.crowd.take_tally(), Wait::Farming, region);
     tell(format!("  all its players claim, plant and harvest for {} s: {stayed}", cut.elapsed().as_secs()));
 
-    all_farm(&mut settlers, region, async |settler| {
+    all_play(&mut settlers, region, async |settler| {
         if settler.region() == region && settler.who().number % 2 == 0 {
             settler.reconnect(&stage.spare).await?;
         }
         settler.play(Round::Land).await
     })
     .await?;
-    let reconnected = Farmed::new(stage.spare.take_tally(), region);
+    let reconnected = Answered::new(&stage.spare.take_tally(), Wait::Farming, region);
     tell(format!("  half of them take their token to another gateway, see their land, and go on: {reconnected}"));
     let (outstanding, harvested) = (wallets(stage, &settlers, region).await?.outstanding, total(&settlers) - before);
     tell(format!(
         "  the other regions farm too; {outstanding} of all {harvested} harvested acorns wait to cross the cut"
     ));
+
+    let spent = if stage.has_local_wallets { spend(stage, &mut settlers, region).await? } else { BTreeMap::new() };
+    for (what, answered) in &spent {
+        tell(format!("  {} in {region}: {answered}", title(*what)));
+    }
 
     cluster.run(&["wan", "heal"])?;
     let (cut_s, healed) = (cut.elapsed().as_secs_f64(), Instant::now());
@@ -106,14 +118,39 @@ async fn play(args: &RegionsArgs, stage: &Stage, region: &str) -> Result<(), Fai
         let report = serde_json::json!({
             "cut": region, "cut_s": cut_s, "players": stage.players, "wallets_abroad": abroad, "stayed": stayed,
             "reconnected": reconnected, "harvested": harvested, "outstanding": outstanding, "arrived_s": arrived_s,
+            "spent": spent,
         });
         say!("{report}");
     }
     Ok(())
 }
 
+/// All players build, deliver an order, and deal with a neighbour. Their pages must show the right balance before the heal.
+async fn spend(stage: &Stage, settlers: &mut [Settler], region: &str) -> Result<BTreeMap<Wait, Answered>, Missed> {
+    all_play(settlers, region, async |settler| {
+        settler.play(Round::LandAndWallet).await?;
+        while settler.harvests() < ORDERED_HARVESTS {
+            settler.play(Round::LandAndWallet).await?;
+        }
+        settler.deliver().await
+    })
+    .await?;
+    stage.deal(settlers).await.map_err(|error| Missed(format!("neighbours cannot deal: {error}")))?;
+    all_play(settlers, region, Settler::see_balance).await?;
+
+    let mut tally = stage.crowd.take_tally();
+    for (key, times) in stage.spare.take_tally().waits {
+        tally.waits.entry(key).or_default().add(times.histogram());
+    }
+    let answered = |what| match Answered::new(&tally, what, region) {
+        Answered { commands: 0, .. } => Err(Missed(format!("{}: none in {region}; try more --players", title(what)))),
+        answered => Ok((what, answered)),
+    };
+    SPENDING.into_iter().map(answered).collect()
+}
+
 /// Fails unless every player gets through its `work`.
-async fn all_farm(
+async fn all_play(
     settlers: &mut [Settler],
     region: &str,
     work: impl AsyncFn(&mut Settler) -> Result<(), StepError>,
@@ -125,7 +162,7 @@ async fn all_farm(
 
     let inside = failed().filter(|(settler, _)| settler.region() == region).count();
     Err(Missed(format!(
-        "{inside} players in {region} and {} elsewhere cannot farm: {error}",
+        "{inside} players in {region} and {} elsewhere cannot play: {error}",
         failed().count() - inside
     )))
 }
@@ -141,14 +178,14 @@ async fn wallets(stage: &Stage, settlers: &[Settler], region: &str) -> Result<Wa
     Ok(wallets)
 }
 
-impl Farmed {
-    fn new(mut tally: Tally, region: &str) -> Self {
-        let times = tally.waits.remove(&(Wait::Farming, region.to_owned())).unwrap_or_default();
+impl Answered {
+    fn new(tally: &Tally, what: Wait, region: &str) -> Self {
+        let Some(times) = tally.waits.get(&(what, region.to_owned())) else { return Self::default() };
         Self { commands: times.histogram().len(), p50_ms: times.ms(0.5), p99_ms: times.ms(0.99) }
     }
 }
 
-impl fmt::Display for Farmed {
+impl fmt::Display for Answered {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} commands, p50 {:.1} ms, p99 {:.1} ms", self.commands, self.p50_ms, self.p99_ms)
     }

@@ -6,7 +6,7 @@
 //! | `at_once` | the measurement of each variant |
 //! | `traffic` | the bytes between regions |
 //! | `report` | the variants side by side, and the thresholds |
-//! | `cut` | farming in a region that is cut off |
+//! | `cut` | playing in a region that is cut off |
 
 pub mod at_once;
 pub mod cut;
@@ -25,7 +25,7 @@ pub struct PlayersArgs {
     /// All regions play at once: what their players wait for, and the bytes between regions
     #[arg(long, group = "through_gateways")]
     pub at_once: bool,
-    /// Cut this region off while its players farm, heal it, and check every wallet
+    /// Cut this region off while its players farm, build and trade, heal it, and check every wallet
     #[arg(long, value_name = "REGION", group = "through_gateways")]
     pub cut: Option<String>,
     /// The variants [default: all with --at-once, zone with --cut]
@@ -37,6 +37,9 @@ pub struct PlayersArgs {
     /// The `icefarm` of the other variants, instead of this tree's
     #[arg(long, value_name = "PROGRAM", requires = "through_gateways")]
     program: Option<PathBuf>,
+    /// Register the players without `local_wallets`, as with --program; with --cut, they then only farm
+    #[arg(long, requires = "through_gateways")]
+    far_wallets: bool,
     /// Players in each region
     #[arg(long, value_name = "N", default_value_t = 24, requires = "through_gateways", value_parser = value_parser!(u32).range(2..=1_000))]
     players: u32,

@@ -1,4 +1,4 @@
-//! The variants side by side, and their medians beside the thresholds.
+//! The variants side by side, and their latencies beside the thresholds.
 
 use super::traffic::Traffic;
 use crate::bench::crowd::list;
@@ -17,11 +17,15 @@ use std::fmt;
 /// The aim for whatever stays within its region.
 const LOCAL_AIM_MS: f64 = 5.0;
 const LOOKS: [Wait; 4] = [Wait::Look, Wait::LookOtherGateway, Wait::LookAbroad, Wait::LookAbroadOtherGateway];
+/// What stays within its region if the wallets are local: answers, and pushes.
+const SPENDING: [Wait; 4] = [Wait::Paid, Wait::Purchase, Wait::KeyedCommand, Wait::Call];
+const PUSHES: [Wait; 2] = [Wait::Wallet, Wait::Neighbour];
 
 #[derive(Debug, Serialize)]
 pub struct Run {
     pub variant: Variant,
     pub players: u32,
+    pub local_wallets: bool,
     pub towns: usize,
     pub layout: Layout,
     pub polls: bool,
@@ -59,6 +63,9 @@ struct Threshold {
     region: String,
     /// `None` without samples, which misses both limits.
     p50_ms: Option<f64>,
+    /// If it is present, the limits apply to it instead.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    p99_ms: Option<f64>,
     must: Limit,
     aim: Limit,
 }
@@ -70,25 +77,31 @@ struct Limit {
 }
 
 /// Only the variants with homes have thresholds. They follow from the round trip to the nearest other region.
-fn thresholds(variant: Variant, waits: &[Waited], regions: &Regions) -> Vec<Threshold> {
+fn thresholds(variant: Variant, local_wallets: bool, waits: &[Waited], regions: &Regions) -> Vec<Threshold> {
     let mut all = Vec::new();
-    for what in [Wait::Farming].into_iter().chain(LOOKS) {
+    let of_wallets = SPENDING.into_iter().chain(PUSHES).filter(|_| local_wallets && variant == Variant::Zone);
+    for what in [Wait::Farming].into_iter().chain(of_wallets).chain(LOOKS) {
         for (region, _) in regions.iter() {
             let others = regions.iter().filter(|(other, _)| *other != region);
             let rtt = others.flat_map(|(other, _)| regions.rtt_ms(region, other)).fold(f64::INFINITY, f64::min);
             let (must, aim) = match (variant, what) {
                 (Variant::Baseline | Variant::Virginia, _) => continue,
                 (Variant::Region, Wait::Farming) => (1.25 * rtt, 1.05 * rtt),
+                _ if SPENDING.contains(&what) => (rtt / 4.0, rtt / 10.0),
+                _ if PUSHES.contains(&what) => (rtt, 0.4 * rtt),
                 (Variant::Zone | Variant::Region, _) => (rtt / 4.0, LOCAL_AIM_MS),
             };
 
-            let p50_ms = find(waits, what, region.as_str()).map(|waited| waited.p50_ms);
-            let limit = |ms| Limit { ms, met: p50_ms.is_some_and(|p50| p50 <= ms) };
+            let waited = find(waits, what, region.as_str());
+            let p50_ms = waited.map(|waited| waited.p50_ms);
+            let p99_ms = waited.filter(|_| PUSHES.contains(&what)).map(|waited| waited.p99_ms);
+            let limit = |ms| Limit { ms, met: p99_ms.or(p50_ms).is_some_and(|measured| measured <= ms) };
             all.push(Threshold {
                 variant,
                 what,
                 region: region.to_string(),
                 p50_ms,
+                p99_ms,
                 must: limit(must),
                 aim: limit(aim),
             });
@@ -105,14 +118,20 @@ pub struct Report {
 
 impl Report {
     pub fn new(runs: Vec<Run>, regions: &Regions) -> Self {
-        Self { thresholds: runs.iter().flat_map(|run| thresholds(run.variant, &run.waits, regions)).collect(), runs }
+        Self {
+            thresholds: runs
+                .iter()
+                .flat_map(|run| thresholds(run.variant, run.local_wallets, &run.waits, regions))
+                .collect(),
+            runs,
+        }
     }
 
-    /// Fails if a median is above what it must be.
+    /// Fails if a latency is above what it must be.
     pub fn verdict(&self) -> Result<(), Failure> {
         match self.thresholds.iter().filter(|threshold| !threshold.must.met).count() {
             0 => Ok(()),
-            missed => Err(Missed(format!("{missed} of {} medians miss their must", self.thresholds.len())).into()),
+            missed => Err(Missed(format!("{missed} of {} latencies miss their must", self.thresholds.len())).into()),
         }
     }
 }
@@ -147,11 +166,11 @@ impl fmt::Display for Report {
         row("errors", "", &|run| list(&run.errors));
         write!(f, "{table}")?;
 
-        let mut table = Table::new(["survive", "median in ms", "from", "p50", "must", "aim"]);
-        for Threshold { variant, what, region, p50_ms, must, aim } in &self.thresholds {
-            let p50 = p50_ms.map_or_else(|| "-".to_owned(), |p50| format!("{p50:.1}"));
-            table
-                .row(variant.name(), [title(*what).to_owned(), region.clone(), p50, must.to_string(), aim.to_string()]);
+        let mut table = Table::new(["survive", "in ms", "from", "measured", "must", "aim"]);
+        for Threshold { variant, what, region, p50_ms, p99_ms, must, aim } in &self.thresholds {
+            let what = format!("{}, {}", title(*what), if PUSHES.contains(what) { "p99" } else { "p50" });
+            let measured = p99_ms.or(*p50_ms).map_or_else(|| "-".to_owned(), |ms| format!("{ms:.1}"));
+            table.row(variant.name(), [what, region.clone(), measured, must.to_string(), aim.to_string()]);
         }
         if self.thresholds.is_empty() { Ok(()) } else { write!(f, "\n{table}") }
     }
@@ -163,10 +182,15 @@ impl fmt::Display for Limit {
     }
 }
 
-fn title(what: Wait) -> &'static str {
+pub fn title(what: Wait) -> &'static str {
     match what {
         Wait::Farming => "claim, plant, harvest",
         Wait::Paid => "paid command",
+        Wait::Purchase => "purchase from a neighbour",
+        Wait::KeyedCommand => "HTTP command with a key",
+        Wait::Call => "call",
+        Wait::Trade => "accepting a trade",
+        Wait::Delivery => "delivering an order",
         Wait::Wallet => "harvest to wallet",
         Wait::Neighbour => "neighbour's change",
         Wait::Look => "look",
@@ -187,11 +211,19 @@ mod tests {
         let farming = |variant, p50_ms| {
             let waited =
                 |region: &str| Waited { what: Wait::Farming, region: region.into(), count: 1, p50_ms, p99_ms: 0.0 };
-            let all = thresholds(variant, &["IR", "TO"].map(waited), &regions().unwrap());
+            let all = thresholds(variant, false, &["IR", "TO"].map(waited), &regions().unwrap());
             all.iter().take(3).map(|threshold| (threshold.must.met, threshold.aim.met)).collect::<Vec<_>>()
         };
         assert_eq!(farming(Variant::Zone, 30.0), [(false, false), (true, false), (false, false)]);
         assert_eq!(farming(Variant::Region, 120.0), [(true, false), (true, true), (false, false)]);
         assert_eq!(farming(Variant::Virginia, 1.0), []);
+    }
+
+    #[test]
+    fn with_local_wallets_an_answer_is_judged_by_its_median_and_a_push_by_its_p99() {
+        let waited = |what| Waited { what, region: "IR".into(), count: 1, p50_ms: 5.0, p99_ms: 250.0 };
+        let all = thresholds(Variant::Zone, true, &[Wait::Paid, Wait::Neighbour].map(waited), &regions().unwrap());
+        let met: Vec<Wait> = all.iter().filter(|it| it.must.met).map(|it| it.what).collect();
+        assert_eq!(met, [Wait::Paid]);
     }
 }

@@ -1,4 +1,12 @@
 //! A player who farms in rounds, for the benchmarks of regions. It waits for each answer, so its latencies count from when it sends.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | `dealings` | purchases, trades, calls and orders |
+
+mod dealings;
+
+pub use dealings::{CALL_PRICE, neighbours};
 
 use super::farm::FENCE_COST;
 use super::fetch::Identity;
@@ -23,6 +31,7 @@ pub enum Round {
 pub struct Settler {
     who: Identity,
     balance: u64,
+    harvests: u32,
     player: Visitor,
     crowd: Rc<Crowd>,
     /// The mean pause before a command.
@@ -39,6 +48,7 @@ impl Settler {
         Ok(Self {
             who,
             balance: crowd.rules.starting_acorns,
+            harvests: 0,
             player,
             crowd: crowd.clone(),
             pace,
@@ -53,6 +63,10 @@ impl Settler {
     /// What the wallet must hold, by the answers so far.
     pub fn balance(&self) -> u64 {
         self.balance
+    }
+
+    pub fn harvests(&self) -> u32 {
+        self.harvests
     }
 
     pub fn region(&self) -> &str {
@@ -73,6 +87,7 @@ impl Settler {
         let (harvest, ripening) = self.player.farm().harvest().ok_or_else(|| StepError("a crop is gone".to_owned()))?;
         let due = self.pause(ripening).await?;
         self.balance += self.player.give(Some(harvest), due).await?;
+        self.harvests += 1;
         if round == Round::LandAndWallet {
             self.see_balance().await?;
             self.crowd.note_wait(self.who.number, Wait::Wallet, due);
@@ -81,7 +96,7 @@ impl Settler {
         let due = self.pause(Duration::ZERO).await?;
         self.player.give(self.player.planting(), due).await?;
 
-        if round == Round::LandAndWallet && self.balance >= FENCE_COST {
+        if round == Round::LandAndWallet && self.balance >= FENCE_COST + dealings::SAVINGS {
             let due = self.pause(Duration::ZERO).await?;
             if let Some(fence) = self.player.farm().fence() {
                 self.player.give(Some(fence), due).await?;
