@@ -123,6 +123,8 @@ test("the quest pays once, wherever it is killed and however many copies run", a
 });
 
 test("the storm spoils the crops from before its time, once, and no others", async () => {
+  // It runs the storm more than a dozen times in turn, each time as a new process.
+  test.slow();
   const game = await play("diego");
   // Each case has a column: two old crops, one that is planted after the storm's time, and an old one outside the area.
   const [first, second, late, outside] = [Y + 2, Y + 3, Y + 4, Y + 5];

@@ -86,7 +86,9 @@ export function plate({ name, note, rim, size }: Words, ratio: number): HTMLCanv
   };
   const widthOf = (line: readonly Run[]) => line.reduce((sum, { width }) => sum + width, 0);
   const [base, tag] = splitTag(name);
-  const lines = [[run(base, `600 ${em}px`, "#fff"), run(tag, `${em * 0.85}px`, FAINT)]];
+  const title = [run(base, `600 ${em}px`, "#fff")];
+  if (tag) title.push(run(tag, `${em * 0.85}px`, FAINT));
+  const lines = [title];
   if (note) lines.push([run(note, `${em * 0.85}px`, "#c9dcee")]);
 
   picture.width = Math.ceil(Math.max(...lines.map(widthOf)) + em);
