@@ -3,7 +3,7 @@
 use super::show::describe_receipt;
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
-use api_json::{DocumentAnswer, Refusal};
+use api_json::{DocumentAnswer, Refusal, escapes};
 use clap::{Args, Subcommand};
 use world::document::Reader;
 use world::{Change, CollectionName, Edit, Holder, Json};
@@ -97,7 +97,10 @@ async fn write(session: &Session<'_>, holder: Holder, edit: Edit) -> Result<(), 
     let action = format!("{verb} {collection}");
     let explain = |error| session.explain(&action, &error);
 
-    let (change, player) = (Change::of(holder, edit), holder.player());
+    let mut change = Change::of(holder, edit);
+    escapes::fit_documents(&mut change, &session.client.rules());
+
+    let player = holder.player();
     let reply = match session.player {
         Some(own) if player.is_some_and(|player| player != own) => {
             return Err(Failure::new(

@@ -1,6 +1,6 @@
 //! Trades between players.
 
-use crate::{Receipt, schemas};
+use crate::{Receipt, lenient, schemas};
 use client::{Error, Reply};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -54,7 +54,7 @@ impl TryFrom<Value> for Coordinates {
 
     /// Takes any value, so that the error can name it.
     fn try_from(value: Value) -> Result<Self, String> {
-        let number = |nth: usize| value.get(nth).and_then(Value::as_u64);
+        let number = |nth: usize| value[nth].as_u64().or_else(|| lenient::whole(value[nth].as_f64()?));
         match (number(0), number(1), value.get(2)) {
             (Some(x), Some(y), None) => {
                 format!("{x},{y}").parse().map(Self).map_err(|error: GridError| error.to_string())

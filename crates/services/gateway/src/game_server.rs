@@ -5,6 +5,7 @@ use crate::cluster::game_server_health::GameServerHealth;
 use crate::config::{GameServerSettings, ReloadableSettings};
 use crate::meters::Meters;
 use crate::outbound::{self, LazyClient, SignedMessage, with_causes};
+use api_json::lenient;
 use reqwest::StatusCode;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -138,11 +139,11 @@ impl GameServer {
 }
 
 fn parse<A: DeserializeOwned>(answer: &[u8]) -> Result<A, String> {
-    // Serde would also read a struct from an array.
-    if !answer.trim_ascii().starts_with(b"{") {
-        return Err("it is not a JSON object".to_owned());
-    }
-    serde_json::from_slice(answer).map_err(|error| error.to_string())
+    lenient::parse(answer).map_err(|error| match error {
+        // Players see this, and the text may be a script's warning.
+        lenient::Error::NoObject(_) => "it is not a JSON object".to_owned(),
+        error => error.to_string(),
+    })
 }
 
 /// Cuts the text of a refusal to its limit. Treating a long one as nonsense could turn it into a pass.

@@ -4,9 +4,11 @@
 //! |---|---|
 //! | `documents` | permissions, versions and limits; push, events, exports and restores |
 //! | `calls` | changes, calls and guards, and what a token may not do over QUIC |
+//! | `other_languages` | JSON as other serializers write it, and conditional requests |
 
 mod calls;
 mod documents;
+mod other_languages;
 
 use cluster_tests::http::Reply;
 use cluster_tests::{Api, Cluster, N1, N2, N3, SMALL, must};

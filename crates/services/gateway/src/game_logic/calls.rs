@@ -8,10 +8,11 @@ use crate::cluster::{commands, idempotency};
 use crate::game_server::{Failure, RequestKind, shortened};
 use crate::protocol::problem::{Kind, Problem};
 use crate::state::AppState;
-use api_json::JsonValue;
+use api_json::{JsonValue, escapes};
 use client::Error;
 use serde::{Deserialize, Serialize};
-use world::{CallAnswer, Command, Json, PlayerName};
+use world::change::MAX_RESULT_BYTES;
+use world::{CallAnswer, Change, Command, PlayerName, RuleBook};
 
 /// What the game server gets.
 #[derive(Serialize)]
@@ -32,16 +33,25 @@ struct Answer {
 
 impl Answer {
     /// The answer for the log, and the text of a refusal.
-    fn check(self) -> Result<(CallAnswer, Option<String>), String> {
-        let (result, change): (Option<Json>, _) = match self {
-            Self { refuse: Some(text), result: None, change: None } => {
-                return Ok((CallAnswer::Refused, Some(shortened(text))));
+    fn check(self, rules: &RuleBook) -> Result<(CallAnswer, Option<String>), String> {
+        // Go writes the members that were not set: an empty text, and an empty change.
+        let is_done = self.result.is_some() || self.change.is_some();
+        let refusal = self.refuse.filter(|text| !text.is_empty() || !is_done);
+        let mut change = Change::try_from(self.change.unwrap_or_default()).map_err(|error| error.to_string())?;
+        if let Some(text) = refusal {
+            if self.result.is_some() || change != Change::default() {
+                return Err("`refuse` comes without `result` and `change`".to_owned());
             }
-            Self { refuse: Some(_), .. } => return Err("`refuse` comes without `result` and `change`".to_owned()),
-            Self { result, change, .. } => (result.map(|JsonValue(json)| json), change.unwrap_or_default()),
-        };
+            return Ok((CallAnswer::Refused, Some(shortened(text))));
+        }
 
-        let answer = CallAnswer::Done(result, world::Change::try_from(change).map_err(|error| error.to_string())?);
+        let mut result = self.result.map(|JsonValue(json)| json);
+        if let Some(result) = &mut result {
+            escapes::fit(result, MAX_RESULT_BYTES);
+        }
+        escapes::fit_documents(&mut change, rules);
+
+        let answer = CallAnswer::Done(result, change);
         answer.check().map_err(|invalid| invalid.to_string())?;
         Ok((answer, None))
     }
@@ -59,7 +69,8 @@ pub async fn make(app: &AppState, call: &Call<'_>, key: Option<&str>) -> Result<
         let Some(key) = key else { return Ok(()) };
         app.idempotency_keys.claim(&client, player, key, fingerprint.as_bytes()).await
     };
-    let (claimed, answered) = tokio::join!(claim, app.game_server.ask((RequestKind::Call, id), call, Answer::check));
+    let check = |answer: Answer| answer.check(&client.rules());
+    let (claimed, answered) = tokio::join!(claim, app.game_server.ask((RequestKind::Call, id), call, check));
     claimed?;
 
     // Every replica keeps the result for ten minutes, so a large one counts against the player's rate like large arguments.

@@ -129,12 +129,14 @@ async fn consult(app: &AppState, rules: &RuleBook, player: &Player, command: &Co
 
 impl Answer {
     fn check(self) -> Result<Ruling, String> {
-        let verdict = match (self.allow, &self.refuse) {
+        // Go writes an empty text for one that was not set.
+        let refusal = self.refuse.filter(|text| !text.is_empty() || self.allow.is_none());
+        let verdict = match (self.allow, &refusal) {
             (Some(false), _) | (_, Some(_)) => Verdict::Refused,
             (Some(true), None) => Verdict::Allowed,
             (None, None) => return Err("a guard's answer has `allow` or `refuse`".to_owned()),
         };
-        Ok(Ruling { verdict: Some(verdict), message: self.refuse.map(shortened), unknown_trade: None })
+        Ok(Ruling { verdict: Some(verdict), message: refusal.map(shortened), unknown_trade: None })
     }
 }
 

@@ -45,6 +45,8 @@ pub enum Kind {
     BadLogin,
     /// An external identity has no player. After a code was exchanged, the member `id_token` serves the next attempt.
     NotLinked,
+    /// The member `version` is the document's.
+    PreconditionFailed,
     TooLarge,
     KeyReused,
     TooManyRequests,
@@ -91,6 +93,7 @@ impl Kind {
             Self::RegistrationClosed => (403, "registration-closed", "New players need a login here"),
             Self::BadLogin => (401, "bad-login", "This login is not valid"),
             Self::NotLinked => (404, "not-linked", "This identity has no player yet"),
+            Self::PreconditionFailed => (412, "precondition-failed", "`If-Match` or `If-None-Match` does not hold"),
             Self::TooLarge => (413, "too-large", "This request asks for too much at once"),
             Self::KeyReused => (422, "key-reused", "This key or number was used with another command"),
             Self::TooManyRequests => (429, "too-many-requests", "Too many requests"),

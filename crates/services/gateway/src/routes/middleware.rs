@@ -43,6 +43,8 @@ pub fn cors(origins: &[String]) -> Result<CorsLayer, StartError> {
         .allow_headers([
             header::AUTHORIZATION,
             header::CONTENT_TYPE,
+            header::IF_MATCH,
+            header::IF_NONE_MATCH,
             key,
             SESSION.clone(),
             REASON.clone(),
@@ -50,6 +52,6 @@ pub fn cors(origins: &[String]) -> Result<CorsLayer, StartError> {
             TRACEPARENT.clone(),
             HeaderName::from_static("tracestate"),
         ])
-        .expose_headers([header::RETRY_AFTER, SESSION.clone(), REQUEST_ID.clone(), SERVER_TIMING.clone()])
+        .expose_headers([header::ETAG, header::RETRY_AFTER, SESSION.clone(), REQUEST_ID.clone(), SERVER_TIMING.clone()])
         .max_age(Duration::from_hours(1)))
 }

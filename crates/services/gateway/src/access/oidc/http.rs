@@ -41,5 +41,8 @@ pub async fn send(request: RequestBuilder) -> Result<Answer, String> {
     let body = outbound::body(&mut response, MAX_RESPONSE_BYTES).await.map_err(|error| with_causes(&error))?;
     let body =
         body.ok_or_else(|| format!("the response of {} has more than {MAX_RESPONSE_BYTES} bytes", response.url()))?;
-    Ok(Answer { status: response.status(), body: serde_json::from_slice(&body).unwrap_or_default() })
+    Ok(Answer {
+        status: response.status(),
+        body: serde_json::from_slice(api_json::lenient::trim(&body)).unwrap_or_default(),
+    })
 }

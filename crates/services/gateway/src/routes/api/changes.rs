@@ -10,7 +10,7 @@ use crate::game_logic::calls::{self, Call};
 use crate::game_logic::guards::Decided;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::state::AppState;
-use api_json::{ChangeAnswer, DocumentEdit, FieldEdit, JsonValue, Refusal};
+use api_json::{ChangeAnswer, DocumentEdit, FieldEdit, JsonValue, Refusal, escapes};
 use auth::Permission;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
@@ -63,11 +63,12 @@ pub async fn change(
     Body(KeyedChange { key, reason, charge, grant, documents, field }): Body<KeyedChange>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Write)?;
-    let change =
+    let client = app.client()?;
+    let mut change =
         Change::try_from(api_json::Change { charge, grant, documents, field }).map_err(Problem::bad_request)?;
+    escapes::fit_documents(&mut change, &client.rules());
     check(&change)?;
 
-    let client = app.client()?;
     let player = names::resolve(&client, parse_name(&name)?).await?;
     match caller.service(&client, &reason).change(player, change, key.as_str()).await {
         Ok(reply) => {
@@ -124,7 +125,8 @@ pub async fn call(
 
 fn arguments(body: &[u8]) -> Result<Json, Problem> {
     let text = std::str::from_utf8(body).map_err(|_| Problem::bad_request("the body must be JSON in UTF-8"))?;
-    let arguments = Json::parse(if text.is_empty() { "null" } else { text }).map_err(Problem::bad_request)?;
+    let mut arguments = Json::parse(if text.is_empty() { "null" } else { text }).map_err(Problem::bad_request)?;
+    escapes::fit(&mut arguments, MAX_ARGUMENT_BYTES);
     if arguments.bytes() > MAX_ARGUMENT_BYTES {
         return Err(Problem::new(
             Kind::TooLarge,

@@ -183,7 +183,7 @@ const FIELDS: &str = "fields";
 fn fields(named: Option<Value>) -> Result<Vec<FieldId>, Problem> {
     let missing = || Problem::bad_request("the body: `fields` lists the fields, like [[30980, 8190], [30981, 8190]]");
     let named = named.filter(Value::is_array).ok_or_else(missing)?;
-    let pairs: Vec<api_json::Coordinates> = serde_json::from_value(named).map_err(|error| invalid_body(&error))?;
+    let pairs: Vec<api_json::Coordinates> = serde_json::from_value(named).map_err(invalid_body)?;
     commands::check_field_count(pairs.len())?;
     Ok(pairs.into_iter().map(|pair| pair.0).collect())
 }
@@ -196,7 +196,7 @@ fn arguments(verb: Verb, body: Map<String, Value>, takes_version: bool) -> Resul
         let takes = takes.map_or_else(|| "nothing".to_owned(), |takes| format!("`{takes}`"));
         return Err(Problem::bad_request(format!("the body: {verb} takes {takes}, not `{other}`")));
     }
-    serde_json::from_value(Value::Object(body)).map_err(|error| invalid_body(&error))
+    serde_json::from_value(Value::Object(body)).map_err(invalid_body)
 }
 
 /// Copies the descriptions of [`submit`] and [`submit_each`] for each verb, with its own operation id and body.

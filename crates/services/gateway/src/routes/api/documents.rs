@@ -4,18 +4,19 @@ use super::changes::{check, rejected_change};
 use super::commands::submit_once;
 use super::extract::{self, Body, IdempotencyKey, QueryParams, ReadParams};
 use super::players::parse_name;
+use super::preconditions::{self, Preconditions, tagged};
 use super::responses::{CommonErrors, DocumentErrors, no_store};
 use super::service_auth::Caller;
 use super::session::ClientSession;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::state::AppState;
-use api_json::{DocumentAnswer, DocumentEdit, JsonValue};
+use api_json::{DocumentAnswer, DocumentEdit, JsonValue, escapes};
 use auth::{Permission, Subject};
 use axum::extract::{FromRequestParts, Path, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
-use client::ChangeReply;
+use client::{ChangeReply, Error, ReadOptions};
 use serde::Deserialize;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -23,7 +24,7 @@ use utoipa::openapi::OpenApi;
 use utoipa::{IntoParams, Modify};
 use wire::accounts::RecordQuery;
 use world::document::{Reader, Selection};
-use world::{Change, CollectionName, Command, Edit, Holder};
+use world::{Change, CollectionName, Command, Edit, Holder, Rejection};
 
 pub const OF_PLAYER: &str = "/v1/players/{name}/data/{collection}";
 pub const OF_FIELD: &str = "/v1/fields/{x}/{y}/data/{collection}";
@@ -79,10 +80,12 @@ pub struct Expected {
 /// A document. Only a public one is read without a token.
 #[utoipa::path(
     get, path = OF_PLAYER, operation_id = "read", tag = "documents", security((), ("token" = [])),
-    params(super::keyed::PlayerPath, CollectionPath, ReadParams),
+    params(super::keyed::PlayerPath, CollectionPath, ReadParams, Preconditions),
     responses(
         (status = 200, description = "The document.", body = DocumentAnswer),
+        (status = 304, description = "The document is at the version in `If-None-Match`."),
         (status = 404, description = "There is no such document.", body = Details),
+        (status = 412, description = "A condition in the headers does not hold.", body = Details),
         DocumentErrors, CommonErrors,
     )
 )]
@@ -90,6 +93,7 @@ pub async fn read(
     State(app): State<Arc<AppState>>,
     Target { holder, collection }: Target,
     (headers, session): (HeaderMap, ClientSession),
+    conditions: Preconditions,
     QueryParams(read): QueryParams<ReadParams>,
 ) -> Result<Response, Problem> {
     let (client, reader) = (app.client()?, reader(&app, &headers).await?);
@@ -100,20 +104,26 @@ pub async fn read(
         Err(error) => return rejected_change(error, &client.rules()),
     };
 
-    let missing = || Problem::new(Kind::NoSuchDocument, format!("'{collection}' has no document here")).into_response();
-    let response = DocumentAnswer::read(&read).map_or_else(missing, |answer| no_store(StatusCode::OK, &answer));
+    let version = read.document.as_ref().map_or(0, |document| document.version);
+    let response = match DocumentAnswer::read(&read) {
+        None => Problem::new(Kind::NoSuchDocument, format!("'{collection}' has no document here")).into_response(),
+        Some(answer) if conditions.hold(version) => tagged(version, no_store(StatusCode::OK, &answer)),
+        Some(_) if conditions.matches(version) => tagged(version, StatusCode::NOT_MODIFIED),
+        Some(_) => preconditions::failed(version).into_response(),
+    };
     Ok(session.attach(response, &[read.receipt]))
 }
 
 /// Write a document, as its owner or as a service.
 #[utoipa::path(
     put, path = OF_PLAYER, operation_id = "write", tag = "documents", security(("token" = [])), request_body = DocumentEdit,
-    params(super::keyed::PlayerPath, CollectionPath, IdempotencyKey),
+    params(super::keyed::PlayerPath, CollectionPath, IdempotencyKey, Preconditions),
     responses(
         (status = 200, description = "The document, and its new version.", body = DocumentAnswer),
         (status = 409, description = "`stale_version`, `not_owner`, `busy` and others; nothing has changed.", body = api_json::Rejected),
         (status = 413, description = "The value is too large.", body = Details),
         (status = 422, description = "The same key came with another request.", body = Details),
+        (status = 412, description = "A condition in the headers does not hold.", body = Details),
         DocumentErrors, CommonErrors,
     )
 )]
@@ -121,21 +131,23 @@ pub async fn write(
     State(app): State<Arc<AppState>>,
     (target, caller): (Target, Caller),
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
+    conditions: Preconditions,
     Body(DocumentEdit { value, version }): Body<DocumentEdit>,
 ) -> Result<Response, Problem> {
     let JsonValue(value) = value.ok_or_else(|| Problem::bad_request("the body: `value` is missing"))?;
     let edit = Edit::write(target.collection, value).expecting(version);
-    submit(&app, &caller, (target.holder, edit), key, session).await
+    submit(&app, &caller, target.holder, edit, &conditions, key, session).await
 }
 
 /// Remove a document, as its owner or as a service.
 #[utoipa::path(
     delete, path = OF_PLAYER, operation_id = "remove", tag = "documents", security(("token" = [])),
-    params(super::keyed::PlayerPath, CollectionPath, Expected, IdempotencyKey),
+    params(super::keyed::PlayerPath, CollectionPath, Expected, IdempotencyKey, Preconditions),
     responses(
         (status = 200, description = "There is no document any more.", body = DocumentAnswer),
         (status = 409, description = "`stale_version`, `not_owner`, `busy` and others; nothing has changed.", body = api_json::Rejected),
         (status = 422, description = "The same key came with another request.", body = Details),
+        (status = 412, description = "A condition in the headers does not hold.", body = Details),
         DocumentErrors, CommonErrors,
     )
 )]
@@ -143,11 +155,12 @@ pub async fn remove(
     State(app): State<Arc<AppState>>,
     (target, caller): (Target, Caller),
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
+    conditions: Preconditions,
     QueryParams(in_query): QueryParams<Expected>,
     Body(in_body): Body<DocumentEdit>,
 ) -> Result<Response, Problem> {
     let edit = Edit::remove(target.collection).expecting(in_query.version.or(in_body.version));
-    submit(&app, &caller, (target.holder, edit), key, session).await
+    submit(&app, &caller, target.holder, edit, &conditions, key, session).await
 }
 
 /// The rights of the request's token.
@@ -165,12 +178,23 @@ async fn reader(app: &AppState, headers: &HeaderMap) -> Result<Reader, Problem> 
 async fn submit(
     app: &AppState,
     caller: &Caller,
-    (holder, edit): (Holder, Edit),
+    holder: Holder,
+    mut edit: Edit,
+    conditions: &Preconditions,
     key: Option<String>,
     session: ClientSession,
 ) -> Result<Response, Problem> {
-    let (client, value) = (app.client()?, edit.value.clone());
-    let change = Change::of(holder, edit);
+    let client = app.client()?;
+    let collection = edit.collection;
+    let current = async {
+        let read = client.document(holder, collection, Reader::Service, ReadOptions::strong()).await;
+        read.map(|read| read.document.map_or(0, |document| document.version))
+    };
+    edit.expects = conditions.expected(edit.expects, Box::pin(current)).await?;
+
+    let value = edit.value.clone().ok_or_else(Problem::unexpected_answer)?;
+    let mut change = Change::of(holder, edit);
+    escapes::fit_documents(&mut change, &client.rules());
     check(&change)?;
 
     let player = holder.player();
@@ -188,9 +212,16 @@ async fn submit(
 
     match result {
         Ok(reply) => {
-            let answer = value.and_then(|value| DocumentAnswer::written(value, &reply));
-            Ok(session
-                .attach(no_store(StatusCode::OK, &answer.ok_or_else(Problem::unexpected_answer)?), &reply.receipts))
+            let version = reply.changed.version(collection).filter(|_| !value.is_null());
+            let answer = DocumentAnswer::written(value, &reply).ok_or_else(Problem::unexpected_answer)?;
+            let response = session.attach(no_store(StatusCode::OK, &answer), &reply.receipts);
+            Ok(match version {
+                Some(version) => tagged(version, response),
+                None => response,
+            })
+        }
+        Err(Error::Rejected(Rejection::StaleVersion { version, .. }, _)) if !conditions.hold(version) => {
+            Err(preconditions::failed(version))
         }
         Err(error) => rejected_change(error, &client.rules()),
     }

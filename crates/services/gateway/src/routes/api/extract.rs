@@ -3,6 +3,7 @@
 use crate::cluster::reads;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::MAX_BODY_BYTES;
+use api_json::lenient;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
 use axum::http::HeaderMap;
@@ -105,7 +106,7 @@ impl RawBody {
         });
 
         let bytes = collected?.to_bytes();
-        Ok(Self(bytes.slice_ref(bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&bytes).trim_ascii())))
+        Ok(Self(bytes.slice_ref(lenient::trim(&bytes))))
     }
 
     pub fn parse<T: DeserializeOwned>(self) -> Result<Body<T>, Problem> {
@@ -113,44 +114,13 @@ impl RawBody {
             b"" | b"null" => b"{}",
             text => text,
         };
-        if text[0] != b'{' {
-            let begin = String::from_utf8_lossy(&text[..text.len().min(20)]).into_owned();
-            let what = format!(
-                "the body must be a JSON object in UTF-8, like {{\"name\": \"scrat\"}}, and begins with {begin:?}"
-            );
-            return Err(Problem::bad_request(what));
-        }
-        serde_json::from_slice(text).map(Body).map_err(|error| invalid_body(&error))
+        lenient::parse(text).map(Body).map_err(invalid_body)
     }
 }
 
-/// Rewrites an error of serde for API users.
-pub fn invalid_body(error: &serde_json::Error) -> Problem {
-    let text = error.to_string();
-    let at = format!(" at line {} column {}", error.line(), error.column());
-    if !error.is_data() {
-        return Problem::bad_request(format!("the body: {text}"));
-    }
-    let what = text.strip_suffix(&at).unwrap_or(&text);
-    let wrong = what.strip_prefix("invalid value: ").or_else(|| what.strip_prefix("invalid type: "));
-    Problem::bad_request(match wrong.and_then(|wrong| wrong.split_once(", expected ")) {
-        Some((found, expected)) => {
-            let expected = match expected {
-                "u64" => "a whole number, 0 or more and below 2^64,",
-                "u32" => "a whole number from 0 to 4294967295",
-                other => other,
-            };
-            // Only the position identifies the member.
-            let at = if error.line() > 0 { at.as_str() } else { "" };
-            format!("the body has {found}{at}, where {expected} belongs")
-        }
-        // The message already names the member or the value.
-        None => format!("the body: {what}"),
-    })
+pub fn invalid_body(error: impl Into<lenient::Error>) -> Problem {
+    Problem::bad_request(format!("the body: {}", error.into()))
 }
-
-/// Some Windows tools put it before UTF-8.
-const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// `Idempotency-Key`, if there is one.
 #[derive(Clone, Debug, IntoParams)]
@@ -220,33 +190,4 @@ pub fn level(read: Option<&str>) -> Result<ReadOptions, Problem> {
     let Some(read) = read else { return Ok(ReadOptions::usual()) };
     let level = read.parse().map_err(|error: wire::NotALevel| Problem::bad_request(format!("read={read}: {error}")))?;
     Ok(ReadOptions::at(level))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_body_that_is_json_but_wrong_is_refused_in_words_that_name_the_value() {
-        let of = |text: &str| {
-            let error = serde_json::from_str::<api_json::Goods>(text).unwrap_err();
-            invalid_body(&error).details().sentence()
-        };
-        let cases = [
-            (
-                r#"{"fields": [[-1, 5]]}"#,
-                "the body: [-1,5] is not a field: write [x, y], with whole numbers from 0 to 999999",
-            ),
-            (r#"{"fields": [[1000000, 5]]}"#, "the body: 1000000,5 is off the grid: x and y run from 0 to 999999"),
-            (
-                r#"{"acorns": -3}"#,
-                "the body has integer `-3` at line 1 column 13, where a whole number, 0 or more and below 2^64, belongs",
-            ),
-            (r#"{"acorn": 3}"#, "the body: unknown field `acorn`, expected `fields` or `acorns`"),
-            (r#"{"acorns": 3"#, "the body: EOF while parsing an object at line 1 column 12"),
-        ];
-        for (body, sentence) in cases {
-            assert_eq!(of(body), format!("This request cannot be understood: {sentence}"));
-        }
-    }
 }

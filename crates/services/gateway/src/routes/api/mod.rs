@@ -14,6 +14,7 @@
 //! | `commands` | two routes for each verb |
 //! | `cheers` | cheering a field, and the cheers in a rectangle |
 //! | `documents`, `changes` | a studio's own data; changes and calls |
+//! | `preconditions` | `ETag`, `If-Match` and `If-None-Match` on documents |
 //! | `trades` | offers between players |
 //! | `history` | events, rankings, inboxes and the history of an area |
 //! | `world` | the rule book and the cluster's status |
@@ -37,6 +38,7 @@ mod me;
 mod moderation;
 mod openapi;
 mod players;
+mod preconditions;
 mod progress;
 mod responses;
 mod service_auth;
