@@ -18,7 +18,7 @@ import * as fs from "node:fs";
 import { createServer } from "node:http";
 import { dirname, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Api, ApiError, Service } from "@icefarm/sdk";
+import { Api, ApiError, parseJson, Service } from "@icefarm/sdk";
 import { Webhook } from "standardwebhooks";
 
 /**
@@ -74,7 +74,7 @@ async function handle(request) {
   const headers = /** @type {Record<string, string>} */ (request.headers);
   const stripe = headers["stripe-signature"];
   if (!(stripe ? isSignedByStripe(body, stripe) : isSignedByStandard(body, headers))) return 401;
-  const report = (stripe ? fromStripe : fromStandard)(JSON.parse(body.toString()));
+  const report = (stripe ? fromStripe : fromStandard)(parseJson(body.toString()));
   if (!report) return 204;
 
   // Each report has a marker of its own, so that finishing one never hides another.
@@ -130,7 +130,7 @@ function fromStandard({ type, data }) {
   return type === "order.paid" ? paid(data?.id, { player: data?.player, product: data?.product, price: 1 }) : undefined;
 }
 
-/** @param {string | number | undefined} order @param {Omit<Purchase, "acorns">} purchase @returns {Report} */
+/** @param {string | number | bigint | undefined} order @param {Omit<Purchase, "acorns">} purchase @returns {Report} */
 function paid(order, purchase) {
   const acorns = PRODUCTS.get(purchase.product);
   if (!order || !acorns || !(purchase.externalId || purchase.player))

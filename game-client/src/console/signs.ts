@@ -1,6 +1,6 @@
 /** Shows the sign of a field, and removes it. The removal takes a reason, for the audit log. */
 
-import { Api, ApiError, type DocumentRead, Documents, drawId } from "@icefarm/sdk";
+import { Api, ApiError, type DocumentRead, Documents, drawId, stringifyJson } from "@icefarm/sdk";
 import { SIGN } from "../sign-text.ts";
 import { button, byId, h } from "../ui/dom.ts";
 import { showLog } from "./audit-log.ts";
@@ -51,7 +51,7 @@ async function read({ x, y }: Place): Promise<Sign> {
 
 /** Other programs may show what the page does not, so support sees any JSON. */
 function quoted({ value }: Sign): HTMLElement {
-  return h("blockquote", { class: "sign", dir: "auto" }, typeof value === "string" ? value : JSON.stringify(value));
+  return h("blockquote", { class: "sign", dir: "auto" }, typeof value === "string" ? value : stringifyJson(value));
 }
 
 function card(sign: Sign): HTMLElement {

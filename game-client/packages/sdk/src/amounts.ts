@@ -1,4 +1,4 @@
-/** Amounts of acorns. Callers may give a `number` or a `bigint`; the socket needs a `bigint`, and JSON a `number`. */
+/** Amounts of acorns. Callers may give a `number` or a `bigint`; the socket needs a `bigint`. */
 
 import type { AnyDeed, Deed } from "./messages.ts";
 
@@ -18,9 +18,10 @@ export function toDeed(deed: NewDeed | AnyDeed): AnyDeed {
   return deed as AnyDeed;
 }
 
-/** A replacer for `JSON.stringify`. Throws a `RangeError` rather than round an amount. */
-export function jsonAmount(key: string, value: unknown): unknown {
-  if (typeof value !== "bigint") return value;
-  if (!Number.isSafeInteger(Number(value))) throw new RangeError(`${key} is ${value}: at most 2^53 - 1`);
-  return Number(value);
+/** Throws a `RangeError` if one of these amounts is more than a wallet holds. */
+export function checkAmounts(amounts: Readonly<Record<string, Amount | undefined>>): void {
+  for (const [name, amount] of Object.entries(amounts)) {
+    if (typeof amount === "bigint" && !Number.isSafeInteger(Number(amount)))
+      throw new RangeError(`${name} is ${amount}: at most 2^53 - 1`);
+  }
 }

@@ -3,6 +3,7 @@
 import { type Access, withoutDocuments } from "./documents.ts";
 import { HttpClient } from "./http-client.ts";
 import type { ChangeAnswer } from "./messages.ts";
+import { pathSegment } from "./path-segment.ts";
 import { drawId } from "./random.ts";
 
 /** Failures of the game's server. Every gateway asks the same server, so retries would only multiply its load. */
@@ -33,6 +34,6 @@ export class Calls {
   /** Makes a call, which takes effect once however often it has to be sent. A refusal rejects with the kind `refused`. */
   call<Result = unknown>(name: string, args: unknown = null, { key }: CallOptions = {}): Promise<Called<Result>> {
     const call = { post: true, token: this.#access.token, key: key ?? drawId(), body: args, final: SERVER_FAILURES };
-    return this.#http.send<Called<Result>>(`/v1/calls/${encodeURIComponent(name)}`, call).catch(withoutDocuments);
+    return this.#http.send<Called<Result>>(`/v1/calls/${pathSegment(name)}`, call).catch(withoutDocuments);
   }
 }

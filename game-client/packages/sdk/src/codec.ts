@@ -2,6 +2,7 @@
 
 import type { CheerCount } from "./cheers.ts";
 import { CELLS, cellOf } from "./grid.ts";
+import { parseJson } from "./json.ts";
 import type { FromGateway, Rules, ToGateway } from "./messages.ts";
 import { type Bytes, pack, unpack } from "./msgpack.ts";
 import { ProtocolError, toBigInt, toNumber, withNumbers } from "./u64.ts";
@@ -128,7 +129,7 @@ interface WithDocuments {
 /** MessagePack carries a document's value as JSON text. Programs get the value itself, as over HTTP. */
 function parseDocuments({ documents = {}, result }: WithDocuments): void {
   for (const document of [...Object.values(documents), ...(result?.events?.map((event) => event.document) ?? [])]) {
-    if (typeof document?.value === "string") document.value = JSON.parse(document.value);
+    if (typeof document?.value === "string") document.value = parseJson(document.value);
   }
 }
 

@@ -3,7 +3,9 @@
 import type { Place } from "./commands.ts";
 import type { GatewayPool } from "./gateway-pool.ts";
 import { ApiError, type Call, type Gateways, HttpClient, playerPath, unsupported, withQuery } from "./http-client.ts";
+import type { JsonOptions } from "./json.ts";
 import type { Receipt } from "./messages.ts";
+import { pathSegment } from "./path-segment.ts";
 import { drawId } from "./random.ts";
 import { type Ranked, type ReadOptions, ranked, readKeys } from "./sla.ts";
 
@@ -52,10 +54,15 @@ export class Documents {
   }
 
   /** Reads a document at a level or under an SLA. */
-  async read<Value = unknown>(of: Holder, collection: string, options: ReadOptions = {}): Promise<DocumentRead<Value>> {
+  async read<Value = unknown>(
+    of: Holder,
+    collection: string,
+    options: ReadOptions & JsonOptions = {},
+  ): Promise<DocumentRead<Value>> {
     const path = withQuery(pathOf(of, collection), readKeys(options));
+    const call = { token: this.#access.token, verbatim: options.verbatim };
     try {
-      const found = await this.#http.ask<Versioned<Value> & { receipt: Receipt }>(path, { token: this.#access.token });
+      const found = await this.#http.ask<Versioned<Value> & { receipt: Receipt }>(path, call);
       return ranked(found, [found.receipt]);
     } catch (error) {
       if (error instanceof ApiError && error.kind === "no-such-document") return { value: null, version: 0 };
@@ -86,7 +93,7 @@ export class Documents {
 
 function pathOf(of: Holder, collection: string): string {
   const holder = typeof of === "string" ? playerPath(of) : `/v1/fields/${of.x}/${of.y}`;
-  return `${holder}/data/${encodeURIComponent(collection)}`;
+  return `${holder}/data/${pathSegment(collection)}`;
 }
 
 /** Explains the answer of a gateway that has no routes for documents and calls. */

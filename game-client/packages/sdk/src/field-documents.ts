@@ -5,6 +5,7 @@ import type { Versioned } from "./documents.ts";
 import { Emitter } from "./emitter.ts";
 import type { Game } from "./game.ts";
 import { BLOCK, fieldKey, GRID } from "./grid.ts";
+import { parseJson } from "./json.ts";
 
 /** Beyond this many chunks, the oldest outside the view are dropped. The gateway sends them again when they come into view. */
 const KEPT_CHUNKS = 1_024;
@@ -59,7 +60,7 @@ export class FieldDocuments extends Emitter<Events> {
       const known = chunk.get(documentKey(x, y, collection));
       if (known && known.version >= version) continue;
 
-      const document = { x, y, collection, version, value: text === null ? null : JSON.parse(text) };
+      const document = { x, y, collection, version, value: text === null ? null : parseJson(text) };
       this.#chunks.set(chunkKey(x, y), chunk.set(documentKey(x, y, collection), document));
       if (document.value !== null || (known && known.value !== null)) changed.push(document);
     }

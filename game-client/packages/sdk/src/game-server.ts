@@ -1,7 +1,7 @@
 /** The game's own server: what gateways ask it, what it may answer, and a request listener that verifies and dispatches. */
 
-import { jsonAmount } from "./amounts.ts";
 import type { Change } from "./changes.ts";
+import { parseJson, stringifyJson } from "./json.ts";
 import type { AnyDeed, Trade } from "./messages.ts";
 
 /** Cap on a request's body, which is read before its signature can be checked. A call's arguments have at most 16 KiB. */
@@ -82,8 +82,8 @@ async function reply(request: HttpRequest, options: GameServerOptions): Promise<
     return { status: 401 };
   }
 
-  const answer = dispatch(JSON.parse(body), options);
-  return answer ? { status: 200, body: JSON.stringify(await answer(), jsonAmount) } : { status: 404 };
+  const answer = dispatch(parseJson(body) as CallRequest | GuardRequest, options);
+  return answer ? { status: 200, body: stringifyJson(await answer()) } : { status: 404 };
 }
 
 /** The handler for a request, if there is one. */

@@ -1,8 +1,9 @@
 /** Sends HTTP requests to gateways: with a time limit, with retries, and with failover. It knows no routes. */
 
-import { jsonAmount } from "./amounts.ts";
 import { baseOf, GatewayPool } from "./gateway-pool.ts";
+import { type JsonOptions, parseJson, stringifyJson } from "./json.ts";
 import type { ProblemDetails, Rejected } from "./messages.ts";
+import { pathSegment } from "./path-segment.ts";
 import { watchGateway } from "./probe.ts";
 
 /** How often a command is sent again if there is no answer, and how long to wait unless the gateway says so, in milliseconds. */
@@ -60,7 +61,7 @@ export type Gateways = string | readonly string[] | (() => string);
 export type Renewed = (token: string) => string;
 
 /** What a request has besides its path. */
-export interface Call {
+export interface Call extends JsonOptions {
   readonly post?: boolean;
   /** For a command that is not a POST. */
   readonly method?: "PUT" | "DELETE";
@@ -169,14 +170,14 @@ export class HttpClient {
     if (reason) headers["icefarm-reason"] = encodeURIComponent(reason);
     if (!post && !method) return { headers };
     headers["content-type"] = "application/json";
-    return { method: method ?? "POST", headers, body: JSON.stringify(body, jsonAmount) };
+    return { method: method ?? "POST", headers, body: stringifyJson(body) };
   }
 
   /** One attempt, at a gateway outside `tried`, which it adds there. */
   async #fetchJson<T>(
     path: string,
     request: RequestInit,
-    { signal, waitMs = 0 }: Call,
+    { signal, waitMs = 0, verbatim }: Call,
     tried = new Set<string>(),
   ): Promise<T> {
     const [gateways, pool] = [this.#gateways, this.#pool];
@@ -196,7 +197,7 @@ export class HttpClient {
     let body: unknown;
     try {
       response = await this.#fetch(base + path, { ...request, signal: patience.signal });
-      body = await response.json().catch((error: unknown) => {
+      body = await readJson(response, { verbatim }).catch((error: unknown) => {
         // The rest of the answer was lost. (Not everything that a proxy says of a problem is JSON.)
         if (response.ok) throw error;
       });
@@ -220,7 +221,7 @@ export class HttpClient {
 
 /** The path of a player's resources. */
 export function playerPath(name: string): string {
-  return `/v1/players/${encodeURIComponent(name)}`;
+  return `/v1/players/${pathSegment(name)}`;
 }
 
 /** A path with those of `keys` that have a value. */
@@ -245,6 +246,12 @@ function isGatewayFailure({ kind, problem }: ApiError): boolean {
   return type === "about:blank" || ["unreachable", "starting", "stopping"].includes(kind);
 }
 
+async function readJson(response: Response, options: JsonOptions): Promise<unknown> {
+  // A program's own `fetch` may offer only `json`.
+  const text = await response.text?.();
+  return text || response.bodyUsed ? parseJson(text, options) : response.json();
+}
+
 function withUnknownOutcome({ problem, requestId }: ApiError): ApiError {
   return new ApiError({ ...problem, applied: "unknown" }, undefined, requestId);
 }
@@ -266,7 +273,10 @@ function refusal(body: unknown, response: Response): ApiError {
       );
     }
   }
-  const title = `the gateway answered ${response.status}`;
+  const title =
+    response.status === 401
+      ? "a proxy asks for a password, which a request with a token cannot carry: exempt /v1/ from its prompt"
+      : `the gateway answered ${response.status}`;
   return new ApiError({ type: "about:blank", title, status: response.status }, undefined, id);
 }
 

@@ -1,6 +1,6 @@
 /** The part of the HTTP API that a client needs besides its socket. `GET /openapi.json` describes the whole API. */
 
-import type { Amount } from "./amounts.ts";
+import { type Amount, checkAmounts } from "./amounts.ts";
 import type { Place } from "./commands.ts";
 import type { GatewayPool } from "./gateway-pool.ts";
 import type { BlockAt, Rect } from "./grid.ts";
@@ -38,6 +38,7 @@ import type {
   TradeAnswer,
   TradesAnswer,
 } from "./messages.ts";
+import { pathSegment } from "./path-segment.ts";
 import { drawId } from "./random.ts";
 import { type Ranked, type ReadOptions, ranked, readKeys } from "./sla.ts";
 import type { Terrain } from "./terrain.ts";
@@ -190,18 +191,19 @@ export class Api {
   }
 
   /** Offers another player a trade. */
-  offerTrade(token: string, offer: NewTrade): Promise<TradeAnswer> {
+  async offerTrade(token: string, offer: NewTrade): Promise<TradeAnswer> {
+    checkAmounts({ give: offer.give?.acorns, want: offer.want?.acorns });
     return this.#command("/v1/trades", token, offer);
   }
 
   /** Accepts a trade: everything in it changes hands, or nothing. */
   acceptTrade(token: string, trade: string): Promise<TradeAnswer> {
-    return this.#command(`/v1/trades/${encodeURIComponent(trade)}/accept`, token, {});
+    return this.#command(`/v1/trades/${pathSegment(trade)}/accept`, token, {});
   }
 
   /** Declines a trade, or takes an offer of one's own back. */
   declineTrade(token: string, trade: string): Promise<TradeAnswer> {
-    return this.#command(`/v1/trades/${encodeURIComponent(trade)}/decline`, token, {});
+    return this.#command(`/v1/trades/${pathSegment(trade)}/decline`, token, {});
   }
 
   /** The level, the orders, the camps and the blocked names of the token's player. */

@@ -57,6 +57,7 @@ export {
   type ViewAnswer,
 } from "./http.ts";
 export type { Gateways } from "./http-client.ts";
+export { JsonNumber, type JsonOptions, parseJson, stringifyJson } from "./json.ts";
 export { Land } from "./land.ts";
 export { type Chunks, estateOf, type Me } from "./me.ts";
 export type * as messages from "./messages.ts";

@@ -1,7 +1,7 @@
 /** The API for a studio's server and for operators: wallets, fields, moderation, logins by the studio's own ids, and the audit log. */
 
 import { type FirstLogin, firstLoginKeys } from "./accounts.ts";
-import type { Amount } from "./amounts.ts";
+import { type Amount, checkAmounts } from "./amounts.ts";
 import type { Changed, KeyedChange } from "./changes.ts";
 import { History } from "./history.ts";
 import { type Gateways, HttpClient, playerPath, withQuery } from "./http-client.ts";
@@ -98,17 +98,20 @@ export class Service {
   }
 
   /** Adds acorns to a wallet. */
-  grant(player: string, change: WalletChange): Promise<Keyed> {
+  async grant(player: string, change: WalletChange): Promise<Keyed> {
+    checkAmounts({ acorns: change.acorns });
     return this.#post(`${playerPath(player)}/grant`, change);
   }
 
   /** Removes acorns from a wallet, or rejects with `too_few_acorns` unless `up_to` is set. */
-  charge(player: string, change: Charge): Promise<Keyed> {
+  async charge(player: string, change: Charge): Promise<Keyed> {
+    checkAmounts({ acorns: change.acorns });
     return this.#post(`${playerPath(player)}/charge`, change);
   }
 
   /** Changes a player's wallet and documents and one field's documents, all or nothing. */
-  change(player: string, change: KeyedChange): Promise<Changed> {
+  async change(player: string, change: KeyedChange): Promise<Changed> {
+    checkAmounts({ charge: change.charge, grant: change.grant });
     return this.#post(`${playerPath(player)}/change`, change);
   }
 
@@ -124,7 +127,7 @@ export class Service {
 
   /** Bans a player. Open connections end too. */
   ban(player: string, reason?: string, { for_s }: BanTerms = {}): Promise<Moderated> {
-    return this.#post(`${playerPath(player)}/ban`, { reason, for_s });
+    return this.#post(`${playerPath(player)}/ban`, { reason, for_s: for_s === Infinity ? undefined : for_s });
   }
 
   /** Lifts a ban. */

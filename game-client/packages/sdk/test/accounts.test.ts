@@ -48,11 +48,29 @@ describe("a service", () => {
     expect(await settled(shop.grant("a/b", { acorns: 5n, key: "order/1" }))).toEqual({ repeated: true });
     await shop.spoil(1, 2, { key: "storm" });
     expect(asked.map(({ url }) => url)).toEqual([
-      "http://one/v1/players/a%2Fb/grant",
-      "http://two:80/v1/players/a%2Fb/grant",
+      "http://one/v1/players/~612f6200000000000000000000000000/grant",
+      "http://two:80/v1/players/~612f6200000000000000000000000000/grant",
       "http://two:80/v1/fields/1/2/spoil",
     ]);
     for (const { body } of asked.slice(0, 2)) expect(body).toEqual({ acorns: 5, key: "order/1" });
+  });
+
+  it.each(["", ".", "..", "sid/", "я\\", "sid;a", "si%64", "~".padEnd(33, "61")])(
+    "sends the name %j in hex form",
+    async (name) => {
+      await service().grant(name, { acorns: 5, key: "k" });
+      expect(asked[0]?.url).toBe(`http://one/v1/players/~${Buffer.from(name).toString("hex").padEnd(32, "0")}/grant`);
+    },
+  );
+
+  it("sends other names as earlier gateways expect them", async () => {
+    await service().grant("100% Jr.#1", { acorns: 5, key: "k" });
+    expect(asked[0]?.url).toBe("http://one/v1/players/100%25%20Jr.%231/grant");
+  });
+
+  it("names a proxy's password prompt", async () => {
+    replies = [() => new Response("<html>", { status: 401 })];
+    await expect(service().grant("sid", { acorns: 5, key: "k" })).rejects.toThrow("a proxy asks for a password");
   });
 
   it("says that the outcome is unknown if no gateway answers", async () => {

@@ -50,7 +50,7 @@ describe("documents", () => {
     expect(soil).toMatchObject({ value: { doses: 1 }, version: VERSION, slaRank: 2 });
     expect(sent.map(({ url }) => url)).toEqual([
       "http://a/v1/fields/1/2/data/soil?sla=eventual%402s%3D1",
-      "http://a/v1/players/a%2Fb/data/inventory?read=bounded%3A500",
+      "http://a/v1/players/~612f6200000000000000000000000000/data/inventory?read=bounded%3A500",
     ]);
   });
 

@@ -106,7 +106,7 @@ it("progress is read and changed with the player's token, and a name is escaped 
   expect(asked).toEqual([
     "GET http://one/v1/progress Bearer t",
     "POST http://one/v1/orders/7/deliver Bearer t",
-    "POST http://one/v1/players/a%2Fb/block Bearer t",
+    "POST http://one/v1/players/~612f6200000000000000000000000000/block Bearer t",
     "POST http://one/v1/players/sid/unblock Bearer t",
   ]);
 });
