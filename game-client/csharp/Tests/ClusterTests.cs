@@ -132,6 +132,7 @@ namespace IceFarm.Tests
             var (scrat, sid) = (cluster.Player("scrat", 1), cluster.Player("sid", 2));
 
             var (settings, content) = (scrat.PlayerDocument("settings"), Value.Map(("volume", 0.5), ("motto", "\"Nüsse\" ❄\n")));
+            content = content.With("ids", Value.Parse("[76561198012345679,18446744073709551617,0.1234567890123456789012]"));
             Assert.That(!scrat.Await(settings.ReadAsync()).Exists, "there is no document at first");
             var written = scrat.Await(settings.WriteAsync(content, ifVersion: 0));
             Assert.Equal(content, scrat.Await(settings.ReadAsync()).Value);
@@ -184,7 +185,7 @@ namespace IceFarm.Tests
         {
             using var server = new GameServer();
             using var cluster = new Cluster(server);
-            var (network, killed) = (new LossyTransport(), new TaskCompletionSource());
+            var (network, killed) = (new LossyTransport(), new TaskCompletionSource<bool>());
             var (scrat, witness) = (cluster.Player("scrat", 1, network), cluster.Player("scrat", 2));
 
             // One call has taken effect and its answer is lost. The other is at the game's server when the node dies.
@@ -196,7 +197,7 @@ namespace IceFarm.Tests
             Frames.Until("the server has the second call", () => server.Orders.Contains("rake"));
 
             cluster.Kill(1);
-            killed.SetResult();
+            killed.SetResult(true);
             network.ResetMutedRequests();
             Assert.Json("[{'sold':'spade'},{'sold':'rake'}]", Value.List(scrat.Await(spade), scrat.Await(rake)));
             Assert.That(server.Orders.Count(item => item == "rake") >= 2, "the second call was retried");

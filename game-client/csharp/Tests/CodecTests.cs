@@ -1,7 +1,9 @@
 using System;
 using System.Globalization;
 using System.Linq;
+#if NET
 using System.Text.Json;
+#endif
 
 namespace IceFarm.Tests
 {
@@ -22,6 +24,34 @@ namespace IceFarm.Tests
             Assert.Equal(Value.List("😀\n/", long.MinValue), Value.Parse(" [ \"\\ud83d\\uDE00\\n\\/\" , -9223372036854775808 ] "));
         }
 
+        public static void NumbersThatNoDoubleHoldsAreWrittenBackAsTheyWereRead()
+        {
+            const string Numbers =
+                "[76561198012345679,18446744073709551617,-9223372036854775809,100000000000000000000,0.1234567890123456789012,1e-400]";
+            Assert.Equal(Numbers, Value.Parse(Numbers).ToString());
+
+            Assert.That(Value.Parse("18446744073709551617") != Value.Parse("18446744073709551618"), "two ids differ");
+            Assert.Equal(0.5, Value.Parse("0.50000000000000000001").AsDouble());
+            Assert.Equal(Value.List(0.1, 1.5, 1000.0, 0.0), Value.Parse("[0.10000000000000001,1.50,1e3,0.0]"));
+        }
+
+        public static void EveryDoubleSurvivesARoundTrip()
+        {
+            var random = new Random(1);
+            var numbers = Enumerable.Range(-300, 600).Select(exponent => random.NextDouble() * Math.Pow(10, exponent));
+            foreach (Value number in numbers.Concat(new[] { 0.84551240822557006, double.MaxValue, double.Epsilon }))
+            {
+                Assert.Equal(number, Value.Parse(number.ToString()));
+            }
+
+            // JavaScript prints 16 digits where Mono prints 17.
+            Assert.Equal<Value>(1.0 / 3, Value.Parse("0.3333333333333333"));
+        }
+
+        public static void HalfOfASurrogatePairIsEscaped() =>
+            Assert.Equal("[\"😀\\ud83d\",\"\\ude00\"]", Value.List("😀😀"[..3], "😀"[1..]).ToString());
+
+#if NET
         public static void JsonAcceptsWhatDotNetAccepts()
         {
             const string Letters = "{}[],:\"\\ \n-+.019eEtu";
@@ -37,6 +67,7 @@ namespace IceFarm.Tests
                 Assert.Equal(isJson, Accepts<FormatException>(() => Value.Parse(text)), text);
             }
         }
+#endif
 
         public static void MalformedJsonIsRefused()
         {
@@ -75,15 +106,16 @@ namespace IceFarm.Tests
             var nested = string.Concat(Enumerable.Repeat("dcea60", 30_000));
             foreach (var hex in new[] { "", "c1", "cd01", "0101", "a561", "810101", "ddffffffff", "db7fffffff", "c9ffffffff", nested })
             {
-                var bytes = Convert.FromHexString(hex);
+                var bytes = Hex.Decode(hex);
                 var before = GC.GetAllocatedBytesForCurrentThread();
                 Assert.Throws<FormatException>(() => MessagePackReader.Read(bytes), hex[..Math.Min(hex.Length, 20)]);
                 Assert.That(GC.GetAllocatedBytesForCurrentThread() - before < 500_000, "little is allocated");
             }
         }
 
-        private static Value Unpack(string hex) => MessagePackReader.Read(Convert.FromHexString(hex.Replace(" ", "")));
+        private static Value Unpack(string hex) => MessagePackReader.Read(Hex.Decode(hex.Replace(" ", "")));
 
+#if NET
         private static bool Accepts<TRefusal>(Action parse)
             where TRefusal : Exception
         {
@@ -97,5 +129,6 @@ namespace IceFarm.Tests
                 return false;
             }
         }
+#endif
     }
 }

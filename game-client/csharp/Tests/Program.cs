@@ -2,7 +2,6 @@ using System;
 using System.Diagnostics;
 using System.Linq;
 using System.Net;
-using System.Net.Http;
 using System.Reflection;
 
 namespace IceFarm.Tests
@@ -13,7 +12,11 @@ namespace IceFarm.Tests
         private static int Main(string[] filters)
         {
             // Everything is on loopback, whatever proxy the environment names.
-            HttpClient.DefaultProxy = new WebProxy();
+#if NET
+            System.Net.Http.HttpClient.DefaultProxy = new WebProxy();
+#else
+            WebRequest.DefaultWebProxy = new WebProxy();
+#endif
 
             var tests = (
                 from type in typeof(Program).Assembly.GetTypes()
@@ -22,11 +25,14 @@ namespace IceFarm.Tests
                 from method in type.GetMethods(BindingFlags.Public | BindingFlags.Static)
                 let name = $"{type.Name}.{method.Name}"
                 where filters.Length == 0 || filters.Any(name.Contains)
-                select (Name: name, Run: method.CreateDelegate<Action>())).ToList();
+                select (Name: name, Run: (Action)method.CreateDelegate(typeof(Action)))).ToList();
 
             var passed = tests.Count(test => Passes(test.Name, test.Run));
             Console.WriteLine($"{passed} passed, {tests.Count - passed} failed");
-            return passed > 0 && passed == tests.Count ? 0 : 1;
+
+            // A filter may choose only tests that Mono does not have.
+            var mayBeEmpty = filters.Length > 0 && Type.GetType("Mono.Runtime") != null;
+            return (passed > 0 || mayBeEmpty) && passed == tests.Count ? 0 : 1;
         }
 
         private static bool Passes(string name, Action test)

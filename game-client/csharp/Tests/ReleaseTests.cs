@@ -13,7 +13,10 @@ namespace IceFarm.Tests
         public static void EveryTypeAndMemberOfRelease4StillExists()
         {
             var promised = Repository.Read("tests/releases/4/csharp/surface.txt").TrimEnd().Split('\n');
-            Assert.Sequence(promised.Except(typeof(GameClient).Assembly.GetExportedTypes().SelectMany(SurfaceOf)));
+            var offered = typeof(GameClient).Assembly.GetExportedTypes().SelectMany(SurfaceOf);
+
+            // Mono qualifies the type of a field.
+            Assert.Sequence(promised.Except(offered.Select(line => line.Replace(": System.Int32 ", ": Int32 "))));
         }
 
         public static void TheProgramOfRelease4RunsUnchanged()

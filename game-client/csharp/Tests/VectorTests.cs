@@ -11,7 +11,7 @@ namespace IceFarm.Tests
         {
             var lines = Repository.Read("crates/model/world/tests/golden/terrain.txt").Split('\n');
             var fields = lines.Select(line => line.Split(' ')).Where(words => words[0] == "field").ToList();
-            Assert.That(fields.Count > 1_000 && fields.DistinctBy(words => words[1]).Count() > 3, "there are many fields and seeds");
+            Assert.That(fields.Count > 1_000 && fields.GroupBy(words => words[1]).Count() > 3, "there are many fields and seeds");
 
             foreach (var words in fields)
             {
@@ -39,7 +39,7 @@ namespace IceFarm.Tests
 
             foreach (var vector in vectors)
             {
-                var (digits, bytes) = (vector[0].AsString(), Convert.FromHexString(vector[1].AsString()));
+                var (digits, bytes) = (vector[0].AsString(), Hex.Decode(vector[1].AsString()));
                 Assert.Equal(ulong.Parse(digits, CultureInfo.InvariantCulture), MessagePackReader.Read(bytes).AsULong());
                 Assert.Sequence(MessagePackWriter.Write(Value.Parse(digits)), bytes);
             }

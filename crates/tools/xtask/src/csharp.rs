@@ -11,7 +11,8 @@ use std::{
 
 /// The package in conda-forge. It includes the reference assemblies of .NET Standard 2.1, so a build downloads nothing.
 const PACKAGE: &str = "dotnet-sdk=8";
-const TESTS: &str = "target/bin/IceFarm.Tests/debug/IceFarm.Tests.dll";
+const TESTS: &str = "target/bin/IceFarm.Tests/debug_net8.0/IceFarm.Tests.dll";
+const MONO_TESTS: &str = "target/bin/IceFarm.Tests/debug_netstandard2.1/IceFarm.Tests.dll";
 
 /// No traffic and no lingering processes. Without cultures, `dotnet` does not need the system's ICU.
 const ENVIRONMENT: [(&str, &str); 5] = [
@@ -23,17 +24,25 @@ const ENVIRONMENT: [(&str, &str); 5] = [
 ];
 
 /// Builds the SDK with its lints, checks the format, and runs the tests whose names contain one of `filters`, or all.
+///
+/// They run under .NET and under Mono, whose `System.Net` is another implementation.
 pub fn check(workspace: &Workspace, filters: &[String]) -> Result<(), Failure> {
     let program = provide(workspace)?;
+    setup::mono()?;
+
+    let folder = workspace.root.join("game-client/csharp");
     let dotnet = |arguments: &[&str]| {
         let mut command = Command::new(&program);
-        command.current_dir(workspace.root.join("game-client/csharp")).envs(ENVIRONMENT).args(arguments);
+        command.current_dir(&folder).envs(ENVIRONMENT).args(arguments);
         command
     };
 
     succeed(&mut dotnet(&["build", "Tests", "--disable-build-servers", "--verbosity", "quiet"]))?;
     succeed(&mut dotnet(&["format", "whitespace", "--folder", "--exclude", "target", "--verify-no-changes"]))?;
-    succeed(dotnet(&[TESTS]).args(filters).env("ICEFARM", workspace.tested_program("icefarm")))
+
+    let server = workspace.tested_program("icefarm");
+    succeed(dotnet(&[TESTS]).args(filters).env("ICEFARM", &server))?;
+    succeed(Command::new("mono").arg(folder.join(MONO_TESTS)).args(filters).env("ICEFARM", &server))
 }
 
 /// Finds or installs `dotnet`.

@@ -50,6 +50,13 @@ const FOR_API_TESTS: [Needed; 1] =
 /// The packages with Python and its virtual environments.
 const PYTHON: &[&str] = &["python3", "python3-venv"];
 
+/// The runtime from which Unity's descends. Only `mono-devel` has the facade that loads a library for .NET Standard.
+const FOR_MONO: [Needed; 1] = [Needed {
+    program: "/usr/lib/mono/4.5/Facades/netstandard.dll",
+    why: "the C# SDK is tested under Mono",
+    packages: &["mono-devel"],
+}];
+
 /// Programs that only root can use.
 const FOR_ROOT: [Needed; 1] =
     [Needed { program: "ip", why: "tests make networks of their own with it", packages: &["iproute2"] }];
@@ -73,6 +80,19 @@ const FOR_COUNTING: [Needed; 1] =
 /// The library that gives a process a wrong clock.
 const FOR_DRILLING: [Needed; 1] =
     [Needed { program: "faketime", why: "tests start nodes with a wrong clock", packages: &["faketime"] }];
+
+/// The programs that check the alerts and the dashboard.
+const FOR_MONITORING: [Needed; 2] = [
+    Needed { program: "prometheus", why: "it runs the dashboard's queries", packages: &["prometheus"] },
+    Needed { program: "promtool", why: "it tests the alerts", packages: &["prometheus"] },
+];
+
+/// The pooler in front of PostgreSQL.
+const FOR_POOLING: [Needed; 1] = [Needed {
+    program: "/usr/sbin/pgbouncer",
+    why: "the history service is tested behind it",
+    packages: &["pgbouncer"],
+}];
 
 /// The peers that `race` compares with.
 const FOR_THE_RACE: [Needed; 5] = [
@@ -122,6 +142,21 @@ pub fn test_programs() -> Result<(), Failure> {
         FOR_COUNTING.into_iter().chain(FOR_BROWSING).chain(FOR_PROXYING).chain(FOR_RELEASES).chain(FOR_DRILLING);
     let needed: Vec<_> = needed.chain(FOR_ROOT.into_iter().filter(|_| is_root())).collect();
     install(&needed)
+}
+
+/// Installs the programs that the extended tests of the monitoring need.
+pub fn monitoring_programs() -> Result<(), Failure> {
+    install(&FOR_MONITORING)
+}
+
+/// Installs Mono, for the tests of the C# SDK.
+pub fn mono() -> Result<(), Failure> {
+    install(&FOR_MONO)
+}
+
+/// Installs the pooler that the extended tests of the database need.
+pub fn pooler_programs() -> Result<(), Failure> {
+    install(&FOR_POOLING)
 }
 
 /// Installs the programs that the drill needs.

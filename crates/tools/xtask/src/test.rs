@@ -93,7 +93,7 @@ static STEPS: [Step; 23] = [
         targets: run::DRILL_TARGETS, work: |run| succeed(run.workspace.example("drill").args(["--from", "1", "--minutes", "1"])) },
     Step { name: "browser", about: "the web page in a browser", phase: Foreground, scope: Ci,
         targets: &["--bin=icefarm", "--bin=icefarm-load"], work: |run| page::browse(&run.workspace, run.options.all) },
-    Step { name: "csharp", about: "the C# SDK: format, lints, vectors, a real cluster", phase: Foreground, scope: All,
+    Step { name: "csharp", about: "the C# SDK: format, lints, vectors, a real cluster; also under Mono", phase: Foreground, scope: All,
         targets: &["--bin=icefarm"], work: |run| csharp::check(&run.workspace, &run.options.passed_on) },
     Step { name: "peers", about: "the race in load/peers compiles", phase: Foreground, scope: All, targets: &[],
         work: |run| run::compile_race(&run.workspace) },
@@ -254,9 +254,13 @@ fn seconds(time: Duration) -> String {
     format!("{:.1} s", time.as_secs_f64())
 }
 
-fn set_up(_: &mut Run) -> Result<(), Failure> {
+fn set_up(run: &mut Run) -> Result<(), Failure> {
     setup::programs()?;
     setup::test_programs()?;
+    if run.options.all {
+        setup::monitoring_programs()?;
+        setup::pooler_programs()?;
+    }
     postgres::provide()?;
     setup::components()
 }

@@ -53,6 +53,7 @@ namespace IceFarm
             try
             {
                 using var socket = new ClientWebSocket();
+                socket.Options.SetRequestHeader("User-Agent", SystemTransport.UserAgent);
                 await socket.ConnectAsync(address, cancel);
 
                 _ = Write(socket, cancel);

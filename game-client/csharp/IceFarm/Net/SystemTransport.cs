@@ -1,4 +1,5 @@
 using System;
+using System.Net;
 using System.Net.Http;
 using System.Text;
 using System.Threading;
@@ -9,20 +10,41 @@ namespace IceFarm
     /// <summary>The network of <c>System.Net</c>. Its work runs on the thread pool, so not even a name lookup holds up a frame.</summary>
     internal sealed class SystemTransport : ITransport
     {
+        /// <summary>Firewalls such as AWS WAF refuse a request without one, and <c>System.Net</c> sends none by itself.</summary>
+        public const string UserAgent = "icefarm-csharp";
+
         private const int MaxReplyBytes = 1 << 20;
 
-        private readonly HttpClient _http = new(new HttpClientHandler { AllowAutoRedirect = false })
+        private readonly HttpClient _http;
+
+        /// <summary>
+        /// Begins one request at a time. Unity's handler waits under a lock for another thread of the pool, so a burst would block all of
+        /// them for seconds.
+        /// </summary>
+        private readonly TaskScheduler _starter = new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler;
+
+        public SystemTransport(HttpClientHandler? handler = null)
         {
-            MaxResponseContentBufferSize = MaxReplyBytes,
-        };
+            handler ??= new HttpClientHandler();
+            handler.AllowAutoRedirect = false;
+            _http = new HttpClient(handler) { MaxResponseContentBufferSize = MaxReplyBytes };
+        }
 
         public ISocket Open(Uri address) => new SystemSocket(address);
 
-        public Task<HttpReply> Fetch(Uri address, HttpRequest request, CancellationToken cancel) => Task.Run(async () =>
+        public Task<HttpReply> Fetch(Uri address, HttpRequest request, CancellationToken cancel) => Task.Factory
+            .StartNew(() => Send(address, request, cancel), CancellationToken.None, TaskCreationOptions.HideScheduler, _starter)
+            .Unwrap();
+
+        public void Dispose() => _http.Dispose();
+
+        private async Task<HttpReply> Send(Uri address, HttpRequest request, CancellationToken cancel)
         {
             try
             {
+                RaiseConnectionLimit(address);
                 using var message = new HttpRequestMessage(request.Method, address);
+                message.Headers.Add("User-Agent", UserAgent);
 
                 // Escaping leaves a real token as it is. The gateway gets to refuse any other.
                 if (request.Token != null) message.Headers.Add("Authorization", $"Bearer {Uri.EscapeDataString(request.Token)}");
@@ -37,8 +59,23 @@ namespace IceFarm
                 // Each runtime has its own exceptions for a failed connection.
                 return new HttpReply(0, error.Message);
             }
-        });
+        }
 
-        public void Dispose() => _http.Dispose();
+        /// <summary>
+        /// Unity opens two connections to a host, so two slow calls would hold up all other requests. Its <c>MaxConnectionsPerServer</c>
+        /// throws, and the default limit belongs to the game. An idle host's limit is forgotten, so every request sets it.
+        /// </summary>
+        private static void RaiseConnectionLimit(Uri address)
+        {
+            try
+            {
+                var host = ServicePointManager.FindServicePoint(address, WebRequest.DefaultWebProxy);
+                if (host.ConnectionLimit < HttpQueue.Capacity) host.ConnectionLimit = HttpQueue.Capacity;
+            }
+            catch (NotSupportedException)
+            {
+                // .NET has no such limit, and its HttpClient knows more kinds of proxy than this older interface.
+            }
+        }
     }
 }

@@ -117,7 +117,8 @@ namespace IceFarm
             var number = _text.AsSpan(start, _at - start);
             if (ulong.TryParse(number, NumberStyles.None, Invariant, out var unsigned)) return unsigned;
             if (long.TryParse(number, NumberStyles.AllowLeadingSign, Invariant, out var signed)) return signed;
-            return double.TryParse(number, NumberStyles.Float, Invariant, out var real) ? real : throw Expected("a smaller number");
+            if (!double.TryParse(number, NumberStyles.Float, Invariant, out var nearest)) throw Expected("a smaller number");
+            return Value.Of(new Real(nearest, number.ToString()));
         }
 
         private void RequireDigits()

@@ -35,19 +35,19 @@ namespace IceFarm
         {
             if (number.IsUnsigned) return number.AsULong().ToString(Invariant);
             if (number.IsNegative) return number.AsLong().ToString(Invariant);
-
-            // Without a point, 2.0 would come back as an integer.
-            var digits = number.AsDouble().ToString("R", Invariant);
-            return digits.Contains('.') || digits.Contains('E') ? digits : digits + ".0";
+            return number.AsReal().ToString();
         }
 
         private static void WriteString(StringBuilder json, string text)
         {
             json.Append('"');
-            foreach (var next in text)
+            for (var at = 0; at < text.Length; at++)
             {
+                // UTF-8 would replace half of a surrogate pair silently. The gateway refuses its escape, and says why.
+                var next = text[at];
                 if (next is '"' or '\\') json.Append('\\').Append(next);
-                else if (next < ' ') json.Append("\\u").Append(((int)next).ToString("x4", Invariant));
+                else if (char.IsSurrogatePair(text, at)) json.Append(next).Append(text[++at]);
+                else if (next < ' ' || char.IsSurrogate(next)) json.Append("\\u").Append(((int)next).ToString("x4", Invariant));
                 else json.Append(next);
             }
 

@@ -100,7 +100,8 @@ namespace IceFarm
             return unchecked((long)(ReadUnsigned(size) << unused)) >> unused;
         }
 
-        private ReadOnlySpan<byte> Take(int length)
+        /// <summary>Not a <c>ReadOnlySpan</c>, whose indexer has another signature in Debian's Mono.</summary>
+        private Span<byte> Take(int length)
         {
             if (length > _bytes.Length - _at) throw Malformed("the message ends early");
 

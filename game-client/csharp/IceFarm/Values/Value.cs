@@ -11,7 +11,7 @@ namespace IceFarm
         Null,
         /// <summary>True or false.</summary>
         Boolean,
-        /// <summary>A number. Integers are exact from -2^63 to 2^64 - 1.</summary>
+        /// <summary>A number. Integers are exact from -2^63 to 2^64 - 1. Any other that was read is written back unchanged.</summary>
         Number,
         /// <summary>A string.</summary>
         Text,
@@ -93,8 +93,7 @@ namespace IceFarm
         public static implicit operator Value(ulong value) => new(Unsigned, value);
 
         /// <summary>A finite number as a value.</summary>
-        public static implicit operator Value(double value) =>
-            double.IsFinite(value) ? new Value(value) : throw new FormatException("JSON has only finite numbers");
+        public static implicit operator Value(double value) => Of(new Real(value));
 
         /// <summary>A string, or null, as a value.</summary>
         public static implicit operator Value(string? value) => new(value);
@@ -145,7 +144,7 @@ namespace IceFarm
         public ulong AsULong() => IsUnsigned ? _bits : throw IsNot("an unsigned integer");
 
         /// <summary>Any number, rounded if need be.</summary>
-        public double AsDouble() => IsUnsigned ? _bits : IsNegative ? (double)AsLong() : _content as double? ?? throw IsNot("a number");
+        public double AsDouble() => IsUnsigned ? _bits : IsNegative ? (double)AsLong() : AsReal().Nearest;
 
         /// <summary>The value as JSON without whitespace.</summary>
         public override string ToString() => JsonWriter.Write(this);
@@ -173,6 +172,10 @@ namespace IceFarm
 
         /// <summary>A map without its null members, for messages with optional keys.</summary>
         internal static Value Sparse(params (string Name, Value Value)[] members) => Map(members.Where(member => !member.Value.IsNull));
+
+        internal static Value Of(Real number) => new(number);
+
+        internal Real AsReal() => _content as Real ?? throw IsNot("a number");
 
         internal string? AsStringOrNull() => IsNull ? null : AsString();
 

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Diagnostics;
 using System.Globalization;
 using System.IO;
-using System.Security.Cryptography;
+using System.Text;
 using System.Text.RegularExpressions;
 using System.Threading.Tasks;
 
@@ -14,7 +14,7 @@ namespace IceFarm.Tests
     {
         public const ulong StartingAcorns = 1_000;
 
-        private readonly string _folder = Directory.CreateTempSubdirectory("icefarm-csharp-").FullName;
+        private readonly string _folder = Path.Combine(Path.GetTempPath(), $"icefarm-csharp-{Chance.NewId()}");
         private readonly List<string> _gateways = new();
         private readonly List<GameClient> _clients = new();
         private readonly Dictionary<string, string> _tokens = new();
@@ -24,13 +24,14 @@ namespace IceFarm.Tests
         {
             var world = Repository.Read("maps/worlds/ice-age.toml");
             world = Regex.Replace(world, @"(?m)^starting_acorns = \d+", $"starting_acorns = {StartingAcorns}");
+            Directory.CreateDirectory(_folder);
             File.WriteAllText(Path.Combine(_folder, "world.toml"), server == null ? world : world + GameServer.World);
 
             var gameServer = server == null ? "" : $"--game-server {server.Address}";
             _up = Start(Repository.Server, $"up --data data --world world.toml --shards 8 --http 127.0.0.1:0 {gameServer}");
             try
             {
-                ReadGateways().WaitAsync(TimeSpan.FromMinutes(2)).GetAwaiter().GetResult();
+                Assert.That(ReadGateways().Wait(TimeSpan.FromMinutes(2)), "the cluster gets ready in time");
             }
             catch
             {
@@ -81,7 +82,7 @@ namespace IceFarm.Tests
         {
             _clients.ForEach(client => client.Dispose());
 
-            _up.Kill(entireProcessTree: true);
+            if (!_up.HasExited) Run("sh", $"-c \"kill {_up.Id}\"");
             _up.WaitForExit();
             _up.Dispose();
             Directory.Delete(_folder, recursive: true);
@@ -121,8 +122,9 @@ namespace IceFarm.Tests
         private Process Start(string program, string arguments) => Process.Start(new ProcessStartInfo(program, arguments)
         {
             WorkingDirectory = _folder,
+            UseShellExecute = false,
             RedirectStandardOutput = true,
-            Environment = { ["ICEFARM_GAME_SECRET"] = $"whsec_{Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))}" },
+            Environment = { ["ICEFARM_GAME_SECRET"] = $"whsec_{Convert.ToBase64String(Encoding.ASCII.GetBytes(Chance.NewId()))}" },
         })!;
     }
 }

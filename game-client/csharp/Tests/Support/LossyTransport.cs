@@ -11,14 +11,14 @@ namespace IceFarm.Tests
     /// </summary>
     internal sealed class LossyTransport : ITransport
     {
-        private readonly SystemTransport _real = new();
-        private readonly TaskCompletionSource _reset = new();
+        private readonly SystemTransport _real = UnityTransport.Create();
+        private readonly TaskCompletionSource<bool> _reset = new();
         private int? _mutedPort;
 
         public void Mute(string gateway) => _mutedPort = new Uri(gateway).Port;
 
         /// <summary>Lets the HTTP requests whose replies were lost see their connections end.</summary>
-        public void ResetMutedRequests() => _reset.SetResult();
+        public void ResetMutedRequests() => _reset.SetResult(true);
 
         public ISocket Open(Uri address) => new Socket(_real.Open(address), () => address.Port == _mutedPort);
 

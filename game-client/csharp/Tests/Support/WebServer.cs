@@ -14,10 +14,10 @@ namespace IceFarm.Tests
         public WebServer(Func<HttpListenerContext, Task> handle)
         {
             // HttpListener cannot choose a port by itself.
-            using (var probe = new TcpListener(IPAddress.Loopback, 0))
+            using (var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp))
             {
-                probe.Start();
-                Address = $"http://{probe.LocalEndpoint}";
+                probe.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+                Address = $"http://{probe.LocalEndPoint}";
             }
 
             _listener.Prefixes.Add($"{Address}/");
