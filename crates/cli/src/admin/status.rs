@@ -132,6 +132,7 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
             "unseen_percent": percent(unseen),
             "balancing": on_hold.map(|on_hold| if on_hold { "on_hold" } else { "on" }),
             "policy": policy.as_ref().map(policy::summary),
+            "players_online": vitals.players_online,
             "fields": fields,
             "max_lag": lag,
             "lag_known": is_lag_known,
@@ -181,6 +182,7 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
     if !warnings.is_empty() {
         lines.push(format!("policy  {}", warnings.join("\n        ")));
     }
+    lines.extend(vitals.players_online.map(|players| format!("online  {}", text::count(players, "player"))));
     lines.push(format!("land    {}{} owned", if unseen > 0 { "at least " } else { "" }, text::count(fields, "field")));
     let slowest = if is_lag_known { "the slowest replica" } else { "unknown; the slowest replica that answers" };
     lines.push(format!("lag     {slowest} is {} behind", text::count(lag, "slot")));

@@ -91,6 +91,8 @@ pub struct ProcessState {
     pub settings: BTreeMap<String, String>,
     /// Its faults, each with the cause.
     pub faults: BTreeMap<ProcessFault, String>,
+    /// The players who are online at its gateway.
+    pub players: u64,
 }
 
 /// The heartbeat of a process.
@@ -180,4 +182,8 @@ pub struct ProcessSummary {
     pub groups: BTreeMap<ProcessGroup, GroupSize>,
     /// The node's own state, and examples of each different state among the others.
     pub states: Vec<ProcessState>,
+    /// The players who are online at the node's own gateway.
+    pub own_players: u64,
+    /// The players who are online at the standalone gateways.
+    pub standalone_players: u64,
 }

@@ -27,6 +27,10 @@ pub struct Vitals {
     pub backup_age_ms: Option<u64>,
     /// The memory of each node.
     pub memory: Vec<NodeMemory>,
+    /// The players who have a WebSocket, summed over all gateways. It is unknown while a node is older than version 0.5.0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional, type = "number")]
+    pub players_online: Option<u64>,
 }
 
 /// The account of a node's memory.
@@ -98,10 +102,20 @@ impl Vitals {
         Self {
             warnings,
             memory: memory.collect(),
+            players_online: players_online(nodes),
             time_offset_ms: nodes.values().map(|vitals| vitals.log_offset_ms).max().unwrap_or(0),
             backup_age_ms: nodes.values().filter_map(|vitals| vitals.backup_age_ms).min(),
         }
     }
+}
+
+fn players_online(nodes: &BTreeMap<NodeId, vitals::Vitals>) -> Option<u64> {
+    let summaries = nodes.values().map(|vitals| Some(&vitals.deployment.as_ref()?.processes));
+    let summaries: Vec<_> = summaries.collect::<Option<_>>()?;
+
+    // A standalone gateway reports to every node that it reaches.
+    let standalone = summaries.iter().map(|summary| summary.standalone_players).max()?;
+    Some(summaries.iter().map(|summary| summary.own_players).fold(standalone, u64::saturating_add))
 }
 
 impl Warning {
@@ -210,5 +224,32 @@ fn name(service: Service) -> &'static str {
     match service {
         Service::Archiver => "the archiver",
         Service::History => "the history service",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use wire::processes::ProcessSummary;
+
+    fn node(own_players: u64, standalone_players: u64) -> vitals::Vitals {
+        let processes = ProcessSummary { own_players, standalone_players, ..ProcessSummary::default() };
+        let deployment = vitals::Deployment { processes, ..vitals::Deployment::default() };
+        vitals::Vitals { deployment: Some(Box::new(deployment)), ..vitals::Vitals::default() }
+    }
+
+    fn online(nodes: Vec<vitals::Vitals>) -> Option<u64> {
+        Vitals::new(&(1..).map(NodeId).zip(nodes).collect()).players_online
+    }
+
+    #[test]
+    fn the_players_of_standalone_gateways_count_once_although_several_nodes_report_them() {
+        assert_eq!(online(vec![node(1, 100), node(2, 100), node(4, 0)]), Some(107));
+    }
+
+    #[test]
+    fn the_players_online_are_unknown_without_an_answer_or_with_an_older_node() {
+        assert_eq!(online(vec![]), None);
+        assert_eq!(online(vec![node(1, 0), vitals::Vitals::default()]), None);
     }
 }

@@ -9,6 +9,8 @@ use wire::audit::AuditedLevel;
 /// Handles to metrics that the node has registered under its own names.
 #[derive(Clone, Debug)]
 pub struct Meters {
+    /// Players who have a WebSocket.
+    pub players_online: Gauge,
     /// WebSockets that have land in view.
     pub viewers: Gauge,
     /// Checks of the tokens of open WebSockets.
@@ -49,6 +51,7 @@ impl Meters {
     /// Handles that record nothing.
     pub fn noop() -> Self {
         Self {
+            players_online: Gauge::noop(),
             viewers: Gauge::noop(),
             token_checks: Counter::noop(),
             scenes: Gauge::noop(),

@@ -8,6 +8,7 @@ use crate::cluster::access_watch::AccessWatchers;
 use crate::cluster::birth_checks::BirthChecks;
 use crate::cluster::idempotency::{IdempotencyKeys, ReuseDetector};
 use crate::cluster::link::Link;
+use crate::cluster::online_players::OnlinePlayers;
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::scans::ScanQueue;
 use crate::config::ReloadableSettings;
@@ -70,6 +71,7 @@ pub struct AppState {
     /// A third client, for subscriptions and the reads that begin them.
     pub watch_link: Link,
     pub hub: Hub,
+    pub online: Arc<OnlinePlayers>,
     pub inboxes: Inboxes,
     /// The cluster's feature level.
     pub level: watch::Receiver<FeatureLevel>,

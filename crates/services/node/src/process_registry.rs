@@ -100,7 +100,11 @@ impl ProcessRegistry {
         }
         // Those without a fault come last.
         let others = examples.into_values().rev().flat_map(|alike| alike.into_iter().take(MAX_EXAMPLES).cloned());
+        // A gateway that is leaving has players until it has handed them over.
+        let players = self.processes.values().map(|process| process.report.state.players);
         ProcessSummary {
+            own_players: own.players,
+            standalone_players: players.fold(0, u64::saturating_add),
             groups: self.expected.counts().map(size).collect(),
             states: std::iter::once(own).chain(others).take(MAX_STATES).collect(),
         }

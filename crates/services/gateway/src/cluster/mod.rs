@@ -8,6 +8,7 @@ pub mod game_server_health;
 pub mod idempotency;
 pub mod key_places;
 pub mod link;
+pub mod online_players;
 pub mod peer_gateways;
 pub mod reads;
 pub mod scans;

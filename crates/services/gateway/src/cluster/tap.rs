@@ -4,6 +4,7 @@ use crate::cluster::access_watch::AccessWatchers;
 use crate::cluster::auditor::SharedAuditor;
 use crate::cluster::game_server_health::GameServerHealth;
 use crate::cluster::key_places::KeyPlaces;
+use crate::cluster::online_players::OnlinePlayers;
 use crate::shares::Scarcity;
 use actions::{Actor, Note};
 use auth::Verified;
@@ -68,6 +69,7 @@ pub struct Tap {
     pub(crate) samples: mpsc::Receiver<Box<Sample>>,
     pub(crate) auditor: Arc<SharedAuditor>,
     pub(crate) game_server: Arc<GameServerHealth>,
+    pub(crate) online: Arc<OnlinePlayers>,
     pub(crate) scarcity: Arc<Scarcity>,
 }
 
@@ -86,6 +88,7 @@ pub struct NodeTap {
     samples: mpsc::Sender<Box<Sample>>,
     auditor: Arc<SharedAuditor>,
     game_server: Arc<GameServerHealth>,
+    online: Arc<OnlinePlayers>,
     scarcity: Arc<Scarcity>,
 }
 
@@ -94,6 +97,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
     let (samples_tx, samples) = mpsc::channel(MAX_QUEUED_SAMPLES);
     let auditor = Arc::new(SharedAuditor::new(drift_ppm));
     let game_server = Arc::<GameServerHealth>::default();
+    let online = Arc::<OnlinePlayers>::default();
     let scarcity = Arc::<Scarcity>::default();
     let key_places = Arc::<KeyPlaces>::default();
     let (level_tx, level) = watch::channel(FeatureLevel::FIRST);
@@ -118,6 +122,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
             samples,
             auditor: auditor.clone(),
             game_server: game_server.clone(),
+            online: online.clone(),
             scarcity: scarcity.clone(),
         },
         NodeTap {
@@ -133,6 +138,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
             samples: samples_tx,
             auditor,
             game_server,
+            online,
             scarcity,
         },
     )
@@ -154,6 +160,11 @@ impl NodeTap {
     /// Why the latest call or guard has had no valid answer.
     pub fn game_server_failure(&self) -> Option<&'static str> {
         self.game_server.failure()
+    }
+
+    /// How many players have a WebSocket at the gateway.
+    pub fn players_online(&self) -> u64 {
+        self.online.count()
     }
 
     /// What is short, and who has had to give way.

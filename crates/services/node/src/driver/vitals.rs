@@ -31,6 +31,7 @@ impl Node {
             label: self.data.node.to_string(),
             settings: self.shared_settings.current(),
             faults: game_server.into_iter().chain(self.memory.faults(self.tap.scarcity())).collect(),
+            players: self.tap.players_online(),
         };
         let deployment = Deployment {
             processes: self.processes.summary(own),

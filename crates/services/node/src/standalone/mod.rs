@@ -268,6 +268,7 @@ impl StandaloneGateway {
                 label: format!("the gateway at {}", self.about.http),
                 settings: self.shared_settings.current(),
                 faults,
+                players: self.tap.players_online(),
             },
         }
     }

@@ -53,6 +53,7 @@ pub fn reason(refusal: &Refusal) -> &'static str {
 
 /// Describes each metric to the current recorder.
 pub fn describe() {
+    describe_gauge!("icefarm_players_online", Unit::Count, "Players who have a WebSocket at this gateway");
     describe_gauge!("icefarm_gateway_viewers", Unit::Count, "WebSockets that can see land");
     describe_counter!("icefarm_gateway_token_checks_total", Unit::Count, "Checks of the tokens of open WebSockets");
     describe_gauge!("icefarm_gateway_scenes", Unit::Count, "Blocks of land that viewers see, or saw a moment ago");
@@ -139,6 +140,8 @@ pub fn describe() {
         Unit::Seconds,
         "Round trip of the last probe that the peer answered"
     );
+    describe_gauge!("icefarm_nodes", "Nodes of the cluster, whether they run or not");
+    describe_gauge!("icefarm_node_info", "Always 1: the label has the node's region");
     describe_gauge!("icefarm_replicas", "Replicas held");
     describe_gauge!("icefarm_shards_led", "Shards led");
     describe_gauge!("icefarm_shards_leaderless", "Shards without a leader that this node would follow");

@@ -11,6 +11,7 @@ use wire::memory::MemoryReport;
 /// Registers the metrics that every gateway has.
 pub(super) fn meters(has_certificate: bool) -> Meters {
     Meters {
+        players_online: gauge!("icefarm_players_online"),
         viewers: gauge!("icefarm_gateway_viewers"),
         token_checks: counter!("icefarm_gateway_token_checks_total"),
         scenes: gauge!("icefarm_gateway_scenes"),
