@@ -1,5 +1,6 @@
 import { defaultClientConditions, defaultServerConditions } from "vite";
 import { defineConfig } from "vitest/config";
+import { boot } from "./build/boot.ts";
 import { budget } from "./build/budget.ts";
 import { drawings } from "./build/drawings.ts";
 
@@ -10,7 +11,7 @@ const SOURCE = "icefarm-source";
 export default defineConfig({
   // It may be served under any path.
   base: "./",
-  plugins: [drawings(), budget()],
+  plugins: [boot(), drawings(), budget()],
   // Of our own packages the sources, not what is published.
   resolve: { conditions: [SOURCE, ...defaultClientConditions] },
   ssr: { resolve: { conditions: [SOURCE, ...defaultServerConditions] } },
@@ -19,7 +20,7 @@ export default defineConfig({
     modulePreload: { polyfill: false },
     rolldownOptions: {
       input: ["index.html", "console.html"],
-      // A lazy chunk must import no other lazy chunk, because a retry can change only its own URL (`src/lazy.ts`).
+      // A lazy chunk must import no other lazy chunk, because a retry can change only its own URL (`src/retries.ts`).
       output: {
         codeSplitting: {
           groups: [{ name: "shared", test: /(\/src\/(ui\/(dom|download)|sign-text)|\/sdk\/src\/documents)\.ts$/ }],

@@ -3,29 +3,7 @@
  * early, while that gateway is still there.
  */
 
-import { Backoff } from "@icefarm/sdk";
-
-/** The first pause before a file is requested again, in milliseconds. */
-export const LOAD_AGAIN_MS = 2_000;
-
-/** Wraps a dynamic import, so that a call after a failure really tries again. */
-export function lazy<Module>(load: () => Promise<Module>): () => Promise<Module> {
-  let loading: Promise<Module> | undefined;
-  let attempt = load;
-  let failures = 0;
-
-  return () => {
-    loading ??= attempt().catch((error: unknown) => {
-      loading = undefined;
-      failures += 1;
-      // Browsers may remember a failed import by its URL, which only the error's message reveals.
-      const url = /https?:\/\/\S+\.js\b/.exec(String(error))?.[0];
-      if (url) attempt = () => import(/* @vite-ignore */ `${url}?retry=${failures}`);
-      throw error;
-    });
-    return loading;
-  };
-}
+import { lazy } from "./retries.ts";
 
 export type Artwork = typeof import("./artwork.ts");
 
@@ -34,16 +12,3 @@ export const loadArtwork = lazy(() => import("./artwork.ts"));
 export type Dialogs = typeof import("./dialogs.ts");
 
 export const loadDialogs = lazy(() => import("./dialogs.ts"));
-
-/** Repeats `load`, with growing pauses, until it succeeds. */
-export async function untilLoaded<T>(load: () => Promise<T>): Promise<T> {
-  const backoff = new Backoff(LOAD_AGAIN_MS);
-  for (;;) {
-    try {
-      return await load();
-    } catch {
-      backoff.failed();
-      await backoff.wait();
-    }
-  }
-}

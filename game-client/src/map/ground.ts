@@ -1,7 +1,8 @@
 /** The terrain of the land, block by block, as a worker computes it. */
 
 import { Backoff, BLOCK, type BlockAt, blockKey, COARSEST } from "@icefarm/sdk";
-import { LOAD_AGAIN_MS } from "../lazy.ts";
+import { reloadIfOutdated } from "../outdated.ts";
+import { LOAD_AGAIN_MS } from "../retries.ts";
 import type { Rgb } from "./palette.ts";
 
 export interface GroundQuestion extends BlockAt {
@@ -57,6 +58,7 @@ export class Ground {
     // A worker whose script did not load has lost its questions too.
     const restart = async () => {
       worker.terminate();
+      void reloadIfOutdated();
       this.#restarts.failed();
       await this.#restarts.wait();
       this.#worker = this.#start(arrived);

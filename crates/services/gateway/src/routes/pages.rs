@@ -6,6 +6,9 @@ use axum::extract::Path;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use ring::digest::{SHA256, digest};
 use rust_embed::{EmbeddedFile, RustEmbed};
 
 #[derive(RustEmbed)]
@@ -20,8 +23,11 @@ const REVALIDATE: &str = "no-cache";
 
 /// The pages may connect to their own node and, if it `has_peers` to fail over to, to others.
 pub fn routes(has_peers: bool) -> Router {
-    let page =
-        |name: &'static str| get(async move |headers: HeaderMap| serve(name, &headers, &policy(has_peers), REVALIDATE));
+    let page = |name: &'static str| {
+        let scripts = Assets::get(name).and_then(|file| script_policy(&file.data));
+        let policy = policy(has_peers) + &scripts.unwrap_or_default();
+        get(async move |headers: HeaderMap| serve(name, &headers, &policy, REVALIDATE))
+    };
     let asset = get(async move |Path(name): Path<String>, headers: HeaderMap| {
         serve(&format!("assets/{name}"), &headers, &policy(has_peers), IMMUTABLE)
     });
@@ -42,6 +48,13 @@ fn policy(has_peers: bool) -> String {
         "default-src 'self'; connect-src 'self'{peers}; img-src 'self' data: blob:; worker-src 'self'; object-src 'none'; \
          base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     )
+}
+
+/// The directive that allows a page's one inline script, which recovers when a gateway of another version lacks the page's files.
+fn script_policy(page: &[u8]) -> Option<String> {
+    let (_, rest) = str::from_utf8(page).ok()?.split_once("<script>")?;
+    let (script, _) = rest.split_once("</script>")?;
+    Some(format!("; script-src 'self' 'sha256-{}'", STANDARD.encode(digest(&SHA256, script.as_bytes()))))
 }
 
 fn serve(name: &str, headers: &HeaderMap, policy: &str, cache_control: &'static str) -> Response {
