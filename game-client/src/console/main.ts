@@ -2,24 +2,25 @@
 
 import type { messages } from "@icefarm/sdk";
 import { keepReadLevel, readLevel } from "../keep.ts";
+import { lazy, untilLoaded } from "../retries.ts";
 import { grouped } from "../text/index.ts";
 import { byId, h } from "../ui/dom.ts";
 import { drawConsistency } from "./consistency.ts";
 import { drawGateways } from "./gateways.ts";
 import { healthOf, troubles } from "./health.ts";
 import { jobTable } from "./jobs.ts";
+import { drawOnline } from "./online.ts";
 import { leadOrder, moveOrder, nodeOrders, rebalance, shapeOrders } from "./orders.ts";
 import { type NodeNow, rates, type Sample, shardRates } from "./rates.ts";
 import { regionTable } from "./regions.ts";
-import { authorization, signedIn, signIn, signOut } from "./sign-in.ts";
+import { ask, PATIENCE_MS } from "./requests.ts";
+import { authorization, passwordPrompt, signedIn, signIn, signOut } from "./sign-in.ts";
 import { drawWarnings } from "./warnings.ts";
 
 type Cluster = Omit<messages.Cluster, "nodes"> & { readonly nodes: readonly NodeNow[] };
 
 /** The time between two updates, in milliseconds. */
 const EVERY_MS = 2_000;
-/** A node that has not answered within this time is given up for the update, in milliseconds. */
-const PATIENCE_MS = 5_000;
 const SVG = "http://www.w3.org/2000/svg";
 /** The size of a shard's tile, in pixels. */
 const TILE = 26;
@@ -37,6 +38,7 @@ const rebalanceButton = byId("rebalance", HTMLButtonElement);
 const signInButton = byId("sign-in", HTMLButtonElement);
 const signOutButton = byId("sign-out", HTMLButtonElement);
 const dialog = byId("ask", HTMLDialogElement);
+const loadAccounts = lazy(() => import("./accounts.ts"));
 let before: Sample | undefined;
 let chosen: number | undefined;
 let latest: Cluster | undefined;
@@ -49,10 +51,14 @@ async function look(): Promise<void> {
       headers: authorization(),
       signal: AbortSignal.timeout(PATIENCE_MS),
     });
+    const blocked = passwordPrompt(response);
+    if (blocked) throw new Error(blocked);
+
     const body: unknown = await response.json();
     if (response.status === 401 || response.status === 403) {
       state.dataset["state"] = "off";
       state.textContent = "Not signed in";
+      drawOnline();
       await signIn(
         nodesRoot,
         "This cluster shows its nodes to operators only.",
@@ -74,6 +80,7 @@ async function look(): Promise<void> {
       explain(),
     ]);
     drawConsistency(audit);
+    drawOnline(vitals);
     drawGateways(gateways);
     const warnings = drawWarnings(vitals);
     const now: Sample = { atMs: performance.now(), nodes: latest.nodes, shards: latest.shards };
@@ -98,6 +105,7 @@ async function look(): Promise<void> {
     const shards = [`${latest.shards.length} shards`, ...ailing].join(", ");
     state.textContent = `${latest.nodes.length - down} of ${latest.nodes.length} nodes up · ${shards} · ${new Date().toLocaleTimeString()}`;
   } catch (error) {
+    drawOnline();
     state.dataset["state"] = "off";
     state.textContent = `Not current: ${error instanceof Error ? error.message : String(error)}. Trying again…`;
   }
@@ -120,24 +128,13 @@ function drawSignedIn(): void {
   accounts.hidden = true;
   if (!signedIn()) return;
 
-  const failed = h("p", { class: "problem" }, "The players and the audit log could not be loaded. Reload the page.");
-  void import("./accounts.ts")
-    .then(
-      ({ showLog }) => void showLog(),
-      () => accounts.replaceChildren(failed),
-    )
-    .then(() => accounts.toggleAttribute("hidden", !signedIn()));
-}
-
-/** What the directory answers, or why it does not. `absent` stands in for a route that an older server lacks. */
-async function ask<Answer>(path: string, absent?: Answer): Promise<Answer | string> {
-  const response = await fetch(path, { headers: authorization(), signal: AbortSignal.timeout(PATIENCE_MS) });
-  if (response.status === 404 && absent) return absent;
-
-  const body: unknown = await response.json();
-  if (response.ok) return body as Answer;
-  const { title, detail } = body as messages.ProblemDetails;
-  return detail ?? title;
+  const failure = byId("accounts-failure", HTMLElement);
+  loadAccounts().catch(() => failure.removeAttribute("hidden"));
+  void untilLoaded(loadAccounts).then(({ showLog }) => {
+    failure.hidden = true;
+    accounts.hidden = !signedIn();
+    void showLog();
+  });
 }
 
 /** Whoever uses the keyboard stays where they are while the page is drawn anew. */

@@ -7,6 +7,7 @@ import { saveJson } from "../ui/download.ts";
 import { BAN_UNITS, SEARCHES, searchFor, statusOf } from "./account-facts.ts";
 import { showLog } from "./audit-log.ts";
 import { askFirst } from "./confirm.ts";
+import { documentsOf } from "./documents.ts";
 import { explained, reasonInput, service } from "./service.ts";
 
 /** The number of a player's chunks that are listed. */
@@ -57,7 +58,7 @@ async function find(who: string | AccountQuery, done = ""): Promise<void> {
 }
 
 function card(account: messages.Account, land: readonly messages.EstateChunk[] | undefined): HTMLElement {
-  const { name, acorns, pending, fields, identities } = account;
+  const { name, status, acorns, pending, fields, identities } = account;
   const fact = (term: string, ...value: readonly (Node | string)[]) => [h("dt", {}, term), h("dd", {}, ...value)];
   const places = (land ?? [])
     .slice(0, LISTED)
@@ -77,6 +78,7 @@ function card(account: messages.Account, land: readonly messages.EstateChunk[] |
       ...fact("Logins", ...(logins.length > 0 ? logins : ["none"])),
     ),
     h("div", { class: "buttons" }, ...actions(account).map((action) => actionButton(name, action))),
+    (status === "active" || status === "banned") && documentsOf(name),
   );
 }
 

@@ -18,7 +18,7 @@ export function reasonInput(): HTMLInputElement {
 export function explained(error: unknown): string {
   if (!(error instanceof ApiError)) return String(error);
   if (error.kind === "key-reused")
-    return "An earlier attempt, with another amount or reason, has arrived. See the audit log.";
+    return "An earlier attempt, with another value or reason, has arrived. See the audit log.";
   return error.problem.applied === "unknown"
     ? `${error.message}. It may have been done; trying again here is safe.`
     : error.message;

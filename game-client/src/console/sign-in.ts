@@ -13,6 +13,12 @@ export function authorization(): Record<string, string> {
   return token === undefined ? {} : { authorization: `Bearer ${encodeURI(token)}` };
 }
 
+/** Explains a 401 that a proxy has sent, and not the gateway. */
+export function passwordPrompt({ status, headers }: Response): string | undefined {
+  if (status !== 401 || headers.get("content-type")?.includes("json")) return undefined;
+  return "A proxy asks for a password, which a request with a token cannot carry: exempt /v1/ from its prompt.";
+}
+
 /** Whether the operator has signed in. What the token allows, only the cluster knows. */
 export function signedIn(): boolean {
   return token !== undefined;
