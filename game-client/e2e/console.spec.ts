@@ -45,7 +45,7 @@ test("the operator's token lasts for the tab, or until the operator signs out", 
 });
 
 test("an operator finds a player and acts, and what people have typed stays text", async ({ page }) => {
-  const [name, why] = ["<i>sid</i>", "<img src=x> grüßt"];
+  const [name, why] = ["<i>sid&lt;", "<img src=x> grüßt"];
   await cluster.player(name);
   const service = new Service({ gateways: cluster.http, token: cluster.operator() });
   const { acorns } = await service.account(name);

@@ -9,7 +9,7 @@ import { chooseMiddle, follow, owner, press, register, sit } from "./seat.ts";
 
 const VILLAGE: Spot = [30_940, 8_160];
 const FAR: Spot = [640_000, 640_000];
-const MARKUP = "<b>sid</b>";
+const MARKUP = "<b>sid<br>";
 
 let cluster: Cluster;
 test.beforeAll(async () => {

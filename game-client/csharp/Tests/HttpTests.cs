@@ -88,10 +88,16 @@ namespace IceFarm.Tests
 
         public static void ANameStaysOneSegmentOfThePath()
         {
-            var fake = Fake.Playing();
-            fake.Client.PlayerDocument("settings", "a/b ?é").ReadAsync();
+            static string SegmentOf(string name)
+            {
+                var fake = Fake.Playing();
+                fake.Client.PlayerDocument("settings", name).ReadAsync();
+                return fake.Fetches[0].Address.AbsolutePath.Split('/')[3];
+            }
 
-            Assert.Equal("/v1/players/a%2Fb%20%3F%C3%A9/data/settings", fake.Fetches[0].Address.AbsolutePath);
+            Assert.Equal("a%25%20%3F%C3%A9", SegmentOf("a% ?é"));
+            Assert.Equal("~C3A92F".PadRight(33, '0'), SegmentOf("é/"));
+            foreach (var name in new[] { ".", "..", "a\\", "a;b", "%61" }) Assert.Equal(33, SegmentOf(name).Length);
         }
 
         public static void TheQueueIsBounded()

@@ -51,6 +51,9 @@ pub struct Condition {
 }
 
 fn parse_holder(text: &str) -> Result<Holder, Box<dyn std::error::Error + Send + Sync>> {
+    if let Some(name) = names::from_hex_form(text) {
+        return Ok(Holder::Player(name.parse()?));
+    }
     Ok(if text.contains(',') { Holder::Field(text.parse()?) } else { Holder::Player(names::parse(text)?) })
 }
 

@@ -7,16 +7,19 @@
 //! |---|---|
 //! | `typing` | the normal form of what keyboards type |
 //! | `syntax` | which names are allowed |
+//! | `hex_form` | a spelling of any name that is safe in a path |
 //! | `lookalikes` | which names look alike |
 //! | `tags` | the digits that put a new player's wallet into a region |
 //! | `registry` | finding a name's player, and reserving a name, in a cluster |
 
+mod hex_form;
 mod lookalikes;
 mod registry;
 mod syntax;
 mod tags;
 mod typing;
 
+pub use hex_form::from_hex_form;
 pub use registry::{find, find_account, is_taken, reserve, resolve};
 pub use syntax::{InvalidName, validate};
 pub use tags::{Tagger, lacks_only_tag, untagged};

@@ -19,6 +19,9 @@ pub enum InvalidName {
     /// The name breaks a rule.
     #[error("no new player can be called {0:?}: {1}")]
     Refused(String, &'static str),
+    /// A proxy may turn `sid%2F` in a path into `sid`. Earlier releases have allowed such names.
+    #[error("no new player can be called {:?}: a slash or a backslash would be lost from addresses", .0.as_str())]
+    Slash(PlayerName),
     /// The name is too long for a tag.
     #[error("no new player can be called {:?}: it gets a tag like .4821, so it may have at most {MAX_BASE} bytes", .0.as_str())]
     NoRoomForTag(PlayerName),
@@ -41,7 +44,9 @@ pub fn validate(text: &str) -> Result<PlayerName, InvalidName> {
     if name.starts_with(PLACEHOLDER_PREFIX) || RESERVED.contains(&name.to_lowercase().as_str()) {
         return Err(refused("it means something else"));
     }
-    Ok(PlayerName::new(&name)?)
+
+    let name = PlayerName::new(&name)?;
+    if name.as_str().contains(['/', '\\']) { Err(InvalidName::Slash(name)) } else { Ok(name) }
 }
 
 /// Checks one normalized word. The library's own `enforce` knows only Unicode 6.3, and refuses a combining mark within a
@@ -105,9 +110,24 @@ mod tests {
             assert_eq!(validate(text).map(|name| name.to_string()), Ok(text.to_owned()));
         }
         assert_eq!(validate(" ｓid "), Ok("sid".parse().expect("a name")));
-        for text in
-            ["", " ", "\u{200b}", "\u{202e}tarcs", "si\u{ad}d", "you", "You", "~x", "a\tb", "☃", "🦣", ".", ".."]
-        {
+        for text in [
+            "",
+            " ",
+            "\u{200b}",
+            "\u{202e}tarcs",
+            "si\u{ad}d",
+            "you",
+            "You",
+            "~x",
+            "a\tb",
+            "☃",
+            "🦣",
+            ".",
+            "..",
+            "a/",
+            "a\\b",
+            "a／b",
+        ] {
             assert!(validate(text).is_err(), "{text:?}");
         }
     }

@@ -1,5 +1,7 @@
 using System;
+using System.Linq;
 using System.Net.Http;
+using System.Text;
 using System.Threading.Tasks;
 
 namespace IceFarm
@@ -14,9 +16,13 @@ namespace IceFarm
 
         public string? Token { get; set; }
 
-        /// <summary>A name as one segment of a path.</summary>
-        public static string Segment(string name) =>
-            name is "" or "." or ".." ? throw new ArgumentException($"'{name}' cannot be part of a path") : Uri.EscapeDataString(name);
+        /// <summary>A name as one segment of a path. A fragile one gets the hex form, which gateways know since 0.5.</summary>
+        public static string Segment(string name)
+        {
+            if (name == "") throw new ArgumentException("'' cannot be part of a path");
+            if (!IsFragile(name)) return Uri.EscapeDataString(name);
+            return "~" + BitConverter.ToString(Encoding.UTF8.GetBytes(name)).Replace("-", "").PadRight(32, '0');
+        }
 
         public Task<T> Read<T>(string path, Func<Value, T> read, string? tolerated = null)
         {
@@ -38,5 +44,12 @@ namespace IceFarm
             var request = new HttpRequest(HttpMethod.Post, path) { Key = key, Json = body.ToString() };
             return _queue.Send(request, answer => new Credentials(answer["player"]["name"].AsString(), answer), Attempts.PatienceMs);
         }
+
+        /// <summary>Whether a proxy or a URL parser may change the name in spite of escapes, or it looks like the hex form.</summary>
+        private static bool IsFragile(string name) =>
+            name is "." or ".."
+            || name.Any(letter => letter is '/' or '\\' or ';')
+            || Enumerable.Range(0, name.Length).Any(at => Uri.IsHexEncoding(name, at))
+            || (name[0] == '~' && name.Length > 32);
     }
 }

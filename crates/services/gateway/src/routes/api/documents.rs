@@ -2,7 +2,7 @@
 
 use super::changes::{check, rejected_change};
 use super::commands::submit_once;
-use super::extract::{self, Body, IdempotencyKey, QueryParams, ReadParams};
+use super::extract::{self, Body, IdempotencyKey, PathParam, QueryParams, ReadParams};
 use super::players::parse_name;
 use super::preconditions::{self, Preconditions, tagged};
 use super::responses::{CommonErrors, DocumentErrors, no_store};
@@ -43,8 +43,8 @@ impl FromRequestParts<Arc<AppState>> for Target {
         let path = Path::<HashMap<String, String>>::from_request_parts(parts, app).await;
         let (Path(path), client) = (path.map_err(Problem::bad_request)?, app.client()?);
         let part = |name| path.get(name).map_or("", String::as_str);
-        let holder: Holder = match path.get("name") {
-            Some(name) => names::resolve(&client, parse_name(name)?).await?.into(),
+        let holder: Holder = match path.get("name").cloned().map(PathParam::decode) {
+            Some(PathParam(name)) => names::resolve(&client, parse_name(&name)?).await?.into(),
             None => extract::field(part("x"), part("y"))?.into(),
         };
 

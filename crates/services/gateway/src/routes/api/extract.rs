@@ -41,16 +41,22 @@ pub fn field(x: &str, y: &str) -> Result<FieldId, Problem> {
     })
 }
 
-/// The only parameter of a path.
+/// The only parameter of a path. Its [hex form](names::from_hex_form) is decoded.
 #[derive(Clone, Debug)]
 pub struct PathParam(pub String);
+
+impl PathParam {
+    pub fn decode(segment: String) -> Self {
+        Self(names::from_hex_form(&segment).unwrap_or(segment))
+    }
+}
 
 impl<S: Send + Sync> FromRequestParts<S> for PathParam {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         let path = Path::<String>::from_request_parts(parts, state).await;
-        path.map(|Path(name)| Self(name)).map_err(Problem::bad_request)
+        path.map(|Path(text)| Self::decode(text)).map_err(Problem::bad_request)
     }
 }
 

@@ -56,8 +56,8 @@ pub struct FieldChange {
 #[into_params(parameter_in = Path)]
 #[expect(dead_code, reason = "only describes a parameter for OpenAPI")]
 pub struct PlayerPath {
-    /// The player's name
-    #[param(min_length = 1, max_length = 32, example = "scrat")]
+    /// The player's name, or its hex form: `~` and its UTF-8 in hexadecimal, padded with zeros on the right to at least 32 digits
+    #[param(min_length = 1, max_length = 65, example = "scrat")]
     name: String,
 }
 

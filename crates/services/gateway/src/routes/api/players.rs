@@ -95,7 +95,13 @@ pub async fn enter(
     let issued = if let Some(issued) = existing_player(&app, caller.as_ref(), &body).await? {
         Ok(issued)
     } else {
-        let name = names::validate(&body.name).map_err(Problem::bad_request)?;
+        let name = match names::validate(&body.name) {
+            // This answer makes the page ask a returning player for the recovery code.
+            Err(names::InvalidName::Slash(name)) if names::find(&app.client()?, name.as_str()).await?.is_some() => {
+                return Ok(no_store(StatusCode::CONFLICT, &api_json::Refusal::name_taken(name.as_str(), None)));
+            }
+            validated => validated.map_err(Problem::bad_request)?,
+        };
         let operator = caller.filter(|caller| caller.subject == Subject::LocalOperator);
         let registration = Registration {
             name,
@@ -171,7 +177,7 @@ async fn existing_player(
 /// A player: its wallet, what is on its way there, and how many fields it has.
 #[utoipa::path(
     get, path = "/v1/players/{name}", tag = "players",
-    params(("name" = String, Path, description = "Its name", min_length = 1, max_length = 32, example = "scrat"), ReadParams),
+    params(super::keyed::PlayerPath, ReadParams),
     responses(
         (status = 200, description = "The player.", body = api_json::PlayerAnswer),
         (status = 400, description = "This cannot be a player's name, or there is no such level.", body = Details),
@@ -216,7 +222,7 @@ pub async fn player(
 /// Where a player has land: chunks, and how many fields in each.
 #[utoipa::path(
     get, path = "/v1/players/{name}/land", tag = "players",
-    params(("name" = String, Path, description = "Its name", min_length = 1, max_length = 32, example = "scrat"), PageParams),
+    params(super::keyed::PlayerPath, PageParams),
     responses(
         (status = 200, description = "Chunks, row by row; none if no player of that name has land.", body = api_json::EstateAnswer),
         (status = 400, description = "This cannot be a player's name, or there is no such level or page.", body = Details),
