@@ -5,13 +5,17 @@ use archive::{Store, StoreError};
 use bytes::Bytes;
 use futures_util::future::{FutureExt, LocalBoxFuture};
 use futures_util::stream::{self, StreamExt};
+use gateway::outbound::{Proxies, with_proxy};
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key, Checksum};
 use object_store::client::{HttpClient, HttpConnector, HttpError, ReqwestConnector};
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
-use object_store::{Certificate, ClientOptions, Error, ObjectStore, ObjectStoreExt, PutMode, RetryConfig};
+use object_store::{
+    Certificate, ClientConfigKey, ClientOptions, Error, ObjectStore, ObjectStoreExt, PutMode, RetryConfig,
+};
 use std::cell::Cell;
 use std::time::{Duration, Instant};
+use url::Url;
 
 /// The library retries silently, also a mistyped address, and no 409 of a conditional write. So it only bridges short faults.
 const MAX_RETRIES: usize = 3;
@@ -25,6 +29,8 @@ pub struct Bucket {
     /// Object Lock needs a checksum header with each write, which some other stores refuse.
     checksummed: PrefixStore<AmazonS3>,
     needs_checksum: Cell<bool>,
+    /// `None` if the library's own `AWS_PROXY_URL` overrides the usual variables.
+    target: Option<Url>,
     /// Until the store has answered once, a failed connection is taken for a wrong address.
     has_answered: Cell<bool>,
     patience: Duration,
@@ -38,12 +44,24 @@ impl Bucket {
             Ok(store) => Ok(PrefixStore::new(store, prefix.clone())),
             Err(error) => Err(OpenError::Settings { url: format!("s3://{name}/{prefix}"), reason: explain(&error) }),
         };
-        let builder = settings()?.with_bucket_name(name);
+        let mut builder = settings()?.with_bucket_name(name);
+        let has_own_proxy = builder.get_config_value(&Key::Client(ClientConfigKey::ProxyUrl)).is_some();
+        let target = target(&builder).filter(|_| !has_own_proxy);
+
+        // The library reads the variables itself, and takes exceptions only together with a proxy.
+        let proxies = Proxies::of_environment();
+        if target.as_ref().is_some_and(|target| proxies.overrules_variables(target))
+            && let Some(proxy) = proxies.single_url()
+        {
+            builder = builder.with_proxy_url(proxy).with_proxy_excludes(proxies.exceptions());
+        }
+
         let (plain, checksummed) = (build(builder.clone())?, build(builder.with_checksum_algorithm(Checksum::SHA256))?);
         Ok(Self {
             plain,
             checksummed,
             needs_checksum: Cell::new(false),
+            target,
             has_answered: Cell::new(false),
             patience,
             on_retry,
@@ -66,7 +84,11 @@ impl Bucket {
                 Err(error) => error,
             };
 
-            let failure = StoreError { action, path: path.to_owned(), reason: explain(&error) };
+            let reason = match &self.target {
+                Some(target) => with_proxy(explain(&error), target),
+                None => explain(&error),
+            };
+            let failure = StoreError { action, path: path.to_owned(), reason };
             if !self.is_transient(&error) || Instant::now() >= deadline {
                 return Err(failure);
             }
@@ -150,7 +172,7 @@ fn settings() -> Result<AmazonS3Builder, OpenError> {
     if !sources.into_iter().any(has) {
         return Err(OpenError::NoCredentials);
     }
-    let endpoint = [Key::S3Endpoint, Key::Endpoint].iter().find_map(|key| builder.get_config_value(key));
+    let endpoint = endpoint(&builder);
     // The library panics on what it cannot put into a request.
     if let Some(endpoint) = endpoint.as_ref().filter(|endpoint| !is_web_address(endpoint)) {
         return Err(OpenError::Endpoint(endpoint.clone()));
@@ -166,9 +188,19 @@ fn settings() -> Result<AmazonS3Builder, OpenError> {
     Ok(builder.with_allow_http(is_plain).with_retry(retry).with_http_connector(WithFallbackRoots))
 }
 
+fn endpoint(builder: &AmazonS3Builder) -> Option<String> {
+    [Key::S3Endpoint, Key::Endpoint].iter().find_map(|key| builder.get_config_value(key))
+}
+
+/// Where the library sends its requests.
+fn target(builder: &AmazonS3Builder) -> Option<Url> {
+    let region = builder.get_config_value(&Key::Region).unwrap_or_else(|| "us-east-1".to_owned());
+    endpoint(builder).unwrap_or_else(|| format!("https://s3.{region}.amazonaws.com")).parse().ok()
+}
+
 fn is_web_address(text: &str) -> bool {
     let is_plain = text.chars().all(|sign| sign.is_ascii_alphanumeric() || ":/.-_[]%".contains(sign));
-    is_plain && url::Url::parse(text).is_ok_and(|url| matches!(url.scheme(), "http" | "https") && text.contains("://"))
+    is_plain && Url::parse(text).is_ok_and(|url| matches!(url.scheme(), "http" | "https") && text.contains("://"))
 }
 
 #[derive(Debug)]

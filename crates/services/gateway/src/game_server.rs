@@ -4,7 +4,7 @@ use crate::access::rate_limits::RateLimit;
 use crate::cluster::game_server_health::GameServerHealth;
 use crate::config::{GameServerSettings, ReloadableSettings};
 use crate::meters::Meters;
-use crate::outbound::{self, LazyClient, SignedMessage, with_causes};
+use crate::outbound::{self, LazyClient, Proxies, SignedMessage, with_causes};
 use api_json::lenient;
 use reqwest::StatusCode;
 use serde::Serialize;
@@ -98,10 +98,15 @@ impl GameServer {
         if let Err(failure) = &answer {
             self.meters.game_server_failures.increment(1);
             if self.warnings.take(1).is_ok() {
-                tracing::warn!(?failure, "a call or a guard has no valid answer");
+                tracing::warn!(?failure, proxy = self.proxy(), "a call or a guard has no valid answer");
             }
         }
         answer
+    }
+
+    /// Only the log shows this address.
+    fn proxy(&self) -> Option<String> {
+        Proxies::of_environment().address_for(&self.settings.borrow().game_server.as_ref()?.url)
     }
 
     async fn exchange(&self, kind: RequestKind, message: &SignedMessage) -> Result<Vec<u8>, Failure> {
@@ -133,6 +138,7 @@ impl GameServer {
                 body.ok_or_else(|| Failure::BadAnswer(format!("sends more than {MAX_ANSWER_BYTES} bytes")))
             }
             StatusCode::NOT_FOUND => Err(Failure::NotFound),
+            status if self.proxy().is_some() => Err(Failure::BadAnswer(format!("or its proxy answers {status}"))),
             status => Err(Failure::BadAnswer(format!("answers {status}"))),
         }
     }

@@ -1,7 +1,9 @@
 //! The HTTP client for other people's servers: identity providers, game servers, webhooks' receivers and object stores.
 
+mod proxy;
 mod signing;
 
+pub use proxy::{Proxies, with_proxy};
 pub use signing::{SignedMessage, WebhookSecret};
 
 use reqwest::Response;
@@ -33,6 +35,7 @@ pub fn client(timeout: Duration) -> reqwest::Result<reqwest::Client> {
     let roots = fallback_roots().iter().map(|root| reqwest::Certificate::from_der(root));
     reqwest::Client::builder()
         .tls_certs_merge(roots.collect::<Result<Vec<_>, _>>()?)
+        .proxy(reqwest::Proxy::custom(|target| Proxies::of_environment().url_for(target)))
         .user_agent(USER_AGENT)
         .redirect(reqwest::redirect::Policy::none())
         .timeout(timeout)

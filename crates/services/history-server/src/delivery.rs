@@ -1,7 +1,7 @@
 //! One delivery to a webhook, as the Standard Webhooks specification describes it.
 
 use crate::webhook_file::Webhook;
-use gateway::outbound::SignedMessage;
+use gateway::outbound::{SignedMessage, with_proxy};
 use reqwest::StatusCode;
 use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
 use std::time::{Duration, SystemTime};
@@ -34,7 +34,7 @@ pub async fn post(
     let request = message.attach(http.post(hook.url.clone()), &hook.secrets, now);
 
     let unreachable = |error: reqwest::Error| Undelivered::Failed {
-        why: root_cause(&error.without_url()),
+        why: with_proxy(root_cause(&error.without_url()), &hook.url),
         retry_after: Duration::ZERO,
     };
     let response = request.send().await.map_err(unreachable)?;
@@ -44,7 +44,10 @@ pub async fn post(
     match status {
         _ if status.is_success() => Ok(()),
         StatusCode::GONE => Err(Undelivered::Gone),
-        _ => Err(Undelivered::Failed { why: format!("the receiver answers {status}"), retry_after }),
+        _ => Err(Undelivered::Failed {
+            why: with_proxy(format!("the receiver answers {status}"), &hook.url),
+            retry_after,
+        }),
     }
 }
 
