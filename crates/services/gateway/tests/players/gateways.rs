@@ -216,8 +216,23 @@ impl Socket {
         }
     }
 
+    /// Waits for the gateway's Ping frame, and answers it.
+    pub async fn expect_ping(&mut self) {
+        while timeout(TIMEOUT, self.next_or_ping()).await.expect("there is a frame").is_some() {}
+    }
+
     async fn next(&mut self) -> Vec<u8> {
-        let (_, short) = (self.0.read_u8().await.unwrap(), self.0.read_u8().await.unwrap());
+        loop {
+            if let Some(bytes) = self.next_or_ping().await {
+                return bytes;
+            }
+        }
+    }
+
+    /// `None` for a Ping frame, which is answered.
+    async fn next_or_ping(&mut self) -> Option<Vec<u8>> {
+        let is_ping = self.0.read_u8().await.unwrap() == 0x89;
+        let short = self.0.read_u8().await.unwrap();
         let length = match short {
             126 => self.0.read_u16().await.unwrap().into(),
             127 => self.0.read_u64().await.unwrap(),
@@ -225,6 +240,12 @@ impl Socket {
         };
         let mut bytes = vec![0; usize::try_from(length).unwrap()];
         self.0.read_exact(&mut bytes).await.unwrap();
-        bytes
+        if !is_ping {
+            return Some(bytes);
+        }
+
+        // The gateway may have closed the socket since.
+        let _ = self.0.write_all(&[&[0x8a, 0x80 | short, 0, 0, 0, 0], &bytes[..]].concat()).await;
+        None
     }
 }

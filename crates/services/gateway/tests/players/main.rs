@@ -106,6 +106,14 @@ async fn ping_frames_keep_a_socket_open_and_silence_closes_it() {
 }
 
 #[tokio::test]
+async fn a_quiet_socket_is_pinged_and_its_automatic_pongs_do_not_keep_it_open() {
+    let gateways = Gateways::start_with(Timeouts { socket_idle: Duration::from_secs(4), ..Timeouts::default() }).await;
+    let mut socket = gateways.socket(0, "a-page-that-is-frozen", &gateways.token("scrat")).await;
+    socket.expect_ping().await;
+    assert_eq!(socket.expect_message("bye").await["problem"]["type"], "urn:icefarm:problem:late");
+}
+
+#[tokio::test]
 async fn a_page_of_another_origin_can_read_that_its_request_has_timed_out() {
     let gateways = Gateways::start_with(Timeouts { response: Duration::from_millis(300), ..Timeouts::default() }).await;
     let head = gateways.stalled_request().await;

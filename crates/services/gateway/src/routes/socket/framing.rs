@@ -16,10 +16,11 @@ use serde::Deserialize;
 use std::future::poll_fn;
 use std::task::{Context, Poll, ready};
 use tokio::io::AsyncWriteExt;
+use tokio::time::Instant;
 use tokio_tungstenite::WebSocketStream;
 use tungstenite::Message;
 use tungstenite::protocol::frame::FrameHeader;
-use tungstenite::protocol::frame::coding::{Data, OpCode};
+use tungstenite::protocol::frame::coding::{Control, Data, OpCode};
 use tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
 
 /// A command fits. The library zeroes this many bytes before every attempt to read.
@@ -30,6 +31,17 @@ const MAX_QUEUED_BYTES: usize = 16 << 10;
 const USUAL_MESSAGE_BYTES: usize = 512;
 /// The WebSocket protocol's limit.
 const MAX_CLOSE_REASON_BYTES: usize = 123;
+/// Tells the answer to our ping from a Pong frame that a client sends as its heartbeat.
+const PING_PAYLOAD: &[u8] = b"idle";
+
+/// What a client has sent.
+pub enum Received {
+    Message(Bytes),
+    /// A Ping or Pong frame that shows that the client is alive.
+    Heartbeat,
+    /// The answer to our ping. A browser sends it even for a page that is frozen.
+    Echo,
+}
 
 pub struct Socket {
     stream: WebSocketStream<TokioIo<Upgraded>>,
@@ -38,6 +50,7 @@ pub struct Socket {
     queued: Vec<u8>,
     /// The library must finish its pong before other bytes follow.
     owes_pong: bool,
+    last_sent: Instant,
 }
 
 impl Socket {
@@ -52,21 +65,22 @@ impl Socket {
             readable: WakeFlag::default(),
             queued: Vec::new(),
             owes_pong: false,
+            last_sent: Instant::now(),
         }
     }
 
-    /// The next message; `None` for a Ping or Pong frame, which only shows that the client is alive.
-    pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Result<Option<Bytes>, Close>> {
+    pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Result<Received, Close>> {
         let received = ready!(self.readable.poll(cx, |cx| self.stream.poll_next_unpin(cx)));
 
         self.owes_pong |= matches!(received, Some(Ok(Message::Ping(_))));
         Poll::Ready(match received {
-            Some(Ok(Message::Binary(bytes))) => Ok(Some(bytes)),
+            Some(Ok(Message::Binary(bytes))) => Ok(Received::Message(bytes)),
             Some(Ok(Message::Text(_))) => Err(Close::with(
                 CloseCode::Unsupported,
                 Problem::bad_request("messages are binary: MessagePack, not text"),
             )),
-            Some(Ok(Message::Ping(_) | Message::Pong(_) | Message::Frame(_))) => Ok(None),
+            Some(Ok(Message::Pong(payload))) if payload == PING_PAYLOAD => Ok(Received::Echo),
+            Some(Ok(Message::Ping(_) | Message::Pong(_) | Message::Frame(_))) => Ok(Received::Heartbeat),
             Some(Ok(Message::Close(_))) | None => Err(Close::gone()),
             Some(Err(error)) => Err(Close::broken(&error)),
         })
@@ -75,8 +89,8 @@ impl Socket {
     pub async fn next_message(&mut self) -> Result<Bytes, Close> {
         loop {
             match poll_fn(|cx| self.poll_next(cx)).await? {
-                Some(bytes) => return Ok(bytes),
-                None => self.flush().await?,
+                Received::Message(bytes) => return Ok(bytes),
+                Received::Heartbeat | Received::Echo => self.flush().await?,
             }
         }
     }
@@ -90,16 +104,29 @@ impl Socket {
 
     /// Queues the message that `write` appends, and returns its size.
     pub fn queue_with(&mut self, write: impl FnOnce(&mut Vec<u8>)) -> usize {
+        self.queue_frame(OpCode::Data(Data::Binary), write)
+    }
+
+    pub fn queue_ping(&mut self) {
+        self.queue_frame(OpCode::Control(Control::Ping), |bytes| bytes.extend_from_slice(PING_PAYLOAD));
+        self.last_sent = Instant::now();
+    }
+
+    fn queue_frame(&mut self, opcode: OpCode, write: impl FnOnce(&mut Vec<u8>)) -> usize {
         let begin = self.queued.len();
         self.queued.reserve(USUAL_MESSAGE_BYTES);
         write(&mut self.queued);
 
         // The header's size depends on the message's.
         let size = self.queued.len() - begin;
-        let header = FrameHeader { is_final: true, opcode: OpCode::Data(Data::Binary), ..FrameHeader::default() };
+        let header = FrameHeader { is_final: true, opcode, ..FrameHeader::default() };
         header.format(size as u64, &mut self.queued).expect("writing into memory cannot fail");
         self.queued[begin..].rotate_left(size);
         size
+    }
+
+    pub fn last_sent(&self) -> Instant {
+        self.last_sent
     }
 
     pub fn has_queued(&self) -> bool {
@@ -112,6 +139,7 @@ impl Socket {
 
     /// Fails if the client reads nothing for the server's write time-out.
     pub async fn flush(&mut self) -> Result<(), Close> {
+        self.last_sent = Instant::now();
         if std::mem::take(&mut self.owes_pong) {
             self.stream.flush().await.map_err(|_| Close::gone())?;
         }

@@ -7,8 +7,7 @@ use super::close::{Close, CloseCode};
 use super::command_batch::CommandBatch;
 use super::credential::Credential;
 use super::events::{Completion, Event, Events};
-use super::framing::Socket;
-use super::framing::decode;
+use super::framing::{Received, Socket, decode};
 use super::hello;
 use super::seen_slots::SeenSlots;
 use super::{follows, requests, viewport};
@@ -23,7 +22,6 @@ use crate::protocol::messages::{
 use crate::protocol::problem::{Kind, Problem};
 use crate::shares::{CallerId, Permit};
 use crate::state::AppState;
-use bytes::Bytes;
 use client::{Client, Player};
 use futures_util::FutureExt;
 use hyper::upgrade::OnUpgrade;
@@ -51,6 +49,8 @@ const EVENT_READS_PER_S: u32 = 32;
 const MAX_EVENT_READS: usize = 4;
 /// After this many malformed messages the connection is closed.
 const MAX_MALFORMED: u32 = 16;
+/// In three minutes, that is a ping every 45 s. Many proxies close a connection after 60 s of silence.
+const PINGS_PER_IDLE_TIMEOUT: u32 = 4;
 
 /// Serves one client until the client leaves, breaks the protocol, or the gateway stops.
 ///
@@ -61,6 +61,9 @@ pub async fn run(upgrade: OnUpgrade, app: Arc<AppState>, _counted: OwnedSemaphor
 
     let end = match Box::pin(handshake(&mut socket, &app, viewer, greeting)).await {
         Ok((mut session, mut permit)) => {
+            let player = session.credential.as_ref().map(Credential::player);
+            let _presence = player.map(|player| app.online.enter(player, &app.meters.players_online));
+
             let end = tokio::select! {
                 biased;
                 () = permit.revoked() => Close::displaced("sockets"),
@@ -85,7 +88,7 @@ async fn close(socket: &mut Socket, app: &AppState, end: Close) {
 
 /// What a session does next.
 enum Step {
-    Receive(Result<Option<Bytes>, Close>),
+    Receive(Result<Received, Close>),
     React(Event),
     /// `None` if the hub has ended.
     Deliver(Option<Delivery>),
@@ -242,10 +245,10 @@ impl Session {
     }
 
     async fn serve(&mut self, socket: &mut Socket) -> Result<Infallible, Close> {
-        self.await_idle();
+        self.keep_alive(socket);
         loop {
             match poll_fn(|cx| self.poll_step(socket, cx)).await {
-                Step::Receive(bytes) => self.receive(socket, bytes?).await?,
+                Step::Receive(received) => self.receive(socket, received?).await?,
                 Step::React(event) => self.react(socket, event).await?,
                 Step::Deliver(Some(delivery)) => self.deliver(socket, delivery).await?,
                 Step::Deliver(None) if self.mailbox.is_displaced() => return Err(Close::displaced("watched blocks")),
@@ -263,9 +266,9 @@ impl Session {
         } else if let Poll::Ready(Some(event)) = self.events.poll_next(cx) {
             Step::React(event)
         } else if !self.is_throttled
-            && let Poll::Ready(bytes) = socket.poll_next(cx)
+            && let Poll::Ready(received) = socket.poll_next(cx)
         {
-            Step::Receive(bytes)
+            Step::Receive(received)
         } else if let Poll::Ready(delivery) = self.mailbox.poll_take(cx) {
             Step::Deliver(delivery)
         } else if socket.has_queued() {
@@ -275,17 +278,26 @@ impl Session {
         })
     }
 
-    fn await_idle(&self) {
-        self.events.add(sleep_until(self.last_received + self.app.socket_idle).map(|()| Event::IdleCheck));
+    /// Pings if nothing else was sent for a while. One timer serves this and the client's time-out, and traffic does not reset it.
+    fn keep_alive(&self, socket: &mut Socket) {
+        let interval = self.app.socket_idle / PINGS_PER_IDLE_TIMEOUT;
+        if socket.last_sent().elapsed() >= interval {
+            socket.queue_ping();
+        }
+
+        let next = (socket.last_sent() + interval).min(self.last_received + self.app.socket_idle);
+        self.events.add(sleep_until(next).map(|()| Event::IdleCheck));
     }
 
-    async fn receive(&mut self, socket: &mut Socket, bytes: Option<Bytes>) -> Result<(), Close> {
-        self.last_received = Instant::now();
+    async fn receive(&mut self, socket: &mut Socket, received: Received) -> Result<(), Close> {
+        if !matches!(received, Received::Echo) {
+            self.last_received = Instant::now();
+        }
         if let Err(wait_ms) = self.messages.take(1) {
             self.is_throttled = true;
             self.events.add(sleep(Duration::from_millis(wait_ms)).map(|()| Event::Unthrottled));
         }
-        let Some(bytes) = bytes else { return Ok(()) };
+        let Received::Message(bytes) = received else { return Ok(()) };
         let reply = match decode(&bytes) {
             Ok(decoded) => self.handle(decoded).await,
             Err(problem) => {
@@ -319,7 +331,7 @@ impl Session {
                 let silent = format!("silent for {} s: clients must ping", self.app.socket_idle.as_secs());
                 return Err(Close::refused(Problem::new(Kind::Late, silent)));
             }
-            Event::IdleCheck => self.await_idle(),
+            Event::IdleCheck => self.keep_alive(socket),
             Event::TokenCheck(gate_version) => {
                 if let Some(credential) = &mut self.credential {
                     credential.check(gate_version, &self.events).map_err(Close::unauthenticated)?;
