@@ -2,6 +2,7 @@
 
 import type { AnyDeed, FieldState, messages, Shown } from "@icefarm/sdk";
 import { ApiError, bannerOf, claimable, growth } from "@icefarm/sdk";
+import { isPasswordPrompt } from "./password-prompt.ts";
 import { groundNamed, grouped, listed, named, playerNamed, text } from "./text/index.ts";
 import { isUnsure, type Result } from "./unknown-outcomes.ts";
 import { cropsNeeding, namesOf } from "./unlocks.ts";
@@ -69,6 +70,7 @@ function refused(
 
 /** Why a request over HTTP, such as a trade, has failed. `unanswered` is said if it may have worked. */
 export function whyNot(error: unknown, player: string | undefined, unanswered = text.tradeUnanswered): string {
+  if (isPasswordPrompt(error)) return text.passwordPrompt;
   if (!(error instanceof ApiError)) return text.tryAgain;
   const { kind, problem, rejected } = error;
   // (Status 0: the connection broke, perhaps after the trade was made.)

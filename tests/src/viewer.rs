@@ -216,6 +216,13 @@ impl Viewer {
         }
     }
 
+    /// Waits for the gateway's next Ping frame.
+    pub fn await_ping(&mut self) {
+        self.socket.get_ref().set_read_timeout(Some(Duration::from_mins(3))).expect("a socket has a time-out");
+        while !self.socket.read().expect("the connection stays open").is_ping() {}
+        self.socket.get_ref().set_read_timeout(Some(MESSAGE_TIMEOUT)).expect("a socket has a time-out");
+    }
+
     /// Why the gateway closed the connection: the code, the reason, and the problem in its goodbye.
     pub fn closed(&mut self) -> (u16, String, Value) {
         let mut goodbye = Value::Null;

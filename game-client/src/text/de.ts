@@ -36,6 +36,7 @@ export const de: Text = {
   nameBad: "Erlaubt sind Buchstaben, Ziffern und Leerzeichen, höchstens 32 Zeichen.",
   wrongCode: (name) => `Dieser Code gehört nicht zu ${name}. Prüfe Namen und Code.`,
   overloaded: "Gerade ist sehr viel los. Lass die Seite offen, dann kommst du automatisch hinein.",
+  passwordPrompt: "Die Passwortabfrage dieser Seite blockiert das Spiel. Bitte sag den Betreibern Bescheid.",
   noAnswer: "Keine Antwort. Bitte versuch es noch einmal.",
   otherWorld: "Dein Hof liegt in einer anderen Welt. Such dir einen Namen aus, um hier anzufangen.",
   notSaved: "Dieser Browser merkt sich dich nicht. Schreib dir deinen Code auf, bevor du die Seite schließt.",
@@ -108,6 +109,8 @@ export const de: Text = {
     plant: "Es gehört dir! Jetzt pflanz etwas an.",
     harvest: "Pflege es einmal, dann reift es schneller. Danach erntest du.",
   },
+  astray: { claim: "Auf diesem Feld kannst du nicht anfangen.", own: "Dieses Feld gehört dir nicht." },
+  takeMeBack: "Zu meinem Platz",
   firstOrder: (order, pays) => `Dein erster Auftrag: ${order}, für ${acorns(pays)}.`,
   nextOrder: (order, pays) => `Dein nächster Auftrag: ${order}, für ${acorns(pays)}.`,
   orderSoFar: (done, count) =>
@@ -124,6 +127,15 @@ export const de: Text = {
   later: "Jetzt nicht",
   gotIt: "Alles klar",
   skip: "Überspringen",
+
+  friends: "Freunde",
+  invitedBy: (host) => `${host} hat dich eingeladen!`,
+  campBeside: (host) => `Gründe hier dein Lager, dann wohnst du neben ${host}.`,
+  claimBeside: (host) => `Nimm dir dieses Feld, dann wohnst du neben ${host}.`,
+  outsideArea: (host) => `Das liegt nicht im Gebiet von ${host}. Ihr könntet euch nicht helfen.`,
+  noRoomBeside: (host) => `Das Gebiet von ${host} ist voll. Hier könnt ihr euch besuchen, aber nicht helfen.`,
+  hostNotFound: "Der Hof aus deiner Einladung ist gerade nicht zu finden.",
+  ownInvitation: "Das ist deine eigene Einladung. Schick sie deinen Freunden!",
 
   you: "du",
   currency: (count) => (count === 1 ? currency(ACORN).one : money()),

@@ -32,6 +32,7 @@ export const en = {
   nameBad: "Use letters, digits and spaces, 32 characters at most.",
   wrongCode: (name: string) => `That isn’t ${name}’s recovery code. Check the name and the code.`,
   overloaded: "The world is very busy right now. Keep this page open, and you’ll get in automatically.",
+  passwordPrompt: "This site’s password prompt blocks the game. Please tell whoever runs the site.",
   noAnswer: "No answer. Please try again.",
   otherWorld: "Your farm is in another world. Choose a name to start here.",
   notSaved: "This browser won’t remember you. Write down your recovery code before you close the page.",
@@ -110,6 +111,8 @@ export const en = {
     plant: "It’s yours! Now plant something.",
     harvest: "Tend it once and it ripens sooner. Then harvest.",
   },
+  astray: { claim: "You can’t begin on this field.", own: "This field isn’t yours." },
+  takeMeBack: "Back to my spot",
   firstOrder: (order: string, pays: string) => `Your first order is ${order}, for ${acorns(pays)}.`,
   nextOrder: (order: string, pays: string) => `Your next order is ${order}, for ${acorns(pays)}.`,
   orderSoFar: (done: string, count: string) =>
@@ -126,6 +129,16 @@ export const en = {
   later: "Not now",
   gotIt: "Got it",
   skip: "Skip tutorial",
+
+  // Invitations.
+  friends: "Friends",
+  invitedBy: (host: string) => `${host} has invited you!`,
+  campBeside: (host: string) => `Found your camp here, and you’ll live next door to ${host}.`,
+  claimBeside: (host: string) => `Claim this field, and you’ll live next door to ${host}.`,
+  outsideArea: (host: string) => `This is outside ${host}’s area, so you couldn’t tend each other’s crops.`,
+  noRoomBeside: (host: string) => `${host}’s area is full. From here you can visit, but not tend each other’s crops.`,
+  hostNotFound: "Your friend’s farm can’t be found right now.",
+  ownInvitation: "This is your own invitation. Send it to a friend!",
 
   // The player.
   you: "you",

@@ -3,6 +3,7 @@
 import { ApiError, drawId, type Game } from "@icefarm/sdk";
 import { forgetPlayers, forgetTab, type Identity } from "../keep.ts";
 import { loadDialogs } from "../lazy.ts";
+import { isPasswordPrompt } from "../password-prompt.ts";
 import type { Career } from "../progress.ts";
 import { text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
@@ -52,10 +53,14 @@ async function codeOf({ game }: Seat, { name, token }: Identity): Promise<string
   return (await game.api.enter(name, drawId(), { token })).recovery_code;
 }
 
+function whyFailed(error: unknown): string {
+  return isPasswordPrompt(error) ? text.passwordPrompt : text.noAnswer;
+}
+
 /** Fills in the recovery code, or why there is none. */
 async function fill(code: Text, seat: Seat, player: Identity): Promise<void> {
   const failed = (error: unknown) =>
-    error instanceof ApiError && error.problem.status === 403 ? undefined : text.noAnswer;
+    error instanceof ApiError && error.problem.status === 403 ? undefined : whyFailed(error);
   code.data = (await codeOf(seat, player).catch(failed)) ?? text.codeNotShown;
 }
 
@@ -79,8 +84,8 @@ export async function showAccount(seat: Seat, player: Identity): Promise<void> {
   const logins = h("div", { class: "list", hidden: true });
   const linked = h("div", { class: "list menu", hidden: true });
   const blocked = h("div", { class: "list menu", hidden: true });
-  const failed = () => {
-    problem.textContent = text.noAnswer;
+  const failed = (error: unknown) => {
+    problem.textContent = whyFailed(error);
   };
   const action = (label: string, does: "signOutEverywhere" | "download" | "deleteAccount") =>
     button(label, does === "deleteAccount" ? { class: "danger" } : {}, () => {

@@ -73,7 +73,10 @@ namespace IceFarm
             }
             catch (FormatException)
             {
-                return new Problem("malformed", $"the gateway has answered with status {reply.Status}", reply.Status);
+                var why = reply.Status == 401
+                    ? "a proxy asks for a password, which a request with a token cannot carry: exempt /v1/ from its prompt"
+                    : $"the gateway has answered with status {reply.Status}";
+                return new Problem("malformed", why, reply.Status);
             }
         }
 

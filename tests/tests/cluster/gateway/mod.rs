@@ -8,7 +8,9 @@
 //! | `views` | viewers see changes, whichever node they are connected to |
 //! | `follows` | a player's own state, cheers and news are pushed |
 //! | `slow_viewers` | viewers that read nothing, or send too much |
-//! | `proxy` | nodes behind nginx, while one is restarted |
+//! | `proxy` | nodes behind nginx: a restart, names in paths, a password prompt, quiet sockets |
+//! | `outgoing_proxy` | which requests `http_proxy` takes |
+//! | `path_names` | names that a path cannot hold |
 //! | `socket_commands` | commands over a WebSocket |
 //! | `idempotency_keys` | keys through a split, a merge and restarts |
 //! | `standalone` | gateways without a node: heartbeats, bans, rotations, overload and the handover |
@@ -22,6 +24,8 @@ mod follows;
 mod idempotency_keys;
 mod invalid_messages;
 mod operations;
+mod outgoing_proxy;
+mod path_names;
 mod proxy;
 mod slow_requests;
 mod slow_viewers;

@@ -1,4 +1,4 @@
-//! Tests nginx as a reverse proxy: TLS termination, a path prefix, and failover between two nodes.
+//! Tests nginx as a reverse proxy: TLS termination, a path prefix, failover, a password prompt and its idle time-out.
 
 use super::*;
 use cluster_tests::http::{Reply, Tls};
@@ -108,4 +108,83 @@ fn requests_through_a_proxy_succeed_while_one_node_stops() {
     let failed: Vec<_> = answers.iter().filter(|answer| !served(answer)).collect();
     assert!(failed.is_empty() && answers.len() > 20, "{} of {}: {failed:?}", failed.len(), answers.len());
     cluster.run_nodes(&[N1]);
+}
+
+mod extended {
+    use super::*;
+    use cluster_tests::must;
+    use cluster_tests::viewer::Viewer;
+
+    /// nginx with its defaults, in front of the first node.
+    struct Nginx {
+        address: String,
+        _process: Program,
+    }
+
+    impl Nginx {
+        fn start(cluster: &Cluster, location: &str, directives: &str) -> Self {
+            let folder = cluster.folder().join("nginx");
+            let address = cluster.spare_address().to_string();
+            let node = cluster.http(N1);
+            let configuration = format!(
+                "daemon off; master_process off; pid nginx.pid; error_log stderr; events {{}}
+                 http {{
+                   access_log off;
+                   client_body_temp_path body; proxy_temp_path proxy; fastcgi_temp_path fcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;
+                   server {{
+                     listen {address};
+                     proxy_http_version 1.1; proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection $http_connection;
+                     location {location} {{ proxy_pass http://{node}/; {directives} }}
+                   }}
+                 }}"
+            );
+            must(fs::create_dir(&folder));
+            must(fs::write(folder.join("nginx.conf"), configuration));
+            must(fs::write(folder.join("users"), "a:{PLAIN}b\n"));
+
+            let process = Program::start("nginx", Command::new(PATH).arg("-p").arg(&folder).args(["-c", "nginx.conf"]));
+            until("nginx answers", LONG, || ask(&address, "GET /healthz", &[], None));
+            Self { address, _process: process }
+        }
+    }
+
+    #[test]
+    #[ignore = "needs nginx"]
+    fn under_a_path_prefix_no_name_is_taken_for_another() {
+        let cluster = path_names::start("nginx-names");
+        let nginx = Nginx::start(&cluster, "/farm/", "");
+        path_names::check_each_name_reaches_its_player(&cluster, &nginx.address, "/farm");
+
+        // The signs that a new name may have need only percent-encoding.
+        for (name, encoded) in [("si%64", "si%2564"), ("sid;a", "sid%3Ba"), ("sid?", "sid%3F"), ("sid#", "sid%23")] {
+            let read = must(ask(&nginx.address, &format!("GET /farm/v1/players/{encoded}"), &[], None));
+            assert_eq!(read.expect(200)["player"]["name"], name);
+        }
+    }
+
+    #[test]
+    #[ignore = "needs nginx"]
+    fn the_password_for_a_proxy_counts_as_no_token() {
+        let cluster = Cluster::start("nginx-password", SMALL);
+        let nginx = Nginx::start(&cluster, "/", "auth_basic staging; auth_basic_user_file users;");
+        let with_password = |line, body| must(ask(&nginx.address, line, &[("Authorization", "Basic YTpi")], body));
+
+        with_password("POST /v1/players", Some(r#"{"name":"sid"}"#)).expect(201);
+        assert_eq!(with_password("GET /v1/me", None).problem(401), "no-token");
+    }
+
+    #[test]
+    #[ignore = "needs nginx"]
+    fn a_quiet_socket_outlasts_the_default_read_timeout() {
+        let cluster = Cluster::start("nginx-quiet", SMALL);
+        let nginx = Nginx::start(&cluster, "/", "");
+        let sid = Api::enter(&cluster, N1, "sid");
+        let mut page = Viewer::following(&nginx.address, sid.token.as_deref(), "me");
+
+        // The second one comes after nginx's 60 s.
+        page.await_ping();
+        page.await_ping();
+        page.send(&json!({"type": "ping", "id": 7}));
+        assert_eq!(page.control("pong")["id"], 7);
+    }
 }

@@ -121,10 +121,17 @@ impl From<TokenError> for Problem {
     }
 }
 
+/// A browser adds these by itself, for the password prompt of a proxy.
+const BROWSER_SCHEMES: [&str; 4] = ["basic", "digest", "negotiate", "ntlm"];
+
 /// The bearer token of a request, if there is one.
 pub fn bearer(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
     let Some(value) = headers.get(header::AUTHORIZATION) else { return Ok(None) };
     let token = value.to_str().ok().and_then(|value| value.split_once(' '));
+    if token.is_some_and(|(scheme, _)| BROWSER_SCHEMES.iter().any(|known| scheme.eq_ignore_ascii_case(known))) {
+        return Ok(None);
+    }
+
     let token = token.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
     let (_, token) = token.ok_or_else(|| Problem::new(Kind::BadToken, "`Authorization` must be `Bearer TOKEN`"))?;
     Ok(Some(token.trim()))
