@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use world::FieldId;
 
 /// How many towns one request compares, and how many sites it gets.
-const SAMPLE: usize = 3;
+pub(super) const SAMPLE: usize = 3;
 /// One town is open for this many recent arrivals.
 const ARRIVALS_PER_TOWN: usize = 6;
 /// Up to this many recent arrivals share one town.

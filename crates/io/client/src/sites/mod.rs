@@ -55,7 +55,7 @@ const ORIGIN_TIME_TO_LIVE: Duration = Duration::from_mins(1);
 pub struct SiteQuery {
     /// The terrain of the site; by default any on which a crop grows.
     pub terrain: Option<Terrain>,
-    /// Where the search begins.
+    /// Where the search begins. Beside a field that has an owner, it includes the plots that are kept for friends.
     pub near: Option<FieldId>,
     /// The player's region; by default that of the nearest node. If no shard is at home there, the nearest home counts.
     pub region: Option<String>,
@@ -145,7 +145,13 @@ impl Client {
             None => self.origin(homes, &home).await,
         };
         let frontier = self.frontier(homes, &home, anchor, query.terrain);
-        Search { frontier: &frontier, land: self, anchor }.run(give_up_at).await
+        let search = Search { frontier: &frontier, land: self, anchor };
+        if query.near.is_some()
+            && let Some(sites) = search.next_door().await
+        {
+            return Ok(sites);
+        }
+        search.run(give_up_at).await
     }
 
     /// The field around which the players of `home` settle.

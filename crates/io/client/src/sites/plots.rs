@@ -8,15 +8,17 @@ use world::{BuildingId, ChunkId, FieldId, FieldView, RuleBook, Terrain, TerrainM
 
 /// The free fields on each side of a plot's middle, in a world without camps.
 const OPEN_RADIUS: u32 = 4;
-/// A town is full with this many players, unless the rules limit its camps.
+/// A town takes no more strangers with this many players, unless the rules limit its camps.
 const OPEN_CAPACITY: usize = 16;
+/// One part in this many of a town's camps is kept for the friends of its players.
+const FRIENDS_PART: usize = 4;
 /// The smallest radius of a plot, whatever a camp reserves.
 const MIN_RADIUS: u32 = 3;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PlotRules {
     radius: u32,
-    capacity: usize,
+    max_camps: Option<usize>,
     camp: Option<BuildingId>,
     /// The terrains that the middle of a plot, and two thirds of the fields around it, must have.
     soil: TerrainSet,
@@ -30,8 +32,10 @@ pub(super) struct Occupancy {
     /// One field of each player there.
     pub settlers: Vec<FieldId>,
     pub free: Vec<FieldId>,
-    /// How many more players it takes.
+    /// How many more strangers it takes.
     pub room: usize,
+    /// Whether the rules allow another player.
+    pub admits_friends: bool,
 }
 
 impl PlotRules {
@@ -40,7 +44,7 @@ impl PlotRules {
         let fertile = || rules.crops.iter().flat_map(|crop| crop.grows_on.iter()).collect();
         Self {
             radius: camps.map_or(OPEN_RADIUS, |camps| u32::from(camps.reserves).clamp(MIN_RADIUS, CHUNK / 2 - 1)),
-            capacity: camps.map_or(OPEN_CAPACITY, |camps| camps.per_chunk.into()),
+            max_camps: camps.map(|camps| camps.per_chunk.into()),
             camp: camps.map(|camps| camps.building),
             soil: terrain.map_or_else(fertile, |terrain| [terrain].into_iter().collect()),
             min_part: if terrain.is_some() { 16 } else { 3 },
@@ -81,7 +85,16 @@ impl PlotRules {
             let clearance = if is_camp { 2 * self.radius } else { self.radius };
             free.retain(|plot| distance(*plot, view.field) > clearance);
         }
-        Occupancy { room: self.capacity.saturating_sub(settlers.len()).min(free.len()), settlers, free }
+
+        // Without camps, a friend can claim any free field, so nothing is kept.
+        let capacity = self.max_camps.map_or(OPEN_CAPACITY, |camps| camps - camps / FRIENDS_PART);
+        let kept_plots = self.max_camps.map_or(0, |camps| camps.min(plots.len()) / FRIENDS_PART);
+        Occupancy {
+            room: capacity.saturating_sub(settlers.len()).min(free.len().saturating_sub(kept_plots)),
+            admits_friends: self.max_camps.is_none_or(|camps| settlers.len() < camps),
+            settlers,
+            free,
+        }
     }
 }
 

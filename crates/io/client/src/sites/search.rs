@@ -1,7 +1,8 @@
 //! The reads of one request for sites. It reads a few open towns; if all are full, it first finds the end of the settled land.
 
-use super::frontier::{Choice, Frontier, Survey};
+use super::frontier::{Choice, Frontier, SAMPLE, Survey};
 use super::origin::Census;
+use super::plots::distance;
 use super::towns::{Town, Towns};
 use crate::{Error, ReadOptions, ViewRead};
 use futures_util::future::{BoxFuture, join_all};
@@ -67,6 +68,25 @@ impl Search<'_> {
             }
         }
         failure.map_or(Ok(Vec::new()), Err)
+    }
+
+    /// The free plots nearest to the anchor in its own town, including those kept for friends. `None` unless the anchor has an owner, and
+    /// the town answers and has such a plot.
+    pub async fn next_door(&self) -> Option<Vec<Choice>> {
+        let towns = self.lock().towns();
+        let town = towns.first_from(0).filter(|town| town.chunk == self.anchor.chunk())?;
+        let view = self.land.read(town.chunk, ReadOptions::strong()).await.ok()?;
+
+        let is_owned = view.fields.iter().any(|view| view.field == self.anchor && view.owner.is_some());
+        let mut occupancy = towns.plots.occupancy(&town.plots, &view.fields);
+        if !is_owned || !occupancy.admits_friends || occupancy.free.is_empty() {
+            return None;
+        }
+
+        occupancy.free.sort_by_key(|plot| distance(*plot, self.anchor));
+        let neighbours = occupancy.settlers.len();
+        let leader = view.receipts.first().map(|receipt| receipt.node);
+        Some(occupancy.free.into_iter().take(SAMPLE).map(|field| Choice { field, neighbours, leader }).collect())
     }
 
     /// Counts the players in towns at doubling positions, because the land of the first towns may have lapsed.

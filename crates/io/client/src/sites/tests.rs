@@ -158,8 +158,28 @@ async fn a_launch_settles_beside_neighbours_at_home_and_a_new_gateway_finds_its_
 async fn a_quiet_world_has_one_village() {
     let commons = Commons::new();
     let gateways = [0, 1, 2].map(|number| commons.gateway(number, None));
-    assert_eq!(commons.settle(&gateways, 16, 1, Duration::from_secs(20)).await, 0);
-    assert_eq!(commons.town_sizes(), [16]);
+    assert_eq!(commons.settle(&gateways, 12, 1, Duration::from_secs(20)).await, 0);
+    assert_eq!(commons.town_sizes(), [12]);
+}
+
+#[tokio::test]
+async fn a_town_that_is_closed_to_strangers_takes_four_friends() {
+    let commons = Commons::new();
+    let gateways = [commons.gateway(0, None)];
+    let anna = commons.ask(&gateways[0]).await;
+    assert!(commons.found_camp(anna));
+    commons.settle(&gateways, 20, 1, Duration::from_secs(20)).await;
+
+    let beside = |anchor| Search { frontier: &gateways[0], land: &commons, anchor };
+    let free_field = FieldId::new(anna.x() + 1, anna.y()).unwrap();
+    assert!(beside(free_field).next_door().await.is_none());
+
+    for _ in 0..4 {
+        let site = beside(anna).next_door().await.unwrap()[0].field;
+        assert_eq!(site.chunk(), anna.chunk());
+        assert!(commons.found_camp(site));
+    }
+    assert!(beside(anna).next_door().await.is_none());
 }
 
 #[tokio::test]
