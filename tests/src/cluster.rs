@@ -41,7 +41,7 @@ impl DerefMut for Cluster {
     }
 }
 
-/// The default world's file with more top-level keys, and without its own collection, so that `keys` may list them all.
+/// The default world's file with more top-level keys, and without its own collections, so that `keys` may list them all.
 pub fn world_with(keys: &str) -> String {
     let paragraphs = include_str!("../../maps/worlds/ice-age.toml").split("\n\n");
     let kept = paragraphs.filter(|paragraph| !paragraph.starts_with("[[collections]]"));

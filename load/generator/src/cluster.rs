@@ -123,7 +123,7 @@ fn is_before_level_4(program: &Path) -> bool {
     })
 }
 
-/// A shipped world's file without its signs and first orders. Each table is a paragraph there.
+/// A shipped world's file without its collections and first orders. Each table is a paragraph there.
 fn for_level_3(file: &str) -> String {
     let is_later =
         |paragraph: &str| ["[[collections]]", "[[first_orders]]"].iter().any(|table| paragraph.starts_with(table));
