@@ -1,13 +1,13 @@
 //! `icefarm history`: runs the history service in the foreground.
 
 use crate::args::parse_time;
+use crate::output::log::{self, LogArgs};
 use crate::output::{Exit, Failure};
 use crate::runtime;
 use crate::session::Session;
 use history::{DatabaseFault, Error, RetentionChoice};
 use history_postgres::DatabaseUrl;
 use history_server::{Config, ServiceError};
-use std::io::IsTerminal;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -27,7 +27,7 @@ pub struct ServiceArgs {
     /// Read the webhooks from FILE, which may be read-only [default: DIR/webhooks.toml]
     #[arg(long, value_name = "FILE")]
     webhooks: Option<PathBuf>,
-    /// Keep the history in this database, as in `postgres://USER@HOST/NAME`; a feed in DIR moves there. PGPASSWORD may hold the password
+    /// Keep the history in this database, as in `postgres://USER@HOST/NAME`; a feed in DIR moves there. PGPASSWORD and libpq's other variables apply
     #[arg(long, value_name = "URL", env = "ICEFARM_DATABASE", hide_env_values = true)]
     database: Option<String>,
     /// The threads that replay the shards [default: one for each core]
@@ -39,24 +39,22 @@ pub struct ServiceArgs {
     /// Drop the oldest events beyond this number [default: as last given, or 100000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     keep_events: Option<u64>,
+    #[command(flatten)]
+    pub logging: LogArgs,
     /// Stop when stdin is closed (so that the service does not outlive the `up` that started it)
     #[arg(long, hide = true)]
     until_stdin_closes: bool,
 }
 
 pub async fn run(session: &Session<'_>, args: &ServiceArgs) -> Result<(), Failure> {
-    tracing_subscriber::fmt()
-        .with_target(false)
-        .with_ansi(std::io::stderr().is_terminal())
-        .with_writer(std::io::stderr)
-        .init();
+    log::start();
     let stop = runtime::stop_signal(args.until_stdin_closes)?;
 
     // An error of clap's would quote the URL with its password.
     let url = args
         .database
         .as_deref()
-        .map(str::parse::<DatabaseUrl>)
+        .map(DatabaseUrl::with_environment)
         .transpose()
         .map_err(|why| Failure::usage(format!("--database: {why}")))?;
 
@@ -64,7 +62,7 @@ pub async fn run(session: &Session<'_>, args: &ServiceArgs) -> Result<(), Failur
         cluster: session.cluster,
         data: args.data.clone(),
         webhooks: args.webhooks.clone(),
-        database: url.map(|url| url.or_password(std::env::var("PGPASSWORD").ok().as_deref())),
+        database: url,
         threads: args.threads.and_then(|count| NonZeroUsize::new(count.into())),
         retention: RetentionChoice::new(args.keep, args.keep_events),
     };

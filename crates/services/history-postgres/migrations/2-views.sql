@@ -1,6 +1,9 @@
 -- What analysts read; docs/database.md describes the columns. Later migrations may only add columns and views.
 
-CREATE SCHEMA IF NOT EXISTS icefarm;
+-- Unlike CREATE SCHEMA IF NOT EXISTS, this needs no privilege on the database if the schema exists.
+DO $$ BEGIN
+    IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = 'icefarm') THEN CREATE SCHEMA icefarm; END IF;
+END $$;
 
 CREATE VIEW icefarm.events AS
 SELECT block.start + event.nth AS position,

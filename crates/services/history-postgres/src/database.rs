@@ -21,7 +21,7 @@ const RECLAIM_INTERVAL: Duration = Duration::from_secs(30);
 /// A database with the history of one world.
 #[derive(Debug)]
 pub struct Database {
-    pool: Arc<Pool>,
+    pool: Pool,
     lease: Arc<Lease>,
     /// The last reclamation of this term.
     reclaimed: Mutex<Option<Reclamation>>,
@@ -38,9 +38,9 @@ struct Reclamation {
 impl Database {
     /// Connects, and migrates the schema. `process` is random.
     pub fn connect(url: &DatabaseUrl, process: u64) -> Result<Self, DatabaseError> {
-        let pool = Arc::new(Pool::new(url)?);
+        let pool = Pool::new(url)?;
         migrations::migrate(&pool)?;
-        Ok(Self { lease: Arc::new(Lease::new(pool.clone(), process)), pool, reclaimed: Mutex::new(None) })
+        Ok(Self { lease: Arc::new(Lease::new(pool.for_holder(), process)), pool, reclaimed: Mutex::new(None) })
     }
 
     /// Begins an empty feed with this id, unless there is a feed.

@@ -3,13 +3,13 @@
 use crate::pool::Pool;
 use crate::statement::{Record, Statement, only, sql};
 use history::{DatabaseError, DatabaseFault};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// One process's claim to the lease.
 #[derive(Debug)]
 pub struct Lease {
-    pool: Arc<Pool>,
+    pool: Pool,
     /// A random number. The last holder need not wait for its own lease to expire.
     process: u64,
     held: Mutex<Result<Held, DatabaseError>>,
@@ -29,7 +29,7 @@ impl Held {
 }
 
 impl Lease {
-    pub(crate) fn new(pool: Arc<Pool>, process: u64) -> Self {
+    pub(crate) fn new(pool: Pool, process: u64) -> Self {
         Self { pool, process, held: Mutex::new(Err(DatabaseFault::Fenced.because("this process stands by"))) }
     }
 

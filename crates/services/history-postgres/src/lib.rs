@@ -4,8 +4,10 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | `tls`, `url` | whom to trust; where the server is |
-//! | `statement`, `pool` | SQL with its parameters and rows; connections, time-outs and errors |
+//! | `libpq` | connection strings, `PG*` variables, and their files |
+//! | `verifier`, `tls`, `url` | whom to trust; where the server is |
+//! | `statement` | SQL with its parameters and rows |
+//! | `connection`, `pool` | connections, poolers, time-outs and errors; their blocking interface |
 //! | `migrations` | applies the files in `migrations/`, which define the tables |
 //! | `lease` | the right to write |
 //! | `blocks`, `postings`, `points` | events, their index, and the scores |
@@ -16,10 +18,13 @@
 //!
 //! * The text of every statement is a constant. Values are parameters.
 //! * Every write to the feed or the world checks the lease's epoch in its own transaction.
+//! * No statement leaves a lock, a setting or a table in its session, which a pooler may give to another client.
 
 mod blocks;
+mod connection;
 mod database;
 mod lease;
+mod libpq;
 mod migrations;
 mod points;
 mod pool;
@@ -27,8 +32,10 @@ mod postings;
 mod statement;
 mod tls;
 mod url;
+mod verifier;
 mod world;
 
 pub use database::Database;
 pub use lease::Lease;
+pub use libpq::SettingsError;
 pub use url::DatabaseUrl;

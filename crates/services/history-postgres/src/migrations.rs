@@ -1,4 +1,4 @@
-//! Checks the server, and brings the schema up to date. Each migration is one transaction, and a released one never changes.
+//! Checks the server, and brings the schema up to date. Each migration is one transaction, and the effect of a released one never changes.
 
 use crate::pool::Pool;
 use crate::statement::{only, script, sql};
@@ -32,9 +32,12 @@ const COMPATIBLE: Ledger = Ledger {
 const OLDEST_SERVER: i32 = 15;
 
 /// `IF NOT EXISTS` does not guard against a concurrent creation, so processes take a lock, whose key spells "icefarm".
+/// `CREATE SCHEMA IF NOT EXISTS` would need a privilege on the database, even if an administrator has created the schema.
 const CREATE_LEDGERS: &str = "
     SELECT pg_advisory_xact_lock(x'006963656661726d'::bigint);
-    CREATE SCHEMA IF NOT EXISTS icefarm_store;
+    DO $$ BEGIN
+        IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = 'icefarm_store') THEN CREATE SCHEMA icefarm_store; END IF;
+    END $$;
     CREATE TABLE IF NOT EXISTS icefarm_store.migrations (version bigint PRIMARY KEY, applied_at timestamptz NOT NULL DEFAULT now());
     CREATE TABLE IF NOT EXISTS icefarm_store.compatible_migrations (LIKE icefarm_store.migrations INCLUDING ALL)";
 
@@ -56,7 +59,23 @@ pub(crate) fn migrate(pool: &Pool) -> Result<(), DatabaseError> {
         return refuse(format!("a later version has migrated its schema to version {found}: upgrade this program"));
     }
     BREAKING.apply(pool)?;
-    COMPATIBLE.apply(pool)
+    COMPATIBLE.apply(pool)?;
+    warn_unless_owner(pool)
+}
+
+/// A role that may only change rows works until the current partition is full, which can take months.
+fn warn_unless_owner(pool: &Pool) -> Result<(), DatabaseError> {
+    let query = sql("
+        SELECT relowner::regrole::text AS owner FROM pg_class WHERE oid = 'icefarm_store.blocks'::regclass
+            AND NOT (pg_has_role(relowner, 'USAGE') AND has_schema_privilege(relnamespace, 'CREATE'))");
+    if let Some(table) = pool.query(query)?.first() {
+        let owner: &str = table.get("owner")?;
+        tracing::warn!(
+            "this role cannot add partitions, so the feed will stop: it needs the privileges of {owner}, who owns the tables, and \
+             CREATE on the schema icefarm_store"
+        );
+    }
+    Ok(())
 }
 
 impl Ledger {

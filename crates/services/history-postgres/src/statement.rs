@@ -1,12 +1,12 @@
 //! A statement with its parameters, and the rows of its result.
 
 use history::{DatabaseError, DatabaseFault};
-use tokio_postgres::types::{FromSql, ToSql};
+use tokio_postgres::types::{FromSql, ToSql, Type};
 
 /// The text is a constant, so a value can reach the server only as a parameter.
 pub(crate) struct Statement {
     pub text: &'static str,
-    pub parameters: Vec<Box<dyn ToSql + Send + Sync>>,
+    pub parameters: Vec<Parameter>,
     /// A script has several commands, no parameters and no result.
     pub is_script: bool,
 }
@@ -20,8 +20,8 @@ pub(crate) fn script(text: &'static str) -> Statement {
 }
 
 impl Statement {
-    pub fn bind(mut self, value: impl ToSql + Send + Sync + 'static) -> Self {
-        self.parameters.push(Box::new(value));
+    pub fn bind<T: ToSql + Send + Sync + 'static>(mut self, value: T) -> Self {
+        self.parameters.push(Parameter { value: Box::new(value), accepts: T::accepts });
         self
     }
 
@@ -32,6 +32,24 @@ impl Statement {
 
     pub fn numbers(self, values: impl Iterator<Item = u64>) -> Self {
         self.bind(values.map(u64::cast_signed).collect::<Vec<_>>())
+    }
+}
+
+pub(crate) struct Parameter {
+    value: Box<dyn ToSql + Send + Sync>,
+    accepts: fn(&Type) -> bool,
+}
+
+impl Parameter {
+    pub fn value(&self) -> &(dyn ToSql + Sync) {
+        &*self.value
+    }
+
+    /// A statement that is not prepared must declare its types.
+    pub fn sql_type(&self) -> Type {
+        let scalars = [Type::INT8, Type::BOOL, Type::TEXT, Type::BYTEA];
+        let arrays = [Type::INT4_ARRAY, Type::INT8_ARRAY, Type::TEXT_ARRAY, Type::BYTEA_ARRAY];
+        scalars.into_iter().chain(arrays).find(self.accepts).unwrap_or(Type::UNKNOWN)
     }
 }
 

@@ -1,34 +1,75 @@
-//! The checks of the server's certificate that libpq's `sslmode` asks for. The driver knows only whether to use TLS.
+//! What libpq's `ssl*` settings mean to rustls.
 
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::{self, WebPkiSupportedAlgorithms};
+use crate::libpq::{Environment, Settings, SettingsError, read};
+use crate::verifier::{Verifier, Verify, public_key};
+use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
-use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::version::{TLS12, TLS13};
+use rustls::{ClientConfig, SupportedProtocolVersion};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use tokio_postgres::config::{SslMode, SslNegotiation};
 
-/// What is verified.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Verify {
-    #[default]
-    Nothing,
-    Issuer,
-    IssuerAndName,
-}
-
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(crate) struct TlsOptions {
+    pub mode: SslMode,
+    pub negotiation: SslNegotiation,
     pub verify: Verify,
-    /// The files of `sslrootcert`, `sslcert` and `sslkey`. Without the first, the system's roots apply.
-    pub roots: Option<String>,
-    pub certificate: Option<String>,
-    pub key: Option<String>,
+    /// Without this file, the system's roots apply.
+    roots: Option<PathBuf>,
+    identity: Option<Identity>,
+    versions: Vec<&'static SupportedProtocolVersion>,
+    sends_name: bool,
 }
 
 impl TlsOptions {
-    pub fn client_config(&self) -> Result<ClientConfig, String> {
+    pub fn new(settings: &Settings, environment: &Environment) -> Result<Self, SettingsError> {
+        let needs = |setting, needed| Err(SettingsError::Needs { setting, needed });
+        let is_system = settings.text("sslrootcert") == Some("system");
+        let word = settings.text("sslmode").unwrap_or(if is_system { "verify-full" } else { "prefer" });
+        let mode = match word {
+            "disable" => SslMode::Disable,
+            "allow" | "prefer" => SslMode::Prefer,
+            _ => SslMode::Require,
+        };
+
+        // Where TLS is optional, libpq connects even if the default file is meant for another server.
+        let default_roots = environment.home_file(".postgresql/root.crt").filter(|_| mode == SslMode::Require);
+        let roots = settings.path("sslrootcert").or(default_roots).filter(|_| !is_system && mode != SslMode::Disable);
+        let verify = match word {
+            "verify-full" => Verify::IssuerAndName,
+            // Anybody can get a certificate from a public authority.
+            _ if is_system => return needs("sslrootcert=system", "sslmode=verify-full"),
+            _ if roots.is_some() => Verify::Issuer,
+            "verify-ca" => return needs("sslmode=verify-ca", "sslrootcert=FILE"),
+            _ => Verify::Nothing,
+        };
+        if roots.is_some() && environment.home_file(".postgresql/root.crl").is_some() {
+            return Err(SettingsError::Unsupported { name: "~/.postgresql/root.crl", feature: "a revocation list" });
+        }
+
+        let negotiation = match settings.text("sslnegotiation") {
+            Some("direct") if mode != SslMode::Require => return needs("sslnegotiation=direct", "sslmode=require"),
+            Some("direct") => SslNegotiation::Direct,
+            _ => SslNegotiation::Postgres,
+        };
+        let is_anonymous = mode == SslMode::Disable || settings.text("sslcertmode") == Some("disable");
+
+        Ok(Self {
+            mode,
+            negotiation,
+            verify,
+            roots,
+            identity: if is_anonymous { None } else { Identity::find(settings, environment)? },
+            versions: versions(settings)?,
+            sends_name: settings.text("sslsni").is_none_or(|value| value.starts_with('1')),
+        })
+    }
+
+    /// Reads the files.
+    pub fn client_config(&self) -> Result<ClientConfig, SettingsError> {
         let trusted = match &self.roots {
             Some(file) => certificates(file)?,
             None if self.verify == Verify::Nothing => Vec::new(),
@@ -36,96 +77,76 @@ impl TlsOptions {
                 .filter(|found| !found.is_empty())
                 .unwrap_or_else(|| webpki_root_certs::TLS_SERVER_ROOT_CERTS.to_vec()),
         };
-        let (provider, mut roots) = (crypto::ring::default_provider(), RootCertStore::empty());
-        roots.add_parsable_certificates(trusted.iter().cloned());
-        let verifier =
-            Verifier { verify: self.verify, trusted, roots, algorithms: provider.signature_verification_algorithms };
+        let provider = Arc::new(ring::default_provider());
+        let verifier = Verifier::new(self.verify, trusted, provider.signature_verification_algorithms);
 
-        let builder = ClientConfig::builder_with_provider(Arc::new(provider)).with_safe_default_protocol_versions();
-        let builder = builder
-            .map_err(|error| error.to_string())?
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(verifier));
-        let mut config = match (&self.certificate, &self.key) {
-            (None, None) => builder.with_no_client_auth(),
-            (Some(certificate), Some(file)) => {
-                let key = PrivateKeyDer::from_pem_slice(&read(file)?)
-                    .map_err(|error| format!("{file} has no unencrypted key in PEM: {error}"))?;
-                builder
-                    .with_client_auth_cert(certificates(certificate)?, key)
-                    .map_err(|error| format!("{file}: {error}"))?
-            }
-            _ => return Err("sslcert and sslkey are needed together".to_owned()),
+        let builder = ClientConfig::builder_with_provider(provider.clone()).with_protocol_versions(&self.versions)?;
+        let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
+        let mut config = match &self.identity {
+            Some(identity) => builder.with_client_cert_resolver(Arc::new(identity.load(&provider)?)),
+            None => builder.with_no_client_auth(),
         };
 
+        config.enable_sni = self.sends_name;
         // `sslnegotiation=direct` requires it.
         config.alpn_protocols = vec![b"postgresql".to_vec()];
         Ok(config)
     }
 }
 
-fn read(file: &str) -> Result<Vec<u8>, String> {
-    let bytes = std::fs::read(file).map_err(|error| format!("cannot read {file}: {error}"))?;
-    Ok(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).to_vec())
+fn versions(settings: &Settings) -> Result<Vec<&'static SupportedProtocolVersion>, SettingsError> {
+    const CHOICES: &[&str] = &["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"];
+    let minor = |name, default| {
+        let word = settings.text(name).unwrap_or(default);
+        let found = CHOICES.iter().position(|choice| choice.eq_ignore_ascii_case(word));
+        found.ok_or(SettingsError::NotAChoice { name, choices: CHOICES })
+    };
+
+    match (minor("ssl_min_protocol_version", "TLSv1.2")?, minor("ssl_max_protocol_version", "TLSv1.3")?) {
+        (..=2, 2) => Ok(vec![&TLS12]),
+        (..=2, 3) => Ok(vec![&TLS13, &TLS12]),
+        (3, 3) => Ok(vec![&TLS13]),
+        _ => Err(SettingsError::Invalid {
+            name: "ssl_max_protocol_version",
+            expected: "at least TLSv1.2 and the minimum",
+        }),
+    }
 }
 
-fn certificates(file: &str) -> Result<Vec<CertificateDer<'static>>, String> {
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read(file)?).collect();
-    found.ok().filter(|found| !found.is_empty()).ok_or_else(|| format!("{file} has no certificate in PEM"))
+/// The files of a client certificate.
+#[derive(Clone, Debug)]
+struct Identity {
+    certificate: PathBuf,
+    key: PathBuf,
 }
 
-#[derive(Debug)]
-struct Verifier {
-    verify: Verify,
-    trusted: Vec<CertificateDer<'static>>,
-    roots: RootCertStore,
-    algorithms: WebPkiSupportedAlgorithms,
-}
+impl Identity {
+    fn find(settings: &Settings, environment: &Environment) -> Result<Option<Self>, SettingsError> {
+        let certificate = settings.path("sslcert").or_else(|| environment.home_file(".postgresql/postgresql.crt"));
+        let Some(certificate) = certificate else { return Ok(None) };
 
-impl ServerCertVerifier for Verifier {
-    fn verify_server_cert(
-        &self,
-        certificate: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        name: &ServerName<'_>,
-        _ocsp: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        let parsed = ParsedCertificate::try_from(certificate).map_err(|error| {
-            rustls::Error::General(format!(
-                "the server's certificate must be X.509 version 3, with a subjectAltName ({error})"
-            ))
-        })?;
+        let key = settings.path("sslkey").or_else(|| environment.home_file(".postgresql/postgresql.key"));
+        Ok(Some(Self { certificate, key: key.ok_or(SettingsError::Needs { setting: "sslcert", needed: "sslkey" })? }))
+    }
 
-        // `openssl req -x509` marks a self-signed certificate as a CA, which is not allowed at the end of a chain.
-        if self.verify >= Verify::Issuer && !self.trusted.iter().any(|pinned| pinned == certificate) {
-            verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, intermediates, now, self.algorithms.all)?;
+    fn load(&self, provider: &CryptoProvider) -> Result<SingleCertAndKey, SettingsError> {
+        let lacks = |expected| SettingsError::Lacks { path: self.key.clone(), expected };
+        let key = PrivateKeyDer::from_pem_slice(read(&self.key)?.as_bytes()).ok();
+        let key = key.and_then(|key| provider.key_provider.load_private_key(key).ok());
+        let key = key.ok_or_else(|| lacks("unencrypted RSA, ECDSA or Ed25519 key in PEM"))?;
+
+        // The same check in rustls refuses X.509 version 1.
+        let chain = certificates(&self.certificate)?;
+        if key.public_key() != public_key(&chain[0]).ok() {
+            return Err(lacks("key that matches sslcert"));
         }
-        if self.verify == Verify::IssuerAndName {
-            verify_server_name(&parsed, name)?;
-        }
-        Ok(ServerCertVerified::assertion())
+        Ok(CertifiedKey::new(chain, key).into())
     }
+}
 
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        crypto::verify_tls12_signature(message, certificate, signed, &self.algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        crypto::verify_tls13_signature(message, certificate, signed, &self.algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
-    }
+/// Returns at least one.
+fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, SettingsError> {
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(read(path)?.as_bytes()).collect();
+    let found = found.ok().filter(|found| !found.is_empty());
+    found.ok_or_else(|| SettingsError::Lacks { path: path.to_owned(), expected: "certificate in PEM" })
 }
