@@ -94,6 +94,7 @@ impl Cli {
         for name in ["ICEFARM_DATABASE", "ICEFARM_LOG", "RUST_LOG", "CLICOLOR_FORCE", "FORCE_COLOR"] {
             command.env_remove(name);
         }
+        harness::Postgres::hide_variables(&mut command);
         command.envs(self.environment.clone());
         command
     }

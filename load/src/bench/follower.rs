@@ -22,7 +22,7 @@ pub fn history_command(program: &Path, cluster: &Cluster, data: &Path) -> Comman
     let mut command = Command::new(program);
     command.arg("history").arg("--data").arg(data).arg("--cluster").arg(cluster.profile_file());
     // A benchmark must not write to the user's database.
-    command.env_remove("ICEFARM_DATABASE");
+    harness::Postgres::hide_variables(command.env_remove("ICEFARM_DATABASE"));
     command
 }
 

@@ -4,7 +4,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | `cluster` | founds a cluster; starts, signals, stops and reconfigures its nodes |
-//! | `postgres` | a private PostgreSQL server |
+//! | `postgres` | a private PostgreSQL server, and a pooler in front of it |
 //! | `process` | a child process and its captured output |
 //! | [`procfs`] | the state, CPU time, memory and ports of processes |
 //! | `ports`, `temp_dir` | ports and directories that concurrent clusters do not share |
@@ -18,7 +18,7 @@ mod temp_dir;
 
 pub use cluster::{Cluster, Size, node_command};
 pub use ports::Ports;
-pub use postgres::Postgres;
+pub use postgres::{Pooler, Postgres};
 pub use process::{Process, signal};
 pub use rustix::process::Signal;
 pub use temp_dir::TempDir;

@@ -24,7 +24,7 @@ pub struct Postgres {
     installation: Installation,
     address: SocketAddr,
     directory: TempDir,
-    _ports: Ports,
+    ports: Ports,
 }
 
 impl Postgres {
@@ -51,7 +51,7 @@ impl Postgres {
         Process::run("initdb", initdb.args(["--encoding=UTF8", "--locale=C", "--no-sync"]))?;
 
         let server = Server::start(&installation, directory.path(), address)?;
-        let postgres = Self { server, installation, address, directory, _ports: ports };
+        let postgres = Self { server, installation, address, directory, ports };
         postgres.superuser_sql(&format!("CREATE ROLE farmer LOGIN PASSWORD '{}'", Self::PASSWORD))?;
         postgres.superuser_sql("CREATE DATABASE history OWNER farmer")?;
         Ok(postgres)
@@ -59,7 +59,56 @@ impl Postgres {
 
     /// The URL of the database `history`, which starts empty and belongs to the ordinary role `farmer`. It has no parameters.
     pub fn url(&self) -> String {
-        format!("postgres://farmer:{}@{}/history", Self::PASSWORD, self.address)
+        url_at(self.address)
+    }
+
+    /// The port of the server's TCP and Unix sockets.
+    pub fn port(&self) -> u16 {
+        self.address.port()
+    }
+
+    /// Has the Unix socket, and the server's files in `data`.
+    pub fn directory(&self) -> &Path {
+        self.directory.path()
+    }
+
+    /// Writes a file for the server in [`Self::directory`].
+    pub fn write_file(&self, name: &str, contents: &str) -> Result<(), Error> {
+        give_to_server(&self.directory.write(name, contents)?, 0o600)
+    }
+
+    /// Keeps the developer's `PG*` variables, which are meant for another server, from a program.
+    pub fn hide_variables(command: &mut Command) {
+        for (name, _) in env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"PG")) {
+            command.env_remove(name);
+        }
+    }
+
+    /// Starts a pooler in [`Self::directory`], with these lines in the section `[pgbouncer]`.
+    pub fn start_pooler(&self, settings: &str) -> Result<Pooler, Error> {
+        let address = self.ports.spare()?;
+        let file = format!(
+            "[databases]\nhistory = host={host} port={server}\n[pgbouncer]\nlisten_addr = {host}\nlisten_port = {own}\n\
+             unix_socket_dir =\nauth_type = scram-sha-256\nauth_file = users\n{settings}\n",
+            host = address.ip(),
+            server = self.port(),
+            own = address.port(),
+        );
+        self.write_file("pooler.ini", &file)?;
+        self.write_file("users", &format!("\"farmer\" \"{}\"\n", Self::PASSWORD))?;
+
+        let mut command = self.installation.command("/usr/sbin/pgbouncer", self.directory());
+        command.arg("pooler.ini");
+        Ok(Pooler { _server: Server::spawn("pgbouncer", command, "process up")?, url: url_at(address) })
+    }
+
+    /// `psql` with an empty environment, not started yet.
+    pub fn psql_command(&self, connection: &str, statements: &str) -> Command {
+        let mut psql = Command::new(self.installation.programs.join("psql"));
+        psql.env_clear().env("HOME", self.directory()).env("LD_LIBRARY_PATH", &self.installation.libraries);
+        psql.args(["--no-psqlrc", "--quiet", "--no-align", "--tuples-only", "--no-password"]);
+        psql.args(["--dbname", connection, "--command", statements]);
+        psql
     }
 
     /// Runs statements at [`Self::url`]. Returns a line for each row, with `|` between the columns.
@@ -107,9 +156,8 @@ impl Postgres {
 
     /// Restarts the server with a certificate and its key, both in PEM.
     pub fn enable_tls(&mut self, certificate: &str, key: &str) -> Result<(), Error> {
-        for (name, contents) in [("data/server.crt", certificate), ("data/server.key", key)] {
-            give_to_server(&self.directory.write(name, contents)?, 0o600)?;
-        }
+        self.write_file("data/server.crt", certificate)?;
+        self.write_file("data/server.key", key)?;
 
         self.superuser_sql("ALTER SYSTEM SET ssl = on")?;
         self.restart()
@@ -128,14 +176,29 @@ impl Postgres {
     }
 
     fn psql(&self, connection: &str, statements: &str) -> Result<String, Error> {
-        let mut psql = self.installation.command("psql", self.directory.path());
-        psql.args(["--no-psqlrc", "--quiet", "--no-align", "--tuples-only", "--no-password"]);
-        psql.args(["--dbname", connection, "--command", statements]);
-        Ok(Process::run("psql", &mut psql)?.trim().to_owned())
+        Ok(Process::run("psql", &mut self.psql_command(connection, statements))?.trim().to_owned())
     }
 }
 
-/// One run of the postmaster.
+/// `pgbouncer` in front of a [`Postgres`]. It stops when it is dropped.
+#[derive(Debug)]
+pub struct Pooler {
+    _server: Server,
+    url: String,
+}
+
+impl Pooler {
+    /// Like [`Postgres::url`], through the pooler.
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+}
+
+fn url_at(address: SocketAddr) -> String {
+    format!("postgres://farmer:{}@{address}/history", Postgres::PASSWORD)
+}
+
+/// One run of the postmaster, or of a pooler.
 #[derive(Debug)]
 struct Server {
     process: Process,
@@ -148,18 +211,22 @@ impl Server {
         let mut command = installation.command("postgres", directory);
         command.args(["-D", "data", "-h", &address.ip().to_string(), "-p", &address.port().to_string()]);
         command.arg("-k").arg(directory);
+        Self::spawn("postgres", command, "ready to accept connections")
+    }
 
+    /// Waits until the program has logged `ready`.
+    fn spawn(name: &'static str, mut command: Command, ready: &str) -> Result<Self, Error> {
         let (spawned, process) = mpsc::sync_channel(1);
         let (parent, dropped) = mpsc::sync_channel(0);
         thread::spawn(move || {
-            let _ = spawned.send(Process::spawn("postgres", &mut command));
+            let _ = spawned.send(Process::spawn(name, &mut command));
             let _ = dropped.recv();
         });
-        let mut process = process.recv().map_err(|_| Error::NotRunning("postgres".to_owned()))??;
+        let mut process = process.recv().map_err(|_| Error::NotRunning(name.to_owned()))??;
 
-        poll("postgres accepts connections", TIMEOUT, || {
+        poll(&format!("{name} accepts connections"), TIMEOUT, || {
             let (running, log) = (process.check_running(), process.stderr());
-            if running.is_err() || log.contains("ready to accept connections") { Ok(running) } else { Err(log) }
+            if running.is_err() || log.contains(ready) { Ok(running) } else { Err(log) }
         })??;
         Ok(Self { process, _parent: parent })
     }

@@ -1,27 +1,17 @@
 //! Wrong URLs and databases, and TLS.
 
+use super::certificates::{self, FOR_LOCALHOST};
 use super::site::Site;
-use cluster_tests::program::run_to_end;
 use cluster_tests::{LONG, must};
 use harness::Postgres;
-use std::fs;
-use std::path::Path;
-use std::process::Command;
 
 /// The service must exit with status 2, name the cause, and not print the password.
-fn assert_refused(site: &Site, url: &str, cause: &str) {
+pub fn assert_refused(site: &Site, url: &str, cause: &str) {
     let mut process = site.cluster().cli().spawn(&format!("history --data refused --database {url}"));
     let (status, output) = (process.wait_ended(LONG), process.stdout() + &process.stderr());
 
     assert_eq!(status.code(), Some(2), "{url}: {output}");
     assert!(output.contains(cause) && !output.contains(Postgres::PASSWORD), "{url}: {output}");
-}
-
-/// Writes `NAME.crt` and `NAME.key`. Without options, they are those of a new CA.
-fn issue(folder: &Path, name: &str, options: &str) {
-    let key = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
-    let words = format!("req -x509 {key} -subj /CN={name} -keyout {name}.key -out {name}.crt {options}");
-    run_to_end("openssl", Command::new("openssl").current_dir(folder).args(words.split_whitespace()));
 }
 
 #[test]
@@ -48,13 +38,10 @@ fn a_misconfigured_service_exits_with_the_cause_and_without_the_password() {
 #[ignore = "needs PostgreSQL and openssl"]
 fn verify_full_accepts_only_the_right_authority_and_host_name() {
     let mut site = Site::start("database-tls");
-    let folder = site.cluster().folder();
-    let extensions = "-addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:localhost";
-    issue(folder, "ca", "");
-    issue(folder, "other", "");
-    issue(folder, "server", &format!("-CA ca.crt -CAkey ca.key {extensions}"));
-    let [certificate, key] = ["server.crt", "server.key"].map(|name| must(fs::read_to_string(folder.join(name))));
-    must(site.database_mut().enable_tls(&certificate, &key));
+    certificates::issue(&site, "ca", "");
+    certificates::issue(&site, "other", "");
+    certificates::issue(&site, "server", FOR_LOCALHOST);
+    certificates::serve(&mut site, "server");
 
     let by_address = format!("{}?sslmode=verify-full&sslrootcert=ca.crt", site.database().url());
     let by_name = by_address.replace("127.0.0.1", "localhost");
@@ -62,7 +49,9 @@ fn verify_full_accepts_only_the_right_authority_and_host_name() {
     assert_refused(&site, &by_name.replace("ca.crt", "other.crt"), "UnknownIssuer");
 
     let environment = vec![
-        ("ICEFARM_DATABASE", by_name.replace(&format!(":{}", Postgres::PASSWORD), "")),
+        ("ICEFARM_DATABASE", format!("postgres://farmer@localhost/history?port={}", site.database().port())),
+        ("PGSSLMODE", "verify-full".to_owned()),
+        ("PGSSLROOTCERT", "ca.crt".to_owned()),
         ("PGPASSWORD", Postgres::PASSWORD.to_owned()),
     ];
     let service = site.cluster().cli().with_environment(environment).spawn("history --data history");

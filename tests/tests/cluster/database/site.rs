@@ -64,8 +64,11 @@ impl Site {
 
     /// Starts a process on the database, and waits until it has logged `text`.
     pub fn process(&self, directory: &str, text: &str) -> Program {
-        let process =
-            self.cluster.cli().spawn(&format!("history --data {directory} --database {}", self.database.url()));
+        self.process_at(&self.database.url(), directory, text)
+    }
+
+    pub fn process_at(&self, url: &str, directory: &str, text: &str) -> Program {
+        let process = self.cluster.cli().spawn(&format!("history --data {directory} --database {url}"));
         process.wait_stderr(text);
         process
     }
@@ -97,6 +100,18 @@ impl Site {
             let _ = self.player.command((field.x(), field.y()), "claim", &json!({})).expect(200);
         }
         self.claimed += count;
+    }
+
+    /// Sends more queries at once than a process has readers. Each must succeed at its first attempt.
+    pub fn query_in_parallel(&self) {
+        // Waits until the node knows the service.
+        events(&self.cluster.cli(), "");
+
+        std::thread::scope(|scope| {
+            for _ in 0..12 {
+                scope.spawn(|| self.player.get("/v1/events?player=sid&sync=true").expect(200));
+            }
+        });
     }
 
     /// Like [`until`], with a claim before each check.

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 const TAKEOVER_LIMIT: Duration = Duration::from_secs(30);
 
 /// Plays until a successor of the process `former` has published everything. The standbys must answer queries meanwhile.
-fn await_takeover(site: &mut Site, former: u32) {
+pub fn await_takeover(site: &mut Site, former: u32) {
     let began = Instant::now();
     site.play_until("another process holds the lease", |site| {
         let _ = site.player().get("/v1/rankings/land").expect(200);
