@@ -19,7 +19,8 @@ live:
     # Load balancers need this long to forget a pod that stops.
     drain_s: 5
   accounts: {}
-# A Secret with the files that `live` names, such as a provider's secret. They are in /etc/icefarm-secrets.
+# A Secret with the files that `live` names, such as a provider's secret: `live` itself goes into a ConfigMap. The files are in
+# /etc/icefarm-secrets.
 liveSecret: ""
 
 # With DoNotSchedule, nodes and gateways stay pending rather than crowd into a zone. Every machine then needs the label
@@ -32,6 +33,8 @@ maintenance: false
 nodes:
   storage: 20Gi
   storageClass: ""
+  # With OnDelete, a pod gets a new image or spec only when you evict or delete it.
+  updateStrategy: RollingUpdate
   # A rolling update waits this long after each node is ready, while leadership evens out.
   minReadySeconds: 10
   resources:
@@ -61,11 +64,23 @@ ingress:
   tlsSecret: ""
   annotations: {}
 
+# Closes all ports but the players' to everything outside the release. Outgoing connections stay open.
+networkPolicy:
+  enabled: false
+  # Who else may reach metrics and the console (TCP 8090), as the `from` of a rule. For Prometheus in the namespace `monitoring`:
+  # [{ namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } } }]
+  adminFrom: []
+  # Who else may reach the nodes over QUIC (UDP 4400), such as programs with the Rust SDK.
+  quicFrom: []
+
 history:
   # More than one needs a database.
   replicas: 1
-  # A Secret whose key `url` is the value of --database.
+  # A Secret, and its key that has the value of --database.
   databaseSecret: ""
+  databaseSecretKey: url
+  # A Secret whose key `ca.crt` has the authority of the database's certificate. It makes sslmode=verify-full the default.
+  databaseCaSecret: ""
   # A Secret with the key `webhooks.toml`.
   webhooksSecret: ""
   # More arguments of `icefarm history`.
@@ -86,6 +101,9 @@ archiver:
   environmentSecret: ""
   # More arguments of `icefarm admin backup create`.
   args: []
+  # How far back the archive must reach, such as 7d. A CronJob deletes what is older. Without it, nothing is deleted.
+  keep: ""
+  pruneSchedule: "17 3 * * *"
   storage: 50Gi
   storageClass: ""
   resources:

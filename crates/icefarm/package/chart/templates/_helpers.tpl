@@ -6,6 +6,11 @@ app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
 app.kubernetes.io/component: {{ index . 1 }}
 {{- end }}
 
+{{/* The pods that serve the players. */}}
+{{- define "icefarm.publicSelector" -}}
+{{ include "icefarm.selector" (list . (ternary "node" "gateway" (empty .Values.gateways.replicas))) }}
+{{- end }}
+
 {{- define "icefarm.metadata" -}}
 name: {{ (first .).Release.Name }}-{{ index . 1 }}
 labels:
@@ -103,13 +108,4 @@ resources:
   {{- end }}
 {{- end }}
 {{- toJson $pods }}
-{{- end }}
-
-{{/* The plain keys of a TOML table. Helm's toToml would write whole numbers as fractions. */}}
-{{- define "icefarm.tomlKeys" -}}
-{{- range $key, $value := . }}
-{{- if not (kindIs "invalid" $value) }}
-{{ $key }} = {{ toJson $value }}
-{{- end }}
-{{- end }}
 {{- end }}

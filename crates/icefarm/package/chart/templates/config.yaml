@@ -1,5 +1,3 @@
-{{- $live := .Values.live }}
-{{- $accounts := $live.accounts | default dict }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -10,12 +8,4 @@ data:
   nodes.toml: {{ .Values.cluster.nodeList | default "nodes = []" | toJson }}
   live.toml: |
     http_admin = "{{ .Values.listen }}:8090"
-    {{- include "icefarm.tomlKeys" (omit $live "http_admin" "http" "accounts") | indent 4 }}
-    [http]
-    {{- include "icefarm.tomlKeys" $live.http | indent 4 }}
-    [accounts]
-    {{- include "icefarm.tomlKeys" (omit $accounts "providers") | indent 4 }}
-    {{- range $accounts.providers }}
-    [[accounts.providers]]
-    {{- include "icefarm.tomlKeys" . | indent 4 }}
-    {{- end }}
+    {{- include "icefarm.toml" (omit (.Values.live | default dict) "http_admin") | trim | nindent 4 }}

@@ -39,7 +39,11 @@ spec:
             {{- with .databaseSecret }}
             - name: ICEFARM_DATABASE
               valueFrom:
-                secretKeyRef: { name: {{ quote . }}, key: url }
+                secretKeyRef: { name: {{ quote . }}, key: {{ $.Values.history.databaseSecretKey | default "url" | quote }} }
+            {{- end }}
+            {{- if .databaseCaSecret }}
+            - { name: PGSSLMODE, value: verify-full }
+            - { name: PGSSLROOTCERT, value: /etc/icefarm-database/ca.crt }
             {{- end }}
           volumeMounts:
             - { name: data, mountPath: /data }
@@ -47,12 +51,20 @@ spec:
             {{- if .webhooksSecret }}
             - { name: webhooks, mountPath: /etc/icefarm-secrets, readOnly: true }
             {{- end }}
+            {{- if .databaseCaSecret }}
+            - { name: database, mountPath: /etc/icefarm-database, readOnly: true }
+            {{- end }}
       volumes:
         - name: profile
           secret: { secretName: {{ $.Release.Name }}-services, defaultMode: 0440 }
         {{- with .webhooksSecret }}
         - name: webhooks
           secret: { secretName: {{ quote . }}, defaultMode: 0440 }
+        {{- end }}
+        {{- with .databaseCaSecret }}
+        # The Secret may hold the authority's key too.
+        - name: database
+          secret: { secretName: {{ quote . }}, defaultMode: 0440, items: [{ key: ca.crt, path: ca.crt }] }
         {{- end }}
   volumeClaimTemplates:
     - apiVersion: v1

@@ -45,6 +45,12 @@ spec:
     matchLabels:
       {{- include "icefarm.selector" $this | nindent 6 }}
 ---
+{{- $spec := include "icefarm.nodePod" (dict "Release" .Release "Values" .Values "count" (len $pods) "paths" $paths "perSecret" $perSecret) }}
+{{- $checksum := fromYaml $spec | toJson | sha256sum }}
+{{- $rolls := ne .Values.nodes.updateStrategy "OnDelete" }}
+{{- if and $rolls (not .Values.maintenance) }}
+{{- include "icefarm.checkRollout" (dict "Release" .Release "count" (len $pods) "checksum" $checksum) }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -55,6 +61,12 @@ spec:
   ordinals: { start: 1 }
   # No node is ready without the others. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
+  updateStrategy:
+    type: {{ quote .Values.nodes.updateStrategy }}
+    {{- if $rolls }}
+    # This is the default. OnDelete forbids it, and Helm removes only what it has set.
+    rollingUpdate: { partition: 0 }
+    {{- end }}
   minReadySeconds: {{ .Values.nodes.minReadySeconds }}
   selector:
     matchLabels:
@@ -63,75 +75,10 @@ spec:
     metadata:
       labels:
         {{- include "icefarm.selector" $this | nindent 8 }}
+      annotations:
+        checksum/spec: {{ quote $checksum }}
     spec:
-      {{- include "icefarm.pod" $this | nindent 6 }}
-      {{- include "icefarm.spread" $this | nindent 6 }}
-      terminationGracePeriodSeconds: {{ ternary 1 60 .Values.maintenance }}
-      containers:
-        - {{- include "icefarm.container" $this | nindent 10 }}
-          {{- if .Values.maintenance }}
-          command: [sleep, infinity]
-          {{- else }}
-          args:
-            - node
-            - --config=/etc/icefarm/$(POD_NAME)/node.toml
-            - --listen={{ .Values.listen }}:4400
-            - --listen-http={{ .Values.listen }}:8080
-            - --await-founding
-            - --watch-config
-          {{- include "icefarm.probes" . | nindent 10 }}
-          {{- end }}
-          env:
-            - name: POD_NAME
-              valueFrom:
-                fieldRef: { fieldPath: metadata.name }
-            - name: ICEFARM_MACHINE
-              valueFrom:
-                fieldRef: { fieldPath: spec.nodeName }
-            - name: ICEFARM_ZONE
-              valueFrom:
-                fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
-          ports:
-            - { name: quic, containerPort: 4400, protocol: UDP }
-            - { name: http, containerPort: 8080 }
-            - { name: admin, containerPort: 8090 }
-          volumeMounts:
-            - { name: data, mountPath: /data }
-            - { name: config, mountPath: /etc/icefarm, readOnly: true }
-            {{- if .Values.liveSecret }}
-            - { name: secrets, mountPath: /etc/icefarm-secrets, readOnly: true }
-            {{- end }}
-      volumes:
-        {{- /* Pods that do not exist yet are listed too, up to a multiple of 16, so that adding a node seldom restarts the others. */}}
-        {{- $slots := untilStep 1 (div (add (len $pods) 15) 16 | mul 16 | add1 | int) 1 }}
-        - name: config
-          projected:
-            defaultMode: 0440
-            sources:
-              - configMap:
-                  name: {{ .Release.Name }}-config
-                  items:
-                    - { key: world.toml, path: world.toml }
-                    - { key: nodes.toml, path: nodes.toml }
-                    {{- range $slots }}
-                    - { key: live.toml, path: {{ $.Release.Name }}-node-{{ . }}/live.toml }
-                    {{- end }}
-              {{- range $nth, $numbers := chunk $perSecret $slots }}
-              - secret:
-                  name: {{ $.Release.Name }}-node{{ with $nth }}-more-{{ . }}{{ end }}
-                  optional: true
-                  items:
-                    {{- range $numbers }}
-                    {{- $pod := printf "%s-node-%d" $.Release.Name . }}
-                    {{- range keys $paths | sortAlpha }}
-                    - { key: {{ $pod }}_{{ replace "/" "_" . }}, path: {{ $pod }}/{{ . }} }
-                    {{- end }}
-                    {{- end }}
-              {{- end }}
-        {{- with .Values.liveSecret }}
-        - name: secrets
-          secret: { secretName: {{ quote . }}, defaultMode: 0440 }
-        {{- end }}
+      {{- $spec | nindent 6 }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

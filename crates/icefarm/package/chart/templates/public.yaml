@@ -11,7 +11,7 @@ spec:
   externalTrafficPolicy: Local
   {{- end }}
   selector:
-    {{- include "icefarm.selector" (list . (ternary "node" "gateway" (empty .Values.gateways.replicas))) | nindent 4 }}
+    {{- include "icefarm.publicSelector" . | nindent 4 }}
   ports:
     - { name: http, port: {{ .Values.service.port }}, targetPort: http }
 {{- with .Values.ingress }}

@@ -1,147 +1,16 @@
 //! The Helm chart: a world from its installation to its restore, and the settings that this world does not use.
 
 use super::control_plane::{CORE, ControlPlane};
-use super::kubelet::{Kubelet, Pod, user_of};
+use super::kubelet::Pod;
+use super::site::{ADMIN, NODES, Site, sites};
 use super::*;
 use cluster_tests::copy;
-use cluster_tests::program::run_to_end;
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
-
-const ADMIN: &str = "farm-admin-0";
-const NODES: &str = "--selector=app.kubernetes.io/component=node";
-const SYNC_INTERVAL: Duration = Duration::from_millis(300);
-
-/// The arguments that name the nodes of the release `farm`.
-fn sites(nodes: u32) -> String {
-    (1..=nodes).map(|nth| format!("--node=farm-node-{nth}.farm-node:4400,8080")).collect::<Vec<_>>().join(" ")
-}
-
-struct Site {
-    kubelet: Kubelet,
-    plane: ControlPlane,
-    values: Value,
-}
-
-impl Site {
-    /// Runs the pods until all exist and `condition` holds.
-    fn until<T>(&mut self, what: &str, mut condition: impl FnMut(&mut Self) -> Result<T, String>) -> T {
-        let deadline = Instant::now() + 4 * LONG;
-        loop {
-            let is_settled = self.kubelet.sync(&self.plane);
-            match check(is_settled, "pods are coming or going").and_then(|()| condition(self)) {
-                Ok(found) => return found,
-                Err(why) => assert!(Instant::now() < deadline, "waiting until {what}: {why}\n{}", self.describe()),
-            }
-            // This polls less often than `until`, which would keep the API server busy.
-            std::thread::sleep(SYNC_INTERVAL);
-        }
-    }
-
-    fn describe(&self) -> String {
-        let pods = self.kubelet.pods().iter().map(|(name, pod)| {
-            format!("== {name}: {:?}\n{:?}\n{}", pod.probe("readinessProbe"), pod.crashes().last(), pod.log())
-        });
-        pods.chain([self.plane.kubectl("get pods,events")]).collect()
-    }
-
-    fn upgrade(&mut self, dir: &str) {
-        let _ = self.plane.helm(dir, &self.values).expect(0);
-        self.kubelet.update_volumes(&self.plane);
-    }
-
-    /// Waits until all workloads are up to date, and their pods ready.
-    fn await_rollout(&mut self) {
-        self.until("everything is rolled out", |site| {
-            for kind in ["statefulsets", "deployments"] {
-                for set in list(&site.plane.get(&format!("/apis/apps/v1/namespaces/games/{kind}"))["items"]) {
-                    let (status, wanted) = (&set["status"], &set["spec"]["replicas"]);
-                    let is_full =
-                        ["replicas", "updatedReplicas", "readyReplicas"].iter().all(|key| status[key] == *wanted);
-                    check(is_full && status["observedGeneration"] == set["metadata"]["generation"], status)?;
-                }
-            }
-            Ok(())
-        });
-        for pod in self.pods("node").chain(self.pods("gateway")) {
-            assert_eq!(pod.crashes(), [""; 0]);
-        }
-    }
-
-    /// Waits until three nodes wait for a founding, and shows that the probes would leave them running.
-    fn await_waiting(&mut self) {
-        self.until("the nodes wait", |site| {
-            let waits = |pod: &&Pod| pod.probe("readinessProbe").is_err_and(|body| body.contains(WAITING));
-            check(site.pods("node").filter(waits).count() == 3, "too few do")
-        });
-        for pod in self.pods("node") {
-            must(pod.probe("startupProbe").and(pod.probe("livenessProbe")));
-        }
-    }
-
-    fn pods(&self, component: &str) -> impl Iterator<Item = &Pod> + use<'_> {
-        let selector = json!({ "app.kubernetes.io/component": component });
-        self.kubelet.pods().values().filter(move |pod| pod.is_selected_by(&selector))
-    }
-
-    fn exec(&self, pod: &str, words: &str) -> Answer {
-        self.kubelet.pods()[pod].container().icefarm(words)
-    }
-
-    fn volume(&self, pod: &str) -> &Path {
-        self.kubelet.pods()[pod].container().source_of("/data")
-    }
-
-    /// Like `kubectl cp` into the pod's `/data`.
-    fn copy_to(&self, pod: &str, from: &str) {
-        copy(&self.plane.folder().join(from), self.volume(pod));
-        let owner = format!("+{0}:+{0}", user_of(self.kubelet.pods()[pod].object()));
-        run_to_end("chown", Command::new("chown").args(["-R", &owner]).arg(self.volume(pod)));
-    }
-
-    /// The address to which the public Service forwards.
-    fn public(&self) -> String {
-        let spec = self.plane.get(&format!("{CORE}/services/farm-public"))["spec"].take();
-        let serves = |pod: &&Pod| pod.is_ready() && pod.is_selected_by(&spec["selector"]);
-        let pod = self.kubelet.pods().values().find(serves).expect("an endpoint");
-        assert_eq!(pod.component(), "gateway");
-        pod.address(&spec["ports"][0]["targetPort"])
-    }
-
-    fn addresses(&self) -> BTreeSet<std::net::Ipv4Addr> {
-        self.kubelet.pods().values().map(|pod| pod.container().address()).collect()
-    }
-
-    fn node_reports(&self) -> Value {
-        self.exec(ADMIN, "admin nodes --json").expect(0).json()["nodes"].take()
-    }
-
-    /// The feed has only what happens after the history service's first round.
-    fn await_history(&mut self) {
-        self.until("the history service answers", |site| succeeded(site.exec(ADMIN, "events --timeout 2s")));
-    }
-
-    fn await_services(&mut self, player: &str, fields: u64) {
-        self.until("the feed and the archive have the claim", |site| {
-            let events = succeeded(site.exec(ADMIN, "events --timeout 2s"))?;
-            check(events.contains(&format!("\"{player}\"")), events)?;
-            let archiver = site.pods("archiver").next().ok_or("no archiver")?;
-            let verified = succeeded(archiver.container().icefarm("admin backup verify /data/archive --json"))?;
-            check_archive(&verified, fields)
-        });
-    }
-}
 
 #[test]
 #[ignore = "needs root, Kubernetes and Helm"]
 fn a_world_is_installed_grown_restarted_rotated_lost_and_restored() {
-    let engine = Engine::start("chart");
-    let mut plane = ControlPlane::start();
-    plane.start_controllers();
-    let values = json!({
-        "image": "icefarm:test", "zoneSpread": "DoNotSchedule", "nodes": {"minReadySeconds": 1}, "live": {"http": {"drain_s": 1}},
-    });
-    let mut site = Site { kubelet: Kubelet::new(engine), plane, values };
+    let mut site = Site::start("chart");
 
     install(&mut site);
     evict(&mut site);
@@ -158,16 +27,7 @@ fn a_world_is_installed_grown_restarted_rotated_lost_and_restored() {
 }
 
 fn install(site: &mut Site) {
-    let _ = site.plane.cli().words(&format!("cluster init farm --shards 8 {}", sites(3))).expect(0);
-    site.upgrade("farm");
-    site.await_waiting();
-    for nth in 1..=3 {
-        let _ = site.exec(&format!("farm-node-{nth}"), "cluster found /data").expect(0);
-    }
-    site.await_rollout();
-    site.await_history();
-    claim(&site.public(), "scrat", 0);
-    site.await_services("scrat", 1);
+    site.found();
 
     let reports = site.node_reports();
     assert_eq!(list(&reports).iter().map(|row| text(&row["zone"])).collect::<BTreeSet<_>>(), ["a", "b", "c"].into());
@@ -187,13 +47,8 @@ fn install(site: &mut Site) {
 
 /// The disruption budget lets one node go, and not a second.
 fn evict(site: &mut Site) {
-    let evict = |site: &Site, pod: &str| {
-        let eviction = json!({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}});
-        site.plane.request(&format!("POST {CORE}/pods/{pod}/eviction"), &eviction)
-    };
-    let (status, body) = evict(site, "farm-node-1");
-    assert_eq!(status, 201, "{body}");
-    assert_eq!(evict(site, "farm-node-2").0, 429);
+    assert!(site.evict("farm-node-1"));
+    assert!(!site.evict("farm-node-2"));
     site.await_rollout();
 }
 
@@ -294,29 +149,21 @@ fn the_api_server_accepts_every_option_and_the_chart_refuses_mistakes() {
         .expect(1)
         .mentions(&["databaseSecret"]);
 
-    let provider = json!({"name": "Herd \"ID\"", "issuer": "https://id.example.org", "client_id": "farm"});
     let values = json!({
         "image": "a:1", "imagePullSecrets": [{"name": "pull"}], "user": null, "listen": "[::]", "liveSecret": "logins",
-        "live": {
-            "log": "warn", "http": {"requests_per_s": 5_000_000, "trusted_proxies": ["10.0.0.0/8"]},
-            "accounts": {"providers": [provider]},
-        },
+        "networkPolicy": {"enabled": true, "adminFrom": [{"namespaceSelector": {}}]},
         "nodes": {"storageClass": "fast", "nodeSelector": {"pool": "farm"}, "tolerations": [{"operator": "Exists"}]},
         "service": {"type": "LoadBalancer", "annotations": {"a": "b"}},
         "ingress": {"host": "play.example.org", "className": "front", "tlsSecret": "tls"},
         "history": {"replicas": 2, "databaseSecret": "database", "webhooksSecret": "webhooks", "args": ["--keep-events", 7]},
-        "archiver": {"target": "s3://backups/farm", "environmentSecret": "aws", "args": ["--interval", 10]},
+        "archiver": {"target": "s3://backups/farm", "environmentSecret": "aws", "args": ["--interval", 10], "keep": "7d"},
         "monitoring": {"enabled": true, "labels": {"release": "prometheus"}},
         "load": {"enabled": true, "parts": 3, "startAt": "2030-01-31T18:00:00Z", "args": ["--players", 900]},
     });
     let installed = plane.helm("farm", &values).expect(0);
     assert!(!installed.stderr.contains("Warning") && !installed.stderr.contains("unknown field"), "{installed:#?}");
 
-    // A gateway reads its keys after `live.toml`, so this error shows that it has accepted that file.
-    let live = plane.get(&format!("{CORE}/configmaps/farm-config"))["data"]["live.toml"].take();
-    must(fs::write(plane.folder().join("farm/g1/live.toml"), text(&live)));
-    must(fs::remove_file(plane.folder().join("farm/g1/keys/ca.crt")));
-    let _ = plane.cli().words("gateway --config farm/g1/gateway.toml").expect(6).mentions(&["ca.crt"]);
+    assert_network_policies(&plane, "gateway", &[8090]);
 
     let monitoring = "/apis/monitoring.coreos.com/v1/namespaces/games";
     let rules = plane.get(&format!("{monitoring}/prometheusrules/farm-alerts"));
@@ -333,7 +180,9 @@ fn the_api_server_accepts_every_option_and_the_chart_refuses_mistakes() {
     least["load"] = json!({"enabled": false});
     (least["gateways"], least["admin"]) = (json!({"replicas": 0}), json!({"enabled": false}));
     (least["history"], least["archiver"]) = (json!({"replicas": 0}), json!({"enabled": false}));
+    least["networkPolicy"] = json!({"enabled": true, "quicFrom": [{"ipBlock": {"cidr": "10.0.0.0/8"}}]});
     let _ = plane.helm("farm", &least).expect(0);
+    assert_network_policies(&plane, "node", &[4400]);
     assert_eq!(
         plane.kubectl("get secrets --selector=app.kubernetes.io/name=icefarm --output=name"),
         "secret/farm-node\n"
@@ -342,6 +191,50 @@ fn the_api_server_accepts_every_option_and_the_chart_refuses_mistakes() {
         plane.get(&format!("{CORE}/services/farm-public"))["spec"]["selector"]["app.kubernetes.io/component"],
         "node"
     );
+}
+
+/// Only the players' port of the `public` component is open to all, and only the ports `opened` are open to some outsiders.
+fn assert_network_policies(plane: &ControlPlane, public: &str, opened: &[u16]) {
+    let policies = "/apis/networking.k8s.io/v1/namespaces/games/networkpolicies";
+    let open = plane.get(&format!("{policies}/farm-public"))["spec"].take();
+    assert_eq!(open["podSelector"]["matchLabels"]["app.kubernetes.io/component"], public);
+    assert_eq!(open["ingress"], json!([{"ports": [{"port": 8080, "protocol": "TCP"}]}]));
+
+    let private = plane.get(&format!("{policies}/farm-private"))["spec"].take();
+    let (inside, outside) = list(&private["ingress"]).split_first().expect("a rule");
+    assert_eq!(inside["from"], json!([{"podSelector": private["podSelector"]}]));
+    assert!(outside.iter().all(|rule| !list(&rule["from"]).is_empty()), "{private}");
+    assert_eq!(outside.iter().map(|rule| rule["ports"][0]["port"].clone()).collect::<Vec<_>>(), opened);
+}
+
+#[test]
+#[ignore = "needs Kubernetes and Helm"]
+fn every_kind_of_value_in_live_reaches_live_toml_unchanged() {
+    let plane = ControlPlane::start();
+    let _ = plane.cli().words(&format!("cluster init farm {}", sites(3))).expect(0);
+    must(fs::write(plane.folder().join("apple.p8"), must(rcgen::KeyPair::generate()).serialize_pem()));
+    let key = json!({"file": plane.folder().join("apple.p8"), "id": "KEY", "team": "TEAM"});
+    let mut wanted = json!({
+        "log": "warn", "replace_after_s": 0,
+        "http": {"requests_per_s": 5_000_000, "trusted_proxies": ["10.0.0.0/8"], "allow_origins": [], "tell_nodes": false, "drain_s": 5},
+        "game_server": {"url": "http://127.0.0.1/calls?a=1&b=2", "secret": format!("whsec_{}", BASE64_STANDARD.encode([7; 32]))},
+        "accounts": {"providers": [
+            {"name": "Herd \"ID\" \\ 🦣 %s", "issuer": "http://127.0.0.1/herd", "client_id": "1234", "scopes": ["email", "profile"]},
+            {"name": "Apple", "issuer": "http://127.0.0.1/apple", "client_id": "farm", "client_key": key},
+        ]},
+    });
+    let mut values = json!({"image": "a:1", "listen": "[::]", "live": wanted});
+    values["live"]["accounts"]["providers"][0]["tenants"] = Value::Null;
+    let _ = plane.helm("farm", &values).expect(0);
+
+    let live = plane.get(&format!("{CORE}/configmaps/farm-config"))["data"]["live.toml"].take();
+    wanted["http_admin"] = "[::]:8090".into();
+    assert_eq!(must(toml::from_str::<Value>(text(&live))), wanted);
+
+    // A gateway reads its keys after `live.toml`, so this error shows that it has accepted that file.
+    must(fs::write(plane.folder().join("farm/g1/live.toml"), text(&live)));
+    must(fs::remove_file(plane.folder().join("farm/g1/keys/ca.crt")));
+    let _ = plane.cli().words("gateway --config farm/g1/gateway.toml").expect(6).mentions(&["ca.crt"]);
 }
 
 #[test]

@@ -17,6 +17,7 @@ pub struct ControlPlane {
     processes: Vec<Program>,
     /// `kubectl proxy`, which takes plain HTTP.
     proxy: SocketAddr,
+    chart: PathBuf,
     folder: TempDir,
     _ports: Ports,
 }
@@ -26,7 +27,7 @@ impl ControlPlane {
     pub fn start() -> Self {
         let (ports, folder) = (must(Ports::lease()), must(TempDir::new("control-plane")));
         let [etcd, peers, api, proxy] = [(); 4].map(|()| must(ports.spare()));
-        let mut plane = Self { processes: Vec::new(), proxy, folder, _ports: ports };
+        let mut plane = Self { processes: Vec::new(), proxy, chart: packaged("chart"), folder, _ports: ports };
         run_to_end("openssl", plane.tool("openssl").args(["genrsa", "-out", "accounts.key", "2048"]));
         must(plane.folder.write("tokens.csv", format!("{TOKEN},admin,admin,system:masters\n")));
         plane.write(
@@ -89,7 +90,7 @@ impl ControlPlane {
         self.spawn("kube-scheduler --config=scheduler.json --secure-port=0");
         self.spawn(
             "kube-controller-manager --kubeconfig=kubeconfig --secure-port=0 --leader-elect=false \
-             --controllers=statefulset,deployment,replicaset,disruption,garbagecollector",
+             --controllers=statefulset,deployment,replicaset,job,disruption,garbagecollector",
         );
     }
 
@@ -117,12 +118,17 @@ impl ControlPlane {
         Cli::new(&self.folder().join("farm/client.toml"), self.folder())
     }
 
+    /// For the installations and upgrades from now on.
+    pub fn set_chart(&mut self, chart: PathBuf) {
+        self.chart = chart;
+    }
+
     /// Installs or upgrades the release `farm` from the cluster's folder `dir`, with more values.
     pub fn helm(&self, dir: &str, values: &Value) -> Answer {
         self.write("values.json", values);
         self.write("cluster.json", &self.cli().words(&format!("cluster helm-values {dir}")).expect(0).json());
         let mut helm = self.tool("helm");
-        helm.args(["upgrade", "--install", "farm"]).arg(packaged("chart"));
+        helm.args(["upgrade", "--install", "farm"]).arg(&self.chart);
         run(helm.args(["--values=values.json", "--values=cluster.json"]))
     }
 

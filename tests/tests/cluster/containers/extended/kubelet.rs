@@ -101,16 +101,30 @@ pub struct Kubelet {
     pods: BTreeMap<String, Pod>,
     /// The files of each projected volume.
     projected: BTreeMap<PathBuf, Files>,
+    /// The pod that is not started.
+    pending: Option<&'static str>,
     engine: Engine,
 }
 
 impl Kubelet {
     pub fn new(engine: Engine) -> Self {
-        Self { pods: BTreeMap::new(), projected: BTreeMap::new(), engine }
+        Self { pods: BTreeMap::new(), projected: BTreeMap::new(), pending: None, engine }
     }
 
     pub fn pods(&self) -> &BTreeMap<String, Pod> {
         &self.pods
+    }
+
+    /// New pods of this name stay pending, as if their volume could not be attached.
+    pub fn set_pending(&mut self, pod: Option<&'static str>) {
+        self.pending = pod;
+    }
+
+    /// Runs the pod of a Job, which `sync` leaves alone. It must succeed. Returns its output.
+    pub fn run_job(&mut self, plane: &ControlPlane, object: &Value) -> String {
+        let mut pod = self.start(plane, object).expect("its claims exist");
+        assert!(pod.process.wait_ended(LONG).success(), "{}", pod.log());
+        pod.process.stdout()
     }
 
     /// Brings the processes one step closer to the pods. Returns whether every pod runs, and none is being deleted.
@@ -138,6 +152,9 @@ impl Kubelet {
         }
 
         if !self.pods.contains_key(name) {
+            if self.pending == Some(name) || object["spec"]["restartPolicy"] == "Never" {
+                return true;
+            }
             let Some(pod) = self.start(plane, object) else { return false };
             self.pods.insert(name.to_owned(), pod);
         }
@@ -176,7 +193,8 @@ impl Kubelet {
         let mut command = if spec["command"].is_null() { entrypoint() } else { words(&spec["command"]) };
         command.extend(words(&spec["args"]));
         for variable in list(&spec["env"]) {
-            let (name, value) = (text(&variable["name"]), variable_value(object, variable));
+            let name = text(&variable["name"]);
+            let value = variable_value(plane, object, variable);
             for word in &mut command {
                 *word = word.replace(&format!("$({name})"), &value);
             }
@@ -221,7 +239,13 @@ fn volume_of<'a>(pod: &'a Value, mount: &Value) -> &'a Value {
     list(&pod["spec"]["volumes"]).iter().find(|volume| volume["name"] == mount["name"]).expect("a volume")
 }
 
-fn variable_value(pod: &Value, variable: &Value) -> String {
+fn variable_value(plane: &ControlPlane, pod: &Value, variable: &Value) -> String {
+    if let Some(reference) = variable["valueFrom"].get("secretKeyRef") {
+        let mut secret = decode(&plane.get(&format!("{CORE}/secrets/{}", text(&reference["name"])))["data"]);
+        let value = secret.remove(text(&reference["key"])).unwrap_or_else(|| panic!("{reference} is missing"));
+        return must(String::from_utf8(value));
+    }
+
     let value = match variable["valueFrom"]["fieldRef"]["fieldPath"].as_str() {
         None => text(&variable["value"]),
         Some("metadata.name") => text(&pod["metadata"]["name"]),

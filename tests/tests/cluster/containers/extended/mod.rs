@@ -4,13 +4,19 @@
 //! |---|---|
 //! | `control_plane` | etcd, the API server, the controllers and the scheduler of Kubernetes |
 //! | `kubelet` | runs their pods as processes |
+//! | `site` | a release of the chart on both |
 //! | `chart` | a world's life on them; the chart's other settings |
+//! | `upgrades` | upgrades from the released chart, while a node is down, and to larger volumes |
+//! | `services` | the history's database, and the job that prunes the archive |
 //! | `compose` | the compose file's services as processes |
 
 mod chart;
 mod compose;
 mod control_plane;
 mod kubelet;
+mod services;
+mod site;
+mod upgrades;
 
 use super::*;
 use cluster_tests::program::icefarm;
