@@ -13,6 +13,7 @@
 //! | `stores` | the history's file and its database, without a cluster |
 //! | `database` | the history service on PostgreSQL: takeovers, outages, TLS and imports |
 //! | `processes` | starting and stopping `icefarm up` and its nodes |
+//! | `json_logs` | `--log-format json` on every long-running verb |
 //! | `containers` | read-only mounts, empty volumes and limits; the Helm chart and the compose file |
 //! | `slow_clients`, `invalid_frames` | clients that misbehave, and invalid input from the network |
 //! | `shares` | who gives way when connections, memory or the nodes' time run short |
@@ -27,6 +28,7 @@
 //! | `operator_errors` | operators' mistakes |
 //! | `identity` | second foundings, duplicate node ids, and nodes that join |
 //! | `policy`, `health` | the policy that the cluster stores, and what it reports of itself |
+//! | `monitoring` | the alerts and the dashboard, with Prometheus |
 //! | `one_node` | every operator's verb on a cluster of one node |
 //! | `load`, `load_crowd` | the load generator: scripted players; the crowd as a profile |
 //! | `machines` | several nodes on a machine |
@@ -52,11 +54,13 @@ mod health;
 mod history;
 mod identity;
 mod invalid_frames;
+mod json_logs;
 mod lab;
 mod load;
 mod load_crowd;
 mod lost_majority;
 mod machines;
+mod monitoring;
 mod node_failures;
 mod one_node;
 mod operator_errors;

@@ -9,6 +9,14 @@ groups:
         annotations:
           summary: "Only {{ $value }} nodes answer: most of the land cannot be claimed"
           runbook: "No quorum"
+      - alert: IcefarmNoNodes
+        # A pod that is pending has no address, and so no `up` that could be 0.
+        expr: absent(up{job="icefarm"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus finds no node to scrape: all pods are pending or gone, or the job has another name"
+          runbook: "No quorum"
       - alert: IcefarmShardsUnserved
         expr: min(icefarm_shards_unserved) > 0
         for: 15s
@@ -51,6 +59,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           runbook: "A node is down"
+      - alert: IcefarmNodeMissing
+        expr: min(icefarm_nodes) - count(up{job="icefarm"}) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus has no target for {{ $value }} nodes: their pods are pending, or its list is outdated"
+          runbook: "A node is down"
       - alert: IcefarmShardsShort
         expr: max(icefarm_shards_short) > 0
         for: 15m
@@ -87,7 +102,7 @@ groups:
           summary: "The loss of one zone or one host would stop {{ $value }} shards"
           runbook: "Voters share a zone"
       - alert: IcefarmPartition
-        expr: max(icefarm_peers_unheard) > 0 and min(up{job="icefarm"}) == 1
+        expr: max(icefarm_peers_unheard) > 0 and min(up{job="icefarm"}) == 1 unless min(icefarm_nodes) > count(up{job="icefarm"})
         for: 1m
         labels: { severity: critical }
         annotations:

@@ -21,6 +21,7 @@ pub(super) fn set_host(status: &NodeStatus, clients: usize) {
     let set = |name: &'static str, value: usize| gauge!(name).set(float(value as u64));
     let sum = |of: fn(&ReplicaStatus) -> usize| status.shards.iter().map(of).sum::<usize>();
     set("icefarm_replicas", status.replicas);
+    set("icefarm_nodes", status.peers.len() + 1);
     set("icefarm_peers_unheard", status.peers.iter().filter(|peer| !peer.heard).count());
     set("icefarm_shards_led", status.leads);
     set("icefarm_shards_leaderless", status.leaderless);
@@ -93,7 +94,8 @@ pub(super) fn set_memory(memory: &MemoryReport) {
     }
 }
 
-fn set_deployment(Deployment { processes, risks, memory, .. }: &Deployment) {
+fn set_deployment(Deployment { region, processes, risks, memory, .. }: &Deployment) {
+    gauge!("icefarm_node_info", "region" => region.clone()).set(1);
     set_memory(memory);
     for kind in ProcessKind::ALL {
         let groups = processes.groups.iter().filter(|(group, _)| group.kind == kind);

@@ -1,0 +1,650 @@
+# Cases for `promtool test rules`. Each alert needs one in which it fires and then clears.
+# There is a sample every minute. `0x4` is five samples, so most faults begin at 5m.
+rule_files: [../../../../crates/icefarm/package/monitoring/alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: a second node of three stops
+    interval: 1m
+    input_series:
+      - { series: 'up{job="icefarm",instance="n1"}', values: 1x4 0x2 1 }
+      - { series: 'up{job="icefarm",instance="n2"}', values: 1x8 }
+      - { series: 'up{job="icefarm",instance="n3"}', values: 0x8 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: IcefarmOutage, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmOutage
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "Only 1 nodes answer: most of the land cannot be claimed"
+              runbook: "No quorum"
+      - { eval_time: 8m, alertname: IcefarmOutage, exp_alerts: [] }
+
+  - name: all pods are pending
+    interval: 1m
+    input_series:
+      - { series: 'up{job="icefarm",instance="n1"}', values: 1x4 stale _x3 1 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: IcefarmNoNodes, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: IcefarmNoNodes
+        exp_alerts:
+          - exp_labels: { severity: critical, job: icefarm }
+            exp_annotations:
+              summary: "Prometheus finds no node to scrape: all pods are pending or gone, or the job has another name"
+              runbook: "No quorum"
+      - { eval_time: 9m, alertname: IcefarmNoNodes, exp_alerts: [] }
+
+  - name: no node can serve some shards
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_shards_unserved{instance="n1"}', values: 0x4 3x2 0 }
+      - { series: 'icefarm_shards_unserved{instance="n2"}', values: 8x8 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: IcefarmShardsUnserved, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmShardsUnserved
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "Claims fail in at least 3 shards, through whichever node"
+              runbook: "No quorum"
+      - { eval_time: 8m, alertname: IcefarmShardsUnserved, exp_alerts: [] }
+
+  - name: a node hears no quorum
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_shards_without_quorum{instance="n1"}', values: 0x4 3x2 0 }
+      - { series: 'icefarm_shards_without_quorum{instance="n2"}', values: 0x8 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: IcefarmWithoutQuorum, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmWithoutQuorum
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1 }
+            exp_annotations:
+              summary: "n1 hears no quorum of 3 shards: nobody can claim there, or this node is cut off"
+              runbook: "No quorum"
+      - { eval_time: 8m, alertname: IcefarmWithoutQuorum, exp_alerts: [] }
+
+  - name: elections do not end
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_shards_leaderless{instance="n1"}', values: 0x4 3x2 0 }
+      - { series: 'icefarm_shards_leaderless{instance="n2"}', values: 0x8 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: IcefarmWithoutLeader, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmWithoutLeader
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "3 shards have had no leader for half a minute"
+              runbook: "A node is down"
+      - { eval_time: 8m, alertname: IcefarmWithoutLeader, exp_alerts: [] }
+
+  - name: checksums differ
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_replicas_differing{instance="n1"}', values: 0x4 2x1 0 }
+      - { series: 'icefarm_replicas_differing{instance="n2"}', values: 0x7 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: IcefarmReplicasDiffer, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: IcefarmReplicasDiffer
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "2 replicas hold other data than the rest of their shard"
+              runbook: "Replicas that differ"
+      - { eval_time: 7m, alertname: IcefarmReplicasDiffer, exp_alerts: [] }
+
+  - name: the newest restore point that any node knows is old
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_backup_age_seconds{instance="n1"}', values: 300x4 301x6 300 }
+      - { series: 'icefarm_backup_age_seconds{instance="n2"}', values: 9000x12 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: IcefarmBackupOld, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: IcefarmBackupOld
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "The last restore point is more than five minutes old, or there is none"
+              runbook: "No fresh backup"
+      - { eval_time: 12m, alertname: IcefarmBackupOld, exp_alerts: [] }
+
+  - name: a node stops
+    interval: 1m
+    input_series:
+      - { series: 'up{job="icefarm",instance="n1"}', values: 1x4 0x2 1 }
+      - { series: 'up{job="icefarm",instance="n2"}', values: 1x8 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: IcefarmNodeDown, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmNodeDown
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1, job: icefarm }
+            exp_annotations:
+              summary: "n1 does not answer"
+              runbook: "A node is down"
+      - { eval_time: 8m, alertname: IcefarmNodeDown, exp_alerts: [] }
+
+  - name: two pods are pending, which is no partition
+    interval: 1m
+    input_series:
+      - { series: 'up{job="icefarm",instance="n1"}', values: 1x9 }
+      - { series: 'up{job="icefarm",instance="n2"}', values: 1x4 stale _x3 1 }
+      - { series: 'up{job="icefarm",instance="n3"}', values: 1x4 stale _x3 1 }
+      - { series: 'icefarm_nodes{instance="n1"}', values: 3x9 }
+      - { series: 'icefarm_peers_unheard{instance="n1"}', values: 0x4 2x3 0 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: IcefarmNodeMissing, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: IcefarmNodeMissing
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "Prometheus has no target for 2 nodes: their pods are pending, or its list is outdated"
+              runbook: "A node is down"
+      - { eval_time: 7m, alertname: IcefarmPartition, exp_alerts: [] }
+      - { eval_time: 9m, alertname: IcefarmNodeMissing, exp_alerts: [] }
+
+  - name: shards lack a member
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_shards_short{instance="n1"}', values: 0x4 3x16 0 }
+      - { series: 'icefarm_shards_short{instance="n2"}', values: 0x22 }
+    alert_rule_test:
+      - { eval_time: 19m, alertname: IcefarmShardsShort, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: IcefarmShardsShort
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "3 shards have a member that is silent or must be repaired: they survive fewer failures"
+              runbook: "A node is down"
+      - { eval_time: 22m, alertname: IcefarmShardsShort, exp_alerts: [] }
+
+  - name: voters are not spread
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_shards_policy_unmet{instance="n1",requirement="spread"}', values: 0x4 3x16 0 }
+      - { series: 'icefarm_shards_policy_unmet{instance="n2",requirement="spread"}', values: 0x22 }
+    alert_rule_test:
+      - { eval_time: 19m, alertname: IcefarmPolicyUnmet, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: IcefarmPolicyUnmet
+        exp_alerts:
+          - exp_labels: { severity: warning, requirement: spread }
+            exp_annotations:
+              summary: "3 shards do not meet the policy: spread"
+              runbook: "Another policy"
+      - { eval_time: 22m, alertname: IcefarmPolicyUnmet, exp_alerts: [] }
+
+  - name: a standby falls behind
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_standby_lag_seconds{instance="n1"}', values: 30x4 31x6 30 }
+      - { series: 'icefarm_standby_lag_seconds{instance="n2"}', values: 30x12 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: IcefarmStandbyLags, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: IcefarmStandbyLags
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "A standby on n1 may lack the last 31 s of its shard"
+              runbook: "A region is down"
+      - { eval_time: 12m, alertname: IcefarmStandbyLags, exp_alerts: [] }
+
+  - name: shards lose their remote copy
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_shards_without_remote_copy{instance="n1"}', values: 0x4 3x6 0 }
+      - { series: 'icefarm_shards_without_remote_copy{instance="n2"}', values: 0x12 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: IcefarmNoRemoteCopy, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: IcefarmNoRemoteCopy
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "3 shards would be lost with their region"
+              runbook: "No remote copy"
+      - { eval_time: 12m, alertname: IcefarmNoRemoteCopy, exp_alerts: [] }
+
+  - name: voters share a zone
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_shards_at_risk{instance="n1"}', values: 0x4 3x31 0 }
+      - { series: 'icefarm_shards_at_risk{instance="n2"}', values: 0x37 }
+    alert_rule_test:
+      - { eval_time: 34m, alertname: IcefarmZoneRisk, exp_alerts: [] }
+      - eval_time: 35m
+        alertname: IcefarmZoneRisk
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "The loss of one zone or one host would stop 3 shards"
+              runbook: "Voters share a zone"
+      - { eval_time: 37m, alertname: IcefarmZoneRisk, exp_alerts: [] }
+
+  - name: a node does not hear another that runs
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_peers_unheard{instance="n1"}', values: 0x4 1x2 0 }
+      - { series: 'icefarm_peers_unheard{instance="n2"}', values: 0x8 }
+      - { series: 'up{job="icefarm",instance="n1"}', values: 1x8 }
+      - { series: 'up{job="icefarm",instance="n2"}', values: 1x8 }
+      - { series: 'icefarm_nodes{instance="n1"}', values: 2x8 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: IcefarmPartition, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmPartition
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "All nodes run, but some do not hear each other"
+              runbook: "A partition"
+      - { eval_time: 8m, alertname: IcefarmPartition, exp_alerts: [] }
+
+  - name: one node has another policy
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_policy_file_differs{instance="n1",file="live.toml"}', values: 0x4 1x31 0 }
+      - { series: 'icefarm_policy_file_differs{instance="n2",file="live.toml"}', values: 0x37 }
+    alert_rule_test:
+      - { eval_time: 34m, alertname: IcefarmPolicyFilesDiffer, exp_alerts: [] }
+      - eval_time: 35m
+        alertname: IcefarmPolicyFilesDiffer
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1, file: live.toml }
+            exp_annotations:
+              summary: "live.toml on n1 has another policy than on most nodes"
+              runbook: "Another policy"
+      - { eval_time: 37m, alertname: IcefarmPolicyFilesDiffer, exp_alerts: [] }
+
+  - name: a stray node calls
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_peers_refused_total{instance="n1",reason="stray"}', values: 0x4 1x10 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: IcefarmNodeRefused, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: IcefarmNodeRefused
+        exp_alerts:
+          - exp_labels: { severity: warning, reason: stray }
+            exp_annotations:
+              summary: "A node that does not belong to the cluster keeps calling: stray"
+              runbook: "A node is refused"
+      - { eval_time: 11m, alertname: IcefarmNodeRefused, exp_alerts: [] }
+
+  - name: a disk is full
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_disk_full{instance="n1"}', values: 0x4 1x1 0 }
+      - { series: 'icefarm_disk_full{instance="n2"}', values: 0x7 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: IcefarmDiskFull, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: IcefarmDiskFull
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1 }
+            exp_annotations:
+              summary: "The disk of n1 is full: it decides nothing until there is space"
+              runbook: "The disk is full"
+      - { eval_time: 7m, alertname: IcefarmDiskFull, exp_alerts: [] }
+
+  - name: a disk fills steadily, and is then enlarged
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_disk_free_bytes{instance="n1"}', values: 1000-1x89 5000x30 }
+    alert_rule_test:
+      - { eval_time: 60m, alertname: IcefarmDiskFillsUp, exp_alerts: [] }
+      - eval_time: 62m
+        alertname: IcefarmDiskFillsUp
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "The disk of n1 will be full within a day"
+              runbook: "The disk is full"
+      - { eval_time: 120m, alertname: IcefarmDiskFillsUp, exp_alerts: [] }
+
+  - name: syncs are slow
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_log_sync_seconds_bucket{instance="n1",le="0.1"}', values: 0+100x4 400x19 500+100x10 }
+      - { series: 'icefarm_log_sync_seconds_bucket{instance="n1",le="0.2"}', values: 0+100x35 }
+      - { series: 'icefarm_log_sync_seconds_bucket{instance="n1",le="+Inf"}', values: 0+100x35 }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: IcefarmSlowDisk, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: IcefarmSlowDisk
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "One sync in a hundred takes 199ms on n1"
+              runbook: "A slow disk"
+      - { eval_time: 31m, alertname: IcefarmSlowDisk, exp_alerts: [] }
+
+  - name: commands are slow
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_command_seconds_bucket{instance="n1",le="1"}', values: 0+100x4 400x19 500+100x10 }
+      - { series: 'icefarm_command_seconds_bucket{instance="n1",le="2"}', values: 0+100x35 }
+      - { series: 'icefarm_command_seconds_bucket{instance="n1",le="+Inf"}', values: 0+100x35 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: IcefarmSlowCommands, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: IcefarmSlowCommands
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "One command in a hundred takes 1.99s"
+              runbook: "Overload"
+      - { eval_time: 31m, alertname: IcefarmSlowCommands, exp_alerts: [] }
+
+  - name: a node refuses for overload, beside ordinary refusals
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_refusals_total{instance="n1",reason="overloaded"}', values: 0x4 1+1x9 10x10 }
+      - { series: 'icefarm_refusals_total{instance="n1",reason="not_leader"}', values: 0+1x25 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: IcefarmOverloaded, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: IcefarmOverloaded
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "n1 refuses requests because it has too many"
+              runbook: "Overload"
+      - { eval_time: 20m, alertname: IcefarmOverloaded, exp_alerts: [] }
+
+  - name: a gateway sheds
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_gateway_shed_total{instance="g1"}', values: 0x4 1+1x9 10x10 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: IcefarmGatewayOverloaded, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: IcefarmGatewayOverloaded
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: g1 }
+            exp_annotations:
+              summary: "The gateway of g1 turns newcomers away"
+              runbook: "Overload"
+      - { eval_time: 17m, alertname: IcefarmGatewayOverloaded, exp_alerts: [] }
+
+  - name: memory is high
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_process_fault{instance="n1",fault="memory_high"}', values: 0x4 1x1 0 }
+      - { series: 'icefarm_process_fault{instance="n2",fault="memory_high"}', values: 0x7 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: IcefarmMemoryHigh, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: IcefarmMemoryHigh
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "A node or a gateway has reached 70 % of its memory limit"
+              runbook: "Memory is short"
+      - { eval_time: 7m, alertname: IcefarmMemoryHigh, exp_alerts: [] }
+
+  - name: memory is full
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_process_fault{instance="n1",fault="memory_full"}', values: 0x4 1x1 0 }
+      - { series: 'icefarm_process_fault{instance="n2",fault="memory_full"}', values: 0x7 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: IcefarmMemoryFull, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: IcefarmMemoryFull
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "A node or a gateway has reached 80 % of its memory limit: a node's shards refuse new accounts and documents"
+              runbook: "Memory is short"
+      - { eval_time: 7m, alertname: IcefarmMemoryFull, exp_alerts: [] }
+
+  - name: callers exceed their share
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_process_fault{instance="n1",fault="heavy_callers"}', values: 0x4 1x11 0 }
+      - { series: 'icefarm_process_fault{instance="n2",fault="heavy_callers"}', values: 0x17 }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: IcefarmHeavyCallers, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: IcefarmHeavyCallers
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "Some players or addresses keep exceeding their share: `icefarm admin status` names them"
+              runbook: "Heavy callers"
+      - { eval_time: 17m, alertname: IcefarmHeavyCallers, exp_alerts: [] }
+
+  - name: the audit disproves one receipt
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_audit_false_receipts_total{instance="n1"}', values: 0x4 1x20 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: IcefarmFalseReceipt, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: IcefarmFalseReceipt
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1 }
+            exp_annotations:
+              summary: "The audit on n1 has found an answer that was older than its receipt allows"
+              runbook: "A false receipt"
+      - { eval_time: 21m, alertname: IcefarmFalseReceipt, exp_alerts: [] }
+
+  - name: a clock is behind
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_clock_lead_seconds{instance="n1"}', values: 0.5x4 -2x6 0.5 }
+      - { series: 'icefarm_clock_lead_seconds{instance="n2"}', values: 0.5x12 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: IcefarmClockOff, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: IcefarmClockOff
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "The clock of n1 is 2s off"
+              runbook: "A clock is off"
+      - { eval_time: 12m, alertname: IcefarmClockOff, exp_alerts: [] }
+
+  - name: a certificate is renewed late
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_certificate_expiry_seconds{instance="n1"}', values: 1209600x4 86400x61 1209600 }
+      - { series: 'icefarm_certificate_expiry_seconds{instance="n2"}', values: 1209600x67 }
+    alert_rule_test:
+      - { eval_time: 64m, alertname: IcefarmCertificateExpires, exp_alerts: [] }
+      - eval_time: 65m
+        alertname: IcefarmCertificateExpires
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "The certificate of n1 expires in 1d 0h 0m 0s"
+              runbook: "Certificates"
+      - { eval_time: 67m, alertname: IcefarmCertificateExpires, exp_alerts: [] }
+
+  - name: the archiver stops
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_service_working{instance="n1",service="archiver"}', values: 1x4 0x11 1 }
+      - { series: 'icefarm_service_working{instance="n2",service="archiver"}', values: 0x17 }
+      - { series: 'icefarm_service_expected{instance="n1",service="archiver"}', values: 1x17 }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: IcefarmArchiverDown, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: IcefarmArchiverDown
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "The archiver is down, or stores no restore points"
+              runbook: "No fresh backup"
+      - { eval_time: 17m, alertname: IcefarmArchiverDown, exp_alerts: [] }
+
+  - name: the history service stops
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_service_working{instance="n1",service="history"}', values: 1x4 0x3 1 }
+      - { series: 'icefarm_service_working{instance="n2",service="history"}', values: 0x9 }
+      - { series: 'icefarm_service_expected{instance="n1",service="history"}', values: 1x9 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: IcefarmHistoryDown, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: IcefarmHistoryDown
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "The history service is down, behind or without its database: events, rankings and webhooks wait"
+              runbook: "The history service is down"
+      - { eval_time: 9m, alertname: IcefarmHistoryDown, exp_alerts: [] }
+
+  - name: no node hears two of the archivers
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_processes_missing{instance="n1",kind="archiver"}', values: 0x4 2x11 0 }
+      - { series: 'icefarm_processes_missing{instance="n2",kind="archiver"}', values: 2x17 }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: IcefarmServiceShort, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: IcefarmServiceShort
+        exp_alerts:
+          - exp_labels: { severity: warning, kind: archiver }
+            exp_annotations:
+              summary: "2 processes are down: archiver"
+              runbook: "Retiring a service"
+      - { eval_time: 17m, alertname: IcefarmServiceShort, exp_alerts: [] }
+
+  - name: no node hears two of the gateways
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_processes_missing{instance="n1",kind="gateway"}', values: 0x4 2x2 0 }
+      - { series: 'icefarm_processes_missing{instance="n2",kind="gateway"}', values: 2x8 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: IcefarmGatewayDown, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmGatewayDown
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "2 standalone gateways are down"
+              runbook: "A gateway is down"
+      - { eval_time: 8m, alertname: IcefarmGatewayDown, exp_alerts: [] }
+
+  - name: a gateway refuses players
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_process_fault{instance="n1",fault="gateway_not_serving"}', values: 0x4 1x3 0 }
+      - { series: 'icefarm_process_fault{instance="n2",fault="gateway_not_serving"}', values: 0x9 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: IcefarmGatewayFault, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: IcefarmGatewayFault
+        exp_alerts:
+          - exp_labels: { severity: warning, fault: gateway_not_serving }
+            exp_annotations:
+              summary: "A standalone gateway refuses players, or could not start again: gateway_not_serving"
+              runbook: "A gateway is down"
+      - { eval_time: 9m, alertname: IcefarmGatewayFault, exp_alerts: [] }
+
+  - name: the game server fails
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_process_fault{instance="n1",fault="game_server_failing"}', values: 0x4 1x4 0 }
+      - { series: 'icefarm_process_fault{instance="n2",fault="game_server_failing"}', values: 0x10 }
+    alert_rule_test:
+      - { eval_time: 7m, alertname: IcefarmGameServerFailing, exp_alerts: [] }
+      - eval_time: 8m
+        alertname: IcefarmGameServerFailing
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "Calls or guards get no valid answer from the game's server"
+              runbook: "The game server fails"
+      - { eval_time: 10m, alertname: IcefarmGameServerFailing, exp_alerts: [] }
+
+  - name: queries delay the retention
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_process_fault{instance="n1",fault="retention_delayed"}', values: 0x4 1x61 0 }
+      - { series: 'icefarm_process_fault{instance="n2",fault="retention_delayed"}', values: 0x67 }
+    alert_rule_test:
+      - { eval_time: 64m, alertname: IcefarmRetentionDelayed, exp_alerts: [] }
+      - eval_time: 65m
+        alertname: IcefarmRetentionDelayed
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "Queries keep the history's database from dropping expired events"
+              runbook: "Retention is delayed"
+      - { eval_time: 67m, alertname: IcefarmRetentionDelayed, exp_alerts: [] }
+
+  - name: webhooks fail
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_webhooks_failing{instance="n1"}', values: 0x4 2x11 0 }
+      - { series: 'icefarm_webhooks_failing{instance="n2"}', values: 0x17 }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: IcefarmWebhookFailing, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: IcefarmWebhookFailing
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "2 webhooks cannot deliver their events"
+              runbook: "A webhook fails"
+      - { eval_time: 17m, alertname: IcefarmWebhookFailing, exp_alerts: [] }
+
+  - name: a rotation is finished after a day
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_rotation_unfinished{instance="n1",key="authority"}', values: 0x4 1x1441 0 }
+      - { series: 'icefarm_rotation_unfinished{instance="n2",key="authority"}', values: 0x1447 }
+    alert_rule_test:
+      - { eval_time: 1444m, alertname: IcefarmRotationUnfinished, exp_alerts: [] }
+      - eval_time: 1445m
+        alertname: IcefarmRotationUnfinished
+        exp_alerts:
+          - exp_labels: { severity: warning, key: authority }
+            exp_annotations:
+              summary: "The old authority is still trusted, a day after its rotation began"
+              runbook: "A rotation is unfinished"
+      - { eval_time: 1447m, alertname: IcefarmRotationUnfinished, exp_alerts: [] }
+
+  - name: a node has an old key
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_key_stale{instance="n1",key="token-key"}', values: 0x4 1x2 0 }
+      - { series: 'icefarm_key_stale{instance="n2",key="token-key"}', values: 0x8 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: IcefarmKeyStale, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmKeyStale
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1, key: token-key }
+            exp_annotations:
+              summary: "n1 has an outdated token-key, and cannot serve players"
+              runbook: "Wrong or outdated keys"
+      - { eval_time: 8m, alertname: IcefarmKeyStale, exp_alerts: [] }
+
+  - name: the world's time jumps, and a day later the offset is shrinking
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_log_time_offset_seconds{instance="n1"}', values: 0x4 7200x9 7199-1x1440 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: IcefarmTimeJumped, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: IcefarmTimeJumped
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "The world's time is 2h 0m 0s ahead of the clocks"
+              runbook: "A clock is off"
+      - { eval_time: 1446m, alertname: IcefarmTimeJumped, exp_alerts: [] }
