@@ -1,9 +1,9 @@
 /** The cards around the map say all that a decision needs, stay current, and leave room for the map. */
 
-import { type BrowserContext, expect, type Page, test } from "@playwright/test";
+import { type BrowserContext, expect, test } from "@playwright/test";
 import { Cluster, ONE_NODE } from "./cluster.ts";
 import { Farmer, link, patch, type Spot } from "./farmer.ts";
-import { chooseMiddle, drag, EXTENDED, fact, painted, press, sitAs } from "./seat.ts";
+import { chooseMiddle, drag, EXTENDED, fact, painted, press, shareOfMap, sitAs } from "./seat.ts";
 import { MARS } from "./worlds.ts";
 
 let cluster: Cluster;
@@ -21,20 +21,6 @@ async function settle(context: BrowserContext, name: string, spots: readonly Spo
   await farmer.does("claim", spots);
   if (crop) await farmer.does("plant", spots, { crop });
   return { farmer, page: await sitAs(context, cluster, 1, farmer, link(spots[0] ?? snow(0))) };
-}
-
-/** The share of the screen in which nothing covers the map. */
-function shareOfMap(page: Page): Promise<number> {
-  return page.evaluate(() => {
-    const covers = [...document.querySelectorAll(".card, #news p, footer")].map((it) => it.getBoundingClientRect());
-    let free = 0;
-    for (let y = 1; y < innerHeight; y += 2) {
-      for (let x = 1; x < innerWidth; x += 2) {
-        if (!covers.some((box) => box.left <= x && x < box.right && box.top <= y && y < box.bottom)) free += 4;
-      }
-    }
-    return free / (innerWidth * innerHeight);
-  });
 }
 
 test("an offer tells what is on its fields, also out of view, and the map marks them", async ({ context }) => {

@@ -99,6 +99,20 @@ export async function painted(page: Page, pixels: number): Promise<string> {
   }, pixels);
 }
 
+/** The share of the screen in which nothing covers the map. */
+export function shareOfMap(page: Page): Promise<number> {
+  return page.evaluate(() => {
+    const covers = [...document.querySelectorAll(".card, #news p, footer")].map((it) => it.getBoundingClientRect());
+    let free = 0;
+    for (let y = 1; y < innerHeight; y += 2) {
+      for (let x = 1; x < innerWidth; x += 2) {
+        if (!covers.some((box) => box.left <= x && x < box.right && box.top <= y && y < box.bottom)) free += 4;
+      }
+    }
+    return free / (innerWidth * innerHeight);
+  });
+}
+
 /** Presses the button with exactly this name; if a dialog is open, the one in it. */
 export async function press(page: Page, name: string): Promise<void> {
   const within = page.locator("dialog[open], body:not(:has(dialog[open]))");

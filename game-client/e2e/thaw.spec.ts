@@ -26,6 +26,11 @@ for (const [screen, viewport] of [
     await register(page, screen);
     await press(page, "Found your camp here: Free of charge");
 
+    await press(page, "Level 1");
+    await expect(page.getByRole("dialog")).toContainText(/Level \d unlocks one of today’s orders/);
+    await expect(page.getByRole("dialog")).not.toContainText("from level");
+    await press(page, "Close");
+
     await expect(guide).toContainText("Your first order is 4 × lichen");
     await expect(panel.locator(".list .tag:visible")).toHaveText(["start with this"]);
     await expect(action(/^Plant snow moss.*Needs a building: hut, from level 2$/)).toBeDisabled();
@@ -41,11 +46,15 @@ for (const [screen, viewport] of [
     await press(page, "Claim 3");
     await expect(action(/^Plant snow moss on 4.*from level 2$/)).toBeDisabled();
     await action(/^Plant lichen on 4/).click();
-    await action(/^Harvest 4/).click();
+    // Harvest all leaves a notice, which takes the guide's place.
+    if (screen === "phone") await press(page, "Harvest all (4)");
+    else await action(/^Harvest 4/).click();
     await expect(guide).toContainText("Your first order is complete!");
     const deliver = guide.getByRole("button", { name: "Deliver" });
-    if (screen === "phone") await deliver.click();
-    else {
+    if (screen === "phone") {
+      await expect(notice).toContainText("Sow the same again");
+      await press(page, "Deliver +40");
+    } else {
       await deliver.press("Enter");
       await expect(page.locator("#map")).toBeFocused();
     }

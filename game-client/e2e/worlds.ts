@@ -29,6 +29,16 @@ export const THAW = shipped(
   ['ripens_after = "2m"', 'ripens_after = "1s"'],
 );
 
+/** The paced world with four camps to a chunk, and lichen that grows for longer than a test. */
+export const HAMLETS = shipped(
+  "thaw",
+  ["per_chunk = 16", "per_chunk = 4"],
+  ['ripens_after = "40s"', 'ripens_after = "1h"'],
+);
+
+/** The default world without lists of friends. */
+export const FRIENDLESS = shipped("ice-age", [/^\[\[collections\]\]\nname = "friends"\n(.+\n)+/m, ""]);
+
 /** The default world. */
 export const ICE_AGE = shipped("ice-age");
 

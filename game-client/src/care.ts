@@ -1,10 +1,13 @@
 /**
  * Knows who has tended a crop: its owner, a neighbour, or both. The server tells only the crop's times, so this combines what they allow
- * with what the player is known to have done.
+ * with what the player is known to have done, and with the history.
  */
 
 import {
   BLOCK,
+  type BlockAt,
+  cellOf,
+  Emitter,
   type FieldState,
   type Game,
   helpedLeft,
@@ -14,6 +17,7 @@ import {
   tended,
   tendedLeft,
 } from "@icefarm/sdk";
+import { HelpLog } from "./help-log.ts";
 import { keepTended, tendedBefore } from "./keep.ts";
 import type { At } from "./map/marks.ts";
 
@@ -26,6 +30,11 @@ const LAG_MS = 5_000;
 export interface Cared {
   readonly tended: boolean;
   readonly helped: boolean;
+}
+
+/** Whether the game's own server can shorten a crop's growth. A cut then proves no care. */
+export function mayBeBoosted(rules: messages.Rules): boolean {
+  return (rules.boosts?.max_ripening ?? 0) > 0;
 }
 
 /**
@@ -41,7 +50,7 @@ export function provenCare(
 ): Cared {
   const { crop } = state;
   const full = crop ? ripensIn(state, crop.kind, rules, site) : 0;
-  if (!crop || crop.ripeMs - crop.plantedMs >= full) return { tended: false, helped: false };
+  if (!crop || crop.ripeMs - crop.plantedMs >= full || mayBeBoosted(rules)) return { tended: false, helped: false };
   if (!rules.helping) return { tended: true, helped: false };
   const cut = full - (crop.ripeMs - crop.plantedMs);
   // The clock is set by the welcome, which a page that is still loading may read seconds late.
@@ -57,23 +66,36 @@ export function provenCare(
 /** When the page has looked at a crop. The closer these times are, the more its cut proves. */
 interface Watched {
   readonly ripeMs: number;
+  readonly isTended: boolean;
   /** When it was first seen with this time of ripening. */
   readonly sinceMs: number;
   /** When it was last seen untended; 0 if never. */
   readonly untouchedMs: number;
+  /** Whether it was seen to be tended when it had been tended before. */
+  readonly isTendedTwice: boolean;
 }
 
-/** See the module. */
-export class Care {
+/** The event `learned` follows an answer of the history. */
+export class Care extends Emitter<{ learned: undefined }> {
   readonly #game: Game;
   /** The crops that the player cannot tend again, by field and time of sowing. */
   #spent = new Set<string>();
   readonly #watched = new Map<string, Watched>();
+  readonly #log: HelpLog;
+  /** The crops that have a helper, according to the history. */
+  #helped = new Set<string>();
   #whose = "";
   #isSaved = true;
 
   constructor(game: Game) {
+    super();
     this.#game = game;
+    this.#log = new HelpLog(game, (fields) => {
+      const keys = fields.map((field) => keyOf(field, field.crop?.planted_ms));
+      this.#helped = new Set([...[...this.#helped].slice(-KEPT), ...keys]);
+      this.emit("learned", undefined);
+    });
+    game.on("land", ({ block, offsets }) => this.#watchChanges(block, offsets));
     game.on("welcome", () => {
       const whose = `${game.cluster}:${game.player}`;
       if (whose !== this.#whose) this.#spent = new Set(tendedBefore(whose));
@@ -81,7 +103,7 @@ export class Care {
     });
     game.on("settled", ({ x, y, deed, done, answer }) => {
       if (deed.do !== "tend" || !(done || ("reason" in answer && answer.reason === "already_tended"))) return;
-      this.#spent.add(keyOf({ x, y }, game.land.field(x, y)));
+      this.#spent.add(keyOf({ x, y }, game.land.field(x, y)?.crop?.plantedMs));
       this.#isSaved = false;
     });
     // A wallet follows every batch of commands, so this saves once for all of them.
@@ -99,26 +121,65 @@ export class Care {
   /** Whether the player may still tend the growing crop on a field, as its owner or as a neighbour. In doubt, the player may try. */
   mayTend(at: At, state: FieldState): boolean {
     const game = this.#game;
-    if (!game.rules || this.#spent.has(keyOf(at, state))) return false;
+    if (!game.rules || this.#spent.has(keyOf(at, state.crop?.plantedMs))) return false;
     // A crop that is being tended has other times already than the confirmed one.
     const confirmed = game.land.field(at.x, at.y)?.crop;
     if (confirmed?.plantedMs === state.crop?.plantedMs && confirmed?.ripeMs !== state.crop?.ripeMs) return false;
     const site = game.site(at.x, at.y);
+    if (state.owner !== game.player) return this.mayHelp(at, state, site);
+
     const { sinceMs, untouchedMs } = this.#watch(at, state, game.rules, site);
     const proven = (rules: messages.Rules) => provenCare(state, rules, site, sinceMs, untouchedMs);
-    if (state.owner !== game.player) return !proven(game.rules).helped;
     // Without neighbours, nobody can have helped.
     const fields = game.land.fields(Math.floor(at.x / BLOCK), Math.floor(at.y / BLOCK))?.values() ?? [];
     const { helping: _, ...alone } = game.rules;
     return !proven([...fields].some(({ owner }) => owner && owner !== game.player) ? game.rules : alone).tended;
   }
 
+  /** The same for another player's crop, which need not be in view. */
+  mayHelp(at: At, state: FieldState, site: Site | undefined): boolean {
+    const { rules } = this.#game;
+    const key = keyOf(at, state.crop?.plantedMs);
+    if (!rules?.helping || this.#spent.has(key) || this.#helped.has(key)) return false;
+
+    const { ripeMs, sinceMs, untouchedMs, isTended, isTendedTwice } = this.#watch(at, state, rules, site);
+    if (isTendedTwice && !mayBeBoosted(rules)) return false;
+    if (provenCare(state, rules, site, sinceMs, untouchedMs).helped) return false;
+    if (isTended && this.#hasLandIn(Math.floor(at.x / BLOCK), Math.floor(at.y / BLOCK))) this.#log.ask(at, ripeMs);
+    return true;
+  }
+
+  #hasLandIn(bx: number, by: number): boolean {
+    return this.#game.me?.chunks.some(([cx, cy]) => cx === bx && cy === by) ?? false;
+  }
+
+  /** A cut proves most at the moment when it is made, which may be long before the player chooses the field. */
+  #watchChanges(block: BlockAt, offsets: readonly number[] | undefined): void {
+    const game = this.#game;
+    if (block.level > 0 || !game.rules?.helping || !this.#hasLandIn(block.bx, block.by)) return;
+
+    const fields = game.land.fields(block.bx, block.by);
+    for (const offset of offsets ?? fields?.keys() ?? []) {
+      const state = fields?.get(offset);
+      const at = cellOf(block, offset);
+      if (state?.crop && state.crop.ripeMs > game.now()) this.#watch(at, state, game.rules, game.site(at.x, at.y));
+    }
+  }
+
   #watch(at: At, state: FieldState, rules: messages.Rules, site: Site | undefined): Watched {
-    const [key, now, ripeMs] = [keyOf(at, state), this.#game.now(), state.crop?.ripeMs ?? 0];
+    const key = keyOf(at, state.crop?.plantedMs);
+    const now = this.#game.now();
+    const ripeMs = state.crop?.ripeMs ?? 0;
     const before = this.#watched.get(key);
-    const isUntouched = this.#game.shown(at.x, at.y).seen === "now" && !tended(state, rules, site);
+    // A crop only gets faster, so this state is older than the last.
+    if (before && ripeMs > before.ripeMs) return before;
+
+    const isTended = tended(state, rules, site);
+    const isUntouched = this.#game.shown(at.x, at.y).seen === "now" && !isTended;
     const watched = {
       ripeMs,
+      isTended,
+      isTendedTwice: before !== undefined && (before.isTendedTwice || (before.isTended && ripeMs < before.ripeMs)),
       sinceMs: before?.ripeMs === ripeMs ? before.sinceMs : now,
       untouchedMs: isUntouched ? now : (before?.untouchedMs ?? 0),
     };
@@ -129,6 +190,6 @@ export class Care {
   }
 }
 
-function keyOf({ x, y }: At, state: FieldState | undefined): string {
-  return `${x} ${y} ${state?.crop?.plantedMs}`;
+function keyOf({ x, y }: At, plantedMs: number | undefined): string {
+  return `${x} ${y} ${plantedMs}`;
 }

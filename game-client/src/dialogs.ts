@@ -1,6 +1,8 @@
 /** The code that the first picture does not need. It is one chunk, so that one request fetches it, and one retry repairs it. */
 
 export { ChosenSign } from "./chosen-sign.ts";
+export { showFriends } from "./friends/dialog.ts";
+export { befriend, offerFriendship } from "./friends/greeting.ts";
 export { showDirectory, visitPlayer } from "./neighbours/directory.ts";
 export { showTimelapse } from "./neighbours/timelapse.ts";
 export { orderNeeds } from "./order-needs.ts";

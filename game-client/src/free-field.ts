@@ -1,6 +1,6 @@
 /** Finds a first field in the land on the screen: for a player who has picked the place, or has got no site. */
 
-import { claimable, type Game, offsetOf, onGrid, type Room } from "@icefarm/sdk";
+import { BLOCK, claimable, type Game, offsetOf, onGrid, type Room } from "@icefarm/sdk";
 import { keyOf } from "./holdings.ts";
 import type { At } from "./map/marks.ts";
 
@@ -13,13 +13,13 @@ export function allows(room: Room | undefined, { x, y }: At): boolean {
 }
 
 /** The nearest field that is known to be free and that the player may take, if possible with room around it. */
-export function freeNear(game: Game, { x, y }: At): At | undefined {
+export function freeNear(game: Game, { x, y }: At, within: "screen" | "chunk" = "screen"): At | undefined {
   const { terrain } = game;
   if (!terrain) return undefined;
 
   const rooms = new Map<number, Room | undefined>();
   let narrow: At | undefined;
-  for (let ring = 0; ring < REACH; ring += 1) {
+  for (let ring = 0; ring < (within === "chunk" ? BLOCK : REACH); ring += 1) {
     for (let along = -ring; along <= ring; along += 1) {
       for (const [dx, dy] of [
         [along, -ring],
@@ -28,7 +28,7 @@ export function freeNear(game: Game, { x, y }: At): At | undefined {
         [ring, along],
       ] as const) {
         const at = { x: x + dx, y: y + dy };
-        if (!onGrid(at.x, at.y)) continue;
+        if (!onGrid(at.x, at.y) || (within === "chunk" && keyOf(at) !== keyOf({ x, y }))) continue;
         const { state, seen } = game.shown(at.x, at.y);
         if (seen === "never" || state?.owner || !claimable(terrain.at(at.x, at.y))) continue;
 

@@ -19,6 +19,7 @@ import { changesIn, sentences } from "./changes.ts";
 import { Cheering } from "./cheering.ts";
 import { Giving, type Job } from "./commands.ts";
 import { Estate } from "./estate.ts";
+import { findHost, forgetInvitation, type Host, invitedBy } from "./friends/invitation.ts";
 import { type Farm, Harvest } from "./harvest.ts";
 import { Pulse } from "./health.ts";
 import { Holdings, keyOf } from "./holdings.ts";
@@ -37,7 +38,7 @@ import {
   readLevel,
   wasOfferedCode,
 } from "./keep.ts";
-import { type Dialogs, loadArtwork, loadDialogs, untilLoaded } from "./lazy.ts";
+import { type Dialogs, loadArtwork, loadDialogs } from "./lazy.ts";
 import { type Camera, farthest, zoomed } from "./map/camera.ts";
 import { HEARTS_FROM } from "./map/hearts.ts";
 import { attach, letterOf, SEVERAL } from "./map/input.ts";
@@ -46,7 +47,9 @@ import type { At, Patch } from "./map/marks.ts";
 import { mountNeighbours } from "./neighbours/mount.ts";
 import { words } from "./neighbours/words.ts";
 import { News } from "./news.ts";
+import { delayReloadWhile } from "./outdated.ts";
 import { Career, levelNews } from "./progress.ts";
+import { untilLoaded } from "./retries.ts";
 import { watchSales } from "./sales.ts";
 import { Sites } from "./sites.ts";
 import { type Start, startLocation } from "./start-location.ts";
@@ -136,6 +139,7 @@ const purse = new Purse(byId("purse", HTMLElement), game, career, {
         harvestAll,
       }),
     ),
+  friends: () => withDialogs(({ showFriends }) => showFriends({ game, sprites, estate, care, visit: visitAll })),
   career: (at) => withDialogs((dialogs) => lateCards(dialogs).orders.open(at)),
   playElsewhere: () => void playElsewhere(),
   account: openAccount,
@@ -350,6 +354,21 @@ function visit(at: At | undefined): void {
   show(at);
 }
 
+/** Goes to the first of these fields. If the others are close by, it chooses them all, so that one press tends them. */
+function visitAll(fields: readonly At[]): void {
+  const [first] = fields;
+  if (!first) return;
+  visit({ x: first.x, y: first.y });
+
+  const x = Math.min(...fields.map((at) => at.x));
+  const y = Math.min(...fields.map((at) => at.y));
+  const w = Math.max(...fields.map((at) => at.x)) - x + 1;
+  const h = Math.max(...fields.map((at) => at.y)) - y + 1;
+  if (fields.length === 1 || w * h > SEVERAL) return;
+  chooseSeveral({ x, y, w, h });
+  map.look({ x: x + w / 2, y: y + h / 2, z: map.camera.z });
+}
+
 /** Chooses the fields of a patch instead of a single one. */
 function chooseSeveral(patch: Patch | undefined, done = true): void {
   choose(undefined, false);
@@ -370,6 +389,7 @@ function choose(at: At | undefined, act: boolean): void {
   lastDescribed = "";
   if (!at) spoken.textContent = "";
   panel.show(at);
+  guide.chose(at);
   if (!at || !game.terrain) return;
   const { x, y } = at;
   // From afar the cheers in view are not followed. If this read fails, the panel just lacks the count.
@@ -456,6 +476,10 @@ setInterval(() => {
   if (!document.hidden && game.status.state === "open") void holdings.round(lastUse());
 }, ROUND_MS);
 sites.on("home", () => {
+  panel.refresh();
+  late?.several.refresh();
+});
+care.on("learned", () => {
   panel.refresh();
   late?.several.refresh();
 });
@@ -593,7 +617,9 @@ for (const event of ["online", "focus"]) addEventListener(event, () => game.nudg
 document.addEventListener("visibilitychange", () => game.nudge());
 
 async function enter(why: string | undefined): Promise<void> {
-  await takeSeat((why === undefined ? playedHere() : undefined) ?? (await askName(dialog, game, why)));
+  await takeSeat(
+    (why === undefined ? playedHere() : undefined) ?? (await askName(dialog, game, why, { host: host?.name })),
+  );
 }
 
 /** Begins to play as the player who has entered, if one has. */
@@ -615,6 +641,7 @@ async function takeSeat(entered: Entered | undefined): Promise<void> {
   const own = await estate.next();
   if (entered.newCode === undefined) void away.tell();
   else away.begin();
+  if (await acceptInvitation()) return;
   if (own) {
     // A player has returned who has land already.
     if (map.camera === begun) visit(own);
@@ -623,6 +650,43 @@ async function takeSeat(entered: Entered | undefined): Promise<void> {
   }
   // Neighbours may have arrived while the player was choosing a name.
   guide.start(map.camera === begun ? await lookAtLife() : { ...fieldAt(map.camera), isSite: false });
+}
+
+/** Who has invited this visitor, until the invitation is accepted. */
+let host: Host | undefined;
+
+/** Shows the farm of the player whose invitation is in the address; returns whether there is one. */
+async function lookAtHost(): Promise<boolean> {
+  const name = invitedBy();
+  host = name === undefined ? undefined : await findHost(game, name);
+  if (!host?.farm) return false;
+
+  map.look({ x: host.farm.x + 0.5, y: host.farm.y + 0.5, z: BEGIN_Z });
+  return true;
+}
+
+/** Leads a newcomer to a place beside the host, and any other player to the host's farm. Returns whether it has. */
+async function acceptInvitation(): Promise<boolean> {
+  if (invitedBy() === undefined) return false;
+  // The visitor may have looked around, and the host's chunk may have filled up meanwhile.
+  await lookAtHost();
+  const { name, farm: at } = host ?? {};
+  host = undefined;
+  // Without an answer, a reload tries again.
+  if (name !== undefined) forgetInvitation();
+
+  if (name === undefined || !at) {
+    notices.show("invitation", { title: text.hostNotFound, closes: text.gotIt });
+    return false;
+  }
+  if (name === game.player) toast(text.ownInvitation, false);
+  else if (estate.chunks.length > 0) withDialogs(({ offerFriendship }) => offerFriendship(farm, name));
+  else {
+    choose(undefined, false);
+    guide.start({ ...at, isSite: false, host: name });
+    void untilLoaded(loadDialogs).then(({ befriend }) => befriend(farm, name));
+  }
+  return true;
 }
 
 /** Waits for the game's next event of this kind. */
@@ -661,7 +725,7 @@ async function lookAtLife(): Promise<Start> {
   return start;
 }
 
-/** Begins at the place in the link, on the player's own land, or in a lively place. */
+/** Begins at the place or the host in the link, on the player's own land, or in a lively place. */
 async function begin(): Promise<void> {
   const login = takeLogin();
   // Whoever has logged in is not necessarily the player who was here last.
@@ -679,7 +743,9 @@ async function begin(): Promise<void> {
   if (learns) away.begin();
   else void away.tell();
   const listed = estate.known();
-  if (!place) {
+  const isAtHost =
+    invitedBy() !== undefined && (await (game.player === undefined ? lookAtHost() : listed.then(acceptInvitation)));
+  if (!place && !isAtHost) {
     await listed;
     const own = learns ?? (await estate.next());
     if (own) {
@@ -717,4 +783,5 @@ async function loadRest(): Promise<void> {
   late?.orders.draw();
 }
 
+delayReloadWhile(() => game.underWay > 0);
 void begin();

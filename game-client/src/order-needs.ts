@@ -1,6 +1,16 @@
 /** What stands between the player and an order: a building for its crop, or a camp on its terrain. */
 
-import { BLOCK, CELLS, type Game, missingBuilding, type Progress, TERRAINS, type TerrainMap } from "@icefarm/sdk";
+import {
+  BLOCK,
+  CELLS,
+  type Game,
+  type messages,
+  missingBuilding,
+  type Order,
+  type Progress,
+  TERRAINS,
+  type TerrainMap,
+} from "@icefarm/sdk";
 import type { Holdings } from "./holdings.ts";
 import type { At } from "./map/marks.ts";
 import type { AnyOrder } from "./progress.ts";
@@ -17,6 +27,18 @@ function terrainsIn(terrain: TerrainMap, { x, y }: At): ReadonlySet<string | und
   const found = chunks.get(`${x},${y}`) ?? new Set(Array.from({ length: CELLS }, at));
   known.set(terrain, chunks.set(`${x},${y}`, found));
   return found;
+}
+
+/** The day's orders that the player's level allows, and the level that unlocks another. The server draws them whatever the level. */
+export function dailyOrders(
+  { orders, level }: Progress,
+  rules: messages.Rules,
+): { readonly open: readonly Order[]; readonly nextLevel: number | undefined } {
+  const levelOf = ({ crop }: Order) => missingBuilding(new Map(), "", crop, rules)?.level ?? 1;
+  // A field may have been bought with its building or its crop.
+  const open = orders.filter((order) => order.done > 0 || levelOf(order) <= level);
+  const levels = orders.filter((order) => !open.includes(order)).map(levelOf);
+  return { open, nextLevel: levels.length > 0 ? Math.min(...levels) : undefined };
 }
 
 /** What the player lacks for an order, in words. */

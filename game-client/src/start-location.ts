@@ -21,6 +21,8 @@ const SEARCH_MS = 3_000;
 export interface Start extends At {
   /** Whether the gateway has suggested this very field. */
   readonly isSite: boolean;
+  /** The player who farms here, and has invited the newcomer. */
+  readonly host?: string;
 }
 
 /** A site, beside other players if there are any. Without sites, a place around which to look for a free field. */

@@ -23,11 +23,19 @@ it("a helper is not taken for the owner while the page's clock is seconds behind
   expect(provenCare(moss("sid", 80_800), rules, undefined, 1_000)).toEqual({ tended: false, helped: true });
 });
 
+it("a cut proves no care in a world whose crops can be boosted", () => {
+  const boosted = { ...rules, boosts: { max_ripening: 50, max_harvest: 0 } };
+  expect(provenCare(moss("sid", 56_000), boosted, undefined, 10_000)).toEqual({ tended: false, helped: false });
+});
+
 function seat(fields: readonly FieldState[], clock = { nowMs: 50_000 }) {
   const listeners: Record<string, (event?: unknown) => void> = {};
+  const area = vi.fn(async () => ({ events: [] as object[] }));
   const care = new Care({
     cluster: "c1",
     player: "scrat",
+    me: { chunks: [[0, 0]] },
+    history: { area },
     rules,
     now: () => clock.nowMs,
     shown: () => ({ seen: "now" }),
@@ -38,7 +46,7 @@ function seat(fields: readonly FieldState[], clock = { nowMs: 50_000 }) {
     },
   } as unknown as Game);
   listeners["welcome"]?.();
-  return { care, listeners, mayTend: (state = fields[0]) => state && care.mayTend({ x: 0, y: 0 }, state) };
+  return { area, care, listeners, mayTend: (state = fields[0]) => state && care.mayTend({ x: 0, y: 0 }, state) };
 }
 
 it("in doubt the owner may tend, unless there is no neighbour who could have helped", () => {
@@ -82,6 +90,30 @@ it.each([
   expect(mayTend()).toBe(true);
   fields[0] = moss("scrat", ripeMs);
   expect(mayTend()).toBe(ownerMay);
+});
+
+it.each([
+  ["an untended crop", 100_000, 80_000, 0],
+  ["a crop that its owner has tended", 85_000, 78_000, 50_000],
+])("another's help with %s is recognised before the field is chosen", (_, before, after, nowMs) => {
+  const clock = { nowMs };
+  const fields: FieldState[] = [];
+  const { listeners, mayTend } = seat(fields, clock);
+  for (const ripeMs of [before, after]) {
+    fields[0] = moss("sid", ripeMs);
+    listeners["land"]?.({ block: { level: 0, bx: 0, by: 0 }, offsets: [0] });
+  }
+  clock.nowMs = 60_000;
+  expect(mayTend()).toBe(false);
+});
+
+it("the history is asked once about help that the times leave open", async () => {
+  const { area, care, mayTend } = seat([moss("sid", 80_000)]);
+  area.mockResolvedValue({ events: [{ state: { x: 0, y: 0, crop: { planted_ms: 0 } } }] });
+  expect([mayTend(), mayTend()]).toEqual([true, true]);
+  await new Promise((settle) => care.on("learned", settle));
+  expect(mayTend()).toBe(false);
+  expect(area).toHaveBeenCalledTimes(1);
 });
 
 it("tending in another tab counts", () => {

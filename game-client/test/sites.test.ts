@@ -16,6 +16,7 @@ function farmOf(side: number) {
     player: "sid",
     rules: OPEN,
     terrain: { at: (x: number) => TERRAINS.indexOf(x < 20 ? "snow" : "pine") },
+    land: { field: (x: number, y: number) => (x < side && y < side ? { owner: "sid" } : undefined) },
     on: () => {},
     located: async () => {},
     sites: vi.fn(async ({ near }: SiteQuery) => [{ x: (near?.x ?? 0) + 30, y: 0, region: "VA" }]),
@@ -26,6 +27,12 @@ function farmOf(side: number) {
   const farm = { game, holdings, say: vi.fn() } as unknown as Farm;
   return { game, farm, sites: new Sites(game as unknown as Game) };
 }
+
+it("a stranger does not ask for the room that is kept for an owner's friends", async () => {
+  const { game, sites } = farmOf(3);
+  await sites.find({ near: { x: 1, y: 1 } });
+  expect(game.sites.mock.calls[0]?.[0]).toEqual({ near: { x: 3, y: 1 } });
+});
 
 it("a home is read once for a chunk, and again only after the player has acted", async () => {
   vi.useFakeTimers();

@@ -20,10 +20,13 @@ export async function farmOf(game: Game, typed: string): Promise<Farm | string> 
     }
     return says.noLand(name);
   } catch (error) {
-    // A name that nobody could have is refused as a bad request.
-    const isUnknown = error instanceof ApiError && [400, 404, 410, 422].includes(error.problem.status);
-    return isUnknown ? says.noSuchPlayer(typed) : says.noAnswer;
+    return isUnknownName(error) ? says.noSuchPlayer(typed) : says.noAnswer;
   }
+}
+
+/** Whether a request has failed because nobody has the name. One that nobody could have is refused as a bad request. */
+export function isUnknownName(error: unknown): boolean {
+  return error instanceof ApiError && [400, 404, 410, 422].includes(error.problem.status);
 }
 
 /** The names that contain what was typed, in any letter case; those that begin with it first. */

@@ -23,7 +23,7 @@ export async function finishLogin(
     login = game.accounts.resumeLogin(pending, returnedTo);
     return enteredAs(await whenAdmitted(login.finish.bind(login), () => say(text.overloaded, false)));
   } catch (error) {
-    if (kindOf(error) === "not-linked") return askName(dialog, game, undefined, login);
+    if (kindOf(error) === "not-linked") return askName(dialog, game, undefined, { login });
     return askName(dialog, game, whyRefused(error, "", text.loginFailed));
   }
 }

@@ -4,8 +4,10 @@ import { ApiError, drawId, type Game, type Login, type messages } from "@icefarm
 import { whenAdmitted } from "../admission.ts";
 import { type Identity, keepDeparture, onIdentity } from "../keep.ts";
 import { LONGEST_UNTAGGED } from "../name-tag.ts";
+import { isPasswordPrompt } from "../password-prompt.ts";
 import { text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
+import { heart } from "./facts.ts";
 
 /** A player who has entered. A new one has the recovery code too, which the page never stores. */
 export interface Entered extends Identity {
@@ -42,15 +44,20 @@ export function enteredAs({ player, token, new: isNew, recovery_code }: messages
   return { name: player.name, token, newCode: isNew ? recovery_code : undefined };
 }
 
-/**
- * Asks for a name until the player has entered the world, or chooses only to look around. A `login` without a farm gets the new or the
- * recovered one.
- */
+/** How a visitor has come to the entrance. */
+interface Arrival {
+  /** A login without a farm, which gets the new or the recovered one. */
+  readonly login?: Login | undefined;
+  /** The player who has invited the visitor. */
+  readonly host?: string | undefined;
+}
+
+/** Asks for a name until the player has entered the world, or chooses only to look around. */
 export function askName(
   dialog: HTMLDialogElement,
   game: Game,
   why: string | undefined,
-  login?: Login,
+  { login, host }: Arrival = {},
 ): Promise<Entered | undefined> {
   return new Promise((settle) => {
     const name = h("input", {
@@ -113,6 +120,7 @@ export function askName(
       "form",
       {},
       h("h2", {}, text.title),
+      host !== undefined && h("p", { class: "invited" }, heart(), text.invitedBy(host)),
       h("p", {}, login ? text.loggedIn : text.intro),
       closed,
       logins,
@@ -210,6 +218,7 @@ async function admit(
 
 /** Why a request about the player called `name` has failed. */
 export function whyRefused(error: unknown, name: string, otherwise = text.noAnswer): string {
+  if (isPasswordPrompt(error)) return text.passwordPrompt;
   return (error instanceof ApiError ? REFUSED[error.kind]?.(name) : undefined) ?? otherwise;
 }
 

@@ -36,38 +36,41 @@ export function factsOf(game: Game, sprites: Sprites, rules: messages.Rules, at:
   const facts = h("dl", {});
   const fact = (name: string, ...value: readonly (Node | string | false)[]) =>
     facts.append(h("dt", {}, name), h("dd", {}, ...value));
+  /** A fact that is understood without its name, which a phone has no room for. */
+  const evident = (name: string, ...value: readonly (Node | string | false)[]) =>
+    facts.append(h("dt", { class: "evident" }, name), h("dd", {}, ...value));
   fact(text.owner, ...ownerOf(terrain, shown, game.player));
-  if (sign !== undefined) fact(text.sign, h("q", { class: "sign", dir: "auto" }, sign));
-  fact(text.ground, groundNamed(terrain));
+  if (sign !== undefined) evident(text.sign, h("q", { class: "sign", dir: "auto" }, sign));
+  evident(text.ground, groundNamed(terrain));
   const held = game.room(at.x, at.y)?.held ?? 0;
   if (held > 0) {
     const count = text.yoursOf(grouped(held), grouped(rules.fields_per_chunk));
-    fact(text.thisArea, held >= rules.fields_per_chunk ? h("b", { class: "full" }, count) : count);
+    evident(text.thisArea, held >= rules.fields_per_chunk ? h("b", { class: "full" }, count) : count);
   }
   const crop = rules.crops[state?.crop?.kind ?? -1];
   const resident = rules.characters[state?.character ?? -1];
   if (resident) {
     const isHappy = thrives(resident, TERRAINS[terrain], crop?.name);
     const happy = isHappy && h("small", { class: "gain" }, ` ${text.thrivesHere}`);
-    fact(text.livesHere, picture(sprites, resident), named(resident.name), happy);
+    evident(text.livesHere, picture(sprites, resident), named(resident.name), happy);
   }
   let meter: Meter | undefined;
   if (crop && state) {
     const worth = h("small", { class: "worth" }, text.worth(grouped(harvestOf(state, rules, game.site(at.x, at.y)))));
     meter = { bar: h("progress", { max: "1", "aria-label": named(crop.name) }), says: h("span", { class: "aside" }) };
-    fact(text.growing, picture(sprites, crop), named(crop.name), " ", meter.says, meter.bar, worth);
+    evident(text.growing, picture(sprites, crop), named(crop.name), " ", meter.says, meter.bar, worth);
   }
   const entries = (kinds: readonly number[] = []) => kinds.flatMap((nth) => rules.buildings[nth] ?? []);
   const built = (building: messages.Entry) =>
     h("span", { class: "built" }, picture(sprites, building), named(building.name));
-  if (state && state.structures.length > 0) fact(text.built, ...entries(state.structures).map(built));
+  if (state && state.structures.length > 0) evident(text.built, ...entries(state.structures).map(built));
   const around = claimable(terrain) ? entries(game.site(at.x, at.y)?.around) : [];
   const reach = ({ name, around }: messages.Entry) =>
     h("small", { class: "gain reach" }, `${named(name)}: ${around ? effects(around, "") : ""}`);
   if (around.length > 0) fact(text.nearby, ...around.map(reach));
   if (state && state.price !== null) fact(text.forSale, text.price(grouped(state.price)));
   const cheers = game.cheers(at.x, at.y);
-  if (cheers > 0) fact(text.cheers, heart(), grouped(cheers));
+  if (cheers > 0) evident(text.cheers, heart(), grouped(cheers));
   if (pending) facts.append(h("dd", { class: "whole pending" }, text.saving));
   else if (seen === "before") facts.append(h("dd", { class: "whole aside" }, text.lastSeen));
   return { facts, meter };

@@ -1,8 +1,9 @@
 /** Guides a new player through a first claim or camp, planting, harvest and the first order, and points at what to press. */
 
-import { BLOCK, type FirstOrder, type Game, TERRAINS } from "@icefarm/sdk";
+import { BLOCK, claimable, type FirstOrder, type Game, TERRAINS } from "@icefarm/sdk";
 import { allows, freeNear } from "../free-field.ts";
 import { firstCrop } from "../hints.ts";
+import { keyOf } from "../holdings.ts";
 import { keepLesson, lesson } from "../keep.ts";
 import type { At } from "../map/marks.ts";
 import { type Career, isReady, orderNamed } from "../progress.ts";
@@ -57,6 +58,9 @@ export class Guide {
   #near: At | undefined;
   /** Whether the gateway chose the place. A player who chose it stays there, as long as it has room. */
   #followsSites = false;
+  /** The farm of the player who has invited this one. They can help each other only within its chunk. */
+  #host: (At & { readonly name: string }) | undefined;
+  #chosen: At | undefined;
   #isAsking = false;
   #shown = "";
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -117,6 +121,24 @@ export class Guide {
     return this.#step < STEPS.length;
   }
 
+  /** The player has chosen another field, or none. */
+  chose(at: At | undefined): void {
+    this.#chosen = at;
+    if (this.isLeading) this.#draw();
+  }
+
+  /** Whether the chosen field is one on which the step cannot be taken. */
+  get #isAstray(): boolean {
+    const game = this.#game;
+    const at = this.#chosen;
+    const step = STEPS[this.#step];
+    if (!at || !this.#at || step === "order" || (at.x === this.#at.x && at.y === this.#at.y)) return false;
+
+    const owner = game.shown(at.x, at.y).state?.owner;
+    if (owner || step !== "claim") return owner !== game.player;
+    return !claimable(game.terrain?.at(at.x, at.y) ?? 0) || !allows(game.room(at.x, at.y), at);
+  }
+
   /** Of the field that the guide points at and another one, the one that is ripe first. */
   #sooner(other: At): At {
     const ripeMs = ({ x, y }: At) => this.#game.shown(x, y).state?.crop?.ripeMs ?? Number.POSITIVE_INFINITY;
@@ -137,7 +159,7 @@ export class Guide {
     const game = this.#game;
     this.#near = near;
     if (!this.#followsSites) {
-      const free = freeNear(game, near);
+      const free = (this.#host && freeNear(game, this.#host, "chunk")) ?? freeNear(game, near);
       if (free || game.shown(near.x, near.y).seen === "never") return this.#pointAt(free);
     }
 
@@ -171,8 +193,9 @@ export class Guide {
   }
 
   /** Starts at a site, or at a free field near another place. */
-  start({ isSite, ...at }: Start): void {
+  start({ isSite, host, ...at }: Start): void {
     this.#step = 0;
+    this.#host = host === undefined ? undefined : { ...at, name: host };
     this.#followsSites = isSite;
     this.#at = undefined;
     this.#draw();
@@ -223,11 +246,13 @@ export class Guide {
       if (!first) return text.stepsDone;
       return isReady(first) ? text.orderComplete : text.orderSoFar(grouped(first.done), grouped(first.count));
     }
-    if (step === "claim" || !rules || !at) return step === "claim" && rules?.camps ? text.steps.camp : text.steps[step];
+    if (step === "claim") return this.#claimWords();
+    if (!rules || !at) return text.steps[step];
 
     const crop = firstCrop(rules, TERRAINS[terrain?.at(at.x, at.y) ?? -1], progress);
     if (!crop) return text.steps[step];
     if (step === "plant") {
+      if (this.#isAstray) return text.astray.own;
       const isOrdered = first?.crop === crop.name;
       const why = isOrdered ? text.firstOrder(orderNamed(first), grouped(first.pays)) : text.fastest(named(crop.name));
       return `${text.steps.plant} ${why}`;
@@ -236,7 +261,7 @@ export class Guide {
     // The player may have planted something else than was advised.
     const leftMs = (this.#game.shown(at.x, at.y).state?.crop?.ripeMs ?? 0) - this.#game.now();
     const tooLongMs = leftMs - Math.max(PATIENCE_MS, crop.ripens_after_ms);
-    if (tooLongMs <= 0) return text.steps.harvest;
+    if (tooLongMs <= 0) return this.#isAstray ? text.astray.own : text.steps.harvest;
 
     // No message tells that a crop has grown.
     clearTimeout(this.#timer);
@@ -244,9 +269,23 @@ export class Guide {
     return text.tooSlow(span(leftMs), named(crop.name));
   }
 
+  #claimWords(): string {
+    if (this.#isAstray) return text.astray.claim;
+
+    const hasCamps = this.#game.rules?.camps !== undefined;
+    const host = this.#host;
+    if (host && this.#at) {
+      if (keyOf(this.#at) !== keyOf(host)) return text.noRoomBeside(host.name);
+      if (keyOf(this.#chosen ?? this.#at) !== keyOf(host)) return text.outsideArea(host.name);
+      return hasCamps ? text.campBeside(host.name) : text.claimBeside(host.name);
+    }
+    return hasCamps ? text.steps.camp : text.steps.claim;
+  }
+
   #say(step: string, says: string, ends: string, count = "", ready?: FirstOrder): void {
     // Every rebuild is read out.
-    const shown = JSON.stringify([step, says, count, ready?.id]);
+    const isAstray = this.#isAstray;
+    const shown = JSON.stringify([step, says, count, ready?.id, isAstray]);
     if (shown === this.#shown) return;
     this.#shown = shown;
 
@@ -255,9 +294,10 @@ export class Guide {
       if (ready) await this.#career.deliver(ready);
       deliver.disabled = false;
     });
+    const back = button(text.takeMeBack, { class: "back" }, () => this.#point(this.#at, this.#chosen));
     this.#root.dataset["step"] = step;
     this.#root.replaceChildren(
-      h("p", {}, count !== "" && h("b", {}, `${count} `), says),
+      h("p", {}, count !== "" && h("b", {}, `${count} `), says, isAstray && " ", isAstray && back),
       ready ? deliver : button(ends, { class: "quiet" }, () => this.end()),
     );
   }

@@ -2,6 +2,7 @@
 
 import type { Game, messages, Progress } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
+import { dailyOrders } from "../order-needs.ts";
 import { type AnyOrder, type Career, isDelivered, isReady, orderNamed, ordersOf } from "../progress.ts";
 import { says } from "../text/cards/index.ts";
 import { grouped, named, span, text } from "../text/index.ts";
@@ -66,7 +67,8 @@ export class Orders {
     this.#root.hidden = orders.length === 0;
     if (!progress || !rules) return;
 
-    const { orders_until_ms: until, first_order: first, orders: daily } = progress;
+    const { orders_until_ms: until, first_order: first } = progress;
+    const { open: daily, nextLevel } = dailyOrders(progress, rules);
     const left = until === null ? "" : says.newOrdersIn(span(until - this.#game.now()));
     const needs = new Map(orders.map((order) => [order, this.#wishes.needs(order, progress)]));
     const shown = JSON.stringify([
@@ -93,11 +95,13 @@ export class Orders {
     const dailies = (...how: readonly Node[]) =>
       daily.length > 0 ? [title(text.todaysOrders, left), ...how, tickets("daily", daily)] : [];
 
+    const later = () => (nextLevel === undefined ? [] : [note(says.ordersFrom(nextLevel))]);
+
     // Both kinds together would cover half of the map.
     const folds = first && daily.length > 0 && !daily.some(isReady);
     const strip = folds ? [section(text.todaysOrders, tickets("daily", daily))] : dailies();
-    rebuild(this.#root, true, () => this.#root.replaceChildren(...firsts(), ...strip));
-    const all = [...firsts(), ...dailies(note(says.orderHow)), ...this.#level(progress, rules)];
+    rebuild(this.#root, true, () => this.#root.replaceChildren(...firsts(), ...strip, ...(first ? [] : later())));
+    const all = [...firsts(), ...dailies(note(says.orderHow)), ...later(), ...this.#level(progress, rules)];
     rebuild(this.#inDialog, true, () => this.#inDialog.replaceChildren(...all));
   }
 

@@ -154,10 +154,12 @@ export class Panel {
     buildings?.scrollIntoView({ block: "start" });
   }
 
-  #hideBuildings(): void {
+  #showCrop(name: string): void {
     const buildings = this.#root.querySelector(".buildings")?.parentElement;
     buildings?.removeAttribute("open");
-    this.#root.querySelector(".actions")?.scrollIntoView({ block: "nearest" });
+    const crop = this.#root.querySelector(`[data-do="plant"][data-what="${CSS.escape(name)}"]`);
+    if (crop) crop.scrollIntoView({ block: "center" });
+    else this.#root.querySelector(".actions")?.scrollIntoView({ block: "nearest" });
   }
 
   /** Presses the first button for the action `name`; returns whether there is one now. */
@@ -487,7 +489,8 @@ export class Panel {
     const choice = this.#choice(at, building, label, brings, { do: "build", building: building.name }, lacks);
     choice.disabled ||= lacks !== "";
     // The list would hide the crop that the building unlocks.
-    if (cropsNeeding(building, rules).length > 0) choice.addEventListener("click", () => this.#hideBuildings());
+    const [unlocked] = cropsNeeding(building, rules);
+    if (unlocked) choice.addEventListener("click", () => this.#showCrop(unlocked.name));
     return choice;
   }
 

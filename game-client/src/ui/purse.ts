@@ -1,10 +1,11 @@
-/** The player's card: name, wallet and level, and the ways to the player's land, orders and account. */
+/** The player's card: name, wallet and level, and the ways to the player's land, orders, friends and account. */
 
 import type { Game, Me } from "@icefarm/sdk";
 import { type Career, isReady, ordersOf } from "../progress.ts";
 import { grouped, text } from "../text/index.ts";
 import { namesOf, nextUnlock } from "../unlocks.ts";
 import { button, chip, h, playerName, put } from "./dom.ts";
+import { heart } from "./facts.ts";
 
 /** Stands in until the player's wallet is known. */
 const NOTHING = { acorns: 0, pending: 0 };
@@ -23,6 +24,7 @@ export interface Errands {
   mayHarvest(): boolean;
   harvestAll(): void;
   myLand(): void;
+  friends(): void;
   /** Opens the dialog of the orders and the level. */
   career(at: "orders" | "level"): void;
   /** Continues on another device. */
@@ -48,8 +50,10 @@ export class Purse {
   readonly #bar = h("progress", { max: "1", "aria-hidden": "true" });
   readonly #level = h("button", { type: "button", class: "quiet level" }, this.#rank, this.#bar);
   readonly #harvest = button("", { class: "primary reap" }, () => this.#errands.harvestAll());
+  /** The other cards with this button may be behind notices. */
+  readonly #deliver = button("", { class: "primary deliver" }, () => void this.#deliverReady());
   readonly #jump = button(text.toMyLand, { class: "home" }, () => this.#errands.home());
-  readonly #land = button(text.myLand, {}, () => this.#errands.myLand());
+  readonly #land = button(text.myLand, { class: "land" }, () => this.#errands.myLand());
   readonly #next = h("small", { class: "next" });
   readonly #ordersLabel = h("span", {});
   readonly #firstOrder = h("progress", { max: "1", "aria-hidden": "true" });
@@ -62,6 +66,8 @@ export class Purse {
     this.#errands = errands;
     this.#level.addEventListener("click", () => errands.career("level"));
     this.#orders.addEventListener("click", () => errands.career("orders"));
+    const label = h("span", {}, text.friends);
+    const friends = button(text.friends, { class: "friends" }, () => errands.friends(), heart(), label);
     root.replaceChildren(
       h("div", { class: "who" }, chip("own"), this.#name, this.#level),
       h(
@@ -73,7 +79,7 @@ export class Purse {
       ),
       this.#next,
       this.#overdue,
-      h("div", { class: "ways" }, this.#harvest, this.#jump, this.#land, this.#orders),
+      h("div", { class: "ways" }, this.#harvest, this.#deliver, this.#jump, this.#land, this.#orders, friends),
       button(text.otherDevice, { class: "quiet leave" }, () => errands.playElsewhere()),
       button(text.account, { class: "quiet leave" }, () => errands.account()),
     );
@@ -112,11 +118,21 @@ export class Purse {
     this.#drawProgress();
   }
 
+  async #deliverReady(): Promise<void> {
+    const order = ordersOf(this.#career.progress).find(isReady);
+    this.#deliver.disabled = true;
+    if (order) await this.#career.deliver(order);
+    this.#deliver.disabled = false;
+  }
+
   #drawProgress(): void {
     const { progress } = this.#career;
     this.#level.hidden = !progress || !this.#game.rules?.levels;
     const orders = ordersOf(progress);
     this.#orders.hidden = orders.length === 0;
+    const due = orders.find(isReady);
+    this.#deliver.hidden = !due;
+    put(this.#deliver, due ? `${text.deliver} +${grouped(due.pays)}` : "");
     const unlock = progress && this.#game.rules && nextUnlock(this.#game.rules, progress.level);
     this.#next.hidden = !unlock;
     put(this.#next, unlock ? text.nextLevel(unlock.level, namesOf([...unlock.buildings, ...unlock.crops])) : "");

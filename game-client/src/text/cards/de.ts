@@ -7,6 +7,7 @@ export const de: typeof en = {
   ofLimit: (held, limit) => `${held} von ${limit}`,
   orderHow: "Ernte diese Pflanzen auf diesem Boden, dann liefere.",
   newOrdersIn: (time) => `Zeit bis zu neuen Aufträgen: ${time}`,
+  ordersFrom: (level) => `Stufe ${level} schaltet einen der heutigen Aufträge frei.`,
   firstOrders: (number, of) => `Startauftrag ${number} von ${of}`,
   anyGround: "auf jedem Boden",
   needsCamp: (price) => `Braucht ein neues Lager: ${acorns(price)}`,

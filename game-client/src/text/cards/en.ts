@@ -6,6 +6,7 @@ export const en = {
   ofLimit: (held: string, limit: string) => `${held} of ${limit}`,
   orderHow: "Harvest these crops on this ground, then deliver.",
   newOrdersIn: (time: string) => `New orders in ${time}.`,
+  ordersFrom: (level: number) => `Level ${level} unlocks one of today’s orders.`,
   firstOrders: (number: number, of: number) => `Starter order ${number} of ${of}`,
   anyGround: "on any ground",
   needsCamp: (price: string) => `Needs a new camp: ${acorns(price)}`,
