@@ -5,6 +5,7 @@ use crate::args::{DEFAULT_PROFILE, Globals};
 use crate::cluster::{ClusterVerb, gateway::GatewayArgs, node::NodeArgs, up::UpArgs, wan::WanVerb};
 use crate::history::HistoryVerb;
 use crate::lab::LabArgs;
+use crate::output::log::FORMAT_VARIABLE;
 use crate::play::PlayVerb;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
@@ -93,6 +94,17 @@ impl Cli {
         }
         Ok(cli)
     }
+}
+
+/// Whether a command line that cannot be parsed is that of a process with a JSON log.
+pub fn asks_for_json_log(words: &[String]) -> bool {
+    let root = command();
+    let verb = words.iter().fold(&root, |verb, word| verb.find_subcommand(word).unwrap_or(verb));
+    let has_log = verb.get_arguments().any(|arg| arg.get_id() == "log_format");
+
+    let typed = words.iter().flat_map(|word| word.splitn(2, '=')).skip_while(|word| *word != "--log-format").nth(1);
+    let inherited = std::env::var(FORMAT_VARIABLE).unwrap_or_default();
+    has_log && typed.unwrap_or(&inherited).eq_ignore_ascii_case("json")
 }
 
 /// Clap takes a negative number for an unknown option. This replaces that error.

@@ -7,7 +7,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `output` | text, JSON, errors and exit statuses |
+//! | `output` | text, JSON, the log, errors and exit statuses |
 //! | `args`, `runtime` | shared options and value parsers; the tokio runtime |
 //! | `cluster` | `cluster`, `up`, `node`, `gateway` and `wan`: creates and runs clusters |
 //! | `session` | the connection to a running cluster |
@@ -33,7 +33,7 @@ mod session;
 mod test_data;
 
 use cli::{Cli, Verb};
-use output::{Exit, Failure, stdout};
+use output::{Exit, Failure, log, stdout};
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -58,7 +58,7 @@ pub fn main() -> ExitCode {
                 // If stdout itself is broken, stderr and the exit status still report the failure.
                 let _ = stdout::json(&failure.refusal());
             }
-            eprintln!("{}", failure.render());
+            log::print_failure(&failure);
             failure.status.into()
         }
     }
@@ -96,11 +96,19 @@ fn write_manual(command: &clap::Command, folder: &Path) -> io::Result<()> {
 
 /// Prints help, the version or a usage error. With `--json`, an error is printed as JSON too.
 fn report_usage_error(error: &clap::Error) -> ExitCode {
-    if error.use_stderr() && std::env::args_os().any(|word| word == "--json") {
-        let text = error.render().to_string();
-        let sentence = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ").trim();
-        let _ = stdout::json(&api_json::Refusal::Invalid { message: sentence.to_owned() });
+    let words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
+    let text = error.render().to_string();
+    let failure = Failure::usage(text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ").trim());
+
+    if error.use_stderr() && words.iter().any(|word| word == "--json") {
+        let _ = stdout::json(&failure.refusal());
     }
+    if error.use_stderr() && cli::asks_for_json_log(&words) {
+        log::choose_json();
+        log::print_failure(&failure);
+        return failure.status.into();
+    }
+
     // If the reader has closed the pipe, that was its choice.
     let _ = error.print();
     if error.use_stderr() { Exit::Usage.into() } else { Exit::Done.into() }

@@ -1,5 +1,6 @@
 //! What `icefarm node` and `icefarm gateway` share: logging, reloading, and exit statuses.
 
+use crate::output::log::{self, LogArgs};
 use crate::output::{Exit, Failure};
 use crate::runtime;
 use node::config::{ServingConfig, Threads};
@@ -16,7 +17,7 @@ use tracing_appender::rolling::{RollingFileAppender, Rotation};
 use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
-use tracing_subscriber::{Registry, fmt, reload};
+use tracing_subscriber::{Registry, reload};
 
 /// The number of daily log files that are kept.
 const LOGS_KEPT: usize = 7;
@@ -31,6 +32,8 @@ pub struct DaemonArgs {
     /// How much to log: error, warn, info, debug or trace
     #[arg(long, value_name = "LEVEL", default_value = "info", env = "ICEFARM_LOG")]
     pub log: LevelFilter,
+    #[command(flatten)]
+    pub logging: LogArgs,
     /// End with status 7 instead of 6 after a fault that another start may mend, such as a port in use
     #[arg(long, env = "ICEFARM_SUPERVISED", value_parser = clap::builder::BoolishValueParser::new())]
     pub supervised: bool,
@@ -69,11 +72,12 @@ impl DaemonArgs {
 
     /// The names of the log files begin with `prefix`.
     pub fn start_logging(&self, prefix: &str) -> Result<LogLevel, Failure> {
+        self.logging.choose_format();
         let (filter, handle) = reload::Layer::new(self.log);
         let level = LogLevel { from_args: self.log, set: handle };
-        let (registry, lines) = (tracing_subscriber::registry().with(filter), fmt::layer().with_target(false));
+        let registry = tracing_subscriber::registry().with(filter);
         let Some(dir) = &self.log_dir else {
-            registry.with(lines.with_ansi(std::io::stderr().is_terminal()).with_writer(std::io::stderr)).init();
+            registry.with(log::layer(std::io::stderr, std::io::stderr().is_terminal())).init();
             return Ok(level);
         };
         let unusable = |error: String| Failure::machine(format!("cannot log to {}: {error}", dir.display()));
@@ -85,7 +89,7 @@ impl DaemonArgs {
             .max_log_files(LOGS_KEPT)
             .build(dir)
             .map_err(|error| unusable(error.to_string()))?;
-        registry.with(lines.with_ansi(false).with_writer(std::sync::Mutex::new(files))).init();
+        registry.with(log::layer(std::sync::Mutex::new(files), false)).init();
         Ok(level)
     }
 

@@ -2,7 +2,7 @@
 
 use super::daemon::{DaemonArgs, ToFailure, parse_threads};
 use crate::args::{parse_http, parse_listen};
-use crate::output::Failure;
+use crate::output::{Failure, log};
 use crate::runtime;
 use node::StandaloneGateway;
 use node::config::GatewayConfig;
@@ -55,7 +55,10 @@ fn serve(args: &GatewayArgs, to_failure: ToFailure<'_>) -> Result<(), Failure> {
             .start_reloading(&args.config, &config.public, level, |path| Ok(GatewayConfig::load(path)?.public))?;
         let gateway = StandaloneGateway::start(config, live).map_err(|error| to_failure(&error))?;
         if args.daemon.log_dir.is_none() {
-            eprintln!("the gateway is running at {}; Ctrl-C stops it", gateway.http());
+            log::print(
+                tracing::Level::INFO,
+                format_args!("the gateway is running at {}; Ctrl-C stops it", gateway.http()),
+            );
         }
         gateway.run(stop).await.map_err(|error| to_failure(&error))
     })

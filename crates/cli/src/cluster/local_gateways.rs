@@ -36,6 +36,7 @@ impl LocalGateways {
             let http = until_serving(process, &client, deadline)
                 .await
                 .map_err(|failure| failure.hint(format!("its log is in {}", logs.display())))?;
+            tracing::info!(name = process.name(), http, "a gateway serves");
             rows.push(format!("{:<6}{:<10}{:<23}{http:<23}{}", process.name(), process.pid(), "-", logs.display()));
         }
         client.close().await;

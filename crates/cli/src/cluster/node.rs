@@ -3,7 +3,7 @@
 use super::daemon::{DaemonArgs, ToFailure, parse_threads};
 use super::files::REMOVED;
 use crate::args::parse_listen;
-use crate::output::Failure;
+use crate::output::{Failure, log};
 use crate::runtime;
 use node::{Node, NodeConfig, NodeError};
 use std::fs::{self, File};
@@ -96,7 +96,7 @@ fn serve(args: &NodeArgs, to_failure: ToFailure<'_>) -> Result<(), Failure> {
             // Not earlier: now the node holds its data directory, so no other process is running the same node.
             let _pid = PidFile::write(&args.config)?;
             if args.daemon.log_dir.is_none() {
-                eprintln!("{name} is running; Ctrl-C stops it");
+                log::print(tracing::Level::INFO, format_args!("{name} is running; Ctrl-C stops it"));
             }
 
             let (permitted, mut is_permitted) = (node.founding_permitted(), false);

@@ -1,6 +1,6 @@
 //! Spawns, inspects and signals the processes of local nodes.
 
-use crate::output::Failure;
+use crate::output::{Failure, json_log, log};
 use rustix::process::{Pid, Signal, kill_process};
 use std::ffi::OsStr;
 use std::fs::{self, File};
@@ -62,6 +62,7 @@ impl ChildProcess {
             .args(arguments)
             // A local world must not move into the database of another.
             .env_remove("ICEFARM_DATABASE")
+            .env(log::FORMAT_VARIABLE, if log::is_json() { "json" } else { "text" })
             .arg("--until-stdin-closes")
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
@@ -70,6 +71,8 @@ impl ChildProcess {
             .process_group(0)
             .spawn()
             .map_err(|error| Failure::io("start", &program, &error))?;
+        tracing::info!(name, pid = child.id(), logs = %logs.display(), "started a process");
+
         let pipe = child.stdin.take();
         Ok(Self { name: name.to_owned(), home: home.to_owned(), child, _stdin: pipe, ended: false })
     }
@@ -105,7 +108,7 @@ impl ChildProcess {
             file.seek(SeekFrom::Start(len.saturating_sub(STDERR_TAIL_BYTES)))?;
             let mut bytes = Vec::new();
             file.read_to_end(&mut bytes)?;
-            Ok(String::from_utf8_lossy(&bytes).trim().to_owned())
+            Ok(String::from_utf8_lossy(&bytes).trim().lines().map(json_log::message_of).collect::<Vec<_>>().join("\n"))
         };
         read().unwrap_or_default()
     }

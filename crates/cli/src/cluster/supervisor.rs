@@ -5,7 +5,7 @@ use super::local_gateways::LocalGateways;
 use super::processes::{ChildProcess, describe};
 use super::public_address::PublicAddress;
 use super::{bots, files, processes};
-use crate::output::{Exit, Failure, stdout};
+use crate::output::{Exit, Failure, log, stdout};
 use crate::runtime::StopSignals;
 use client::{Client, Profile};
 use node::NodeConfig;
@@ -125,7 +125,11 @@ impl Supervisor {
             rows = self.gateways.start(&self.data, &gateways, connect(&profile)) => rows?,
             () = self.stop.recv() => return Ok(()),
         };
-        stdout::text(&format!("{}{gateways}\n\nready\n\n{}", self.table(founded)?, self.next_steps(&first)))?;
+        if log::is_json() {
+            tracing::info!(url = %first, profile = %profile.display(), "ready");
+        } else {
+            stdout::text(&format!("{}{gateways}\n\nready\n\n{}", self.table(founded)?, self.next_steps(&first)))?;
+        }
         let bots = self.start_bots(bots, &profile).await?;
         let result = self.watch().await;
         if let Some(bots) = bots {
@@ -257,7 +261,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
             return Ok(None);
         }
         let client = connect(profile).await?;
-        stdout::text(&format!("{count} bots roam and farm\n"))?;
+        stdout::status(format_args!("{count} bots roam and farm"))?;
         let profile = profile.to_owned();
         Ok(Some(tokio::spawn(async move {
             tokio::select! {

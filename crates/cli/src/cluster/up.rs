@@ -8,6 +8,7 @@ use super::init::{Plan, TokenSecrets};
 use super::supervisor::{Extras, Supervisor};
 use super::{files, init, live_tables, ports, wan};
 use crate::args::parse_listen;
+use crate::output::log::LogArgs;
 use crate::output::{Failure, stdout, text};
 use crate::runtime;
 use clap::builder::RangedU64ValueParser;
@@ -70,10 +71,13 @@ pub struct UpArgs {
     /// Delete the cluster in --data first, unless it is running; other files there stay
     #[arg(long)]
     pub fresh: bool,
+    #[command(flatten)]
+    pub logging: LogArgs,
 }
 
 /// Runs the cluster until it is told to stop.
 pub fn run(args: &UpArgs) -> Result<(), Failure> {
+    args.logging.start_if_json();
     let world = init::read_world(args.world.as_deref())?;
     let game_server = args.game_server.as_deref().map(live_tables::game_server).transpose()?;
     let known = files::read_cluster_file(&args.data)?;
@@ -93,7 +97,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         None => init::create(&args.data, &plan(args, world)?)?,
     };
     if is_new {
-        stdout::text(&format!("founded a cluster of {} nodes in {}\n", founded.nodes, args.data.display()))?;
+        stdout::status(format_args!("founded a cluster of {} nodes in {}", founded.nodes, args.data.display()))?;
     }
 
     let lock = lock.map_or_else(|| lock_dir(&args.data), Ok)?;

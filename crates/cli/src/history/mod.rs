@@ -18,6 +18,9 @@ pub enum HistoryVerb {
 }
 
 pub fn run(globals: &Globals, verb: &HistoryVerb) -> Result<(), Failure> {
+    if let HistoryVerb::History(args) = verb {
+        args.logging.choose_format();
+    }
     with_session(globals, false, async |session| match verb {
         HistoryVerb::Events(args) => reading::events(session, args).await,
         HistoryVerb::Ranking(args) => reading::ranking(session, args).await,

@@ -2,9 +2,11 @@
 //! partial output for complete output.
 
 use super::failure::Failure;
+use super::log;
 use serde::Serialize;
 use std::fmt;
 use std::io::{self, ErrorKind, Write};
+use tracing::Level;
 
 pub fn text(text: &str) -> Result<(), Failure> {
     try_text(text).map(|_| ())
@@ -27,9 +29,18 @@ pub fn try_json(object: &impl Serialize) -> Result<bool, Failure> {
     try_text(&line)
 }
 
-/// Writes a line to stderr. Unlike `eprintln!`, it does not panic if stderr is closed.
+/// Writes a line to stderr. Unlike `eprintln!`, it does not panic if stderr is closed. In a JSON log it is a warning.
 pub fn note(text: impl fmt::Display) {
-    let _ = writeln!(io::stderr(), "{text}");
+    log::print(Level::WARN, text);
+}
+
+/// Writes a line about a long-running process to stdout, or to its JSON log: collectors read both streams as one.
+pub fn status(line: impl fmt::Display) -> Result<(), Failure> {
+    if !log::is_json() {
+        return text(&format!("{line}\n"));
+    }
+    log::print(Level::INFO, line);
+    Ok(())
 }
 
 fn write_to(out: &mut impl Write, bytes: &[u8]) -> io::Result<()> {

@@ -4,7 +4,7 @@ use super::present::{self, point_json};
 use super::scratch::random;
 use crate::args::Globals;
 use crate::output::text::moment;
-use crate::output::{Failure, text};
+use crate::output::{Failure, log, stdout, text};
 use crate::runtime::StopSignals;
 use crate::session::with_session;
 use archive::{Archiver, Progress, Schedule};
@@ -12,6 +12,7 @@ use archive_io::{ClusterNodes, Heartbeat, Target};
 use serde_json::json;
 use std::cell::RefCell;
 use std::time::Duration;
+use tracing::Level;
 use wire::vitals::{Service, VitalsAsk};
 
 /// An idle world gets a record this often, so that `backup list` shows that the archiver runs.
@@ -38,8 +39,8 @@ pub fn run(globals: &Globals, target: &Target, interval: Option<Duration>) -> Re
 
         if !follow {
             let point = archiver.back_up().await.map_err(failed)?;
-            let text = format!("backed up to {target}: the restore point is {}\n", moment(point.ended));
-            return present::result(globals, &json!({ "outcome": "backed_up", "point": point_json(&point) }), &text);
+            let text = format!("backed up to {target}: the restore point is {}", moment(point.ended));
+            return print_result(globals, &json!({ "outcome": "backed_up", "point": point_json(&point) }), &text);
         }
 
         let group = target.canonical().to_string();
@@ -48,9 +49,13 @@ pub fn run(globals: &Globals, target: &Target, interval: Option<Duration>) -> Re
             error = archiver.follow() => Err(failed(error)),
             never = heartbeat.run(&session.client, Service::Archiver, &group) => match never {},
             // Every file is written atomically, so the archiver can stop anywhere.
-            () = signals.recv() => present::result(globals, &json!({ "outcome": "stopped" }), "stopped\n"),
+            () = signals.recv() => print_result(globals, &json!({ "outcome": "stopped" }), "stopped"),
         }
     })
+}
+
+fn print_result(globals: &Globals, json: &serde_json::Value, line: &str) -> Result<(), Failure> {
+    if globals.json { stdout::json(json) } else { stdout::status(line) }
 }
 
 /// Prints the steps of a backup, and passes them to the heartbeat. As text, a state that lasts is printed once.
@@ -106,8 +111,17 @@ impl ProgressLog<'_> {
             Progress::Point(_) | Progress::Gap(_) | Progress::Retry(_) => self.heartbeat.note_obstacle(&text),
             Progress::Base { .. } => {}
         }
-        if self.globals.json || self.state.replace(text.clone()) != text {
-            present::step(self.globals, &json, &text);
+
+        let level = match progress {
+            Progress::Base { .. } => Level::INFO,
+            Progress::Point(point) if point.silent.is_empty() => Level::INFO,
+            Progress::Point(_) | Progress::Gap(_) | Progress::Abandoned(_) | Progress::Retry(_) => Level::WARN,
+        };
+        if self.globals.json {
+            // The work goes on even if nobody reads it.
+            let _ = stdout::json(&json);
+        } else if self.state.replace(text.clone()) != text {
+            log::print(level, text);
         }
     }
 }

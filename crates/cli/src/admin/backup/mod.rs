@@ -27,6 +27,7 @@ pub use restore::RestoreArgs;
 
 use crate::args::{Globals, parse_time};
 use crate::output::Failure;
+use crate::output::log::LogArgs;
 use crate::runtime::block_on;
 use archive_io::Target;
 use clap::Subcommand;
@@ -54,6 +55,8 @@ S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDP
         /// The time between two restore points. Each is one file, unless nothing has changed
         #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse_interval, requires = "follow")]
         interval: Duration,
+        #[command(flatten)]
+        logging: LogArgs,
     },
     /// Show the times that an archive can be restored to
     List {
@@ -95,7 +98,10 @@ fn parse_interval(text: &str) -> Result<Duration, &'static str> {
 
 pub fn run(globals: &Globals, verb: &BackupVerb) -> Result<(), Failure> {
     match verb {
-        BackupVerb::Create { target, follow, interval } => create::run(globals, target, follow.then_some(*interval)),
+        BackupVerb::Create { target, follow, interval, logging } => {
+            logging.start_if_json();
+            create::run(globals, target, follow.then_some(*interval))
+        }
         BackupVerb::List { target } => block_on(inspect::list(globals, target)),
         BackupVerb::Verify { target, at, scratch } => {
             block_on(inspect::verify(globals, target, *at, scratch.as_deref()))

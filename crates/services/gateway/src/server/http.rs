@@ -201,9 +201,10 @@ impl ConnectionRoutes {
         let method = request.method().clone();
         let uri = request.uri().clone();
         let origin = request.headers().get(header::ORIGIN).cloned();
-        let work = self.routes.respond(request, self.from);
+        let context = ids.log_context();
+        let work = context.clone().sync_scope(|| self.routes.respond(request, self.from));
 
-        async move {
+        context.scope(async move {
             let (response, timing) = Timing::of(pin!(time::timeout(self.timeout, work))).await;
             let mut response = match response {
                 Ok(response) => response,
@@ -213,7 +214,6 @@ impl ConnectionRoutes {
             if !is_long_poll(&uri) {
                 let label = Label {
                     id: format_args!("{}", ids.id.to_str().unwrap_or_default()),
-                    trace_id: ids.trace.as_ref().and_then(|id| id.to_str().ok()),
                     request: format_args!("{method} {} {}", uri.path(), response.status().as_u16()),
                 };
                 self.slow_log.record(label, &timing);
@@ -222,7 +222,7 @@ impl ConnectionRoutes {
             response.headers_mut().insert(&REQUEST_ID, ids.id);
             response.headers_mut().insert(&SERVER_TIMING, timing.header());
             if self.limiter.allows_keep_alive(self.from.0) { response } else { close_after(response) }
-        }
+        })
     }
 
     fn respond_to_timeout(&self, origin: Option<HeaderValue>) -> BoxFuture<'_, Response> {

@@ -4,6 +4,7 @@ pub mod connection_limits;
 mod counted_stream;
 pub mod http;
 pub mod listener;
+pub mod log_context;
 pub(crate) mod request_id;
 pub mod timing;
 pub(crate) mod tls;

@@ -1,5 +1,6 @@
 //! The id of an HTTP request: the caller's `X-Request-Id`, or the trace id of its `traceparent`, or else a random one.
 
+use super::log_context::LogContext;
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
 
 pub static REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
@@ -22,6 +23,12 @@ impl RequestIds {
         let trace = headers.get(&TRACEPARENT).and_then(|value| trace_id(value.to_str().ok()?)?.parse().ok());
         let random = || format!("{:016x}", fastrand::u64(..)).try_into().expect("digits are valid in a header");
         Self { id: headers.get(&REQUEST_ID).filter(is_valid).or(trace.as_ref()).cloned().unwrap_or_else(random), trace }
+    }
+
+    /// Copies the ids. A header shares the connection's read buffer, which a socket must not keep.
+    pub fn log_context(&self) -> LogContext {
+        let text = |id: &HeaderValue| id.to_str().unwrap_or_default().into();
+        LogContext { request_id: text(&self.id), trace_id: self.trace.as_ref().map(text) }
     }
 }
 

@@ -1,5 +1,6 @@
 //! Where a request's time went: the header `Server-Timing`, and the log of slow requests.
 
+use super::log_context::LogContext;
 use axum::http::{HeaderName, HeaderValue};
 use client::Trace;
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
@@ -56,7 +57,6 @@ fn millis(time: Duration) -> u64 {
 #[derive(Clone, Copy)]
 pub(crate) struct Label<'a> {
     pub id: Arguments<'a>,
-    pub trace_id: Option<&'a str>,
     pub request: Arguments<'a>,
 }
 
@@ -91,23 +91,26 @@ impl SlowLog {
         }
 
         let delay = timing.trace.slowest.as_deref();
-        tracing::warn!(
-            id = label.id,
-            trace_id = label.trace_id.map(display),
-            request = label.request.to_string(),
-            total_ms = millis(timing.total),
-            gateway_ms = millis(timing.in_gateway()),
-            cluster_ms = millis(timing.trace.waited),
-            calls = timing.trace.calls,
-            shard = delay.and_then(|delay| delay.shard).map(|shard| shard.0),
-            leader = delay.and_then(|delay| delay.leader).map(display),
-            node = delay.and_then(|delay| delay.node).map(display),
-            retries = delay.map(|delay| delay.retries),
-            cause = delay.and_then(|delay| delay.cause).map(|cause| display(cause.word())),
-            retrying_ms = delay.map(|delay| millis(delay.retrying)),
-            last_attempt_ms = delay.map(|delay| millis(delay.last_attempt)),
-            suppressed = self.suppressed.swap(0, Ordering::Relaxed),
-            "slow request"
-        );
+        let context = LogContext::nested(&label.id.to_string());
+        context.clone().sync_scope(|| {
+            tracing::warn!(
+                id = label.id,
+                trace_id = context.trace_id.as_deref().map(display),
+                request = label.request.to_string(),
+                total_ms = millis(timing.total),
+                gateway_ms = millis(timing.in_gateway()),
+                cluster_ms = millis(timing.trace.waited),
+                calls = timing.trace.calls,
+                shard = delay.and_then(|delay| delay.shard).map(|shard| shard.0),
+                leader = delay.and_then(|delay| delay.leader).map(display),
+                node = delay.and_then(|delay| delay.node).map(display),
+                retries = delay.map(|delay| delay.retries),
+                cause = delay.and_then(|delay| delay.cause).map(|cause| display(cause.word())),
+                retrying_ms = delay.map(|delay| millis(delay.retrying)),
+                last_attempt_ms = delay.map(|delay| millis(delay.last_attempt)),
+                suppressed = self.suppressed.swap(0, Ordering::Relaxed),
+                "slow request"
+            );
+        });
     }
 }

@@ -4,6 +4,7 @@ use super::events::{Completion, Events};
 use crate::cluster::{commands, idempotency};
 use crate::game_logic::guards::{self, Decided};
 use crate::protocol::messages::{FromGateway, Outcome};
+use crate::server::log_context::LogContext;
 use crate::server::timing::{Label, Timing};
 use crate::state::AppState;
 use client::{Error, Given, Player, Submission};
@@ -32,7 +33,7 @@ impl CommandBatch {
     pub fn submit(self, id: u32, all: Vec<(RequestNo, Command)>, events: &mut Events) {
         if all.len() > 1 && all.iter().all(|(_, command)| command.verb() == Some(Verb::Buy)) {
             let answers = all.iter().map(|_| Some(events.promise())).collect();
-            tokio::spawn(self.run_purchases(id, all, answers));
+            tokio::spawn(LogContext::inherit(self.run_purchases(id, all, answers)));
             return;
         }
         for (nth, (number, command)) in (0..).zip(all) {
@@ -93,8 +94,10 @@ impl CommandBatch {
         }
     }
 
-    async fn run(self, id: u32, number: RequestNo, command: Command) -> Completion {
-        self.complete(id, number, &command, Timing::of(pin!(self.send(number, &command))).await)
+    fn run(self, id: u32, number: RequestNo, command: Command) -> impl Future<Output = Completion> {
+        LogContext::nested(&format!("{}/{}", self.player.name(), number.0)).scope(async move {
+            self.complete(id, number, &command, Timing::of(pin!(self.send(number, &command))).await)
+        })
     }
 
     fn complete(
@@ -106,7 +109,6 @@ impl CommandBatch {
     ) -> Completion {
         let label = Label {
             id: format_args!("{}/{}", self.player.name(), number.0),
-            trace_id: None,
             request: format_args!("ws {}", command.verb().map_or("", Verb::word)),
         };
         self.app.slow_log.record(label, &timing);

@@ -6,6 +6,7 @@ use super::follows::Messages;
 use super::wake_flag::WakeFlag;
 use crate::protocol::messages::{FromGateway, Pushed};
 use crate::protocol::problem::Problem;
+use crate::server::log_context::LogContext;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
@@ -30,7 +31,7 @@ pub enum Event {
     Completed(Option<Box<Completion>>),
     /// A message that the client follows, and the later ones.
     Pushed(Option<Pushed>, Messages),
-    /// The client may have been silent for too long.
+    /// The client or the gateway may have been silent for too long.
     IdleCheck,
     /// The client's next message is within its rate limit.
     Unthrottled,
@@ -93,7 +94,7 @@ impl Events {
     pub fn spawn(&mut self, work: impl Future<Output = Completion> + Send + 'static) {
         let answer = self.promise();
         // If the client has disconnected, it will retry.
-        tokio::spawn(async move { _ = answer.send(work.await) });
+        tokio::spawn(LogContext::inherit(async move { _ = answer.send(work.await) }));
     }
 
     pub fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<Option<Event>> {

@@ -16,6 +16,7 @@ mod wake_flag;
 pub use crate::cluster::commands::MAX_FIELDS as MAX_EACH;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
+use crate::server::log_context::LogContext;
 use crate::state::AppState;
 use axum::Extension;
 use axum::Router;
@@ -50,7 +51,7 @@ async fn open(
     }
 
     let (counted, greeting) = app.admission.open_socket(from.0)?;
-    tokio::spawn(session::run(hyper::upgrade::on(&mut request), app, counted, greeting));
+    tokio::spawn(LogContext::inherit(session::run(hyper::upgrade::on(&mut request), app, counted, greeting)));
     Ok(response)
 }
 

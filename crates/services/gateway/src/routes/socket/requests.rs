@@ -39,10 +39,7 @@ pub fn field(
             query: client::Read::Field(field),
         };
         let (read, timing) = Timing::of(pin!(caller.run(consistency, |asked| client.field(field, asked)))).await;
-        app.slow_log.record(
-            Label { id: format_args!("{id}"), trace_id: None, request: format_args!("ws field {field}") },
-            &timing,
-        );
+        app.slow_log.record(Label { id: format_args!("{id}"), request: format_args!("ws field {field}") }, &timing);
 
         let seen = read.iter().map(|read| read.receipt).collect();
         let result = match read {

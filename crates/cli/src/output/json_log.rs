@@ -1,0 +1,120 @@
+//! The log as one flat JSON object per line.
+
+use gateway::server::log_context::LogContext;
+use serde_json::Value;
+use std::backtrace::{Backtrace, BacktraceStatus};
+use std::fmt;
+use std::io::{self, Write};
+use std::panic::PanicHookInfo;
+use tracing::field::{Field, Visit};
+use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::fmt::format::Writer;
+use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
+use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
+use tracing_subscriber::registry::LookupSpan;
+
+/// Formats events. The JSON format of `tracing_subscriber` cannot add the ids of a [`LogContext`].
+pub struct JsonEvents;
+
+impl<S, N> FormatEvent<S, N> for JsonEvents
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+    N: for<'a> FormatFields<'a> + 'static,
+{
+    fn format_event(&self, _: &FmtContext<'_, S, N>, mut writer: Writer<'_>, event: &Event<'_>) -> fmt::Result {
+        let mut line = JsonLine::new(*event.metadata().level());
+        event.record(&mut line);
+        writeln!(writer, "{line}")
+    }
+}
+
+/// The members of a line, in order.
+pub struct JsonLine(Vec<(&'static str, Value)>);
+
+impl JsonLine {
+    fn new(level: Level) -> Self {
+        let mut timestamp = String::new();
+        // Writing to a string cannot fail.
+        let _ = SystemTime.format_time(&mut Writer::new(&mut timestamp));
+
+        let mut line = Self(vec![("timestamp", timestamp.into()), ("level", level.as_str().into())]);
+        if let Some(context) = LogContext::current() {
+            line.set("request_id", &*context.request_id);
+            line.set("trace_id", context.trace_id.as_deref());
+        }
+        line
+    }
+
+    pub fn message(level: Level, message: &str) -> Self {
+        Self::new(level).with("message", message.trim())
+    }
+
+    pub fn panic(panic: &PanicHookInfo<'_>) -> Self {
+        let backtrace = Backtrace::capture();
+        Self::message(Level::ERROR, &format!("panic: {}", panic.payload_as_str().unwrap_or("no message")))
+            .with("location", panic.location().map(ToString::to_string))
+            .with("thread", std::thread::current().name())
+            .with("backtrace", (backtrace.status() == BacktraceStatus::Captured).then(|| backtrace.to_string()))
+    }
+
+    /// Adds a member, unless the value is `None`.
+    pub fn with(mut self, key: &'static str, value: impl Into<Value>) -> Self {
+        self.set(key, value);
+        self
+    }
+
+    /// Writes the line to stderr, whatever the log's level and destination are.
+    pub fn print(&self) {
+        let _ = io::stderr().write_all(format!("{self}\n").as_bytes());
+    }
+
+    fn set(&mut self, key: &'static str, value: impl Into<Value>) {
+        let value = value.into();
+        if !value.is_null() && self.0.iter().all(|(known, _)| *known != key) {
+            self.0.push((key, value));
+        }
+    }
+
+    fn set_field(&mut self, field: &Field, value: impl Into<Value>) {
+        // Collectors expect the severity under `level`.
+        self.set(if field.name() == "level" { "feature_level" } else { field.name() }, value);
+    }
+}
+
+impl fmt::Display for JsonLine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let members: Vec<String> = self.0.iter().map(|(key, value)| format!("{}:{value}", Value::from(*key))).collect();
+        write!(f, "{{{}}}", members.join(","))
+    }
+}
+
+impl Visit for JsonLine {
+    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
+        self.set_field(field, format!("{value:?}"));
+    }
+
+    fn record_str(&mut self, field: &Field, value: &str) {
+        self.set_field(field, value);
+    }
+
+    fn record_bool(&mut self, field: &Field, value: bool) {
+        self.set_field(field, value);
+    }
+
+    fn record_u64(&mut self, field: &Field, value: u64) {
+        self.set_field(field, value);
+    }
+
+    fn record_i64(&mut self, field: &Field, value: i64) {
+        self.set_field(field, value);
+    }
+
+    fn record_f64(&mut self, field: &Field, value: f64) {
+        self.set_field(field, value);
+    }
+}
+
+/// The message of a line of JSON. Any other line is its own message.
+pub fn message_of(line: &str) -> String {
+    serde_json::from_str::<Value>(line).unwrap_or_default()["message"].as_str().unwrap_or(line).to_owned()
+}
