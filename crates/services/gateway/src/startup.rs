@@ -235,6 +235,7 @@ async fn run(
         samples,
         auditor,
         game_server,
+        online,
         scarcity,
     } = tap;
     tokio::spawn(auditor.run(samples, slow_link.clone(), meters.audit.clone()));
@@ -278,6 +279,7 @@ async fn run(
         land_scans: ScanQueue::default(),
         watch_link,
         hub,
+        online,
         inboxes: Inboxes::default(),
         level,
         meters,
@@ -291,6 +293,7 @@ async fn run(
     let (tls, certificate) = tls.unzip();
     tokio::spawn(apply_reloads(app.clone(), settings.live, certificate));
     tokio::spawn(node_calls::serve(app.clone(), calls));
+    tokio::spawn(review_providers(app.clone()));
     tokio::spawn(follow_news(app.clone()));
     tokio::spawn(notes::record_all(app.clone(), notes));
     tokio::spawn(cleanup::run(app.clone(), leads_directory));
@@ -356,6 +359,10 @@ async fn upkeep(app: Arc<AppState>, connections: ConnectionLimiter) {
         app.land_scans.sweep();
         app.scarcity.set_connections(connections.open());
     }
+}
+
+async fn review_providers(app: Arc<AppState>) {
+    app.oidc.review_providers(app.settings.clone()).await;
 }
 
 async fn follow_news(app: Arc<AppState>) {

@@ -255,3 +255,34 @@ fn a_token_for_another_time_audience_or_issuer_is_refused() {
     logins.by_token("plain", &json!({"nbf": now()}), "Sid").expect(200);
     logins.cluster.end();
 }
+
+#[test]
+fn weak_keys_and_unusable_providers_are_logged_before_any_login() {
+    let cluster = Cluster::prepare("provider-review", Size { nodes: 1, shards: 1 });
+    let mut logins = Logins { cluster, server: HttpServer::start() };
+    let url = logins.server.url.clone();
+    logins.server.answer(move |request| {
+        let keys =
+            |bytes| json!({"keys": [{"kty": "RSA", "n": URL_SAFE_NO_PAD.encode(vec![255; bytes]), "e": "AQAB"}]});
+        let body = match request.head.split([' ', '/']).nth(2).expect("a request line") {
+            "keys" => keys(256),
+            "short" => keys(128),
+            "empty" => json!({"keys": []}),
+            mock => discovery(&url, mock).1,
+        };
+        response("200 OK", &body.to_string())
+    });
+    let [short, empty] =
+        ["short", "empty"].map(|mock| logins.entry(mock, &format!("jwks_uri = '{}'", logins.issuer(mock))));
+
+    logins.cluster.found();
+    must(fs::write(logins.cluster.home(N1).join("live.toml"), logins.entry("plain", "") + &short));
+    logins.cluster.up();
+    logins.await_warning("short", "bits=1024");
+
+    logins.configure(&[short, empty, logins.entry("firebase", "")], "firebase");
+    logins.await_warning("empty", "no signing key");
+    logins.await_warning("firebase", "id_token_only");
+    assert_eq!(logins.cluster.log(N1).matches("weak RSA key").count(), 1);
+    logins.cluster.end();
+}

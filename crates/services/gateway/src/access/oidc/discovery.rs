@@ -13,6 +13,8 @@ use url::Url;
 pub const MAX_AGE: Duration = Duration::from_mins(10);
 /// An unknown key or a failed fetch causes another fetch only after this time, so that clients cannot flood the provider.
 pub const MIN_AGE: Duration = Duration::from_secs(2);
+/// RFC 7518, section 3.3.
+const MIN_RSA_BITS: usize = 2_048;
 /// Stands for a token's `tid` in the issuer that Entra publishes for all its tenants.
 pub const TENANT: &str = "{tenantid}";
 
@@ -23,6 +25,12 @@ pub struct Metadata {
     pub keys: Vec<Key>,
     /// Firebase and Facebook, for example, have none.
     pub code_flow: Option<Endpoints>,
+}
+
+impl Metadata {
+    fn least_rsa_bits(&self) -> Option<usize> {
+        self.keys.iter().filter_map(Key::rsa_bits).min()
+    }
 }
 
 /// What the authorization code flow needs.
@@ -63,6 +71,11 @@ impl Discoveries {
         }
 
         let fetched = fetch(http, provider).await.inspect_err(|why| warn_unusable(provider, why)).ok();
+        let known_bits = entry.as_ref().and_then(|known| known.metadata.as_ref()?.least_rsa_bits());
+        if let Some(rotated) = fetched.as_ref().filter(|fetched| fetched.least_rsa_bits() != known_bits) {
+            warn_of_short_keys(provider, rotated);
+        }
+
         // While the provider is down, its last keys stay in use.
         let metadata = fetched.map(Arc::new).or_else(|| entry.take()?.metadata);
         entry.insert(Discovery { at: Instant::now(), metadata }).metadata.clone()
@@ -78,7 +91,18 @@ pub fn warn_unusable(provider: &Provider, why: &str) {
     );
 }
 
-async fn fetch(http: &Http, provider: &Provider) -> Result<Metadata, String> {
+/// Such keys are still accepted, or the provider's players would be locked out.
+pub fn warn_of_short_keys(provider: &Provider, metadata: &Metadata) {
+    if let Some(bits) = metadata.least_rsa_bits().filter(|bits| *bits < MIN_RSA_BITS) {
+        tracing::warn!(
+            provider = provider.name,
+            bits,
+            "the login provider has a weak RSA key: it needs {MIN_RSA_BITS} bits"
+        );
+    }
+}
+
+pub async fn fetch(http: &Http, provider: &Provider) -> Result<Metadata, String> {
     if let Some(url) = &provider.jwks_uri {
         return Ok(Metadata { issuer: provider.issuer.clone(), keys: keys(http, url).await?, code_flow: None });
     }

@@ -72,6 +72,12 @@ impl Key {
         Some(Self { id: text("kid"), algorithm: text("alg"), issuer: text("issuer"), material })
     }
 
+    /// The length of the modulus, if this is an RSA key.
+    pub fn rsa_bits(&self) -> Option<usize> {
+        let Material::Rsa(key) = &self.material else { return None };
+        Some(8 * key.n.len() - key.n.first()?.leading_zeros() as usize)
+    }
+
     fn has_signed(&self, token: &Jws<'_>) -> bool {
         let is_named = token.header["kid"].as_str().is_none_or(|id| self.id.as_deref() == Some(id));
         if !is_named || self.algorithm.as_deref().is_some_and(|only| token.header["alg"] != only) {

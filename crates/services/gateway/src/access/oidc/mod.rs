@@ -10,18 +10,20 @@
 //! | `discovery` | a provider's endpoints and keys, and their cache |
 //! | `claims` | the checks of issuer, audience, time and nonce |
 //! | `exchange` | the token endpoint, and who is at fault when it refuses |
+//! | `review` | warnings about a provider that has just been configured |
 
 mod claims;
 mod discovery;
 mod exchange;
 mod http;
 mod jws;
+mod review;
 
 pub use claims::Identity;
 pub use exchange::CodeGrant;
 
 use super::tokens::now;
-use crate::config::Provider;
+use crate::config::{Provider, ReloadableSettings};
 use crate::protocol::problem::{Kind, Problem};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -32,8 +34,10 @@ use ring::digest::{SHA256, digest};
 use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 use url::Url;
 
+const NO_KEYS: &str = "it publishes no signing key of a supported kind";
 const NO_CODE_FLOW: &str = "it has no endpoints for the authorization code flow: set `id_token_only`";
 
 /// Logs players in at providers.
@@ -44,6 +48,11 @@ pub struct RelyingParty {
 }
 
 impl RelyingParty {
+    /// Warns of weak and unusable providers, for as long as the settings can change.
+    pub async fn review_providers(&self, settings: watch::Receiver<ReloadableSettings>) {
+        review::follow(&self.http, settings).await;
+    }
+
     /// Begins a login that returns to `redirect_uri`. The provider checks that address against its list.
     pub async fn start(&self, provider: &Provider, redirect_uri: &str) -> Result<api_json::LoginStart, Problem> {
         check_code_flow(provider, redirect_uri)?;
@@ -116,7 +125,7 @@ impl RelyingParty {
                 return Ok(expected.check(&signed));
             }
             if metadata.keys.is_empty() && max_age == MIN_AGE {
-                return Err(unusable(provider, "it publishes no signing key of a supported kind"));
+                return Err(unusable(provider, NO_KEYS));
             }
         }
         Ok(Err("no key of the provider has signed it".to_owned()))
