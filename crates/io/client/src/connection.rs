@@ -68,6 +68,7 @@ pub(crate) async fn maintain(link: usize, node: NodeEntry, dialer: Arc<Dialer>, 
     let mut pause = dialer.min_pause;
     loop {
         let mut token = dialer.token.subscribe();
+        let reported = dialer.found.borrow().get(&node.id).copied();
         let greeted = dial_with_retries(&node, &dialer).await;
         let why = match greeted {
             Ok((welcome, sender, receiver)) => {
@@ -104,6 +105,7 @@ pub(crate) async fn maintain(link: usize, node: NodeEntry, dialer: Arc<Dialer>, 
         tokio::select! {
             () = sleep(jittered(if was_silent { dialer.min_pause } else { pause })) => {}
             () = any_node_welcomes(&dialer, Duration::ZERO) => sleep(jittered(dialer.min_pause)).await,
+            () = node_moves(&node, &dialer, reported) => sleep(jittered(dialer.min_pause)).await,
         }
         pause = (pause * 2).min(dialer.max_pause);
     }
@@ -136,6 +138,11 @@ async fn any_node_welcomes(dialer: &Dialer, after: Duration) {
     sleep(after).await;
     // (The sender lives as long as this borrow, so there is no error.)
     let _ = dialer.welcomes.subscribe().changed().await;
+}
+
+/// Waits until other nodes report another address for `node` than `from`.
+async fn node_moves(node: &NodeEntry, dialer: &Dialer, from: Option<SocketAddr>) {
+    let _ = dialer.found.subscribe().wait_for(|found| found.get(&node.id) != from.as_ref()).await;
 }
 
 /// A random time from the upper half of `pause`, so that a thousand clients of a restarted node do not all return at
@@ -190,7 +197,7 @@ async fn dial(node: &NodeEntry, dialer: &Dialer) -> Result<Greeted, WhyNot> {
     if moved { elsewhere.await.map_err(|_| why) } else { Err(why) }
 }
 
-/// Dials the node at the address that other nodes have given, as soon as `is_useful` says so.
+/// Dials the node at the address that other nodes have given, as soon as `is_useful` says so. A later report replaces the attempt.
 async fn connect_at_reported(
     node: &NodeEntry,
     dialer: &Dialer,
@@ -198,8 +205,14 @@ async fn connect_at_reported(
 ) -> Result<Greeted, WhyNot> {
     let mut found = dialer.found.subscribe();
     // An error means that this client is ending.
-    let at = found.wait_for(|found| is_useful(found)).await.ok().and_then(|found| found.get(&node.id).copied());
-    connect_at(node, dialer, at.as_slice()).await
+    let mut at = found.wait_for(|found| is_useful(found)).await.ok().and_then(|found| found.get(&node.id).copied());
+    loop {
+        tokio::select! {
+            greeted = connect_at(node, dialer, at.as_slice()) => return greeted,
+            () = node_moves(node, dialer, at) => {}
+        }
+        at = found.borrow().get(&node.id).copied();
+    }
 }
 
 async fn connect_at(node: &NodeEntry, dialer: &Dialer, addrs: &[SocketAddr]) -> Result<Greeted, WhyNot> {

@@ -58,7 +58,7 @@ pub use event::{ConnId, Event, EventReceiver};
 pub use identity::{ClusterCa, ClusterCert, IdentityError, NodeIdentity};
 pub use key_file::KeyFileError;
 pub use local_port::LocalPort;
-pub use node::{PeerStatus, SendClientError, SendError, Transport, TransportError};
+pub use node::{PeerStatus, SendClientError, SendError, Sighting, Transport, TransportError};
 pub use placement::{ClusterId, ClusterIdError};
 pub use stats::Stats;
 pub use tick_timeout::tick_timeout;

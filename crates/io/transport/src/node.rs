@@ -20,6 +20,7 @@ use paxos::NodeId;
 use placement::ClusterId;
 use primitives::FeatureLevel;
 use quinn::{Endpoint, Runtime, TokioRuntime};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;
 use std::net::SocketAddr;
@@ -137,6 +138,17 @@ impl PeerStatus {
     pub fn knows_twin(&self) -> Option<&str> {
         self.trouble.as_deref().filter(|trouble| !self.connected && trouble.ends_with(ID_IN_USE_REASON))
     }
+}
+
+/// Where a peer was found, whose configured address is a name or is out of date.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sighting {
+    /// The peer.
+    pub node: NodeId,
+    /// Its address in the configuration or the roster.
+    pub configured: Address,
+    /// The remote address of its connection.
+    pub found: SocketAddr,
 }
 
 /// A node's endpoint; clones share it. Dropping the last clone closes every connection at once.
@@ -461,6 +473,18 @@ impl Transport {
     /// What is known about every peer.
     pub fn peers(&self) -> Vec<PeerStatus> {
         self.shared().peers().into_iter().map(|(node, peer)| peer.status(node)).collect()
+    }
+
+    /// The sightings of the connected peers.
+    pub fn sightings(&self) -> Vec<Sighting> {
+        self.shared().peers().into_iter().filter_map(|(node, peer)| peer.sighting(node)).collect()
+    }
+
+    /// Dials a peer also where an earlier process has found it, unless its configured address has changed since.
+    pub fn recall(&self, sighting: &Sighting) {
+        if let Some(peer) = self.shared().peer(sighting.node) {
+            peer.recall(sighting);
+        }
     }
 
     /// The counters' current values.

@@ -14,7 +14,7 @@ use crate::connection::{Link, MAX_BULK_STREAMS, Session, open};
 use crate::dial::connect;
 use crate::event::{Event, ReceiverDropped, Source};
 use crate::identity::key_id;
-use crate::node::{PeerStatus, Shared};
+use crate::node::{PeerStatus, Shared, Sighting};
 use crate::quic;
 use paxos::NodeId;
 use primitives::FeatureLevel;
@@ -103,6 +103,19 @@ impl Peer {
             addr: state.moved_to().map(Address::Number).or_else(|| state.addr.clone()),
             connected: state.link.is_some(),
             trouble: state.trouble.clone(),
+        }
+    }
+
+    pub(crate) fn sighting(&self, node: NodeId) -> Option<Sighting> {
+        let state = self.state();
+        let found = state.moved_to().filter(|_| state.link.is_some())?;
+        Some(Sighting { node, configured: state.addr.clone()?, found })
+    }
+
+    pub(crate) fn recall(&self, sighting: &Sighting) {
+        let mut state = self.state();
+        if state.addr.as_ref() == Some(&sighting.configured) {
+            state.seen_at.get_or_insert(sighting.found);
         }
     }
 

@@ -14,7 +14,9 @@
 //! | `load_monitor`, `memory_guard` | whether time or memory is short |
 //! | `keys` | the keys in use, and their rotation |
 //! | `history_relay`, `services` | queries on their way to the history service; its heartbeats, and the archiver's |
-//! | `process_registry`, `expectations_file` | the processes that report to the node, and how many it expects |
+//! | `process_registry` | the processes that report to the node, and how many it expects |
+//! | `peer_addresses` | where the peers are while DNS is stale |
+//! | `hint_file` | keeps the two above across a restart |
 //! | `legacy_clients` | a compatibility layer for clients that predate splits and merges |
 //! | `founding` | the cluster's initial parameters, checked against `node.toml` |
 //! | `founding_marker` | the file that keeps a wiped node from founding a second world |
@@ -33,12 +35,12 @@ mod clock;
 pub mod config;
 mod driver;
 mod error;
-mod expectations_file;
 mod founding;
 mod founding_marker;
 mod founding_permit;
 mod gateway_registry;
 mod gateway_setup;
+mod hint_file;
 mod history_relay;
 mod inspection;
 mod keys;
@@ -50,6 +52,7 @@ mod memory_limit;
 mod metadata_thread;
 mod open_file_limit;
 mod page_thread;
+mod peer_addresses;
 mod player_limits;
 mod process_registry;
 mod readiness;

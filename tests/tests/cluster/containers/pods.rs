@@ -27,14 +27,22 @@ pub struct Pods {
     live: &'static str,
     mode: u32,
     values: Value,
+    is_dns_frozen: bool,
 }
 
 impl Pods {
     /// Creates the files of nodes whose host names are `n1`, `n2`, ...; starts nothing.
     pub fn prepare(name: &str, nodes: u32) -> Self {
         let (engine, node_flags) = (Engine::start(name), "--await-founding --watch-config");
-        let mut pods =
-            Self { running: BTreeMap::new(), engine, node_flags, live: "", mode: 0o440, values: Value::Null };
+        let mut pods = Self {
+            running: BTreeMap::new(),
+            engine,
+            node_flags,
+            live: "",
+            mode: 0o440,
+            values: Value::Null,
+            is_dns_frozen: false,
+        };
         let sites: Vec<String> = (1..=nodes).map(|nth| format!("--node n{nth}:4400,8080")).collect();
         let _ = pods.cli().words(&format!("cluster init farm --shards 4 {}", sites.join(" "))).expect(0);
         pods.update_files();
@@ -63,6 +71,11 @@ impl Pods {
     /// For the files that are written from now on.
     pub fn set_mode(&mut self, mode: u32) {
         self.mode = mode;
+    }
+
+    /// From now on, names keep their addresses when pods move.
+    pub fn freeze_dns(&mut self) {
+        self.is_dns_frozen = true;
     }
 
     /// Swaps `live.toml` in all pods.
@@ -126,7 +139,10 @@ impl Pods {
         };
         let process = container.start(&line.split_whitespace().chain(more.split_whitespace()).collect::<Vec<_>>());
         self.running.insert(name.to_owned(), Pod { process, container });
-        self.engine.publish(&self.running.iter().map(|(name, pod)| (name.clone(), pod.container.address())).collect());
+        if !self.is_dns_frozen {
+            self.engine
+                .publish(&self.running.iter().map(|(name, pod)| (name.clone(), pod.container.address())).collect());
+        }
     }
 
     /// Starts a pod at a new address; returns at once.

@@ -2,6 +2,7 @@
 
 use super::pods::{Pods, USER};
 use super::*;
+use std::net::SocketAddrV4;
 
 const THREE: [&str; 3] = ["n1", "n2", "n3"];
 
@@ -51,6 +52,30 @@ fn all_pods_restart_at_new_addresses_and_a_gateway_finds_them() {
     pods.await_ready(&["n1", "n2", "n3", "gateway"]);
     assert_eq!(owner(&pods.http("gateway"), 0), "scrat");
     claim(&pods.http("gateway"), "sid", 1);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_rolling_restart_at_new_addresses_needs_no_fresh_dns() {
+    let mut pods = Pods::founded("stale-dns", &THREE);
+    pods.start("gateway");
+    pods.await_ready(&["gateway"]);
+    pods.freeze_dns();
+
+    for (nth, name) in (1..).zip(["n3", "n2", "n1"]) {
+        let others = THREE.into_iter().filter(|other| *other != name);
+        let files: Vec<PathBuf> = others.map(|other| pods.engine().volume(other, USER).join("ADDRESSES")).collect();
+        pods.process(name).signal(Signal::TERM);
+        pods.process(name).wait_ended(LONG);
+        pods.start(name);
+        pods.await_ready(&THREE);
+
+        let address = must(pods.http(name).parse::<SocketAddrV4>());
+        let stored = wire::codec::encode(&SocketAddrV4::new(*address.ip(), 4_400));
+        let has_address = |file| fs::read(file).unwrap_or_default().windows(stored.len()).any(|part| *part == *stored);
+        until("the others have stored the address", LONG, || check(files.iter().all(has_address), address));
+        claim(&pods.http("gateway"), &format!("sid{nth}"), nth);
+    }
 }
 
 #[test]

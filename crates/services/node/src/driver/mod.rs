@@ -17,9 +17,9 @@ use crate::client_sessions::{ClientSessions, Received, Session};
 use crate::clock::{self, micros};
 use crate::config::SharedSettings;
 use crate::error::NodeError;
-use crate::expectations_file::ExpectationsFile;
 use crate::gateway_registry::GatewayRegistry;
 use crate::gateway_setup::{GATEWAY_GRACE, PendingGateway};
+use crate::hint_file::HintFile;
 use crate::history_relay::HistoryRelay;
 use crate::keys::KeyKeeper;
 use crate::legacy_clients::LegacyClients;
@@ -27,6 +27,7 @@ use crate::load_monitor::LoadMonitor;
 use crate::log_thread::{LogDone, LogThread};
 use crate::memory_guard::MemoryGuard;
 use crate::page_thread::{PageDone, PageThread};
+use crate::peer_addresses::PeerAddresses;
 use crate::process_registry::ProcessRegistry;
 use crate::readiness::{DataInfo, NodeReadiness};
 use crate::services::Services;
@@ -98,7 +99,9 @@ pub struct Node {
     history: HistoryRelay,
     services: Services,
     processes: ProcessRegistry,
-    expectations_file: ExpectationsFile,
+    /// With it, a node that restarts still misses a process that is down.
+    expectations_file: HintFile<wire::processes::Expectations>,
+    peer_addresses: PeerAddresses,
     shared_settings: SharedSettings,
     gateways: GatewayRegistry,
     /// The log time that the clients were last told.
@@ -264,6 +267,7 @@ impl Node {
             self.check_shortages(now.mono);
             self.announce_time(now);
             self.push_locations();
+            self.push_new_addresses(now.wall);
             self.transport.note_cluster_level(self.host.cluster_level());
             self.check_refusals()?;
         }

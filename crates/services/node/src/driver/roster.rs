@@ -7,7 +7,7 @@ use auth::Subject;
 use paxos::NodeId;
 use shard::ConnId;
 use wire::{Answer, AnswerBody, Roster, ShardLocation};
-use world::FeatureLevel;
+use world::{FeatureLevel, Millis};
 
 /// A client can ask any of these nodes for the others.
 const MAX_ADVERTISED_NODES: usize = 64;
@@ -92,6 +92,34 @@ impl Node {
             self.answer_all(*conn, &answers);
         }
         self.pushed_locations = cursors;
+    }
+
+    /// Tells the clients of peers that have connected from new addresses. DNS may have the old ones for minutes.
+    pub(super) fn push_new_addresses(&mut self, now: Millis) {
+        let mut moved = self.transport.sightings();
+        moved.retain(|sighting| self.host.accepts(sighting.node) && self.peer_addresses.record(sighting, now));
+        if moved.is_empty() {
+            return;
+        }
+
+        let nodes = moved.iter().map(|sighting| (sighting.node, sighting.found.to_string())).collect();
+        let located = ShardLocation {
+            row: None,
+            nodes,
+            removed: Vec::new(),
+            standbys: Vec::new(),
+            rules: None,
+            ended: Vec::new(),
+        };
+        let answer = [Answer::new(0, AnswerBody::Located(Box::new(located)))];
+
+        // A client connects to every node that it hears of, which the players of a large cluster must not.
+        let tells_players = self.transport.peers().len() <= MAX_ADVERTISED_NODES;
+        for conn in self.clients.at_level(FeatureLevel::SECOND) {
+            if (tells_players || self.clients.is_trusted(conn)) && !self.pending_welcomes.contains(&conn) {
+                self.answer_all(conn, &answer);
+            }
+        }
     }
 
     /// Sends the roster to the clients. A client may not need the new nodes yet, but all nodes that it knows may leave.

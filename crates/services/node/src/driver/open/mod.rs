@@ -9,16 +9,17 @@ use super::metadata::MetadataWriter;
 use crate::client_sessions::ClientSessions;
 use crate::config::{NodeConfig, SharedSettings};
 use crate::error::NodeError;
-use crate::expectations_file::ExpectationsFile;
 use crate::founding_permit::FoundingPermit;
 use crate::gateway_registry::GatewayRegistry;
 use crate::gateway_setup::{Configured, PendingGateway};
+use crate::hint_file::HintFile;
 use crate::history_relay::HistoryRelay;
 use crate::keys::{KeyKeeper, KeySource, KeyUsers};
 use crate::load_monitor::LoadMonitor;
 use crate::log_thread::{LogConfig, LogLimits, LogThread};
 use crate::memory_guard::MemoryGuard;
 use crate::page_thread::PageThread;
+use crate::peer_addresses::PeerAddresses;
 use crate::process_registry::ProcessRegistry;
 use crate::readiness::NodeReadiness;
 use crate::services::Services;
@@ -119,8 +120,13 @@ impl Node {
             },
         };
 
+        let peer_addresses = PeerAddresses::open(data.path());
+        for sighting in peer_addresses.recent(clock::now().wall) {
+            transport.recall(&sighting);
+        }
+
         let boot = data.boots();
-        let expectations_file = ExpectationsFile::open(data.path());
+        let expectations_file = HintFile::open(data.path(), "PROCESSES");
         let shared_settings = SharedSettings::of_node(&config, live.clone());
         let metadata =
             MetadataWriter::new(data, permission.marker, access_file).map_err(system("start the metadata thread"))?;
@@ -153,6 +159,7 @@ impl Node {
             services,
             processes: ProcessRegistry::new(expectations_file.latest()),
             expectations_file,
+            peer_addresses,
             shared_settings,
             gateways: GatewayRegistry::default(),
             announced_time: clock::now(),
