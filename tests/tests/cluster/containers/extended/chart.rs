@@ -67,6 +67,7 @@ fn grow(site: &mut Site) {
 
     site.values["live"]["accounts"] = json!({});
     site.upgrade("farm");
+    site.await_rollout();
 }
 
 /// The new keys reach nodes and gateways in a rolling update.

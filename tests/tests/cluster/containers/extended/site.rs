@@ -94,7 +94,7 @@ impl Site {
                     check(is_full && status["observedGeneration"] == set["metadata"]["generation"], status)?;
                 }
             }
-            Ok(())
+            check(site.pods("node").all(Pod::is_ready), "a node has just failed its probe")
         });
         for pod in self.pods("node").chain(self.pods("gateway")) {
             assert_eq!(pod.crashes(), [""; 0]);

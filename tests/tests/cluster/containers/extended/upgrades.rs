@@ -1,5 +1,6 @@
 //! Upgrades of a release: from the released chart, while a node is down, and to larger volumes.
 
+use super::kubelet::Pod;
 use super::site::Site;
 use super::*;
 use cluster_tests::program::run_to_end;
@@ -31,7 +32,8 @@ fn await_ready_nodes(site: &mut Site, count: usize) {
         let set = site.plane.get(STATEFUL_SET);
         let status = &set["status"];
         check(status["observedGeneration"] == set["metadata"]["generation"], status)?;
-        check(status["readyReplicas"] == count && site.pods("node").count() == count, status)
+        check(status["readyReplicas"] == count && site.pods("node").count() == count, status)?;
+        check(site.pods("node").all(Pod::is_ready), "a node has just failed its probe")
     });
 }
 
