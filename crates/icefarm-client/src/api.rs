@@ -33,7 +33,11 @@ pub use world::{
 
 /// A studio's own data: see [`Client::document`], [`Player::edit`] and [`Service::change`]. Calls and guarded verbs need a gateway.
 pub mod documents {
-    pub use client::{ChangeReply, DocumentRead};
+    pub use client::{ChangeReply, DocumentRead, FollowedDocument};
     pub use world::document::Reader;
-    pub use world::{Change, Changed, CollectionName, Document, Edit, FieldPart, Holder, Json};
+    pub use world::released::Holder;
+    pub use world::shared::DocumentPage;
+    pub use world::{
+        Boost, Change, Changed, CollectionName, Document, DocumentKey, Edit, FieldPart, Json, KeyHash, OtherPart,
+    };
 }

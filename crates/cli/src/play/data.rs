@@ -1,12 +1,15 @@
-//! `icefarm data`: reads, writes and removes documents. A player acts as the owner, and anybody else as a service.
+//! `icefarm data`: reads, writes, removes, lists and follows documents, and sends changes.
+//!
+//! A player acts as the owner, and anybody else as a service.
 
 use super::show::describe_receipt;
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
-use api_json::{DocumentAnswer, Refusal, escapes};
+use api_json::{ChangeAnswer, DocumentAnswer, Refusal, SharedDocument, escapes};
 use clap::{Args, Subcommand};
 use world::document::Reader;
-use world::{Change, CollectionName, Edit, Holder, Json};
+use world::rules::logic::HolderKind;
+use world::{Change, CollectionName, Document, DocumentKey, Edit, Holder, Json, PlayerName};
 
 #[derive(Clone, Debug, PartialEq, Subcommand)]
 pub enum DataVerb {
@@ -14,13 +17,16 @@ pub enum DataVerb {
     #[command(after_help = "Example:\n  icefarm data read scrat inventory")]
     Read(Target),
     /// Write a document
-    #[command(after_help = "Example:\n  icefarm data write 30980,8190 sign '{\"text\":\"Welcome\"}' --as scrat")]
+    #[command(after_help = "Example:\n  icefarm data write 30980,8190 sign '\"Welcome\"' --as scrat")]
     Write {
         #[command(flatten)]
         target: Target,
         /// The value, as JSON
         #[arg(value_parser = parse_value, allow_negative_numbers = true)]
         value: Json,
+        /// Under a key: the players who may read it from now on, if any
+        #[arg(long, value_name = "NAME", num_args = 0..)]
+        readers: Option<Vec<PlayerName>>,
         #[command(flatten)]
         condition: Condition,
     },
@@ -32,13 +38,41 @@ pub enum DataVerb {
         #[command(flatten)]
         condition: Condition,
     },
+    /// List the documents of a collection on keys; with --json, a line for each
+    #[command(after_help = "Example:\n  icefarm data list chest")]
+    List {
+        /// A collection on keys
+        collection: CollectionName,
+    },
+    /// Show a document under a key, and each change, until interrupted
+    #[command(after_help = "Example:\n  icefarm data follow elks chest")]
+    Follow {
+        /// The key
+        key: DocumentKey,
+        /// A collection on keys
+        collection: CollectionName,
+    },
+    /// Change a player and a field, a key or another player atomically, as a service
+    #[command(
+        after_help = "Example:\n  icefarm data change scrat '{\"charge\":5,\"shared\":{\"key\":\"elks\",\"documents\":{\"chest\":{\"value\":5}}}}' --key dues/7"
+    )]
+    Change {
+        /// The player
+        #[arg(value_parser = parse_player, id = "name", value_name = "PLAYER")]
+        player: PlayerName,
+        /// The change, as JSON
+        #[arg(value_parser = parse_change)]
+        change: Change,
+        /// The change takes effect once for this key
+        #[arg(long)]
+        key: Option<String>,
+    },
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Args)]
+#[derive(Clone, Debug, PartialEq, Args)]
 pub struct Target {
-    /// A player's name, or a field as X,Y
-    #[arg(value_parser = parse_holder)]
-    holder: Holder,
+    /// A player's name, a field as X,Y, or a key
+    holder: String,
     /// A collection of the world file
     collection: CollectionName,
 }
@@ -50,11 +84,29 @@ pub struct Condition {
     if_version: Option<u64>,
 }
 
-fn parse_holder(text: &str) -> Result<Holder, Box<dyn std::error::Error + Send + Sync>> {
-    if let Some(name) = names::from_hex_form(text) {
-        return Ok(Holder::Player(name.parse()?));
+impl Target {
+    /// The collection says whether the holder is a key.
+    async fn holder(&self, session: &Session<'_>) -> Result<Holder, Failure> {
+        let invalid = |error: &dyn std::error::Error| Failure::new(Exit::Usage, error.to_string());
+        if session.client.rules().mechanics.logic.collection_on(HolderKind::Key, self.collection).is_ok() {
+            return self.holder.parse().map(Holder::Key).map_err(|error| invalid(&error));
+        }
+        if self.holder.contains(',') {
+            return self.holder.parse().map(Holder::Field).map_err(|error| invalid(&error));
+        }
+        Ok(session.resolve(parse_player(&self.holder).map_err(|error| invalid(&*error))?).await.into())
     }
-    Ok(if text.contains(',') { Holder::Field(text.parse()?) } else { Holder::Player(names::parse(text)?) })
+}
+
+fn parse_player(text: &str) -> Result<PlayerName, Box<dyn std::error::Error + Send + Sync>> {
+    Ok(match names::from_hex_form(text) {
+        Some(name) => name.parse()?,
+        None => names::parse(text)?,
+    })
+}
+
+fn parse_change(text: &str) -> Result<Change, Box<dyn std::error::Error + Send + Sync>> {
+    Ok(api_json::lenient::parse::<api_json::Change>(text.as_bytes())?.try_into()?)
 }
 
 fn parse_value(text: &str) -> Result<Json, String> {
@@ -62,18 +114,25 @@ fn parse_value(text: &str) -> Result<Json, String> {
 }
 
 pub async fn run(session: &Session<'_>, verb: &DataVerb) -> Result<(), Failure> {
-    let (DataVerb::Read(target) | DataVerb::Write { target, .. } | DataVerb::Remove { target, .. }) = verb;
-    let Target { mut holder, collection } = *target;
-    if let Holder::Player(typed) = &mut holder {
-        *typed = session.resolve(*typed).await;
+    match verb {
+        DataVerb::Read(target) => read(session, target.holder(session).await?, target.collection).await,
+        DataVerb::Write { target, value, readers, condition } => {
+            let mut edit = Edit::write(target.collection, value.clone()).expecting(condition.if_version);
+            edit.readers.clone_from(readers);
+            write(session, target.holder(session).await?, edit).await
+        }
+        DataVerb::Remove { target, condition } => {
+            write(
+                session,
+                target.holder(session).await?,
+                Edit::remove(target.collection).expecting(condition.if_version),
+            )
+            .await
+        }
+        DataVerb::List { collection } => list(session, *collection).await,
+        DataVerb::Follow { key, collection } => follow(session, *key, *collection).await,
+        DataVerb::Change { player, change, key } => send(session, *player, change.clone(), key.as_deref()).await,
     }
-
-    let (edit, Condition { if_version }) = match verb {
-        DataVerb::Read(_) => return read(session, holder, collection).await,
-        DataVerb::Write { value, condition, .. } => (Edit::write(collection, value.clone()), *condition),
-        DataVerb::Remove { condition, .. } => (Edit::remove(collection), *condition),
-    };
-    write(session, holder, edit.expecting(if_version)).await
 }
 
 async fn read(session: &Session<'_>, holder: Holder, collection: CollectionName) -> Result<(), Failure> {
@@ -100,15 +159,15 @@ async fn write(session: &Session<'_>, holder: Holder, edit: Edit) -> Result<(), 
     let action = format!("{verb} {collection}");
     let explain = |error| session.explain(&action, &error);
 
-    let mut change = Change::of(holder, edit);
+    let mut change = Change::on(holder, edit);
     escapes::fit_documents(&mut change, &session.client.rules());
 
     let player = holder.player();
     let reply = match session.player {
-        Some(own) if player.is_some_and(|player| player != own) => {
+        Some(own) if holder.key().is_some() || player.is_some_and(|player| player != own) => {
             return Err(Failure::new(
                 Exit::NotAllowed,
-                format!("{action}: {own} cannot change another player's documents"),
+                format!("{action}: {own} cannot change another player's documents, or those under a key"),
             ));
         }
         Some(own) => session.client.player(own.as_str()).map_err(explain)?.edit(change).await,
@@ -120,4 +179,60 @@ async fn write(session: &Session<'_>, holder: Holder, edit: Edit) -> Result<(), 
         return stdout::json(&value.and_then(|value| DocumentAnswer::written(value, &reply)));
     }
     stdout::text(&format!("{done} {collection}: it is at version {}\n", reply.changed.version(collection).unwrap_or(0)))
+}
+
+async fn list(session: &Session<'_>, collection: CollectionName) -> Result<(), Failure> {
+    let mut after = None;
+    loop {
+        let page = session.client.list_documents(collection, after, client::MAX_LISTED_DOCUMENTS).await;
+        let page = page.map_err(|error| session.explain(&format!("list {collection}"), &error))?;
+        for (key, document) in page.documents.iter().filter_map(|document| Some((document.key()?, document))) {
+            if !show_shared(session, key, collection, Some(document))? {
+                return Ok(());
+            }
+        }
+
+        after = page.next;
+        if after.is_none() {
+            return Ok(());
+        }
+    }
+}
+
+async fn follow(session: &Session<'_>, key: DocumentKey, collection: CollectionName) -> Result<(), Failure> {
+    let explain = |error| session.explain(&format!("follow {collection}"), &error);
+    let reader = session.player.map_or(Reader::Service, Reader::Player);
+    let mut followed = session.client.follow_document(key, collection, reader).map_err(explain)?;
+    while show_shared(session, key, collection, followed.next().await.map_err(explain)?.document.as_ref())? {}
+    Ok(())
+}
+
+/// Returns whether the output is still read.
+fn show_shared(
+    session: &Session<'_>,
+    key: DocumentKey,
+    collection: CollectionName,
+    document: Option<&Document>,
+) -> Result<bool, Failure> {
+    if session.globals.json {
+        return stdout::try_json(&SharedDocument::new(collection, key, document));
+    }
+    let value = document.and_then(|document| document.value.as_ref()).map_or("null", Json::as_str);
+    stdout::try_text(&format!("{}\t{}\n", text::printable(key.as_str()), text::printable(value)))
+}
+
+async fn send(session: &Session<'_>, player: PlayerName, mut change: Change, key: Option<&str>) -> Result<(), Failure> {
+    escapes::fit_documents(&mut change, &session.client.rules());
+    let effects = text::printable(&change.describe());
+    let reply = session.service().reporting_first_outcomes().change(session.resolve(player).await, change, key).await;
+    let reply = reply.map_err(|error| match error {
+        client::Error::KeyUsed { .. } => Failure::new(Exit::Rejected, format!("change: {error}"))
+            .with_refusal(Refusal::of_action(actions::ActionRejection::KeyReused, None)),
+        _ => session.explain("change", &error),
+    })?;
+
+    if session.globals.json {
+        return stdout::json(&ChangeAnswer::changed(&reply));
+    }
+    stdout::text(&format!("{}: {effects}\n", if reply.repeated { "done earlier, with this key" } else { "done" }))
 }

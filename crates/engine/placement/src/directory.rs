@@ -398,6 +398,11 @@ impl<R: Edition> Directory<R> {
         self.nodes.values_mut().for_each(|listed| listed.location = mem::take(&mut listed.location).for_level(level));
     }
 
+    /// The same for its rules.
+    pub fn restrict_rules(&mut self, restrict: impl FnOnce(R) -> R) {
+        self.rules = self.rules.take().map(|rules| Box::new(restrict(*rules)));
+    }
+
     /// The nodes of the cluster.
     pub fn nodes(&self) -> &BTreeMap<NodeId, NodeRecord> {
         &self.nodes

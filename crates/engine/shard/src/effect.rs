@@ -2,6 +2,7 @@
 
 use crate::clock::Mono;
 use crate::game::LazyPage;
+use crate::game::SharedId;
 use paxos::{Message, NodeId, Record, Slot, Token};
 use placement::{JobId, ShardId};
 use primitives::{Cheer, FieldId, PlayerName};
@@ -98,6 +99,8 @@ pub enum Effect {
     Annotated(FieldId),
     /// The state of these players may have changed.
     PlayersChanged(Vec<PlayerName>),
+    /// This shared document has changed.
+    SharedChanged(SharedId),
     /// Read a page, for [`crate::Replica::handle_page`].
     LoadPage(LazyPage),
 }

@@ -21,8 +21,9 @@ const VERSIONED: [&str; 1] = ["Head"];
 
 /// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
 /// defaults, so that the first release can still read such values.
-const EXTENDED: [(&str, usize); 41] = [
+const EXTENDED: &[(&str, usize)] = &[
     ("AccountStanding", 3),
+    ("Acted", 2),
     ("Answer", 2),
     ("Answers", 3),
     ("Building", 4),
@@ -31,8 +32,14 @@ const EXTENDED: [(&str, usize); 41] = [
     ("ClusterRecord", 5),
     ("Command::Build", 2),
     ("Command::Buy", 2),
+    ("Document", 4),
+    ("DocumentChange", 4),
+    ("Edit", 3),
     ("ErrandHistory", 3),
+    ("FieldPart", 4),
+    ("GameLogic", 3),
     ("GatewayUpdate", 4),
+    ("Guard", 2),
     ("Health", 5),
     ("IndexEntry", 3),
     ("LandHead", 4),
@@ -47,6 +54,7 @@ const EXTENDED: [(&str, usize); 41] = [
     ("PlotPage", 6),
     ("PolicyEntry", 6),
     ("PolicyReport", 7),
+    ("PreparedChange", 5),
     ("Profile", 3),
     ("Progress", 6),
     ("ProgressTally", 4),

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use world::access::AccessRecord;
 use world::document::{Reader, Selection};
+use world::shared::{DocumentPage, SharedId, SharedState};
 use world::{Account, Bucket, Document, PlayerName, PlayerState, PlayerView, Progress, Rejection, Standing, WorldSeed};
 
 /// An action on its way to a shard's leader.
@@ -45,20 +46,20 @@ pub enum RecordQuery {
     Player(PlayerName),
     /// Documents, as far as this reader may read them.
     Documents(Selection, Reader),
+    /// A shared document with its readers, for a subscriber.
+    Shared(SharedId),
+    /// At most this many shared documents of one collection and one shard, from this id on.
+    List(SharedId, u32),
 }
 
 impl RecordQuery {
-    /// The documents that it asks for, if any.
-    pub fn selection(&self) -> Option<Selection> {
-        if let Self::Documents(selection, _) = *self { Some(selection) } else { None }
-    }
-
     /// The bucket whose shard answers.
     pub fn bucket(&self, seed: WorldSeed) -> Bucket {
         match self {
             Self::Standing(_) => ACCESS_BUCKET,
             Self::Profile(player) | Self::Progress(player) | Self::Player(player) => Bucket::of_player(seed, player),
             Self::Documents(selection, _) => selection.bucket(seed),
+            Self::Shared(id) | Self::List(id, _) => id.hash.bucket(),
             Self::Binding(id) => id.bucket(),
             Self::Journal(bucket, _) => *bucket,
         }
@@ -84,6 +85,10 @@ pub enum RecordReply {
     Documents(Vec<Document>),
     /// The document's collection is unknown, or hidden from the reader.
     Rejected(Rejection),
+    /// The reply to [`RecordQuery::Shared`].
+    Shared(SharedState),
+    /// The reply to [`RecordQuery::List`].
+    List(DocumentPage),
 }
 
 /// A request for a player's token. Any node answers it.

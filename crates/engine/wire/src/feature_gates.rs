@@ -9,11 +9,14 @@ use crate::client::{AnswerBody, Change, Query, Refusal, Reply, RequestBody};
 use crate::directory::{DirectoryAnswer, DirectoryAsk};
 use crate::history::{HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, Period};
 use crate::peer::{PeerMessage, Probe, ProbeReply, ShardChange};
+use crate::stream::Topic;
 use crate::vitals::VitalsAsk;
 use actions::ActionOutcome;
 use actions::journal::JournalEntry;
 use paxos::{Message, Value};
 use placement::directory::Move;
+use world::Holder;
+use world::document::Selection;
 use world::{EventKind, FeatureLevel};
 
 impl PeerMessage {
@@ -109,6 +112,9 @@ impl RequestBody {
             Self::Directory(ask) => ask.since(),
             Self::Backup(ask) => ask.since(),
             Self::Vitals(ask) => ask.since(),
+            Self::Stream(ask) if ask.topics.iter().any(|(topic, _)| matches!(topic, Topic::Shared(_))) => {
+                FeatureLevel::FIFTH
+            }
             Self::Gateways(_) | Self::Stream(_) | Self::Homes => FeatureLevel::FOURTH,
             Self::Token(ask) => ask.since(),
             Self::Recovery(_) | Self::Audit | Self::Keys => FeatureLevel::THIRD,
@@ -142,10 +148,8 @@ impl Query {
             | Self::Estate(_)
             | Self::Census(_)
             | Self::Changes { .. } => FeatureLevel::FIRST,
-            Self::Record(query) if matches!(**query, RecordQuery::Player(_) | RecordQuery::Documents(..)) => {
-                FeatureLevel::FOURTH
-            }
-            Self::Account(_) | Self::Cheers(_) | Self::Record(_) => FeatureLevel::THIRD,
+            Self::Record(query) => query.since(),
+            Self::Account(_) | Self::Cheers(_) => FeatureLevel::THIRD,
             Self::Trades(_) | Self::Dues(_) | Self::Purse(..) => FeatureLevel::SECOND,
         }
     }
@@ -191,6 +195,7 @@ impl AnswerBody {
             }
             Self::Node(report) if !report.machine.is_empty() => FeatureLevel::FIFTH,
             Self::Node(report) if !report.zone.is_empty() => FeatureLevel::FOURTH,
+            Self::Acted(acted, _) if acted.first.is_some() => FeatureLevel::FIFTH,
             Self::Acted(acted, _) => acted.outcome.as_ref().map_or(FeatureLevel::THIRD, ActionOutcome::since),
             Self::ReadLevels(..) | Self::Cheered(_) | Self::Audit(_) | Self::Token(_) | Self::Keys(_) => {
                 FeatureLevel::THIRD
@@ -201,9 +206,24 @@ impl AnswerBody {
     }
 }
 
+impl RecordQuery {
+    fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Documents(Selection::One(Holder::Key(_), _), _) | Self::Shared(_) | Self::List(..) => {
+                FeatureLevel::FIFTH
+            }
+            Self::Player(_) | Self::Documents(..) => FeatureLevel::FOURTH,
+            Self::Standing(_) | Self::Profile(_) | Self::Binding(_) | Self::Journal(..) | Self::Progress(_) => {
+                FeatureLevel::THIRD
+            }
+        }
+    }
+}
+
 impl RecordReply {
     fn since(&self) -> FeatureLevel {
         match self {
+            Self::Shared(_) | Self::List(_) => FeatureLevel::FIFTH,
             Self::Player(_) | Self::Documents(_) | Self::Rejected(_) => FeatureLevel::FOURTH,
             Self::Standing(standing) if !standing.terms.is_empty() => FeatureLevel::FOURTH,
             Self::Journal(entries, _) => entries.iter().map(JournalEntry::since).fold(FeatureLevel::THIRD, Ord::max),
@@ -248,7 +268,7 @@ impl HistoryCall {
 impl HistoryReply {
     fn since(&self) -> FeatureLevel {
         match self {
-            Self::Events(page) => of_events(page.events.iter().map(|it| it.event.kind)),
+            Self::Events(page) => page.events.iter().map(|it| it.event.since()).fold(FeatureLevel::THIRD, Ord::max),
             Self::News(_) | Self::Failed(HistoryFailure::Database) => FeatureLevel::FOURTH,
             Self::Ranking(_) | Self::Failed(_) => FeatureLevel::THIRD,
         }
@@ -337,6 +357,7 @@ impl DirectoryAnswer {
                 .nodes()
                 .values()
                 .map(|listed| listed.location.since())
+                .chain(snapshot.directory.rules().map(world::RuleBook::since))
                 .fold(FeatureLevel::FOURTH, Ord::max),
         }
     }

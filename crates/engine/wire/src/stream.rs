@@ -8,7 +8,7 @@ use crate::{CheerCounts, Receipt, Reply};
 use paxos::Slot;
 use placement::ShardId;
 use serde::{Deserialize, Serialize};
-use world::{Block, Bucket, Census, ChunkId, Document, PlayerName, WorldSeed};
+use world::{Block, Bucket, Census, ChunkId, Document, PlayerName, SharedId, WorldSeed};
 
 /// A node stops pushing while this much [weight](Push::weight) is unacknowledged.
 pub const WINDOW: u64 = 32_768;
@@ -27,6 +27,8 @@ pub enum Topic {
     Player(PlayerName),
     /// The counts of a zoomed-out block, summed over the stream's [share](StreamAsk::share).
     Tiles(Block),
+    /// A shared document.
+    Shared(SharedId),
 }
 
 impl Topic {
@@ -35,6 +37,7 @@ impl Topic {
         match self {
             Self::Chunk(chunk) => Some(Bucket::of_chunk(seed, *chunk)),
             Self::Player(player) => Some(Bucket::of_player(seed, player)),
+            Self::Shared(id) => Some(id.hash.bucket()),
             Self::Tiles(_) => None,
         }
     }
@@ -103,9 +106,9 @@ impl Push {
 /// What has changed in one topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Update {
-    /// A chunk or a player.
+    /// A chunk, a player or a shared document.
     State {
-        /// The fields that have changed, as [`Reply::Changes`], or the player's record.
+        /// The fields that have changed, as [`Reply::Changes`], or a record.
         reply: Reply,
         /// At first all of a chunk's cheers, and then those that have changed.
         cheers: CheerCounts,

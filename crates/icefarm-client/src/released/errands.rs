@@ -64,7 +64,7 @@ impl Downgrade<Current> for Chore {
             Current::HoldAppraised(chunk, fields, trade, versions) => {
                 Self::HoldAppraised(chunk, fields, trade, versions)
             }
-            Current::Refuse(..) | Current::Change(..) => return None,
+            Current::Refuse(..) | Current::Change(..) | Current::ChangeOther(..) => return None,
         })
     }
 }

@@ -75,7 +75,7 @@ impl Player {
     /// # use world::{Change, Edit, FieldId, Json};
     /// # async fn write(player: client::Player, field: FieldId) -> Result<(), Box<dyn std::error::Error>> {
     /// let sign = Edit::write("sign".parse()?, Json::parse(r#""Keep out""#)?);
-    /// player.edit(Change::of(field.into(), sign)).await?;
+    /// player.edit(Change::on(field, sign)).await?;
     /// # Ok(())
     /// # }
     /// ```
@@ -90,8 +90,8 @@ impl Player {
 }
 
 impl Service {
-    /// Changes a player and at most one field atomically, or with `None` a field alone. It takes effect once for its key and its player
-    /// or field; without a key, every call of this method is a new change.
+    /// Changes a player and at most one other holder atomically, or with `None` a field or a key alone. It takes effect once for `key`
+    /// and its first holder; without a key, every call of this method is a new change.
     ///
     /// The rules' objection is an [`Error::Rejected`]; after a [transient](world::Rejection::is_transient) one, use the key again.
     pub async fn change(

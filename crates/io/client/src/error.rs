@@ -23,6 +23,13 @@ pub enum Error {
     /// decided, if one did.
     #[error("{0}")]
     ActionRejected(ActionRejection, Option<Receipt>),
+    /// The key was used before with other arguments, and nothing changed now. Only a service that has
+    /// [asked for it](crate::Service::reporting_first_outcomes) gets this in place of [`ActionRejection::KeyReused`].
+    #[error("this key was used before with other arguments, and that request {}", match rejection { Some(why) => format!("was rejected: {why}"), None => "took effect".to_owned() })]
+    KeyUsed {
+        /// Why the first request was rejected; `None` if it took effect.
+        rejection: Option<ActionRejection>,
+    },
     /// No player has this external id yet.
     #[error("this identity belongs to no player yet: give a name for a new player, or a farm to link")]
     NotLinked,

@@ -26,6 +26,7 @@ mod profile_file;
 mod redaction;
 mod service;
 mod session_check;
+mod shared_documents;
 mod sites;
 mod status;
 mod subscriptions;
@@ -49,6 +50,7 @@ pub use profile::{NodeEntry, Profile, ProfileError};
 #[doc(hidden)]
 pub use redaction::{Deletions, Redaction};
 pub use service::{AccountInfo, AuditEntry, AuditQuery, Export, Keyed, Login, Omission, PlayerHistory, Score, Service};
+pub use shared_documents::{FollowedDocument, MAX_LISTED_DOCUMENTS};
 #[doc(hidden)]
 pub use sites::LocalBuckets;
 pub use sites::{ChunkHome, Site, SiteQuery};

@@ -3,11 +3,13 @@
 use client_proto::{ClientProto, Notice, Now};
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
+use std::hash::Hash;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, mpsc, watch};
 use wire::Receipt;
 use wire::stream::{Position, Topic};
+use world::shared::{SharedId, SharedState};
 use world::{PlayerName, PlayerState};
 
 /// Beyond this, notices wait in the protocol, and the nodes hold back further updates.
@@ -15,6 +17,47 @@ const MAX_QUEUED_NOTICES: usize = 256;
 
 /// A player's latest state. A slow follower skips the earlier ones.
 pub(crate) type Latest = Option<(Box<PlayerState>, Receipt)>;
+
+/// The same for a shared document.
+pub(crate) type LatestShared = Option<(SharedState, Receipt)>;
+
+/// A record that several callers follow through one subscription.
+pub(crate) trait Followed: Copy + Eq + Hash {
+    type Latest: Default;
+
+    fn topic(self) -> Topic;
+    fn senders(records: &mut Records) -> &mut HashMap<Self, watch::Sender<Self::Latest>>;
+}
+
+impl Followed for PlayerName {
+    type Latest = Latest;
+
+    fn topic(self) -> Topic {
+        Topic::Player(self)
+    }
+
+    fn senders(records: &mut Records) -> &mut HashMap<Self, watch::Sender<Latest>> {
+        &mut records.players
+    }
+}
+
+impl Followed for SharedId {
+    type Latest = LatestShared;
+
+    fn topic(self) -> Topic {
+        Topic::Shared(self)
+    }
+
+    fn senders(records: &mut Records) -> &mut HashMap<Self, watch::Sender<LatestShared>> {
+        &mut records.shared
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Records {
+    players: HashMap<PlayerName, watch::Sender<Latest>>,
+    shared: HashMap<SharedId, watch::Sender<LatestShared>>,
+}
 
 #[derive(Clone, Copy, Debug)]
 enum Change {
@@ -26,7 +69,7 @@ enum Change {
 struct State {
     /// The last change of each topic that the driver has yet to make.
     changes: BTreeMap<Topic, Change>,
-    players: HashMap<PlayerName, watch::Sender<Latest>>,
+    records: Records,
     land: Option<mpsc::Sender<Notice>>,
 }
 
@@ -43,13 +86,13 @@ impl Subscribers {
         Self { epoch, state: Mutex::default(), wake_driver: Notify::new() }
     }
 
-    /// Subscribes to a player from position `seen`, unless another follower has.
-    pub fn follow(&self, player: PlayerName, seen: Position) -> watch::Receiver<Latest> {
-        let State { players, changes, .. } = &mut *self.lock();
-        let sender = players.entry(player).or_insert_with(|| {
-            changes.insert(Topic::Player(player), Change::Subscribe(Some(seen)));
+    /// Subscribes to a record from position `seen`, unless another follower has.
+    pub fn follow<R: Followed>(&self, record: R, seen: Position) -> watch::Receiver<R::Latest> {
+        let State { records, changes, .. } = &mut *self.lock();
+        let sender = R::senders(records).entry(record).or_insert_with(|| {
+            changes.insert(record.topic(), Change::Subscribe(Some(seen)));
             self.wake_driver.notify_one();
-            watch::Sender::new(None)
+            watch::Sender::default()
         });
 
         // The latest state may be newer than `seen`.
@@ -58,23 +101,25 @@ impl Subscribers {
         receiver
     }
 
-    /// Ends the subscription to a player, if `receiver` is its last.
-    pub fn unfollow(&self, player: PlayerName, receiver: watch::Receiver<Latest>) {
+    /// Ends the subscription to a record, if `receiver` is its last.
+    pub fn unfollow<R: Followed>(&self, record: R, receiver: watch::Receiver<R::Latest>) {
         drop(receiver);
-        let State { players, changes, .. } = &mut *self.lock();
-        if let Entry::Occupied(sender) = players.entry(player)
+        let State { records, changes, .. } = &mut *self.lock();
+        if let Entry::Occupied(sender) = R::senders(records).entry(record)
             && sender.get().is_closed()
         {
             sender.remove();
-            changes.insert(Topic::Player(player), Change::Unsubscribe);
+            changes.insert(record.topic(), Change::Unsubscribe);
             self.wake_driver.notify_one();
         }
     }
 
     /// Makes all followers read again, which tells them why the client cannot go on.
     pub fn dismiss_followers(&self) {
-        let State { players, changes, .. } = &mut *self.lock();
-        changes.extend(players.drain().map(|(player, _)| (Topic::Player(player), Change::Unsubscribe)));
+        let State { records, changes, .. } = &mut *self.lock();
+        let Records { players, shared } = std::mem::take(records);
+        let topics = players.into_keys().map(Topic::Player).chain(shared.into_keys().map(Topic::Shared));
+        changes.extend(topics.map(|topic| (topic, Change::Unsubscribe)));
     }
 
     /// Completes when [`Subscribers::exchange`] has something to do.
@@ -84,7 +129,7 @@ impl Subscribers {
 
     /// Passes the subscribers' changes to the protocol, and its notices to the subscribers.
     pub fn exchange(&self, now: Now, proto: &mut ClientProto) {
-        let State { changes, players, land } = &mut *self.lock();
+        let State { changes, records, land } = &mut *self.lock();
         for (topic, change) in std::mem::take(changes) {
             match change {
                 Change::Subscribe(seen) => proto.subscribe(now, topic, seen),
@@ -96,7 +141,9 @@ impl Subscribers {
             && let Some(notice) = proto.poll_notice()
         {
             if let Notice::Player(player, state, receipt) = notice {
-                players.entry(player).and_modify(|sender| _ = sender.send_replace(Some((state, receipt))));
+                records.players.entry(player).and_modify(|sender| _ = sender.send_replace(Some((state, receipt))));
+            } else if let Notice::Shared(id, state, receipt) = notice {
+                records.shared.entry(id).and_modify(|sender| _ = sender.send_replace(Some((state, receipt))));
             } else if let Some(land) = land {
                 // It fails only if the stream was dropped.
                 let _ = land.try_send(notice);

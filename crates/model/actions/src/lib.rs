@@ -79,7 +79,7 @@ pub enum Action {
     /// Like [`Action::Bind`], and replaces a reservation for the other name that nobody has asked for in ten minutes. The caller has
     /// found that the other name was never registered.
     Rebind(BindingId, Binding, PlayerName),
-    /// A change of this player and perhaps a field, or of a field alone. It takes effect once for its key.
+    /// A change of this player and perhaps one other holder, or of a field or a key alone. It takes effect once for its key.
     Change(Option<PlayerName>, Box<Change>),
 }
 
@@ -256,7 +256,7 @@ impl Action {
                 Bucket::of_chunk(seed, field.chunk())
             }
             Self::Release(_, chunk) | Self::Lapse(_, chunk) => Bucket::of_chunk(seed, *chunk),
-            Self::Change(None, _) => self.chunk().map_or(ACCESS_BUCKET, |chunk| Bucket::of_chunk(seed, chunk)),
+            Self::Change(None, change) => change.second_holder().map_or(ACCESS_BUCKET, |holder| holder.bucket(seed)),
             Self::Access(_) | Self::Note(Note { player: None, .. }) => ACCESS_BUCKET,
             Self::Bind(id, _) | Self::Rebind(id, ..) | Self::Unbind(id, _) => id.bucket(),
         }
@@ -316,8 +316,8 @@ impl Action {
             Self::Keyed(KeyedCommand::ChargeUpTo(..))
             | Self::LinkAt(..)
             | Self::RemoveLogins(..)
-            | Self::Change(..)
             | Self::Rebind(..) => FeatureLevel::FOURTH,
+            Self::Change(_, change) => change.since(),
             _ => FeatureLevel::THIRD,
         }
     }
@@ -411,7 +411,9 @@ impl ActionRequest {
     /// Why the request must not enter a log, whatever the state is.
     pub fn defect(&self) -> Option<String> {
         let of_change = || match &self.action {
-            Action::Change(None, change) if change.only_field().is_none() => Some(InvalidChange::NoPlayer),
+            Action::Change(None, change) if change.only_field().is_none() && change.only_key().is_none() => {
+                Some(InvalidChange::NoPlayer)
+            }
             Action::Change(_, change) => change.check().err(),
             _ => None,
         };

@@ -16,9 +16,17 @@ pub struct Acted {
     /// Whether this is the remembered outcome of an earlier request with the same key. For
     /// [an enrolment](super::Action::Enrol): whether the account existed.
     pub repeated: bool,
+    /// With [`ActionRejection::KeyReused`]: the outcome of the request that has used the key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first: Option<Box<Result<ActionOutcome, ActionRejection>>>,
 }
 
 impl Acted {
+    #[doc(hidden)]
+    pub fn new(outcome: Result<ActionOutcome, ActionRejection>, repeated: bool) -> Self {
+        Self { outcome, repeated, first: None }
+    }
+
     /// Whether the action waits for another shard.
     #[doc(hidden)]
     pub fn is_under_way(&self) -> bool {

@@ -1,4 +1,4 @@
-//! The results of actions and the entries of the journal, as clients of feature level 3 read them.
+//! The results of actions and the entries of the journal, as clients of earlier feature levels read them.
 
 use crate::journal::JournalEntry;
 use crate::{Action, ActionOutcome, ActionRejection};
@@ -20,13 +20,19 @@ pub fn outcome(outcome: ActionOutcome) -> ActionOutcome {
 }
 
 /// A later action becomes a note with the same words.
-pub fn entry(mut entry: JournalEntry) -> JournalEntry {
+pub fn entry(mut entry: JournalEntry, level: FeatureLevel) -> JournalEntry {
+    if entry.since() <= level {
+        return entry;
+    }
     if entry.request.action.since() <= FeatureLevel::THIRD {
         return JournalEntry { outcome: entry.outcome.map(outcome), ..entry };
     }
 
     let mut note = entry.note();
     let outcome = match entry.outcome {
+        Err(ActionRejection::Change(why)) if why.since().max(FeatureLevel::FOURTH) <= level => {
+            Err(ActionRejection::Change(why))
+        }
         Err(rejection @ (ActionRejection::NotScheduled(_) | ActionRejection::Change(_))) => {
             note.detail = format!("without effect: {rejection}");
             Ok(ActionOutcome::Done)

@@ -5,18 +5,19 @@
 //! errands and reports may be lost, duplicated or delayed.
 //!
 //! * Buying or building takes one errand: the field's shard decides alone, and nothing is locked.
-//! * So does a change of a player and a field. The player's documents stay locked until the report commits or releases them.
+//! * So does a change of a player and another holder. The player's documents stay locked until the report commits or releases them.
 //! * An offer first collects the versions of its fields, and is then delivered to the other player.
 //! * Accepting an offer starts an atomic commit: one round of errands prepares the goods, and a second one commits or aborts.
 
 use Chore::{
-    Appraise, Camp, Change, Do, End, HoldAcorns, HoldAppraised, HoldFields, Refuse, Settle, Tell, TellAppraised,
+    Appraise, Camp, Change, ChangeOther, Do, End, HoldAcorns, HoldAppraised, HoldFields, Refuse, Settle, Tell,
+    TellAppraised,
 };
 use serde::{Deserialize, Serialize};
 use world::trade::{Offer, TradeState};
 use world::{
-    Acorns, Bucket, ChunkId, Command, ErrandId, FeatureLevel, FieldId, FieldPart, Millis, Outcome, PlayerName,
-    Rejection, Shift, TradeId, WorldSeed,
+    Acorns, Bucket, ChunkId, Command, ErrandId, FeatureLevel, FieldId, FieldPart, Holder, KeyHash, Millis, OtherPart,
+    Outcome, PlayerName, Rejection, Shift, TradeId, WorldSeed,
 };
 
 /// A call to another shard, and the acorns that it may spend.
@@ -38,7 +39,7 @@ impl Errand {
     #[must_use]
     pub fn leaving(mut self, now: Millis) -> Self {
         match &mut self.chore {
-            Do(_, until) | Camp(_, until) | Change(_, until) => {
+            Do(_, until) | Camp(_, until) | Change(_, until) | ChangeOther(_, until) => {
                 *until = if now > *until { Millis(0) } else { Millis(u64::MAX) }
             }
             Tell(_) | TellAppraised(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..)
@@ -55,6 +56,18 @@ pub enum Site {
     Chunk(ChunkId),
     /// The shard of this player's wallet.
     Home(PlayerName),
+    /// The shard of the shared documents under this key.
+    Key(KeyHash),
+}
+
+impl From<Holder> for Site {
+    fn from(holder: Holder) -> Self {
+        match holder {
+            Holder::Player(player) => Self::Home(player),
+            Holder::Field(field) => Self::Chunk(field.chunk()),
+            Holder::Key(key) => Self::Key(KeyHash::of(&key)),
+        }
+    }
 }
 
 impl Site {
@@ -63,6 +76,7 @@ impl Site {
         match self {
             Self::Chunk(chunk) => Bucket::of_chunk(seed, chunk),
             Self::Home(player) => Bucket::of_player(seed, &player),
+            Self::Key(hash) => hash.bucket(),
         }
     }
 }
@@ -96,6 +110,8 @@ pub enum Chore {
     Refuse(Site, Rejection),
     /// Decides the field's part of a change, unless this deadline has passed.
     Change(Box<FieldPart>, Millis),
+    /// The same for the part of a key, or of another player.
+    ChangeOther(Box<OtherPart>, Millis),
 }
 
 /// Fields, each with the version at which it is offered.
@@ -123,7 +139,9 @@ impl Chore {
             Self::Camp(..) | Self::Appraise(..) | Self::TellAppraised(..) | Self::HoldAppraised(..) => {
                 FeatureLevel::THIRD
             }
-            Self::Refuse(..) | Self::Change(..) => FeatureLevel::FOURTH,
+            Self::Refuse(_, rejection) => rejection.since().max(FeatureLevel::FOURTH),
+            Self::Change(part, _) if part.boost.is_empty() => FeatureLevel::FOURTH,
+            Self::Change(..) | Self::ChangeOther(..) => FeatureLevel::FIFTH,
         }
     }
 
@@ -134,6 +152,7 @@ impl Chore {
                 Site::Chunk(command.field().expect("what costs acorns is about a field").chunk())
             }
             Change(part, _) => Site::Chunk(part.field.chunk()),
+            ChangeOther(part, _) => part.holder.into(),
             Tell(offer) | TellAppraised(offer, _) => Site::Home(offer.with),
             End(_, player, _) => Site::Home(*player),
             HoldAcorns(trade) => Site::Home(trade.by),
@@ -142,9 +161,15 @@ impl Chore {
         }
     }
 
-    /// Whether the chore takes up an offer or a sale, which another player has left open earlier.
+    /// Whether the chore involves a player who is not asked: it takes up that player's offer or sale, or changes that player's documents.
     pub fn is_deal(&self) -> bool {
         matches!(self, HoldAcorns(_) | Do(Command::Buy { .. }, _))
+            || self.other_part().is_some_and(|part| part.holder.player().is_some())
+    }
+
+    /// The part of a key or another player that the chore decides.
+    pub fn other_part(&self) -> Option<&OtherPart> {
+        if let ChangeOther(part, _) = self { Some(part) } else { None }
     }
 
     /// How many fields the chore lists.
@@ -152,13 +177,13 @@ impl Chore {
         match self {
             Tell(offer) | TellAppraised(offer, _) => offer.gives.fields.len() + offer.wants.fields.len(),
             HoldFields(_, fields) | Appraise(_, fields) | HoldAppraised(_, fields, ..) => fields.len(),
-            Do(..) | Camp(..) | End(..) | HoldAcorns(_) | Settle(..) | Refuse(..) | Change(..) => 0,
+            Do(..) | Camp(..) | End(..) | HoldAcorns(_) | Settle(..) | Refuse(..) | Change(..) | ChangeOther(..) => 0,
         }
     }
 
     /// The size of the JSON values that the chore carries.
     pub fn payload_bytes(&self) -> usize {
-        if let Change(part, _) = self { part.bytes() } else { 0 }
+        if let Change(part, _) = self { part.bytes() } else { self.other_part().map_or(0, OtherPart::bytes) }
     }
 
     /// The command that the chore applies.
@@ -166,7 +191,7 @@ impl Chore {
         match self {
             Do(command, _) | Camp(command, _) => Some(command),
             Tell(_) | TellAppraised(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..)
-            | HoldAppraised(..) | Settle(..) | Refuse(..) | Change(..) => None,
+            | HoldAppraised(..) | Settle(..) | Refuse(..) | Change(..) | ChangeOther(..) => None,
         }
     }
 
@@ -180,7 +205,7 @@ impl Chore {
         match self {
             Tell(offer) | TellAppraised(offer, _) => Some(offer),
             Do(..) | Camp(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..) | HoldAppraised(..)
-            | Settle(..) | Refuse(..) | Change(..) => None,
+            | Settle(..) | Refuse(..) | Change(..) | ChangeOther(..) => None,
         }
     }
 
@@ -189,7 +214,7 @@ impl Chore {
         match self {
             HoldFields(_, fields) | Appraise(_, fields) | HoldAppraised(_, fields, ..) => fields,
             Do(..) | Camp(..) | Tell(_) | TellAppraised(..) | End(..) | HoldAcorns(_) | Settle(..) | Refuse(..)
-            | Change(..) => &[],
+            | Change(..) | ChangeOther(..) => &[],
         }
     }
 
@@ -197,7 +222,7 @@ impl Chore {
     pub fn chunk(&self) -> Option<ChunkId> {
         match self.site() {
             Site::Chunk(chunk) => Some(chunk),
-            Site::Home(_) => None,
+            Site::Home(_) | Site::Key(_) => None,
         }
     }
 }

@@ -15,6 +15,7 @@ use crate::parts::journal::{StoredEntry, Summary};
 use crate::parts::ledger::outbox::Channel;
 use crate::parts::ledger::wallets::Wallet;
 use crate::parts::profiles::Profile;
+use crate::parts::shared_documents::SharedRow;
 use crate::parts::tenures::Tenure;
 use actions::Binding;
 use actions::journal::JournalEntry;
@@ -48,6 +49,7 @@ pub struct PageFormats {
     journal_segment: (Summary, Vec<JournalEntry>),
     /// Also the last part of a chunk's page.
     documents: DocumentSet,
+    shared: SharedRow,
 }
 
 /// Exposes a private enum of the page `Affairs`. The test finds all variants of an enum only if it traces that enum on its own.

@@ -1,5 +1,6 @@
-//! Documents: a studio's own data on players and fields, in the [collections](crate::rules::logic::Collection) of the rule book.
+//! Documents: a studio's own data on players, fields and keys, in the [collections](crate::rules::logic::Collection) of the rule book.
 
+use crate::shared::{DocumentKey, KeyHash, Sharing};
 use crate::{Bucket, ChunkId, FieldId, Json, PlayerName, WorldSeed};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -66,12 +67,14 @@ impl fmt::Debug for CollectionName {
 }
 
 /// What a document is on. The document lives in the bucket of its holder.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Holder {
     /// A player.
     Player(PlayerName),
     /// A field.
     Field(FieldId),
+    /// A key, whose documents are [shared](crate::shared).
+    Key(DocumentKey),
 }
 
 impl Holder {
@@ -84,17 +87,25 @@ impl Holder {
     pub fn field(self) -> Option<FieldId> {
         if let Self::Field(field) = self { Some(field) } else { None }
     }
-}
 
-impl From<PlayerName> for Holder {
-    fn from(player: PlayerName) -> Self {
-        Self::Player(player)
+    /// The key, if the holder is one.
+    pub fn key(self) -> Option<DocumentKey> {
+        if let Self::Key(key) = self { Some(key) } else { None }
+    }
+
+    /// The bucket that has its documents.
+    pub fn bucket(self, seed: WorldSeed) -> Bucket {
+        match self {
+            Self::Player(player) => Bucket::of_player(seed, &player),
+            Self::Field(field) => Bucket::of_chunk(seed, field.chunk()),
+            Self::Key(key) => KeyHash::of(&key).bucket(),
+        }
     }
 }
 
-impl From<FieldId> for Holder {
-    fn from(field: FieldId) -> Self {
-        Self::Field(field)
+impl From<DocumentKey> for Holder {
+    fn from(key: DocumentKey) -> Self {
+        Self::Key(key)
     }
 }
 
@@ -102,7 +113,7 @@ impl From<FieldId> for Holder {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Document {
-    /// The field that it is on; `None` for a player's document.
+    /// The field that it is on, if it is on one.
     pub field: Option<FieldId>,
     /// Its collection.
     pub collection: CollectionName,
@@ -111,17 +122,42 @@ pub struct Document {
     pub version: u64,
     /// `None` in a tombstone.
     pub value: Option<Json>,
+    /// Omitted unless the document is shared, so that feature level 4 reads the others.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    sharing: Option<Box<Sharing>>,
 }
 
 impl Document {
     #[doc(hidden)]
     pub fn new(field: Option<FieldId>, collection: CollectionName, version: u64, value: Option<Json>) -> Self {
-        Self { field, collection, version, value }
+        Self { field, collection, version, value, sharing: None }
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_sharing(self, sharing: Option<Sharing>) -> Self {
+        Self { sharing: sharing.map(Box::new), ..self }
+    }
+
+    /// The key of a shared document.
+    pub fn key(&self) -> Option<DocumentKey> {
+        self.sharing.as_ref().map(|sharing| sharing.key)
+    }
+
+    /// The players who may read a shared document. Only services see them.
+    pub fn readers(&self) -> &[PlayerName] {
+        self.sharing.as_ref().map_or(&[], |sharing| &sharing.readers)
+    }
+
+    pub(crate) fn without_readers(&self) -> Self {
+        let sharing = self.key().map(|key| Sharing { key, readers: Vec::new() });
+        Self::new(self.field, self.collection, self.version, self.value.clone()).with_sharing(sharing)
     }
 
     /// About the size of the document, in memory or encoded.
     pub fn bytes(&self) -> usize {
-        size_of::<Self>() + self.value.as_ref().map_or(0, Json::bytes)
+        let sharing = self.sharing.as_ref().map_or(0, |_| size_of::<Sharing>() + size_of_val(self.readers()));
+        size_of::<Self>() + sharing + self.value.as_ref().map_or(0, Json::bytes)
     }
 }
 
@@ -151,18 +187,9 @@ impl Selection {
     /// The bucket that has the documents.
     pub fn bucket(self, seed: WorldSeed) -> Bucket {
         match self {
-            Self::One(Holder::Player(player), _) | Self::Player(player) => Bucket::of_player(seed, &player),
-            Self::One(Holder::Field(field), _) => Bucket::of_chunk(seed, field.chunk()),
+            Self::Player(player) => Bucket::of_player(seed, &player),
+            Self::One(holder, _) => holder.bucket(seed),
             Self::Estate(_, chunk) => Bucket::of_chunk(seed, chunk),
-        }
-    }
-
-    /// The chunk that must be in memory.
-    pub fn chunk(self) -> Option<ChunkId> {
-        match self {
-            Self::One(holder, _) => holder.field().map(FieldId::chunk),
-            Self::Estate(_, chunk) => Some(chunk),
-            Self::Player(_) => None,
         }
     }
 }

@@ -114,10 +114,12 @@ kinds! {
     DeletionScheduled: "deletion_scheduled", false, FOURTH;
     /// The deletion that `player` had asked for was cancelled.
     DeletionCancelled: "deletion_cancelled", false, FOURTH;
-    /// The `document` of `player`, or of the field that `player` owns, was written.
+    /// The `document` of `player`, of the field that `player` owns, or under a key, was written.
     DocumentWritten: "document_written", false, FOURTH;
     /// That `document` was removed.
     DocumentRemoved: "document_removed", false, FOURTH;
+    /// A change has boosted the `crop` of `player`.
+    Boosted: "boosted", true, FIFTH;
 }
 
 impl fmt::Display for EventKind {
@@ -220,9 +222,15 @@ impl WorldEvent {
     #[doc(hidden)]
     pub fn of_document(owner: Option<PlayerName>, document: &Document) -> Self {
         let kind = if document.value.is_some() { EventKind::DocumentWritten } else { EventKind::DocumentRemoved };
-        let value = document.value.as_ref().filter(|value| value.bytes() <= MAX_EVENT_VALUE_BYTES).cloned();
-        let shown = Box::new(Document { value, ..*document });
+        let mut shown = Box::new(document.without_readers());
+        shown.value.take_if(|value| value.bytes() > MAX_EVENT_VALUE_BYTES);
         Self { player: owner, field: document.field, document: Some(shown), ..Self::new(kind) }
+    }
+
+    /// The feature level that the event came with.
+    #[doc(hidden)]
+    pub fn since(&self) -> FeatureLevel {
+        if self.document.as_deref().and_then(Document::key).is_some() { FeatureLevel::FIFTH } else { self.kind.since() }
     }
 
     /// Whether `player` may read the event. Only services read those of documents, which the player's collections may hide.

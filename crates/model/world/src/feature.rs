@@ -5,7 +5,8 @@
 //! in the table of verbs (`command/verbs.rs`). The tests in `shard/src/formats.rs` compare the formats with those that
 //! earlier levels wrote.
 
-use crate::{Command, Outcome, Rejection, Verb};
+use crate::rules::logic::HolderKind;
+use crate::{CallAnswer, Change, Command, Outcome, Rejection, Verb};
 
 pub use primitives::FeatureLevel;
 
@@ -16,7 +17,8 @@ impl Command {
             Self::Build { at_most: Some(_), .. } | Self::Trade(_) => FeatureLevel::SECOND,
             Self::Buy { version: Some(_), .. } => FeatureLevel::THIRD,
             Self::Register => FeatureLevel::FIRST,
-            Self::Edit(_) | Self::Call(_) => FeatureLevel::FOURTH,
+            Self::Call(answer) if matches!(**answer, CallAnswer::Attempt(..)) => FeatureLevel::FIFTH,
+            Self::Edit(_) | Self::Call(_) => self.change().map_or(FeatureLevel::FOURTH, Change::since),
             // A command that is neither above nor in the table must not reach older programs.
             _ => self.verb().map_or(FeatureLevel::NEWEST, Verb::since),
         }
@@ -37,8 +39,15 @@ impl Outcome {
 }
 
 impl Rejection {
-    fn since(&self) -> FeatureLevel {
+    /// The feature level that the rejection came with.
+    pub fn since(&self) -> FeatureLevel {
         match self {
+            Self::NoSuchCollection { on: HolderKind::Key, .. }
+            | Self::Unreached
+            | Self::SamePlayer { .. }
+            | Self::PlayerSuspended { .. }
+            | Self::BoostTooHigh { .. }
+            | Self::Retry => FeatureLevel::FIFTH,
             Self::AlreadyOwned { .. }
             | Self::NotClaimable { .. }
             | Self::TooManyInChunk { .. }

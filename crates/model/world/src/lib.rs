@@ -17,14 +17,16 @@
 //! | [`play`] | the rules: what each command checks and changes |
 //! | [`trade`] | offers to trade fields and acorns |
 //! | [`document`], [`json`] | a studio's own data on players and fields |
-//! | [`change`] | atomic changes of a wallet and documents; the answers to calls |
+//! | [`shared`] | documents under keys, and their readers |
+//! | [`change`], [`boost`] | atomic changes of a wallet, documents and a crop; the answers to calls |
 //! | [`progress`], [`first_orders`] | a player's level, daily orders and camps; the orders for newcomers |
 //! | [`player_state`] | the state of one player |
 //! | [`rejection`] | why the rules reject a command |
 //! | [`event`] | the changes of the world, for the history service |
-//! | [`released`] | how feature levels 1 to 3 encode commands and rejections |
+//! | [`released`] | commands, rejections and holders as earlier releases have them |
 
 pub mod banner;
+pub mod boost;
 pub mod change;
 pub mod command;
 pub mod document;
@@ -41,13 +43,15 @@ pub mod quantity;
 pub mod rejection;
 pub mod released;
 pub mod rules;
+pub mod shared;
 pub mod terrain;
 pub mod trade;
 pub mod zoom;
 
 pub use banner::{Banner, Census, Shift};
+pub use boost::Boost;
 pub use bucket::Bucket;
-pub use change::{CallAnswer, Change, Changed, Edit, FieldPart};
+pub use change::{CallAnswer, Change, Changed, Edit, FieldPart, OtherPart};
 pub use command::{Command, Deed, Verb};
 pub use document::{CollectionName, Document, Holder};
 pub use event::{EventKind, WorldEvent};
@@ -65,6 +69,7 @@ pub use progress::{DailyOrder, Progress};
 pub use quantity::{Acorns, Millis};
 pub use rejection::{EntryKind, Rejection};
 pub use rules::{BuildingId, CharacterId, CropId, RuleBook, World};
+pub use shared::{DocumentKey, KeyHash, SharedId};
 pub use terrain::{Landscape, Terrain, TerrainMap, WorldSeed};
 pub use trade::{Bargain, Goods, Offer, Trade, TradeId, TradeState};
 pub use zoom::{Block, Zoom};

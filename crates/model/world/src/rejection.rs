@@ -2,7 +2,9 @@
 
 use crate::rules::logic::HolderKind;
 use crate::trade::Odd;
-use crate::{Acorns, BuildingId, CollectionName, CropId, FieldId, Millis, PlayerName, Terrain, TradeId, TradeState};
+use crate::{
+    Acorns, Boost, BuildingId, CollectionName, CropId, FieldId, Millis, PlayerName, Terrain, TradeId, TradeState,
+};
 use serde::{Deserialize, Serialize};
 
 /// Why the rules rejected a command.
@@ -318,7 +320,7 @@ pub enum Rejection {
         /// Its version.
         version: u32,
     },
-    /// The document is locked by a change that waits for its part on a field.
+    /// The document is locked by a change that waits for its other part.
     #[error("another change of the document in '{collection}' is under way: try again")]
     Busy {
         /// Which collection.
@@ -347,6 +349,33 @@ pub enum Rejection {
         /// The building that the crop needs.
         building: BuildingId,
     },
+    /// The key or the other player of a change could not be reached before its deadline.
+    #[error("the other part of the change could not be reached in time: nothing has changed")]
+    Unreached,
+    /// The other player of a change is its own player.
+    #[error("{player} is on both sides of the change: it needs another player")]
+    SamePlayer {
+        /// The player.
+        player: PlayerName,
+    },
+    /// The other player of a change is banned or leaving.
+    #[error("{player} is suspended")]
+    PlayerSuspended {
+        /// That player.
+        player: PlayerName,
+    },
+    /// The crop's boosts would add up to more than the world allows.
+    #[error("the crop on {field} may gain only {} % more ripening and {} % more harvest: see [boosts] in the world file", left.ripening, left.harvest)]
+    BoostTooHigh {
+        /// Which field.
+        field: FieldId,
+        /// The most that the crop may still gain.
+        left: Boost,
+    },
+    /// Internal: an attempt of a call has met a conflict, and is not the last one. Only gateways get it.
+    #[doc(hidden)]
+    #[error("another change came first")]
+    Retry,
 }
 
 impl Rejection {
@@ -354,7 +383,19 @@ impl Rejection {
     pub fn is_transient(&self) -> bool {
         matches!(
             self,
-            Self::Busy { .. } | Self::BeingTraded { .. } | Self::TooLate { .. } | Self::TooManyErrands { .. }
+            Self::Busy { .. }
+                | Self::BeingTraded { .. }
+                | Self::TooLate { .. }
+                | Self::Unreached
+                | Self::TooManyErrands { .. }
+        )
+    }
+
+    /// Whether a change has lost a race: it has met a newer version, or a lock.
+    pub fn is_conflict(&self) -> bool {
+        matches!(
+            self,
+            Self::StaleVersion { .. } | Self::StaleField { .. } | Self::Busy { .. } | Self::BeingTraded { .. }
         )
     }
 
@@ -381,7 +422,7 @@ impl Rejection {
             Self::NoSuchPlayer { .. } => "no_such_player",
             Self::NoSuchTrade { .. } => "no_such_trade",
             Self::TradeEnded { .. } => "trade_ended",
-            Self::TooLate { .. } => "too_late",
+            Self::TooLate { .. } | Self::Unreached => "too_late",
             Self::BeingTraded { .. } => "being_traded",
             Self::Unanswered { .. } => "unanswered",
             Self::TooManyTrades { .. } => "too_many_trades",
@@ -400,12 +441,14 @@ impl Rejection {
             Self::Forbidden { .. } => "forbidden",
             Self::DocumentTooLarge { .. } => "document_too_large",
             Self::StaleVersion { .. } => "stale_version",
-            Self::Busy { .. } => "busy",
+            Self::Busy { .. } | Self::Retry => "busy",
+            Self::SamePlayer { .. } => "same_player",
+            Self::BoostTooHigh { .. } => "boost_too_high",
             Self::GrantTooHigh { .. } => "grant_too_high",
             Self::Refused => "refused",
             Self::GuardSilent => "guard_silent",
             Self::NoVerdict => "no_verdict",
-            Self::SaleSuspended { .. } | Self::OfferSuspended { .. } => "suspended",
+            Self::SaleSuspended { .. } | Self::OfferSuspended { .. } | Self::PlayerSuspended { .. } => "suspended",
         }
     }
 
@@ -433,6 +476,7 @@ impl Rejection {
             | Self::FieldChanged { field, .. }
             | Self::SaleSuspended { field, .. }
             | Self::StaleField { field, .. }
+            | Self::BoostTooHigh { field, .. }
             | Self::TooLate { field }
             | Self::BeingTraded { field } => Some(field),
             Self::Unknown { .. }
@@ -458,6 +502,10 @@ impl Rejection {
             | Self::Refused
             | Self::GuardSilent
             | Self::NoVerdict
+            | Self::Unreached
+            | Self::SamePlayer { .. }
+            | Self::PlayerSuspended { .. }
+            | Self::Retry
             | Self::OddTrade(_) => None,
         }
     }

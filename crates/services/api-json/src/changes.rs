@@ -6,12 +6,12 @@ use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use world::{Acorns, Edit, FieldPart, Json};
+use world::{Acorns, Boost, CollectionName, Edit, FieldPart, Json};
 
 /// The edits of one holder's documents, by collection.
 pub type Edits = BTreeMap<String, DocumentEdit>;
 
-/// Conditions and effects on one player and at most one field. They take effect together, or not at all.
+/// Conditions and effects on one player and at most one other holder. They take effect together, or not at all.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Change {
@@ -23,6 +23,10 @@ pub struct Change {
     pub documents: Edits,
     /// The part about a field.
     pub field: Option<FieldEdit>,
+    /// The part about a key.
+    pub shared: Option<SharedEdit>,
+    /// The part about another player.
+    pub other: Option<OtherEdit>,
 }
 
 /// A condition on a document, a write of it, or both.
@@ -35,6 +39,60 @@ pub struct DocumentEdit {
     #[serde(default, deserialize_with = "present")]
     #[schema(value_type = Value, required = false)]
     pub value: Option<JsonValue>,
+    /// Only under a key: the exact names of the players who may read the document. Leave it out to keep them.
+    #[schema(max_items = 256)]
+    pub readers: Option<Vec<String>>,
+}
+
+/// The part of a change that concerns a key, in place of a field.
+#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SharedEdit {
+    #[schema(min_length = 1, max_length = 64, example = "elks")]
+    key: String,
+    /// The key's documents, by collection.
+    #[serde(default)]
+    documents: BTreeMap<String, DocumentEdit>,
+}
+
+/// The part of a change that concerns another player, in place of a field.
+#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct OtherEdit {
+    /// The exact name.
+    #[schema(min_length = 1, max_length = 32, example = "sid")]
+    player: String,
+    /// That player's documents, by collection.
+    #[serde(default)]
+    documents: BTreeMap<String, DocumentEdit>,
+}
+
+/// What a growing crop gains, within the world's `[boosts]`.
+#[derive(Clone, Copy, Debug, Default, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+struct CropBoost {
+    /// It ripens sooner by this percentage of its `ripens_after`.
+    #[schema(maximum = 100)]
+    ripening: u16,
+    /// Its harvest brings this many percent more.
+    #[schema(maximum = 1_000)]
+    harvest: u16,
+}
+
+/// Why JSON is no change.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[expect(missing_docs, reason = "the causes describe themselves")]
+pub enum MalformedChange {
+    #[error(transparent)]
+    Collection(#[from] world::document::NotACollectionName),
+    #[error(transparent)]
+    Field(#[from] world::grid::GridError),
+    #[error(transparent)]
+    Key(#[from] world::shared::NotADocumentKey),
+    #[error(transparent)]
+    Name(#[from] world::name::NameError),
+    #[error("a change has at most one of `field`, `shared` and `other`")]
+    Parts,
 }
 
 /// The part of a change that concerns a field.
@@ -50,6 +108,8 @@ pub struct FieldEdit {
     /// The version that the field itself must have.
     #[schema(maximum = 4_294_967_295_u32)]
     version: Option<u32>,
+    #[serde(default)]
+    boost: CropBoost,
     /// The field's documents, by collection.
     #[serde(default)]
     documents: BTreeMap<String, DocumentEdit>,
@@ -61,27 +121,48 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<JsonValu
 }
 
 impl TryFrom<Change> for world::Change {
-    type Error = Box<dyn std::error::Error + Send + Sync>;
+    type Error = MalformedChange;
 
-    fn try_from(Change { charge, grant, documents, field }: Change) -> Result<Self, Self::Error> {
+    fn try_from(Change { charge, grant, documents, field, shared, other }: Change) -> Result<Self, MalformedChange> {
         let mut change = Self::default();
-        (change.charge, change.grant, change.documents) = (Acorns(charge), Acorns(grant), edits(documents)?);
+        change.charge = Acorns(charge);
+        change.grant = Acorns(grant);
+        change.documents = edits(documents)?;
+        change.field = field.map(FieldEdit::into_part).transpose()?;
 
-        if let Some(FieldEdit { x, y, owner, version, documents }) = field {
-            let mut part = FieldPart::new(world::FieldId::new(x, y)?, edits(documents)?);
-            (part.owner, part.version) = (owner.map(|name| name.parse()).transpose()?, version);
-            change.field = Some(part);
+        match (&change.field, shared, other) {
+            (_, None, None) => Ok(change),
+            (None, Some(SharedEdit { key, documents }), None) => Ok(change.with_key(key.parse()?, edits(documents)?)),
+            (None, None, Some(OtherEdit { player, documents })) => {
+                Ok(change.with_player(player.parse()?, edits(documents)?))
+            }
+            _ => Err(MalformedChange::Parts),
         }
-        Ok(change)
     }
 }
 
-fn edits(by_collection: Edits) -> Result<Vec<Edit>, world::document::NotACollectionName> {
-    let edit = |(name, DocumentEdit { version, value }): (String, DocumentEdit)| {
-        let collection = name.parse()?;
-        Ok(value.map_or(Edit::keep(collection), |JsonValue(value)| Edit::write(collection, value)).expecting(version))
-    };
-    by_collection.into_iter().map(edit).collect()
+impl FieldEdit {
+    fn into_part(self) -> Result<FieldPart, MalformedChange> {
+        let mut part = FieldPart::new(world::FieldId::new(self.x, self.y)?, edits(self.documents)?);
+        part.owner = self.owner.map(|name| name.parse()).transpose()?;
+        part.version = self.version;
+        part.boost = Boost { ripening: self.boost.ripening, harvest: self.boost.harvest };
+        Ok(part)
+    }
+}
+
+impl DocumentEdit {
+    /// The edit of the document in `collection`.
+    pub fn into_edit(self, collection: CollectionName) -> Result<Edit, MalformedChange> {
+        let mut edit = Edit::keep(collection).expecting(self.version);
+        edit.value = self.value.map(|JsonValue(value)| value);
+        edit.readers = self.readers.map(|names| names.iter().map(|name| name.parse()).collect()).transpose()?;
+        Ok(edit)
+    }
+}
+
+fn edits(by_collection: Edits) -> Result<Vec<Edit>, MalformedChange> {
+    by_collection.into_iter().map(|(name, edit)| edit.into_edit(name.parse()?)).collect()
 }
 
 /// A change or a call that has taken effect.
@@ -101,7 +182,7 @@ pub struct ChangeAnswer {
     result: Option<JsonValue>,
     /// The wallet right afterwards; `null` if the account was deleted meanwhile.
     player: Option<ChangedWallet>,
-    /// The new version of each document that was written or removed, by collection.
+    /// The new version of each document that was written or removed, by collection; not those of another player.
     #[ts(type = "Record<string, number>")]
     versions: BTreeMap<String, u64>,
     receipt: Receipt,

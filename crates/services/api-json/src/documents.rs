@@ -6,8 +6,9 @@ use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use world::Json;
 use world::rules::logic;
+use world::shared::DocumentPage;
+use world::{CollectionName, DocumentKey, Json};
 
 /// A studio's value. In JSON it appears as it was written. In MessagePack it is its JSON text, so that no number changes its type.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,11 +41,17 @@ pub struct Document {
     /// It grows with every write and removal, and is never used again.
     #[ts(type = "number")]
     version: u64,
+    /// The players who may read a document under a key, if there are any. Only services see them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<String>>")]
+    #[schema(required = false)]
+    readers: Vec<String>,
 }
 
 impl From<&world::Document> for Document {
     fn from(document: &world::Document) -> Self {
-        Self { value: document.value.clone().map(JsonValue), version: document.version }
+        let readers = document.readers().iter().map(ToString::to_string).collect();
+        Self { value: document.value.clone().map(JsonValue), version: document.version, readers }
     }
 }
 
@@ -76,7 +83,49 @@ impl DocumentAnswer {
     pub fn written(value: Json, reply: &client::ChangeReply) -> Option<Self> {
         let ((_, version), receipt) = (*reply.changed.versions.first()?, reply.receipts.last()?.into());
         let outcome = if value.is_null() { "removed" } else { "written" };
-        Some(Self { outcome, document: Document { value: Some(JsonValue(value)), version }, receipt })
+        Some(Self {
+            outcome,
+            document: Document { value: Some(JsonValue(value)), version, readers: Vec::new() },
+            receipt,
+        })
+    }
+}
+
+/// A document under a key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct SharedDocument {
+    collection: String,
+    key: String,
+    #[serde(flatten)]
+    document: Document,
+}
+
+impl SharedDocument {
+    /// Without a document, its value is `null` and its version 0.
+    pub fn new(collection: CollectionName, key: DocumentKey, document: Option<&world::Document>) -> Self {
+        let document = document.map_or(Document { value: None, version: 0, readers: Vec::new() }, Document::from);
+        Self { collection: collection.into(), key: key.into(), document }
+    }
+}
+
+/// A page of a collection on keys.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct DocumentList {
+    /// In no meaningful order. Any page may be short, or empty.
+    documents: Vec<SharedDocument>,
+    /// The `after` of the next page; `null` on the last one.
+    next: Option<String>,
+}
+
+impl From<&DocumentPage> for DocumentList {
+    fn from(page: &DocumentPage) -> Self {
+        let entry = |document: &world::Document| {
+            Some(SharedDocument::new(document.collection, document.key()?, Some(document)))
+        };
+        Self {
+            documents: page.documents.iter().filter_map(entry).collect(),
+            next: page.next.map(|next| next.to_string()),
+        }
     }
 }
 
@@ -103,6 +152,10 @@ impl From<&world::Document> for ExportedDocument {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct EventDocument {
     collection: String,
+    /// Only for a document under a key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    key: Option<String>,
     #[ts(type = "number")]
     version: u64,
     /// Left out after a removal, and above 1,024 bytes. Over the WebSocket it is the JSON's text.
@@ -115,7 +168,12 @@ pub struct EventDocument {
 impl From<&world::Document> for EventDocument {
     fn from(document: &world::Document) -> Self {
         let value = document.value.clone().map(JsonValue);
-        Self { collection: document.collection.to_string(), version: document.version, value }
+        Self {
+            collection: document.collection.to_string(),
+            key: document.key().map(String::from),
+            version: document.version,
+            value,
+        }
     }
 }
 
@@ -123,9 +181,9 @@ impl From<&world::Document> for EventDocument {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct Collection {
     name: String,
-    /// `player` or `field`.
+    /// `player`, `field` or `key`.
     on: &'static str,
-    /// `public`, `owner` or `service`.
+    /// `public`, `owner`, `readers` or `service`.
     read: &'static str,
     /// `owner` or `service`.
     write: &'static str,

@@ -16,7 +16,8 @@ pub fn fit(value: &mut Json, max_bytes: usize) {
 /// Applies [`fit`] to each document, with the limit of its collection.
 pub fn fit_documents(change: &mut Change, rules: &RuleBook) {
     let on_field = change.field.iter_mut().flat_map(|part| &mut part.documents);
-    for edit in change.documents.iter_mut().chain(on_field) {
+    let on_other = change.other.iter_mut().flat_map(|part| &mut part.documents);
+    for edit in change.documents.iter_mut().chain(on_field).chain(on_other) {
         if let Some(value) = &mut edit.value
             && let Some(collection) = rules.mechanics.logic.collection(edit.collection)
         {

@@ -37,12 +37,12 @@ mod trade;
 mod vitals;
 
 pub use accounts::{AccountAnswer, AuditLog, Keyed, LoginList, LoginOptions, LoginStart, Moderated, TokenRevoked};
-pub use changes::{Change, ChangeAnswer, DocumentEdit, Edits, FieldEdit};
+pub use changes::{Change, ChangeAnswer, DocumentEdit, Edits, FieldEdit, MalformedChange, OtherEdit, SharedEdit};
 pub use cheers::{Cheered, CheersAnswer};
 pub use cluster::{Cluster, Node, NodeStats, Shard};
 pub use command::{Argument, ArgumentError, Arguments, Done, Each, as_requested};
 pub use consistency::{Alarm, AuditedReads, Consistency, Convergence, Spread};
-pub use documents::{DocumentAnswer, JsonValue};
+pub use documents::{DocumentAnswer, DocumentList, JsonValue, SharedDocument};
 pub use export::PlayerExport;
 pub use gateways::{Gateway, Gateways};
 pub use history::{Event, EventsAnswer, RankingAnswer};

@@ -303,9 +303,11 @@ impl Rejected {
                 Self { limit: Some(limit), ..self.of_player(player.as_str()) }
             }
 
-            Rejection::NoSuchPlayer { player } | Rejection::NoCamp { player, .. } | Rejection::Blocked { player } => {
-                self.of_player(player.as_str())
-            }
+            Rejection::NoSuchPlayer { player }
+            | Rejection::NoCamp { player, .. }
+            | Rejection::Blocked { player }
+            | Rejection::SamePlayer { player }
+            | Rejection::PlayerSuspended { player } => self.of_player(player.as_str()),
             Rejection::Locked { level, .. } => Self { level: Some(level), ..self },
             Rejection::Retired { kind, id } => Self { kind: Some(kind.to_string()), id: Some(id), ..self },
             Rejection::StartingAcorns { player, needs: price } => {

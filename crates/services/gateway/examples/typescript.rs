@@ -3,7 +3,7 @@
 
 use api_json::Argument;
 use gateway::messages::{
-    ALL_SHARDS, CheerRows, DocumentRows, Frame, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, ToGateway,
+    ALL_SHARDS, CheerRows, DocumentRows, Follow, Frame, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, ToGateway,
 };
 use gateway::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
 use std::collections::BTreeMap;
@@ -57,6 +57,8 @@ fn main() {
     declarations.visit::<Pushed>();
     declarations.visit::<CheerRows>();
     declarations.visit::<DocumentRows>();
+    declarations.visit::<Follow>();
+    declarations.visit::<api_json::DocumentList>();
     declarations.visit::<api_json::DocumentAnswer>();
     declarations.visit::<api_json::ChangeAnswer>();
     declarations.visit::<api_json::ChunksAnswer>();

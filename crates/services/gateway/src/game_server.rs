@@ -17,8 +17,8 @@ use world::Millis;
 
 /// The most requests of one [`RequestKind`] in flight, each of which takes a connection. The others wait within their time-out.
 const MAX_IN_FLIGHT: usize = 256;
-/// Room for the largest change, with whitespace.
-const MAX_ANSWER_BYTES: usize = 128 << 10;
+/// Room for the largest change, or for the longest refusals of a whole batch, with escapes.
+const MAX_ANSWER_BYTES: usize = 1 << 20;
 /// The most text that a refusal shows to a player.
 const MAX_MESSAGE_BYTES: usize = 512;
 /// Longer than any time-out that the settings allow.

@@ -1,6 +1,7 @@
 //! Starts the gateway on its own threads, wires its parts together, and shuts it down.
 
 use crate::access::admission::Admission;
+use crate::access::known_services::KnownServices;
 use crate::access::oidc::RelyingParty;
 use crate::access::rate_limits::RateLimits;
 use crate::access::tokens::Authenticator;
@@ -25,7 +26,7 @@ use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
 use crate::server::http::{serve, shutdown_signalled};
 use crate::server::tls::{Certificate, CertificateWatcher, acceptor};
 use crate::shares::{Pool, Resource};
-use crate::state::AppState;
+use crate::state::{AppState, MAX_FOLLOWED_DOCUMENTS};
 use std::convert::Infallible;
 use std::net::TcpListener;
 use std::num::NonZeroUsize;
@@ -272,6 +273,8 @@ async fn run(
         request_numbers: ReuseDetector::default(),
         limits: RateLimits::new(settings.live.borrow().clone()),
         long_polls: Pool::new(Resource::LONG_POLLS, MAX_LONG_POLLS, scarcity.clone()),
+        followed_documents: Pool::new(Resource::FOLLOWED_DOCUMENTS, MAX_FOLLOWED_DOCUMENTS, scarcity.clone()),
+        known_services: KnownServices::default(),
         scarcity,
         link,
         slow_link,

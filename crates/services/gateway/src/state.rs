@@ -1,6 +1,7 @@
 //! The state that all requests share.
 
 use crate::access::admission::Admission;
+use crate::access::known_services::KnownServices;
 use crate::access::oidc::RelyingParty;
 use crate::access::rate_limits::{RateLimits, payload_cost};
 use crate::access::tokens::{Authenticator, bearer};
@@ -35,6 +36,8 @@ use world::{FeatureLevel, PlayerName, Rect};
 
 /// This many fields count as one more request in the rate limit.
 const FIELDS_PER_REQUEST: u32 = 1_024;
+/// The shared documents that all connections together may follow.
+pub const MAX_FOLLOWED_DOCUMENTS: usize = 65_536;
 const STATUS_CACHE_TTL: Duration = Duration::from_millis(500);
 
 #[derive(Debug)]
@@ -59,6 +62,8 @@ pub struct AppState {
     pub limits: RateLimits,
     pub scarcity: Arc<Scarcity>,
     pub long_polls: Arc<Pool>,
+    pub followed_documents: Arc<Pool>,
+    pub known_services: KnownServices,
     pub idempotency_keys: IdempotencyKeys,
     /// Request numbers of WebSocket commands. They are so many that they would evict the idempotency keys from a shared table.
     pub request_numbers: ReuseDetector,

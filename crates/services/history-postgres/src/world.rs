@@ -269,7 +269,7 @@ fn is_lazy(key: &[u8]) -> bool {
 
 /// Whether a layer has less than the whole page.
 fn is_prefix(key: &[u8], page: &[u8]) -> bool {
-    PageKey::needed(key, &[]).is_some() || page.is_empty() && is_lazy(key)
+    PageKey::needed(key, &[]).is_some() || page.len() <= land::FORMAT_BYTES && is_lazy(key)
 }
 
 fn layout(evicts_rows: bool) -> NeededPrefix {

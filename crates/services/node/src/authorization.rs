@@ -242,6 +242,7 @@ fn subscribe(token: &Verified, ask: &StreamAsk) -> Result<(), String> {
     ask.share.as_ref().map_or(Ok(()), |_| stream_land())?;
     ask.topics.iter().try_for_each(|(topic, _)| match *topic {
         Topic::Player(player) => read_record(token, &RecordQuery::Player(player)),
+        Topic::Shared(id) => read_record(token, &RecordQuery::Shared(id)),
         Topic::Chunk(_) | Topic::Tiles(_) => stream_land(),
     })
 }
@@ -287,7 +288,7 @@ fn read_record(token: &Verified, query: &RecordQuery) -> Result<(), String> {
         RecordQuery::Binding(BindingId::Name(_)) | RecordQuery::Documents(_, Reader::Public) => Ok(()),
         RecordQuery::Documents(_, Reader::Player(player)) if is_own(player) => Ok(()),
         RecordQuery::Documents(Selection::Player(_) | Selection::Estate(..), _) if may(Permission::Export) => Ok(()),
-        RecordQuery::Documents(..) => token.require(Permission::Read),
+        RecordQuery::Documents(..) | RecordQuery::Shared(_) | RecordQuery::List(..) => token.require(Permission::Read),
         RecordQuery::Binding(BindingId::Identity(_)) if may(Permission::Show) => Ok(()),
         RecordQuery::Binding(BindingId::Identity(_) | BindingId::Request(_)) => token.require(Permission::Login),
         RecordQuery::Player(player) if is_own(player) || may(Permission::Export) => Ok(()),

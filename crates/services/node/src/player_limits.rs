@@ -153,7 +153,7 @@ mod tests {
     fn a_document_is_always_charged_by_its_size() {
         let limits = &mut PlayerLimits::new(DEFAULTS, Arc::default());
         let edit = Edit::write("notes".parse().unwrap(), Json::parse(&format!("{:?}", "x".repeat(60_000))).unwrap());
-        let change = Change::of(PlayerName::new("sid").unwrap().into(), edit);
+        let change = Change::on(PlayerName::new("sid").unwrap(), edit);
         assert_eq!(admitted(limits, Mono(0), "sid", Command::Edit(Box::new(change))), 4);
     }
 }

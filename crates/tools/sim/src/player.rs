@@ -47,6 +47,8 @@ pub struct StudioChange {
     pub player: PlayerName,
     /// Whether a service sends it.
     pub is_keyed: bool,
+    /// Whether a call is marked as not the last attempt.
+    pub may_retry: bool,
     /// The change.
     pub change: Change,
 }
@@ -54,7 +56,8 @@ pub struct StudioChange {
 impl StudioChange {
     fn envelope(self) -> Envelope {
         if !self.is_keyed {
-            return Envelope::unnumbered(self.player, Command::Call(Box::new(CallAnswer::Done(None, self.change))));
+            let answer = if self.may_retry { CallAnswer::Attempt } else { CallAnswer::Done };
+            return Envelope::unnumbered(self.player, Command::Call(Box::new(answer(None, self.change))));
         }
         let action = Action::Change(Some(self.player), Box::new(self.change));
         ActionRequest { action, key: format!("c{}", self.id), actor: Actor::default(), reason: String::new() }.into()

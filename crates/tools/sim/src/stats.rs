@@ -249,6 +249,8 @@ counters! {
     /// Actions that were executed for the first time.
     actions = "actions",
     whole_changes = "two-shard changes",
+    /// Those of them whose second part is a key or another player.
+    shared_changes = "gifts and chests",
     contended_changes = "changes outraced",
     ended_documents = "documents ended",
     suspended_deals = "deals refused during a ban",

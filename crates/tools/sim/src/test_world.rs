@@ -5,8 +5,8 @@ use std::sync::OnceLock;
 use world::rules::logic::GameLogic;
 use world::rules::{Building, Character, Crop, Effects};
 use world::{
-    Acorns, Bucket, BuildingId, ChunkId, CollectionName, CropId, FieldId, RuleBook, Terrain, TerrainMap, World,
-    WorldSeed,
+    Acorns, Bucket, BuildingId, ChunkId, CollectionName, CropId, DocumentKey, FieldId, Holder, RuleBook, Terrain,
+    TerrainMap, World, WorldSeed,
 };
 
 /// The world of every run.
@@ -108,14 +108,16 @@ pub fn usual_rules(levels: bool) -> RuleBook {
     book
 }
 
-/// A collection on players, a public one on fields, and calls that may grant.
+/// A collection on players, a public one on fields, one on keys, boosts, and calls that may grant.
 pub fn logic() -> GameLogic {
     const TABLES: &str = "
         collections = [
             { name = 'pack', on = 'player', read = 'owner', write = 'service', max_bytes = 20 },
             { name = 'soil', on = 'field', read = 'public', write = 'service', max_bytes = 20 },
+            { name = 'chest', on = 'key', read = 'readers', write = 'service', max_bytes = 20 },
         ]
         calls = { max_grant = 10 }
+        boosts = { max_ripening = 50, max_harvest = 100 }
     ";
     let world = World::parse("test", &format!("{TABLES}{}", World::ice_age().without_mechanics()));
     world.expect("the tables are valid").rules.mechanics.logic
@@ -129,6 +131,25 @@ pub fn pack() -> CollectionName {
 /// The collection on fields.
 pub fn soil() -> CollectionName {
     "soil".parse().expect("a name")
+}
+
+/// The collection on keys.
+pub fn chest() -> CollectionName {
+    "chest".parse().expect("a name")
+}
+
+/// The keys of the chests.
+pub fn guilds() -> [DocumentKey; 3] {
+    ["elks", "owls", "yaks"].map(|key| key.parse().expect("a key"))
+}
+
+/// The collection on this kind of holder.
+pub fn collection_on(holder: Holder) -> CollectionName {
+    match holder {
+        Holder::Player(_) => pack(),
+        Holder::Field(_) => soil(),
+        Holder::Key(_) => chest(),
+    }
 }
 
 /// The mechanics of the shipped commons, at prices and counts that players reach within a run.

@@ -238,7 +238,7 @@ impl Bot {
     /// A world without signs rejects this.
     fn write_sign(&self, field: FieldId) -> Option<Command> {
         let text = Json::parse(&serde_json::to_string(self.persona.sign?).ok()?).ok()?;
-        Some(Command::Edit(Box::new(Change::of(field.into(), Edit::write("sign".parse().ok()?, text)))))
+        Some(Command::Edit(Box::new(Change::on(field, Edit::write("sign".parse().ok()?, text)))))
     }
 
     fn tend<'a>(&self, fields: impl IntoIterator<Item = &'a FieldView>) -> Option<Command> {

@@ -184,7 +184,7 @@ impl Subscriptions {
     fn report_freshness(&mut self) {
         let proof = |(topic, subscription): (&Topic, &Subscription)| match topic {
             Topic::Chunk(chunk) => Some((*chunk, subscription.seen?, subscription.proven?)),
-            Topic::Player(_) | Topic::Tiles(_) => None,
+            Topic::Player(_) | Topic::Shared(_) | Topic::Tiles(_) => None,
         };
         let chunks = self.by_topic.iter().take_while(|(topic, _)| matches!(topic, Topic::Chunk(_)));
         let freshness = Freshness { chunks: chunks.filter_map(proof).collect(), blocks: self.tiles.freshness() };

@@ -4,6 +4,7 @@ use crate::packed_fields::PackedFields;
 use crate::timers::Now;
 use wire::stream::{Position, Topic};
 use wire::{CheerCounts, Receipt};
+use world::shared::{SharedId, SharedState};
 use world::{Block, Census, ChunkId, Document, PlayerName, PlayerState};
 
 /// An update of a subscription, or a report on all of them.
@@ -13,6 +14,8 @@ pub enum Notice {
     Chunk(ChunkUpdate),
     /// A player's state, which may equal the previous one.
     Player(PlayerName, Box<PlayerState>, Receipt),
+    /// The same for a shared document.
+    Shared(SharedId, SharedState, Receipt),
     /// Cells of a zoomed-out block have changed.
     Tiles(TilesUpdate),
     /// How fresh the land in the earlier notices is. It comes every second.

@@ -134,6 +134,10 @@ fn notice_of(
             let RecordReply::Player(state) = *record else { return None };
             Some(Notice::Player(player, Box::new(state), receipt))
         }
+        (Topic::Shared(id), Reply::Record(record)) => {
+            let RecordReply::Shared(state) = *record else { return None };
+            Some(Notice::Shared(id, state, receipt))
+        }
         _ => None,
     }
 }

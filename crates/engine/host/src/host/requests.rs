@@ -34,7 +34,8 @@ impl Host {
             node: self.cluster.me(),
             seed: founding.seed,
             map: if is_long { map.without_rows() } else { map.clone() },
-            rules: latest.unwrap_or(rules).clone(),
+            // A welcome is encoded by name, so older clients skip new fields, but not new variants.
+            rules: latest.unwrap_or(rules).clone().for_level(reads.max(FeatureLevel::FOURTH)),
             time: self.log_time(now),
             reads: self.cluster.upgrade().own_reads(),
             nodes: Vec::new(),

@@ -8,7 +8,7 @@ use placement::ShardId;
 use primitives::{Bucket, Cheer, FieldId, Millis, PlayerName};
 use wire::{ClientId, Envelope, RequestNo, Ticket};
 use world::rules::logic::Verdict;
-use world::{Command, Deed, ErrandId, Outcome, Shift};
+use world::{Command, Deed, ErrandId, Outcome, SharedId, Shift};
 
 /// The reply to the sender of an input.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,6 +39,8 @@ pub enum Event {
     Cheered(FieldId),
     /// A field's documents have changed. Its version is the same, too.
     DocumentsChanged(FieldId),
+    /// A shared document has changed.
+    SharedChanged(SharedId),
     /// A player's wallet, progress, trades, estate or documents may have changed.
     PlayerChanged(PlayerName),
     /// A payment may be due from this bucket to this player.
@@ -98,6 +100,9 @@ impl Game {
     pub(crate) fn end_slot(&mut self, events: &mut Vec<Event>) {
         events.extend(self.0.take_changed_players().into_iter().map(Event::PlayerChanged));
         events.extend(self.0.take_changed_documents().into_iter().map(Event::DocumentsChanged));
+        events.extend(self.0.take_changed_shared().into_iter().map(Event::SharedChanged));
+        let fields = self.0.take_changed_fields().into_iter();
+        events.extend(fields.map(|field| Event::FieldChanged(FieldChange { field, shift: None })));
     }
 
     /// Applies `input` at log time `now`, and appends its events. [Its pages](Game::missing_to_apply) must be in memory.

@@ -100,7 +100,9 @@ impl Game {
             (Input::Write(Envelope::Action(_)), _) => true,
             (Input::Write(_), Some(chunk)) => self.is_evicted(chunk),
             (_, chunk) => {
-                chunk.is_some_and(|it| self.is_evicted(it)) || self.missing_rows(self.rows_for(input)).next().is_some()
+                chunk.is_some_and(|it| self.is_evicted(it))
+                    || self.missing_rows(self.rows_for(input)).next().is_some()
+                    || input.other_part().is_some()
             }
         }
     }
@@ -111,6 +113,9 @@ impl Game {
         for input in inputs {
             missing.extend(input.chunk().map(LazyPage::Chunk).filter(|page| self.0.lacks_page(*page)));
             missing.extend(self.missing_rows(self.rows_for(input)));
+            if let Some(part) = input.other_part() {
+                missing.extend(Land::rows_for_part(part).filter(|page| self.0.lacks_page(*page)));
+            }
             if let Input::Write(Envelope::Action(call)) = input {
                 missing.extend(self.0.segments_for(&call.request).filter(|page| self.0.lacks_page(*page)));
             }

@@ -105,7 +105,7 @@ impl Game {
         Some(Commit { outcome: decided.outcome, votes: shard_slots(&decided.marks), errands: decided.hand_overs })
     }
 
-    /// Turns `errand` into a refusal if it takes up the offer or the sale of a player who may not play; or returns the pages that
+    /// Turns `errand` into a refusal if it is a deal with a player who may not play; or returns the pages that
     /// this needs.
     pub(crate) fn screen(&self, errand: &mut Errand, access: &AccessList) -> BTreeSet<LazyPage> {
         let missing = self.missing(errand.chore.chunk().into_iter());

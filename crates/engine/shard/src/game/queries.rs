@@ -75,19 +75,26 @@ impl Game {
     }
 
     fn missing_for_record(&self, query: &RecordQuery) -> BTreeSet<LazyPage> {
-        if let RecordQuery::Player(player) = *query {
-            return self.missing_rows([LazyPage::Activity(player), LazyPage::Documents(player)].map(Some)).collect();
-        }
-        match query.selection() {
-            Some(Selection::Player(player) | Selection::One(Holder::Player(player), _)) => {
-                self.missing_rows([Some(LazyPage::Documents(player)), None]).collect()
+        let pages = match *query {
+            RecordQuery::Player(player) => [LazyPage::Activity(player), LazyPage::Documents(player)].map(Some),
+            RecordQuery::Documents(Selection::One(holder, name), _) => {
+                [Some(LazyPage::of_document(holder, name)), None]
             }
-            selection => self.missing(selection.and_then(Selection::chunk).into_iter()),
-        }
+            RecordQuery::Documents(Selection::Player(player), _) => [Some(LazyPage::Documents(player)), None],
+            RecordQuery::Documents(Selection::Estate(_, chunk), _) => [Some(LazyPage::Chunk(chunk)), None],
+            RecordQuery::Shared(id) => [Some(LazyPage::Shared(id)), None],
+            RecordQuery::Standing(_)
+            | RecordQuery::Profile(_)
+            | RecordQuery::Binding(_)
+            | RecordQuery::Journal(..)
+            | RecordQuery::List(..)
+            | RecordQuery::Progress(_) => [None; 2],
+        };
+        self.missing_rows(pages).collect()
     }
 
     /// Answers `query` at log time `now`, for the chunks that this shard `holds`, whose range ends with `last`. `changed` is as for
-    /// [`Game::missing_for`]. A search of the journal finds out only on its way which pages it lacks, and returns them.
+    /// [`Game::missing_for`]. A list or a search of the journal finds out only on its way which pages it lacks, and returns them.
     pub(crate) fn answer(
         &self,
         (now, last): (Millis, Bucket),
@@ -123,6 +130,10 @@ impl Game {
                 RecordQuery::Documents(selection, reader) => {
                     land.read_documents(selection, reader).map_or_else(RecordReply::Rejected, RecordReply::Documents)
                 }
+                RecordQuery::Shared(id) => RecordReply::Shared(land.shared_state(id)),
+                RecordQuery::List(first, limit) => {
+                    RecordReply::List(land.list_documents(first, limit, last).map_err(BTreeSet::from_iter)?)
+                }
                 RecordQuery::Binding(id) => RecordReply::Binding(land.binding(id)),
                 RecordQuery::Journal(_, filter) => {
                     RecordReply::Journal(land.journal(filter).map_err(BTreeSet::from_iter)?, last)
@@ -142,7 +153,7 @@ impl Game {
             Query::View(rect) => land.has_undecided(*rect, by),
             Query::Holdings(player) | Query::Dues(player) | Query::Estate(player) => land.is_undecided_for(player, by),
             Query::Trades(player) => may_wait && land.is_trading(player),
-            // The field's part of a change may be visible already.
+            // The second part of a change may be visible already.
             Query::Record(query) => match **query {
                 RecordQuery::Documents(Selection::One(Holder::Player(player), name), _) => {
                     land.is_locked(&player, name)
@@ -151,7 +162,9 @@ impl Game {
                 RecordQuery::Documents(Selection::Player(player), _) | RecordQuery::Player(player) => {
                     may_wait && land.has_locks(&player)
                 }
-                RecordQuery::Documents(Selection::Estate(..), _)
+                RecordQuery::Documents(Selection::Estate(..) | Selection::One(Holder::Key(_), _), _)
+                | RecordQuery::Shared(_)
+                | RecordQuery::List(..)
                 | RecordQuery::Standing(_)
                 | RecordQuery::Profile(_)
                 | RecordQuery::Binding(_)

@@ -201,6 +201,7 @@ impl Reads {
                 }
                 Event::Cheered(field) => self.views.changed(*field),
                 Event::DocumentsChanged(_)
+                | Event::SharedChanged(_)
                 | Event::PlayerChanged(_)
                 | Event::PaymentDue(_)
                 | Event::ErrandsBegun(_)

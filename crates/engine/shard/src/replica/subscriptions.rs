@@ -51,6 +51,7 @@ impl Replica {
             match event {
                 Event::Cheered(field) | Event::DocumentsChanged(field) => self.effects.push(Effect::Annotated(*field)),
                 Event::PlayerChanged(player) => players.push(*player),
+                Event::SharedChanged(id) => self.effects.push(Effect::SharedChanged(*id)),
                 Event::FieldChanged(_) | Event::PaymentDue(_) | Event::ErrandsBegun(_) | Event::CommandEnded(_) => {}
             }
         }

@@ -124,7 +124,7 @@ impl Envelope {
     #[inline]
     pub fn result_bytes(&self) -> usize {
         let Some(Command::Call(answer)) = self.command() else { return 0 };
-        if let CallAnswer::Done(Some(result), _) = &**answer { result.bytes() } else { 0 }
+        answer.content().and_then(|(result, _)| result).map_or(0, world::Json::bytes)
     }
 
     /// Whether the write speaks for the game server, which only a gateway has heard.

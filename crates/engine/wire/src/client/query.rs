@@ -114,6 +114,8 @@ impl Reply {
                         + weight_of(&state.documents)
                 }
                 RecordReply::Documents(documents) => weight_of(documents),
+                RecordReply::Shared(state) => weight_of(&state.documents),
+                RecordReply::List(page) => weight_of(&page.documents),
                 RecordReply::Standing(_)
                 | RecordReply::Profile(..)
                 | RecordReply::Binding(_)

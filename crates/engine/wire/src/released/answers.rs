@@ -39,11 +39,12 @@ impl Answer {
                 AnswerBody::History(answer)
             }
             AnswerBody::Acted(mut acted, receipt) => {
+                acted.first = None;
                 acted.outcome = acted.outcome.map(actions::released::outcome);
                 AnswerBody::Acted(acted, receipt)
             }
             AnswerBody::Read { reply: Reply::Record(record), receipt } => {
-                AnswerBody::Read { reply: Reply::Record(Box::new(adapt_record(*record))), receipt }
+                AnswerBody::Read { reply: Reply::Record(Box::new(adapt_record(*record, level))), receipt }
             }
             AnswerBody::Node(mut report) => {
                 report.machine.clear();
@@ -87,7 +88,10 @@ fn adapt_directory(answer: &mut DirectoryAnswer, level: FeatureLevel) {
         DirectoryAnswer::Plan(plan) => plan.moves.iter_mut().for_each(rename),
         DirectoryAnswer::Regions(regions) => regions.iter_mut().for_each(|region| region.standbys = None),
         DirectoryAnswer::Policy(report) => report.read_standbys = None,
-        DirectoryAnswer::Snapshot(snapshot) => snapshot.directory.restrict_locations(level),
+        DirectoryAnswer::Snapshot(snapshot) => {
+            snapshot.directory.restrict_locations(level);
+            snapshot.directory.restrict_rules(|rules| rules.for_level(level));
+        }
         DirectoryAnswer::Jobs(_)
         | DirectoryAnswer::Done(_)
         | DirectoryAnswer::Rules { .. }
@@ -95,13 +99,14 @@ fn adapt_directory(answer: &mut DirectoryAnswer, level: FeatureLevel) {
     }
 }
 
-fn adapt_record(record: RecordReply) -> RecordReply {
+fn adapt_record(record: RecordReply, level: FeatureLevel) -> RecordReply {
     match record {
         RecordReply::Standing(standing) => RecordReply::Standing(actions::released::standing(standing)),
         RecordReply::Progress(progress) => RecordReply::Progress(progress.without_first_orders()),
-        RecordReply::Journal(entries, last) => {
-            RecordReply::Journal(entries.into_iter().map(actions::released::entry).collect(), last)
-        }
+        RecordReply::Journal(entries, last) => RecordReply::Journal(
+            entries.into_iter().map(|entry| actions::released::entry(entry, level)).collect(),
+            last,
+        ),
         record => record,
     }
 }
@@ -109,7 +114,7 @@ fn adapt_record(record: RecordReply) -> RecordReply {
 fn adapt_history(answer: &mut HistoryAnswer, level: FeatureLevel) {
     match answer {
         // The page keeps its `next`, so the client's cursor advances past them.
-        HistoryAnswer::Reply(HistoryReply::Events(page)) => page.events.retain(|it| it.event.kind.since() <= level),
+        HistoryAnswer::Reply(HistoryReply::Events(page)) => page.events.retain(|it| it.event.since() <= level),
         HistoryAnswer::Reply(HistoryReply::Failed(failure @ HistoryFailure::Database)) => {
             *failure = HistoryFailure::Busy;
         }
@@ -172,7 +177,7 @@ mod tests {
             Receipt { shard: ShardId(1), node: NodeId(1), slot: Slot(1), level: Level::Strong, bound_ms: None };
         let answers = |keeps_ban| {
             let standing = Standing { terms: Terms { keeps_ban, ..Terms::default() }, ..Standing::default() };
-            let acted = Acted { outcome: Ok(ActionOutcome::Standing(standing)), repeated: false };
+            let acted = Acted::new(Ok(ActionOutcome::Standing(standing)), false);
             let reply = Reply::Record(Box::new(RecordReply::Standing(standing)));
             [AnswerBody::Acted(Box::new(acted), receipt), AnswerBody::Read { reply, receipt }]
                 .map(|it| Answer::new(1, it))

@@ -48,6 +48,7 @@ pub struct Service {
     reason: String,
     actor: Actor,
     token: Option<SignedToken>,
+    reports_first_outcomes: bool,
 }
 
 /// A keyed command that has taken effect.
@@ -70,13 +71,20 @@ pub struct Keyed {
 
 impl Service {
     pub(crate) fn new(client: Client) -> Self {
-        Self { client, reason: String::new(), actor: Actor::default(), token: None }
+        Self { client, reason: String::new(), actor: Actor::default(), token: None, reports_first_outcomes: false }
     }
 
     /// Gives this reason in the audit log.
     #[must_use]
     pub fn because(self, reason: &str) -> Self {
         Self { reason: reason.to_owned(), ..self }
+    }
+
+    /// Makes a key that comes with other arguments fail with [`Error::KeyUsed`]. A worker that reads again before it retries thus learns
+    /// whether its first request took effect.
+    #[must_use]
+    pub fn reporting_first_outcomes(self) -> Self {
+        Self { reports_first_outcomes: true, ..self }
     }
 
     /// For a gateway: forwards actions for the holder of `token`.
@@ -253,7 +261,14 @@ impl Service {
         }
 
         let token = self.token.as_ref().map(|token| token.as_bytes().to_vec()).unwrap_or_default();
-        self.client.ask(Operation::Write(Envelope::Action(Box::new(ActionCall { request, token })), None)).await
+        let success =
+            self.client.ask(Operation::Write(Envelope::Action(Box::new(ActionCall { request, token })), None)).await?;
+        if let Success::Acted(acted, _) = &success
+            && let Some(first) = acted.first.as_deref().filter(|_| self.reports_first_outcomes)
+        {
+            return Err(Error::KeyUsed { rejection: first.as_ref().err().copied() });
+        }
+        Ok(success)
     }
 
     /// Binds `id` unless it is bound, and returns the binding in force.

@@ -46,9 +46,11 @@ impl Land {
         let is_audited = request.action.is_audited();
         let bucket = request.action.bucket(self.seed);
         if is_audited && let Some(earlier) = self.parts.journal.earlier(bucket, request) {
-            let repeated = earlier.request.action == request.action.journalled();
-            let outcome = if repeated { earlier.outcome } else { Err(ActionRejection::KeyReused) };
-            return (Acted { outcome, repeated }, effects);
+            if earlier.request.action == request.action.journalled() {
+                return (Acted::new(earlier.outcome, true), effects);
+            }
+            let first = Some(Box::new(earlier.outcome));
+            return (Acted { outcome: Err(ActionRejection::KeyReused), repeated: false, first }, effects);
         }
 
         if let Action::Change(Some(player), _) = request.action
@@ -84,7 +86,7 @@ impl Land {
         } else if is_audited {
             self.record_action(now, request.journalled(), &outcome);
         }
-        (Acted { outcome, repeated }, effects)
+        (Acted::new(outcome, repeated), effects)
     }
 
     /// Appends an action to the journal, unless a retry may have another outcome.

@@ -6,7 +6,7 @@ use crate::page::{LazyPage, PageError};
 use actions::Action;
 use intershard::{Errand, Report, Site};
 use world::ChunkId;
-use world::{Command, Outcome, PlayerName};
+use world::{Command, OtherPart, Outcome, PlayerName};
 
 /// The rows of paged tables that an input needs.
 pub type Rows = [Option<LazyPage>; 2];
@@ -48,6 +48,7 @@ impl Land {
             LazyPage::Activity(player) => self.parts.activities.lacks(&player),
             LazyPage::History(bucket, player) => self.parts.histories.rows().lacks(&(bucket, player)),
             LazyPage::Documents(player) => self.parts.documents.lacks(&player),
+            LazyPage::Shared(id) => self.parts.shared_documents.rows().lacks(&id),
         }
     }
 
@@ -65,6 +66,7 @@ impl Land {
             (LazyPage::Activity(player), page) => self.parts.activities.load(player, page),
             (LazyPage::History(bucket, player), page) => self.parts.histories.rows_mut().load((bucket, player), page),
             (LazyPage::Documents(player), page) => self.parts.documents.load(player, page),
+            (LazyPage::Shared(id), page) => self.parts.shared_documents.rows_mut().load(id, page),
         }
     }
 
@@ -96,8 +98,10 @@ impl Land {
         let share = |loaded: usize| {
             usize::try_from((loaded as u128 * excess as u128).div_ceil(total as u128)).unwrap_or(loaded)
         };
-        let Parts { chunks, activities, histories, documents, .. } = &mut self.parts;
+        let Parts { chunks, activities, histories, documents, shared_documents, .. } = &mut self.parts;
         let histories = histories.rows_mut();
+        let shared = shared_documents.rows_mut();
+        evicted += shared.evict_cold(share(shared.loaded_bytes(self.level)), self.level);
         evicted += histories.evict_cold(share(histories.loaded_bytes(self.level)), self.level);
         evicted += activities.evict_cold(share(activities.loaded_bytes(self.level)), self.level);
         evicted += documents.evict_cold(share(documents.loaded_bytes(self.level)), self.level);
@@ -105,10 +109,11 @@ impl Land {
     }
 
     fn row_bytes(&self) -> usize {
-        let Parts { activities, histories, documents, .. } = &self.parts;
+        let Parts { activities, histories, documents, shared_documents, .. } = &self.parts;
         activities.loaded_bytes(self.level)
             + histories.rows().loaded_bytes(self.level)
             + documents.loaded_bytes(self.level)
+            + shared_documents.rows().loaded_bytes(self.level)
     }
 
     /// The size of the chunks in memory, in bytes; a chunk that has changed since the last checkpoint counts as it was then.
@@ -123,8 +128,9 @@ impl Land {
 
     /// How many they are.
     pub fn loaded_pages(&self) -> usize {
-        let Parts { chunks, journal, activities, histories, documents, .. } = &self.parts;
-        let rows = activities.loaded() + histories.rows().loaded() + documents.loaded();
+        let Parts { chunks, journal, activities, histories, documents, shared_documents, .. } = &self.parts;
+        let rows =
+            activities.loaded() + histories.rows().loaded() + documents.loaded() + shared_documents.rows().loaded();
         chunks.resident().len() + journal.segments().loaded() + rows
     }
 
@@ -173,6 +179,11 @@ impl Land {
         let site = errand.chore.site();
         let activity = if let Site::Home(player) = site { Some(LazyPage::Activity(player)) } else { None };
         [Some(LazyPage::History(site.bucket(self.seed), errand.id.player)), activity]
+    }
+
+    /// The further rows for an errand or an action that decides this part.
+    pub fn rows_for_part(part: &OtherPart) -> impl Iterator<Item = LazyPage> {
+        part.documents.iter().map(|edit| LazyPage::of_document(part.holder, edit.collection))
     }
 
     /// The rows for [`Land::conclude`]. An activity that waits for a report is never evicted.

@@ -1,8 +1,8 @@
 //! Applies [changes](world::change).
 //!
-//! A change of only a player, or only a field, is one step of one shard. A change of both begins at the player's shard, which checks its
-//! part, escrows the charge and locks the documents. One errand lets the field's shard decide, and the report commits or releases the
-//! player's part. The field's shard locks nothing, so there are no deadlocks.
+//! A change of a single holder is one step of one shard. A change of a player and a second holder begins at the player's shard, which
+//! checks its part, escrows the charge and locks the documents. One errand lets the second shard decide, and the report commits or releases
+//! the player's part. The second shard locks nothing, and waits for no lock of a change, so there are no deadlocks.
 
 use super::Land;
 use super::errand_sender::TIME_TO_LIVE;
@@ -11,8 +11,8 @@ use actions::{Acted, ActionOutcome, ActionRejection, ActionRequest};
 use intershard::{Asker, Chore};
 use world::rules::logic::{Access, HolderKind};
 use world::{
-    Acorns, CallAnswer, Change, Changed, CollectionName, Edit, ErrandId, EventKind, FieldPart, Holder, Json, Millis,
-    Outcome, PlayerName, Rejection,
+    Acorns, CallAnswer, Change, Changed, CollectionName, Edit, ErrandId, EventKind, FeatureLevel, FieldPart, Holder,
+    Json, Millis, OtherPart, Outcome, PlayerName, Rejection,
 };
 
 type Versions = Vec<(CollectionName, u64)>;
@@ -23,6 +23,7 @@ struct Sender {
     asker: Asker,
     result: Option<Json>,
     request: Option<ActionRequest>,
+    may_retry: bool,
 }
 
 /// The three ways in.
@@ -57,12 +58,15 @@ impl Land {
         player: PlayerName,
         answer: &CallAnswer,
     ) -> Result<Outcome, Rejection> {
-        let CallAnswer::Done(result, change) = answer else { return Err(Rejection::Refused) };
+        let (result, change) = answer.content().ok_or(Rejection::Refused)?;
         let max = self.rules.mechanics.logic.max_call_grant;
         if change.grant > max {
             return Err(Rejection::GrantTooHigh { max });
         }
-        self.begin_change(now, player, change, Sender { asker, result: result.clone(), request: None })
+
+        let may_retry = matches!(answer, CallAnswer::Attempt(..));
+        let sender = Sender { asker, result: result.cloned(), request: None, may_retry };
+        self.begin_change(now, player, change, sender).map_err(|rejection| retry_or(rejection, may_retry))
     }
 
     /// Applies a service's change, whose key is new.
@@ -73,14 +77,15 @@ impl Land {
         player: Option<PlayerName>,
         change: &Change,
     ) -> Result<ActionOutcome, ActionRejection> {
-        let outcome = match (player, &change.field) {
-            (Some(player), _) => {
+        let outcome = match (player, &change.field, &change.other) {
+            (Some(player), ..) => {
                 self.open_wallet(player)?;
-                let request = change.field.is_some().then(|| request.journalled());
+                let request = change.second_holder().map(|_| request.journalled());
                 self.begin_change(now, player, change, Sender { request, ..Sender::default() })
             }
-            (None, Some(part)) => self.change_only_field(now, part).map(Outcome::Changed),
-            (None, None) => Ok(Outcome::Changed(Box::default())),
+            (None, Some(part), _) => self.change_only_field(now, part).map(Outcome::Changed),
+            (None, None, Some(part)) => self.change_other(now, part).map(Outcome::Changed),
+            (None, None, None) => Ok(Outcome::Changed(Box::default())),
         };
         action_outcome(outcome.unwrap_or_else(Outcome::Rejected))
     }
@@ -91,15 +96,16 @@ impl Land {
             Some((number, prepared.request.as_ref().filter(|earlier| earlier.key == request.key)?))
         })?;
 
-        let repeated = earlier.action == request.action.journalled();
+        // Whatever its arguments, the request waits for the first outcome. Replicas of level 4 compare checksums of the rejection.
+        let repeated = self.level >= FeatureLevel::FIFTH || earlier.action == request.action.journalled();
         let outcome = repeated.then_some(ActionOutcome::UnderWay(ErrandId { player, number }));
-        Some(Acted { outcome: outcome.ok_or(ActionRejection::KeyReused), repeated })
+        Some(Acted::new(outcome.ok_or(ActionRejection::KeyReused), repeated))
     }
 }
 
 /// The player's shard.
 impl Land {
-    /// Whether a change that waits for a field's shard has locked this document.
+    /// Whether a change that waits for its second shard has locked this document.
     pub fn is_locked(&self, player: &PlayerName, collection: CollectionName) -> bool {
         self.prepared_changes(player).any(|(_, prepared)| prepared.edits.iter().any(|it| it.collection == collection))
     }
@@ -126,11 +132,12 @@ impl Land {
         change: &Change,
         sender: Sender,
     ) -> Result<Outcome, Rejection> {
-        let &Change { charge, grant, ref documents, ref field, .. } = change;
-        let has = self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?.acorns;
-        if let Some(edit) = documents.iter().find(|edit| self.is_locked(&player, edit.collection)) {
-            return Err(Rejection::Busy { collection: edit.collection });
+        let &Change { charge, grant, ref documents, ref field, ref other, .. } = change;
+        if change.second_holder() == Some(player.into()) {
+            return Err(Rejection::SamePlayer { player });
         }
+        let has = self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?.acorns;
+        self.check_unlocked(&player, documents)?;
         self.check_edits(player.into(), documents)?;
         if has < charge {
             return Err(Rejection::TooFewAcorns { player, has, needs: charge });
@@ -139,18 +146,22 @@ impl Land {
             return Err(Rejection::GrantTooHigh { max: Acorns(Acorns::MAX_TRADED.0.saturating_sub(has.0)) });
         }
 
-        let Sender { asker, result, request } = sender;
-        let prepared = PreparedChange { time: now, grant, edits: documents.clone(), result, request };
-        let Some(part) = field else { return Ok(self.commit_change(player, charge, &prepared, Vec::new())) };
+        let Sender { asker, result, request, may_retry } = sender;
+        let prepared = PreparedChange { time: now, grant, edits: documents.clone(), result, request, may_retry };
+        let until = now.plus(TIME_TO_LIVE.0);
+        let chore = match (field, other) {
+            (Some(part), _) => Chore::Change(Box::new(part.clone()), until),
+            (None, Some(part)) => Chore::ChangeOther(part.clone(), until),
+            (None, None) => return Ok(self.commit_change(player, charge, &prepared, Vec::new())),
+        };
 
         self.admit_errand(player, charge)?;
-        let chore = Chore::Change(Box::new(part.clone()), now.plus(TIME_TO_LIVE.0));
         let pending =
             PendingErrand { chore, funds: charge, asker, transaction: None, change: Some(Box::new(prepared)) };
         Ok(Outcome::UnderWay(self.send(player, pending)))
     }
 
-    /// Commits or drops the player's part, as the field's shard has `reported`. The charge has just returned from escrow.
+    /// Commits or drops the player's part, as the second shard has `reported`. The charge has just returned from escrow.
     pub(super) fn conclude_change(
         &mut self,
         player: PlayerName,
@@ -159,8 +170,9 @@ impl Land {
         reported: &Outcome,
     ) -> Outcome {
         let conclude = |land: &mut Self| match reported {
-            Outcome::Changed(of_field) => land.commit_change(player, charge, prepared, of_field.versions.clone()),
-            rejected => rejected.clone(),
+            Outcome::Changed(second) => land.commit_change(player, charge, prepared, second.versions.clone()),
+            Outcome::Rejected(rejection) => Outcome::Rejected(retry_or(*rejection, prepared.may_retry)),
+            other => other.clone(),
         };
         let Some(request) = &prepared.request else { return conclude(self) };
 
@@ -201,7 +213,7 @@ impl Land {
     }
 }
 
-/// The field's shard, and what both share.
+/// The second shard, and what both share.
 impl Land {
     /// Decides the field's part of a change.
     pub(super) fn change_only_field(&mut self, now: Millis, part: &FieldPart) -> Result<Box<Changed>, Rejection> {
@@ -218,10 +230,36 @@ impl Land {
             return Err(Rejection::StaleField { field, version: view.version });
         }
         self.check_edits(field.into(), &part.documents)?;
+        if !part.boost.is_empty() {
+            self.try_play(field.chunk(), |play| play.boost(now, field, part.boost))?;
+            self.notices.field_changed(field);
+        }
 
         let mut changed = Box::<Changed>::default();
         changed.versions = self.write_edits(now, field.into(), &part.documents);
         Ok(changed)
+    }
+
+    /// Decides the part of a key, or of another player.
+    pub(super) fn change_other(&mut self, now: Millis, part: &OtherPart) -> Result<Box<Changed>, Rejection> {
+        if let Some(player) = part.holder.player() {
+            self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?;
+            self.check_unlocked(&player, &part.documents)?;
+        }
+        self.check_edits(part.holder, &part.documents)?;
+
+        let versions = self.write_edits(now, part.holder, &part.documents);
+        let mut changed = Box::<Changed>::default();
+        // Versions are listed by collection, so another player's would be taken for the first player's.
+        if part.holder.key().is_some() {
+            changed.versions = versions;
+        }
+        Ok(changed)
+    }
+
+    fn check_unlocked(&self, player: &PlayerName, edits: &[Edit]) -> Result<(), Rejection> {
+        let locked = edits.iter().find(|edit| self.is_locked(player, edit.collection));
+        locked.map_or(Ok(()), |edit| Err(Rejection::Busy { collection: edit.collection }))
     }
 
     fn check_edits(&self, holder: Holder, edits: &[Edit]) -> Result<(), Rejection> {
@@ -243,9 +281,13 @@ impl Land {
     }
 
     fn write_edits(&mut self, now: Millis, holder: Holder, edits: &[Edit]) -> Versions {
-        let writes = edits.iter().filter(|edit| edit.value.is_some());
-        writes.map(|edit| (edit.collection, self.store(now, holder, edit.collection, edit.stored().cloned()))).collect()
+        let writes = edits.iter().filter(|edit| edit.is_write());
+        writes.map(|edit| (edit.collection, self.store(now, holder, edit))).collect()
     }
+}
+
+fn retry_or(rejection: Rejection, may_retry: bool) -> Rejection {
+    if may_retry && rejection.is_conflict() { Rejection::Retry } else { rejection }
 }
 
 fn action_outcome(outcome: Outcome) -> Result<ActionOutcome, ActionRejection> {

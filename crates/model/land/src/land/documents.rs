@@ -1,15 +1,19 @@
 //! Stores and reads [documents](world::document). A field's documents are in its chunk's page, and a player's have a page of their own.
 //!
-//! A document does not change its field's version, or it would void purchases and offers.
+//! A document does not change its field's version, or a new sign would void purchases and offers. The exception is a document that the
+//! next owner gets, while the field is on offer.
 
 use super::Land;
 use crate::page::LazyPage;
 use crate::parts::documents::DocumentSet;
 use std::collections::BTreeSet;
 use world::document::{Reader, Selection};
-use world::rules::logic::{Access, Collection};
+use world::rules::logic::Collection;
+use world::rules::logic::HolderKind;
+use world::shared::{SharedId, Sharing};
 use world::{Change, Edit};
-use world::{ChunkId, CollectionName, Document, Holder, Json, Millis, PlayerName, Rejection, WorldEvent};
+use world::{ChunkId, CollectionName, Document, Holder, Millis, PlayerName, Rejection, WorldEvent};
+use world::{FeatureLevel, FieldId};
 
 /// The pages concerned must be in memory.
 impl Land {
@@ -18,7 +22,10 @@ impl Land {
         let (documents, owner) = match selection {
             Selection::One(holder, name) => {
                 let collection = self.rules.mechanics.logic.collection_on(holder.into(), name)?;
-                if !may_read(collection, reader, self.owner_of(holder)) {
+                if let Holder::Key(key) = holder {
+                    return self.read_shared(collection, &key, reader).map(Vec::from_iter);
+                }
+                if !collection.read.admits(reader, self.owner_of(holder).as_slice()) {
                     return Err(Rejection::Forbidden { collection: name });
                 }
                 return Ok(self.document(holder, name).filter(|it| it.value.is_some()).cloned().into_iter().collect());
@@ -45,43 +52,78 @@ impl Land {
 
     /// Whether a change would create a document, as far as the pages in memory tell. Only the part that begins here counts.
     pub fn adds_document(&self, player: Option<PlayerName>, change: &Change) -> bool {
-        let (holder, page, edits) = match (change.only_field(), player) {
-            (Some(part), _) => (Holder::Field(part.field), LazyPage::Chunk(part.field.chunk()), &part.documents),
-            (None, Some(player)) => (player.into(), LazyPage::Documents(player), &change.documents),
-            (None, None) => return false,
+        let (holder, edits) = match (change.only_field(), player, change.only_key()) {
+            (Some(part), ..) => (Holder::Field(part.field), &part.documents),
+            (None, Some(player), _) => (player.into(), &change.documents),
+            (None, None, Some(part)) => (part.holder, &part.documents),
+            (None, None, None) => return false,
         };
         // The change that has locked a document may be an earlier attempt of this one.
         let is_locked = |edit: &Edit| player.is_some_and(|player| self.is_locked(&player, edit.collection));
-        let is_new = |edit: &Edit| {
-            edit.stored().is_some() && !is_locked(edit) && self.document(holder, edit.collection).is_none()
-        };
+        let is_absent =
+            |name| !self.lacks_page(LazyPage::of_document(holder, name)) && self.document(holder, name).is_none();
+        let is_new = |edit: &Edit| edit.stored().is_some() && !is_locked(edit) && is_absent(edit.collection);
+
         // A call begins at its player even if it changes only a field, whose chunk is then in another shard.
         let is_here = holder.field().is_none_or(|field| self.parts.chunks.peek(field.chunk()).is_some());
-        is_here && !self.lacks_page(page) && edits.iter().any(is_new)
+        is_here && edits.iter().any(is_new)
     }
 
     /// A document or its tombstone.
     pub(super) fn document(&self, holder: Holder, collection: CollectionName) -> Option<&Document> {
+        if let Holder::Key(key) = holder {
+            let row = self.parts.shared_documents.get(SharedId::new(collection, &key));
+            return row.iter().find(|document| document.key() == Some(key));
+        }
         self.documents_on(holder).iter().find(|document| document.collection == collection)
     }
 
     /// Writes a document, or removes it. Returns its new version, which is 0 if there was nothing to remove.
-    pub(super) fn store(
-        &mut self,
-        now: Millis,
-        holder: Holder,
-        collection: CollectionName,
-        value: Option<Json>,
-    ) -> u64 {
-        let earlier = self.document(holder, collection);
+    pub(super) fn store(&mut self, now: Millis, holder: Holder, edit: &Edit) -> u64 {
+        let earlier = self.document(holder, edit.collection);
+        let earlier_value = earlier.and_then(|document| document.value.as_ref());
         let version = earlier.map_or(0, |document| document.version);
-        if value.is_none() && earlier.is_none_or(|document| document.value.is_none()) {
+        let value = if edit.value.is_some() { edit.stored() } else { earlier_value };
+        if value.is_none() && earlier_value.is_none() {
             return version;
         }
 
+        // Readers end with their document, so that none reads a later one under the same key.
+        let readers = value.and(edit.readers.as_deref().or(earlier.map(Document::readers))).unwrap_or_default();
+        let sharing = holder.key().map(|key| Sharing { key, readers: readers.to_vec() });
+        let changes_goods = value != earlier_value && self.goes_with_field(edit.collection);
         let version = now.0.max(version + 1);
-        self.insert_document(holder, Document::new(holder.field(), collection, version, value));
+        self.insert_document(
+            holder,
+            Document::new(holder.field(), edit.collection, version, value.cloned()).with_sharing(sharing),
+        );
+
+        if let Some(field) = holder.field().filter(|_| changes_goods) {
+            self.void_offers(field);
+        }
         version
+    }
+
+    /// Whether a field's document of this collection counts among the goods of an offer.
+    fn goes_with_field(&self, collection: CollectionName) -> bool {
+        self.level >= FeatureLevel::FIFTH
+            && self.rules.mechanics.logic.collection(collection).is_some_and(|it| !it.ends_with_ownership)
+    }
+
+    /// Whether fields can have such documents.
+    pub(super) fn has_lasting_documents(&self) -> bool {
+        self.rules
+            .mechanics
+            .logic
+            .collections
+            .iter()
+            .any(|it| it.on == HolderKind::Field && self.goes_with_field(it.name))
+    }
+
+    fn void_offers(&mut self, field: FieldId) {
+        if self.play(field.chunk(), |play| play.void_offers(field)) {
+            self.notices.field_changed(field);
+        }
     }
 
     fn insert_document(&mut self, holder: Holder, document: Document) {
@@ -94,6 +136,11 @@ impl Land {
             Holder::Field(field) => {
                 self.parts.chunks.update(field.chunk(), |chunk| chunk.documents_mut().insert(document));
                 self.notices.documents_changed(field);
+            }
+            Holder::Key(key) => {
+                let id = SharedId::new(document.collection, &key);
+                self.parts.shared_documents.insert(id, document);
+                self.notices.shared_changed(id);
             }
         }
     }
@@ -116,6 +163,7 @@ impl Land {
         match holder {
             Holder::Player(player) => Some(player),
             Holder::Field(field) => self.parts.chunks.plots(field.chunk()).owner(field.offset()),
+            Holder::Key(_) => None,
         }
     }
 
@@ -123,6 +171,7 @@ impl Land {
         match holder {
             Holder::Player(player) => self.parts.documents.get(&player),
             Holder::Field(field) => self.parts.chunks.get(field.chunk())?.documents(),
+            Holder::Key(_) => None,
         }
     }
 
@@ -136,14 +185,6 @@ impl Land {
 
     fn shows(&self, document: &Document, reader: Reader, owner: Option<PlayerName>) -> bool {
         let collection = self.rules.mechanics.logic.collection(document.collection);
-        collection.is_some_and(|collection| may_read(collection, reader, owner))
-    }
-}
-
-fn may_read(collection: &Collection, reader: Reader, owner: Option<PlayerName>) -> bool {
-    match (collection.read, reader) {
-        (Access::Public, _) | (_, Reader::Service) => true,
-        (Access::Owner, Reader::Player(player)) => owner == Some(player),
-        (Access::Owner | Access::Service, _) => false,
+        collection.is_some_and(|collection| collection.read.admits(reader, owner.as_slice()))
     }
 }

@@ -4,7 +4,7 @@ use super::Land;
 use crate::parts::histories::intents::Intent;
 use intershard::{Chore, Errand, Report, Run};
 use world::play::{Context, Played};
-use world::{Acorns, Bucket, Command, Deed, ErrandId, Millis, Outcome, PlayerName, Rejection, Shift};
+use world::{Acorns, Bucket, Changed, Command, Deed, ErrandId, Millis, Outcome, PlayerName, Rejection, Shift};
 
 /// The result of an errand that has spent nothing and changed no field.
 fn unchanged(id: ErrandId, result: Result<(), Rejection>) -> Run {
@@ -15,6 +15,12 @@ fn unchanged(id: ErrandId, result: Result<(), Rejection>) -> Run {
 /// The result of an errand that delivers an offer, which may have displaced another.
 fn delivered(id: ErrandId, result: Result<Option<ErrandId>, Rejection>) -> Run {
     Run { begun: result.ok().flatten(), ..unchanged(id, result.map(drop)) }
+}
+
+/// The result of an errand that decides the second part of a change.
+fn changed(id: ErrandId, result: Result<Box<Changed>, Rejection>) -> Run {
+    let outcome = result.map_or_else(Outcome::Rejected, Outcome::Changed);
+    Run { report: Report::new(id, outcome, Acorns::ZERO), ..unchanged(id, Ok(())) }
 }
 
 impl Land {
@@ -58,11 +64,9 @@ impl Land {
             }
             Chore::Refuse(_, rejection) => unchanged(id, Err(*rejection)),
             Chore::Change(part, until) if now > *until => unchanged(id, Err(Rejection::TooLate { field: part.field })),
-            Chore::Change(part, _) => {
-                let mut run = unchanged(id, Ok(()));
-                run.report.outcome = self.change_only_field(now, part).map_or_else(Outcome::Rejected, Outcome::Changed);
-                run
-            }
+            Chore::Change(part, _) => changed(id, self.change_only_field(now, part)),
+            Chore::ChangeOther(_, until) if now > *until => unchanged(id, Err(Rejection::Unreached)),
+            Chore::ChangeOther(part, _) => changed(id, self.change_other(now, part)),
         };
 
         run.report.outcome = run.report.outcome.for_level(self.level);
@@ -83,6 +87,11 @@ impl Land {
                 let seller = view.owner.filter(|owner| view.price.is_some() && !may_play(*owner));
                 seller.map(|owner| Rejection::SaleSuspended { field, owner })
             }
+            Chore::ChangeOther(ref part, _) => part
+                .holder
+                .player()
+                .filter(|player| !may_play(*player))
+                .map(|player| Rejection::PlayerSuspended { player }),
             _ => None,
         };
 

@@ -117,7 +117,7 @@ impl Land {
         let remove = |land: &mut Self| land.update_activity(player, |activity| activity.end_errand(number));
         let outcome = match &chore {
             Chore::Do(command, _) => self.explain_shortfall(player, command, funds, &report.outcome),
-            Chore::Refuse(..) | Chore::Change(..) => report.outcome.clone(),
+            Chore::Refuse(..) | Chore::Change(..) | Chore::ChangeOther(..) => report.outcome.clone(),
             Chore::Camp(..) => {
                 if let Outcome::Rejected(_) = report.outcome {
                     self.update_profile(player, |profile| profile.progress.uncount_camps(1));

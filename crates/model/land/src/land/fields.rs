@@ -130,10 +130,8 @@ impl Land {
     }
 
     /// The same for a change that cannot fail.
-    pub(super) fn play(&mut self, chunk: ChunkId, change: impl FnOnce(&mut Play<'_, Consequences<'_>>)) {
-        let Ok(()) = self.try_play(chunk, |play| {
-            change(play);
-            Ok::<_, Infallible>(())
-        });
+    pub(super) fn play<T>(&mut self, chunk: ChunkId, change: impl FnOnce(&mut Play<'_, Consequences<'_>>) -> T) -> T {
+        let Ok(result) = self.try_play(chunk, |play| Ok::<_, Infallible>(change(play)));
+        result
     }
 }

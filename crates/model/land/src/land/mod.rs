@@ -8,7 +8,7 @@
 //! | `errand_sender`, `errand_receiver` | both ends of exactly-once calls between shards |
 //! | `trades` | offers, and the atomic commit of trades |
 //! | `actions`, `access`, `accounts` | keyed commands; bans and revocations; registration, logins, progress and deletion |
-//! | `documents`, `changes` | a studio's own data; its atomic changes |
+//! | `documents`, `shared_documents`, `changes` | a studio's own data; its atomic changes |
 //! | `notices` | what has changed, and the events for the history service |
 //! | `persistence`, `cache` | checkpoints, splits and merges; loading and evicting pages |
 //! | `audit`, `reconcile` | checks of a whole world; its repair after a shard has lost the end of its log |
@@ -29,6 +29,7 @@ mod notices;
 mod payments;
 mod persistence;
 pub mod reconcile;
+mod shared_documents;
 mod tenures;
 pub mod trades;
 mod views;
@@ -47,6 +48,7 @@ use crate::parts::ledger::Ledger;
 use crate::parts::ownership::Ownership;
 use crate::parts::profiles::Profiles;
 use crate::parts::request_keys::RequestKeys;
+use crate::parts::shared_documents::SharedDocuments;
 use crate::parts::tenures::Tenures;
 use intershard::Asker;
 use notices::Notices;
@@ -70,6 +72,7 @@ primitives::parts! {
         estate_index: EstateIndex,
         profiles: Profiles,
         documents: PlayerDocuments,
+        shared_documents: SharedDocuments,
         activities: Activities,
         histories: Histories,
         journal: Journal,

@@ -4,12 +4,14 @@ use super::Land;
 use actions::ActionRequest;
 use intershard::Debt;
 use std::collections::BTreeSet;
-use world::{Acorns, EventKind, FieldId, PlayerName, WorldEvent};
+use world::{Acorns, EventKind, FieldId, PlayerName, SharedId, WorldEvent};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Notices {
     changed_players: BTreeSet<PlayerName>,
     changed_documents: BTreeSet<FieldId>,
+    changed_shared: BTreeSet<SharedId>,
+    changed_fields: BTreeSet<FieldId>,
     side_payments: BTreeSet<Debt>,
     /// The events so far, while they are recorded. Only the history service turns that on.
     recorded: Option<Vec<WorldEvent>>,
@@ -22,6 +24,14 @@ impl Notices {
 
     pub fn documents_changed(&mut self, field: FieldId) {
         self.changed_documents.insert(field);
+    }
+
+    pub fn shared_changed(&mut self, id: SharedId) {
+        self.changed_shared.insert(id);
+    }
+
+    pub fn field_changed(&mut self, field: FieldId) {
+        self.changed_fields.insert(field);
     }
 
     pub fn side_payment(&mut self, debt: Debt) {
@@ -48,6 +58,16 @@ impl Land {
     /// The fields whose documents have changed since the last call.
     pub fn take_changed_documents(&mut self) -> BTreeSet<FieldId> {
         std::mem::take(&mut self.notices.changed_documents)
+    }
+
+    /// The shared documents that have changed since the last call.
+    pub fn take_changed_shared(&mut self) -> BTreeSet<SharedId> {
+        std::mem::take(&mut self.notices.changed_shared)
+    }
+
+    /// The fields whose version a [change](world::change) has raised since the last call. No outcome shows that.
+    pub fn take_changed_fields(&mut self) -> BTreeSet<FieldId> {
+        std::mem::take(&mut self.notices.changed_fields)
     }
 
     /// Records events until [`Land::take_events`].

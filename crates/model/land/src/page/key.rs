@@ -5,7 +5,7 @@ use actions::journal::EntryId;
 use actions::{ACCESS_BUCKET, BindingId};
 use primitives::AccessKey;
 use serde::{Deserialize, Serialize};
-use world::{Bucket, ChunkId, PlayerName, WorldSeed};
+use world::{Bucket, ChunkId, CollectionName, Holder, PlayerName, SharedId, WorldSeed};
 
 /// Which part of the land a page holds. The kinds sort in the order of their tag bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -45,8 +45,10 @@ pub enum PageKey {
     JournalSegment(SegmentId),
     /// A player's documents.
     Documents(PlayerName),
-    /// The entries of a group of players in the estate index. It needs feature level 5.
+    /// The entries of a group of players in the estate index. This kind and the following need feature level 5.
     EstateGroup(u32),
+    /// A shared document.
+    Shared(SharedId),
 }
 
 /// Names a segment of the journal.
@@ -87,6 +89,8 @@ pub enum LazyPage {
     History(Bucket, PlayerName),
     /// See [`PageKey::Documents`].
     Documents(PlayerName),
+    /// See [`PageKey::Shared`].
+    Shared(SharedId),
 }
 
 impl LazyPage {
@@ -98,7 +102,17 @@ impl LazyPage {
             PageKey::Affairs(player) => Some(Self::Activity(player)),
             PageKey::Ran(bucket, player) => Some(Self::History(bucket, player)),
             PageKey::Documents(player) => Some(Self::Documents(player)),
+            PageKey::Shared(id) => Some(Self::Shared(id)),
             _ => None,
+        }
+    }
+
+    /// The page that has a document.
+    pub fn of_document(holder: Holder, collection: CollectionName) -> Self {
+        match holder {
+            Holder::Player(player) => Self::Documents(player),
+            Holder::Field(field) => Self::Chunk(field.chunk()),
+            Holder::Key(key) => Self::Shared(SharedId::new(collection, &key)),
         }
     }
 
@@ -110,6 +124,7 @@ impl LazyPage {
             Self::Activity(player) => PageKey::Affairs(player),
             Self::History(bucket, player) => PageKey::Ran(bucket, player),
             Self::Documents(player) => PageKey::Documents(player),
+            Self::Shared(id) => PageKey::Shared(id),
         }
     }
 }
@@ -128,6 +143,7 @@ impl PageKey {
     pub(crate) const HISTORY_TAG: u8 = 6;
     pub(crate) const SEGMENT_TAG: u8 = 15;
     pub(crate) const DOCUMENTS_TAG: u8 = 16;
+    pub(crate) const SHARED_TAG: u8 = 18;
 
     /// The bucket that a page belongs to; `None` if the page describes the whole land. A segment of the journal has entries of other
     /// buckets too, so a split must [cut](SegmentId::cut) it.
@@ -147,6 +163,7 @@ impl PageKey {
             Self::Journal(id) => Some(id.bucket),
             Self::JournalSegment(id) => Some(id.bucket()),
             Self::Access(_) => Some(ACCESS_BUCKET),
+            Self::Shared(id) => Some(id.hash.bucket()),
         }
     }
 
@@ -178,6 +195,7 @@ impl PageKey {
             Self::JournalSegment(id) => return write_compound(into, Self::SEGMENT_TAG, id),
             Self::Documents(name) => (Self::DOCUMENTS_TAG, &[][..], Some(name)),
             Self::EstateGroup(number) => (17, &number.to_be_bytes()[..], None),
+            Self::Shared(id) => return write_compound(into, Self::SHARED_TAG, id),
         };
         let name = name.map_or(&[][..], PlayerName::as_bytes);
         into.push(tag);
@@ -211,6 +229,7 @@ impl PageKey {
             [Self::SEGMENT_TAG, ref id @ ..] => decode_exact(id).ok().map(Self::JournalSegment),
             [Self::DOCUMENTS_TAG, ref text @ ..] => name(text).map(Self::Documents),
             [17, a, b, c, d] => Some(Self::EstateGroup(u32::from_be_bytes([a, b, c, d]))),
+            [Self::SHARED_TAG, ref id @ ..] => decode_exact(id).ok().map(Self::Shared),
             _ => None,
         };
         // MessagePack has several encodings of a value, but a page has one key.

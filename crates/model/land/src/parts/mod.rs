@@ -8,6 +8,7 @@
 //! | `estate_reports`, `estate_index` | both ends of the index that tells a player's shard where the player has land |
 //! | `ledger` | wallets, the outbox of payments to them, and the totals |
 //! | `profiles`, `documents` | players' logins and progress; a studio's own data, loaded on demand |
+//! | `shared_documents` | the documents under keys; loaded on demand |
 //! | `activities`, `histories` | players' outgoing errands and trades; the errands that ran here; idle ones are loaded on demand |
 //! | `journal` | audited actions; loaded on demand |
 //! | `bindings`, `request_keys` | first-wins records |
@@ -31,6 +32,7 @@ pub mod ownership;
 pub mod paged_table;
 pub mod profiles;
 pub mod request_keys;
+pub mod shared_documents;
 pub mod table;
 pub mod tenures;
 
@@ -69,6 +71,7 @@ impl LazyPage {
             PageKey::ACTIVITY_TAG => Some(activities::PlayerActivity::needed_len(page)),
             PageKey::HISTORY_TAG => Some(histories::ErrandHistory::needed_len(page)),
             PageKey::DOCUMENTS_TAG => Some(0),
+            PageKey::SHARED_TAG => Some(shared_documents::SharedRow::needed_len(page)),
             _ => PageKey::needed(key, page),
         }
     }

@@ -17,11 +17,14 @@ use xxhash_rust::xxh3::xxh3_64;
 /// Below this level, the history's database must stay readable for version 0.4, whose layout cannot load a single row.
 pub const ROWS_EVICTED_SINCE: FeatureLevel = FeatureLevel::FIFTH;
 
+/// A prefix of a row's page has nothing of the row up to this length.
+pub const FORMAT_BYTES: usize = 1;
+
 pub trait PagedRow: Row + Default {
     /// Whether only an input or a query that names the row can need it. The index ignores such a row.
     fn is_idle(&self) -> bool;
 
-    /// What a restore needs of the row's page: all of it, or nothing.
+    /// What a restore needs of the row's page: all of it, or at most [`FORMAT_BYTES`].
     fn needed_len(page: &[u8]) -> usize {
         if page::decode(page).is_ok_and(|row: Self| row.is_idle()) { 0 } else { page.len() }
     }
@@ -190,7 +193,7 @@ impl<R: PagedRow> Part<PageKey> for PagedTable<R> {
     fn restore(checkpoint: &Checkpoint<'_>) -> Result<Self, PageError> {
         let mut table = Self::default();
         for (key, needed) in checkpoint.pages(R::key_of) {
-            if needed.is_empty() {
+            if needed.len() <= FORMAT_BYTES {
                 table.stored.insert(hash::<R>(key));
             } else {
                 table.load(key, Some(needed))?;

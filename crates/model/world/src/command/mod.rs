@@ -6,7 +6,7 @@ mod verbs;
 pub use verbs::{Command, Deed, Verb};
 
 use crate::trade::Odd;
-use crate::{Acorns, Bargain, BuildingId, CallAnswer, Change, CharacterId, ChunkId, CropId, FieldId};
+use crate::{Acorns, Bargain, BuildingId, Change, CharacterId, ChunkId, CropId, FieldId};
 use std::fmt;
 use std::str::FromStr;
 
@@ -84,10 +84,7 @@ impl Command {
     pub fn change(&self) -> Option<&Change> {
         match self {
             Self::Edit(change) => Some(change),
-            Self::Call(answer) => match &**answer {
-                CallAnswer::Done(_, change) => Some(change),
-                CallAnswer::Refused | CallAnswer::Missing => None,
-            },
+            Self::Call(answer) => answer.content().map(|(_, change)| change),
             _ => None,
         }
     }

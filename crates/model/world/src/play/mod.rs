@@ -8,9 +8,11 @@
 //! | `verbs` | each command about a field |
 //! | [`camps`] | the camps that land needs |
 //! | [`spending`] | what a player may pay for |
+//! | `changes` | what a studio's changes do to a field |
 //! | `events` | which event a command leaves in the feed |
 
 pub mod camps;
+mod changes;
 mod events;
 pub mod spending;
 mod verbs;

@@ -114,7 +114,7 @@ impl<S: Surroundings> Play<'_, S> {
         let mechanics = &self.rules.mechanics;
         let entry = self.rules.crop(sown.crop).expect("a crop that was planted is in the rule book");
         let (terrain, effects) = self.conditions(field, plot, sown.crop);
-        let amount = effects.harvest(entry);
+        let amount = plot.boost().raise(effects.harvest(entry));
         let tally = Tally::of_earnings(mechanics, amount).with_harvest(mechanics, (player, now), (sown.crop, terrain));
         let helper = plot.helper();
         self.clear_crop(field);

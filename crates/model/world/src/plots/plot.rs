@@ -2,7 +2,7 @@
 //!
 //! Invariants: the version only ever grows; a field without an owner has neither crop, structures nor price.
 
-use crate::{Acorns, BuildingId, CharacterId, CropId, Millis, PlayerName, Terrain};
+use crate::{Acorns, Boost, BuildingId, CharacterId, CropId, Millis, PlayerName, Terrain};
 use std::cell::Cell;
 
 /// A row of the chunk's table of owners.
@@ -72,6 +72,7 @@ struct Extras {
     intact_since: Option<u32>,
     /// The neighbour who has tended the crop.
     helper: Option<Box<PlayerName>>,
+    boost: Boost,
 }
 
 impl Plot {
@@ -173,6 +174,7 @@ impl Plot {
         (self.crop, self.planted, self.ripens_after_ms) = (CropId(0), Millis(0), 0);
         if let Some(extras) = &mut self.extras {
             extras.helper = None;
+            extras.boost = Boost::default();
         }
         self.note_loss();
     }
@@ -186,6 +188,17 @@ impl Plot {
     /// Records who has helped with the crop.
     pub fn set_helper(&mut self, helper: PlayerName) {
         self.extras.get_or_insert_default().helper = Some(Box::new(helper));
+    }
+
+    /// What changes have added to the crop.
+    #[inline]
+    pub fn boost(&self) -> Boost {
+        self.extras.as_ref().map(|extras| extras.boost).unwrap_or_default()
+    }
+
+    /// Sets that.
+    pub fn set_boost(&mut self, boost: Boost) {
+        self.extras.get_or_insert_default().boost = boost;
     }
 
     /// The buildings, in the order they were built.
@@ -233,7 +246,7 @@ impl Plot {
     }
 
     /// Invalidates every offer of the field. Whatever takes something from a field, or changes its owner, must call this.
-    fn note_loss(&mut self) {
+    pub(crate) fn note_loss(&mut self) {
         if let Some(extras) = &mut self.extras {
             extras.intact_since = None;
             self.drop_empty_extras();

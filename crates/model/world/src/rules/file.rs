@@ -130,6 +130,7 @@ struct WorldFile {
     #[serde(default)]
     guards: Vec<logic::GuardRow>,
     calls: Option<logic::CallsTable>,
+    boosts: Option<logic::BoostsTable>,
     /// The read policies of shards, which are not part of the world.
     #[serde(default, rename = "reads")]
     _reads: IgnoredAny,

@@ -1,6 +1,7 @@
-//! What a world declares for a studio's own game: collections of documents, guards, and the limit of calls. It needs feature level 4.
+//! What a world declares for a studio's own game: collections of documents, guards, and the limits of calls and boosts. It needs feature level 4.
 
-use crate::{Acorns, CollectionName, Command, Holder, Rejection};
+use crate::document::Reader;
+use crate::{Acorns, Boost, CollectionName, Command, Holder, PlayerName, Rejection};
 use serde::{Deserialize, Serialize};
 
 /// The most collections of a world.
@@ -9,13 +10,13 @@ pub const MAX_COLLECTIONS: usize = 16;
 pub const MAX_FIELD_COLLECTIONS: usize = 8;
 /// The largest document.
 pub const MAX_DOCUMENT_BYTES: usize = 16 << 10;
-/// The limit on all documents of a player. They stay in memory, and travel with the player's state.
+/// The limit on all documents of a player, which travel with the player's state, and on all documents of a key.
 pub const MAX_PLAYER_BYTES: usize = 32 << 10;
 /// The limit on all documents of a field. A chunk is stored and sent whole, and a full one must fit into a client's frame.
 pub const MAX_FIELD_BYTES: usize = 1 << 10;
 
 /// The part of a rule book that serves a studio's own game.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[non_exhaustive]
 pub struct GameLogic {
     /// The collections of documents.
@@ -24,9 +25,17 @@ pub struct GameLogic {
     pub guards: Vec<Guard>,
     /// The most acorns that one call may grant. Gateways submit calls, so this also bounds what a gateway can grant at a time.
     pub max_call_grant: Acorns,
+    /// Whether a gateway asks the game server again when a call's change meets a conflict.
+    #[serde(default)]
+    pub retries_conflicts: bool,
+    /// The most that changes may add to one crop.
+    #[serde(default)]
+    pub max_boost: Boost,
 }
 
-/// One kind of document. Each player or field has at most one document of a collection.
+primitives::serialize_trailing!(GameLogic as "GameLogic" { collections, guards, max_call_grant; retries_conflicts, max_boost });
+
+/// One kind of document. Each holder has at most one document of a collection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Collection {
@@ -36,7 +45,7 @@ pub struct Collection {
     pub on: HolderKind,
     /// Who reads them.
     pub read: Access,
-    /// Who writes them; never [`Access::Public`].
+    /// Who writes them; [`Access::Owner`] or [`Access::Service`].
     pub write: Access,
     /// The largest value.
     pub max_bytes: u32,
@@ -52,9 +61,11 @@ pub enum HolderKind {
     Player,
     /// Fields.
     Field,
+    /// Keys.
+    Key,
 }
 
-/// Who may read or write. Each includes those that follow it.
+/// Who may read or write. Services always may.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Access {
@@ -64,6 +75,8 @@ pub enum Access {
     Owner,
     /// Services, operators and the game server.
     Service,
+    /// The players that a shared document names.
+    Readers,
 }
 
 /// A verb that needs the game server's verdict.
@@ -74,6 +87,9 @@ pub struct Guard {
     pub verb: String,
     /// Whether the verb passes while the server is silent.
     pub passes_when_silent: bool,
+    /// Whether the server gets one request for all fields of a command.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_batched: bool,
 }
 
 /// What a gateway has heard from the game server about a command.
@@ -91,6 +107,21 @@ impl GameLogic {
     /// Whether the world declares nothing.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
+    }
+
+    /// What is left of it for a client of feature level 4.
+    pub(super) fn without_level_5(&self) -> Self {
+        Self {
+            collections: self
+                .collections
+                .iter()
+                .copied()
+                .filter(|collection| collection.on != HolderKind::Key)
+                .collect(),
+            guards: self.guards.iter().map(|guard| Guard { is_batched: false, ..guard.clone() }).collect(),
+            max_call_grant: self.max_call_grant,
+            ..Self::default()
+        }
     }
 
     /// The collection of this name.
@@ -153,6 +184,7 @@ impl From<Holder> for HolderKind {
         match holder {
             Holder::Player(_) => Self::Player,
             Holder::Field(_) => Self::Field,
+            Holder::Key(_) => Self::Key,
         }
     }
 }
@@ -163,17 +195,28 @@ impl HolderKind {
         match self {
             Self::Player => "player",
             Self::Field => "field",
+            Self::Key => "key",
         }
     }
 }
 
 impl Access {
+    /// Whether `reader` may read a document whose owner, or whose readers, are `named`.
+    pub fn admits(self, reader: Reader, named: &[PlayerName]) -> bool {
+        match (self, reader) {
+            (Self::Public, _) | (_, Reader::Service) => true,
+            (Self::Owner | Self::Readers, Reader::Player(player)) => named.contains(&player),
+            (Self::Owner | Self::Readers | Self::Service, _) => false,
+        }
+    }
+
     /// The word in world files and JSON.
     pub fn word(self) -> &'static str {
         match self {
             Self::Public => "public",
             Self::Owner => "owner",
             Self::Service => "service",
+            Self::Readers => "readers",
         }
     }
 }

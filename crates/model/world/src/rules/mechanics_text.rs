@@ -131,7 +131,7 @@ impl RuleBook {
 }
 
 fn describe_logic(
-    GameLogic { collections, guards, max_call_grant }: &GameLogic,
+    GameLogic { collections, guards, max_call_grant, retries_conflicts, max_boost }: &GameLogic,
     set: &mut impl FnMut(&str, &str, String),
 ) {
     for collection in collections {
@@ -150,9 +150,19 @@ fn describe_logic(
         let owner = format!("guards.{}", guard.verb);
         set(&owner, "verbs", format!("[{}]", quoted(&guard.verb)));
         set(&owner, "when_silent", quoted(if guard.passes_when_silent { "pass" } else { "refuse" }));
+        if guard.is_batched {
+            set(&owner, "batch", true.to_string());
+        }
     }
 
     if max_call_grant.0 > 0 {
         set("calls", "max_grant", max_call_grant.to_string());
+    }
+    if *retries_conflicts {
+        set("calls", "retry_conflicts", true.to_string());
+    }
+    if !max_boost.is_empty() {
+        set("boosts", "max_ripening", max_boost.ripening.to_string());
+        set("boosts", "max_harvest", max_boost.harvest.to_string());
     }
 }

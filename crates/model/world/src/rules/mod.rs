@@ -151,7 +151,9 @@ pub struct NoSuchEntry {
 impl RuleBook {
     /// The feature level that a program must read to decode these rules.
     pub fn since(&self) -> FeatureLevel {
-        if self.mechanics.needs_level_4() {
+        if self.mechanics.logic != self.mechanics.logic.without_level_5() {
+            FeatureLevel::FIFTH
+        } else if self.mechanics.needs_level_4() {
             FeatureLevel::FOURTH
         } else if !self.mechanics.is_empty() {
             FeatureLevel::THIRD
@@ -168,6 +170,8 @@ impl RuleBook {
             self.mechanics = Mechanics::default();
         } else if level < FeatureLevel::FOURTH {
             self.mechanics = self.mechanics.without_level_4();
+        } else if level < FeatureLevel::FIFTH {
+            self.mechanics.logic = self.mechanics.logic.without_level_5();
         }
         self
     }

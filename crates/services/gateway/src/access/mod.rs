@@ -1,6 +1,7 @@
 //! Access control: who the caller is, and how much it may request.
 
 pub mod admission;
+pub mod known_services;
 pub mod oidc;
 mod proxies;
 pub mod rate_limits;

@@ -5,10 +5,10 @@
 use crate::game_server::{RequestKind, shortened};
 use crate::state::AppState;
 use client::{Error, Player, Reply, Submission};
-use futures_util::future::{FutureExt, try_join_all};
+use futures_util::future::{FutureExt, join_all};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use world::rules::logic::Verdict;
+use world::rules::logic::{Guard, Verdict};
 use world::{Bargain, Command, FieldId, PlayerName, Rejection, RuleBook, Trade, TradeId};
 
 /// A command's result, and what the game server tells the player.
@@ -31,6 +31,13 @@ struct Question {
     acquires: Vec<Acquisition>,
 }
 
+/// What it gets for a guard with `batch = true`.
+#[derive(Serialize)]
+#[serde(tag = "type", rename = "guards")]
+struct Questions<'a> {
+    commands: &'a [Question],
+}
+
 /// A field that would get a new owner.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 struct Acquisition {
@@ -46,9 +53,14 @@ struct Answer {
     refuse: Option<String>,
 }
 
+#[derive(Deserialize)]
+struct Answers {
+    verdicts: Vec<Answer>,
+}
+
 /// What the gateway has found out about a command.
-#[derive(Default)]
-struct Ruling {
+#[derive(Clone, Debug, Default)]
+pub struct Ruling {
     verdict: Option<Verdict>,
     message: Option<String>,
     /// The command accepts this offer, which the player does not have. So there was nothing to ask about.
@@ -78,32 +90,33 @@ async fn submit_in_steps(app: &AppState, rules: &RuleBook, player: &Player, subm
     }
 
     match Box::pin(consult(app, rules, player, submission.command())).await {
-        Ok(ruling) => {
-            let result = player.submit(submission.with_verdict(ruling.verdict)).await;
-            ruling.explain(result)
-        }
+        Ok(ruling) => ruling.submit(player, submission).await,
         Err(error) => Decided { result: Err(error), message: None },
     }
 }
 
-/// Submits independent commands concurrently, and returns the results in their order.
-pub async fn submit_all(
-    app: &AppState,
-    rules: &RuleBook,
-    player: &Player,
-    all: Vec<Submission>,
-) -> Result<Vec<Decided>, Error> {
-    let is_guarded = all.iter().any(|it| rules.mechanics.logic.guard(it.command()).is_some());
-    let asked = all.iter().filter(|_| is_guarded).map(|it| consult(app, rules, player, it.command()));
-    let mut rulings = try_join_all(asked).await?;
-    rulings.resize_with(all.len(), Ruling::default);
+/// Submits independent commands of one verb concurrently, and returns the results in their order.
+pub async fn submit_all(app: &AppState, rules: &RuleBook, player: &Player, all: Vec<Submission>) -> Vec<Decided> {
+    let commands: Vec<&Command> = all.iter().map(Submission::command).collect();
+    let rulings = consult_all(app, rules, player.name(), &commands).await;
 
     let ruled: Vec<_> = all.into_iter().zip(&rulings).map(|(it, ruling)| it.with_verdict(ruling.verdict)).collect();
     let results = player.submit_all(ruled).await;
-    Ok(rulings.into_iter().zip(results).map(|(ruling, result)| ruling.explain(result)).collect())
+    rulings.into_iter().zip(results).map(|(ruling, result)| ruling.explain(result)).collect()
+}
+
+/// The rulings on commands of one verb about fields, in their order.
+pub async fn consult_all(app: &AppState, rules: &RuleBook, player: PlayerName, commands: &[&Command]) -> Vec<Ruling> {
+    let Some(guard) = commands.first().and_then(|first| rules.mechanics.logic.guard(first)) else {
+        return vec![Ruling::default(); commands.len()];
+    };
+    let questions: Vec<Question> = commands.iter().map(|command| Question::new(player, command, None, rules)).collect();
+    ask(app, guard, &questions).await
 }
 
 async fn consult(app: &AppState, rules: &RuleBook, player: &Player, command: &Command) -> Result<Ruling, Error> {
+    let Some(guard) = rules.mechanics.logic.guard(command) else { return Ok(Ruling::default()) };
+
     // An offer never changes, so the verdict on what is read here holds for what is accepted.
     let mut trade = None;
     if let Command::Trade(bargain) = command
@@ -115,16 +128,42 @@ async fn consult(app: &AppState, rules: &RuleBook, player: &Player, command: &Co
         }
     }
 
-    let question = Question {
-        verb: command.word(),
-        player: player.name(),
-        field: command.field().map(|field| [field.x(), field.y()]),
-        arguments: arguments(command, rules),
-        trade: trade.as_ref().map(api_json::Trade::from),
-        acquires: acquisitions(player.name(), command, trade.as_ref(), rules),
+    let question = Question::new(player.name(), command, trade.as_ref(), rules);
+    Ok(ask(app, guard, &[question]).await.pop().unwrap_or_default())
+}
+
+/// Returns one ruling for each question.
+async fn ask(app: &AppState, guard: &Guard, questions: &[Question]) -> Vec<Ruling> {
+    let request = || (RequestKind::Guard, fastrand::u128(..));
+    if !guard.is_batched {
+        let asked: Vec<_> =
+            questions.iter().map(|question| app.game_server.ask(request(), question, Answer::check)).collect();
+        return join_all(asked).await.into_iter().map(|answer| answer.unwrap_or_else(|_| Ruling::silent())).collect();
+    }
+
+    let check = |Answers { verdicts }| {
+        if verdicts.len() != questions.len() {
+            return Err(format!("it has {} `verdicts` for {} `commands`", verdicts.len(), questions.len()));
+        }
+        // One empty verdict must not turn the refusals beside it into silence, which may pass.
+        Ok(verdicts.into_iter().map(|verdict| verdict.check().unwrap_or_else(|_| Ruling::silent())).collect())
     };
-    let answer = app.game_server.ask((RequestKind::Guard, fastrand::u128(..)), &question, Answer::check).await;
-    Ok(answer.unwrap_or(Ruling { verdict: Some(Verdict::Silent), ..Ruling::default() }))
+    let answer = app.game_server.ask(request(), &Questions { commands: questions }, check).await;
+    answer.unwrap_or_else(|_| vec![Ruling::silent(); questions.len()])
+}
+
+impl Question {
+    /// `trade` is the offer that the command accepts.
+    fn new(player: PlayerName, command: &Command, trade: Option<&Trade>, rules: &RuleBook) -> Self {
+        Self {
+            verb: command.word(),
+            player,
+            field: command.field().map(|field| [field.x(), field.y()]),
+            arguments: arguments(command, rules),
+            trade: trade.map(api_json::Trade::from),
+            acquires: acquisitions(player, command, trade, rules),
+        }
+    }
 }
 
 impl Answer {
@@ -141,6 +180,16 @@ impl Answer {
 }
 
 impl Ruling {
+    fn silent() -> Self {
+        Self { verdict: Some(Verdict::Silent), ..Self::default() }
+    }
+
+    /// Submits the command that this is the ruling on.
+    pub async fn submit(self, player: &Player, submission: Submission) -> Decided {
+        let result = player.submit(submission.with_verdict(self.verdict)).await;
+        self.explain(result)
+    }
+
     fn explain(self, mut result: Result<Reply, Error>) -> Decided {
         if let (Err(Error::Rejected(why @ Rejection::NoVerdict, _)), Some(trade)) = (&mut result, self.unknown_trade) {
             *why = Rejection::NoSuchTrade { trade };

@@ -4,6 +4,8 @@
 //! |---|---|
 //! | `calls` | asks the server, and logs its answer in the caller's shard |
 //! | `guards` | asks the server, and sends its verdict with the command |
+//! | `collections` | finds the collection that a client names |
 
 pub mod calls;
+pub mod collections;
 pub mod guards;

@@ -15,7 +15,7 @@ pub const MAX_SEEN: usize = 128;
 /// The shard number in a receipt that covers many shards.
 pub const ALL_SHARDS: u32 = u32::MAX;
 /// The additions to the protocol that this gateway supports.
-pub const FEATURES: [&str; 6] = ["cheers", "slas", "events", "sites", "documents", "quiet"];
+pub const FEATURES: [&str; 7] = ["cheers", "slas", "events", "sites", "documents", "quiet", "shared"];
 /// The addition that needs feature level 4: [`Hello::follows`].
 pub const FOLLOWS: &str = "follows";
 
@@ -57,6 +57,9 @@ pub enum ToGateway {
     },
     /// Asks for the next page of events.
     Events(ReadEvents),
+    /// Replaces the shared documents that the client follows. Released programs switch over the TypeScript union, so it lacks this.
+    #[ts(skip)]
+    Follow(Follow),
     /// A keep-alive.
     Ping {
         /// Repeated in the answer.
@@ -182,6 +185,15 @@ pub struct ReadField {
     #[serde(default)]
     #[ts(optional)]
     pub sla: Option<String>,
+}
+
+/// The shared documents that the client follows from now on.
+#[derive(Clone, Debug, PartialEq, Deserialize, TS)]
+pub struct Follow {
+    /// Repeated if the message is refused.
+    pub id: u32,
+    /// At most 16, as `[collection, key]` each.
+    pub documents: Vec<(String, String)>,
 }
 
 /// A request for a page of events. The client sends the next request when it has handled the page, which is the flow control.
@@ -312,6 +324,9 @@ pub enum Pushed {
         /// Whether such notices come. They do not while the history service is unavailable.
         pushed: bool,
     },
+    /// A shared document, at once and after every change. Like `follow`, it is not in the TypeScript union.
+    #[ts(skip)]
+    Document(Box<api_json::SharedDocument>),
 }
 
 /// What a client needs to know to begin.
@@ -337,7 +352,7 @@ pub struct Welcome {
     /// How many fields an `each` may name. Gateways that know no such message leave it out.
     #[ts(optional, as = "Option<u32>")]
     pub each: u32,
-    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `follows`.
+    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `shared`, `follows`.
     /// Early gateways leave it out.
     #[ts(optional, as = "Option<Vec<String>>")]
     pub features: Vec<&'static str>,

@@ -157,6 +157,10 @@ pub struct Details {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     oldest: Option<String>,
+    /// With `key-reused`, for a service: `done` if the first request with the key took effect, or else the `reason` of its rejection.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    first_outcome: Option<String>,
 }
 
 impl Details {
@@ -241,6 +245,10 @@ impl Problem {
 
     pub fn details(&self) -> Details {
         let (status, name, title) = self.kind.describe();
+        let text_of = |wanted| match self.extension.as_deref() {
+            Some((member, Value::String(text))) if *member == wanted => Some(text.clone()),
+            _ => None,
+        };
         Details {
             kind: format!("urn:icefarm:problem:{name}"),
             title: title.to_owned(),
@@ -249,10 +257,8 @@ impl Problem {
             applied: self.applied.map(str::to_owned),
             reason: self.reason.map(str::to_owned),
             retry_after_ms: self.retry_after_ms,
-            oldest: match self.extension.as_deref() {
-                Some(("oldest", Value::String(cursor))) => Some(cursor.clone()),
-                _ => None,
-            },
+            oldest: text_of("oldest"),
+            first_outcome: text_of("first_outcome"),
         }
     }
 }
@@ -291,6 +297,8 @@ impl From<Error> for Problem {
             Error::Invalid { reason } => Self::bad_request(reason),
             Error::Closed => Self { applied: Some("unknown"), ..Self::stopping() },
             Error::ActionRejected(ActionRejection::KeyReused, _) => Self::new(Kind::KeyReused, &error),
+            Error::KeyUsed { rejection } => Self::new(Kind::KeyReused, &error)
+                .with("first_outcome", rejection.map_or("done", ActionRejection::reason).into()),
             Error::ActionRejected(ActionRejection::Revoked, _) => Self::new(Kind::BadToken, &error),
             Error::History(HistoryFailure::NoService) => {
                 let detail = "events and rankings need it: start `icefarm history`, or `icefarm up --history`";

@@ -47,22 +47,24 @@ impl Dispatcher {
         }
 
         let caller = ClientAddr(self.app.limits.caller(peer.0, request.headers()));
-        let permit = match self.admit(&request, caller) {
+        let command = FieldCommand::of(&request);
+        let is_service = command.is_none() && self.app.known_services.recognizes(&self.app.auth, request.headers());
+        let permit = match self.admit(&request, (!is_service).then_some(caller)) {
             Ok(permit) => permit,
             Err(problem) => return Box::pin(ready(problem.into_response())),
         };
 
         let release = |_: &Response| drop(permit);
-        match FieldCommand::of(&request) {
+        match command {
             Some(command) => Box::pin(command.respond(&self.app, request).inspect(release)),
             None => Box::pin(self.router.respond(request, caller).inspect(release)),
         }
     }
 
     /// A long poll gets no permit, because it is no load while it waits.
-    fn admit(&self, request: &Request, caller: ClientAddr) -> Result<Option<RequestPermit<'_>>, Problem> {
+    fn admit(&self, request: &Request, charged: Option<ClientAddr>) -> Result<Option<RequestPermit<'_>>, Problem> {
         self.app.meters.requests.increment(1);
-        self.app.charge(caller, 1)?;
+        charged.map_or(Ok(()), |caller| self.app.charge(caller, 1))?;
         if let Some(arrival) = arrival(request) {
             self.app.admission.admit(arrival)?;
         }

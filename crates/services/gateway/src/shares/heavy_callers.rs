@@ -26,6 +26,7 @@ impl Resource {
     pub const QUIC_CONNECTIONS: Self = Self::held("QUIC connections");
     pub const BLOCKS: Self = Self::held("watched blocks");
     pub const DOCUMENTS: Self = Self::held("watched documents");
+    pub const FOLLOWED_DOCUMENTS: Self = Self::held("followed documents");
     pub const LONG_POLLS: Self = Self::held("long polls");
     pub const UNREAD_ANSWERS: Self = Self::held("unread answers");
     pub const COMMANDS: Self = Self::rate("commands");

@@ -1,4 +1,5 @@
-//! The workload of a studio's own game: calls and keyed changes that write a player's pack, a contended field's soil, or both.
+//! The workload of a studio's own game: calls and keyed changes that write a player's pack, and often also a contended field's
+//! soil and crop, a guild's chest or another player's pack.
 //!
 //! A client names the versions that the oracle's copy of the land has, as a game server would after a read.
 
@@ -11,13 +12,15 @@ use client_proto::{Read, Success};
 use wire::Level;
 use wire::accounts::{RecordQuery, RecordReply};
 use world::document::{Reader, Selection};
-use world::{Acorns, Change, Changed, Edit, FieldPart, Holder, Json, Outcome, Rejection};
+use world::{Acorns, Boost, Change, Changed, Edit, FieldPart, Holder, Json, Outcome, Rejection};
 
 /// The probability that a client also sends a change when it acts.
 const CHANGE_PPM: u32 = 500_000;
 /// The probability that it names versions, and that it names the field's owner.
 const CONDITION_PPM: u32 = 700_000;
 const OWNER_PPM: u32 = 300_000;
+/// The probability that it boosts the crop.
+const BOOST_PPM: u32 = 300_000;
 /// A service's change is repeated while it is among this many latest ones.
 const REPEATED: usize = 6;
 
@@ -50,7 +53,8 @@ impl Cluster {
         match (&pending.operation, success) {
             (Operation::Change(sent), _) => {
                 let Some(answer) = answer_of(success) else { return };
-                let has_lost = matches!(answer, Err(Rejection::Busy { .. } | Rejection::StaleVersion { .. }));
+                let has_lost =
+                    matches!(answer, Err(Rejection::Busy { .. } | Rejection::Retry | Rejection::StaleVersion { .. }));
                 self.stats.contended_changes += u64::from(has_lost);
                 self.oracle.on_changed(sent.id, answer);
             }
@@ -74,17 +78,31 @@ impl Cluster {
         let mut change = Change::default();
         (change.charge, change.grant) = (Acorns(self.random.below(9)), Acorns(self.random.below(9)));
         change.documents.push(self.draw_edit(id, player.into()));
-        if self.random.below(4) > 0 {
-            let mut part = FieldPart::new(field, vec![self.draw_edit(id, field.into())]);
-            part.owner = self.random.chance(OWNER_PPM).then_some(player);
-            change.field = Some(part);
+        match self.random.below(8) {
+            0 => {}
+            1 | 2 => {
+                let guild = *self.random.pick(&test_world::guilds());
+                change = change.with_key(guild, vec![self.draw_edit(id, guild.into()).readable_by([player])]);
+            }
+            3 | 4 => {
+                let other = self.random.pick(&self.players).name();
+                change = change.with_player(other, vec![self.draw_edit(id, other.into())]);
+            }
+            _ => {
+                let mut part = FieldPart::new(field, vec![self.draw_edit(id, field.into())]);
+                part.owner = self.random.chance(OWNER_PPM).then_some(player);
+                if self.random.chance(BOOST_PPM) {
+                    part.boost = Boost { ripening: 20, harvest: 50 };
+                }
+                change.field = Some(part);
+            }
         }
-        StudioChange { id, player, is_keyed, change }
+        StudioChange { id, player, is_keyed, may_retry: !is_keyed && id.is_multiple_of(2), change }
     }
 
     /// Writes the change's id, so that every write names the change that has made it.
     fn draw_edit(&mut self, id: u64, holder: Holder) -> Edit {
-        let collection = if holder.field().is_some() { test_world::soil() } else { test_world::pack() };
+        let collection = test_world::collection_on(holder);
         let selection = Selection::One(holder, collection);
         let land = self.oracle.land_at(selection.bucket(SEED));
         let seen = land.and_then(|(land, _)| land.read_documents(selection, Reader::Service).ok()?.pop());

@@ -192,7 +192,10 @@ impl Cluster {
                 match wanted {
                     land::LazyPage::Chunk(_) => self.stats.chunk_loads += 1,
                     land::LazyPage::Journal(_) => self.stats.segment_loads += 1,
-                    land::LazyPage::Activity(_) | land::LazyPage::History(..) | land::LazyPage::Documents(_) => {
+                    land::LazyPage::Activity(_)
+                    | land::LazyPage::History(..)
+                    | land::LazyPage::Documents(_)
+                    | land::LazyPage::Shared(_) => {
                         self.stats.row_loads += 1;
                     }
                 }

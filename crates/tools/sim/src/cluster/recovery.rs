@@ -311,14 +311,16 @@ impl Cluster {
         self.oracle.check_final_state(self.now, self.plan.nodes, &lands, |player| self.players[player].client());
     }
 
-    /// The land of a replica, with these chunks and the players' rows in memory.
+    /// The land of a replica, with these chunks, the players' rows and the chests in memory.
     pub(super) fn land(&self, shard: ShardId, node: NodeId, chunks: &BTreeSet<ChunkId>) -> Result<Land, String> {
         let machine = &self.machines[index(node)];
         let replica = machine.replica(shard);
         let land = replica.and_then(|replica| replica.state().game().map(shard::game::Game::land));
         let mut land = land.ok_or_else(|| format!("{node} has no land of shard {shard}"))?.clone();
         let rows = self.oracle.players().flat_map(|player| [LazyPage::Activity(player), LazyPage::Documents(player)]);
-        for wanted in chunks.iter().copied().map(LazyPage::Chunk).chain(rows) {
+        let chests =
+            crate::test_world::guilds().map(|key| LazyPage::of_document(key.into(), crate::test_world::chest()));
+        for wanted in chunks.iter().copied().map(LazyPage::Chunk).chain(rows).chain(chests) {
             if land.lacks_page(wanted) {
                 let page = machine.disk().page(shard, wanted).map_err(|error| error.to_string())?;
                 land.load_page(wanted, page.as_deref()).map_err(|error| format!("{node}, shard {shard}: {error}"))?;

@@ -4,12 +4,13 @@ use super::Cluster;
 use crate::clock::Time;
 use crate::machine::Machine;
 use crate::oracle::{PlayerNo, ViewKind};
-use crate::test_world::SEED;
+use crate::test_world::{SEED, chest, guilds};
 use client_proto::{ChunkUpdate, Freshness, Notice, TilesUpdate};
 use land::Land;
 use std::collections::BTreeMap;
 use wire::Receipt;
 use wire::stream::Topic;
+use world::shared::{SharedId, SharedState};
 use world::{Block, Census, Document, FeatureLevel, FieldId, FieldView, PlayerState, Rect, Zoom};
 
 /// The probability that a player changes a subscription when it acts.
@@ -29,6 +30,8 @@ pub struct Mirror {
     pub documents: BTreeMap<Option<FieldId>, Document>,
     /// A player's state.
     pub state: Option<Box<PlayerState>>,
+    /// A shared document.
+    pub shared: Option<SharedState>,
     /// A block's cells.
     pub cells: BTreeMap<u16, Census>,
     /// The receipt of the last update of a chunk or a player.
@@ -70,10 +73,11 @@ impl Cluster {
 
         let hot = *self.random.pick(&self.hot);
         let field = self.random.pick(&self.pools).field(self.random.index(NEAR_FIELDS)).unwrap_or(hot);
-        let topic = match self.random.below(4) {
+        let topic = match self.random.below(if self.plan.features.changes { 5 } else { 4 }) {
             0 => Topic::Player(self.random.pick(&self.players).name()),
             1 => Topic::Chunk(hot.chunk()),
             2 => Topic::Chunk(field.chunk()),
+            4 => Topic::Shared(SharedId::new(chest(), self.random.pick(&guilds()))),
             _ => Topic::Tiles(Block::of(*self.random.pick(&Zoom::all().skip(1).collect::<Vec<_>>()), field)),
         };
         self.subscribe(number, topic);
@@ -93,6 +97,7 @@ impl Cluster {
                     self.oracle.on_player_pushed(self.now, player, (&state, receipt), mirror.receipt);
                     (mirror.state, mirror.receipt) = (Some(state), Some(receipt));
                 }
+                Notice::Shared(id, state, receipt) => self.on_shared(number, id, state, receipt),
                 Notice::Unsupported(_) => {}
             }
         }
@@ -118,6 +123,16 @@ impl Cluster {
         let (rect, fields) = (Rect::of_chunk(update.chunk), mirror.fields.values().cloned().collect::<Vec<_>>());
         self.oracle.on_view(self.now, rect, ViewKind::Watch(None), &fields, &[update.receipt]);
         self.oracle.on_cheers_read(self.now, rect, &mirror.cheers.clone().into_iter().collect(), &[update.receipt]);
+    }
+
+    fn on_shared(&mut self, number: PlayerNo, id: SharedId, state: SharedState, receipt: Receipt) {
+        let Some(mirror) = self.subscribers.mirrors.get_mut(&(number, Topic::Shared(id))) else { return };
+        let version = |state: &SharedState| state.documents.first().map(|document| document.version);
+        if let Some(later) = mirror.shared.as_ref().filter(|before| version(before) > version(&state)) {
+            self.oracle.report(self.now, "subscriptions", format!("{later:?} went back to {state:?}"));
+        }
+        mirror.shared = Some(state);
+        mirror.receipt = Some(receipt);
     }
 
     fn on_tiles(&mut self, number: PlayerNo, TilesUpdate { block, is_whole, cells, proven }: TilesUpdate) {
@@ -182,10 +197,12 @@ impl Cluster {
                 (Topic::Player(player), Some(land)) => {
                     mirror.state.as_ref().is_some_and(|state| **state == land.player_state(&player, state.time))
                 }
+                (Topic::Shared(id), Some(land)) => mirror.shared == Some(land.shared_state(id)),
                 (Topic::Tiles(block), _) => mirror.has_tiles(block, lands.values()),
                 (_, None) => false,
             };
-            let lacks_proof = has_leases && mirror.proven.is_none() && !matches!(topic, Topic::Player(_));
+            let lacks_proof =
+                has_leases && mirror.proven.is_none() && matches!(topic, Topic::Chunk(_) | Topic::Tiles(_));
             (!is_current || lacks_proof).then(|| format!("client {number} has a stale copy of {topic:?}: {mirror:?}"))
         })
     }

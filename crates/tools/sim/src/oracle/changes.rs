@@ -6,22 +6,23 @@
 use super::{Invocation, Oracle};
 use crate::clock::Time;
 use crate::player::StudioChange;
+use crate::test_world::collection_on;
 use std::collections::BTreeMap;
-use world::{Changed, CollectionName, Document, FieldId, PlayerName, Rejection, WorldEvent};
+use world::{Changed, Document, FieldId, Holder, PlayerName, Rejection, WorldEvent};
 
 /// The changes of a run.
 #[derive(Debug, Default)]
 pub(super) struct ChangeLog {
     by_id: BTreeMap<u64, ChangeHistory>,
-    /// Each document's latest state, by its player or its field.
-    documents: BTreeMap<(Option<PlayerName>, Option<FieldId>), Document>,
+    /// Each document's latest state.
+    documents: BTreeMap<Holder, Document>,
 }
 
 #[derive(Debug)]
 struct ChangeHistory {
     sent: StudioChange,
     /// When each document was written, and its version then.
-    writes: BTreeMap<CollectionName, (Time, u64)>,
+    writes: BTreeMap<Holder, (Time, u64)>,
     /// What clients were told.
     answers: Vec<Result<Changed, Rejection>>,
 }
@@ -39,7 +40,9 @@ impl ChangeLog {
         owner: Option<PlayerName>,
         document: &Document,
     ) -> Result<Option<&StudioChange>, String> {
-        let holder = (owner.filter(|_| document.field.is_none()), document.field);
+        let holder =
+            document.key().map(Holder::Key).or(document.field.map(Holder::Field)).or(owner.map(Holder::Player));
+        let holder = holder.ok_or_else(|| format!("{document:?} has no holder"))?;
         let before = self.documents.insert(holder, document.clone());
         if before.as_ref().is_some_and(|before| before.version >= document.version) {
             return Err(format!("{document:?} follows {before:?}"));
@@ -48,13 +51,18 @@ impl ChangeLog {
         let Some(value) = &document.value else { return Ok(None) };
         let found = value.as_str().parse().ok().and_then(|id| self.by_id.get_mut(&id));
         let ChangeHistory { sent, writes, .. } = found.ok_or_else(|| format!("no change writes {document:?}"))?;
-        if writes.insert(document.collection, (time, document.version)).is_some() {
+        let is_own = holder == sent.player.into();
+        if !is_own && Some(holder) != sent.change.second_holder() {
+            return Err(format!("{sent:?} has written a document of {holder:?}"));
+        }
+        if writes.insert(holder, (time, document.version)).is_some() {
             return Err(format!("{sent:?} has written {} twice", document.collection));
         }
 
         // A condition must hold when the write is made, not only when the change begins.
         let part = sent.change.field.as_ref().filter(|_| document.field.is_some());
-        let edits = part.map_or(&sent.change.documents, |part| &part.documents);
+        let other = sent.change.other.as_ref().filter(|_| !is_own).map(|part| &part.documents);
+        let edits = part.map(|part| &part.documents).or(other).unwrap_or(&sent.change.documents);
         let version = before.filter(|before| before.value.is_some()).map_or(0, |before| before.version);
         if edits.iter().any(|edit| edit.expects.is_some_and(|expected| expected != version)) {
             return Err(format!("{sent:?} has overwritten version {version} of {}", document.collection));
@@ -62,7 +70,7 @@ impl ChangeLog {
         if part.is_some_and(|part| part.owner.is_some() && part.owner != owner) {
             return Err(format!("{sent:?} has written a field of {owner:?}"));
         }
-        Ok(part.is_none().then_some(sent))
+        Ok(is_own.then_some(sent))
     }
 }
 
@@ -70,14 +78,17 @@ impl ChangeHistory {
     /// The violation, once nothing is under way any more.
     fn violation(&self) -> Option<String> {
         let Self { sent, writes, answers } = self;
-        if ![0, 1 + usize::from(sent.change.field.is_some())].contains(&writes.len()) {
+        if ![0, 1 + usize::from(sent.change.second_holder().is_some())].contains(&writes.len()) {
             return Some(format!("{sent:?} has taken effect in part: {writes:?}"));
         }
 
+        let reported = writes.iter().filter(|(holder, _)| holder.player().is_none_or(|it| it == sent.player));
         let versions: BTreeMap<_, _> =
-            writes.iter().map(|(collection, (_, version))| (*collection, *version)).collect();
+            reported.map(|(holder, (_, version))| (collection_on(*holder), *version)).collect();
         let is_true = |answer: &&Result<Changed, Rejection>| match answer {
             Ok(changed) => !writes.is_empty() && versions == changed.versions.iter().copied().collect(),
+            Err(Rejection::Retry) => writes.is_empty() && sent.may_retry,
+            Err(why) if why.is_conflict() && sent.may_retry => false,
             // Another attempt with the same key may succeed.
             Err(why) => writes.is_empty() || sent.is_keyed && why.is_transient(),
         };
@@ -110,7 +121,7 @@ impl Oracle {
         self.changes.by_id.get_mut(&id).expect("it has begun").answers.push(answer);
     }
 
-    /// Checks that a strong read of a player's document includes every change whose field's part was visible when the read began.
+    /// Checks that a strong read of a player's document includes every change of which any part was visible when the read began.
     pub fn on_document_read(
         &mut self,
         time: Time,
@@ -118,10 +129,11 @@ impl Oracle {
         player: PlayerName,
         read: Option<&Document>,
     ) {
-        let (pack, version) = (crate::test_world::pack(), read.map_or(0, |document| document.version));
+        let pack = Holder::Player(player);
+        let version = read.map_or(0, |document| document.version);
         let is_missing = |history: &&ChangeHistory| {
             let was_visible = history.writes.values().any(|(written, _)| *written < invocation.at);
-            history.sent.player == player
+            (history.sent.player == player || history.sent.change.second_holder() == Some(pack))
                 && was_visible
                 && history.writes.get(&pack).is_none_or(|(_, it)| *it > version)
         };
@@ -145,6 +157,9 @@ impl Oracle {
 
     pub(super) fn check_final_changes(&mut self, time: Time) {
         self.stats.whole_changes = self.changes.by_id.values().filter(|it| it.writes.len() > 1).count() as u64;
+        self.stats.shared_changes =
+            self.changes.by_id.values().filter(|it| it.writes.len() > 1 && it.sent.change.other.is_some()).count()
+                as u64;
         if let Some(what) = self.changes.by_id.values().find_map(ChangeHistory::violation) {
             self.report(time, "changes", what);
         }

@@ -157,6 +157,7 @@ impl Oracle {
                 | Event::ErrandsBegun(_)
                 | Event::Cheered(_)
                 | Event::DocumentsChanged(_)
+                | Event::SharedChanged(_)
                 | Event::PlayerChanged(_) => {}
             }
         }

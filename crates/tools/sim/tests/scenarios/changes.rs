@@ -49,11 +49,11 @@ impl Farm {
     fn spend(&self, is_keyed: bool) -> StudioChange {
         let (id, player) = (self.cluster.oracle().next_change(), name(&self.cluster, 0));
         let value = Json::parse(&id.to_string()).expect("a number");
-        let mut change = Change::of(player.into(), Edit::write(pack(), value.clone()).expecting(self.version));
+        let mut change = Change::on(player, Edit::write(pack(), value.clone()).expecting(self.version));
         let mut part = FieldPart::new(self.field, vec![Edit::write(soil(), value)]);
         part.owner = Some(player);
         (change.charge, change.field) = (Acorns(5), Some(part));
-        StudioChange { id, player, is_keyed, change }
+        StudioChange { id, player, is_keyed, may_retry: false, change }
     }
 
     fn begin(&mut self, client: usize, change: &StudioChange) -> OpId {
@@ -105,7 +105,7 @@ fn a_change_is_not_reported_as_busy_while_its_retry_still_waits_for_the_lock() {
     let first = farm.spend(false);
     farm.begin_half(&first);
     let mut second = farm.spend(true);
-    second.change = Change::of(second.player.into(), Edit::write(pack(), Json::parse(&second.id.to_string()).unwrap()));
+    second.change = Change::on(second.player, Edit::write(pack(), Json::parse(&second.id.to_string()).unwrap()));
 
     // The first attempt times out after a second, and is rejected after two.
     let op = farm.begin(1, &second);

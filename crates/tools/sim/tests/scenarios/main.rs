@@ -35,6 +35,7 @@ mod replica_moves;
 mod rollbacks;
 mod sabotage;
 mod scale;
+mod shared_documents;
 mod slas;
 mod snapshots;
 mod splits;

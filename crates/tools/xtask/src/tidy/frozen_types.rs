@@ -2,11 +2,12 @@
 
 use super::{Finding, tree::Tree};
 
-/// The adapters, the programs of the releases, the file that exports the released SDK, and the tests of encodings.
-const ALLOWED: [&str; 6] = [
+/// The adapters, the programs of the releases, the files that export the SDK, and the tests of encodings.
+const ALLOWED: [&str; 7] = [
     "/released/",
     "/released.rs",
     "tests/releases/",
+    "icefarm-client/src/api.rs",
     "icefarm-client/src/lib.rs",
     "shard/src/formats.rs",
     "codec/packed/tests.rs",

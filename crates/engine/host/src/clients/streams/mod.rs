@@ -24,7 +24,7 @@ use overview::Overview;
 use paxos::Slot;
 use placement::ShardId;
 use primitives::{FeatureLevel, FieldId, PlayerName};
-use shard::game::{Block, FieldChange, Zoom};
+use shard::game::{Block, FieldChange, SharedId, Zoom};
 use shard::{ConnId, Replica};
 use std::collections::{BTreeMap, BTreeSet};
 use stream::Stream;
@@ -42,7 +42,7 @@ const MAX_GAP: Micros = Micros::from_ms(120);
 pub struct StreamStatus {
     /// The topics that have a subscriber.
     pub topics: usize,
-    /// The subscriptions to chunks and players since the start.
+    /// The subscriptions to chunks, players and shared documents since the start.
     pub subscribed: u64,
     /// How often a replica has counted a zoomed-out block.
     pub overview_counts: u64,
@@ -54,11 +54,14 @@ struct Marked {
     slot: Slot,
     /// A player's state depends on it.
     level: FeatureLevel,
+    /// The version of the rules, which say who reads a document.
+    rules: Option<u32>,
 }
 
 impl Marked {
     fn of(replica: &Replica) -> Self {
-        Self { slot: replica.applied(), level: replica.state().level() }
+        let rules = replica.state().game().map(|game| game.rules().version);
+        Self { slot: replica.applied(), level: replica.state().level(), rules }
     }
 }
 
@@ -104,7 +107,7 @@ impl Streams {
             self.subscribers.entry(topic).or_default().insert(conn);
             match topic {
                 Topic::Tiles(block) => self.overview.watch(block),
-                Topic::Chunk(_) | Topic::Player(_) => self.subscribed += 1,
+                Topic::Chunk(_) | Topic::Player(_) | Topic::Shared(_) => self.subscribed += 1,
             }
         }
         self.active.insert(conn);
@@ -158,6 +161,10 @@ impl Streams {
         }
     }
 
+    pub fn note_shared(&mut self, shard: ShardId, id: SharedId) {
+        self.mark(Topic::Shared(id), shard, Change::State);
+    }
+
     pub fn note_step(&mut self, shard: ShardId, replica: &Replica) {
         if !self.is_idle() {
             self.wake(shard);
@@ -173,8 +180,9 @@ impl Streams {
         };
 
         changes.for_each(|change| self.note_field(shard, change));
-        if before.level != replica.state().level() {
-            self.by_conn.values_mut().for_each(|stream| stream.mark_players(shard, before.slot));
+        let after = Marked::of(replica);
+        if before.level != after.level || before.rules != after.rules {
+            self.by_conn.values_mut().for_each(|stream| stream.mark_records(shard, before.slot));
             self.active.extend(self.by_conn.keys());
         }
     }

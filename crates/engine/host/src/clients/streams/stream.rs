@@ -155,10 +155,15 @@ impl Stream {
         }
     }
 
-    /// The state of every player in `shard` has changed after slot `before`.
-    pub fn mark_players(&mut self, shard: ShardId, before: Slot) {
-        let players = self.by_shard.get(&Some(shard)).into_iter().flatten().filter(|it| matches!(it, Topic::Player(_)));
-        for topic in players.copied().collect::<Vec<_>>() {
+    /// Every player and every shared document in `shard` may have changed after slot `before`.
+    pub fn mark_records(&mut self, shard: ShardId, before: Slot) {
+        let records = self
+            .by_shard
+            .get(&Some(shard))
+            .into_iter()
+            .flatten()
+            .filter(|it| matches!(it, Topic::Player(_) | Topic::Shared(_)));
+        for topic in records.copied().collect::<Vec<_>>() {
             self.mark(topic, (shard, before), Change::State);
         }
     }
@@ -268,7 +273,7 @@ impl Stream {
         for (topic, subscription) in self.subscriptions.iter().filter(|(_, it)| it.is_behind()).take(self.behind) {
             match topic {
                 Topic::Tiles(block) => blocks.push(*block),
-                Topic::Chunk(_) | Topic::Player(_) => stalled.extend(subscription.shard()),
+                Topic::Chunk(_) | Topic::Player(_) | Topic::Shared(_) => stalled.extend(subscription.shard()),
             }
         }
         if blocks.is_empty() {

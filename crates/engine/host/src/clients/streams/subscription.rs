@@ -13,7 +13,7 @@ use wire::{CheerCounts, Query, Reply};
 /// What has changed in a topic.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Change {
-    /// Fields, which the replica remembers, or a player.
+    /// Fields, which the replica remembers, or a record.
     State,
     /// The cheers or documents of a chunk's field, or the counts of a block's cell.
     Cell(u16),
@@ -72,7 +72,7 @@ impl Subscription {
         was_clean
     }
 
-    /// The update of a chunk or a player; `None` if it must wait for the replica's next step.
+    /// The update of a chunk or a record; `None` if it must wait for the replica's next step.
     pub fn take_state(&mut self, topic: Topic, sources: &mut Sources<'_>) -> Option<Update> {
         let Some((resume, bucket)) = self.resume.zip(topic.bucket(sources.seed())) else { return Some(Update::Moved) };
         let Resume { shard, seen } = resume;
@@ -86,6 +86,7 @@ impl Subscription {
         let (reply, cheers) = match topic {
             Topic::Chunk(chunk) => self.read_chunk(chunk, resume, sources)?,
             Topic::Player(player) => sources.peek(shard, &Query::Record(Box::new(RecordQuery::Player(player))))?,
+            Topic::Shared(id) => sources.peek(shard, &Query::Record(Box::new(RecordQuery::Shared(id))))?,
             Topic::Tiles(_) => return Some(Update::Moved),
         };
         let documents = match topic {
@@ -93,7 +94,7 @@ impl Subscription {
             Topic::Chunk(chunk) => {
                 sources.replicas().get(shard)?.state().game()?.public_documents(chunk, self.cells.as_ref())
             }
-            Topic::Player(_) | Topic::Tiles(_) => Vec::new(),
+            Topic::Player(_) | Topic::Shared(_) | Topic::Tiles(_) => Vec::new(),
         };
         let receipt = sources.receipt(shard)?;
 

@@ -78,7 +78,7 @@ impl Workload {
         let binding = Binding { player: anybody, tag: 0 };
         let edit = |holder: Holder, name: &str| {
             let edit = Edit::write(name.parse().unwrap(), Json::parse(&number.to_string()).unwrap());
-            Command::Edit(Box::new(Change::of(holder, edit)))
+            Command::Edit(Box::new(Change::on(holder, edit)))
         };
 
         Some(match self.dice.below(26) {

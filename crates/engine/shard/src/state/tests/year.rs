@@ -108,7 +108,7 @@ impl Year {
         for (player, command) in [
             (farmer, Command::Register),
             (guest, Command::Register),
-            (guest, Command::Edit(Box::new(Change::of(guest.into(), note)))),
+            (guest, Command::Edit(Box::new(Change::on(guest, note)))),
             (guest, Command::Buy { field: wilderness, at_most: Acorns(0), version: None }),
             (guest, claim(elsewhere)),
             (guest, Command::Abandon { field: elsewhere }),

@@ -1,4 +1,4 @@
-//! Finds the changes that a field's land has committed, and that the player's recovered land can no longer complete.
+//! Finds the changes that the second holder's land has committed, and that the player's recovered land can no longer complete.
 
 use super::{Reconciler, Reconciliation, WorldPart};
 use crate::parts::activities::PlayerActivity;
@@ -16,10 +16,12 @@ pub fn players_with_half_a_change(parts: &mut [WorldPart<'_>]) -> BTreeSet<Playe
         players.extend(history.has_change_after(known).then_some(player));
     }
 
-    // The report of an errand that has ended is gone, so the player's part is dropped whatever the field's land has decided.
+    // The report of an errand that has ended is gone, so the player's part is dropped whatever the other land has decided.
     for errand in world.lands().flat_map(|land| land.errands_after(None)) {
         let history = world.history(errand.chore.site(), errand.id.player);
-        if matches!(errand.chore, Chore::Change(..)) && history.is_some_and(|it| it.has_ended(errand.id.number)) {
+        if matches!(errand.chore, Chore::Change(..) | Chore::ChangeOther(..))
+            && history.is_some_and(|it| it.has_ended(errand.id.number))
+        {
             players.insert(errand.id.player);
         }
     }

@@ -100,6 +100,7 @@ fn invented_report(errand: &Errand) -> Report {
             report.outcome = field.map_or(Outcome::Agreed, |field| Outcome::Rejected(Rejection::TooLate { field }));
         }
         Chore::Change(part, _) => report.outcome = Outcome::Rejected(Rejection::TooLate { field: part.field }),
+        Chore::ChangeOther(..) => report.outcome = Outcome::Rejected(Rejection::Unreached),
         // No owned field is intact since version 0, so the offer expires when it is accepted.
         Chore::Appraise(_, fields) => report.versions = fields.iter().map(|transfer| (transfer.field, 0)).collect(),
         Chore::HoldAcorns(trade) | Chore::HoldAppraised(_, _, trade, _) => report.outcome = unanswered(*trade),

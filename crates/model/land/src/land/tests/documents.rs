@@ -9,6 +9,8 @@ use intershard::{Errand, Mark};
 use world::document::{Reader, Selection};
 use world::{CallAnswer, Change, CollectionName, Edit, FieldPart, Holder, Json, World};
 
+mod shared;
+
 const LOGIC: &str = "
     collections = [
         { name = 'pack', on = 'player', read = 'owner', write = 'service', max_bytes = 20 },
@@ -50,7 +52,7 @@ fn write(name: &str, value: &str) -> Edit {
 
 /// The new version after an owner's edit.
 fn edit(land: &mut Land, player: &str, holder: impl Into<Holder>, edit: Edit) -> Result<u64, Rejection> {
-    match land.apply(Millis(20), &name(player), &Command::Edit(Box::new(Change::of(holder.into(), edit)))) {
+    match land.apply(Millis(20), &name(player), &Command::Edit(Box::new(Change::on(holder, edit)))) {
         Outcome::Changed(changed) => Ok(changed.versions[0].1),
         Outcome::Rejected(why) => Err(why),
         other => panic!("{other:?}"),
@@ -59,7 +61,7 @@ fn edit(land: &mut Land, player: &str, holder: impl Into<Holder>, edit: Edit) ->
 
 fn service_write(land: &mut Land, holder: impl Into<Holder>, edit: Edit) {
     let (holder, key) = (holder.into(), land.journal_len().to_string());
-    act(land, &key, Action::Change(holder.player(), Box::new(Change::of(holder, edit)))).outcome.unwrap();
+    act(land, &key, Action::Change(holder.player(), Box::new(Change::on(holder, edit)))).outcome.unwrap();
 }
 
 fn read(land: &Land, holder: impl Into<Holder>, name: &str, reader: Reader) -> Result<Option<String>, Rejection> {
@@ -142,7 +144,7 @@ fn no_version_is_used_again_after_a_removal_or_in_a_restored_world() {
     let again = edit(&mut land, "sid", sid, write("notes", "4").expecting(removed)).unwrap();
     assert!(first < removed && removed < again);
 
-    restored.apply(Millis(5_000), &sid, &Command::Edit(Box::new(Change::of(sid.into(), write("notes", "5")))));
+    restored.apply(Millis(5_000), &sid, &Command::Edit(Box::new(Change::on(sid, write("notes", "5")))));
     assert!(restored.document(sid.into(), notes).unwrap().version > again);
 }
 
@@ -218,7 +220,7 @@ fn the_journal_names_a_change_without_its_text() {
 fn an_auditor_cannot_try_values_against_the_journal() {
     let [yes, no] = ["true", "false"].map(|value| {
         let (mut land, sid, _) = farm();
-        act(&mut land, "key", Action::Change(Some(sid), Box::new(Change::of(sid.into(), write("flags", value)))));
+        act(&mut land, "key", Action::Change(Some(sid), Box::new(Change::on(sid, write("flags", value)))));
         land.journal(JournalFilter { limit: 9, ..JournalFilter::default() }).unwrap().remove(0)
     });
     assert_eq!(yes, no);
@@ -228,7 +230,7 @@ fn an_auditor_cannot_try_values_against_the_journal() {
 fn a_player_learns_of_no_document_from_the_journal() {
     let (mut land, sid, _) = farm();
     for key in ["done", "stale"] {
-        let change = modified(Change::of(sid.into(), write("flags", "true").expecting(0)), |it| it.grant = Acorns(5));
+        let change = modified(Change::on(sid, write("flags", "true").expecting(0)), |it| it.grant = Acorns(5));
         act(&mut land, key, Action::Change(Some(sid), Box::new(change)));
     }
 
@@ -242,7 +244,7 @@ fn a_player_learns_of_no_document_from_the_journal() {
 fn a_change_that_only_newer_rules_allow_keeps_its_key_unused() {
     let (mut land, sid, _) = farm();
     for edit in [write("diary", "1"), write("notes", "123456789012345678901")] {
-        let rejected = act(&mut land, "k", Action::Change(Some(sid), Box::new(Change::of(sid.into(), edit))));
+        let rejected = act(&mut land, "k", Action::Change(Some(sid), Box::new(Change::on(sid, edit))));
         assert_eq!((rejected.outcome.is_err(), land.journal_len()), (true, 0));
     }
 }
@@ -291,10 +293,7 @@ fn a_deletion_waits_for_a_change_and_leaves_nothing_that_the_player_wrote() {
 fn only_services_read_the_events_of_documents() {
     let (mut land, sid, _) = farm();
     land.record_events();
-    land.act(
-        Millis(1),
-        &request("k", Action::Change(Some(sid), Box::new(Change::of(sid.into(), write("flags", "1"))))),
-    );
+    land.act(Millis(1), &request("k", Action::Change(Some(sid), Box::new(Change::on(sid, write("flags", "1"))))));
     let [event] = &land.take_events()[..] else { panic!("one event") };
     assert!(event.names(sid) && !event.is_shown_to(sid) && event.origin.as_ref().unwrap().key == "k");
 }

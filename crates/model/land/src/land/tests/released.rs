@@ -22,7 +22,8 @@ fn release_3_reads_later_entries_in_the_same_words() {
     }
 
     let entries = land.journal(JournalFilter { limit: 9, ..JournalFilter::default() }).unwrap();
-    let entries: Vec<JournalEntry> = entries.into_iter().map(::actions::released::entry).collect();
+    let entries: Vec<JournalEntry> =
+        entries.into_iter().map(|entry| ::actions::released::entry(entry, FeatureLevel::THIRD)).collect();
     assert!(entries.iter().all(|entry| entry.since() == FeatureLevel::THIRD && entry.player() == Some(sid)));
     let details: Vec<String> = entries.iter().map(|entry| entry.note().detail).collect();
     assert_eq!(details[1..], ["", "for 2d", &format!("{has} of up to 9999 acorns")]);

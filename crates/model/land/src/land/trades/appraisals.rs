@@ -1,8 +1,8 @@
 //! Appraisals: the versions at which the fields of an offer are offered.
 //!
 //! Before an offer is delivered, each field's shard reports the field's version, and tracks its losses from then on. The versions travel
-//! with the offer, and come back with the prepare errands. A field that was harvested or has changed hands since is refused; one that was
-//! only planted, tended, built on or priced is not.
+//! with the offer, and come back with the prepare errands. A field that was harvested or has changed hands since is refused, and so is one
+//! with a change of a document that the next owner gets. One that was only planted, tended, built on or priced is not.
 
 use super::transfers;
 use crate::land::Land;
@@ -42,6 +42,10 @@ impl Land {
     pub(crate) fn appraise(&mut self, &Transfer { field, from, .. }: &Transfer) -> u32 {
         let plots = self.parts.chunks.peek(field.chunk()).filter(|plots| plots.owner(field.offset()) == Some(from));
         let Some(plot) = plots.and_then(|plots| plots.plot(field.offset())) else {
+            // Nothing would track the changes of its documents. No owned field is intact since version 0.
+            if self.has_lasting_documents() {
+                return 0;
+            }
             // A player may offer a field before getting it. If the next change gives it to that player, nothing on it was lost.
             return self.field(field).version.saturating_add(1);
         };

@@ -168,7 +168,8 @@ impl Land {
             | HoldAppraised(..)
             | Settle(..)
             | Refuse(..)
-            | Chore::Change(..) => {
+            | Chore::Change(..)
+            | Chore::ChangeOther(..) => {
                 return None;
             }
         };

@@ -61,6 +61,9 @@ pub struct PreparedChange {
     pub result: Option<Json>,
     /// A service's request, which the journal records once the outcome is known.
     pub request: Option<ActionRequest>,
+    /// Whether it is a call's [attempt](world::CallAnswer::Attempt).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_retry: bool,
 }
 
 impl PendingErrand {

@@ -6,7 +6,7 @@ use crate::page::{FORMAT_PLAIN, PageFault, decode_exact};
 use crate::parts::documents::DocumentSet;
 use serde::{Deserialize, Serialize, Serializer};
 use world::plots::{OwnerIndex, Plot, Sown};
-use world::{Acorns, BuildingId, CharacterId, CropId, Millis, PlayerName, RuleBook};
+use world::{Acorns, Boost, BuildingId, CharacterId, CropId, Millis, PlayerName, RuleBook};
 
 /// The format byte of a chunk's page that lists its owners. It is followed by the list's length (4 bytes, big-endian), the list and the
 /// fields.
@@ -90,21 +90,24 @@ pub fn decode_chunk(page: &[u8]) -> Result<ChunkPage, PageFault> {
     Ok(ChunkPage { owners, plots, cheers, documents })
 }
 
-/// A [`Sown`] in a page, with the crop's helper.
-#[derive(Serialize, Deserialize)]
+/// A [`Sown`] in a page, with the crop's helper and its boost.
+#[derive(Deserialize)]
 pub struct SownPage {
     crop: CropId,
     planted: Millis,
     ripens_after_ms: u32,
     tended: bool,
-    /// Never set, and so omitted, in a world without mechanics.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     helper: Option<PlayerName>,
+    #[serde(default)]
+    boost: Boost,
 }
+
+primitives::serialize_trailing!(SownPage as "SownPage" { crop, planted, ripens_after_ms, tended; helper, boost });
 
 impl SownPage {
     pub fn new(Sown { crop, planted, ripens_after_ms, tended }: Sown, helper: Option<PlayerName>) -> Self {
-        Self { crop, planted, ripens_after_ms, tended, helper }
+        Self { crop, planted, ripens_after_ms, tended, helper, boost: Boost::default() }
     }
 }
 
@@ -135,7 +138,7 @@ impl Serialize for PlotPages<'_> {
             offset: plot.offset(),
             version: plot.version(),
             owner: plot.owner().and_then(|row| Some((self.rows[usize::from(row)]?, plot.character()))),
-            sown: plot.sown().map(|sown| SownPage::new(sown, plot.helper())),
+            sown: plot.sown().map(|sown| SownPage { boost: plot.boost(), ..SownPage::new(sown, plot.helper()) }),
             structures: plot.structures().to_vec(),
             price: plot.price(),
             intact_since: plot.intact_since(),
@@ -159,11 +162,14 @@ impl PlotPage {
         }
         rules.character(character).ok_or(PageFault::Invalid("a character that the rule book lacks"))?;
         plot.occupy(row, character);
-        if let Some(SownPage { crop, planted, ripens_after_ms, tended, helper }) = sown {
+        if let Some(SownPage { crop, planted, ripens_after_ms, tended, helper, boost }) = sown {
             rules.crop(crop).ok_or(PageFault::Invalid("a crop that the rule book lacks"))?;
             plot.sow(Sown { crop, planted, ripens_after_ms, tended });
             if let Some(helper) = helper {
                 plot.set_helper(helper);
+            }
+            if !boost.is_empty() {
+                plot.set_boost(boost);
             }
         }
         for building in structures {

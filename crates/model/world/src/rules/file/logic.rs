@@ -5,7 +5,7 @@ use crate::rules::logic::{
     Access, Collection, GameLogic, Guard, HolderKind, MAX_COLLECTIONS, MAX_DOCUMENT_BYTES, MAX_FIELD_BYTES,
     MAX_FIELD_COLLECTIONS, MAX_PLAYER_BYTES,
 };
-use crate::{Acorns, CollectionName, Command};
+use crate::{Acorns, Boost, CollectionName, Command};
 use serde::Deserialize;
 use toml::Spanned;
 
@@ -14,7 +14,7 @@ use toml::Spanned;
 pub(super) struct CollectionRow {
     name: Spanned<CollectionName>,
     on: HolderKind,
-    read: Access,
+    read: Spanned<Access>,
     write: Spanned<Access>,
     max_bytes: Spanned<u64>,
     ends_with_ownership: Option<Spanned<bool>>,
@@ -25,6 +25,8 @@ pub(super) struct CollectionRow {
 pub(super) struct GuardRow {
     verbs: Vec<Spanned<String>>,
     when_silent: WhenSilent,
+    #[serde(default)]
+    batch: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -37,7 +39,16 @@ enum WhenSilent {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct CallsTable {
-    max_grant: Spanned<u64>,
+    max_grant: Option<Spanned<u64>>,
+    #[serde(default)]
+    retry_conflicts: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct BoostsTable {
+    max_ripening: Option<Spanned<u64>>,
+    max_harvest: Option<Spanned<u64>>,
 }
 
 impl WorldFile {
@@ -51,28 +62,60 @@ impl WorldFile {
         for row in &self.guards {
             for verb in &row.verbs {
                 let verb = guarded_verb(verb, &logic)?;
-                logic.guards.push(Guard { verb, passes_when_silent: row.when_silent == WhenSilent::Pass });
+                logic.guards.push(Guard {
+                    verb,
+                    passes_when_silent: row.when_silent == WhenSilent::Pass,
+                    is_batched: row.batch,
+                });
             }
         }
 
         if let Some(calls) = &self.calls {
-            logic.max_call_grant = Acorns(number("max_grant", &calls.max_grant, 0, MAX_ACORNS)?);
+            let max_grant =
+                calls.max_grant.as_ref().map_or(Ok(0), |given| number("max_grant", given, 0, MAX_ACORNS))?;
+            logic.max_call_grant = Acorns(max_grant);
+            logic.retries_conflicts = calls.retry_conflicts;
+        }
+        if let Some(boosts) = &self.boosts {
+            let percent =
+                |key, given: &Option<_>, max| given.as_ref().map_or(Ok(0), |given| number(key, given, 0, max));
+            logic.max_boost = Boost {
+                ripening: percent("max_ripening", &boosts.max_ripening, Boost::MAX.ripening)?,
+                harvest: percent("max_harvest", &boosts.max_harvest, Boost::MAX.harvest)?,
+            };
         }
         Ok(logic)
     }
 }
 
 impl CollectionRow {
+    fn check_access(&self) -> Result<(), Fault> {
+        let check = |key: &str, given: &Spanned<Access>, allowed: &[Access]| {
+            if allowed.contains(given.get_ref()) {
+                return Ok(());
+            }
+            let words: Vec<String> = allowed.iter().map(|access| format!("'{}'", access.word())).collect();
+            let refused = format!("{key} = '{}' is refused on {}s", given.get_ref().word(), self.on.word());
+            Err(fault(given, format!("{refused}: write {}", words.join(" or "))))
+        };
+
+        if self.on == HolderKind::Key {
+            check("read", &self.read, &[Access::Public, Access::Readers, Access::Service])?;
+            check("write", &self.write, &[Access::Service])
+        } else {
+            check("read", &self.read, &[Access::Public, Access::Owner, Access::Service])?;
+            check("write", &self.write, &[Access::Owner, Access::Service])
+        }
+    }
+
     /// The collection, if it fits beside the `earlier` ones.
     fn check(&self, earlier: &GameLogic) -> Result<Collection, Fault> {
         let (name, on) = (*self.name.get_ref(), self.on);
         if earlier.collection(name).is_some() {
             return Err(fault(&self.name, format!("two collections are called '{name}'")));
         }
-        if *self.write.get_ref() == Access::Public {
-            return Err(fault(&self.write, "write = 'public' is refused: write 'owner' or 'service'".to_owned()));
-        }
-        if let (HolderKind::Player, Some(ends)) = (on, &self.ends_with_ownership) {
+        self.check_access()?;
+        if let (HolderKind::Player | HolderKind::Key, Some(ends)) = (on, &self.ends_with_ownership) {
             return Err(fault(ends, "ends_with_ownership is for collections on fields".to_owned()));
         }
 
@@ -96,7 +139,7 @@ impl CollectionRow {
         Ok(Collection {
             name,
             on,
-            read: self.read,
+            read: *self.read.get_ref(),
             write: *self.write.get_ref(),
             max_bytes: u32::try_from(max_bytes).expect("a few kilobytes"),
             ends_with_ownership: ends.unwrap_or(on == HolderKind::Field),

@@ -10,7 +10,7 @@ use crate::game_logic::calls::{self, Call};
 use crate::game_logic::guards::Decided;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::state::AppState;
-use api_json::{ChangeAnswer, DocumentEdit, FieldEdit, JsonValue, Refusal, escapes};
+use api_json::{ChangeAnswer, DocumentEdit, FieldEdit, JsonValue, OtherEdit, Refusal, SharedEdit, escapes};
 use auth::Permission;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
@@ -26,7 +26,7 @@ use world::{Change, Json, Rejection, RuleBook};
 const MAX_CALL_NAME: usize = 64;
 const MAX_ARGUMENT_BYTES: usize = 16 << 10;
 
-/// Conditions and effects on one player and at most one field. They take effect together, or not at all.
+/// Conditions and effects on one player and at most one other holder. They take effect together, or not at all.
 #[derive(Clone, Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct KeyedChange {
@@ -49,9 +49,11 @@ pub struct KeyedChange {
     #[serde(default)]
     documents: BTreeMap<String, DocumentEdit>,
     field: Option<FieldEdit>,
+    shared: Option<SharedEdit>,
+    other: Option<OtherEdit>,
 }
 
-/// Change a player's wallet and documents, and those of a field, atomically.
+/// Change a player's wallet and documents, and those of a field, a key or another player, atomically.
 #[utoipa::path(
     post, path = "/v1/players/{name}/change", tag = "services", request_body = KeyedChange, security(("token" = [])), params(PlayerPath),
     responses((status = 200, description = "Done, now or earlier.", body = ChangeAnswer), KeyedErrors, ServiceErrors, CommonErrors)
@@ -60,12 +62,12 @@ pub async fn change(
     State(app): State<Arc<AppState>>,
     (caller, session): (Caller, ClientSession),
     PathParam(name): PathParam,
-    Body(KeyedChange { key, reason, charge, grant, documents, field }): Body<KeyedChange>,
+    Body(KeyedChange { key, reason, charge, grant, documents, field, shared, other }): Body<KeyedChange>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Write)?;
     let client = app.client()?;
-    let mut change =
-        Change::try_from(api_json::Change { charge, grant, documents, field }).map_err(Problem::bad_request)?;
+    let mut change = Change::try_from(api_json::Change { charge, grant, documents, field, shared, other })
+        .map_err(Problem::bad_request)?;
     escapes::fit_documents(&mut change, &client.rules());
     check(&change)?;
 

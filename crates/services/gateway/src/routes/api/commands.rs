@@ -171,7 +171,7 @@ async fn submit_each(
     }
 
     let submissions = commands::submissions(player, commands, key.as_deref());
-    let decided = guards::submit_all(&app, &rules, &client.player(player.as_str())?, submissions).await?;
+    let decided = guards::submit_all(&app, &rules, &client.player(player.as_str())?, submissions).await;
     let receipts: Vec<_> = decided.iter().flat_map(|it| commands::receipts(&it.result)).copied().collect();
     let answer = api_json::Each::new(decided.iter().map(|it| (&it.result, it.message.as_deref())), &rules);
     Ok(session.attach(no_store(StatusCode::OK, &answer), &receipts))

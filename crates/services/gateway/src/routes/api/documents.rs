@@ -1,4 +1,5 @@
-//! `GET`, `PUT` and `DELETE` of a document on a player or a field. One handler serves both kinds of holder.
+//! `GET`, `PUT` and `DELETE` of a document on a player, a field or a key, and the list of a collection. One handler serves all kinds of
+//! holder.
 
 use super::changes::{check, rejected_change};
 use super::commands::submit_once;
@@ -8,10 +9,14 @@ use super::preconditions::{self, Preconditions, tagged};
 use super::responses::{CommonErrors, DocumentErrors, no_store};
 use super::service_auth::Caller;
 use super::session::ClientSession;
+use crate::game_logic::collections::known_collection;
 use crate::protocol::problem::{Details, Kind, Problem};
+use crate::server::http::ClientAddr;
+use crate::shares::CallerId;
 use crate::state::AppState;
-use api_json::{DocumentAnswer, DocumentEdit, JsonValue, escapes};
+use api_json::{DocumentAnswer, DocumentEdit, DocumentList, escapes};
 use auth::{Permission, Subject};
+use axum::Extension;
 use axum::extract::{FromRequestParts, Path, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
@@ -24,10 +29,14 @@ use utoipa::openapi::OpenApi;
 use utoipa::{IntoParams, Modify};
 use wire::accounts::RecordQuery;
 use world::document::{Reader, Selection};
+use world::rules::logic::HolderKind;
 use world::{Change, CollectionName, Command, Edit, Holder, Rejection};
 
 pub const OF_PLAYER: &str = "/v1/players/{name}/data/{collection}";
 pub const OF_FIELD: &str = "/v1/fields/{x}/{y}/data/{collection}";
+
+pub const OF_KEY: &str = "/v1/data/{collection}/{key}";
+const DEFAULT_LISTED: u32 = 100;
 
 /// The document in a path.
 #[derive(Clone, Copy, Debug)]
@@ -45,15 +54,13 @@ impl FromRequestParts<Arc<AppState>> for Target {
         let part = |name| path.get(name).map_or("", String::as_str);
         let holder: Holder = match path.get("name").cloned().map(PathParam::decode) {
             Some(PathParam(name)) => names::resolve(&client, parse_name(&name)?).await?.into(),
+            None if path.contains_key("key") => {
+                Holder::Key(PathParam::decode(part("key").to_owned()).0.parse().map_err(Problem::bad_request)?)
+            }
             None => extract::field(part("x"), part("y"))?.into(),
         };
 
-        let (rules, kind) = (client.rules(), holder.into());
-        let known = || rules.mechanics.logic.collections.iter().filter(|it| it.on == kind).map(|it| it.name);
-        let collection = known().find(|name| name.as_str() == part("collection")).ok_or_else(|| {
-            let detail = format!("this world has no collection {:?} on {}s", part("collection"), kind.word());
-            Problem::new(Kind::UnknownEntry, detail).with("known", known().map(String::from).collect())
-        })?;
+        let collection = known_collection(&client.rules(), holder.into(), part("collection"))?;
         Ok(Self { holder, collection })
     }
 }
@@ -66,6 +73,28 @@ struct CollectionPath {
     /// A collection of the rule book
     #[param(pattern = "^[a-z0-9-]{1,24}$", example = "inventory")]
     collection: String,
+}
+
+/// The key in a path.
+#[derive(IntoParams)]
+#[into_params(parameter_in = Path)]
+#[expect(dead_code, reason = "only describes a parameter for OpenAPI")]
+struct KeyPath {
+    /// 1 to 64 bytes, or their hex form, as for a player's name
+    #[param(min_length = 1, max_length = 129, example = "elks")]
+    key: String,
+}
+
+/// Which page of a collection.
+#[derive(Clone, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct ListParams {
+    /// The `next` of the previous page
+    after: Option<String>,
+    /// The most documents; 100 by default
+    #[param(minimum = 1, maximum = 200)]
+    limit: Option<u32>,
 }
 
 /// The condition of a removal.
@@ -132,10 +161,12 @@ pub async fn write(
     (target, caller): (Target, Caller),
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     conditions: Preconditions,
-    Body(DocumentEdit { value, version }): Body<DocumentEdit>,
+    Body(body): Body<DocumentEdit>,
 ) -> Result<Response, Problem> {
-    let JsonValue(value) = value.ok_or_else(|| Problem::bad_request("the body: `value` is missing"))?;
-    let edit = Edit::write(target.collection, value).expecting(version);
+    if body.value.is_none() {
+        return Err(Problem::bad_request("the body: `value` is missing"));
+    }
+    let edit = body.into_edit(target.collection).map_err(Problem::bad_request)?;
     submit(&app, &caller, target.holder, edit, &conditions, key, session).await
 }
 
@@ -161,6 +192,30 @@ pub async fn remove(
 ) -> Result<Response, Problem> {
     let edit = Edit::remove(target.collection).expecting(in_query.version.or(in_body.version));
     submit(&app, &caller, target.holder, edit, &conditions, key, session).await
+}
+
+/// A page of a collection on keys, for a service that may `read`.
+#[utoipa::path(
+    get, path = "/v1/data/{collection}", operation_id = "listDocuments", tag = "documents", security(("token" = [])),
+    params(CollectionPath, ListParams),
+    responses((status = 200, description = "The page.", body = DocumentList), DocumentErrors, CommonErrors)
+)]
+pub async fn list(
+    State(app): State<Arc<AppState>>,
+    Extension(peer): Extension<ClientAddr>,
+    caller: Caller,
+    PathParam(collection): PathParam,
+    QueryParams(ListParams { after, limit }): QueryParams<ListParams>,
+) -> Result<Response, Problem> {
+    caller.require(Permission::Read)?;
+    let client = app.fan_out_client(None)?;
+    let collection = known_collection(&client.rules(), HolderKind::Key, &collection)?;
+    let after =
+        after.filter(|text| !text.is_empty()).map(|text| text.parse()).transpose().map_err(Problem::bad_request)?;
+
+    app.land_scans.admit(CallerId::at(peer.0), client.founding_shards()).await?;
+    let page = client.list_documents(collection, after, limit.unwrap_or(DEFAULT_LISTED)).await?;
+    Ok(no_store(StatusCode::OK, &DocumentList::from(&page)))
 }
 
 /// The rights of the request's token.
@@ -193,13 +248,13 @@ async fn submit(
     edit.expects = conditions.expected(edit.expects, Box::pin(current)).await?;
 
     let value = edit.value.clone().ok_or_else(Problem::unexpected_answer)?;
-    let mut change = Change::of(holder, edit);
+    let mut change = Change::on(holder, edit);
     escapes::fit_documents(&mut change, &client.rules());
     check(&change)?;
 
     let player = holder.player();
     let result = match caller.verified.subject {
-        Subject::Player(own) if player.is_none_or(|player| player == own) => {
+        Subject::Player(own) if holder.key().is_none() && player.is_none_or(|player| player == own) => {
             app.charge_payload(own, change.bytes())?;
             let decided = submit_once(app, own, key.as_deref(), Command::Edit(Box::new(change))).await?;
             decided.result.and_then(ChangeReply::try_from)
@@ -227,7 +282,7 @@ async fn submit(
     }
 }
 
-/// Copies the description of the players' route for the fields, and names the operations of both.
+/// Copies the description of the players' route for fields and keys, and names the operations of all.
 pub struct Holders;
 
 impl Modify for Holders {
@@ -239,7 +294,15 @@ impl Modify for Holders {
             operation.parameters.get_or_insert_default().splice(..1, coordinates);
         }
 
-        for (path, mut item, holder) in [(OF_PLAYER, of_player, "Player"), (OF_FIELD, of_field, "Field")] {
+        let mut of_key = of_player.clone();
+        for operation in [&mut of_key.get, &mut of_key.put, &mut of_key.delete].into_iter().flatten() {
+            let key = KeyPath::into_params(|| None).into_iter().map(Into::into);
+            operation.parameters.get_or_insert_default().splice(..1, key);
+        }
+
+        for (path, mut item, holder) in
+            [(OF_PLAYER, of_player, "Player"), (OF_FIELD, of_field, "Field"), (OF_KEY, of_key, "Shared")]
+        {
             for operation in [&mut item.get, &mut item.put, &mut item.delete].into_iter().flatten() {
                 operation.operation_id = operation.operation_id.take().map(|verb| format!("{verb}{holder}Document"));
             }

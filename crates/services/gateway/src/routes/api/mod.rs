@@ -76,7 +76,9 @@ pub fn routes(app: Arc<AppState>) -> Router {
     let document = get(documents::read).put(documents::write).delete(documents::remove);
     commands::routes(admin_reads)
         .route(documents::OF_PLAYER, document.clone())
-        .route(documents::OF_FIELD, document)
+        .route(documents::OF_FIELD, document.clone())
+        .route(documents::OF_KEY, document)
+        .route("/v1/data/{collection}", get(documents::list))
         .route("/v1/players/{name}/change", post(changes::change))
         .route("/v1/calls/{call}", post(changes::call))
         .route("/v1/players", post(players::enter))

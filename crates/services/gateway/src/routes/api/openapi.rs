@@ -50,7 +50,7 @@ use utoipa::{Modify, OpenApi, ToSchema};
         moderation::cancel_deletion, support::find, support::logins, support::unlink,
         moderation::revoke_token, moderation::audit, history::events, history::inbox, history::area, history::ranking,
         progress::progress, progress::deliver, progress::block, progress::unblock,
-        documents::read, documents::write, documents::remove, changes::change, changes::call,
+        documents::read, documents::write, documents::remove, documents::list, changes::change, changes::call,
     ),
     modifiers(&Tokens, &Verbs, &Holders, &Sessions)
 )]

@@ -41,6 +41,6 @@ impl Caller {
 
     /// Forwards actions with the caller's token, which the shard's leader checks again.
     pub fn service(&self, client: &Client, reason: &str) -> Service {
-        client.service().on_behalf_of(self.token.clone()).because(reason)
+        client.service().on_behalf_of(self.token.clone()).because(reason).reporting_first_outcomes()
     }
 }

@@ -2,7 +2,7 @@
 
 use super::events::{Completion, Events};
 use crate::cluster::{commands, idempotency};
-use crate::game_logic::guards::{self, Decided};
+use crate::game_logic::guards::{self, Decided, Ruling};
 use crate::protocol::messages::{FromGateway, Outcome};
 use crate::server::log_context::LogContext;
 use crate::server::timing::{Label, Timing};
@@ -31,9 +31,11 @@ pub struct CommandBatch {
 impl CommandBatch {
     /// Submits the commands. The answers get consecutive ids, starting at `id`.
     pub fn submit(self, id: u32, all: Vec<(RequestNo, Command)>, events: &mut Events) {
-        if all.len() > 1 && all.iter().all(|(_, command)| command.verb() == Some(Verb::Buy)) {
+        if let [(_, first), _, ..] = &all[..]
+            && (first.verb() == Some(Verb::Buy) || self.is_batched(first))
+        {
             let answers = all.iter().map(|_| Some(events.promise())).collect();
-            tokio::spawn(LogContext::inherit(self.run_purchases(id, all, answers)));
+            tokio::spawn(LogContext::inherit(self.run_together(id, all, answers)));
             return;
         }
         for (nth, (number, command)) in (0..).zip(all) {
@@ -47,7 +49,7 @@ impl CommandBatch {
                         async move { batch.complete(id, number, &command, Timing::of(pin!(started)).await) },
                     );
                 }
-                None => events.spawn(batch.run(id, number, command)),
+                None => events.spawn(batch.run(id, number, command, None)),
             }
         }
     }
@@ -56,26 +58,33 @@ impl CommandBatch {
         commands::submission(command, Some((number, Given { client: self.client, floor: self.floor })))
     }
 
-    /// Purchases draw on one wallet, so they are submitted in the rounds that the SDK plans.
-    async fn run_purchases(
+    fn is_batched(&self, command: &Command) -> bool {
+        self.rules.mechanics.logic.guard(command).is_some_and(|guard| guard.is_batched)
+    }
+
+    /// A batched guard is asked once. Purchases draw on one wallet, so they are submitted in the rounds that the SDK plans.
+    async fn run_together(
         self,
         id: u32,
         all: Vec<(RequestNo, Command)>,
         mut answers: Vec<Option<oneshot::Sender<Completion>>>,
     ) {
+        let batched: Vec<&Command> = all.iter().map(|(_, command)| command).filter(|it| self.is_batched(it)).collect();
+        let rulings = guards::consult_all(&self.app, &self.rules, self.player.name(), &batched).await;
+
         let (numbers, mut commands): (Vec<_>, Vec<_>) =
             all.into_iter().map(|(number, command)| (number, command.into())).unzip();
         for round in self.player.share_out(&mut commands).await {
-            let purchase = |nth: usize| {
+            let run = |nth: usize| {
                 let (id, answer) = (id.wrapping_add(u32::try_from(nth).unwrap_or(u32::MAX)), answers[nth].take()?);
                 // If the client has disconnected, it will retry.
                 Some(
                     self.clone()
-                        .run(id, numbers[nth], commands[nth].command().clone())
+                        .run(id, numbers[nth], commands[nth].command().clone(), rulings.get(nth).cloned())
                         .map(|completion| _ = answer.send(completion)),
                 )
             };
-            round.into_iter().filter_map(purchase).collect::<JoinSet<()>>().join_all().await;
+            round.into_iter().filter_map(run).collect::<JoinSet<()>>().join_all().await;
         }
     }
 
@@ -83,7 +92,11 @@ impl CommandBatch {
     ///
     /// Below feature level 3 a purchase goes without its version. Gateways of earlier releases ignore that key too, so a page can always
     /// send it.
-    async fn send(&self, number: RequestNo, command: &Command) -> Decided {
+    async fn send(&self, number: RequestNo, command: &Command, ruling: Option<Ruling>) -> Decided {
+        if let Some(ruling) = ruling {
+            return ruling.submit(&self.player, self.submission(number, command.clone())).await;
+        }
+
         let submit = |command| guards::submit(&self.app, &self.rules, &self.player, self.submission(number, command));
         let unconditional = idempotency::unconditional(command);
         match submit(command.clone()).await {
@@ -94,9 +107,15 @@ impl CommandBatch {
         }
     }
 
-    fn run(self, id: u32, number: RequestNo, command: Command) -> impl Future<Output = Completion> {
+    fn run(
+        self,
+        id: u32,
+        number: RequestNo,
+        command: Command,
+        ruling: Option<Ruling>,
+    ) -> impl Future<Output = Completion> {
         LogContext::nested(&format!("{}/{}", self.player.name(), number.0)).scope(async move {
-            self.complete(id, number, &command, Timing::of(pin!(self.send(number, &command))).await)
+            self.complete(id, number, &command, Timing::of(pin!(self.send(number, &command, ruling))).await)
         })
     }
 

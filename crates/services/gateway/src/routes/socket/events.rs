@@ -39,6 +39,10 @@ pub enum Event {
     TokenCheck(watch::Receiver<u64>),
     /// The session's token has a successor.
     Renewed(Box<Issued>),
+    /// The client must give way to others, which need this resource.
+    Displaced(&'static str),
+    /// What the session has waited for no longer matters.
+    Nothing,
     /// A recovery has begun or ended.
     Recovery,
     /// The gateway will stop. The session ends at this time, or at once.

@@ -1,17 +1,17 @@
-//! The messages that a connection `follows`: the player's own state, and notices of news.
+//! The messages that a connection `follows`: the player's own state, notices of news, and shared documents.
 
 use crate::live::Inbox;
 use crate::protocol::messages::Pushed;
 use auth::Gate;
 use client::Redaction;
-use client::{Client, Following, Player};
+use client::{Client, FollowedDocument, Following, Player};
 use futures_util::StreamExt;
 use futures_util::stream::{BoxStream, unfold};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::sleep;
-use world::{Millis, PlayerName};
+use world::{CollectionName, DocumentKey, Millis, PlayerName};
 
 /// The pause after a refusal, as by a node of an earlier release.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
@@ -23,6 +23,24 @@ pub type Messages = BoxStream<'static, Pushed>;
 
 pub fn news(inbox: Inbox) -> Messages {
     unfold(inbox, |mut inbox| async { Some((Pushed::News { pushed: inbox.next().await? }, inbox)) }).boxed()
+}
+
+pub fn document(collection: CollectionName, key: DocumentKey, followed: FollowedDocument) -> Messages {
+    let next = move |mut followed: Box<FollowedDocument>| async move {
+        loop {
+            match followed.next().await {
+                Ok(read) => {
+                    let document = api_json::SharedDocument::new(collection, key, read.document.as_ref());
+                    return Some((Pushed::Document(Box::new(document)), followed));
+                }
+                Err(error) => {
+                    tracing::debug!(%collection, %error, "cannot follow a document");
+                    sleep(RETRY_PAUSE).await;
+                }
+            }
+        }
+    };
+    unfold(Box::new(followed), next).boxed()
 }
 
 /// `new_rules` makes it send the state again, since levels and orders depend on the rules.

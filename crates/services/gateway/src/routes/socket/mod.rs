@@ -4,6 +4,7 @@ mod close;
 mod command_batch;
 mod credential;
 mod events;
+mod followed_documents;
 mod follows;
 mod framing;
 mod hello;

@@ -7,6 +7,7 @@ use super::close::{Close, CloseCode};
 use super::command_batch::CommandBatch;
 use super::credential::Credential;
 use super::events::{Completion, Event, Events};
+use super::followed_documents::FollowedDocuments;
 use super::framing::{Received, Socket, decode};
 use super::hello;
 use super::seen_slots::SeenSlots;
@@ -110,6 +111,8 @@ struct Session {
     new_rules: Arc<Notify>,
     mailbox: Arc<Mailbox>,
     events: Events,
+    /// Boxed, because most sessions follow none.
+    documents: Option<Box<FollowedDocuments>>,
     messages: RateLimit,
     cheer_reads: RateLimit,
     event_reads: (RateLimit, Arc<Semaphore>),
@@ -196,6 +199,7 @@ async fn handshake(
         mailbox: Arc::default(),
         credential,
         events,
+        documents: None,
         messages: RateLimit::new(MESSAGES_PER_S),
         cheer_reads: RateLimit::new(CHEER_READS_PER_S),
         event_reads: (RateLimit::new(EVENT_READS_PER_S), Arc::new(Semaphore::new(MAX_EVENT_READS))),
@@ -326,7 +330,8 @@ impl Session {
                 self.events.follow(rest);
                 socket.queue(&message);
             }
-            Event::Completed(None) | Event::Pushed(None, _) => {}
+            Event::Completed(None) | Event::Pushed(None, _) | Event::Nothing => {}
+            Event::Displaced(resource) => return Err(Close::displaced(resource)),
             Event::IdleCheck if self.last_received.elapsed() >= self.app.socket_idle => {
                 let silent = format!("silent for {} s: clients must ping", self.app.socket_idle.as_secs());
                 return Err(Close::refused(Problem::new(Kind::Late, silent)));
@@ -383,6 +388,10 @@ impl Session {
             ToGateway::Look(look) => Some(Box::pin(self.look(&look)).await),
             ToGateway::Command(command) => refused(command.id, self.command(command)),
             ToGateway::Each(each) => refused(each.id, self.each(&each)),
+            ToGateway::Follow(follow) => {
+                let documents = self.documents.get_or_insert_default();
+                refused(follow.id, documents.replace(&self.app, self.caller, &follow.documents, &self.events))
+            }
             ToGateway::Field(field) => {
                 let work = requests::field(self.app.clone(), self.client.clone(), self.seen_at_hello.clone(), &field);
                 refused(field.id, self.spawn(work))
