@@ -13,6 +13,7 @@ pub const PLAYERS: [Name; 6] = ["scrat", "sid", "manny", "diego", "ellie", "buck
 pub const COLLECTIONS: &str = "collections = [
     { name = 'pack', on = 'player', read = 'owner', write = 'service', max_bytes = 16 },
     { name = 'soil', on = 'field', read = 'public', write = 'service', max_bytes = 16, ends_with_ownership = false },
+    { name = 'chest', on = 'key', read = 'service', write = 'service', max_bytes = 16 },
 ]";
 
 /// The effect of one command.
@@ -37,6 +38,13 @@ pub enum Change {
         to: Name,
         acorns: i64,
         field: Field,
+        value: u32,
+    },
+    /// The same with the chest whose key is the name `of`.
+    Deposit {
+        to: Name,
+        acorns: i64,
+        of: Name,
         value: u32,
     },
 }
@@ -71,6 +79,7 @@ pub struct Holdings {
     wallets: BTreeMap<Name, RangeInclusive<i64>>,
     packs: BTreeMap<Name, Values>,
     soils: BTreeMap<Field, Values>,
+    chests: BTreeMap<Name, Values>,
 }
 
 impl Holdings {
@@ -82,6 +91,11 @@ impl Holdings {
                 self.pay(to, acorns, is_certain);
                 self.packs.entry(to).or_default().write(value, is_certain);
                 self.soils.entry(field).or_default().write(value, is_certain);
+            }
+            Change::Deposit { to, acorns, of, value } => {
+                self.pay(to, acorns, is_certain);
+                self.packs.entry(to).or_default().write(value, is_certain);
+                self.chests.entry(of).or_default().write(value, is_certain);
             }
             Change::Sale { field, from, to, acorns } => {
                 self.hand_over(field, to, is_certain);
@@ -114,6 +128,10 @@ impl Holdings {
 
     pub fn pack(&self, player: Name) -> Values {
         self.packs.get(player).cloned().unwrap_or_default()
+    }
+
+    pub fn chest(&self, key: Name) -> Values {
+        self.chests.get(key).cloned().unwrap_or_default()
     }
 
     pub fn soil(&self, field: Field) -> Values {

@@ -59,7 +59,7 @@ fn play(game: &mut Game, dice: &mut Dice) {
     };
 
     let for_sale: Vec<_> = model.holdings().certain().filter(|(_, owner)| *owner != player).collect();
-    let (change, reply) = match dice.below(4) {
+    let (change, reply) = match dice.below(5) {
         0 if !for_sale.is_empty() => {
             let (field, from) = dice.pick(for_sale);
             if !command(from, field, "offer", json!({ "price": acorns })).is_ok_and(|reply| reply.status == 200) {
@@ -84,6 +84,17 @@ fn play(game: &mut Game, dice: &mut Dice) {
             });
             let reply = post(gateway, &format!("/v1/players/{player}/change"), Some(&profile.token.to_hex()), &body);
             (Change::Write { to: player, acorns, field, value }, reply)
+        }
+        3 => {
+            let Ok(profile) = Profile::load(&game.profile) else { return };
+            let of = dice.pick(model.active());
+            let value = dice.below(u32::MAX);
+            let body = json!({
+                "key": value.to_string(), "grant": acorns, "documents": { "pack": { "value": value } },
+                "shared": { "key": of, "documents": { "chest": { "value": value } } },
+            });
+            let reply = post(gateway, &format!("/v1/players/{player}/change"), Some(&profile.token.to_hex()), &body);
+            (Change::Deposit { to: player, acorns, of, value }, reply)
         }
         _ => {
             let field = (dice.below(1_000_000), dice.below(1_000_000));

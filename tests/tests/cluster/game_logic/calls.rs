@@ -132,7 +132,7 @@ fn a_players_own_connection_forges_no_verdict_no_answer_and_no_reader() {
 
     let plant = Submission::from(Command::Plant { field, crop: CropId(0) }).with_verdict(Some(Verdict::Allowed));
     let call = Command::Call(Box::new(CallAnswer::Done(None, Change::default())));
-    let write = |name: &str| Change::of(sid.into(), Edit::write(must(name.parse()), must(Json::parse("1"))));
+    let write = |name: &str| Change::on(sid, Edit::write(must(name.parse()), must(Json::parse("1"))));
     let read =
         |name: &str, reader| own.run(own.client().document(sid, must(name.parse()), reader, ReadOptions::strong()));
     let forged = [

@@ -4,11 +4,15 @@
 //! |---|---|
 //! | `documents` | permissions, versions and limits; push, events, exports and restores |
 //! | `calls` | changes, calls and guards, and what a token may not do over QUIC |
+//! | `shared` | documents under keys, gifts and boosts; following them through changes of readers and rules |
+//! | `retries` | calls that are asked again, batched guards, reused keys, and a server that reads much |
 //! | `other_languages` | JSON as other serializers write it, and conditional requests |
 
 mod calls;
 mod documents;
 mod other_languages;
+mod retries;
+mod shared;
 
 use cluster_tests::http::Reply;
 use cluster_tests::{Api, Cluster, N1, N2, N3, SMALL, must};
@@ -24,6 +28,18 @@ const LOGIC: &str = "
     ]
     guards = [{ verbs = ['plant'], when_silent = 'refuse' }, { verbs = ['tend'], when_silent = 'pass' }]
 ";
+/// The same for what needs feature level 5.
+const SHARED_LOGIC: &str = "
+    collections = [
+        { name = 'pack', on = 'player', read = 'owner', write = 'service', max_bytes = 64 },
+        { name = 'chest', on = 'key', read = 'readers', write = 'service', max_bytes = 64 },
+        { name = 'board', on = 'key', read = 'public', write = 'service', max_bytes = 16384 },
+    ]
+    guards = [{ verbs = ['abandon'], when_silent = 'refuse', batch = true }]
+    calls = { retry_conflicts = true }
+    boosts = { max_ripening = 100 }
+";
+const CHEST: &str = "/v1/data/chest/elks";
 const AT: (u32, u32) = (30_980, 8_190);
 const SIGN: &str = "/v1/fields/30980/8190/data/sign";
 

@@ -275,3 +275,23 @@ fn documents_from_before_an_upgrade_can_be_loaded_one_by_one_after_it() {
     assert_same_world(&mut *ours, &mut expected);
     assert!(ours.lazy_pages(&rows).unwrap() == expected.lazy_pages(&rows).unwrap());
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_shared_document_is_not_replaced_by_its_prefix_in_a_later_compaction() {
+    let server = Postgres::start().unwrap();
+    let mut store = Process::holder(&server, 1).database.world();
+    let shard = ShardId(1);
+    let row = |nth: u64| {
+        land::LazyPage::Shared(::world::SharedId::new("chest".parse().unwrap(), &nth.to_string().parse().unwrap()))
+    };
+    let page = [&[1][..], &wire::codec::encode(&[((), "chest", 1, "1".repeat(16_000), ("elks", ["sid"]))])].concat();
+    assert_eq!(land::LazyPage::needed(&row(1).key().to_bytes(), &page), Some(land::FORMAT_BYTES));
+
+    for slot in 1..40 {
+        let head = wire::codec::encode(&(4, 0, (), (), 0, FeatureLevel::FIFTH));
+        let pages = vec![(row(slot).key().to_bytes().into(), Some(page.clone().into()))];
+        store.commit(&[CheckpointDelta { shard, slot: Slot(slot), head, pages }]).unwrap();
+    }
+    assert!(store.lazy_pages(&[(shard, row(1))]).unwrap() == [Some(page.into())]);
+}

@@ -17,6 +17,7 @@ impl Drill {
         let game = self.players.lock();
         let mut owners = Owners::new();
         let model = &game.model;
+        let chests = self.get("/v1/data/chest")?;
         for name in PLAYERS {
             let export = self.get(&format!("/v1/players/{name}/export"))?;
             for field in list(&export["fields"]) {
@@ -29,6 +30,12 @@ impl Drill {
                 return Err(format!("{name} has {acorns} acorns, not {valid:?}"));
             }
             compare_documents(model, name, &export)?;
+
+            let chest = list(&chests["documents"]).find(|chest| chest["key"] == name);
+            let valid = model.holdings().chest(name);
+            if !valid.allow(chest.map(|chest| must(serde_json::from_value(chest["value"].clone())))) {
+                return Err(format!("the chest {name} is {chest:?}, not one of {valid:?}"));
+            }
         }
 
         for field in owners.keys().chain(model.holdings().owners().keys()) {
