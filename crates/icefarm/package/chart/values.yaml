@@ -10,6 +10,8 @@ imagePullSecrets: []
 user: 10001
 # Where nodes and gateways listen: "[::]" if pods have IPv6 addresses.
 listen: 0.0.0.0
+# With "json", each line of a log is a JSON object.
+logFormat: ""
 
 # live.toml of all nodes and gateways: see docs/reference/configuration.md. The chart sets http_admin.
 live:

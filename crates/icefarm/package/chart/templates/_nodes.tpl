@@ -19,6 +19,9 @@ containers:
     {{- include "icefarm.probes" . | nindent 4 }}
     {{- end }}
     env:
+      {{- with $.Values.logFormat }}
+      - { name: ICEFARM_LOG_FORMAT, value: {{ quote . }} }
+      {{- end }}
       - name: POD_NAME
         valueFrom:
           fieldRef: { fieldPath: metadata.name }

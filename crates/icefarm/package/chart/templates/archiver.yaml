@@ -36,6 +36,9 @@ spec:
           args: {{ concat (list "admin" "backup" "create" (.target | default "/data/archive") "--follow") (toStrings .args) | toJson }}
           {{- end }}
           env:
+            {{- with $.Values.logFormat }}
+            - { name: ICEFARM_LOG_FORMAT, value: {{ quote . }} }
+            {{- end }}
             - { name: ICEFARM_CLUSTER, value: /etc/icefarm/client.toml }
           {{- with .environmentSecret }}
           envFrom:

@@ -49,6 +49,9 @@ spec:
             - --watch-config
           {{- include "icefarm.probes" . | nindent 10 }}
           env:
+            {{- with $.Values.logFormat }}
+            - { name: ICEFARM_LOG_FORMAT, value: {{ quote . }} }
+            {{- end }}
             - name: POD_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }

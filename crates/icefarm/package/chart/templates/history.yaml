@@ -35,6 +35,9 @@ spec:
             - {{ quote . }}
             {{- end }}
           env:
+            {{- with $.Values.logFormat }}
+            - { name: ICEFARM_LOG_FORMAT, value: {{ quote . }} }
+            {{- end }}
             - { name: ICEFARM_CLUSTER, value: /etc/icefarm/client.toml }
             {{- with .databaseSecret }}
             - name: ICEFARM_DATABASE

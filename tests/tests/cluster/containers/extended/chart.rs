@@ -38,7 +38,7 @@ fn install(site: &mut Site) {
 
     let holders = |name: &str| -> BTreeSet<&str> {
         let holds = |pod: &&Pod| !pod.container().run(&["find", "/etc/icefarm/", "-name", name]).stdout.is_empty();
-        site.kubelet.pods().values().filter(holds).map(Pod::component).collect()
+        site.kubelet().pods().values().filter(holds).map(Pod::component).collect()
     };
     assert!(holders("ca.key").is_empty() && holders("token.key").is_empty());
     assert_eq!(holders("players.key"), ["gateway", "node"].into());
@@ -55,8 +55,8 @@ fn evict(site: &mut Site) {
 /// A new node and a new `live.toml` restart no pod.
 fn grow(site: &mut Site) {
     let before = site.addresses();
-    let _ = site.plane.cli().words("cluster add-node farm --node farm-node-4.farm-node:4400,8080").expect(0);
-    site.values["live"]["accounts"] = json!({"registration": "closed"});
+    let _ = site.plane().cli().words("cluster add-node farm --node farm-node-4.farm-node:4400,8080").expect(0);
+    site.values_mut()["live"]["accounts"] = json!({"registration": "closed"});
     site.upgrade("farm");
     site.await_rollout();
     site.until("n4 has replicas, and the registration is closed", |site| {
@@ -65,7 +65,7 @@ fn grow(site: &mut Site) {
     });
     assert!(site.addresses().is_superset(&before));
 
-    site.values["live"]["accounts"] = json!({});
+    site.values_mut()["live"]["accounts"] = json!({});
     site.upgrade("farm");
     site.await_rollout();
 }
@@ -74,8 +74,8 @@ fn grow(site: &mut Site) {
 fn rotate(site: &mut Site) {
     let step = |site: &mut Site, words: &str, status| {
         let _ = site.exec(ADMIN, &format!("admin rotate token-key {words} --cluster farm/client.toml")).expect(status);
-        must(fs::remove_dir_all(site.plane.folder().join("farm")));
-        copy(&site.volume(ADMIN).join("farm"), site.plane.folder());
+        must(fs::remove_dir_all(site.plane().folder().join("farm")));
+        copy(&site.volume(ADMIN).join("farm"), site.plane().folder());
         site.upgrade("farm");
         site.await_rollout();
     };
@@ -87,12 +87,12 @@ fn rotate(site: &mut Site) {
 
 /// All nodes return at new addresses, and then one with an empty volume.
 fn restart(site: &mut Site) {
-    site.plane.kubectl(&format!("delete pods {NODES} --wait=false"));
+    site.plane().kubectl(&format!("delete pods {NODES} --wait=false"));
     site.await_rollout();
     assert_eq!(owner(&site.public(), 0), "scrat");
 
-    site.plane.kubectl("delete persistentvolumeclaim/data-farm-node-2 pod/farm-node-2 --wait=false");
-    site.until("n2 is back", |site| site.kubelet.pods().get("farm-node-2").ok_or("no pod")?.probe("livenessProbe"));
+    site.plane().kubectl("delete persistentvolumeclaim/data-farm-node-2 pod/farm-node-2 --wait=false");
+    site.until("n2 is back", |site| site.kubelet().pods().get("farm-node-2").ok_or("no pod")?.probe("livenessProbe"));
     let _ = site.exec(ADMIN, "admin repair n2 --timeout 1m").expect(0);
     site.await_rollout();
     claim(&site.public(), "sid", 1);
@@ -101,7 +101,7 @@ fn restart(site: &mut Site) {
 
 fn shrink(site: &mut Site) {
     let _ = site.exec(ADMIN, "admin remove-node n4 --timeout 1m").expect(0);
-    must(fs::remove_dir_all(site.plane.folder().join("farm/n4")));
+    must(fs::remove_dir_all(site.plane().folder().join("farm/n4")));
     site.upgrade("farm");
     site.await_rollout();
     assert_eq!(site.pods("node").count(), 3);
@@ -109,31 +109,31 @@ fn shrink(site: &mut Site) {
 
 /// All nodes return with empty volumes, and wait. The archive then becomes a new cluster.
 fn restore(site: &mut Site) {
-    site.plane.kubectl(&format!("delete persistentvolumeclaims,pods {NODES} --wait=false"));
+    site.plane().kubectl(&format!("delete persistentvolumeclaims,pods {NODES} --wait=false"));
     site.await_waiting();
     let _ = site.exec(ADMIN, "claim 30980,8190 --as diego --timeout 3s").expect(4);
 
-    site.values["maintenance"] = true.into();
+    site.values_mut()["maintenance"] = true.into();
     site.upgrade("farm");
     let archive = site.until("the archiver's volume can be copied", |site| {
         let archiver = site.pods("archiver").find(|pod| pod.object()["spec"]["containers"][0]["args"].is_null());
         Ok(archiver.ok_or("it still runs")?.container().source_of("/data").join("archive"))
     });
     let words = format!("admin restore {} --data restored --keys farm {}", archive.display(), sites(3));
-    let _ = site.plane.cli().words(&words).expect(0);
+    let _ = site.plane().cli().words(&words).expect(0);
 
-    site.plane.uninstall();
-    site.plane.kubectl("delete persistentvolumeclaims --selector=app.kubernetes.io/instance=farm");
-    site.until("all pods are gone", |site| check(site.kubelet.pods().is_empty(), "some are left"));
+    site.plane().uninstall();
+    site.plane().kubectl("delete persistentvolumeclaims --selector=app.kubernetes.io/instance=farm");
+    site.until("all pods are gone", |site| check(site.kubelet().pods().is_empty(), "some are left"));
     site.upgrade("restored");
     site.until("the nodes' pods run", |site| check(site.pods("node").count() == 3, "too few do"));
     for nth in 1..=3 {
         site.copy_to(&format!("farm-node-{nth}"), &format!("restored/n{nth}/data/."));
     }
 
-    site.values["maintenance"] = false.into();
+    site.values_mut()["maintenance"] = false.into();
     site.upgrade("restored");
-    site.plane.kubectl(&format!("delete pods {NODES} --wait=false"));
+    site.plane().kubectl(&format!("delete pods {NODES} --wait=false"));
     site.await_rollout();
 }
 

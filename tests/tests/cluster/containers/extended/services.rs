@@ -30,15 +30,16 @@ fn start_database(plane: &ControlPlane) -> Postgres {
 #[ignore = "needs root, Kubernetes, Helm and PostgreSQL"]
 fn the_history_uses_a_database_operators_secrets_and_a_job_prunes_the_archive() {
     let mut site = Site::start("chart-services");
-    let database = start_database(&site.plane);
-    site.values["history"] =
+    let database = start_database(site.plane());
+    site.values_mut()["history"] =
         json!({"databaseSecret": "events-app", "databaseSecretKey": "uri", "databaseCaSecret": "events-ca"});
-    site.values["archiver"] = json!({"keep": "7d"});
+    site.values_mut()["archiver"] = json!({"keep": "7d"});
+    site.values_mut()["logFormat"] = "json".into();
     site.found();
 
     let encrypted = "SELECT bool_and(ssl) FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE usename = 'farmer'";
     assert_eq!(must(database.superuser_sql(encrypted)), "t");
-    let mounted = site.kubelet.pods()["farm-history-0"].container().source_of("/etc/icefarm-database");
+    let mounted = site.kubelet().pods()["farm-history-0"].container().source_of("/etc/icefarm-database");
     assert!(mounted.join("ca.crt").exists() && !mounted.join("ca.key").exists());
 
     prune(&mut site);
@@ -46,14 +47,14 @@ fn the_history_uses_a_database_operators_secrets_and_a_job_prunes_the_archive() 
 }
 
 fn prune(site: &mut Site) {
-    site.plane.kubectl("create job now --from=cronjob/farm-prune");
+    site.plane().kubectl("create job now --from=cronjob/farm-prune");
     let pod = site.until("the job's pod has a machine", |site| {
-        let pod = site.plane.get(&format!("{CORE}/pods?labelSelector=job-name%3Dnow"))["items"][0].clone();
+        let pod = site.plane().get(&format!("{CORE}/pods?labelSelector=job-name%3Dnow"))["items"][0].clone();
         check(pod["spec"]["nodeName"].is_string(), &pod).map(|()| pod)
     });
     let archiver = site.pods("archiver").next().expect("an archiver");
     assert_eq!(pod["spec"]["nodeName"], archiver.object()["spec"]["nodeName"]);
 
-    let output = site.kubelet.run_job(&site.plane, &pod);
+    let output = site.run_job(&pod);
     assert!(output.contains("deleted"), "{output}");
 }

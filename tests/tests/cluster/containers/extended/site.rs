@@ -18,9 +18,9 @@ pub fn sites(nodes: u32) -> String {
 }
 
 pub struct Site {
-    pub kubelet: Kubelet,
-    pub plane: ControlPlane,
-    pub values: Value,
+    kubelet: Kubelet,
+    plane: ControlPlane,
+    values: Value,
 }
 
 impl Site {
@@ -33,6 +33,35 @@ impl Site {
             "image": "icefarm:test", "zoneSpread": "DoNotSchedule", "nodes": {"minReadySeconds": 1}, "live": {"http": {"drain_s": 1}},
         });
         Self { kubelet: Kubelet::new(engine), plane, values }
+    }
+
+    pub fn plane(&self) -> &ControlPlane {
+        &self.plane
+    }
+
+    pub fn kubelet(&self) -> &Kubelet {
+        &self.kubelet
+    }
+
+    /// The values of the next upgrade.
+    pub fn values_mut(&mut self) -> &mut Value {
+        &mut self.values
+    }
+
+    pub fn set_chart(&mut self, chart: std::path::PathBuf) {
+        self.plane.set_chart(chart);
+    }
+
+    pub fn set_pending(&mut self, pod: Option<&'static str>) {
+        self.kubelet.set_pending(pod);
+    }
+
+    pub fn run_job(&mut self, object: &Value) -> String {
+        self.kubelet.run_job(&self.plane, object)
+    }
+
+    pub fn try_upgrade(&self, dir: &str) -> Answer {
+        self.plane.helm(dir, &self.values)
     }
 
     /// Installs a world of three nodes, in which `scrat` owns field 0.
@@ -79,7 +108,7 @@ impl Site {
     }
 
     pub fn upgrade(&mut self, dir: &str) {
-        let _ = self.plane.helm(dir, &self.values).expect(0);
+        let _ = self.try_upgrade(dir).expect(0);
         self.kubelet.update_volumes(&self.plane);
     }
 

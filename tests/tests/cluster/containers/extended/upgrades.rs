@@ -21,15 +21,15 @@ fn released_chart(folder: &Path) -> PathBuf {
 }
 
 fn take_down(site: &mut Site, pod: &'static str) {
-    site.kubelet.set_pending(Some(pod));
-    site.plane.kubectl(&format!("delete pod {pod} --wait=false"));
+    site.set_pending(Some(pod));
+    site.plane().kubectl(&format!("delete pod {pod} --wait=false"));
     await_ready_nodes(site, 2);
 }
 
 /// Waits until the controller has acted on the latest spec, and this many nodes run and are ready.
 fn await_ready_nodes(site: &mut Site, count: usize) {
     site.until(&format!("{count} nodes are ready"), |site| {
-        let set = site.plane.get(STATEFUL_SET);
+        let set = site.plane().get(STATEFUL_SET);
         let status = &set["status"];
         check(status["observedGeneration"] == set["metadata"]["generation"], status)?;
         check(status["readyReplicas"] == count && site.pods("node").count() == count, status)?;
@@ -49,19 +49,19 @@ fn upgrade_without_restarts(site: &mut Site) {
 }
 
 fn assert_refused(site: &Site, pod: &str) {
-    let _ = site.plane.helm("farm", &site.values).expect(1).mentions(&[&format!("not ready: {pod}."), "OnDelete"]);
+    let _ = site.try_upgrade("farm").expect(1).mentions(&[&format!("not ready: {pod}."), "OnDelete"]);
 }
 
 #[test]
 #[ignore = "needs root, Kubernetes and Helm"]
 fn upgrades_from_the_released_chart_on_stop_no_second_node() {
     let mut site = Site::start("chart-upgrades");
-    site.plane.set_chart(released_chart(site.plane.folder()));
+    site.set_chart(released_chart(site.plane().folder()));
     site.found();
-    site.plane.set_chart(packaged("chart"));
+    site.set_chart(packaged("chart"));
 
     take_down(&mut site, "farm-node-1");
-    site.values["nodes"]["resources"] = json!({"limits": {"memory": "3Gi"}});
+    site.values_mut()["nodes"]["resources"] = json!({"limits": {"memory": "3Gi"}});
     assert_refused(&site, "farm-node-1");
 
     mend_the_first_node(&mut site);
@@ -73,19 +73,19 @@ fn upgrades_from_the_released_chart_on_stop_no_second_node() {
 
 /// With `OnDelete`, the node that is down gets the change first.
 fn mend_the_first_node(site: &mut Site) {
-    site.plane.kubectl("delete statefulset farm-node --cascade=orphan");
-    site.values["nodes"]["updateStrategy"] = "OnDelete".into();
+    site.plane().kubectl("delete statefulset farm-node --cascade=orphan");
+    site.values_mut()["nodes"]["updateStrategy"] = "OnDelete".into();
     upgrade_without_restarts(site);
     assert!(!site.evict("farm-node-3"));
     claim(&site.public(), "sid", 1);
 
-    site.values["nodes"]["updateStrategy"] = "RollingUpdate".into();
+    site.values_mut()["nodes"]["updateStrategy"] = "RollingUpdate".into();
     assert_refused(site, "farm-node-1");
 
-    site.plane.kubectl("delete pod farm-node-1 --wait=false");
-    site.kubelet.set_pending(None);
+    site.plane().kubectl("delete pod farm-node-1 --wait=false");
+    site.set_pending(None);
     await_ready_nodes(site, 3);
-    let container = &site.kubelet.pods()["farm-node-1"].object()["spec"]["containers"][0];
+    let container = &site.kubelet().pods()["farm-node-1"].object()["spec"]["containers"][0];
     assert_eq!(container["resources"]["limits"]["memory"], "3Gi");
 
     site.upgrade("farm");
@@ -95,36 +95,36 @@ fn mend_the_first_node(site: &mut Site) {
 /// Only what would restart nodes is refused.
 fn change_settings_while_a_node_is_down(site: &mut Site) {
     take_down(site, "farm-node-2");
-    site.values["live"]["log"] = "warn".into();
+    site.values_mut()["live"]["log"] = "warn".into();
     upgrade_without_restarts(site);
 
-    site.values["image"] = "icefarm:next".into();
+    site.values_mut()["image"] = "icefarm:next".into();
     assert_refused(site, "farm-node-2");
-    site.values["nodes"]["updateStrategy"] = "OnDelete".into();
+    site.values_mut()["nodes"]["updateStrategy"] = "OnDelete".into();
     upgrade_without_restarts(site);
 
-    site.kubelet.set_pending(None);
+    site.set_pending(None);
     await_ready_nodes(site, 3);
 }
 
 /// A bad image stops a rolling update at the last pod, where the next update begins.
 fn mend_the_last_node(site: &mut Site) {
     take_down(site, "farm-node-3");
-    site.values["nodes"]["updateStrategy"] = "RollingUpdate".into();
+    site.values_mut()["nodes"]["updateStrategy"] = "RollingUpdate".into();
     upgrade_without_restarts(site);
-    site.kubelet.set_pending(None);
+    site.set_pending(None);
     site.await_rollout();
 }
 
 /// The recipe of the manual, but for the claims: no storage driver has bound them.
 fn enlarge_volumes(site: &mut Site) {
     let before = site.addresses();
-    site.plane.kubectl("delete statefulset farm-node --cascade=orphan");
-    site.values["nodes"]["storage"] = "50Gi".into();
+    site.plane().kubectl("delete statefulset farm-node --cascade=orphan");
+    site.values_mut()["nodes"]["storage"] = "50Gi".into();
     site.upgrade("farm");
     site.await_rollout();
 
-    let template = site.plane.get(STATEFUL_SET)["spec"]["volumeClaimTemplates"][0].take();
+    let template = site.plane().get(STATEFUL_SET)["spec"]["volumeClaimTemplates"][0].take();
     assert_eq!(template["spec"]["resources"]["requests"]["storage"], "50Gi");
     assert_eq!(site.addresses(), before);
 }
