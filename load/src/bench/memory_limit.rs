@@ -135,7 +135,7 @@ impl Node {
     async fn write_documents(&self, owners: u32) -> Result<String, Failure> {
         self.register(0..owners).await?;
         for_each_owner(owners, async |nth| {
-            let change = Change::of(name(nth).into(), Edit::write("pack".parse()?, Json::parse(&text(nth))?));
+            let change = Change::on(name(nth), Edit::write("pack".parse()?, Json::parse(&text(nth))?));
             self.client.player(name(nth).as_str())?.edit(change).await?;
             Ok(())
         })

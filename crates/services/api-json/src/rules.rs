@@ -64,6 +64,17 @@ pub struct Rules {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     guards: Option<Vec<String>>,
+    /// Present if the game's server may boost crops.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    boosts: Option<Boosts>,
+}
+
+/// The most that changes add to one crop, in percent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+struct Boosts {
+    max_ripening: u16,
+    max_harvest: u16,
 }
 
 /// A character or a building.
@@ -175,6 +186,7 @@ impl Rules {
             retired: retired(EntryKind::Crop, id),
         });
         let (collections, guards) = (&mechanics.logic.collections, &mechanics.logic.guards);
+        let boost = mechanics.logic.max_boost;
         let orders: Vec<_> = mechanics.orders.iter().map(|order| OrderTemplate::new(order, rules)).collect();
         let first: Vec<_> = mechanics.first_orders.iter().map(|order| FirstOrderTemplate::new(order, rules)).collect();
         Self {
@@ -195,6 +207,7 @@ impl Rules {
             lapses_after_h: mechanics.lapses_after_h,
             binds_starting_acorns: mechanics.binds_starting_acorns.then_some(true),
             collections: (!collections.is_empty()).then(|| collections.iter().map(Collection::from).collect()),
+            boosts: (!boost.is_empty()).then_some(Boosts { max_ripening: boost.ripening, max_harvest: boost.harvest }),
             guards: (!guards.is_empty()).then(|| guards.iter().map(|guard| guard.verb.clone()).collect()),
         }
     }
