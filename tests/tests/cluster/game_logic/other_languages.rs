@@ -73,4 +73,9 @@ fn a_request_whose_if_match_does_not_hold_gets_412_and_changes_nothing() {
         assert_eq!(remove(&second).expect(200)["outcome"], "removed");
     }
     assert_eq!(sid.ask(&format!("DELETE {flags}"), &[("If-Match", "*")], None).status, 403);
+
+    let keyed = [("If-Match", "*"), ("Idempotency-Key", "once")];
+    put(&sid, SIGN, &json!({"value": 1})).expect(200);
+    let write = || sid.ask(&format!("PUT {SIGN}"), &keyed, Some(r#"{"value": 2}"#)).expect(200)["version"].take();
+    assert_eq!(write(), write());
 }

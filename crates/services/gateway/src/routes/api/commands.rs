@@ -113,6 +113,20 @@ async fn submit(
     Ok(session.attach(response, commands::receipts(&result)))
 }
 
+/// Binds an `Idempotency-Key` to the command as it was `requested`, and returns the key's request number.
+pub(super) async fn claim_key(
+    app: &AppState,
+    client: &client::Client,
+    player: PlayerName,
+    key: Option<&str>,
+    requested: &Command,
+) -> Result<Option<(wire::RequestNo, client::Given)>, Problem> {
+    let Some(key) = key else { return Ok(None) };
+    let fingerprint = idempotency::fingerprint(requested);
+    app.idempotency_keys.claim(client, player, key, &fingerprint).await?;
+    Ok(Some(idempotency::for_key(player, key, &fingerprint)))
+}
+
 /// Submits a command, which takes effect once for its `Idempotency-Key`. Fails if the key came with another command before.
 pub(super) async fn submit_once(
     app: &AppState,
@@ -120,12 +134,8 @@ pub(super) async fn submit_once(
     key: Option<&str>,
     command: Command,
 ) -> Result<Decided, Problem> {
-    let (client, mut numbered) = (app.client()?, None);
-    if let Some(key) = key {
-        let fingerprint = idempotency::fingerprint(&command);
-        app.idempotency_keys.claim(&client, player, key, &fingerprint).await?;
-        numbered = Some(idempotency::for_key(player, key, &fingerprint));
-    }
+    let client = app.client()?;
+    let numbered = claim_key(app, &client, player, key, &command).await?;
 
     // An operator can issue a token for a name that is not registered, and a trade needs a wallet.
     let submission = match command {

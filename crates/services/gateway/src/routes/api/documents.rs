@@ -2,13 +2,14 @@
 //! holder.
 
 use super::changes::{check, rejected_change};
-use super::commands::submit_once;
+use super::commands::claim_key;
 use super::extract::{self, Body, IdempotencyKey, PathParam, QueryParams, ReadParams};
 use super::players::parse_name;
 use super::preconditions::{self, Preconditions, tagged};
 use super::responses::{CommonErrors, DocumentErrors, no_store};
 use super::service_auth::Caller;
 use super::session::ClientSession;
+use crate::cluster::commands::submission;
 use crate::game_logic::collections::known_collection;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
@@ -234,7 +235,7 @@ async fn submit(
     app: &AppState,
     caller: &Caller,
     holder: Holder,
-    mut edit: Edit,
+    edit: Edit,
     conditions: &Preconditions,
     key: Option<String>,
     session: ClientSession,
@@ -245,23 +246,29 @@ async fn submit(
         let read = client.document(holder, collection, Reader::Service, ReadOptions::strong()).await;
         read.map(|read| read.document.map_or(0, |document| document.version))
     };
-    edit.expects = conditions.expected(edit.expects, Box::pin(current)).await?;
-
     let value = edit.value.clone().ok_or_else(Problem::unexpected_answer)?;
-    let mut change = Change::on(holder, edit);
-    escapes::fit_documents(&mut change, &client.rules());
-    check(&change)?;
+    let expecting = |version: Option<u64>| {
+        let mut change = Change::on(holder, edit.clone().expecting(version));
+        escapes::fit_documents(&mut change, &client.rules());
+        change
+    };
+    let requested = expecting(edit.expects);
+    check(&requested)?;
+    // This may read the document, so it is awaited only once the caller is admitted.
+    let conditional = async { conditions.expected(edit.expects, Box::pin(current)).await.map(expecting) };
 
     let player = holder.player();
     let result = match caller.verified.subject {
         Subject::Player(own) if holder.key().is_none() && player.is_none_or(|player| player == own) => {
-            app.charge_payload(own, change.bytes())?;
-            let decided = submit_once(app, own, key.as_deref(), Command::Edit(Box::new(change))).await?;
-            decided.result.and_then(ChangeReply::try_from)
+            app.charge_payload(own, requested.bytes())?;
+            // The key must not depend on a version that was read here: a retry reads another, and the caller may not know it.
+            let numbered = claim_key(app, &client, own, key.as_deref(), &Command::Edit(Box::new(requested))).await?;
+            let command = Command::Edit(Box::new(conditional.await?));
+            client.player(own.as_str())?.submit(submission(command, numbered)).await.and_then(ChangeReply::try_from)
         }
         _ => {
             caller.require(Permission::Write)?;
-            caller.service(&client, "").change(player, change, key.as_deref()).await
+            caller.service(&client, "").change(player, conditional.await?, key.as_deref()).await
         }
     };
 
