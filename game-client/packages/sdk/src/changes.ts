@@ -1,4 +1,4 @@
-/** The shape of a change: acorns, a player's documents and one field's documents, all or nothing. */
+/** The shape of a change: acorns, a player's documents and those of one more holder, all or nothing. */
 
 import type { Amount } from "./amounts.ts";
 import type { ChangeAnswer } from "./messages.ts";
@@ -11,6 +11,35 @@ export interface DocumentChange {
   readonly value?: unknown;
 }
 
+/** The same under a key. */
+export interface SharedDocumentChange extends DocumentChange {
+  /** Only under a key: the exact names of up to 256 players who may read the document. Without it, the readers stay. */
+  readonly readers?: readonly string[] | undefined;
+}
+
+/** The part of a change that concerns a key. */
+export interface ChangeOfKey {
+  readonly key: string;
+  /** By collection. */
+  readonly documents?: Readonly<Record<string, SharedDocumentChange>> | undefined;
+}
+
+/** The part of a change that concerns another player. */
+export interface ChangeOfOther {
+  /** The exact name. */
+  readonly player: string;
+  /** By collection. */
+  readonly documents?: Readonly<Record<string, DocumentChange>> | undefined;
+}
+
+/** What a growing crop gains, within the world's `[boosts]`. */
+export interface Boost {
+  /** It ripens sooner by this percentage of its `ripens_after`. */
+  readonly ripening?: number | undefined;
+  /** Its harvest brings this many percent more. */
+  readonly harvest?: number | undefined;
+}
+
 /** The part of a change that concerns a field. */
 export interface ChangeOfField {
   readonly x: number;
@@ -19,17 +48,20 @@ export interface ChangeOfField {
   readonly owner?: string | undefined;
   /** A condition: the field's own version, which documents do not raise. */
   readonly version?: number | undefined;
+  readonly boost?: Boost | undefined;
   /** By collection. */
   readonly documents?: Readonly<Record<string, DocumentChange>> | undefined;
 }
 
-/** A change for one player. */
+/** A change for one player. It has at most one of `field`, `shared` and `other`. */
 export interface Change {
   readonly charge?: Amount | undefined;
   readonly grant?: Amount | undefined;
   /** The player's, by collection. */
   readonly documents?: Readonly<Record<string, DocumentChange>> | undefined;
   readonly field?: ChangeOfField | undefined;
+  readonly shared?: ChangeOfKey | undefined;
+  readonly other?: ChangeOfOther | undefined;
 }
 
 /** A change that a service sends. */

@@ -3,7 +3,7 @@
 import type { CheerCount } from "./cheers.ts";
 import { CELLS, cellOf } from "./grid.ts";
 import { parseJson } from "./json.ts";
-import type { FromGateway, Rules, ToGateway } from "./messages.ts";
+import type { Follow, FromGateway, Rules, ToGateway } from "./messages.ts";
 import { type Bytes, pack, unpack } from "./msgpack.ts";
 import { ProtocolError, toBigInt, toNumber, withNumbers } from "./u64.ts";
 
@@ -88,8 +88,11 @@ export type Incoming =
 
 export type { Bytes };
 
+/** Any message to the gateway. */
+export type Outgoing = ToGateway | ({ type: "follow" } & Follow);
+
 /** Encodes a message to the gateway. */
-export function encodeMessage(message: ToGateway): Bytes {
+export function encodeMessage(message: Outgoing): Bytes {
   return pack(message);
 }
 
@@ -116,7 +119,7 @@ function control(map: Record<string, unknown>): FromGateway {
   if (map["seed"] !== undefined) message["seed"] = toBigInt(map["seed"]);
   if (map["number"] !== undefined) message["number"] = toBigInt(map["number"]);
   if (typeof message["type"] !== "string") throw new ProtocolError("a control message without a type");
-  parseDocuments(message);
+  parseDocuments(message["type"] === "document" ? { documents: { message } } : message);
   return message as unknown as FromGateway;
 }
 

@@ -5,7 +5,7 @@
 
 import { jittered } from "./backoff.ts";
 import type { CheerCount } from "./cheers.ts";
-import { type AnyFrame, type Bytes, type DocumentRow, decodeMessage, encodeMessage } from "./codec.ts";
+import { type AnyFrame, type Bytes, type DocumentRow, decodeMessage, encodeMessage, type Outgoing } from "./codec.ts";
 import { Emitter } from "./emitter.ts";
 import { GatewayPool, MAX_LEARNED, urlOf } from "./gateway-pool.ts";
 import {
@@ -14,7 +14,7 @@ import {
   PROTOCOL,
   type ProblemDetails,
   type Pushed,
-  type ToGateway,
+  type SharedDocument,
   type Welcome,
 } from "./messages.ts";
 import { RegionSelector } from "./region-selector.ts";
@@ -92,6 +92,7 @@ interface Events {
   pushed: Pushed;
   cheers: readonly CheerCount[];
   documents: readonly DocumentRow[];
+  shared: SharedDocument;
   /** The round-trip time in milliseconds. */
   latency: number;
 }
@@ -201,7 +202,7 @@ export class Connection extends Emitter<Events> {
   }
 
   /** Sends a message, if the connection is open; returns whether it was. */
-  send(message: ToGateway): boolean {
+  send(message: Outgoing): boolean {
     if (this.#status.state !== "open" || !this.#socket) return false;
     this.#socket.send(encodeMessage(message));
     this.#watchdog.sent();
@@ -300,7 +301,11 @@ export class Connection extends Emitter<Events> {
       return;
     }
 
-    const control = incoming.control as FromGateway | Pushed;
+    const control = incoming.control as FromGateway | Pushed | ({ type: "document" } & SharedDocument);
+    if (control.type === "document") {
+      this.emit("shared", control);
+      return;
+    }
     if (control.type === "me" || control.type === "news") {
       this.emit("pushed", control);
       return;

@@ -1,6 +1,8 @@
-/** Reads and writes documents: the JSON that a game keeps for a player or a field, in the collections of its world file. */
+/** Reads and writes documents: the JSON that a game keeps for a player, a field or a key, in the collections of its world file. */
 
+import type { SharedDocumentChange } from "./changes.ts";
 import type { Place } from "./commands.ts";
+import { checkKey } from "./document-key.ts";
 import type { GatewayPool } from "./gateway-pool.ts";
 import { ApiError, type Call, type Gateways, HttpClient, playerPath, unsupported, withQuery } from "./http-client.ts";
 import type { JsonOptions } from "./json.ts";
@@ -19,6 +21,9 @@ export interface Access {
 /** A player's name, or a field. */
 export type Holder = string | Place;
 
+/** The same, or the key of shared documents. */
+export type AnyHolder = Holder | { readonly key: string };
+
 /** A document. If there is none, `value` is `null`. */
 export interface Versioned<Value = unknown> {
   readonly value: Value | null;
@@ -26,8 +31,35 @@ export interface Versioned<Value = unknown> {
   readonly version: number;
 }
 
+/** A document as it is read. */
+interface Stored<Value> extends Versioned<Value> {
+  /** The players who may read a shared document, if there are any. Only services see them. */
+  readonly readers?: readonly string[];
+}
+
+/** A document under a key. */
+export interface SharedDocument<Value = unknown> extends Stored<Value> {
+  readonly collection: string;
+  readonly key: string;
+}
+
+/** A page of a collection on keys. It may be short, or empty. */
+export interface DocumentPage<Value = unknown> {
+  readonly documents: readonly SharedDocument<Value>[];
+  /** The `after` of the next page; `null` on the last one. */
+  readonly next: string | null;
+}
+
+/** Which pages to read. */
+export interface ListOptions extends JsonOptions {
+  /** The `next` of an earlier page. */
+  readonly after?: string | undefined;
+  /** The most documents in a page: 1 to 200; 100 by default. */
+  readonly limit?: number | undefined;
+}
+
 /** The result of a read. If there is no document, `version` is 0, which is the condition for "still none", and there is no receipt. */
-export type DocumentRead<Value = unknown> = Ranked<Versioned<Value> & { readonly receipt?: Receipt }>;
+export type DocumentRead<Value = unknown> = Ranked<Stored<Value> & { readonly receipt?: Receipt }>;
 
 /** The result of a write or a removal. */
 export interface DocumentWritten<Value = unknown> extends Versioned<Value> {
@@ -55,14 +87,14 @@ export class Documents {
 
   /** Reads a document at a level or under an SLA. */
   async read<Value = unknown>(
-    of: Holder,
+    of: AnyHolder,
     collection: string,
     options: ReadOptions & JsonOptions = {},
   ): Promise<DocumentRead<Value>> {
     const path = withQuery(pathOf(of, collection), readKeys(options));
     const call = { token: this.#access.token, verbatim: options.verbatim };
     try {
-      const found = await this.#http.ask<Versioned<Value> & { receipt: Receipt }>(path, call);
+      const found = await this.#http.ask<Stored<Value> & { receipt: Receipt }>(path, call);
       return ranked(found, [found.receipt]);
     } catch (error) {
       if (error instanceof ApiError && error.kind === "no-such-document") return { value: null, version: 0 };
@@ -70,18 +102,37 @@ export class Documents {
     }
   }
 
+  /** All documents of a collection on keys, for a service. One that exists all the while is listed once. */
+  async *pages<Value = unknown>(
+    collection: string,
+    { after, limit, verbatim }: ListOptions = {},
+  ): AsyncGenerator<DocumentPage<Value>, void> {
+    let cursor = after;
+    do {
+      const path = withQuery(`/v1/data/${pathSegment(collection)}`, { after: cursor, limit });
+      const call = { token: this.#access.token, verbatim };
+      const page = await this.#http.send<DocumentPage<Value>>(path, call).catch(withoutDocuments);
+      cursor = page.next ?? undefined;
+      yield page;
+    } while (cursor !== undefined);
+  }
+
   /** Replaces a document, once however often the request has to be sent. */
-  write<Value>(
-    of: Holder,
+  async write<Value>(
+    of: AnyHolder,
     collection: string,
     value: Value,
-    { version, key }: WriteOptions = {},
+    { version, key, readers }: WriteOptions & Pick<SharedDocumentChange, "readers"> = {},
   ): Promise<DocumentWritten<Value>> {
-    return this.#send(pathOf(of, collection), key, { method: "PUT", body: { value, version } });
+    return this.#send(pathOf(of, collection), key, { method: "PUT", body: { value, version, readers } });
   }
 
   /** Removes a document. */
-  remove(of: Holder, collection: string, { version, key }: WriteOptions = {}): Promise<DocumentWritten<never>> {
+  async remove(
+    of: AnyHolder,
+    collection: string,
+    { version, key }: WriteOptions = {},
+  ): Promise<DocumentWritten<never>> {
     return this.#send(pathOf(of, collection), key, { method: "DELETE", body: { version } });
   }
 
@@ -91,7 +142,13 @@ export class Documents {
   }
 }
 
-function pathOf(of: Holder, collection: string): string {
+function pathOf(of: AnyHolder, collection: string): string {
+  // A program's own type for a field may have a `key` too.
+  if (typeof of !== "string" && !("x" in of)) {
+    checkKey(of.key);
+    return `/v1/data/${pathSegment(collection)}/${pathSegment(of.key)}`;
+  }
+
   const holder = typeof of === "string" ? playerPath(of) : `/v1/fields/${of.x}/${of.y}`;
   return `${holder}/data/${pathSegment(collection)}`;
 }

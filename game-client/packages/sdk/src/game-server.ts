@@ -27,6 +27,14 @@ export interface GuardRequest {
   readonly acquires: readonly { readonly x: number; readonly y: number; readonly player: string }[];
 }
 
+/** What a guard with `batch = true` gets. The answer has one of `verdicts` for each command. */
+export interface GuardBatch {
+  readonly type: "guards";
+  readonly commands: readonly GuardRequest[];
+}
+
+type GatewayRequest = CallRequest | GuardRequest | GuardBatch;
+
 /** A text for the player, of at most 512 bytes. */
 export interface Refusal {
   readonly refuse: string;
@@ -42,6 +50,7 @@ export interface GameServerOptions {
   readonly webhook: { verify(body: string, headers: Record<string, string>): unknown };
   /** By name. A handler may run several times for one call, so it must have no effect besides its answer. */
   readonly calls?: Readonly<Record<string, (call: CallRequest) => CallAnswer | Promise<CallAnswer>>>;
+  /** Runs for all commands of a batch at once. */
   readonly guard?: (command: GuardRequest) => GuardAnswer | Promise<GuardAnswer>;
   /** Hears why a request got no answer: a wrong signature, or what a handler has thrown. */
   readonly onError: (error: unknown) => void;
@@ -82,13 +91,16 @@ async function reply(request: HttpRequest, options: GameServerOptions): Promise<
     return { status: 401 };
   }
 
-  const answer = dispatch(parseJson(body) as CallRequest | GuardRequest, options);
+  const answer = dispatch(parseJson(body) as GatewayRequest, options);
   return answer ? { status: 200, body: stringifyJson(await answer()) } : { status: 404 };
 }
 
 /** The handler for a request, if there is one. */
-function dispatch(asked: CallRequest | GuardRequest, { calls = {}, guard }: GameServerOptions) {
+function dispatch(asked: GatewayRequest, { calls = {}, guard }: GameServerOptions) {
   if (asked.type === "guard") return guard && (() => guard(asked));
+  if (asked.type === "guards") {
+    return guard && (async () => ({ verdicts: await Promise.all(asked.commands.map(async (one) => guard(one))) }));
+  }
 
   // Players choose the name, and every object inherits a `constructor`.
   const call = asked.type === "call" && Object.hasOwn(calls, asked.name) ? calls[asked.name] : undefined;

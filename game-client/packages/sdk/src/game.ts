@@ -19,6 +19,7 @@ import { type Answer, type AnyAnswer, Commands, type Place } from "./commands.ts
 import { Connection, type ConnectionOptions, type Renewal, type Status } from "./connection.ts";
 import { Emitter } from "./emitter.ts";
 import { chunksByScan } from "./fallback.ts";
+import { CLOSED, problemOf, REPLACED, tooLarge } from "./game-problems.ts";
 import type { GatewayPool } from "./gateway-pool.ts";
 import {
   BLOCK,
@@ -45,6 +46,7 @@ import {
   type Deed,
   type EventsAnswer,
   type FieldAnswer,
+  type Follow,
   type FromGateway,
   type HomeAnswer,
   type Look,
@@ -56,6 +58,7 @@ import {
   type ProblemDetails,
   type Pushed,
   type Rules,
+  type SharedDocument,
   type SitesAnswer,
   type Welcome,
 } from "./messages.ts";
@@ -110,6 +113,10 @@ interface Events {
   cheers: readonly CheerCount[];
   /** Rows as the gateway pushes them after `followDocuments`, with repeats. `FieldDocuments` keeps the latest. */
   documents: readonly DocumentRow[];
+  /** A document as the gateway pushes it after `followShared`. */
+  shared: SharedDocument;
+  /** The gateway has refused a `followShared`, and goes on with the previous list. */
+  followRefused: ProblemDetails;
   /** Every command. A program that gives more than `Deed`s declares its listener for `AnySettled`. */
   settled: Settled;
   /** The player's own state: soon after each welcome, and after every change. It never goes back. */
@@ -126,6 +133,8 @@ interface Events {
 
 /** The ids of views start here; those of commands are lower, and those of other requests higher. */
 const LOOK_IDS = 0x8000_0000;
+/** The id of every `follow`. Those of views end below it. */
+const FOLLOW_ID = REQUEST_IDS - 1;
 /** How long to wait before repeating a view that was refused for the moment, unless the gateway says when; in milliseconds. */
 const LOOK_AGAIN_MS = 1_000;
 const MAX_U64 = 2n ** 64n - 1n;
@@ -135,12 +144,6 @@ const GLIMPSE_MS = 2_000;
 const TILES_MS = 4_000;
 
 const NO_PLAYER = "nobody plays yet: start with a token, and wait for `welcomed()`";
-const CLOSED: ProblemDetails = { type: "urn:icefarm:problem:closed", title: "The game was closed", status: 0 };
-const REPLACED: ProblemDetails = {
-  type: "urn:icefarm:problem:replaced",
-  title: "Somebody else plays now, or in another world",
-  status: 0,
-};
 
 /** The world from one player's point of view. */
 export class Game extends Emitter<Events> {
@@ -204,6 +207,7 @@ export class Game extends Emitter<Events> {
     this.#connection.on("pushed", (message) => this.#pushed(message));
     this.#connection.on("cheers", (counts) => this.#cheers.pushed(counts));
     this.#connection.on("documents", (rows) => this.emit("documents", rows));
+    this.#connection.on("shared", (document) => this.emit("shared", document));
   }
 
   /** Connects, as the player of `token` or only to look. */
@@ -335,7 +339,7 @@ export class Game extends Emitter<Events> {
   }
 
   /** Whether the gateway that last welcomed the client has a feature. */
-  supports(feature: Feature | "follows" | "sites" | "documents" | "quiet"): boolean {
+  supports(feature: Feature | "follows" | "sites" | "documents" | "quiet" | "shared"): boolean {
     return this.#welcome?.features?.includes(feature) ?? false;
   }
 
@@ -551,6 +555,11 @@ export class Game extends Emitter<Events> {
     this.#connection.followDocuments();
   }
 
+  /** Replaces the shared documents that the open socket follows. `SharedDocuments` does so over refusals and reconnects. */
+  followShared(documents: Follow["documents"]): void {
+    this.#connection.send({ type: "follow", id: FOLLOW_ID, documents });
+  }
+
   #steerCheers(): void {
     const isPushed = this.#viewIsPushed && this.supports("follows");
     const mustPoll = !isPushed && this.status.state === "open" && this.supports("cheers");
@@ -654,7 +663,7 @@ export class Game extends Emitter<Events> {
 
   /** Requests a view; returns whether there was an open connection to send it on. */
   #ask(level: number, { x, y, w, h }: Rect, read: ReadLevel, have: NonNullable<Look["have"]>): boolean {
-    this.#lookId = LOOK_IDS + ((this.#lookId + 1) % (REQUEST_IDS - LOOK_IDS));
+    this.#lookId = this.#lookId + 1 < FOLLOW_ID ? this.#lookId + 1 : LOOK_IDS;
     return this.#connection.send({ type: "look", id: this.#lookId, level, x, y, w, h, read, have });
   }
 
@@ -705,6 +714,7 @@ export class Game extends Emitter<Events> {
     if (this.#commands.heard(control) || this.#requests.heard(control)) return;
     if (control.type === "pong") this.#aheadMs = control.time_ms - Date.now();
     else if (control.type === "looking") this.#seeing(control.id);
+    else if (control.type === "problem" && control.id === FOLLOW_ID) this.emit("followRefused", control.problem);
     else if (control.type === "problem" && control.id !== undefined && control.id >= LOOK_IDS) this.#unseen(control);
     else if (control.type === "problem" || control.type === "bye") this.emit("problem", control.problem);
   }
@@ -766,21 +776,4 @@ export class Game extends Emitter<Events> {
     const block = { level: 0, bx: Math.floor(x / BLOCK), by: Math.floor(y / BLOCK) };
     this.emit("land", { block, offsets: [(y % BLOCK) * BLOCK + (x % BLOCK)] });
   }
-}
-
-/** A failed read as the problem that HTTP reports for it. */
-function problemOf({ outcome, ...details }: Outcome): ProblemDetails {
-  const title = "message" in details ? details.message : `The read failed: ${outcome}`;
-  const status = outcome === "unavailable" ? 503 : outcome === "not_allowed" ? 403 : 400;
-  return { ...details, type: `urn:icefarm:problem:${outcome.replace("_", "-")}`, title, status };
-}
-
-/** What a gateway says of a view that touches too many blocks. */
-function tooLarge(count: number): ProblemDetails {
-  return {
-    type: "urn:icefarm:problem:too-large",
-    title: "This request asks for too much at once",
-    status: 413,
-    detail: `a view that touches ${count} blocks is refused: at most ${MAX_BLOCKS}; look from a coarser level`,
-  };
 }

@@ -6,17 +6,31 @@ export { Backoff } from "./backoff.ts";
 export { BANNERS, bannerOf } from "./banner.ts";
 export { type Called, type CallOptions, Calls } from "./calls.ts";
 export { type Camp, type ChunkFields, campsIn, heldIn, isCamp, type Obstacle, Room } from "./camps.ts";
-export type { Change, Changed, ChangeOfField, DocumentChange, KeyedChange } from "./changes.ts";
+export type {
+  Boost,
+  Change,
+  Changed,
+  ChangeOfField,
+  ChangeOfKey,
+  ChangeOfOther,
+  DocumentChange,
+  KeyedChange,
+  SharedDocumentChange,
+} from "./changes.ts";
 export { type CheerCount, MAX_CHEER_FIELDS } from "./cheers.ts";
 export * from "./codec.ts";
 export { type Answer, type AnyAnswer, Commands, type Place } from "./commands.ts";
 export { Connection, type ConnectionOptions, type Renewal, type Socket, type Status } from "./connection.ts";
 export {
   type Access,
+  type AnyHolder,
+  type DocumentPage,
   type DocumentRead,
   Documents,
   type DocumentWritten,
   type Holder,
+  type ListOptions,
+  type SharedDocument,
   type Versioned,
   type WriteOptions,
 } from "./documents.ts";
@@ -28,6 +42,7 @@ export {
   type CallRequest,
   type GameServerOptions,
   type GuardAnswer,
+  type GuardBatch,
   type GuardRequest,
   gameServer,
   type Refusal,
@@ -91,6 +106,7 @@ export {
   type Unlinking,
   type WalletChange,
 } from "./service.ts";
+export { type FollowRefused, SharedDocuments } from "./shared-documents.ts";
 export type { Ranked, ReadLevel, ReadOptions, Sla, SlaRank } from "./sla.ts";
 export { claimable, TERRAINS, type Terrain, TerrainMap } from "./terrain.ts";
 export { ProtocolError, toBigInt, toNumber } from "./u64.ts";

@@ -229,6 +229,11 @@ staleness_ms: Spread | null, };
 export type Aura = { radius: number, effects: Effects, };
 
 /**
+ * The most that changes add to one crop, in percent.
+ */
+export type Boosts = { max_ripening: number, max_harvest: number, };
+
+/**
  * A player gets land only in a chunk where the player has a camp, which may be built on a free field.
  */
 export type Camps = { 
@@ -266,7 +271,7 @@ result?: unknown,
  */
 player: ChangedWallet | null, 
 /**
- * The new version of each document that was written or removed, by collection.
+ * The new version of each document that was written or removed, by collection; not those of another player.
  */
 versions: Record<string, number>, receipt: Receipt, };
 
@@ -352,11 +357,11 @@ missing: { [key in string]: string }, };
  */
 export type Collection = { name: string, 
 /**
- * `player` or `field`.
+ * `player`, `field` or `key`.
  */
 on: string, 
 /**
- * `public`, `owner` or `service`.
+ * `public`, `owner`, `readers` or `service`.
  */
 read: string, 
 /**
@@ -528,7 +533,24 @@ value: unknown,
 /**
  * It grows with every write and removal, and is never used again.
  */
-version: number, };
+version: number, 
+/**
+ * The players who may read a document under a key, if there are any. Only services see them.
+ */
+readers?: Array<string>, };
+
+/**
+ * A page of a collection on keys.
+ */
+export type DocumentList = { 
+/**
+ * In no meaningful order. Any page may be short, or empty.
+ */
+documents: Array<SharedDocument>, 
+/**
+ * The `after` of the next page; `null` on the last one.
+ */
+next: string | null, };
 
 /**
  * `[5, bx, by, rows]`, where a row is `[offset, collection, version, JSON text]`, without a text after a removal. Only a client that
@@ -547,7 +569,11 @@ value: unknown,
 /**
  * It grows with every write and removal, and is never used again.
  */
-version: number, };
+version: number, 
+/**
+ * The players who may read a document under a key, if there are any. Only services see them.
+ */
+readers?: Array<string>, };
 
 /**
  * The answer to `claim` and the other commands.
@@ -687,7 +713,11 @@ fields: number, };
 /**
  * The document that an event is about.
  */
-export type EventDocument = { collection: string, version: number, 
+export type EventDocument = { collection: string, 
+/**
+ * Only for a document under a key.
+ */
+key?: string, version: number, 
 /**
  * Left out after a removal, and above 1,024 bytes. Over the WebSocket it is the JSON's text.
  */
@@ -738,7 +768,11 @@ value: unknown,
 /**
  * It grows with every write and removal, and is never used again.
  */
-version: number, };
+version: number, 
+/**
+ * The players who may read a document under a key, if there are any. Only services see them.
+ */
+readers?: Array<string>, };
 
 /**
  * A field.
@@ -808,6 +842,19 @@ of: number, };
  * An order that each player gets once: `count` harvests of a crop, on any terrain.
  */
 export type FirstOrderTemplate = { crop: string, count: number, pays: number, };
+
+/**
+ * The shared documents that the client follows from now on.
+ */
+export type Follow = { 
+/**
+ * Repeated if the message is refused.
+ */
+id: number, 
+/**
+ * At most 16, as `[collection, key]` each.
+ */
+documents: Array<[string, string]>, };
 
 /**
  * One frame of a bulk message.
@@ -1520,7 +1567,11 @@ retry_after_ms?: number,
 /**
  * With `cursor-gone`: the earliest cursor that works.
  */
-oldest?: string, };
+oldest?: string, 
+/**
+ * With `key-reused`, for a service: `done` if the first request with the key took effect, or else the `reason` of its rejection.
+ */
+first_outcome?: string, };
 
 /**
  * Level, daily orders, camps and blocked names.
@@ -1909,7 +1960,11 @@ collections?: Array<Collection>,
 /**
  * The verbs that the game server must allow.
  */
-guards?: Array<string>, };
+guards?: Array<string>, 
+/**
+ * Present if the game's server may boost crops.
+ */
+boosts?: Boosts, };
 
 /**
  * A shard.
@@ -1931,6 +1986,23 @@ applied: { [node: string]: number },
  * How many of its fields have an owner.
  */
 fields: number, };
+
+/**
+ * A document under a key.
+ */
+export type SharedDocument = { collection: string, key: string, 
+/**
+ * Any JSON; `null` after a removal. Over the WebSocket it is the JSON's text.
+ */
+value: unknown, 
+/**
+ * It grows with every write and removal, and is never used again.
+ */
+version: number, 
+/**
+ * The players who may read a document under a key, if there are any. Only services see them.
+ */
+readers?: Array<string>, };
 
 /**
  * The middle of a free plot, for a camp or a first field.
@@ -2211,7 +2283,11 @@ backup_age_ms: bigint | null,
 /**
  * The memory of each node.
  */
-memory: Array<NodeMemory>, };
+memory: Array<NodeMemory>, 
+/**
+ * The players who have a WebSocket, summed over all gateways. It is unknown while a node is older than version 0.5.0.
+ */
+players_online?: number, };
 
 /**
  * A problem, and its remedy.
@@ -2278,7 +2354,7 @@ rules: Rules,
  */
 each?: number, 
 /**
- * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `follows`.
+ * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `shared`, `follows`.
  * Early gateways leave it out.
  */
 features?: Array<string>, 

@@ -104,7 +104,7 @@ export function helpPays(field: FieldState, rules: Rules): number {
 
 /**
  * Whether the crop has already been tended, as far as its times show: it ripens sooner than it would by itself. (They do not show whether
- * the owner or a neighbour did it. If something that speeds up ripening was built since, the answer may be wrong.)
+ * the owner or a neighbour did it. After a boost, or a new building that speeds up ripening, the answer may be wrong.)
  */
 export function tended(field: FieldState, rules: Rules, site?: Site): boolean {
   const { crop } = field;

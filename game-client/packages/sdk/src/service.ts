@@ -109,7 +109,7 @@ export class Service {
     return this.#post(`${playerPath(player)}/charge`, change);
   }
 
-  /** Changes a player's wallet and documents and one field's documents, all or nothing. */
+  /** Changes a player's wallet and documents, and those of a field, a key or another player, all or nothing. */
   async change(player: string, change: KeyedChange): Promise<Changed> {
     checkAmounts({ charge: change.charge, grant: change.grant });
     return this.#post(`${playerPath(player)}/change`, change);

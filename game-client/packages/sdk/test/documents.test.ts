@@ -140,3 +140,38 @@ describe("a call", () => {
     ]);
   });
 });
+
+describe("shared documents", () => {
+  it("have their key in the path, and their readers in the body", async () => {
+    const field = { x: 1, y: 2, key: "elks" };
+    await new Documents(access).write({ key: ".." }, "chest", 1, { readers: ["sid"] });
+    await new Documents(access).remove(field, "sign");
+
+    expect(sent).toMatchObject([
+      { url: `http://a/v1/data/chest/~${"2e2e".padEnd(32, "0")}`, body: { value: 1, readers: ["sid"] } },
+      { url: "http://a/v1/fields/1/2/data/sign" },
+    ]);
+  });
+
+  it.each(["", "~", `~${"61".padEnd(32, "0")}`, "a/\0", "a/\ud800", "ä".repeat(33)])(
+    "refuse the key %j",
+    async (key) => {
+      const documents = new Documents(access);
+      await expect(documents.read({ key }, "chest")).rejects.toThrow(RangeError);
+      await expect(documents.write({ key }, "chest", 1)).rejects.toThrow(RangeError);
+      await expect(documents.remove({ key }, "chest")).rejects.toThrow(RangeError);
+      expect(sent).toEqual([]);
+    },
+  );
+
+  it("are listed past an empty page and a full queue", async () => {
+    const last = { documents: [{ key: "elks" }], next: null };
+    answers = [Response.json({ documents: [], next: "0f" }), problem("too-many", 429), Response.json(last)];
+    const pages = new Documents(access).pages("chest", { limit: 2 });
+
+    await pages.next();
+    expect(await outcomeOf(pages.next())).toEqual({ done: false, value: last });
+    expect(await pages.next()).toMatchObject({ done: true });
+    expect(sent.map(({ url }) => new URL(url).search)).toEqual(["?limit=2", "?after=0f&limit=2", "?after=0f&limit=2"]);
+  });
+});

@@ -59,3 +59,8 @@ it("a handler's error is reported, and not shown to the caller", async () => {
   expect(await ask({ type: "call", name: "fail" })).toBe(500);
   expect(onError).toHaveBeenLastCalledWith(new Error("broken"));
 });
+
+it("a batch gets the guard's verdicts in the order of its commands", async () => {
+  const commands = ["sid", "scrat"].map((player) => ({ type: "guard", player }));
+  expect(await ask({ type: "guards", commands })).toEqual({ verdicts: [{ refuse: "No." }, { allow: true }] });
+});
