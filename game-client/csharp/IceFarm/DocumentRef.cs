@@ -10,8 +10,12 @@ namespace IceFarm
         private readonly string _collection;
         private readonly string _path;
 
-        internal DocumentRef(Api api, string subject, string collection) =>
-            (_api, _collection, _path) = (api, collection, $"{subject}/data/{Api.Segment(collection)}");
+        internal DocumentRef(Api api, string collection, string path)
+        {
+            _api = api;
+            _collection = collection;
+            _path = path;
+        }
 
         /// <summary>Reads the latest version. A missing document is no error: see <see cref="Document.Exists"/>.</summary>
         public Task<Document> ReadAsync() => _api.Read($"{_path}?read=strong", Read, tolerated: "no-such-document");

@@ -37,6 +37,7 @@ namespace IceFarm
                 case "welcome": OnWelcome(message); break;
                 case "renewed": OnRenewed(new Credentials(Player ?? "", message)); break;
                 case "me": OnMe(new PlayerState(message)); break;
+                case "document": Shared.OnDocument(message); break;
                 case "looking": _viewport.OnLooking(); break;
                 case "answer": OnAnswer(message["id"], message["result"]); break;
                 case "problem": OnProblem(message["id"], Problem.Read(message["problem"])); break;
@@ -57,6 +58,7 @@ namespace IceFarm
             if (hasNewRules) AnnounceRules();
 
             _viewport.OnWelcome();
+            Shared.OnWelcome(welcome);
             _commands.OnWelcome();
             if (_connecting != null) _thread.Succeed(_connecting, true);
             _connecting = null;
@@ -99,6 +101,7 @@ namespace IceFarm
         {
             if (id.IsNull) Report(problem);
             else if (id == Viewport.LookId) _viewport.OnProblem(problem);
+            else if (id == SharedDocuments.FollowId) Shared.OnProblem(problem);
             else _commands.OnProblem(id, problem);
         }
 

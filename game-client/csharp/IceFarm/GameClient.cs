@@ -47,6 +47,7 @@ namespace IceFarm
             Accounts = new Accounts(_api);
             Trades = new Trades(_api);
             Land = new Land(_thread);
+            Shared = new SharedDocuments(_connection, _thread, clock, CheckUse);
             _viewport = new Viewport(_connection, Land, clock);
 
             _connection.Received += OnMessage;
@@ -84,6 +85,9 @@ namespace IceFarm
         /// <summary>The land that <see cref="Watch"/> has asked for.</summary>
         public Land Land { get; }
 
+        /// <summary>The documents under keys that the client follows.</summary>
+        public SharedDocuments Shared { get; }
+
         /// <summary>The state of the connection.</summary>
         public ConnectionStatus Status => _connection.Status;
 
@@ -118,6 +122,7 @@ namespace IceFarm
 
             _connection.Tick(owesMessage: _viewport.IsWatching || _commands.Count > 0 || _http.Count > 0);
             _viewport.Tick();
+            Shared.Tick();
             _commands.Tick();
             _http.Tick();
             _thread.RunCallbacks();
@@ -175,10 +180,19 @@ namespace IceFarm
 
         /// <summary>A player's document in a collection; by default the own player's.</summary>
         public DocumentRef PlayerDocument(string collection, string? player = null) =>
-            new(_api, $"/v1/players/{Api.Segment(player ?? Player ?? throw NotWelcomed())}", collection);
+            new(_api, collection, $"/v1/players/{Api.Segment(player ?? Player ?? throw NotWelcomed())}/data/{Api.Segment(collection)}");
 
         /// <summary>A field's document in a collection.</summary>
-        public DocumentRef FieldDocument(string collection, Place field) => new(_api, PathOf(field), collection);
+        public DocumentRef FieldDocument(string collection, Place field) =>
+            new(_api, collection, $"{PathOf(field)}/data/{Api.Segment(collection)}");
+
+        /// <summary>The document under a key. A player may only read it, and changes it through <see cref="CallAsync"/>.</summary>
+        /// <exception cref="ArgumentException">The key is empty, exceeds 64 bytes, has a control character, or begins with ~.</exception>
+        public DocumentRef SharedDocument(string collection, string key)
+        {
+            DocumentKey.Check(key);
+            return new DocumentRef(_api, collection, $"/v1/data/{Api.Segment(collection)}/{Api.Segment(key)}");
+        }
 
         /// <summary>Calls the game's own server, and returns its result. The change that it makes takes effect once.</summary>
         /// <param name="name">The name of the call.</param>

@@ -165,6 +165,31 @@ namespace IceFarm.Tests
             Assert.Sequence(signs, "Keep out", "Welcome", Value.Null);
         }
 
+        public static void ASharedDocumentIsFollowedOverAFailoverUntilItsReaderIsRemoved()
+        {
+            using var server = new GameServer();
+            using var cluster = new Cluster(server);
+            var scrat = cluster.Player("scrat", 1);
+            var sid = cluster.Player("sid", 2);
+            var chest = sid.SharedDocument("chest", "elks/❄");
+            sid.Shared.Follow("chest", "elks/❄");
+
+            void Share(string edit, Value seen)
+            {
+                scrat.Await(scrat.CallAsync("share", Fake.Json($"{{'key':'elks/❄','documents':{{'chest':{edit}}}}}")));
+                Frames.Until($"sid sees {seen}", () => sid.Shared.At("chest", "elks/❄")?.Value == seen, sid);
+            }
+
+            Share("{'value':'flint','readers':['sid']}", "flint");
+            Assert.Json("'flint'", sid.Await(chest.ReadAsync()).Value);
+            Assert.Failed(sid.Ended(chest.WriteAsync("gold")), "not-allowed");
+
+            cluster.Kill(2);
+            Share("{'value':'fur'}", "fur");
+            Share("{'readers':[]}", Value.Null);
+            Assert.Failed(sid.Ended(chest.ReadAsync()), "not-allowed");
+        }
+
         public static void CallsAndGuardsSayWhyTheyRefuse()
         {
             using var server = new GameServer();

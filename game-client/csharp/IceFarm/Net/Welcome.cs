@@ -1,3 +1,5 @@
+using System.Linq;
+
 namespace IceFarm
 {
     /// <summary>What a gateway's welcome says about the world and the player.</summary>
@@ -7,6 +9,7 @@ namespace IceFarm
         {
             Cluster = message["cluster"].AsString();
             Player = message["player"].AsStringOrNull();
+            SupportsShared = message["features"].Items.Any(feature => feature == "shared");
 
             // Fields that are kept over a reconnect refer to the same rule book.
             var sameWorld = previous?.Cluster == Cluster ? previous : null;
@@ -18,6 +21,8 @@ namespace IceFarm
         public string Cluster { get; }
 
         public string? Player { get; }
+
+        public bool SupportsShared { get; }
 
         public TerrainMap Terrain { get; }
 

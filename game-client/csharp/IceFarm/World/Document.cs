@@ -1,6 +1,6 @@
 namespace IceFarm
 {
-    /// <summary>One version of a game's own JSON about a player or a field.</summary>
+    /// <summary>One version of a game's own JSON about a player, a field or a key.</summary>
     public sealed class Document
     {
         internal Document(string collection, Value value, long version) => (Collection, Value, Version) = (collection, value, version);

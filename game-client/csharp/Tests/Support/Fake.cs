@@ -10,7 +10,9 @@ namespace IceFarm.Tests
     /// <summary>A client whose network and clock are the test's.</summary>
     internal sealed class Fake : ITransport, IClock
     {
-        public const string Rules = "{'characters':[{'name':'sloth'}],'crops':[{'name':'lichen'}],'buildings':[{'name':'hut'}]}";
+        public const string Rules =
+            "{'characters':[{'name':'sloth'}],'crops':[{'name':'lichen'}],'buildings':[{'name':'hut'}]," +
+            "'collections':[{'name':'chest','on':'key'}]}";
 
         private const int FrameMs = 50;
 
@@ -38,9 +40,9 @@ namespace IceFarm.Tests
             return fake;
         }
 
-        public void Welcome(string cluster = "c1", string nodes = "[]") => Say(
+        public void Welcome(string cluster = "c1", string nodes = "[]", string features = "['shared']") => Say(
             $"{{'type':'welcome','cluster':'{cluster}','region':'eu','seed':1,'time_ms':5000,'player':'scrat'," +
-            $"'rules':{Rules},'nodes':{nodes}}}");
+            $"'rules':{Rules},'nodes':{nodes},'features':{features}}}");
 
         public void Say(string message) => Say(MessagePackWriter.Write(Json(message)));
 

@@ -27,6 +27,13 @@ namespace IceFarm.Tests
             write = 'owner'
             max_bytes = 1024
 
+            [[collections]]
+            name = 'chest'
+            on = 'key'
+            read = 'readers'
+            write = 'service'
+            max_bytes = 1024
+
             [[guards]]
             verbs = ['claim']
             when_silent = 'refuse'
@@ -55,6 +62,10 @@ namespace IceFarm.Tests
             {
                 var isWolf = request["arguments"]["character"] == "dire-wolf";
                 WebServer.Answer(context, 200, isWolf ? Value.Map(("refuse", "No wolves, s'il vous plaît")) : Value.Map(("allow", true)));
+            }
+            else if (request["name"] == "share")
+            {
+                WebServer.Answer(context, 200, Value.Map(("change", Value.Map(("shared", request["arguments"])))));
             }
             else if (request["name"] == "buy")
             {
