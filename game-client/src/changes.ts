@@ -1,6 +1,7 @@
 /** What has happened to a player's land: from events, or else from comparing the land with what the browser remembers of it. */
 
 import { type messages, offsetOf } from "@icefarm/sdk";
+import { mayBeBoosted } from "./care.ts";
 import { type Holding, ownIn } from "./holdings.ts";
 import { grouped, listed, playerNamed, text } from "./text/index.ts";
 
@@ -90,7 +91,7 @@ export function changesBetween(
   for (const [then, now] of chunks) {
     // Land lapses by whole chunks.
     const hasLapsed = mayLapse && ownIn(now, player).length === 0;
-    const mayBeHelped = rules.helping !== undefined && neighboursIn(now, player).length > 0;
+    const mayBeHelped = rules.helping !== undefined && !mayBeBoosted(rules) && neighboursIn(now, player).length > 0;
     for (const [offset, price, plantedMs, ripeMs] of then.own) {
       const { owner = null, crop } = now.fields.get(offset) ?? {};
       if (owner === player) helped += mayBeHelped && crop?.plantedMs === plantedMs && crop.ripeMs < ripeMs ? 1 : 0;
