@@ -1,12 +1,9 @@
 /** The calls of `examples/fertiliser` against a cluster: whatever happens to its server, no acorn, bag or dose is made or lost. */
 
-import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { promisify } from "node:util";
 import { expect, test } from "@playwright/test";
 import {
   Api,
-  ApiError,
   Calls,
   Documents,
   drawId,
@@ -15,12 +12,14 @@ import {
   type Place,
   Service,
 } from "../packages/sdk/src/index.ts";
-import { json, type Reply, RULES, Studio } from "./fertiliser.ts";
 import { steps } from "./programs.ts";
 import { press } from "./seat.ts";
+import { json, kindOf, MANUAL, type Reply, rulesOf, Studio } from "./studio.ts";
 import { ICE_AGE } from "./worlds.ts";
 
 const PRICE = 5;
+/** A tenth of the eight hours of an ice lily. */
+const SAVED_MS = 48 * 60_000;
 const STARTING_ACORNS = 100;
 /** A collection that players write themselves, which the example has no need of. */
 const NOTES = `
@@ -37,29 +36,30 @@ let documents: Documents;
 let claimed = 0;
 
 test.beforeAll(async () => {
-  studio = await Studio.open(ICE_AGE + NOTES + RULES);
+  studio = await Studio.open("fertiliser", ICE_AGE + NOTES + rulesOf("fertiliser"));
   documents = new Documents({ gateways: studio.cluster.http, token: studio.cluster.service("auditor", "read") });
 });
 test.beforeEach(() => studio.start());
 test.afterAll(() => studio.close());
 
-/** Claims a field that no other test has. */
+/** Claims a field that no other test has, and plants it. */
 async function claim(game: Game): Promise<Place> {
   const field = { x: 30_980 + (claimed % 8), y: 8_184 + Math.floor(claimed++ / 8) };
   const { answer } = await game.give(field.x, field.y, { do: "claim" });
   expect(answer).toMatchObject({ outcome: "claimed" });
+  await replant(game, field);
   return field;
+}
+
+async function replant(game: Game, { x, y }: Place): Promise<void> {
+  await game.give(x, y, { do: "uproot" });
+  expect((await game.give(x, y, { do: "plant", crop: "ice-lily" })).answer).toMatchObject({ outcome: "planted" });
 }
 
 /** `called`, or the kind of the error. */
 function call(game: Game, name: string, args: unknown, key?: string, node = 1): Promise<string> {
   const calls = new Calls({ gateways: studio.cluster.at(node), token: game.token });
   return calls.call(name, args, { key }).then(({ outcome }) => outcome, kindOf);
-}
-
-function kindOf(error: unknown): string {
-  if (error instanceof ApiError) return error.kind;
-  throw error;
 }
 
 /** The bags of these players and the doses on these fields. It checks that with the wallets they are worth what the players began with. */
@@ -83,12 +83,25 @@ async function acorns(name: string): Promise<number> {
 }
 
 test("the player's script prints what the manual says", async () => {
-  const flags = typeof WebSocket === "undefined" ? ["--experimental-websocket"] : [];
-  const options = { cwd: studio.folder, env: { ICEFARM_GATEWAYS: studio.cluster.at(1) }, timeout: 20_000 };
-  const { stdout } = await promisify(execFile)(process.execPath, [...flags, "fertiliser/player.mjs"], options);
+  const printed = await studio.runPlayer();
+  expect(printed).toMatch(/^bought.*\nspent.*\nthe crop.*\na neighbour.*\nrefused.*\n$/);
+  expect(MANUAL).toContain(printed);
+});
 
-  expect(stdout).toMatch(/^bought.*\nspent.*\na neighbour.*\nrefused.*\n$/);
-  expect(readFileSync(new URL("../../docs/game-logic.md", import.meta.url), "utf8")).toContain(stdout);
+test("a bag is spent only on a growing crop, and at most five on one", async () => {
+  const game = await studio.play("gavin");
+  const field = await claim(game);
+  const ripeMs = async () => (await game.readField(field.x, field.y, { read: "strong" })).field.crop?.ripe_ms ?? 0;
+  const before = await ripeMs();
+  await call(game, "buy", { count: 6 });
+
+  for (let bag = 1; bag <= 5; bag += 1) expect(await call(game, "fertilise", field)).toBe("called");
+  expect(await call(game, "fertilise", field)).toBe("boost_too_high");
+  expect(before - (await ripeMs())).toBe(5 * SAVED_MS);
+
+  await game.give(field.x, field.y, { do: "uproot" });
+  expect(await call(game, "fertilise", field)).toBe("nothing_planted");
+  expect(await holdings([game], [field])).toEqual({ bags: 1, doses: 5 });
 });
 
 test("each call takes effect once, wherever its server is killed", async () => {
@@ -104,6 +117,7 @@ test("each call takes effect once, wherever its server is killed", async () => {
     const expectDoneOnce = async (step: string) => {
       had = { bags: had.bags + bags, doses: had.doses + doses };
       expect(await holdings([game], [field]), `${name}, killed ${step}`).toEqual(had);
+      await replant(game, field);
     };
     const kills = new Map<string, () => unknown>([
       ["before the request", () => studio.kill()],
@@ -137,21 +151,17 @@ test("each call takes effect once, wherever its server is killed", async () => {
   }
 });
 
-test("of two calls that have read the same inventory, one wins", async () => {
+test("two calls that have read the same inventory both succeed, unless only one bag is left", async () => {
   const game = await studio.play("sid");
   const fields = [await claim(game), await claim(game)];
-  const race = async (name: string, args: readonly unknown[]) => {
-    const held = Promise.all(args.map(() => studio.holdNext()));
-    const outcomes = Promise.all(args.map((one, nth) => call(game, name, one, drawId(), nth + 1)));
-    for (const release of await held) release();
-    return (await outcomes).filter((outcome) => outcome !== "busy" && outcome !== "stale_version");
-  };
+  const race = async (name: string, args: readonly unknown[]) =>
+    (await studio.race(args, (one, nth) => call(game, name, one, drawId(), nth + 1))).sort();
 
-  const bought = await race("buy", [{ count: 1 }, { count: 1 }]);
-  expect(await holdings([game], fields)).toEqual({ bags: 1, doses: 0 });
-  const spent = await race("fertilise", fields);
-  expect(await holdings([game], fields)).toEqual({ bags: 0, doses: 1 });
-  expect([bought, spent]).toEqual([["called"], ["called"]]);
+  expect(await race("buy", [{ count: 1 }, { count: 2 }])).toEqual(["called", "called"]);
+  expect(await holdings([game], fields)).toEqual({ bags: 3, doses: 0 });
+  expect(await race("fertilise", fields)).toEqual(["called", "called"]);
+  expect(await race("fertilise", fields)).toEqual(["called", "refused"]);
+  expect(await holdings([game], fields)).toEqual({ bags: 0, doses: 3 });
 
   // The same, but the loser's change arrives only when the winner's is done.
   await call(game, "buy", { count: 1 });
@@ -160,9 +170,8 @@ test("of two calls that have read the same inventory, one wins", async () => {
   const release = await held;
   expect(await call(game, "fertilise", fields[1])).toBe("called");
   release();
-  const outcome = await late;
-  expect(await holdings([game], fields)).toEqual({ bags: 0, doses: 2 });
-  expect([outcome, await call(game, "fertilise", fields[0])]).toEqual(["stale_version", "refused"]);
+  expect(await late).toBe("refused");
+  expect(await holdings([game], fields)).toEqual({ bags: 0, doses: 4 });
 });
 
 test("a field that is sold while it is fertilised costs no bag, and keeps its doses", async () => {
@@ -184,15 +193,15 @@ test("a field that is sold while it is fertilised costs no bag, and keeps its do
   expect(await fertiliseAround(seller, await sell(seller, buyer))).toBe("not_owner");
   expect(await holdings([seller, buyer], [field])).toEqual({ bags: 8, doses: 0 });
 
-  // The next owner's call has read the soil before the present owner's dose.
+  // The next owner's call has read the soil before the present owner's dose, so it is asked again.
   const buyBack = await sell(buyer, seller);
-  expect(await fertiliseAround(seller, () => call(buyer, "fertilise", field).then(buyBack))).toBe("stale_version");
-  expect(await holdings([seller, buyer], [field])).toEqual({ bags: 7, doses: 1 });
+  expect(await fertiliseAround(seller, () => call(buyer, "fertilise", field).then(buyBack))).toBe("called");
+  expect(await holdings([seller, buyer], [field])).toEqual({ bags: 6, doses: 2 });
 
   // Without a hold, the sale and the change meet inside the cluster.
   const buyAgain = await sell(seller, buyer);
   const [outcome] = await Promise.all([call(seller, "fertilise", field), buyAgain()]);
-  expect((await holdings([seller, buyer], [field])).doses).toBe(outcome === "called" ? 2 : 1);
+  expect((await holdings([seller, buyer], [field])).doses).toBe(outcome === "called" ? 3 : 2);
 });
 
 test("a neighbour's socket gets the dose, and only the owner's gets the inventory", async () => {

@@ -2,13 +2,14 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "@playwright/test";
 import { WebSocket } from "ws";
 import { Api, Connection, drawId, type Game, type NewDeed, type NewGoods } from "../packages/sdk/src/index.ts";
 import { ONE_NODE } from "./cluster.ts";
 import { Farmer, link } from "./farmer.ts";
-import { json, RULES, Studio } from "./fertiliser.ts";
 import { chooseMiddle, owner, sit } from "./seat.ts";
+import { json, rulesOf, Studio } from "./studio.ts";
 import { COMMONS, HASTY } from "./worlds.ts";
 
 /** The reserve's first column and row, and a column west of it. */
@@ -17,12 +18,15 @@ const [INSIDE, TOP, OUTSIDE] = [30_992, 8_184, 30_991];
 const [FOR_SALE, FOR_TRADE] = [TOP + 6, TOP + 7];
 const REFUSED = { outcome: "rejected", reason: "refused", message: "This land is a nature reserve." };
 const CLAIM: NewDeed = { do: "claim" };
+const RULES = rulesOf("fertiliser");
+
+const verdicts = (...all: unknown[]) => json({ verdicts: all });
 
 let studio: Studio;
 let settler: Game;
 
 test.beforeAll(async () => {
-  studio = await Studio.open(HASTY);
+  studio = await Studio.open("fertiliser", HASTY);
   settler = await studio.play("settler");
   for (const y of [FOR_SALE, FOR_TRADE]) expect((await settler.give(INSIDE, y, CLAIM)).done).toBe(true);
 
@@ -56,6 +60,17 @@ test("a claim is refused: alone, among others, over HTTP and from the command li
   expect([await ownerOf(INSIDE, TOP), await ownerOf(INSIDE + 3, TOP)]).toEqual([null, null]);
 });
 
+test("64 claims at once succeed at a server that takes 50 ms for each request in turn", async () => {
+  const game = await studio.play("granny");
+  const fields = Array.from({ length: 64 }, (_, nth) => ({ x: 30_976 + (nth % 8), y: TOP + Math.floor(nth / 8) }));
+  let requests = 0;
+  for (const _ of fields) studio.next((forward) => delay(50 * ++requests).then(forward));
+
+  const settled = await game.giveEach(fields, CLAIM);
+  expect(settled.map(({ answer }) => answer.outcome)).toEqual(Array(64).fill("claimed"));
+  expect(requests).toBe(1);
+});
+
 test("land from before the guard stays its owner's, and can be neither bought nor traded", async () => {
   const game = await studio.play("diego", 3);
   expect((await settler.give(INSIDE, FOR_SALE, { do: "offer", price: 5 })).done).toBe(true);
@@ -77,7 +92,7 @@ test("land from before the guard stays its owner's, and can be neither bought no
 });
 
 test("a camp cannot be founded there", async () => {
-  const commons = await Studio.open(COMMONS + RULES, ...ONE_NODE);
+  const commons = await Studio.open("fertiliser", COMMONS + RULES, ...ONE_NODE);
   try {
     await commons.start();
     const game = await commons.play("scrat");
@@ -93,17 +108,25 @@ test("a camp cannot be founded there", async () => {
 
 test("a guard that is slow, dead or talks nonsense lets nobody in", async () => {
   const game = await studio.play("buck");
-  const expectSilent = async () =>
-    expect((await game.give(INSIDE, TOP + 1, CLAIM)).answer).toMatchObject({ reason: "guard_silent" });
+  const expectSilent = async (reply?: string) =>
+    expect((await game.give(INSIDE, TOP + 1, CLAIM)).answer, reply).toMatchObject({ reason: "guard_silent" });
 
   const held = studio.holdNext();
   await expectSilent();
   (await held)();
 
-  const nonsense = [json({}), json({ allow: "yes" }), json([true, null]), { status: 500, body: '{"allow":true}' }];
+  const nonsense = [
+    json({ allow: true }),
+    verdicts(),
+    verdicts({}),
+    verdicts({ allow: "yes" }),
+    verdicts([true, null]),
+    verdicts({ allow: true }, { allow: true }),
+    { status: 500, body: '{"verdicts":[{"allow":true}]}' },
+  ];
   for (const reply of nonsense) {
     studio.next(() => reply);
-    await expectSilent();
+    await expectSilent(reply?.body);
   }
 
   await studio.kill();
@@ -135,7 +158,7 @@ test("a retry of a claim that has happened is not refused by a guard that now re
   for (const claim of [overHttp, overSocket]) {
     await studio.start();
     expect(await claim(1)).toMatchObject({ outcome: "claimed" });
-    studio.next(() => json({ refuse: "Not any more." }));
+    studio.next(() => verdicts({ refuse: "Not any more." }));
     expect(await claim(2)).toMatchObject({ outcome: "claimed" });
     await studio.start();
     await studio.kill();
@@ -151,7 +174,7 @@ test("the page shows a refusal as text, and takes its claim back", async ({ cont
 
   studio.next(async () => {
     await expect.soft(owner(page)).toContainText("you");
-    return json({ refuse: markup });
+    return verdicts({ refuse: markup });
   });
   await claim.click();
   await expect(toasts).toContainText(markup);

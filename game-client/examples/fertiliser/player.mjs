@@ -1,4 +1,4 @@
-// A player buys fertiliser, spends it while a neighbour watches, and is kept out of the nature reserve.
+// A player buys fertiliser, spends it on a crop while a neighbour watches, and is kept out of the nature reserve.
 //
 //   ICEFARM_GATEWAYS  with commas between them; http://localhost:8080 by default
 
@@ -17,12 +17,18 @@ const game = new Game({ gateways, client: drawId() });
 game.start(readFileSync("scrat.token", "utf8"));
 await game.welcomed();
 await game.give(x, y, { do: "claim" });
+// An earlier run has left its crop.
+await game.give(x, y, { do: "uproot" });
+await game.give(x, y, { do: "plant", crop: "frost-berry" });
+const ripeMs = async () => (await game.readField(x, y, { read: "strong" })).field.crop?.ripe_ms ?? 0;
+const unfertilisedMs = await ripeMs();
 
 const calls = new Calls(game);
 const bought = await calls.call("buy", { count: 2 });
 console.log("bought:", bought.result, "acorns:", bought.player?.acorns);
 const spent = await calls.call("fertilise", { x, y });
 console.log("spent:", spent.result);
+console.log(`the crop ripens ${(unfertilisedMs - (await ripeMs())) / 1_000} s sooner`);
 
 // Looking needs no token.
 const neighbour = new Game({ gateways, client: drawId() });

@@ -1,4 +1,4 @@
-// Fertiliser is bought into an inventory and spent on a field, and nobody gets land in the nature reserve.
+// Fertiliser is bought into an inventory and makes a crop ripen sooner. Nobody gets land in the nature reserve.
 // The server keeps no state and writes nothing: it answers with a change, which the cluster carries out whole or not at all.
 //
 //   ICEFARM_TOKEN        from `icefarm cluster token --service fertiliser --may read`
@@ -14,6 +14,8 @@ import { Webhook } from "standardwebhooks";
 /** @import { CallAnswer, CallRequest, GuardAnswer, GuardRequest } from "@icefarm/sdk" */
 
 const PRICE = 5;
+/** What a bag takes off a crop's growth, in percent. */
+const RIPENING = 10;
 const MOST_AT_ONCE = 100;
 const RESERVE = { x: 30_992, y: 8_184, w: 4, h: 8 };
 
@@ -58,11 +60,18 @@ async function fertilise({ player, arguments: given }) {
   if (fertiliser < 0) return { refuse: "You have no fertiliser." };
 
   // `owner` is a condition too: a check here would miss a sale that happens a moment later.
+  // The cluster also checks that a crop is growing, and that its boosts stay within `max_ripening`.
   return {
     result: { fertiliser, doses },
     change: {
       documents: { inventory: { version: inventory.version, value: { ...inventory.value, fertiliser } } },
-      field: { x, y, owner: player, documents: { soil: { version: soil.version, value: { doses } } } },
+      field: {
+        x,
+        y,
+        owner: player,
+        boost: { ripening: RIPENING },
+        documents: { soil: { version: soil.version, value: { doses } } },
+      },
     },
   };
 }

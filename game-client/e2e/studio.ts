@@ -1,18 +1,24 @@
-/** The fertiliser's server behind a relay, which gives the gateways one address while tests kill the server or alter its answers. */
+/** An example's server behind a relay, which gives the gateways one address while tests kill the server or alter its answers. */
 
+import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createServer, type IncomingMessage } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { promisify } from "node:util";
 import { WebSocket } from "ws";
-import { drawId, Game } from "../packages/sdk/src/index.ts";
+import { ApiError, drawId, Game } from "../packages/sdk/src/index.ts";
 import { Cluster } from "./cluster.ts";
 import { installExamples, listen, Program, type RunOptions } from "./programs.ts";
 
-/** What the example appends to a world file. */
-export const RULES = readFileSync(new URL("../examples/fertiliser/rules.toml", import.meta.url), "utf8");
+/** A folder in `examples`. */
+type Example = "fertiliser" | "guilds";
+
+/** The page that describes the examples. */
+export const MANUAL = readFileSync(new URL("../../docs/game-logic.md", import.meta.url), "utf8");
 
 const SECRET = `whsec_${randomBytes(32).toString("base64")}`;
 
@@ -25,11 +31,22 @@ export function json(answer: unknown): Reply {
   return { status: 200, body: JSON.stringify(answer) };
 }
 
+/** What an example appends to a world file. */
+export function rulesOf(example: Example): string {
+  return readFileSync(new URL(`../examples/${example}/rules.toml`, import.meta.url), "utf8");
+}
+
+export function kindOf(error: unknown): string {
+  if (error instanceof ApiError) return error.kind;
+  throw error;
+}
+
 /** A cluster with the example's server, and its players. */
 export class Studio {
   /** Where the example is installed. */
   readonly folder: string;
   readonly cluster: Cluster;
+  readonly #example: Example;
   readonly #relay: ReturnType<typeof createServer>;
   readonly #token: string;
   readonly #games: Game[] = [];
@@ -37,11 +54,12 @@ export class Studio {
   #server: Program | undefined;
   #address = "";
 
-  private constructor(folder: string, cluster: Cluster, relay: ReturnType<typeof createServer>) {
+  private constructor(example: Example, folder: string, cluster: Cluster, relay: ReturnType<typeof createServer>) {
     this.folder = folder;
     this.cluster = cluster;
+    this.#example = example;
     this.#relay = relay;
-    this.#token = cluster.service("fertiliser", "read");
+    this.#token = cluster.service(example, "read");
 
     relay.on("request", async (request, response) => {
       const body = await text(request);
@@ -54,11 +72,12 @@ export class Studio {
   }
 
   /** Starts the cluster, but not the server yet; `more` are arguments for `icefarm up`. */
-  static async open(world: string, ...more: readonly string[]): Promise<Studio> {
-    const [folder, relay] = [mkdtempSync(join(tmpdir(), "icefarm-fertiliser-")), createServer()];
+  static async open(example: Example, world: string, ...more: readonly string[]): Promise<Studio> {
+    const folder = mkdtempSync(join(tmpdir(), `icefarm-${example}-`));
+    const relay = createServer();
     await installExamples(folder);
     process.env["ICEFARM_GAME_SECRET"] = SECRET;
-    return new Studio(folder, await Cluster.of(world, "--game-server", await listen(relay), ...more), relay);
+    return new Studio(example, folder, await Cluster.of(world, "--game-server", await listen(relay), ...more), relay);
   }
 
   /** Starts the server anew. */
@@ -67,13 +86,25 @@ export class Studio {
     this.#meddlers.length = 0;
 
     const env = { ICEFARM_TOKEN: this.#token, ICEFARM_GAME_SECRET: SECRET, GAME_PORT: "0" };
-    this.#server = await Program.start(join(this.folder, "fertiliser/server.mjs"), env, this.cluster.at(1), options);
+    this.#server = await Program.start(
+      join(this.folder, this.#example, "server.mjs"),
+      env,
+      this.cluster.at(1),
+      options,
+    );
     this.#address = `http://127.0.0.1:${/"port":(\d+)/.exec(await this.#server.says())?.[1]}`;
   }
 
   async kill(): Promise<undefined> {
     await this.#server?.kill();
     this.#address = "";
+  }
+
+  /** Gives the server the longest time to answer, so that a busy machine does not silence a large `race`. */
+  extendTimeout(): void {
+    const { port } = this.#relay.address() as AddressInfo;
+    const live = `[game_server]\nurl = "http://127.0.0.1:${port}"\nsecret = "${SECRET}"\ntimeout_ms = 10000\n`;
+    for (const nth of this.cluster.http.keys()) this.cluster.configure(nth + 1, live);
   }
 
   /** Hands the gateways' next request to `meddler`. */
@@ -90,6 +121,24 @@ export class Studio {
         return reply;
       });
     });
+  }
+
+  /** Runs `call` for all rivals. The server has answered each of them before the first change reaches the cluster. */
+  async race<Rival, Outcome>(
+    rivals: readonly Rival[],
+    call: (rival: Rival, nth: number) => Promise<Outcome>,
+  ): Promise<Outcome[]> {
+    void Promise.all(rivals.map(() => this.holdNext())).then((held) => {
+      for (const release of held) release();
+    });
+    return Promise.all(rivals.map(call));
+  }
+
+  /** What the example's `player.mjs` prints. */
+  async runPlayer(): Promise<string> {
+    const flags = typeof globalThis.WebSocket === "undefined" ? ["--experimental-websocket"] : [];
+    const options = { cwd: this.folder, env: { ICEFARM_GATEWAYS: this.cluster.at(1) }, timeout: 20_000 };
+    return (await promisify(execFile)(process.execPath, [...flags, `${this.#example}/player.mjs`], options)).stdout;
   }
 
   /** A new player's game, at the gateway of this node. */
