@@ -144,7 +144,8 @@ impl GameServer {
     }
 }
 
-fn parse<A: DeserializeOwned>(answer: &[u8]) -> Result<A, String> {
+/// Reads an answer, which must be an object.
+pub fn parse<A: DeserializeOwned>(answer: &[u8]) -> Result<A, String> {
     lenient::parse(answer).map_err(|error| match error {
         // Players see this, and the text may be a script's warning.
         lenient::Error::NoObject(_) => "it is not a JSON object".to_owned(),

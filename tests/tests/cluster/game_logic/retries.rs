@@ -67,7 +67,7 @@ fn a_batched_guard_gets_one_request_for_all_fields() {
 
     let answer = sid.post("/v1/fields/abandon", &json!({"fields": fields})).expect(200);
     assert_eq!(
-        answer["results"].as_array().unwrap().iter().map(|it| it["reason"].clone()).collect::<Vec<_>>(),
+        answer["outcomes"].as_array().unwrap().iter().map(|it| it["reason"].clone()).collect::<Vec<_>>(),
         expected
     );
 
@@ -102,7 +102,7 @@ fn a_worker_that_retries_with_other_arguments_learns_the_first_outcome() {
 
 #[test]
 fn a_service_is_exempt_from_the_rate_limit_of_its_address() {
-    let (cluster, _server) = start("service-rate", "requests_per_s = 2\n");
+    let (cluster, _server) = start("service-rate", "[http]\nrequests_per_s = 2\n");
     let is_limited = |api: Api| (0..100).any(|_| api.get("/v1/data/board/elks").status == 429);
     assert!(is_limited(Api::of(&cluster, N2)));
     assert!(!is_limited(service(&cluster, "read")));

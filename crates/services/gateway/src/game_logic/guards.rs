@@ -2,11 +2,12 @@
 //!
 //! A refused command is submitted too. Only its shard knows whether it is the retry of a command that has taken effect.
 
-use crate::game_server::{RequestKind, shortened};
+use crate::game_server::{RequestKind, parse, shortened};
 use crate::state::AppState;
 use client::{Error, Player, Reply, Submission};
 use futures_util::future::{FutureExt, join_all};
 use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use world::rules::logic::{Guard, Verdict};
 use world::{Bargain, Command, FieldId, PlayerName, Rejection, RuleBook, Trade, TradeId};
@@ -55,7 +56,7 @@ struct Answer {
 
 #[derive(Deserialize)]
 struct Answers {
-    verdicts: Vec<Answer>,
+    verdicts: Vec<Box<RawValue>>,
 }
 
 /// What the gateway has found out about a command.
@@ -145,8 +146,11 @@ async fn ask(app: &AppState, guard: &Guard, questions: &[Question]) -> Vec<Rulin
         if verdicts.len() != questions.len() {
             return Err(format!("it has {} `verdicts` for {} `commands`", verdicts.len(), questions.len()));
         }
-        // One empty verdict must not turn the refusals beside it into silence, which may pass.
-        Ok(verdicts.into_iter().map(|verdict| verdict.check().unwrap_or_else(|_| Ruling::silent())).collect())
+        // One malformed verdict must not turn the refusals beside it into silence, which may pass.
+        Ok(verdicts
+            .iter()
+            .map(|verdict| parse(verdict.get().as_bytes()).and_then(Answer::check).unwrap_or_else(|_| Ruling::silent()))
+            .collect())
     };
     let answer = app.game_server.ask(request(), &Questions { commands: questions }, check).await;
     answer.unwrap_or_else(|_| vec![Ruling::silent(); questions.len()])
