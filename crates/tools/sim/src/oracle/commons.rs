@@ -80,7 +80,8 @@ impl CommonsModel {
     /// Follows a change of a field. Returns the reward that it owes a helper.
     fn follow(&mut self, event: &WorldEvent, day: u64, rules: &RuleBook) -> Option<(PlayerName, Acorns)> {
         let (player, view) = (event.player?, event.state.as_ref()?);
-        if event.origin.is_none() {
+        // The event of a boost names the crop's owner, whoever has made the change.
+        if event.origin.is_none() && event.kind != EventKind::Boosted {
             self.idle_hours.insert((view.field.chunk(), player), 0);
         }
 
