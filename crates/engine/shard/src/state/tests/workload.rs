@@ -11,8 +11,8 @@ use std::fmt::Debug;
 use wire::accounts::ActionCall;
 use wire::{ClientId, Envelope, Order, RequestNo, Ticket};
 use world::{
-    Acorns, Bargain, Bucket, Change, CharacterId, Cheer, Command, CropId, Edit, FeatureLevel, FieldId, Goods, Holder,
-    Json, Millis, PlayerName, TradeState, World,
+    Acorns, Bargain, Bucket, Change, CharacterId, Cheer, CollectionName, Command, CropId, DocumentKey, Edit,
+    FeatureLevel, FieldId, Goods, Holder, Json, KeyHash, Millis, PlayerName, SharedId, TradeState, World,
 };
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
@@ -20,6 +20,7 @@ const PLAYERS: [&str; 5] = ["sid", "scrat", "manny", "diego", "ellie"];
 const COLLECTIONS: &str = "collections = [
     { name = 'notes', on = 'player', read = 'public', write = 'owner', max_bytes = 20 },
     { name = 'sign', on = 'field', read = 'public', write = 'owner', max_bytes = 20 },
+    { name = 'chest', on = 'key', read = 'public', write = 'service', max_bytes = 20 },
 ]";
 
 pub struct Dice(pub u64);
@@ -81,7 +82,7 @@ impl Workload {
             Command::Edit(Box::new(Change::on(holder, edit)))
         };
 
-        Some(match self.dice.below(26) {
+        Some(match self.dice.below(28) {
             0 => self.command(anybody, Command::Register),
             1..4 => self.command(anybody, Command::Claim { field, character: CharacterId(0) }),
             4 | 5 => self.command(owner, Command::Plant { field, crop: CropId(0) }),
@@ -109,6 +110,12 @@ impl Workload {
             21 => Item::Order(Box::new(Order::ByHand(self.now))),
             22 => Item::Causes([(ShardId(7), Slot(self.now.0))].into_iter().collect()),
             23 => Item::Tick(number / 3),
+            24 | 25 => {
+                let key: DocumentKey = self.dice.pick(PLAYERS)?.parse().unwrap();
+                let value = if number < 8 { Json::null() } else { Json::parse(&number.to_string()).unwrap() };
+                let change = Change::on(key, Edit::write(chest(), value));
+                self.action(Action::Change(number.is_multiple_of(2).then_some(anybody), Box::new(change)))
+            }
             _ => self.dice.pick(&self.sent)?.clone(),
         })
     }
@@ -183,11 +190,21 @@ pub fn observe(state: &State) -> impl Debug + PartialEq + use<> {
         land.payments().collect::<Vec<_>>(),
         land.errands_after(None).collect::<Vec<_>>(),
         land.lapsed().collect::<Vec<_>>(),
+        land.list_documents(SharedId { collection: chest(), hash: KeyHash::default() }, 9, Bucket(u16::MAX)),
         (land.totals(), land.wallets_digest(), land.journal_len(), state.requests().clients()),
     )
 }
 
 /// The rows that [`observe`] reads.
 pub fn observed_rows() -> impl Iterator<Item = LazyPage> {
-    PLAYERS.map(named).into_iter().flat_map(|player| [LazyPage::Activity(player), LazyPage::Documents(player)])
+    let chests = PLAYERS.map(|key| LazyPage::Shared(SharedId::new(chest(), &key.parse().unwrap())));
+    PLAYERS
+        .map(named)
+        .into_iter()
+        .flat_map(|player| [LazyPage::Activity(player), LazyPage::Documents(player)])
+        .chain(chests)
+}
+
+fn chest() -> CollectionName {
+    "chest".parse().unwrap()
 }
