@@ -122,8 +122,17 @@ impl Cluster {
     }
 
     pub async fn stop_node(&mut self, node: NodeId) {
+        let addr = self.addrs[&node];
         let node = self.nodes.remove(&node).unwrap();
         node.transport.shutdown("the test stops it", Duration::from_millis(200)).await;
+
+        // Connections that still drain keep the socket open.
+        let released = async {
+            while std::net::UdpSocket::bind(addr).is_err() {
+                tokio::task::yield_now().await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(30), released).await.expect("the node releases its port");
     }
 
     pub fn tell(&self, node: NodeId, mood: Mood) {
