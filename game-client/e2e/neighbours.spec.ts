@@ -9,7 +9,8 @@ import { chooseMiddle, follow, owner, press, register, sit } from "./seat.ts";
 
 const VILLAGE: Spot = [30_940, 8_160];
 const FAR: Spot = [640_000, 640_000];
-const MARKUP = "<b>sid<br>";
+/** Its banner differs from Manny's. Only so does the zoomed-out map tell a village from one player's land. */
+const MARKUP = "<b>sid<b>";
 
 let cluster: Cluster;
 test.beforeAll(async () => {
@@ -51,7 +52,12 @@ test("a newcomer begins beside the village with room to grow, and sees whose far
   expect(Math.hypot(x - VILLAGE[0], y - VILLAGE[1])).toBeLessThan(20);
   const around = await fetch(`${cluster.at(1)}/v1/view?x=${x - 4}&y=${y - 4}&w=9&h=9`);
   expect(await around.json()).toMatchObject({ fields: [] });
-  // The gateway draws the site at random. Only this farm is in sight from every candidate.
+  // The gateway draws the site at random. One of the farms is in sight from every candidate.
+  await page
+    .locator("#leaders")
+    .getByRole("button", { name: /^Visit/ })
+    .first()
+    .click();
   await plate(page, MARKUP);
   await page
     .locator("#leaders")

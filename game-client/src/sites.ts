@@ -1,8 +1,9 @@
 /** Asks the gateway where to settle, and which land is at home far away. Without an answer the page goes on without advice. */
 
-import { BLOCK, Emitter, type Game, type messages, type SiteQuery } from "@icefarm/sdk";
+import { BLOCK, Emitter, type Game, type messages, offsetOf, type SiteQuery } from "@icefarm/sdk";
 import { keyOf } from "./holdings.ts";
 import type { At } from "./map/marks.ts";
+import type { Fields } from "./neighbours/peek.ts";
 
 /** How long a player waits for sites, in milliseconds. */
 const TIMEOUT_MS = 5_000;
@@ -33,20 +34,21 @@ export class Sites extends Emitter<{ home: undefined }> {
     });
   }
 
-  /** The sites, the best first; `undefined` without an answer. */
-  async find(query: SiteQuery = {}): Promise<messages.Site[] | undefined> {
+  /** The sites, the best first; `undefined` without an answer. `chunk` has the fields around `near`, if they are not in view. */
+  async find(query: SiteQuery = {}, chunk?: Fields): Promise<messages.Site[] | undefined> {
     await this.#game.located();
-    const asked = query.near ? { ...query, near: this.#unownedBeside(query.near) } : query;
+    const asked = query.near ? { ...query, near: this.#unownedBeside(query.near, chunk) } : query;
     const sites = await this.#game.sites(asked, AbortSignal.timeout(TIMEOUT_MS)).catch(() => undefined);
     this.#suggestedRegion = sites?.[0]?.region ?? this.#suggestedRegion;
     return sites;
   }
 
   /** Beside a field that has an owner, the gateway would give away the room that is kept for that player's friends. */
-  #unownedBeside({ x, y }: At): At {
+  #unownedBeside({ x, y }: At, chunk: Fields | undefined): At {
     const row = Array.from({ length: BLOCK }, (_, nth) => ({ x: x - (x % BLOCK) + nth, y }));
     row.sort((one, other) => Math.abs(one.x - x) - Math.abs(other.x - x));
-    return row.find((at) => !this.#game.land.field(at.x, at.y)?.owner) ?? { x, y };
+    const known = (at: At) => chunk?.get(offsetOf(at.x, at.y)) ?? this.#game.land.field(at.x, at.y);
+    return row.find((at) => !known(at)?.owner) ?? { x, y };
   }
 
   /** The home of a field, if it is known to be far. The first call for a chunk asks, and the event `home` follows. */

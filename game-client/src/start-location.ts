@@ -5,6 +5,7 @@ import { WORLD } from "./map/ground.ts";
 import type { At } from "./map/marks.ts";
 import { DISTRICT_LEVEL, type Tile, tilesOf } from "./map/settlements.ts";
 import { activity, promise, weightOf } from "./neighbours/life.ts";
+import type { Fields } from "./neighbours/peek.ts";
 import { chunksOf, peek } from "./neighbours/peek.ts";
 import type { Sites } from "./sites.ts";
 import { within } from "./within.ts";
@@ -29,16 +30,24 @@ export interface Start extends At {
 export async function startLocation(game: Game, sites: Pick<Sites, "find">): Promise<Start> {
   const first = await sites.find();
   // A world that was settled before there were sites has its players elsewhere.
-  const near = first?.[0]?.neighbours ? undefined : await activePlayers(game);
-  const site = (first && near && (await sites.find({ near })))?.[0] ?? first?.[0];
+  const village = first?.[0]?.neighbours ? undefined : await activePlayers(game);
+  const near = village?.at;
+  const site = (first && near && (await sites.find({ near }, village.fields)))?.[0] ?? first?.[0];
 
   const { x, y } = site ?? near ?? FIRST_VILLAGE;
   return { x, y, isSite: site !== undefined };
 }
 
-/** A field in the liveliest chunk that is found in time. */
-async function activePlayers(game: Game): Promise<At | undefined> {
-  let best: { readonly score: number; readonly at: At } | undefined;
+interface Village {
+  readonly score: number;
+  /** The field that was planted last. */
+  readonly at: At;
+  readonly fields: Fields;
+}
+
+/** The liveliest chunk that is found in time. */
+async function activePlayers(game: Game): Promise<Village | undefined> {
+  let best: Village | undefined;
   let left = COMPARED;
   const search = async () => {
     for await (const [chunk, weight] of promising(game)) {
@@ -47,7 +56,7 @@ async function activePlayers(game: Game): Promise<At | undefined> {
 
       const { players, at } = activity(chunk, fields, game.now());
       const score = players * weight;
-      if (at && score > (best?.score ?? 0)) best = { score, at };
+      if (at && score > (best?.score ?? 0)) best = { score, at, fields };
       left -= 1;
       if (score >= LIVELY || left <= 0) return;
     }
@@ -56,7 +65,7 @@ async function activePlayers(game: Game): Promise<At | undefined> {
   await within(SEARCH_MS, search());
   // A late peek would interrupt the player's view.
   left = 0;
-  return best?.at;
+  return best;
 }
 
 /**
