@@ -57,16 +57,6 @@ test("an invited friend settles next door and helps, and the next is told that i
   await farmer.does("plant", patch(camp, 3, 2), { crop: "lichen" });
   for (const stranger of ["Manny", "Diego", "Ellie"]) await settle(stranger);
 
-  // The page looks for company, and must leave the town's last camp to a friend.
-  const passerBy = await browser.newPage();
-  await passerBy.goto(cluster.at(1));
-  await register(passerBy, "Buck");
-  await expect(passerBy.locator('#panel [data-do="claim"]')).toBeVisible();
-  const site = (await passerBy.locator("#panel h2").innerText()).match(/\d+/g);
-  expect(site).toHaveLength(2);
-  expect(site?.map((digits) => Number(digits) >> 6)).not.toEqual(camp.map((at) => at >> 6));
-  await passerBy.close();
-
   await context.grantPermissions(["clipboard-read", "clipboard-write"]);
   const anna = await sitAs(context, cluster, 1, farmer, "");
   await expect(anna.locator("#purse")).toContainText("6 fields");

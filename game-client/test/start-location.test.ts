@@ -2,6 +2,7 @@ import { BANNERS, type BlockAt, bannerOf, cellSide, type Game, offsetOf, Room, t
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { freeNear } from "../src/free-field.ts";
 import type { At } from "../src/map/marks.ts";
+import { Sites } from "../src/sites.ts";
 import { startLocation } from "../src/start-location.ts";
 import { CAMP, COMMONS, chunkOf, OPEN, type Plot, plots } from "./land.ts";
 
@@ -106,4 +107,12 @@ describe("a newcomer begins", () => {
       expect(x >> 6 === 483 && y >> 6 === 127).toBe(count < 16);
     }
   });
+});
+
+it("a stranger asks beside a farm that is not in view, and so leaves the room for its friends", async () => {
+  const game = world(SID);
+  const sites = vi.fn(gateway().find);
+  Object.assign(game, { sites, on: () => {}, located: async () => {}, land: { ...game.land, field: () => undefined } });
+  await startLocation(game, new Sites(game));
+  expect(sites.mock.lastCall?.[0]?.near).toEqual({ x: HOME.x - 1, y: HOME.y });
 });
