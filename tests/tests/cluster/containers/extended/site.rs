@@ -117,7 +117,8 @@ impl Site {
         self.until("everything is rolled out", |site| {
             for kind in ["statefulsets", "deployments"] {
                 for set in list(&site.plane.get(&format!("/apis/apps/v1/namespaces/games/{kind}"))["items"]) {
-                    let (status, wanted) = (&set["status"], &set["spec"]["replicas"]);
+                    let status = &set["status"];
+                    let wanted = &set["spec"]["replicas"];
                     let is_full =
                         ["replicas", "updatedReplicas", "readyReplicas"].iter().all(|key| status[key] == *wanted);
                     check(is_full && status["observedGeneration"] == set["metadata"]["generation"], status)?;
