@@ -156,6 +156,8 @@ pub(crate) struct Controller {
     planned_at: Mono,
     polled_at: Mono,
     first_poll: Option<Mono>,
+    /// When a report last showed that a shard has been split or merged.
+    range_changed_at: Option<Mono>,
     /// The nodes whose answers the next step waits for.
     awaited: BTreeSet<NodeId>,
     /// The last step's actions, and since when they have been the same. Polls back off while a step makes no progress.
@@ -193,6 +195,7 @@ impl Controller {
             planned_at: Mono(0),
             polled_at: Mono(0),
             first_poll: None,
+            range_changed_at: None,
             awaited: BTreeSet::new(),
             last: (Vec::new(), Mono(0)),
             orders: 0,
@@ -276,6 +279,10 @@ impl Controller {
             self.locality.update_rate(now, &view);
             let known = self.shards.get(&view.shard);
             if known.is_none_or(|(_, known)| view.configuration >= known.configuration) {
+                if known.is_some_and(|(_, known)| known.buckets != view.buckets) {
+                    self.range_changed_at = Some(now);
+                }
+
                 // The former leaders of merged shards may have reported them a moment ago.
                 view.ended.iter().for_each(|child| _ = self.shards.remove(child));
                 match report.standbys.as_mut().and_then(|standbys| standbys.lagging.remove(&view.shard)) {

@@ -63,7 +63,7 @@ impl Controller {
         }
         let (directory, ask) = (state.directory(), resolve_range_task(map, ask).map_err(cannot)?);
         let ask = with_mechanics_in_force(state, ask);
-        if self.is_early(now, directory, &ask) {
+        if self.is_early(now, directory, &ask) || self.awaits_new_shard(now, &ask) {
             return Err(RETRY_SOON);
         }
         let policy_report = |unmet| record::policy_report(now, cluster, state, unmet);
@@ -91,9 +91,19 @@ impl Controller {
         let is_new = self.first_poll.is_none_or(|since| now.since(since) < WARM_UP_PERIOD);
         let is_listed =
             self.reports.keys().all(|node| directory.nodes().contains_key(node) || directory.was_removed(*node));
-        concerns_shards
-            && is_new
-            && !(is_listed && split_merge::spans_all_buckets(self.shards.values().map(|(_, view)| view.buckets)))
+        concerns_shards && is_new && !(is_listed && self.knows_all_shards())
+    }
+
+    /// Whether a job must wait, because the child of a split has yet to elect a leader and report. The operator cannot foresee an automatic
+    /// split, so a refusal would fail scripts at random.
+    pub(super) fn awaits_new_shard(&self, now: Mono, ask: &DirectoryAsk) -> bool {
+        matches!(ask, DirectoryAsk::Begin(_))
+            && self.range_changed_at.is_some_and(|at| now.since(at) < WARM_UP_PERIOD)
+            && !self.knows_all_shards()
+    }
+
+    fn knows_all_shards(&self) -> bool {
+        split_merge::spans_all_buckets(self.shards.values().map(|(_, view)| view.buckets))
     }
 
     /// Answers an operator. An error says why something cannot be done. `shards` is the number of shards of the world.

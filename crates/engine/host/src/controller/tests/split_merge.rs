@@ -98,3 +98,23 @@ fn a_merge_waits_until_a_lost_voter_is_replaced() {
     world.pass(60);
     assert_eq!(world.job(job).state, JobState::Done);
 }
+
+#[test]
+fn a_drain_waits_for_the_first_report_of_a_child_shard_for_five_seconds() {
+    let drain = DirectoryAsk::Begin(Task::Drain(N1));
+    let waits = |world: &World| world.controller.awaits_new_shard(world.now, &drain);
+
+    for elects_a_leader in [true, false] {
+        let mut world = World::new(5, 4);
+        world.split(ShardId(2), Bucket(0x6000));
+        let child = world.shards.pop().unwrap();
+        world.pass(1);
+        assert!(waits(&world));
+        assert!(!world.controller.awaits_new_shard(world.now, &DirectoryAsk::Jobs));
+
+        world.shards.extend(elects_a_leader.then_some(child));
+        world.pass(if elects_a_leader { 1 } else { 5 });
+        assert!(!waits(&world));
+        assert_eq!(world.ask(drain.clone()).is_ok(), elects_a_leader);
+    }
+}
