@@ -13,12 +13,13 @@
 //! | `journal` | audited actions; loaded on demand |
 //! | `bindings`, `request_keys` | first-wins records |
 //! | `access` | bans and revocations |
-//! | `table`, `paged_table`, `key_filter`, `dirty_set`, `expiry` | what parts are built from |
+//! | `table`, `paged_table`, `clock_hand`, `key_filter`, `dirty_set`, `expiry` | what parts are built from |
 
 pub mod access;
 pub mod activities;
 pub mod bindings;
 pub mod chunks;
+mod clock_hand;
 mod dirty_set;
 pub mod documents;
 pub mod estate_index;

@@ -3,6 +3,7 @@
 //! Invariant: a row that is not [idle](PagedRow::is_idle) is resident. So the index, and a scan for unfinished work, are complete.
 
 use super::MAX_SCANNED;
+use super::clock_hand::ClockHand;
 use super::dirty_set::DirtySet;
 use super::key_filter::KeyFilter;
 use super::table::{Index, Row};
@@ -10,7 +11,6 @@ use crate::page::{self, Checkpoint, PageError, PageKey};
 use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::ops::Bound;
 use world::FeatureLevel;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -55,8 +55,7 @@ pub struct PagedTable<R: Row> {
     stored: KeyFilter,
     index: R::Index,
     dirty: DirtySet<R::Key>,
-    /// The row at which the last eviction stopped.
-    hand: Option<R::Key>,
+    hand: ClockHand<R::Key>,
 }
 
 impl<R: Row> Default for PagedTable<R> {
@@ -68,7 +67,7 @@ impl<R: Row> Default for PagedTable<R> {
             stored: KeyFilter::default(),
             index: R::Index::default(),
             dirty: DirtySet::default(),
-            hand: None,
+            hand: ClockHand::default(),
         }
     }
 }
@@ -165,11 +164,11 @@ impl<R: PagedRow> PagedTable<R> {
         let before = self.resident.len();
 
         for _ in 0..before.min(MAX_SCANNED) {
-            let after_hand = (self.hand.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
-            let next = self.resident.range(after_hand).next().or_else(|| self.resident.first_key_value());
-            let Some((&key, cached)) = next.filter(|_| self.resident_bytes > target) else { break };
+            if self.resident_bytes <= target {
+                break;
+            }
+            let Some((key, cached)) = self.hand.advance(&self.resident) else { break };
 
-            self.hand = Some(key);
             let must_stay = |row: &R| level < ROWS_EVICTED_SINCE || !row.is_idle();
             if cached.is_used.take() || self.dirty.contains(&key) || cached.row.as_ref().is_some_and(must_stay) {
                 continue;

@@ -11,13 +11,13 @@ pub mod chunk;
 pub mod encoding;
 
 use super::MAX_SCANNED;
+use super::clock_hand::ClockHand;
 use super::dirty_set::DirtySet;
 use crate::page::{Checkpoint, PageError, PageKey, of_kind};
 use chunk::Chunk;
 use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
 use std::collections::{BTreeMap, BTreeSet, btree_map};
 use std::convert::Infallible;
-use std::ops::Bound;
 use world::plots::Plots;
 use world::{ChunkId, FeatureLevel, RuleBook};
 
@@ -30,8 +30,7 @@ pub struct Chunks {
     dirty: DirtySet<ChunkId>,
     /// The size of the resident chunks, each as of when it was loaded or last taken for a checkpoint.
     resident_bytes: usize,
-    /// The hand of the clock algorithm: the chunk at which the last eviction stopped.
-    hand: Option<ChunkId>,
+    hand: ClockHand<ChunkId>,
     /// A field that changes gets a version above this one.
     version_floor: u32,
     level: FeatureLevel,
@@ -151,11 +150,11 @@ impl Chunks {
     pub fn evict_down_to(&mut self, bytes: usize) -> usize {
         let before = self.resident.len();
         for _ in 0..before.min(MAX_SCANNED) {
-            let after_hand = (self.hand.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
-            let next = self.resident.range(after_hand).next().or_else(|| self.resident.first_key_value());
-            let Some((&id, chunk)) = next.filter(|_| self.resident_bytes > bytes) else { break };
+            if self.resident_bytes <= bytes {
+                break;
+            }
+            let Some((id, chunk)) = self.hand.advance(&self.resident) else { break };
 
-            self.hand = Some(id);
             if !chunk.take_used() {
                 self.evict(id);
             }
@@ -203,7 +202,7 @@ impl Part<PageKey> for Chunks {
 
         let resident_bytes = resident.values().map(Chunk::counted_bytes).sum();
         self.resident_bytes -= resident_bytes;
-        self.hand = None;
+        self.hand = ClockHand::default();
         Self { resident, stored, resident_bytes, dirty: DirtySet::default(), ..*self }
     }
 

@@ -9,11 +9,11 @@ use super::segment::{Body, Outline, is_open};
 use super::{Summary, scoped_key};
 use crate::page::{PageFault, SegmentId};
 use crate::parts::MAX_SCANNED;
+use crate::parts::clock_hand::ClockHand;
 use actions::journal::{EntryId, JournalEntry};
 use primitives::part::btree_bytes;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
-use std::ops::Bound;
 use world::{Bucket, PlayerName};
 
 /// A split cuts only the latest segments in memory, and evicts the others. Copying a full cache would stall the node for seconds.
@@ -45,8 +45,7 @@ pub struct Segments {
     /// The other segments in memory, and their size.
     loaded: BTreeMap<SegmentId, Loaded>,
     loaded_bytes: usize,
-    /// The segment at which the last eviction stopped.
-    hand: Option<SegmentId>,
+    hand: ClockHand<SegmentId>,
     /// The segments that have changed since the last checkpoint, each with its outline; `None` if it has expired.
     changed: BTreeMap<SegmentId, Option<Outline>>,
     has_open_changed: bool,
@@ -136,10 +135,11 @@ impl Segments {
     pub fn evict_cold(&mut self, bytes: usize) -> usize {
         let (enough, before) = (self.loaded_bytes.saturating_sub(bytes), self.loaded.len());
         for _ in 0..before.min(MAX_SCANNED) {
-            let after_hand = (self.hand.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
-            let next = self.loaded.range(after_hand).next().or_else(|| self.loaded.first_key_value());
-            let Some((&id, loaded)) = next.filter(|_| self.loaded_bytes > enough) else { break };
-            self.hand = Some(id);
+            if self.loaded_bytes <= enough {
+                break;
+            }
+            let Some((id, loaded)) = self.hand.advance(&self.loaded) else { break };
+
             if !loaded.is_used.take() && !self.changed.contains_key(&id) {
                 self.unload(id);
             }
