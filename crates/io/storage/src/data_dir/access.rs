@@ -43,8 +43,9 @@ pub struct AccessFile {
     lines: usize,
     /// After a compaction that has failed, the next waits for this many lines.
     retry_at: usize,
-    /// The lines that a failed write has left over. They must precede any later ones.
-    unwritten: String,
+    /// The records that failed writes have left over, which must precede any later ones. Superseded and pruned records are dropped, so
+    /// this never outgrows the access list, however long the disk is full.
+    unwritten: AccessList,
 }
 
 impl AccessFile {
@@ -83,16 +84,24 @@ impl AccessFile {
                 (length, lines) = (text.len(), list.len());
             }
         }
-        let unwritten = if length == 0 { HEADER.to_owned() } else { String::new() };
-        Ok((Self { path, length: length as u64, lines, retry_at: 0, unwritten }, list))
+        Ok((Self { path, length: length as u64, lines, retry_at: 0, unwritten: AccessList::default() }, list))
     }
 
     /// Appends records durably. If that fails, the next call writes them too.
     pub fn append(&mut self, records: &[AccessRecord]) -> Result<(), DataError> {
-        self.unwritten.extend(records.iter().copied().map(render));
-        self.lines += records.len();
-        self.write().map_err(|source| DataError::Io { doing: "write", path: self.path.clone(), source })?;
-        self.length += std::mem::take(&mut self.unwritten).len() as u64;
+        let mut text = if self.length == 0 { HEADER.to_owned() } else { String::new() };
+        text.extend(self.unwritten.after(0).chain(records.iter().copied()).map(render));
+
+        if let Err(source) = self.write(&text) {
+            for record in records {
+                self.unwritten.insert(*record);
+            }
+            self.unwritten.prune();
+            return Err(DataError::Io { doing: "write", path: self.path.clone(), source });
+        }
+
+        self.lines += std::mem::take(&mut self.unwritten).len() + records.len();
+        self.length += text.len() as u64;
         Ok(())
     }
 
@@ -105,11 +114,11 @@ impl AccessFile {
         Ok(())
     }
 
-    fn write(&self) -> io::Result<()> {
+    fn write(&self, text: &str) -> io::Result<()> {
         let mut file = OpenOptions::new().write(true).create(true).truncate(false).open(&self.path)?;
         file.set_len(self.length)?;
         file.seek(SeekFrom::Start(self.length))?;
-        file.write_all(self.unwritten.as_bytes())?;
+        file.write_all(text.as_bytes())?;
         file.sync_data()?;
         self.path.parent().filter(|_| self.length == 0).map_or(Ok(()), fsops::sync_dir)
     }
@@ -260,6 +269,24 @@ mod tests {
         assert_eq!(add(&[horizon(1)]), 3_001);
         assert_eq!(add(&[horizon(2)]), 1_001);
         assert_eq!(add(&[ban(0, "sid").entry]), 1_002);
+    }
+
+    #[test]
+    fn failed_appends_keep_only_the_latest_record_of_each_player_for_the_next_append() {
+        let scratch = Scratch::new();
+        let missing = scratch.path().join("missing");
+        let path = missing.join("ACCESS");
+        let (mut file, _) = AccessFile::open(path.clone()).expect("no file");
+        assert!(file.append(&[ban(1, "diego")]).is_err());
+        for seq in 2..=10 {
+            assert!(file.append(&[ban(seq, "sid")]).is_err());
+        }
+
+        std::fs::create_dir(missing).expect("room");
+        file.append(&[ban(11, "scrat")]).expect("written");
+        file.append(&[ban(12, "manny")]).expect("written");
+        let lines = [ban(1, "diego"), ban(10, "sid"), ban(11, "scrat"), ban(12, "manny")].map(render).concat();
+        assert_eq!(std::fs::read_to_string(&path).expect("text"), format!("{HEADER}{lines}"));
     }
 
     #[test]
