@@ -8,6 +8,7 @@
 //! node n1 of cluster 00c0ffee00c0ffee00c0ffee00c0ffee
 //! incarnation 0123456789abcdef
 //! world 89abcdef01234567
+//! seed 224054
 //! ```
 
 use crate::config::NodeConfig;
@@ -15,6 +16,7 @@ use paxos::Incarnation;
 use placement::WorldId;
 use std::path::{Path, PathBuf};
 use storage::replace_durably;
+use world::WorldSeed;
 
 const FILE_NAME: &str = "founded";
 
@@ -37,6 +39,8 @@ struct Contents {
     /// The node's first incarnation in the world; `None` if the file is damaged.
     incarnation: Option<Incarnation>,
     world: Option<WorldId>,
+    /// Versions before 0.5.0 neither write nor read the seed.
+    seed: Option<WorldSeed>,
 }
 
 impl FoundingMarker {
@@ -53,6 +57,7 @@ impl FoundingMarker {
                 path_index,
                 incarnation,
                 world: value("world ").and_then(|text| text.parse().ok()),
+                seed: value("seed ").and_then(|text| text.parse().ok()).map(WorldSeed),
             })
         };
         let contents = paths.iter().enumerate().find_map(read);
@@ -74,18 +79,31 @@ impl FoundingMarker {
         self.contents?.world
     }
 
+    /// The seed of that world, if it is known.
+    pub fn seed(&self) -> Option<WorldSeed> {
+        self.contents?.seed
+    }
+
     /// Records that this incarnation is part of a world. A node that cannot write the marker still runs, as earlier releases did.
-    pub fn record(&mut self, incarnation: Incarnation, world: Option<WorldId>) {
-        let before = self.contents.unwrap_or(Contents { path_index: 0, incarnation: Some(incarnation), world: None });
-        let next = Contents { world: world.or(before.world), ..before };
+    pub fn record(&mut self, incarnation: Incarnation, world: Option<WorldId>, seed: Option<WorldSeed>) {
+        let before = self.contents.unwrap_or(Contents {
+            path_index: 0,
+            incarnation: Some(incarnation),
+            world: None,
+            seed: None,
+        });
+        let next = Contents { world: world.or(before.world), seed: seed.or(before.seed), ..before };
         if self.contents == Some(next) {
             return;
         }
+
         let line =
             |label: &str, value: Option<String>| value.map(|value| format!("{label} {value}\n")).unwrap_or_default();
-        let (incarnation, world) =
-            (next.incarnation.map(|incarnation| incarnation.to_string()), next.world.map(|world| world.to_string()));
-        let text = format!("{}{}{}", self.header, line("incarnation", incarnation), line("world", world));
+        let incarnation = line("incarnation", next.incarnation.map(|incarnation| incarnation.to_string()));
+        let world = line("world", next.world.map(|world| world.to_string()));
+        let seed = line("seed", next.seed.map(|seed| seed.0.to_string()));
+        let text = format!("{}{incarnation}{world}{seed}", self.header);
+
         let mut errors = Vec::new();
         for (path_index, path) in self.paths.iter().enumerate().skip(next.path_index) {
             match replace_durably(path, text.as_bytes()) {

@@ -56,7 +56,7 @@ impl MetadataBatch {
     ) -> Result<Self, DataError> {
         let world = self.roster.as_ref().and_then(|roster| roster.record.world);
         if self.founding.is_some() || world.is_some() {
-            marker.record(data.identity().incarnation, world);
+            marker.record(data.identity().incarnation, world, self.founding.as_ref().map(|founding| founding.seed));
         }
         if let Some(founding) = &self.founding {
             data.store_founding(founding)?;

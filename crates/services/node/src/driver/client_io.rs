@@ -21,10 +21,16 @@ const MAX_FIELDS_PER_FRAME: usize = 4_096;
 const MAX_TOKEN_REQUESTS: usize = 1_024;
 
 impl Node {
+    /// A client that is first greeted with a wrong seed refuses all other nodes. A peer that has its data corrects the seed. If the peers
+    /// were wiped too, the operator needs the greeting to see why nothing is founded.
+    pub(super) fn may_welcome(&self, now: host::Mono) -> bool {
+        self.host.may_welcome(now) && !(self.has_wrong_seed && self.host.reachable().is_empty())
+    }
+
     pub(super) fn received(&mut self, now: host::Now, conn: ConnId, received: Received) {
         match received {
             Received::Greet if self.host.shut_out().is_some() => self.close_if_shut_out(conn),
-            Received::Greet if !self.host.may_welcome(now.mono) => self.pending_welcomes.push(conn),
+            Received::Greet if !self.may_welcome(now.mono) => self.pending_welcomes.push(conn),
             Received::Greet => {
                 let (nodes, reads) = (self.advertised_peers(conn), self.clients.level(conn));
                 let greeting = greet(wire::Welcome { nodes, ..self.host.welcome(now, reads) });

@@ -31,6 +31,7 @@ impl Node {
                 if differs {
                     return Err(NodeError::FoundingMismatch { data: self.data.path.clone() });
                 }
+                self.has_wrong_seed = false;
             }
             Effect::Send(node, frame) => self.send_to_peer(node, &frame),
             Effect::Truncate(shard, slot) => self.submit_log(LogJob::Release(shard, slot))?,

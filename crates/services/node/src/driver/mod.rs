@@ -106,7 +106,9 @@ pub struct Node {
     gateways: GatewayRegistry,
     /// The log time that the clients were last told.
     announced_time: host::Now,
-    /// Authenticated clients that wait until the host may welcome them.
+    /// Whether the founding marker contradicts the seed of the world file, and no peer has settled the founding yet.
+    has_wrong_seed: bool,
+    /// Authenticated clients that wait until the node may welcome them.
     pending_welcomes: Vec<ConnId>,
     /// For each gateway nearby, the last change of members that it was sent.
     pushed_locations: BTreeMap<ConnId, u64>,
@@ -256,7 +258,7 @@ impl Node {
         self.load.note_turn(took, self.host.is_stalled(), self.host.pending_requests());
         self.tap.set_level(self.host.cluster_level());
         self.carry_out(effects)?;
-        if !self.pending_welcomes.is_empty() && self.host.may_welcome(now.mono) {
+        if !self.pending_welcomes.is_empty() && self.may_welcome(now.mono) {
             for conn in std::mem::take(&mut self.pending_welcomes) {
                 self.received(now, conn, Received::Greet);
             }

@@ -1,4 +1,4 @@
-//! Tests that slow metadata writes do not block the node, and that dependent work waits until they are durable.
+//! Tests of the node's metadata: slow writes do not block the node, dependent work waits for them, and the marker outlasts a wipe.
 
 use super::metadata::MetadataWriter;
 use super::*;
@@ -72,9 +72,12 @@ impl NodeDir {
                 http: here(),
             }],
         };
-        let path = self.0.join("node.toml");
-        fs::write(&path, file.render()).expect("room");
-        let config = NodeConfig::load(&path).expect("sound");
+        fs::write(self.0.join("node.toml"), file.render()).expect("room");
+        self.open().await
+    }
+
+    async fn open(&self) -> Node {
+        let config = NodeConfig::load(&self.0.join("node.toml")).expect("sound");
         let (_, live) = tokio::sync::watch::channel(config.public.live.clone());
         Node::open(config, live).await.expect("a new node")
     }
@@ -215,4 +218,28 @@ async fn stepping_down_does_not_wait_for_metadata() {
     assert_eq!(node.host.leads(), 0);
     drop(disk);
     node.metadata.stop().expect("sound");
+}
+
+#[tokio::test]
+async fn a_wiped_node_that_reaches_no_peer_greets_clients_only_with_the_seed_of_its_former_world() {
+    let silent_peer = std::net::UdpSocket::bind("127.0.0.1:0").expect("a port");
+    let address = silent_peer.local_addr().expect("bound");
+
+    for keeps_seed in [true, false] {
+        let dir = NodeDir::new();
+        dir.node().await.metadata.stop().expect("sound");
+
+        let settings = fs::read_to_string(dir.0.join("node.toml")).expect("written");
+        // The threads of the first node may still use its data directory.
+        let settings = settings.replace("data = \"data\"", "data = \"empty\"");
+        let peer = format!("[[nodes]]\nnode = 'n2'\nregion = 'VA'\nquic = '{address}'\nhttp = '{address}'\n");
+        fs::write(dir.0.join("node.toml"), format!("{settings}\n{peer}")).expect("room");
+        if !keeps_seed {
+            let marker = fs::read_to_string(dir.0.join("keys/founded")).expect("written");
+            fs::write(dir.0.join("keys/founded"), marker.replace("seed ", "seed 1")).expect("room");
+        }
+
+        let node = dir.open().await;
+        assert_eq!(node.may_welcome(clock::now().mono.plus(host::Micros::from_secs(60))), keeps_seed);
+    }
 }

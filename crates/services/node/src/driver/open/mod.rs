@@ -176,6 +176,7 @@ impl Node {
             bad_frames: 0,
             timer: clock::Timer::default(),
             upkeep_at: Mono(0),
+            has_wrong_seed: permission.has_wrong_seed,
             pending_welcomes: Vec::new(),
             pushed_locations: BTreeMap::new(),
             account_checks: tokio::task::JoinSet::new(),

@@ -109,6 +109,8 @@ pub fn load_replicas(
 pub struct FoundingPermission {
     pub may_found: bool,
     pub former_world: Option<WorldId>,
+    /// Whether the node has lost its data, and its world file has another seed than the world of its peers had.
+    pub has_wrong_seed: bool,
     pub marker: FoundingMarker,
     pub info: DataInfo,
 }
@@ -131,10 +133,19 @@ pub fn check_permission(
     let former_world = marker.world();
     let is_certain = founding::is_certain(data, nodes, may_found);
     if is_certain || data.founding().is_some() {
-        marker.record(data.identity().incarnation, roster.record.world);
+        marker.record(data.identity().incarnation, roster.record.world, Some(founding.seed));
     }
     if is_certain {
         data.store_founding(founding)?;
+    }
+
+    let has_wrong_seed =
+        data.founding().is_none() && nodes.len() > 1 && marker.seed().is_some_and(|seed| seed != founding.seed);
+    if has_wrong_seed {
+        tracing::warn!(
+            file = %config.world_file.display(),
+            "this node has been part of a world with another seed, so it greets no client until it reaches another node"
+        );
     }
 
     let info = DataInfo {
@@ -144,5 +155,5 @@ pub fn check_permission(
         marker: (!config.awaits_founding || !is_unmarked).then(|| marker.path().to_owned()),
         awaited_permit,
     };
-    Ok(FoundingPermission { may_found, former_world, marker, info })
+    Ok(FoundingPermission { may_found, former_world, has_wrong_seed, marker, info })
 }
