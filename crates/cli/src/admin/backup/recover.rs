@@ -185,9 +185,10 @@ fn describe(concern: Concern) -> (&'static str, &'static str) {
         Concern::Settled(Discrepancy::ForgottenOffer) => ("forgotten_offer", "an offer can no longer be accepted"),
         Concern::Settled(Discrepancy::InterruptedTrade) => ("interrupted_trade", "a trade is completed or called off"),
         Concern::Settled(Discrepancy::PartialTrade) => ("partial_trade", "a trade may have taken effect in part"),
-        Concern::HalfAChange => {
-            ("partial_change", "a change may have taken effect on only the player, or only the field")
-        }
+        Concern::HalfAChange => (
+            "partial_change",
+            "a change may have taken effect only on this player, or only on its field, key or other player",
+        ),
         Concern::LostPurchase => ("lost_purchase", "has paid for a field or a building that is lost"),
         Concern::LandWithoutCamp => {
             ("land_without_camp", "owns land without a camp, and gets no more there until it has one")

@@ -57,7 +57,7 @@ pub enum Concern {
     AdoptedCommand,
     /// Two shards disagreed about the player.
     Settled(Discrepancy),
-    /// A change of the player and a field has taken effect on only one of them.
+    /// A change of the player and a second holder has taken effect on only one of them.
     HalfAChange,
     /// The player has paid for a field or a building that is lost.
     LostPurchase,
