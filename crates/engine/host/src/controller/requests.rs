@@ -4,12 +4,14 @@ use super::cluster_view::ClusterView;
 use super::{Controller, record, split_merge};
 use crate::clock::{Micros, Mono};
 use crate::cluster::Cluster;
+use paxos::NodeId;
 use placement::directory::{Job, JobOutcome, Task};
 use placement::planner::{Limits, Plan};
 use placement::{ShardId, ShardMap};
 use primitives::FeatureLevel;
 use shard::game::{RuleBook, check_rules_version};
 use shard::state::State;
+use std::collections::BTreeSet;
 use wire::{ClusterSnapshot, Directory, DirectoryAnswer, DirectoryAsk, Order, PolicyReport, Refusal, Unmet};
 
 /// Within this time, a new controller has a report from every shard that has a leader.
@@ -66,8 +68,11 @@ impl Controller {
         if self.is_early(now, directory, &ask) || self.awaits_new_shard(now, &ask) {
             return Err(RETRY_SOON);
         }
+
+        let may_pass_soon = awaits_listing(directory, cluster.detector().reachable(), &ask);
+        let refuse = |reason| if may_pass_soon { RETRY_SOON } else { cannot(reason) };
         let policy_report = |unmet| record::policy_report(now, cluster, state, unmet);
-        Ok(match self.ask(now, directory, map.shards().len(), ask, policy_report).map_err(cannot)? {
+        Ok(match self.ask(now, directory, map.shards().len(), ask, policy_report).map_err(refuse)? {
             // New rules are validated when they are applied, at every level.
             Reply::Propose(order) if state.level() >= FeatureLevel::THIRD && !matches!(order, Order::Rules(_)) => {
                 Reply::Propose(Order::AtRevision(directory.revision(), Box::new(order)))
@@ -186,6 +191,12 @@ impl Controller {
             distances: cluster.homes.distances.clone(),
         }
     }
+}
+
+/// Whether a job on a node may be refused only because a new node is ready, and the next poll has yet to list it.
+pub(super) fn awaits_listing(directory: &Directory, reachable: &BTreeSet<NodeId>, ask: &DirectoryAsk) -> bool {
+    matches!(ask, DirectoryAsk::Begin(task) if task.node().is_some())
+        && reachable.iter().any(|node| !directory.nodes().contains_key(node) && !directory.was_removed(*node))
 }
 
 fn cannot(reason: String) -> Refusal {

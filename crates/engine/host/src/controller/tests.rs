@@ -359,6 +359,21 @@ fn a_lost_node_is_replaced_although_a_drain_is_paused_and_its_standbys_go_too() 
 }
 
 #[test]
+fn a_removal_is_retried_until_the_directory_lists_the_successor() {
+    let mut world = World::new(3, 4);
+    let remove = DirectoryAsk::Begin(Task::Remove(N3));
+    let reachable = [N2, N3, NodeId(4)].into();
+    assert!(world.ask(remove.clone()).is_err());
+    assert!(requests::awaits_listing(&world.directory, &reachable, &remove));
+    assert!(!requests::awaits_listing(&world.directory, &[N2, N3].into(), &remove), "there is no successor");
+
+    world.up.push(4);
+    world.pass(1);
+    assert!(!requests::awaits_listing(&world.directory, &reachable, &remove));
+    assert!(world.ask(remove).is_ok());
+}
+
+#[test]
 fn a_new_controller_defers_requests_until_every_shard_has_reported() {
     let mut world = World::new(4, 8);
     let (drain, jobs) = (DirectoryAsk::Begin(Task::Drain(N1)), DirectoryAsk::Jobs);
