@@ -17,7 +17,7 @@ import {
   tended,
   tendedLeft,
 } from "@icefarm/sdk";
-import { HelpLog } from "./help-log.ts";
+import { CareLog } from "./care-log.ts";
 import { keepTended, tendedBefore } from "./keep.ts";
 import type { At } from "./map/marks.ts";
 
@@ -53,7 +53,6 @@ export function provenCare(
   if (!crop || crop.ripeMs - crop.plantedMs >= full || mayBeBoosted(rules)) return { tended: false, helped: false };
   if (!rules.helping) return { tended: true, helped: false };
   const cut = full - (crop.ripeMs - crop.plantedMs);
-  // The clock is set by the welcome, which a page that is still loading may read seconds late.
   const least = Math.max(0, full - (nowMs - crop.plantedMs) - LAG_MS);
   const most = full - Math.max(0, untouchedMs - crop.plantedMs - LAG_MS);
   const explains = (left: (ms: number) => number) => least - left(least) <= cut && cut <= most - left(most);
@@ -81,18 +80,18 @@ export class Care extends Emitter<{ learned: undefined }> {
   /** The crops that the player cannot tend again, by field and time of sowing. */
   #spent = new Set<string>();
   readonly #watched = new Map<string, Watched>();
-  readonly #log: HelpLog;
-  /** The crops that have a helper, according to the history. */
-  #helped = new Set<string>();
+  readonly #log: CareLog;
+  /** The crops that their owner or a helper has tended, according to the history. */
+  readonly #logged = { tended: new Set<string>(), helped: new Set<string>() };
   #whose = "";
   #isSaved = true;
 
   constructor(game: Game) {
     super();
     this.#game = game;
-    this.#log = new HelpLog(game, (fields) => {
+    this.#log = new CareLog(game, (type, fields) => {
       const keys = fields.map((field) => keyOf(field, field.crop?.planted_ms));
-      this.#helped = new Set([...[...this.#helped].slice(-KEPT), ...keys]);
+      this.#logged[type] = new Set([...[...this.#logged[type]].slice(-KEPT), ...keys]);
       this.emit("learned", undefined);
     });
     game.on("land", ({ block, offsets }) => this.#watchChanges(block, offsets));
@@ -128,24 +127,31 @@ export class Care extends Emitter<{ learned: undefined }> {
     const site = game.site(at.x, at.y);
     if (state.owner !== game.player) return this.mayHelp(at, state, site);
 
-    const { sinceMs, untouchedMs } = this.#watch(at, state, game.rules, site);
+    if (this.#logged.tended.has(keyOf(at, state.crop?.plantedMs))) return false;
+    const { ripeMs, sinceMs, untouchedMs, isTended, isTendedTwice } = this.#watch(at, state, game.rules, site);
+    if (isTendedTwice && !mayBeBoosted(game.rules)) return false;
+
     const proven = (rules: messages.Rules) => provenCare(state, rules, site, sinceMs, untouchedMs);
     // Without neighbours, nobody can have helped.
     const fields = game.land.fields(Math.floor(at.x / BLOCK), Math.floor(at.y / BLOCK))?.values() ?? [];
     const { helping: _, ...alone } = game.rules;
-    return !proven([...fields].some(({ owner }) => owner && owner !== game.player) ? game.rules : alone).tended;
+    if (proven([...fields].some(({ owner }) => owner && owner !== game.player) ? game.rules : alone).tended) return false;
+
+    if (isTended) this.#log.ask("tended", at, ripeMs);
+    return true;
   }
 
   /** The same for another player's crop, which need not be in view. */
   mayHelp(at: At, state: FieldState, site: Site | undefined): boolean {
     const { rules } = this.#game;
     const key = keyOf(at, state.crop?.plantedMs);
-    if (!rules?.helping || this.#spent.has(key) || this.#helped.has(key)) return false;
+    if (!rules?.helping || this.#spent.has(key) || this.#logged.helped.has(key)) return false;
 
     const { ripeMs, sinceMs, untouchedMs, isTended, isTendedTwice } = this.#watch(at, state, rules, site);
     if (isTendedTwice && !mayBeBoosted(rules)) return false;
     if (provenCare(state, rules, site, sinceMs, untouchedMs).helped) return false;
-    if (isTended && this.#hasLandIn(Math.floor(at.x / BLOCK), Math.floor(at.y / BLOCK))) this.#log.ask(at, ripeMs);
+    const isNeighbour = this.#hasLandIn(Math.floor(at.x / BLOCK), Math.floor(at.y / BLOCK));
+    if (isTended && isNeighbour) this.#log.ask("helped", at, ripeMs);
     return true;
   }
 

@@ -107,13 +107,27 @@ it.each([
   expect(mayTend()).toBe(false);
 });
 
-it("the history is asked once about help that the times leave open", async () => {
-  const { area, care, mayTend } = seat([moss("sid", 80_000)]);
+it.each([
+  ["helped", "sid"],
+  ["tended", "scrat"],
+])("the history is asked once who has %s, if the times leave it open", async (type, owner) => {
+  const { area, care, mayTend } = seat([moss(owner, 80_000), owned("sid")]);
   area.mockResolvedValue({ events: [{ state: { x: 0, y: 0, crop: { planted_ms: 0 } } }] });
   expect([mayTend(), mayTend()]).toEqual([true, true]);
   await new Promise((settle) => care.on("learned", settle));
   expect(mayTend()).toBe(false);
-  expect(area).toHaveBeenCalledTimes(1);
+  expect(area.mock.calls).toMatchObject([[{ x: 0, y: 0, w: 1, h: 1 }, { types: [type] }]]);
+});
+
+it("one request covers the doubtful crops of a chunk, which stay on offer if their owner has not tended them", async () => {
+  const crop = moss("scrat", 80_000);
+  const { area, care } = seat([owned("sid")]);
+  const offered = () => [care.mayTend({ x: 5, y: 2 }, crop), care.mayTend({ x: 3, y: 7 }, crop)];
+  offered();
+  await new Promise((settle) => care.on("learned", settle));
+
+  expect(offered()).toEqual([true, true]);
+  expect(area.mock.calls).toMatchObject([[{ x: 3, y: 2, w: 3, h: 6 }, { types: ["tended"] }]]);
 });
 
 it("tending in another tab counts", () => {
