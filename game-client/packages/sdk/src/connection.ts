@@ -19,6 +19,7 @@ import {
 } from "./messages.ts";
 import { RegionSelector } from "./region-selector.ts";
 import { Watchdog } from "./watchdog.ts";
+import type { TimeSample } from "./world-clock.ts";
 
 /** The state of the connection. */
 export type Status =
@@ -95,6 +96,8 @@ interface Events {
   shared: SharedDocument;
   /** The round-trip time in milliseconds. */
   latency: number;
+  /** The cluster's time, from a welcome or a pong. */
+  time: TimeSample;
 }
 
 /** How often the connection checks its deadlines, in milliseconds. */
@@ -312,7 +315,7 @@ export class Connection extends Emitter<Events> {
     }
 
     if (control.type === "welcome") this.#welcomed(control);
-    else if (control.type === "pong") this.#ponged(control.id);
+    else if (control.type === "pong") this.#ponged(control.id, control.time_ms);
     else if (control.type === "renewed") {
       this.#replaced.add(this.#token);
       this.#token = control.token;
@@ -333,6 +336,7 @@ export class Connection extends Emitter<Events> {
     this.#isQuiet = this.#asksForQuiet && (welcome.features ?? []).includes("quiet");
     this.#movedFrom = undefined;
     this.#selector?.welcomed(this.gateway, welcome.region);
+    this.emit("time", { timeMs: welcome.time_ms, roundTripMs: performance.now() - this.#openedAt });
 
     const turn = this.#turn;
     this.#become({ state: "open", gateway: this.gateway, node: welcome.node, region: welcome.region });
@@ -359,10 +363,14 @@ export class Connection extends Emitter<Events> {
     this.#watchdog.pinged();
   }
 
-  #ponged(id: number): void {
+  #ponged(id: number, timeMs: number): void {
     const sent = this.#pings.get(id);
     this.#pings.delete(id);
-    if (sent !== undefined) this.emit("latency", performance.now() - sent);
+    if (sent === undefined) return;
+
+    const roundTripMs = performance.now() - sent;
+    this.emit("time", { timeMs, roundTripMs });
+    this.emit("latency", roundTripMs);
   }
 
   /** Gives up the current gateway, and schedules the attempt at the next one. */

@@ -68,6 +68,7 @@ import { REQUEST_IDS, Requests } from "./requests.ts";
 import { type Site, siteOf, stateOf } from "./rules.ts";
 import { type Ranked, type ReadLevel, type ReadOptions, ranked, readKeys } from "./sla.ts";
 import { TERRAINS, TerrainMap } from "./terrain.ts";
+import { WorldClock } from "./world-clock.ts";
 
 /** A field as it should be shown. */
 export interface Shown {
@@ -188,7 +189,7 @@ export class Game extends Emitter<Events> {
   #lookAgain: ReturnType<typeof setTimeout> | undefined;
   /** The changes of the message that is being taken in. */
   #news: Events["land"][] | undefined;
-  #aheadMs = 0;
+  readonly #clock = new WorldClock();
 
   constructor(options: ConnectionOptions) {
     super();
@@ -203,6 +204,7 @@ export class Game extends Emitter<Events> {
     this.#connection.on("renewed", (renewal) => this.emit("renewed", renewal));
     this.#connection.on("control", (control) => this.#heard(control));
     this.#connection.on("latency", (latency) => this.emit("latency", latency));
+    this.#connection.on("time", (sample) => this.#clock.adjust(sample));
     this.#connection.on("frames", (frames) => this.#told(frames));
     this.#connection.on("pushed", (message) => this.#pushed(message));
     this.#connection.on("cheers", (counts) => this.#cheers.pushed(counts));
@@ -345,7 +347,7 @@ export class Game extends Emitter<Events> {
 
   /** The cluster's clock, in Unix milliseconds. */
   now(): number {
-    return Date.now() + this.#aheadMs;
+    return this.#clock.now();
   }
 
   /**
@@ -684,7 +686,6 @@ export class Game extends Emitter<Events> {
     }
     this.#welcome = welcome;
     this.#commands.most = welcome.each ?? 1;
-    this.#aheadMs = welcome.time_ms - Date.now();
     this.#grant([]);
     this.#asked.clear();
     if (this.#view) this.#look(this.land.have(this.#view.blocks));
@@ -712,8 +713,7 @@ export class Game extends Emitter<Events> {
 
   #heard(control: FromGateway): void {
     if (this.#commands.heard(control) || this.#requests.heard(control)) return;
-    if (control.type === "pong") this.#aheadMs = control.time_ms - Date.now();
-    else if (control.type === "looking") this.#seeing(control.id);
+    if (control.type === "looking") this.#seeing(control.id);
     else if (control.type === "problem" && control.id === FOLLOW_ID) this.emit("followRefused", control.problem);
     else if (control.type === "problem" && control.id !== undefined && control.id >= LOOK_IDS) this.#unseen(control);
     else if (control.type === "problem" || control.type === "bye") this.emit("problem", control.problem);
