@@ -679,6 +679,7 @@ export class Game extends Emitter<Events> {
       if (before) this.#requests.abandon(REPLACED);
     }
     const isOtherWorld = !before || before.cluster !== welcome.cluster || before.seed !== welcome.seed;
+    const namedForeignSlots = isOtherWorld && this.#seen.size > 0;
     if (isOtherWorld) {
       this.land.clear();
       this.#seen.clear();
@@ -694,6 +695,13 @@ export class Game extends Emitter<Events> {
     this.#steerCheers();
     if (isOtherWorld) this.#cheers.forget();
     this.#own.welcomed(isOtherPlayer);
+
+    // The gateway would hold land back while it waits for the hello's slots, which a restored world has not reached.
+    if (namedForeignSlots && this.status.state === "open") {
+      this.start(this.token);
+      return;
+    }
+
     // This comes last, so that new commands and views from listeners follow those from before.
     this.emit("status", this.status);
     if (this.status.state === "open") this.emit("welcome", welcome);

@@ -49,3 +49,24 @@ it.each([
   last().says({ type: "pong", id: last().of("ping")[0]?.["id"], ...time });
   expect(game.now() - Date.now()).toBe(estimateMs);
 });
+
+it("a restored world gets a second hello, without the slots of the old one", async () => {
+  const welcomes: string[] = [];
+  game.on("welcome", ({ cluster }) => welcomes.push(cluster));
+  last().welcomes(PUSHES);
+  game.look(0, { x: 0, y: 0, w: 8, h: 8 });
+
+  const given = game.give(5, 6, { do: "tend" });
+  const result = { outcome: "rejected", reason: "ripe", receipt: { shard: 1, slot: 9 } };
+  last().says({ ...last().of("command")[0], type: "answer", result });
+  await given;
+
+  last().dies();
+  await vi.advanceTimersByTimeAsync(1_000);
+  last().welcomes({ ...PUSHES, cluster: "c2" });
+  last().welcomes({ ...PUSHES, cluster: "c2" });
+
+  expect(sockets.map((socket) => socket.of("hello")[0]?.["seen"])).toEqual([[], [expect.anything()], []]);
+  expect(last().of("look")).toHaveLength(1);
+  expect(welcomes).toEqual(["c1", "c2"]);
+});
