@@ -90,8 +90,10 @@ export class Commands {
 
   /**
    * Sends the command as soon as there is a gateway and the earlier commands for this field have their answers. The promise
-   * settles once the result of the command is known.
+   * settles once the result of the command is known. For a verb that is no `Deed`, such as `uproot`, call `give<AnyAnswer>`.
    */
+  give<Result extends AnyAnswer = Answer>(x: number, y: number, deed: AnyDeed): Promise<Answer | Result>;
+  give(x: number, y: number, deed: AnyDeed): Promise<Answer>;
   give(x: number, y: number, deed: AnyDeed): Promise<Answer> {
     const [number, answer] = this.#take({ x, y }, { ...deed });
     this.#say(number);
@@ -99,6 +101,8 @@ export class Commands {
   }
 
   /** Does the same for many fields, in one message if the gateway takes that many. */
+  giveEach<Result extends AnyAnswer = Answer>(places: readonly Place[], deed: AnyDeed): readonly Promise<Answer | Result>[];
+  giveEach(places: readonly Place[], deed: AnyDeed): readonly Promise<Answer>[];
   giveEach(places: readonly Place[], deed: AnyDeed): readonly Promise<Answer>[] {
     const same = { ...deed };
     const taken = places.map((place) => this.#take(place, same));

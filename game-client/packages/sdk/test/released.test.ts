@@ -3,7 +3,8 @@
  * they would misread. The compiler checks it; `released/N/messages.ts` are the types as feature level N had them.
  */
 
-import { expect, it } from "vitest";
+import { expect, expectTypeOf, it } from "vitest";
+import { type Answer, type AnyAnswer, Commands } from "../src/commands.ts";
 import type { Settled } from "../src/game.ts";
 import type { Frame, FromGateway, ToGateway } from "../src/messages.ts";
 import { PROTOCOL } from "../src/messages.ts";
@@ -62,4 +63,13 @@ it("messages of the fourth release are understood, and it understands what it is
 
 it("an exhaustive switch over the deeds of the third release still compiles", () => {
   expect(fits<third.Deed, Settled["deed"]>("deeds")).toBe("deeds");
+});
+
+it("a command's answer keeps its released type, unless the caller asks for the outcomes of later verbs", () => {
+  const commands = new Commands(() => false);
+  const released = commands.give(0, 0, { do: "uproot" });
+  expectTypeOf(released).toEqualTypeOf<Promise<Answer>>();
+  expectTypeOf<ReturnType<Commands["give"]>>().toEqualTypeOf<Promise<Answer>>();
+  expectTypeOf(commands.give<AnyAnswer>(0, 0, { do: "uproot" })).toEqualTypeOf<Promise<AnyAnswer>>();
+  expect(commands.underWay).toBe(2);
 });
