@@ -100,6 +100,14 @@ test("two Annas are told apart by their tags, also in a trade, and one returns o
   await follow(page, link(spot));
   await chooseMiddle(page);
   await expect(owner(page)).toContainText(second.player.name);
+
+  // An offer of far land has the same warning as a claim.
+  const [far] = await new Api(cluster.at(VIRGINIA)).sites();
+  const farSpot: [number, number] = [far?.x ?? 0, far?.y ?? 0];
+  await page.request.post(`${cluster.at(TOKYO)}/v1/fields/${farSpot.join("/")}/claim`, { headers, data: {} });
+  await api.offerTrade(second.token, { with: first.player.name, ...goods, give: { fields: [farSpot], acorns: 0 } });
+  await page.locator("#trades summary").click();
+  await expect(page.locator("#trades").getByRole("note")).toContainText("region VA");
 });
 
 test("the console shows zones, standby budgets and a shard's home", async ({ page }) => {

@@ -223,6 +223,7 @@ function mountCards({ ChosenSign, orderNeeds, Orders, Several, SignEditor, Trade
     confirm: (question, yes, no) => askSure(dialog, question, yes, no),
     closed: () => canvas.focus(),
     acorns: () => purse.wallet?.acorns,
+    farHome: (at) => sites.farHome(at),
     block: (name) => career.block(name),
     mark: (traded) => {
       map.marks.traded = traded;
@@ -476,6 +477,7 @@ setInterval(() => {
   if (!document.hidden && game.status.state === "open") void holdings.round(lastUse());
 }, ROUND_MS);
 sites.on("home", () => {
+  void late?.trades.refresh();
   panel.refresh();
   late?.several.refresh();
 });

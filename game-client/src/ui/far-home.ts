@@ -4,7 +4,8 @@ import type { FarHome } from "../sites.ts";
 import { grouped, text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
 
-export function farHomeNote({ region, rttMs, hasNearer }: FarHome, showNearer: () => void): HTMLElement {
+export function farHomeNote({ region, rttMs, hasNearer }: FarHome, showNearer?: () => void): HTMLElement {
   const says = rttMs === null ? text.homeUnreachable(region) : text.homeFar(region, grouped(Math.ceil(rttMs)));
-  return h("p", { class: "far-home", role: "note" }, says, hasNearer && button(text.nearerLand, {}, showNearer));
+  const nearer = hasNearer && showNearer && button(text.nearerLand, {}, showNearer);
+  return h("p", { class: "far-home", role: "note" }, says, nearer);
 }

@@ -5,12 +5,14 @@ import { whyNotPay } from "../available-actions.ts";
 import { hasRunOut, Standing } from "../ended-trades.ts";
 import { cornerOf, type Holdings } from "../holdings.ts";
 import type { At } from "../map/marks.ts";
+import type { FarHome } from "../sites.ts";
 import { says } from "../text/cards/index.ts";
 import { grouped, playerNamed, text } from "../text/index.ts";
 import { TradedFields } from "../traded-fields.ts";
 import { tradeNews, whyNot } from "../words.ts";
 import { amountInput, readAmount } from "./amount.ts";
 import { button, form, h } from "./dom.ts";
+import { farHomeNote } from "./far-home.ts";
 import { focusIn, refocus } from "./focus.ts";
 import { isPressed, pressOnce } from "./press.ts";
 
@@ -39,6 +41,7 @@ export interface Wishes {
   closed(): void;
   /** The player's acorns, if they are known. */
   acorns(): number | undefined;
+  farHome(at: At): FarHome | undefined;
   block(player: string): Promise<void>;
   /** Marks on the map what the player would give and get. */
   mark(traded: Record<Side, readonly At[]>): void;
@@ -92,11 +95,11 @@ export class Trades {
     root.replaceChildren(this.#fold);
     pressOnce(root);
     for (const event of ["welcome", "me"] as const) game.on(event, () => this.#update());
-    this.#fold.addEventListener("toggle", () => void this.#refresh());
+    this.#fold.addEventListener("toggle", () => void this.refresh());
     setInterval(() => {
       if (game.status.state === "open" && this.#known.some((trade) => hasRunOut(trade, game.now()))) this.#update();
       // What is on the fields changes without any news of the offer.
-      else if (!root.hidden) void this.#refresh();
+      else if (!root.hidden) void this.refresh();
     }, 1_000);
     this.#update();
   }
@@ -156,7 +159,7 @@ export class Trades {
       all.filter(({ trade }) => ended.includes(trade)),
       player,
     );
-    void this.#refresh();
+    void this.refresh();
   }
 
   #tellEnded(ended: readonly messages.Trade[], player: string): void {
@@ -176,7 +179,8 @@ export class Trades {
     const lacks = this.#known.map((trade) => this.#whyNotAccept(trade));
     const traded = this.#traded();
     const abouts = [...traded.gives, ...traded.gets].map((at) => this.#fields.about(at));
-    const shown = JSON.stringify([player, this.#known, lacks, abouts, this.#basket, this.#busy]);
+    const homes = this.#farHomes(traded.gets);
+    const shown = JSON.stringify([player, this.#known, lacks, abouts, homes, this.#basket, this.#busy]);
     if (shown === this.#shown || isPressed(this.#root, () => this.#draw())) return;
     this.#shown = shown;
     this.#wishes.mark(traded);
@@ -220,6 +224,7 @@ export class Trades {
       h("p", {}, own ? says.offerTo(playerNamed(other)) : says.offerBy(by)),
       this.#side("gives", give),
       this.#side("gets", get),
+      this.#farNote(placesOf(get.fields)),
       lacks !== undefined && h("p", {}, h("small", {}, lacks)),
       h(
         "div",
@@ -243,6 +248,16 @@ export class Trades {
     return h("div", { class: kind }, `${kind === "gives" ? says.youGive : says.youGet}: `, rest, ...rows);
   }
 
+  /** A folded card asks for no homes. */
+  #farHomes(fields: readonly At[]): FarHome[] {
+    return this.#fold.open ? fields.flatMap((at) => this.#wishes.farHome(at) ?? []) : [];
+  }
+
+  #farNote(fields: readonly At[]): HTMLElement | undefined {
+    const [far] = this.#farHomes(fields);
+    return far && farHomeNote(far);
+  }
+
   #about(at: At): HTMLElement {
     return h("small", {}, ` ${this.#fields.about(at)}`);
   }
@@ -258,7 +273,7 @@ export class Trades {
   }
 
   /** Draws the card, and again when the fields of the offers have been read. A folded card reads none. */
-  async #refresh(): Promise<void> {
+  async refresh(): Promise<void> {
     const fieldsOf = ({ gives, wants }: messages.Trade) => placesOf([...gives.fields, ...wants.fields]);
     const offers = new Map(this.#known.map((offer) => [offer.trade, fieldsOf(offer)]));
     const read = this.#fold.open && this.#fields.read(offers);
@@ -300,6 +315,7 @@ export class Trades {
       h("label", {}, says.partner, this.#partner),
       h("div", { class: "gives" }, `${says.youGive}: `, ...side(true), this.#pays),
       h("div", { class: "gets" }, `${says.youGet}: `, ...side(false), this.#gets),
+      this.#farNote(this.#basket.filter(({ owner }) => owner !== player)),
       h(
         "div",
         { class: "deals" },
