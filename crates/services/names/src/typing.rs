@@ -31,7 +31,7 @@ pub fn parse(text: &str) -> Result<PlayerName, NameError> {
     PlayerName::new(text).or_else(|error| PlayerName::new(&normalize(text)).map_err(|_| error))
 }
 
-/// The keys that yield `letter`. The page has the same table, in `typed-name.ts`.
+/// The keys that yield `letter`. The page has the same table, in `typed-name.ts`; `typed-names.json` tests both.
 fn replacement(letter: char) -> Option<&'static str> {
     Some(match letter {
         // Smart punctuation, and the accent that European keyboards offer for an apostrophe.

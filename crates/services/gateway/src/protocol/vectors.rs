@@ -19,6 +19,15 @@ fn names_have_the_banners_of_the_vectors() {
 }
 
 #[test]
+fn typed_names_have_the_normal_forms_of_the_vectors() {
+    let vectors: Vec<(String, String)> = read("typed-names.json");
+    assert!(vectors.len() > 5);
+    for (typed, normal) in vectors {
+        assert_eq!(names::normalize(&typed), normal, "{typed}");
+    }
+}
+
+#[test]
 fn whole_numbers_travel_as_the_bytes_of_the_vectors() {
     let vectors: Vec<(String, String)> = read("u64.json");
     assert!(vectors.len() > 15);
