@@ -170,6 +170,7 @@ pub struct Vote {
 #[derive(Clone, Debug, Default)]
 pub struct Effects {
     pub synced: bool,
+    pub restarts_timer: bool,
     pub decisions: Vec<Decision>,
     pub votes: Vec<Vote>,
     pub notes: Vec<String>,
@@ -217,6 +218,11 @@ impl<M: Clone> Context<M> {
     /// Makes [`Protocol::durable`] durable before any message of this step leaves. All writes of a step share one sync.
     pub fn sync(&mut self) {
         self.effects.synced = true;
+    }
+
+    /// Restarts the timer although [`Protocol::timer`] is unchanged. Unlike a new epoch, this adds no states to a search.
+    pub fn restart_timer(&mut self) {
+        self.effects.restarts_timer = true;
     }
 
     pub fn decide(&mut self, decision: Decision) {

@@ -35,6 +35,7 @@ pub struct Execution<'a> {
     /// The values that have been marked as chosen, each with its field.
     chosen: Vec<(Field, String)>,
     diverged: bool,
+    timer_restarts: NodeSet,
 }
 
 impl<'a> Execution<'a> {
@@ -57,6 +58,7 @@ impl<'a> Execution<'a> {
             liars,
             chosen: Vec::new(),
             diverged: false,
+            timer_restarts: NodeSet::EMPTY,
         };
         execution.trace.initial = nodes.iter().map(|node| execution.describe(node)).collect();
         execution
@@ -80,6 +82,11 @@ impl<'a> Execution<'a> {
 
     pub fn has_diverged(&self) -> bool {
         self.diverged
+    }
+
+    /// The nodes that have asked to restart their timers since the last call.
+    pub fn take_timer_restarts(&mut self) -> NodeSet {
+        std::mem::replace(&mut self.timer_restarts, NodeSet::EMPTY)
     }
 
     pub fn state(&self, node: NodeId) -> &State {
@@ -133,6 +140,9 @@ impl<'a> Execution<'a> {
         }
         let transition = self.machine.step(self.states[index(node)], input);
         self.states[index(node)] = transition.next;
+        if transition.effects.restarts_timer {
+            self.timer_restarts.insert(node);
+        }
         if input == Input::Restart {
             self.conditions[index(node)] = Condition::Up;
         }

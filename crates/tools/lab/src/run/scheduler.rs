@@ -200,6 +200,10 @@ impl<'a> Scheduler<'a> {
     }
 
     fn update_alarms(&mut self) {
+        for node in self.execution.take_timer_restarts().iter() {
+            self.alarms[index(node)].cancel();
+        }
+
         let somebody_waits = !self.execution.snapshot().with_status(Status::Waiting).is_empty();
         for node in self.execution.nodes().iter() {
             let runs = |timer: &Timer| match timer {

@@ -48,6 +48,12 @@ impl Alarm {
         })
     }
 
+    /// Cancels the scheduled time-out. The next [`Alarm::update`] starts the timer again.
+    pub fn cancel(&mut self) {
+        self.armed = None;
+        self.generation += 1;
+    }
+
     pub fn generation(&self) -> u64 {
         self.generation
     }

@@ -78,6 +78,17 @@ fn raft_replaces_a_deposed_leader_s_entry_and_steps_back_for_a_follower_that_lac
 }
 
 #[test]
+fn a_raft_follower_starts_no_election_while_appends_arrive() {
+    // The followers always have an uncommitted entry, for longer than their time-outs.
+    let request = |nth| format!("{{ player = 'p{nth}', node = 'n1', field = {nth}, at = {nth} }}");
+    let requests: Vec<String> = (1..=16).map(request).collect();
+    let run = play(&story(&format!("timeout = 5\nrequest = [{}]", requests.join(", "))), "raft");
+
+    assert_eq!(count(&run, "request-vote"), 0);
+    assert_eq!(variable(&run.trace, 2, "commit index"), "16");
+}
+
+#[test]
 fn a_view_change_of_pbft_carries_a_prepared_request_into_the_new_view() {
     // n2, the next primary, has a request of its own, and every commit of view 0 is lost.
     let requests = r#"request = [{ player = "anna", node = "n1" }, { player = "ben", node = "n2" }]"#;

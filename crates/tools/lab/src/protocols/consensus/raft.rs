@@ -1,7 +1,7 @@
 //! Raft (Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm*, 2014, figure 2).
 //!
 //! A run starts with n1 as the leader of term 1. There are no periodic heartbeats: a follower's election timer runs while
-//! it waits for a claim or knows no leader.
+//! it waits for a claim or knows no leader. An append from the leader, or a vote that the follower grants, restarts the timer.
 
 use super::claims;
 use crate::model;
@@ -160,6 +160,7 @@ impl Raft {
             && last >= self.position(self.log.len());
         if granted && self.voted_for.replace(from).is_none() {
             cx.sync();
+            cx.restart_timer();
         }
         cx.send(from, Message::Rpc(self.term, Rpc::Vote { granted }));
     }
@@ -246,6 +247,7 @@ impl Protocol for Raft {
             Rpc::Append { previous, entries, commit } => {
                 let known = matches!(self.role, Role::Follower { leader: Some(_) });
                 self.role = Role::Follower { leader: Some(from) };
+                cx.restart_timer();
                 let reply = self.on_append(previous, &entries, commit, cx);
                 cx.send(from, Message::Rpc(self.term, reply));
                 if !known {
