@@ -123,6 +123,7 @@ impl JournalEntry {
                 | Action::Close(player)
                 | Action::Own(player, _)
                 | Action::Lapse(player, _)
+                | Action::WithdrawPrices(player, _)
                 | Action::Release(player, _),
                 _,
             ) => Some(*player),

@@ -81,6 +81,8 @@ pub enum Action {
     Rebind(BindingId, Binding, PlayerName),
     /// A change of this player and perhaps one other holder, or of a field or a key alone. It takes effect once for its key.
     Change(Option<PlayerName>, Box<Change>),
+    /// A step of a removal of logins: takes the prices off the player's fields in one chunk, because a thief may have set them.
+    WithdrawPrices(PlayerName, ChunkId),
 }
 
 /// What players do in their own shard. Each action is idempotent, unlike a command.
@@ -255,7 +257,9 @@ impl Action {
             Self::Keyed(KeyedCommand::Take(field, _) | KeyedCommand::Spoil(field, _)) => {
                 Bucket::of_chunk(seed, field.chunk())
             }
-            Self::Release(_, chunk) | Self::Lapse(_, chunk) => Bucket::of_chunk(seed, *chunk),
+            Self::Release(_, chunk) | Self::Lapse(_, chunk) | Self::WithdrawPrices(_, chunk) => {
+                Bucket::of_chunk(seed, *chunk)
+            }
             Self::Change(None, change) => change.second_holder().map_or(ACCESS_BUCKET, |holder| holder.bucket(seed)),
             Self::Access(_) | Self::Note(Note { player: None, .. }) => ACCESS_BUCKET,
             Self::Bind(id, _) | Self::Rebind(id, ..) | Self::Unbind(id, _) => id.bucket(),
@@ -266,7 +270,7 @@ impl Action {
     pub fn chunk(&self) -> Option<ChunkId> {
         match self {
             Self::Keyed(command) => command.field().map(FieldId::chunk),
-            Self::Release(_, chunk) | Self::Lapse(_, chunk) => Some(*chunk),
+            Self::Release(_, chunk) | Self::Lapse(_, chunk) | Self::WithdrawPrices(_, chunk) => Some(*chunk),
             Self::Change(None, change) => change.field.as_ref().map(|part| part.field.chunk()),
             Self::Access(_)
             | Self::Change(Some(_), _)
@@ -318,6 +322,7 @@ impl Action {
             | Self::RemoveLogins(..)
             | Self::Rebind(..) => FeatureLevel::FOURTH,
             Self::Change(_, change) => change.since(),
+            Self::WithdrawPrices(..) => FeatureLevel::FIFTH,
             _ => FeatureLevel::THIRD,
         }
     }
@@ -373,6 +378,7 @@ impl Action {
             | Self::Close(_)
             | Self::Own(..)
             | Self::Lapse(..)
+            | Self::WithdrawPrices(..)
             | Self::Release(..) => false,
         }
     }
@@ -451,6 +457,7 @@ impl ActionRequest {
             | Action::Close(_)
             | Action::Own(..)
             | Action::Lapse(..)
+            | Action::WithdrawPrices(..)
             | Action::Release(..) => Ok(()),
         }
     }

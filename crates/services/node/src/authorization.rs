@@ -188,6 +188,7 @@ fn act(gate: &Gate, connection: &Verified, call: &mut ActionCall, now: Millis) -
             | Action::Link(..)
             | Action::LinkAt(..)
             | Action::RemoveLogins(..)
+            | Action::WithdrawPrices(..)
             | Action::Unlink(..)
             | Action::Bind(..)
             | Action::Rebind(..)

@@ -220,12 +220,19 @@ fn a_restore_brings_back_no_login_that_was_removed_later() {
 }
 
 #[test]
-fn unlinking_withdraws_the_offers_that_a_thief_has_made() {
+fn unlinking_withdraws_a_thiefs_offers_and_prices() {
     let desk = Desk::open("stolen-offers");
     let thief = Api::holding(&desk.cluster, N1, &desk.enrol("owner", "vera").expect(200));
     let accomplice = Api::enter(&desk.cluster, N2, "fred");
     let offer = thief.post("/v1/trades", &json!({"with": "fred", "give": {"acorns": 50}})).expect(201);
     let id = offer["trade"].as_str().expect("an id");
+
+    thief.command(field(0), "claim", &json!({})).expect(200);
+    thief.command(field(0), "offer", &json!({"price": 1})).expect(200);
+    until("the estate index has the field", LONG, || {
+        let estate = thief.get("/v1/players/vera/chunks").expect(200);
+        if estate["chunks"][0].is_null() { Err(estate.to_string()) } else { Ok(()) }
+    });
 
     desk.act("vera", "unlink", &json!({})).expect(200);
     until("the removal has reached the player's shard", LONG, || {
@@ -233,4 +240,8 @@ fn unlinking_withdraws_the_offers_that_a_thief_has_made() {
         if trades.contains("\"withdrawn\"") { Ok(()) } else { Err(trades) }
     });
     accomplice.post(&format!("/v1/trades/{id}/accept"), &json!({})).expect(409);
+    until("the removal has reached the field's shard", LONG, || {
+        let refusal = accomplice.command(field(0), "buy", &json!({"at_most": 0})).expect(409);
+        if refusal["reason"] == "not_for_sale" { Ok(()) } else { Err(refusal.to_string()) }
+    });
 }

@@ -8,12 +8,13 @@ use crate::parts::profiles::{Profile, RemovedLogins};
 use actions::{ActionOutcome, ActionRejection, BindingId, Link, OwnAction};
 use intershard::Asker;
 use primitives::standing::LoginRemoval;
+use world::play::Context;
 use world::progress::Delivery;
 use world::rules::Mechanics;
 use world::rules::logic::Access;
 use world::{
-    Account, Acorns, Birth, ChunkId, EventKind, FeatureLevel, FieldId, Millis, Outcome, PlayerName, PlayerView,
-    Progress, Shift, WorldEvent,
+    Account, Acorns, Birth, ChunkId, Command, EventKind, FeatureLevel, FieldId, Millis, Outcome, PlayerName,
+    PlayerView, Progress, Shift, WorldEvent,
 };
 use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128};
 
@@ -124,6 +125,37 @@ impl Land {
         ActionOutcome::Removed(self.removed_logins(&player).map(|it| it.identities.clone()).unwrap_or_default())
     }
 
+    /// Takes the prices off a player's fields in one chunk, except those that a trade has locked.
+    pub(super) fn withdraw_prices(
+        &mut self,
+        now: Millis,
+        player: PlayerName,
+        chunk: ChunkId,
+        effects: &mut ActionEffects,
+    ) -> ActionOutcome {
+        let mut priced = self.fields_owned_by(player, chunk);
+        priced.retain(|field| self.field(*field).price.is_some());
+
+        let mut outcome = ActionOutcome::Done;
+        for field in priced {
+            let context = Context { field, player: &player, now };
+            let withdrawal = Command::Offer { field, price: None };
+            if self.is_being_traded(field) {
+                outcome = ActionOutcome::Pending;
+            } else if self.try_play(chunk, |play| play.apply(context, &withdrawal, Acorns::ZERO)).is_ok() {
+                effects.fields.push((field, None));
+            }
+        }
+        outcome
+    }
+
+    fn fields_owned_by(&self, player: PlayerName, chunk: ChunkId) -> Vec<FieldId> {
+        let mut fields = Vec::new();
+        let plots = self.parts.chunks.plots(chunk);
+        plots.owned(chunk, |field, _| fields.extend((plots.owner(field.offset()) == Some(player)).then_some(field)));
+        fields
+    }
+
     fn removed_logins(&self, player: &PlayerName) -> Option<&RemovedLogins> {
         self.parts.profiles.get(player)?.removed.as_deref()
     }
@@ -223,12 +255,8 @@ impl Land {
         chunk: ChunkId,
         effects: &mut ActionEffects,
     ) -> ActionOutcome {
-        let mut fields: Vec<FieldId> = Vec::new();
-        let plots = self.parts.chunks.plots(chunk);
-        plots.owned(chunk, |field, _| fields.extend((plots.owner(field.offset()) == Some(player)).then_some(field)));
-
         let (locked, free): (Vec<FieldId>, Vec<FieldId>) =
-            fields.into_iter().partition(|field| self.is_being_traded(*field));
+            self.fields_owned_by(player, chunk).into_iter().partition(|field| self.is_being_traded(*field));
         for field in free {
             // What a deleted player may have written does not stay behind.
             if kind == EventKind::Released {

@@ -78,6 +78,7 @@ impl Land {
             Action::Close(player) => Ok(self.close_account(now, *player, &mut effects)),
             Action::Release(player, chunk) => Ok(self.release_land(EventKind::Released, *player, *chunk, &mut effects)),
             Action::Lapse(player, chunk) => Ok(self.lapse(*player, *chunk, &mut effects)),
+            Action::WithdrawPrices(player, chunk) => Ok(self.withdraw_prices(now, *player, *chunk, &mut effects)),
             Action::Own(player, action) => self.apply_own(now, *player, *action, &mut effects),
         };
 

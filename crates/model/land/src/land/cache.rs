@@ -170,6 +170,7 @@ impl Land {
             | Action::Rebind(..)
             | Action::Unbind(..)
             | Action::Release(..)
+            | Action::WithdrawPrices(..)
             | Action::Lapse(..) => [None; 2],
         }
     }

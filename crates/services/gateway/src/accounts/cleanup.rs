@@ -14,7 +14,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
-use world::{AccountStatus, PlayerName};
+use world::standing::LoginRemoval;
+use world::{AccountStatus, ChunkId, Estate, FeatureLevel, PlayerName};
 
 /// By then every reachable node refuses the player's commands, so no new land appears after the job has released it.
 const GRACE: Duration = Duration::from_secs(5);
@@ -36,7 +37,7 @@ pub async fn run(app: Arc<AppState>, leads_directory: watch::Receiver<bool>) {
 
         let attempt = async |player| {
             let result = match app.auth.gate.standing(player).pending_removal() {
-                Some(removal) => identities::finish_removal(&client.service(), player, removal).await,
+                Some(removal) => finish_removal(&app, &client, player, removal).await,
                 None if first_seen.get(&player).is_some_and(|since| since.elapsed() >= GRACE) => {
                     delete(&client, player).await
                 }
@@ -50,6 +51,49 @@ pub async fn run(app: Arc<AppState>, leads_directory: watch::Receiver<bool>) {
     }
 }
 
+/// Removes the logins, and the prices at which a thief's accomplice could buy the land. The last step marks the removal as done.
+async fn finish_removal(
+    app: &AppState,
+    client: &Client,
+    player: PlayerName,
+    removal: LoginRemoval,
+) -> Result<(), Error> {
+    let service = client.service();
+    identities::remove(&service, player, removal).await?;
+
+    if *app.level.borrow() >= FeatureLevel::FIFTH {
+        let chunks = indexed_chunks(client, player).await?;
+        if !act_on_chunks(client, player, chunks, Action::WithdrawPrices).await? {
+            return Ok(());
+        }
+    }
+    service.change_access(AccessChange::Unlinked(player, removal.generation)).await.map(drop)
+}
+
+/// Any player can remove a login, so all shards are asked only if the estate index cannot list the player's land.
+async fn indexed_chunks(client: &Client, player: PlayerName) -> Result<Vec<ChunkId>, Error> {
+    let indexed = client.player(player.as_str())?.state(ReadOptions::strong()).await?.estate;
+    if let Some(estate) = indexed.filter(|estate| estate.chunks.len() < Estate::MAX_CHUNKS) {
+        return Ok(estate.chunks.into_iter().map(|(chunk, _)| chunk).collect());
+    }
+
+    let estate = client.estate(player.as_str(), ReadOptions::strong()).await?;
+    Ok(estate.chunks.into_iter().map(|(chunk, _)| chunk).collect())
+}
+
+/// Returns whether the action is done in all chunks. A trade under way makes it wait.
+async fn act_on_chunks(
+    client: &Client,
+    player: PlayerName,
+    chunks: Vec<ChunkId>,
+    action: fn(PlayerName, ChunkId) -> Action,
+) -> Result<bool, Error> {
+    let service = client.service();
+    let steps = stream::iter(chunks).map(|chunk| service.act(action(player, chunk)));
+    let outcomes: Vec<ActionOutcome> = steps.buffer_unordered(CONCURRENCY).try_collect().await?;
+    Ok(!outcomes.contains(&ActionOutcome::Pending))
+}
+
 /// Takes all steps that are possible now. The last one marks the player as deleted.
 async fn delete(client: &Client, player: PlayerName) -> Result<(), Error> {
     let service = client.service();
@@ -58,9 +102,8 @@ async fn delete(client: &Client, player: PlayerName) -> Result<(), Error> {
     }
 
     let chunks = client.estate(player.as_str(), ReadOptions::strong()).await?.chunks;
-    let releases = stream::iter(chunks).map(|(chunk, _)| service.act(Action::Release(player, chunk)));
-    let outcomes: Vec<ActionOutcome> = releases.buffer_unordered(CONCURRENCY).try_collect().await?;
-    if outcomes.contains(&ActionOutcome::Pending) {
+    let chunks = chunks.into_iter().map(|(chunk, _)| chunk).collect();
+    if !act_on_chunks(client, player, chunks, Action::Release).await? {
         return Ok(());
     }
 

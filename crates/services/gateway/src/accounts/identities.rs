@@ -7,7 +7,7 @@ use super::credentials;
 use crate::access::tokens::Holder;
 use crate::protocol::problem::Problem;
 use crate::state::AppState;
-use actions::{AccessChange, Action, ActionOutcome, Binding, BindingId, Link};
+use actions::{Action, ActionOutcome, Binding, BindingId, Link};
 use auth::TokenError;
 use client::{Error, Service};
 use world::standing::LoginRemoval;
@@ -51,15 +51,14 @@ pub async fn standing(app: &AppState, player: PlayerName) -> Result<Standing, Pr
 }
 
 /// Carries out a removal of logins that the access list has decided. Every step is idempotent.
-pub async fn finish_removal(service: &Service, player: PlayerName, removal: LoginRemoval) -> Result<(), Error> {
+pub async fn remove(service: &Service, player: PlayerName, removal: LoginRemoval) -> Result<(), Error> {
     let removed = service.act(Action::RemoveLogins(player, removal)).await?;
     if let (ActionOutcome::Removed(identities), (Some(account), _)) = (removed, service.profile(player).await?) {
         for id in identities {
             unbind(service, id, Binding::to_account(player, account)).await?;
         }
     }
-
-    service.change_access(AccessChange::Unlinked(player, removal.generation)).await.map(drop)
+    Ok(())
 }
 
 pub fn is_listed(links: &[Link], id: BindingId) -> bool {

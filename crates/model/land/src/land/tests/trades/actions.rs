@@ -54,3 +54,24 @@ fn a_deletion_ends_the_players_open_offers() {
     assert_eq!(act(&mut fair.home, "k", Action::Close(name("scrat"))).outcome, Ok(ActionOutcome::Done));
     assert_eq!([fair.states("scrat", 30), fair.states("sid", 30)], [vec![], vec![TradeState::Withdrawn]]);
 }
+
+#[test]
+fn a_withdrawal_of_prices_waits_for_a_prepared_trade_and_spares_other_owners() {
+    let mut fair = Fair::new();
+    for field in [0, 1, 2].map(|nth| fair.fields[nth]) {
+        let owner = fair.land.field(field).owner.unwrap();
+        fair.land.apply(Millis(0), &owner, &Command::Offer { field, price: Some(Acorns(1)) });
+    }
+    let id = fair.offer(fair.goods(&[0], 0), fair.goods(&[], 0));
+    fair.begin("sid", &Bargain::Accept(id));
+    for errand in fair.home.errands_after(None).collect::<Vec<_>>() {
+        fair.run(&errand);
+    }
+
+    let withdrawal = Action::WithdrawPrices(name("scrat"), fair.fields[0].chunk());
+    assert_eq!(act(&mut fair.land, "k", withdrawal.clone()).outcome, Ok(ActionOutcome::Pending));
+    assert_eq!([0, 1, 2].map(|nth| fair.land.field(fair.fields[nth]).price.is_some()), [true, false, true]);
+
+    fair.complete_all();
+    assert_eq!(act(&mut fair.land, "k", withdrawal).outcome, Ok(ActionOutcome::Done));
+}
