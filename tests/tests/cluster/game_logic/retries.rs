@@ -3,6 +3,7 @@
 use super::*;
 use cluster_tests::http_server::{HttpServer, response};
 use cluster_tests::viewer::Viewer;
+use cluster_tests::{LONG, Signal, until};
 use std::collections::BTreeSet;
 
 fn start(name: &str, settings: &str) -> (Cluster, HttpServer) {
@@ -50,6 +51,34 @@ fn a_call_is_asked_again_after_conflicts_and_each_repeat_walks_the_same_chain() 
     conflict(&server, 0);
     assert_eq!(call(N2, "b").expect(409)["reason"], "stale_version");
     assert_eq!(sid.get("/v1/me").expect(200)["player"]["acorns"], 99);
+}
+
+#[test]
+fn at_full_memory_a_call_writes_a_shared_document_but_creates_none() {
+    let (cluster, server) = start("call-memory", "");
+    let sid = Api::enter(&cluster, N1, "sid");
+    let call = |key: &str| sid.ask("POST /v1/calls/found", &[("Idempotency-Key", key)], Some("{}"));
+    let mut guilds = 0;
+    server.answer(move |_| {
+        guilds += 1;
+        let shared = json!({"key": format!("guild-{guilds}"), "documents": {"chest": {"version": 0, "value": 1}}});
+        response("200 OK", &json!({"change": {"shared": shared}}).to_string())
+    });
+    let versions = call("first").expect(200)["versions"].take();
+
+    must(std::fs::write(cluster.home(N3).join("live.toml"), "memory_limit_mib = 4"));
+    cluster.signal(N3, Signal::HUP);
+    let mut attempts = 0;
+    until("a new document is refused", LONG, || {
+        attempts += 1;
+        let reply = call(&format!("later-{attempts}"));
+        if reply.status == 503 && reply.body.contains("memory_full") { Ok(()) } else { Err(reply.body) }
+    });
+    assert_eq!(call("first").expect(200)["versions"], versions);
+
+    let shared = json!({"key": "guild-1", "documents": {"chest": {"version": versions["chest"], "value": 2}}});
+    server.answer(move |_| response("200 OK", &json!({"change": {"shared": shared}}).to_string()));
+    call("deposit").expect(200);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use crate::Mono;
 use paxos::NodeId;
 use placement::ShardId;
 use shard::Origin;
+use shard::game::Game;
 use std::collections::BTreeMap;
 use wire::memory::MemoryPressure;
 use wire::{Envelope, Refusal};
@@ -38,6 +39,10 @@ impl Host {
         shard: ShardId,
         envelope: Envelope,
     ) -> Result<(), Refusal> {
+        if !self.cluster.short_of_memory().is_empty() {
+            self.check_second_shard(now, shard, &envelope)?;
+        }
+
         let Some(replica) = self.replicas.touch(shard) else { return Ok(()) };
         let counts =
             |node: NodeId| replica.paxos().configuration().contains(node) && self.cluster.is_reachable(now, node);
@@ -63,5 +68,23 @@ impl Host {
         replica.set_memory_short(is_short);
         replica.handle_write(origin, envelope);
         Ok(())
+    }
+
+    /// The second shard of a change refuses nothing for memory, so the first one keeps a call from creating a shared document there.
+    #[cold]
+    fn check_second_shard(&self, now: Mono, shard: ShardId, envelope: &Envelope) -> Result<(), Refusal> {
+        let seed = self.cluster.founding().seed;
+        let Some(bucket) = Game::bucket_of_new_shared(envelope, seed) else { return Ok(()) };
+        let Some((replica, ticket)) = self.replicas.get(shard).zip(envelope.ticket()) else { return Ok(()) };
+        if !replica.holds(envelope.bucket(seed)) || replica.state().has_outcome(ticket) {
+            return Ok(());
+        }
+
+        let is_full = |node: &NodeId| {
+            self.cluster.short_of_memory().get(node).is_some_and(|state| state.pressure == MemoryPressure::Full)
+                && self.cluster.is_reachable(now, *node)
+        };
+        let full = self.map().shard_of(bucket).voters.iter().copied().find(is_full);
+        full.map_or(Ok(()), |node| Err(Refusal::MemoryFull(node)))
     }
 }
