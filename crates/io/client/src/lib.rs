@@ -14,6 +14,7 @@
 mod client;
 mod connection;
 mod direct;
+mod document_list;
 mod documents;
 mod driver;
 mod error;

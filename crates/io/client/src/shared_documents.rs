@@ -1,14 +1,13 @@
 //! Follows and lists the documents under keys. They are read and written like [any other](crate::documents).
 
 use crate::client::{Client, ReadOptions};
+use crate::document_list;
 use crate::documents::DocumentRead;
 use crate::error::Error;
 use crate::player::mismatched_answer;
 use crate::subscriptions::LatestShared;
 use client_proto::{Read, Success};
-use std::time::Duration;
 use tokio::sync::watch;
-use tokio::time::Instant;
 use wire::accounts::{RecordQuery, RecordReply};
 use wire::stream::Position;
 use wire::{Level, Receipt};
@@ -19,8 +18,6 @@ use world::{CollectionName, DocumentKey, KeyHash, SharedId};
 
 /// The most documents in one page of a list.
 pub const MAX_LISTED_DOCUMENTS: u32 = 200;
-/// A list asks one shard after the other. After this time, its page ends with what it has.
-const PAGE_TIME: Duration = Duration::from_secs(2);
 
 /// These methods need feature level 5, and a token that may `read`.
 impl Client {
@@ -39,19 +36,14 @@ impl Client {
             });
         }
 
-        let began = Instant::now();
-        let mut page = DocumentPage::default();
-        page.next = Some(after.unwrap_or_default());
-        while let Some(hash) = page.next
-            && let left @ 1.. = limit.saturating_sub(u32::try_from(page.documents.len()).unwrap_or(u32::MAX))
-            && began.elapsed() < PAGE_TIME
-        {
-            let query = RecordQuery::List(SharedId { collection, hash }, left);
-            let RecordReply::List(part) = self.service().record(query).await? else { return Err(mismatched_answer()) };
-            page.documents.extend(part.documents);
-            page.next = part.next;
-        }
-        Ok(page)
+        let shards = self.founders().values().copied().map(KeyHash::first_in).collect();
+        let service = &self.service();
+        let read = |hash, limit| async move {
+            let query = RecordQuery::List(SharedId { collection, hash }, limit);
+            let RecordReply::List(part) = service.record(query).await? else { return Err(mismatched_answer()) };
+            Ok(part)
+        };
+        document_list::read_page(&shards, after.unwrap_or_default(), limit, read).await
     }
 
     /// Follows the document under `key` as `reader` sees it. The nodes push its changes.
