@@ -65,6 +65,12 @@ impl Client {
         })
     }
 
+    /// For a gateway: the size of the followed documents, of which the client keeps one copy each.
+    #[doc(hidden)]
+    pub fn followed_bytes(&self) -> usize {
+        self.subscribers().shared_bytes()
+    }
+
     fn check_shared(&self, collection: CollectionName) -> Result<(), Error> {
         let found = self.rules().mechanics.logic.collection_on(HolderKind::Key, collection).map(drop);
         found.map_err(|rejection| Error::Rejected(rejection, Vec::new()))

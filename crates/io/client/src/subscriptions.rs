@@ -10,7 +10,7 @@ use tokio::sync::{Notify, mpsc, watch};
 use wire::Receipt;
 use wire::stream::{Position, Topic};
 use world::shared::{SharedId, SharedState};
-use world::{PlayerName, PlayerState};
+use world::{Document, PlayerName, PlayerState};
 
 /// Beyond this, notices wait in the protocol, and the nodes hold back further updates.
 const MAX_QUEUED_NOTICES: usize = 256;
@@ -112,6 +112,12 @@ impl Subscribers {
             changes.insert(record.topic(), Change::Unsubscribe);
             self.wake_driver.notify_one();
         }
+    }
+
+    /// The size of the shared documents that are followed. It visits each of them.
+    pub fn shared_bytes(&self) -> usize {
+        let bytes = |(state, _): &(SharedState, Receipt)| state.documents.iter().map(Document::bytes).sum::<usize>();
+        self.lock().records.shared.values().map(|latest| latest.borrow().as_ref().map_or(0, bytes)).sum()
     }
 
     /// Makes all followers read again, which tells them why the client cannot go on.

@@ -25,8 +25,8 @@ use crate::routes::{self, Listener, metrics::MetricsSource, middleware::cors};
 use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
 use crate::server::http::{serve, shutdown_signalled};
 use crate::server::tls::{Certificate, CertificateWatcher, acceptor};
-use crate::shares::{Pool, Resource};
-use crate::state::{AppState, MAX_FOLLOWED_DOCUMENTS};
+use crate::shares::{MAX_FOLLOWED_DOCUMENTS, Pool, Resource, fit_followed_documents};
+use crate::state::AppState;
 use std::convert::Infallible;
 use std::net::TcpListener;
 use std::num::NonZeroUsize;
@@ -353,7 +353,7 @@ async fn sample_lag(app: &AppState) -> Infallible {
     }
 }
 
-/// Expires the tables of callers, and reports the connections for the account of memory.
+/// Expires the tables of callers, reports the connections for the account of memory, and bounds the followed documents.
 async fn upkeep(app: Arc<AppState>, connections: ConnectionLimiter) {
     loop {
         sleep(UPKEEP_INTERVAL).await;
@@ -361,6 +361,10 @@ async fn upkeep(app: Arc<AppState>, connections: ConnectionLimiter) {
         app.summary_scans.sweep();
         app.land_scans.sweep();
         app.scarcity.set_connections(connections.open());
+
+        let followed_bytes = app.watch_link.try_client().map_or(0, |client| client.followed_bytes());
+        let memory_limit = app.settings.borrow().memory_limit;
+        fit_followed_documents(&app.followed_documents, followed_bytes, memory_limit);
     }
 }
 

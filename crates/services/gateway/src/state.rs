@@ -36,8 +36,6 @@ use world::{FeatureLevel, PlayerName, Rect};
 
 /// This many fields count as one more request in the rate limit.
 const FIELDS_PER_REQUEST: u32 = 1_024;
-/// The shared documents that all connections together may follow.
-pub const MAX_FOLLOWED_DOCUMENTS: usize = 65_536;
 const STATUS_CACHE_TTL: Duration = Duration::from_millis(500);
 
 #[derive(Debug)]

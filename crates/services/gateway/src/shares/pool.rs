@@ -1,4 +1,4 @@
-//! A fixed number of permits, and who holds them. When none is free, the largest holder loses its oldest to a smaller one.
+//! A limited number of permits, and who holds them. When none is free, the largest holder loses its oldest to a smaller one.
 
 use super::{CallerId, Resource, Scarcity};
 use dashmap::{DashMap, Entry};
@@ -20,6 +20,7 @@ type Ranking = BTreeSet<(usize, CallerId, usize)>;
 #[derive(Debug)]
 pub struct Pool {
     resource: Resource,
+    capacity: AtomicUsize,
     free: AtomicUsize,
     holders: DashMap<CallerId, Holdings>,
     ranking: Mutex<Ranking>,
@@ -41,6 +42,7 @@ impl Pool {
     pub fn new(resource: Resource, capacity: usize, scarcity: Arc<Scarcity>) -> Arc<Self> {
         Arc::new(Self {
             resource,
+            capacity: capacity.into(),
             free: capacity.into(),
             holders: DashMap::new(),
             ranking: Mutex::default(),
@@ -51,6 +53,21 @@ impl Pool {
 
     pub(crate) fn free(&self) -> usize {
         self.free.load(Relaxed)
+    }
+
+    pub(super) fn held(&self) -> usize {
+        self.capacity.load(Relaxed).saturating_sub(self.free())
+    }
+
+    /// Changes the capacity. A pool shrinks by its free permits, and then as far as holders give way. Only one task may resize it.
+    pub(super) fn resize(&self, wanted: usize) {
+        let mut capacity = self.capacity.load(Relaxed);
+        while capacity > wanted && (self.reserve_free() || self.revoke_above(1)) {
+            capacity -= 1;
+        }
+
+        self.free.fetch_add(wanted.saturating_sub(capacity), Relaxed);
+        self.capacity.store(wanted.max(capacity), Relaxed);
     }
 
     pub(crate) fn holders(&self) -> usize {
@@ -74,18 +91,26 @@ impl Pool {
     }
 
     pub(super) fn take_free(self: &Arc<Self>, caller: CallerId) -> Option<Permit> {
-        self.free.fetch_update(Relaxed, Relaxed, |free| free.checked_sub(1)).ok().map(|_| self.grant(caller))
+        self.reserve_free().then(|| self.grant(caller))
+    }
+
+    fn reserve_free(&self) -> bool {
+        self.free.fetch_update(Relaxed, Relaxed, |free| free.checked_sub(1)).is_ok()
     }
 
     /// Takes a permit from the largest holder, if its holdings weigh more than `weight`.
     pub(super) fn displace(self: &Arc<Self>, caller: CallerId, weight: usize) -> Option<Permit> {
+        self.revoke_above(weight).then(|| self.grant(caller))
+    }
+
+    fn revoke_above(&self, weight: usize) -> bool {
         // Another thread may take the same holder's last permit first.
-        let (largest, held) = std::iter::from_fn(|| self.largest_above(weight))
-            .find(|(largest, _)| self.remove(*largest, Holdings::pop_first).is_some())?;
-        if held > 1 {
+        let loser = std::iter::from_fn(|| self.largest_above(weight))
+            .find(|(largest, _)| self.remove(*largest, Holdings::pop_first).is_some());
+        if let Some((largest, 2..)) = loser {
             self.scarcity.heavy_callers.note(largest, self.resource);
         }
-        Some(self.grant(caller))
+        loser.is_some()
     }
 
     /// The largest holder, if its holdings weigh more than `weight`.

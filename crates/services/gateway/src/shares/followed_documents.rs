@@ -1,0 +1,42 @@
+//! Bounds the shared documents that a gateway follows, by number and by size.
+//!
+//! Followers share one copy of a document, and its size changes. So a permit has no size: the pool is fitted to the measured total.
+
+use super::Pool;
+use world::PlayerName;
+use world::rules::logic::MAX_DOCUMENT_BYTES;
+use world::shared::MAX_READERS;
+
+/// The shared documents that all connections together may follow.
+pub const MAX_FOLLOWED_DOCUMENTS: usize = 65_536;
+const LARGEST_BYTES: usize = MAX_DOCUMENT_BYTES + MAX_READERS * size_of::<PlayerName>();
+
+/// Resizes `pool`, whose documents now take `bytes`, for an eighth of the process's `memory_limit`.
+pub fn fit_followed_documents(pool: &Pool, bytes: usize, memory_limit: usize) {
+    let budget = memory_limit / 8;
+    let capacity = match budget.checked_sub(bytes) {
+        // With so much room, a crowd that comes from another gateway must not displace anybody.
+        Some(room) if room >= bytes => MAX_FOLLOWED_DOCUMENTS,
+        Some(room) => pool.held() + room / LARGEST_BYTES,
+        None => pool.held() * budget / bytes,
+    };
+    pool.resize(capacity.min(MAX_FOLLOWED_DOCUMENTS));
+}
+
+#[test]
+fn beyond_the_budget_the_largest_follower_gives_way_until_there_is_room_again() {
+    let [sid, scrat] = ["sid", "scrat"].map(|name| super::CallerId::Player(name.parse().unwrap()));
+    let pool = Pool::new(super::Resource::FOLLOWED_DOCUMENTS, MAX_FOLLOWED_DOCUMENTS, std::sync::Arc::default());
+    let callers = std::iter::repeat_n(sid, 10).chain([scrat; 190]);
+    let permits: Vec<_> = callers.map(|caller| pool.take(caller).unwrap()).collect();
+    let fit = |documents: usize| fit_followed_documents(&pool, documents * LARGEST_BYTES, 800 * LARGEST_BYTES);
+
+    fit(200);
+    assert_eq!([pool.held_by(sid), pool.held_by(scrat), pool.free()], [10, 90, 0]);
+    fit(70);
+    assert_eq!(pool.free(), 30);
+
+    drop(permits);
+    fit(0);
+    assert_eq!(pool.free(), MAX_FOLLOWED_DOCUMENTS);
+}
