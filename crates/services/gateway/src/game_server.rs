@@ -5,18 +5,21 @@ use crate::cluster::game_server_health::GameServerHealth;
 use crate::config::{GameServerSettings, ReloadableSettings};
 use crate::meters::Meters;
 use crate::outbound::{self, LazyClient, Proxies, SignedMessage, with_causes};
+use crate::shares::FairQueue;
 use api_json::lenient;
 use reqwest::StatusCode;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tokio::time::timeout;
-use world::Millis;
+use world::{Millis, PlayerName};
 
 /// The most requests of one [`RequestKind`] in flight, each of which takes a connection. The others wait within their time-out.
-const MAX_IN_FLIGHT: usize = 256;
+const MAX_IN_FLIGHT: usize = 320;
+/// The guards of a command on the most fields are asked at once, and still leave room for other players.
+const MAX_PER_PLAYER: usize = 256;
 /// Room for the largest change, or for the longest refusals of a whole batch, with escapes.
 const MAX_ANSWER_BYTES: usize = 1 << 20;
 /// The most text that a refusal shows to a player.
@@ -62,28 +65,31 @@ pub struct GameServer {
     settings: watch::Receiver<ReloadableSettings>,
     meters: Meters,
     http: LazyClient,
-    in_flight: [Semaphore; 2],
+    in_flight: [FairQueue; 2],
     warnings: RateLimit,
     health: Arc<GameServerHealth>,
 }
 
 impl GameServer {
     pub fn new(settings: watch::Receiver<ReloadableSettings>, meters: Meters, health: Arc<GameServerHealth>) -> Self {
-        let (in_flight, warnings) = ([MAX_IN_FLIGHT; 2].map(Semaphore::new), RateLimit::new(1));
+        let in_flight = std::array::from_fn(|_| FairQueue::new(MAX_IN_FLIGHT, MAX_PER_PLAYER));
+        let warnings = RateLimit::new(1);
         Self { settings, meters, http: LazyClient::default(), in_flight, warnings, health }
     }
 
-    /// Posts `question` under the id `id`, and passes the answer to `check`.
+    /// Posts a `question` about `player` under the id `id`, and passes the answer to `check`.
     pub async fn ask<A: DeserializeOwned, T>(
         &self,
-        (kind, id): (RequestKind, u128),
+        kind: RequestKind,
+        player: PlayerName,
+        id: u128,
         question: &impl Serialize,
         check: impl FnOnce(A) -> Result<T, String>,
     ) -> Result<T, Failure> {
         let began = Instant::now();
         let body = serde_json::to_string(question).expect("a question has only strings as keys");
         let message = SignedMessage { id: format!("msg_{id:032x}"), body };
-        let answer = self.exchange(kind, &message).await.and_then(|answer| {
+        let answer = self.exchange(kind, player, &message).await.and_then(|answer| {
             parse(&answer).and_then(check).map_err(|why| Failure::BadAnswer(format!("answers nonsense: {why}")))
         });
 
@@ -109,13 +115,17 @@ impl GameServer {
         Proxies::of_environment().address_for(&self.settings.borrow().game_server.as_ref()?.url)
     }
 
-    async fn exchange(&self, kind: RequestKind, message: &SignedMessage) -> Result<Vec<u8>, Failure> {
+    async fn exchange(
+        &self,
+        kind: RequestKind,
+        player: PlayerName,
+        message: &SignedMessage,
+    ) -> Result<Vec<u8>, Failure> {
         let settings = self.settings.borrow().game_server.clone().ok_or(Failure::NotConfigured)?;
         // The first request loads the root certificates, which must not count as the server's time.
         self.http.get(CLIENT_TIMEOUT).map_err(Failure::Silent)?;
 
         let attempts = async {
-            let _permit = self.in_flight[kind as usize].acquire().await;
             match self.post(&settings, message).await {
                 // The server may have closed an idle connection just now. Asking has no effect, so it can be repeated.
                 Err(Failure::Silent(_)) => self.post(&settings, message).await,
@@ -124,7 +134,9 @@ impl GameServer {
         };
 
         let late = || Failure::Silent(format!("no answer within {} ms", settings.timeout.as_millis()));
-        timeout(settings.timeout, attempts).await.map_err(|_| late())?
+        timeout(settings.timeout, self.in_flight[kind as usize].run(player, Box::pin(attempts)))
+            .await
+            .map_err(|_| late())?
     }
 
     async fn post(&self, settings: &GameServerSettings, message: &SignedMessage) -> Result<Vec<u8>, Failure> {

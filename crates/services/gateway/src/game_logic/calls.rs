@@ -142,7 +142,8 @@ impl Attempt<'_> {
         let id = self
             .given
             .map_or_else(|| fastrand::u128(..), |given| given.client.0.wrapping_add((self.number - 1).into()));
-        self.app.game_server.ask((RequestKind::Call, id), self.call, |answer: Answer| answer.check(self.rules)).await
+        let check = |answer: Answer| answer.check(self.rules);
+        self.app.game_server.ask(RequestKind::Call, self.call.player, id, self.call, check).await
     }
 
     async fn submit(&self, answer: CallAnswer) -> Result<Reply, Error> {

@@ -112,7 +112,7 @@ pub async fn consult_all(app: &AppState, rules: &RuleBook, player: PlayerName, c
         return vec![Ruling::default(); commands.len()];
     };
     let questions: Vec<Question> = commands.iter().map(|command| Question::new(player, command, None, rules)).collect();
-    ask(app, guard, &questions).await
+    ask(app, guard, player, &questions).await
 }
 
 async fn consult(app: &AppState, rules: &RuleBook, player: &Player, command: &Command) -> Result<Ruling, Error> {
@@ -130,15 +130,17 @@ async fn consult(app: &AppState, rules: &RuleBook, player: &Player, command: &Co
     }
 
     let question = Question::new(player.name(), command, trade.as_ref(), rules);
-    Ok(ask(app, guard, &[question]).await.pop().unwrap_or_default())
+    Ok(ask(app, guard, player.name(), &[question]).await.pop().unwrap_or_default())
 }
 
 /// Returns one ruling for each question.
-async fn ask(app: &AppState, guard: &Guard, questions: &[Question]) -> Vec<Ruling> {
-    let request = || (RequestKind::Guard, fastrand::u128(..));
+async fn ask(app: &AppState, guard: &Guard, player: PlayerName, questions: &[Question]) -> Vec<Ruling> {
+    let id = || fastrand::u128(..);
     if !guard.is_batched {
-        let asked: Vec<_> =
-            questions.iter().map(|question| app.game_server.ask(request(), question, Answer::check)).collect();
+        let asked: Vec<_> = questions
+            .iter()
+            .map(|question| app.game_server.ask(RequestKind::Guard, player, id(), question, Answer::check))
+            .collect();
         return join_all(asked).await.into_iter().map(|answer| answer.unwrap_or_else(|_| Ruling::silent())).collect();
     }
 
@@ -152,7 +154,7 @@ async fn ask(app: &AppState, guard: &Guard, questions: &[Question]) -> Vec<Rulin
             .map(|verdict| parse(verdict.get().as_bytes()).and_then(Answer::check).unwrap_or_else(|_| Ruling::silent()))
             .collect())
     };
-    let answer = app.game_server.ask(request(), &Questions { commands: questions }, check).await;
+    let answer = app.game_server.ask(RequestKind::Guard, player, id(), &Questions { commands: questions }, check).await;
     answer.unwrap_or_else(|_| vec![Ruling::silent(); questions.len()])
 }
 

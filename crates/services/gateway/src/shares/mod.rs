@@ -8,11 +8,13 @@
 //! | `pool` | permits that a smaller holder takes from the largest |
 //! | `connections` | such permits for connections, whose callers are known only after a greeting |
 //! | `followed_documents` | the size of the pool for followed documents |
+//! | `fair_queue` | permits for which players wait in turn |
 //! | `heavy_callers` | who has had to give way, for operators |
 //! | `scarcity` | what a gateway and its driver tell each other about shortages |
 
 mod caller;
 mod connections;
+mod fair_queue;
 mod followed_documents;
 mod heavy_callers;
 mod pool;
@@ -21,6 +23,7 @@ mod scarcity;
 pub use caller::CallerId;
 pub(crate) use caller::network;
 pub use connections::Connections;
+pub(crate) use fair_queue::FairQueue;
 pub(crate) use followed_documents::{MAX_FOLLOWED_DOCUMENTS, fit_followed_documents};
 pub use heavy_callers::{HeavyCallers, Resource};
 pub use pool::{Permit, Pool};
