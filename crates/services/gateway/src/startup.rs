@@ -25,7 +25,7 @@ use crate::routes::{self, Listener, metrics::MetricsSource, middleware::cors};
 use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
 use crate::server::http::{serve, shutdown_signalled};
 use crate::server::tls::{Certificate, CertificateWatcher, acceptor};
-use crate::shares::{MAX_FOLLOWED_DOCUMENTS, Pool, Resource, fit_followed_documents};
+use crate::shares::{MAX_FOLLOWED_DOCUMENTS, Pool, Quota, Resource, fit_followed_documents};
 use crate::state::AppState;
 use std::convert::Infallible;
 use std::net::TcpListener;
@@ -274,6 +274,7 @@ async fn run(
         limits: RateLimits::new(settings.live.borrow().clone()),
         long_polls: Pool::new(Resource::LONG_POLLS, MAX_LONG_POLLS, scarcity.clone()),
         followed_documents: Pool::new(Resource::FOLLOWED_DOCUMENTS, MAX_FOLLOWED_DOCUMENTS, scarcity.clone()),
+        reads: Quota::new(Resource::READS, client::RequestOptions::default().max_in_flight, scarcity.clone()),
         known_services: KnownServices::default(),
         scarcity,
         link,

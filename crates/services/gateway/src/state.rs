@@ -20,7 +20,7 @@ use crate::meters::Meters;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
 use crate::server::timing::SlowLog;
-use crate::shares::{CallerId, Pool, Resource, Scarcity};
+use crate::shares::{CallerId, Pool, Quota, QuotaPermit, Resource, Scarcity};
 use auth::{Subject, Verified};
 use axum::http::HeaderMap;
 use client::Client;
@@ -36,6 +36,7 @@ use world::{FeatureLevel, PlayerName, Rect};
 
 /// This many fields count as one more request in the rate limit.
 const FIELDS_PER_REQUEST: u32 = 1_024;
+const READ_RETRY_MS: u64 = 1_000;
 const STATUS_CACHE_TTL: Duration = Duration::from_millis(500);
 
 #[derive(Debug)]
@@ -61,6 +62,8 @@ pub struct AppState {
     pub scarcity: Arc<Scarcity>,
     pub long_polls: Arc<Pool>,
     pub followed_documents: Arc<Pool>,
+    /// The callers' shares of a client's operations in flight. Commands need none, because each player's have a rate limit.
+    pub reads: Arc<Quota>,
     pub known_services: KnownServices,
     pub idempotency_keys: IdempotencyKeys,
     /// Request numbers of WebSocket commands. They are so many that they would evict the idempotency keys from a shared table.
@@ -165,6 +168,11 @@ impl AppState {
     /// Charges a player for a write or a call that carries this many bytes.
     pub fn charge_payload(&self, player: PlayerName, bytes: usize) -> Result<(), Problem> {
         self.charge_commands(player, payload_cost(bytes))
+    }
+
+    /// Counts a read against its caller's share. Reads of a shard that is down stay under way until their time-out.
+    pub fn begin_read(&self, caller: CallerId) -> Result<QuotaPermit, Problem> {
+        self.reads.take(caller).ok_or_else(|| Problem::too_many(&caller.to_string(), READ_RETRY_MS))
     }
 
     /// A rate limit has refused `caller`.

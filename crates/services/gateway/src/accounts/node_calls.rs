@@ -2,7 +2,7 @@
 
 use super::credentials::{self, SignOut, Unlink};
 use super::logins;
-use crate::cluster::tap::{NodeCall, Unconfirmed};
+use crate::cluster::tap::{MAX_RUNNING_REQUESTS, NodeCall, Unconfirmed};
 use crate::protocol::problem::{Kind, Problem};
 use crate::state::AppState;
 use auth::{Subject, Verified};
@@ -13,11 +13,9 @@ use tokio::sync::mpsc;
 use wire::accounts::{TokenAnswer, TokenAsk};
 use wire::{AnswerBody, Refusal};
 
-const CONCURRENCY: usize = 256;
-
 pub async fn serve(app: Arc<AppState>, mut calls: mpsc::Receiver<NodeCall>) {
     futures_util::stream::poll_fn(|cx| calls.poll_recv(cx))
-        .for_each_concurrent(CONCURRENCY, |call| answer(&app, call))
+        .for_each_concurrent(MAX_RUNNING_REQUESTS, |call| answer(&app, call))
         .await;
 }
 

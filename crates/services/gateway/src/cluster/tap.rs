@@ -5,9 +5,9 @@ use crate::cluster::auditor::SharedAuditor;
 use crate::cluster::game_server_health::GameServerHealth;
 use crate::cluster::key_places::KeyPlaces;
 use crate::cluster::online_players::OnlinePlayers;
-use crate::shares::Scarcity;
+use crate::shares::{CallerId, Quota, QuotaPermit, Resource, Scarcity};
 use actions::{Actor, Note};
-use auth::Verified;
+use auth::{Subject, Verified};
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -19,6 +19,8 @@ use world::{Account, FeatureLevel, PlayerName};
 
 /// How many requests may wait for the gateway.
 const MAX_QUEUED_REQUESTS: usize = 1_024;
+/// How many requests the gateway works on at a time.
+pub const MAX_RUNNING_REQUESTS: usize = 256;
 /// How many notes may wait for the audit log. The repair of a node takes a few for each of its shards.
 const MAX_QUEUED_NOTES: usize = 16_384;
 /// How many samples may wait for the auditor. The queue is short, because an old sample distorts the time to converge.
@@ -80,6 +82,7 @@ pub struct NodeTap {
     key_places: Arc<KeyPlaces>,
     recoveries: watch::Sender<u32>,
     calls: mpsc::Sender<NodeCall>,
+    call_quota: Arc<Quota>,
     notes: mpsc::Sender<OperatorNote>,
     gate_version: watch::Sender<u64>,
     access_watchers: Arc<AccessWatchers>,
@@ -130,6 +133,7 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
             key_places,
             recoveries: recoveries_tx,
             calls: calls_tx,
+            call_quota: Quota::new(Resource::TOKEN_REQUESTS, MAX_RUNNING_REQUESTS, scarcity.clone()),
             notes: notes_tx,
             gate_version: gate_version_tx,
             access_watchers,
@@ -183,9 +187,9 @@ impl NodeTap {
         account: (PlayerName, Account),
     ) -> impl Future<Output = Result<(), Unconfirmed>> + use<> {
         let (done, checked) = oneshot::channel();
-        // If the queue is full, the dropped request ends the wait.
-        let _ = self.calls.try_send(NodeCall::CheckAccount(account, done));
+        let permit = self.enqueue(Some(account.0), NodeCall::CheckAccount(account, done));
         async {
+            let _permit = permit;
             checked
                 .await
                 .unwrap_or_else(|_| Err(Unconfirmed::Unavailable("too many accounts are being checked".to_owned())))
@@ -195,9 +199,21 @@ impl NodeTap {
     /// Answers a client's request for a player's token.
     pub fn ask_token(&self, caller: Verified, ask: TokenAsk) -> impl Future<Output = AnswerBody> + use<> {
         let (done, answer) = oneshot::channel();
-        // If the queue is full, the dropped request ends the wait.
-        let _ = self.calls.try_send(NodeCall::Token(Box::new((caller, ask)), done));
-        async { answer.await.unwrap_or(AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: 100 })) }
+        let player = if let Subject::Player(player) = caller.subject { Some(player) } else { None };
+        let permit = self.enqueue(player, NodeCall::Token(Box::new((caller, ask)), done));
+        async {
+            let _permit = permit;
+            answer.await.unwrap_or(AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: 100 }))
+        }
+    }
+
+    /// If the queue or the player's share of it is full, the dropped request ends its caller's wait.
+    fn enqueue(&self, player: Option<PlayerName>, call: NodeCall) -> Option<QuotaPermit> {
+        let permit = match player {
+            Some(player) => Some(self.call_quota.take(CallerId::Player(player))?),
+            None => None,
+        };
+        self.calls.try_send(call).ok().and(permit)
     }
 
     /// Adds an operator's change to the audit log.
@@ -234,4 +250,15 @@ impl NodeTap {
             self.level.send_replace(level);
         }
     }
+}
+
+#[test]
+fn one_players_requests_leave_room_for_anothers() {
+    let (gateway, node) = tap(0);
+    let check = |name: &str| node.check_account((name.parse().unwrap(), Account { birth: None }));
+
+    let _flood: Vec<_> = (0..MAX_QUEUED_REQUESTS).map(|_| check("scrat")).collect();
+    assert_eq!(gateway.calls.len(), MAX_RUNNING_REQUESTS / 2);
+    let _other = check("sid");
+    assert_eq!(gateway.calls.len(), MAX_RUNNING_REQUESTS / 2 + 1);
 }

@@ -8,6 +8,7 @@ use super::health::Readiness;
 use crate::access::admission::{Arrival, RequestPermit};
 use crate::protocol::problem::Problem;
 use crate::server::http::{ClientAddr, Handler, close_after, is_long_poll};
+use crate::shares::{CallerId, QuotaPermit};
 use crate::state::AppState;
 use axum::Router;
 use axum::extract::Request;
@@ -24,6 +25,12 @@ pub struct Dispatcher {
     pub router: Router,
     pub readiness: Arc<dyn Readiness>,
     pub cors: Option<CorsLayer>,
+}
+
+/// What a request holds until its response.
+struct Permits<'a> {
+    _request: RequestPermit<'a>,
+    _read: Option<QuotaPermit>,
 }
 
 impl Handler for Dispatcher {
@@ -62,13 +69,20 @@ impl Dispatcher {
     }
 
     /// A long poll gets no permit, because it is no load while it waits.
-    fn admit(&self, request: &Request, charged: Option<ClientAddr>) -> Result<Option<RequestPermit<'_>>, Problem> {
+    fn admit(&self, request: &Request, charged: Option<ClientAddr>) -> Result<Option<Permits<'_>>, Problem> {
         self.app.meters.requests.increment(1);
         charged.map_or(Ok(()), |caller| self.app.charge(caller, 1))?;
-        if let Some(arrival) = arrival(request) {
+        let arrival = arrival(request);
+        if let Some(arrival) = arrival {
             self.app.admission.admit(arrival)?;
         }
-        Ok((!is_long_poll(request.uri())).then(|| self.app.admission.begin_request()))
+        if is_long_poll(request.uri()) {
+            return Ok(None);
+        }
+
+        let reader = charged.filter(|_| arrival.is_some() && request.method().is_safe());
+        let read = reader.map(|reader| self.app.begin_read(CallerId::at(reader.0))).transpose()?;
+        Ok(Some(Permits { _request: self.app.admission.begin_request(), _read: read }))
     }
 }
 

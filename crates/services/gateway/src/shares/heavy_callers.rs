@@ -28,6 +28,8 @@ impl Resource {
     pub const DOCUMENTS: Self = Self::held("watched documents");
     pub const FOLLOWED_DOCUMENTS: Self = Self::held("followed documents");
     pub const LONG_POLLS: Self = Self::held("long polls");
+    pub const READS: Self = Self::held("reads under way");
+    pub const TOKEN_REQUESTS: Self = Self::held("token requests");
     pub const UNREAD_ANSWERS: Self = Self::held("unread answers");
     pub const COMMANDS: Self = Self::rate("commands");
     pub const REQUESTS: Self = Self::rate("requests");

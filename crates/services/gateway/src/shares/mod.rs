@@ -9,6 +9,7 @@
 //! | `connections` | such permits for connections, whose callers are known only after a greeting |
 //! | `followed_documents` | the size of the pool for followed documents |
 //! | `fair_queue` | permits for which players wait in turn |
+//! | `quota` | a limit on each caller's requests under way, which cannot be taken back |
 //! | `heavy_callers` | who has had to give way, for operators |
 //! | `scarcity` | what a gateway and its driver tell each other about shortages |
 
@@ -18,6 +19,7 @@ mod fair_queue;
 mod followed_documents;
 mod heavy_callers;
 mod pool;
+mod quota;
 mod scarcity;
 
 pub use caller::CallerId;
@@ -27,4 +29,5 @@ pub(crate) use fair_queue::FairQueue;
 pub(crate) use followed_documents::{MAX_FOLLOWED_DOCUMENTS, fit_followed_documents};
 pub use heavy_callers::{HeavyCallers, Resource};
 pub use pool::{Permit, Pool};
+pub(crate) use quota::{Quota, QuotaPermit};
 pub use scarcity::Scarcity;

@@ -409,7 +409,9 @@ impl Session {
                 let token = self.credential.as_ref().map(|credential| credential.token().clone());
                 let work =
                     permit.map(|permit| requests::events(self.app.clone(), self.caller, (token, permit), request));
-                refused(id, self.spawn(work.map_err(|wait_ms| Problem::too_many("this connection", wait_ms))))
+                let work = work.map_err(|wait_ms| Problem::too_many("this connection", wait_ms));
+                // Long polls have a pool of their own.
+                refused(id, work.and_then(|work| self.events.check_room(1).map(|()| self.events.spawn(work))))
             }
             ToGateway::Cheers { id, x, y, w, h } => {
                 let allowed = self.cheer_reads.take(1).map_err(|wait_ms| Problem::too_many("this connection", wait_ms));
@@ -491,14 +493,15 @@ impl Session {
         self.player.clone().ok_or_else(|| Problem::new(Kind::NoToken, hint))
     }
 
-    /// Runs the work for a valid request in its own task.
+    /// Runs the work for a valid request in its own task, within the caller's share of the reads.
     fn spawn(
         &mut self,
         work: Result<impl Future<Output = Completion> + Send + 'static, Problem>,
     ) -> Result<(), Problem> {
         let work = work?;
         self.events.check_room(1)?;
-        self.events.spawn(work);
+        let permit = self.app.begin_read(self.caller)?;
+        self.events.spawn(work.inspect(|_| drop(permit)));
         Ok(())
     }
 }
