@@ -15,6 +15,7 @@ import type {
   Registered,
   TokenRevoked,
 } from "./messages.ts";
+import { drawId } from "./random.ts";
 
 /** How to reach the cluster, and as whom. */
 export interface ServiceOptions {
@@ -127,32 +128,32 @@ export class Service {
 
   /** Bans a player. Open connections end too. */
   ban(player: string, reason?: string, { for_s }: BanTerms = {}): Promise<Moderated> {
-    return this.#post(`${playerPath(player)}/ban`, { reason, for_s: for_s === Infinity ? undefined : for_s });
+    return this.#moderate(player, "ban", { reason, for_s: for_s === Infinity ? undefined : for_s });
   }
 
   /** Lifts a ban. */
   unban(player: string, reason?: string): Promise<Moderated> {
-    return this.#post(`${playerPath(player)}/unban`, { reason });
+    return this.#moderate(player, "unban", { reason });
   }
 
   /** Revokes all of a player's tokens, and the recovery code. */
   revoke(player: string, reason?: string): Promise<Moderated> {
-    return this.#post(`${playerPath(player)}/revoke`, { reason });
+    return this.#moderate(player, "revoke", { reason });
   }
 
   /** Removes one login or all, and revokes all of the player's tokens and the recovery code. */
   unlink(player: string, unlinking: Unlinking = {}): Promise<Moderated> {
-    return this.#post(`${playerPath(player)}/unlink`, unlinking);
+    return this.#moderate(player, "unlink", unlinking);
   }
 
   /** Begins to delete an account, which cannot be undone. The account's `status` shows when the deletion has ended. */
   delete(player: string, reason?: string): Promise<Moderated> {
-    return this.#post(`${playerPath(player)}/delete`, { reason });
+    return this.#moderate(player, "delete", { reason });
   }
 
   /** Cancels a deletion that the player has asked for, within its waiting period. Rejects with status 409 if none waits. */
   cancelDeletion(player: string, reason?: string): Promise<Moderated> {
-    return this.#post(`${playerPath(player)}/cancel-deletion`, { reason });
+    return this.#moderate(player, "cancel-deletion", { reason });
   }
 
   /** Revokes one token of any kind, given as itself or by its id. Only an operator may. */
@@ -183,6 +184,11 @@ export class Service {
   /** What operators and services have done, the latest first. */
   audit(query: AuditQuery = {}): Promise<AuditLog> {
     return this.#get("/v1/audit", query);
+  }
+
+  /** The key keeps a retry from undoing what another moderator has done meanwhile. */
+  #moderate(player: string, verb: string, body: object): Promise<Moderated> {
+    return this.#http.send(`${playerPath(player)}/${verb}`, { post: true, token: this.#token, key: drawId(), body });
   }
 
   #get<T>(path: string, keys: object = {}): Promise<T> {

@@ -107,6 +107,15 @@ describe("a service", () => {
     expect(asked[0]?.body).toEqual({ external_id: "acct-2", name: "Anna", wallet_region: "TO" });
   });
 
+  it("repeats a ban under its key, and gives the next ban another", async () => {
+    replies = [dies, ok()];
+    await settled(service().ban("sid"));
+    await service().ban("sid");
+    const [first, repeat, next] = asked.map(({ headers }) => headers["idempotency-key"]);
+    expect(repeat).toBe(first);
+    expect(next).not.toBe(first);
+  });
+
   it("does support's work, and sends new members only when they are asked for", async () => {
     replies = [ok({ player: { name: "sid" } })];
     expect(await service().findAccount({ external_id: "a/b" }, "ticket 7")).toEqual({ name: "sid" });

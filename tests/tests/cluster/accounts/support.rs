@@ -148,7 +148,9 @@ fn a_banned_cheater_moves_no_loot_and_does_not_return_by_a_deletion() {
     let offer = cheat.post("/v1/trades", &json!({"with": "mule", "give": {"acorns": 100}})).expect(201);
     let accept = format!("/v1/trades/{}/accept", offer["trade"].as_str().unwrap());
 
-    desk.act("cheat", "ban", &json!({"for_s": 3_600})).expect(200);
+    let ban =
+        || desk.support.ask("POST /v1/players/cheat/ban", &[("Idempotency-Key", "52")], Some(r#"{"for_s":3600}"#));
+    ban().expect(200);
     await_status(&desk.cluster, &issued, 403);
     assert_eq!(desk.login("cheat").expect(403)["until_ms"], desk.account("cheat")["banned_until_ms"]);
     for reply in [mule.post(&accept, &json!({})), mule.command(field(0), "buy", &json!({"at_most": 1}))] {
@@ -160,6 +162,8 @@ fn a_banned_cheater_moves_no_loot_and_does_not_return_by_a_deletion() {
     desk.cluster.cli().json("admin player ban cheat --for 1s", 0);
     await_status(&desk.cluster, &issued, 200);
     mule.post(&accept, &json!({})).expect(200);
+    ban().expect(200);
+    assert_eq!(desk.account("cheat")["banned"], false, "a late retry bans nobody");
 
     for verb in ["ban", "delete"] {
         desk.act("cheat", verb, &json!({})).expect(200);

@@ -201,10 +201,16 @@ impl Service {
     /// Changes a player's entry in the access list.
     #[doc(hidden)]
     pub async fn change_access(&self, change: AccessChange) -> Result<Standing, Error> {
+        self.change_access_once(change, &random_key()?).await
+    }
+
+    /// The same, but a repeat with this key gets the first outcome, and changes nothing.
+    #[doc(hidden)]
+    pub async fn change_access_once(&self, change: AccessChange, key: &str) -> Result<Standing, Error> {
         let began = Instant::now();
         loop {
-            match self.act(Action::Access(change)).await {
-                Ok(ActionOutcome::Standing(standing)) => return Ok(standing),
+            match self.act_with_key(Action::Access(change), key.to_owned()).await {
+                Ok((ActionOutcome::Standing(standing), ..)) => return Ok(standing),
                 Err(Error::ActionRejected(ActionRejection::Unlinking(_), _)) if began.elapsed() < REMOVAL_PATIENCE => {
                     sleep(RETRY_PAUSE).await;
                 }

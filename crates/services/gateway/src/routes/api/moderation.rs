@@ -1,6 +1,6 @@
 //! Accounts as operators and services see and change them, and the audit log. Players may see and delete their own.
 
-use super::extract::{Body, PathParam, QueryParams};
+use super::extract::{Body, IdempotencyKey, PathParam, QueryParams};
 use super::keyed::PlayerPath;
 use super::players::{no_such_player, parse_name};
 use super::responses::{CommonErrors, ModerationErrors, ServiceErrors, no_store, rejected};
@@ -112,13 +112,15 @@ pub async fn account(
 ///
 /// The player's offers and sales are suspended. A ban replaces the one before it.
 #[utoipa::path(
-    post, path = "/v1/players/{name}/ban", tag = "services", request_body = Ban, security(("token" = [])), params(PlayerPath),
+    post, path = "/v1/players/{name}/ban", tag = "services", request_body = Ban, security(("token" = [])),
+    params(PlayerPath, IdempotencyKey),
     responses((status = 200, description = "Done.", body = api_json::Moderated), ModerationErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn ban(
     State(app): State<Arc<AppState>>,
     caller: Caller,
     PathParam(name): PathParam,
+    IdempotencyKey(key): IdempotencyKey,
     Body(body): Body<Ban>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Ban)?;
@@ -127,44 +129,49 @@ pub async fn ban(
     }
 
     let ban = |player| AccessChange::ban(player, body.for_s.map(Duration::from_secs));
-    moderate(&app, &caller, (&ban, "banned"), &name, &body.reason).await
+    moderate(&app, &caller, (&ban, "banned"), &name, &body.reason, key.as_deref()).await
 }
 
 /// Lift a ban.
 #[utoipa::path(
-    post, path = "/v1/players/{name}/unban", tag = "services", request_body = Reason, security(("token" = [])), params(PlayerPath),
+    post, path = "/v1/players/{name}/unban", tag = "services", request_body = Reason, security(("token" = [])),
+    params(PlayerPath, IdempotencyKey),
     responses((status = 200, description = "Done.", body = api_json::Moderated), ModerationErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn unban(
     State(app): State<Arc<AppState>>,
     caller: Caller,
     PathParam(name): PathParam,
+    IdempotencyKey(key): IdempotencyKey,
     Body(body): Body<Reason>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Unban)?;
-    moderate(&app, &caller, (&AccessChange::Unban, "unbanned"), &name, &body.reason).await
+    moderate(&app, &caller, (&AccessChange::Unban, "unbanned"), &name, &body.reason, key.as_deref()).await
 }
 
 /// Revoke all of a player's tokens, and the recovery code.
 #[utoipa::path(
-    post, path = "/v1/players/{name}/revoke", tag = "services", request_body = Reason, security(("token" = [])), params(PlayerPath),
+    post, path = "/v1/players/{name}/revoke", tag = "services", request_body = Reason, security(("token" = [])),
+    params(PlayerPath, IdempotencyKey),
     responses((status = 200, description = "Done.", body = api_json::Moderated), ModerationErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn revoke(
     State(app): State<Arc<AppState>>,
     caller: Caller,
     PathParam(name): PathParam,
+    IdempotencyKey(key): IdempotencyKey,
     Body(body): Body<Reason>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Revoke)?;
-    moderate(&app, &caller, (&AccessChange::Revoke, "revoked"), &name, &body.reason).await
+    moderate(&app, &caller, (&AccessChange::Revoke, "revoked"), &name, &body.reason, key.as_deref()).await
 }
 
 /// Delete an account, which cannot be undone. The cluster frees the land and burns the wallet by itself.
 ///
 /// A player's own request first waits for the period that the operator has set. Its `outcome` is then `scheduled`.
 #[utoipa::path(
-    post, path = "/v1/players/{name}/delete", tag = "services", request_body = Deletion, security(("token" = [])), params(PlayerPath),
+    post, path = "/v1/players/{name}/delete", tag = "services", request_body = Deletion, security(("token" = [])),
+    params(PlayerPath, IdempotencyKey),
     responses(
         (status = 200, description = "The deletion has begun; the account's `status` shows when it has ended.", body = api_json::Moderated),
         ModerationErrors, ServiceErrors, CommonErrors,
@@ -174,12 +181,13 @@ pub async fn delete(
     State(app): State<Arc<AppState>>,
     caller: Caller,
     PathParam(name): PathParam,
+    IdempotencyKey(key): IdempotencyKey,
     Body(body): Body<Deletion>,
 ) -> Result<Response, Problem> {
     let player = parse_name(&name)?;
     if !caller.is(player) {
         caller.require(Permission::Delete)?;
-        return moderate(&app, &caller, (&AccessChange::Delete, "deleting"), &name, &body.reason).await;
+        return moderate(&app, &caller, (&AccessChange::Delete, "deleting"), &name, &body.reason, key.as_deref()).await;
     }
     credentials::require_owner(&app, player, &caller.verified, body.recovery_code.as_deref()).await?;
 
@@ -197,17 +205,18 @@ pub async fn delete(
 /// Cancel a deletion that a player has asked for, within its waiting period.
 #[utoipa::path(
     post, path = "/v1/players/{name}/cancel-deletion", operation_id = "cancelDeletion", tag = "services", request_body = Reason,
-    security(("token" = [])), params(PlayerPath),
+    security(("token" = [])), params(PlayerPath, IdempotencyKey),
     responses((status = 200, description = "Done.", body = api_json::Moderated), ModerationErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn cancel_deletion(
     State(app): State<Arc<AppState>>,
     caller: Caller,
     PathParam(name): PathParam,
+    IdempotencyKey(key): IdempotencyKey,
     Body(body): Body<Reason>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Delete)?;
-    moderate(&app, &caller, (&AccessChange::CancelDeletion, "cancelled"), &name, &body.reason).await
+    moderate(&app, &caller, (&AccessChange::CancelDeletion, "cancelled"), &name, &body.reason, key.as_deref()).await
 }
 
 /// Revoke one token of any kind. Only an operator may.
@@ -281,10 +290,11 @@ async fn moderate(
     (change, outcome): (&(dyn Fn(PlayerName) -> AccessChange + Sync), &'static str),
     name: &str,
     reason: &str,
+    key: Option<&str>,
 ) -> Result<Response, Problem> {
     let client = app.client()?;
     let player = names::find_account(&client, parse_name(name)?).await?.ok_or_else(|| no_such_player(name))?;
-    match caller.service(&client, reason).change_access(change(player)).await {
+    match caller.change_access(&client, change(player), reason, key).await {
         Ok(standing) => Ok(no_store(StatusCode::OK, &api_json::Moderated::new(outcome, player, &standing))),
         Err(error) => rejected(error),
     }

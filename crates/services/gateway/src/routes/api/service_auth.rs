@@ -2,12 +2,15 @@
 
 use crate::protocol::problem::{Kind, Problem};
 use crate::state::AppState;
+use actions::AccessChange;
 use auth::{Permission, SignedToken, Subject, Verified};
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use client::{Client, Service};
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
+use client::{Client, Error, Service};
+use ring::digest::{SHA256, digest};
 use std::sync::Arc;
-use world::PlayerName;
+use world::{PlayerName, Standing};
 
 /// The valid token of a request.
 #[derive(Debug)]
@@ -37,6 +40,22 @@ impl Caller {
     /// Whether the token is that of `player`.
     pub fn is(&self, player: PlayerName) -> bool {
         self.verified.subject == Subject::Player(player)
+    }
+
+    /// Changes the access list. With an `Idempotency-Key`, a late retry of a ban cannot undo the unban that has followed it.
+    pub async fn change_access(
+        &self,
+        client: &Client,
+        change: AccessChange,
+        reason: &str,
+        key: Option<&str>,
+    ) -> Result<Standing, Error> {
+        let service = self.service(client, reason);
+        let Some(key) = key else { return service.change_access(change).await };
+
+        // In the journal, all changes of the access list share one scope of keys.
+        let scoped = digest(&SHA256, &wire::codec::encode(&(self.verified.id, change, key)));
+        service.change_access_once(change, &BASE64_URL_SAFE_NO_PAD.encode(scoped)).await
     }
 
     /// Forwards actions with the caller's token, which the shard's leader checks again.

@@ -152,7 +152,7 @@ pub async fn unlink(
         None => None,
     };
 
-    match caller.service(&client, &body.reason).change_access(AccessChange::Unlink(player, login)).await {
+    match caller.change_access(&client, AccessChange::Unlink(player, login), &body.reason, key.as_deref()).await {
         Ok(standing) => Ok(no_store(StatusCode::OK, &api_json::Moderated::new("unlinked", player, &standing))),
         Err(error) => rejected(error),
     }
