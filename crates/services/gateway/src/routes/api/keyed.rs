@@ -95,7 +95,9 @@ pub async fn grant(
 
 /// Remove acorns from a wallet that has them, or with `up_to` as many as it has.
 #[utoipa::path(
-    post, path = "/v1/players/{name}/charge", tag = "services", request_body = WalletChange, security(("token" = [])), params(PlayerPath),
+    post, path = "/v1/players/{name}/charge", tag = "services",
+    request_body(content = WalletChange, example = json!({"acorns": 500, "key": "refund/1017"})),
+    security(("token" = [])), params(PlayerPath),
     responses((status = 200, description = "Done, now or earlier.", body = api_json::Keyed), KeyedErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn charge(
@@ -112,7 +114,9 @@ pub async fn charge(
 
 /// Free a field, with all that is on it.
 #[utoipa::path(
-    post, path = "/v1/fields/{x}/{y}/take", tag = "services", request_body = FieldChange, security(("token" = [])), params(FieldPath),
+    post, path = "/v1/fields/{x}/{y}/take", tag = "services",
+    request_body(content = FieldChange, example = json!({"key": "ticket/52"})),
+    security(("token" = [])), params(FieldPath),
     responses((status = 200, description = "Done, now or earlier.", body = api_json::Keyed), KeyedErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn take(
@@ -155,5 +159,15 @@ async fn submit(
     match caller.service(&client, reason).keyed(command, key).await {
         Ok(keyed) => Ok(no_store(StatusCode::OK, &api_json::Keyed::new(command, &keyed, &client.rules()))),
         Err(error) => rejected(error),
+    }
+}
+
+#[test]
+fn the_examples_of_commands_on_one_target_have_different_keys() {
+    let document: serde_json::Value = serde_json::from_str(super::document()).unwrap();
+    for (path, schema) in [("/v1/players/{name}/charge", "WalletChange"), ("/v1/fields/{x}/{y}/take", "FieldChange")] {
+        let own = &document["paths"][path]["post"]["requestBody"]["content"]["application/json"]["example"]["key"];
+        let common = &document["components"]["schemas"][schema]["properties"]["key"]["example"];
+        assert_ne!(own.as_str().unwrap(), common.as_str().unwrap());
     }
 }
