@@ -263,6 +263,7 @@ async fn run(
         origins: (!any).then(|| settings.allow_origins.clone()),
         auth: Authenticator::new(settings.gate.clone(), gate_expiry, settings.secrets.clone()),
         births: BirthChecks::new(link.clone(), recoveries),
+        reservations: Arc::default(),
         oidc: RelyingParty::default(),
         game_server: GameServer::new(settings.live.clone(), meters.clone(), game_server),
         settings: settings.live.clone(),
@@ -300,6 +301,7 @@ async fn run(
     tokio::spawn(review_providers(app.clone()));
     tokio::spawn(follow_news(app.clone()));
     tokio::spawn(notes::record_all(app.clone(), notes));
+    tokio::spawn(app.reservations.clone().release_unused(app.slow_link.clone()));
     tokio::spawn(cleanup::run(app.clone(), leads_directory));
     let service = routes::service(
         &app,

@@ -11,6 +11,7 @@ use crate::cluster::idempotency::{IdempotencyKeys, ReuseDetector};
 use crate::cluster::link::Link;
 use crate::cluster::online_players::OnlinePlayers;
 use crate::cluster::peer_gateways::PeerGateways;
+use crate::cluster::reservations::Reservations;
 use crate::cluster::scans::ScanQueue;
 use crate::config::ReloadableSettings;
 use crate::game_server::GameServer;
@@ -51,6 +52,7 @@ pub struct AppState {
     pub origins: Option<Vec<String>>,
     pub auth: Authenticator,
     pub births: BirthChecks,
+    pub reservations: Arc<Reservations>,
     pub oidc: RelyingParty,
     pub game_server: GameServer,
     pub settings: watch::Receiver<ReloadableSettings>,

@@ -112,6 +112,23 @@ pub async fn reserve(client: &Client, name: PlayerName) -> Result<bool, Error> {
     Ok(true)
 }
 
+/// Removes the reservation of `name`, unless the name has an account, or was asked for in the last ten minutes. Needs feature level 4.
+pub async fn release(client: &Client, name: PlayerName) -> Result<(), Error> {
+    let service = client.service();
+    if service.profile(name).await?.0.is_some() {
+        return Ok(());
+    }
+
+    // All registrations of one name share its reservation. Only a rebinding checks that none of them may still be under way.
+    let expired = Binding { player: name, tag: 1 };
+    for id in binding_ids(name) {
+        if service.act(Action::Rebind(id, expired, name)).await? == ActionOutcome::Bound(expired) {
+            service.act(Action::Unbind(id, expired)).await?;
+        }
+    }
+    Ok(())
+}
+
 /// Returns the reservation in force. One whose registration has failed gives way after a while.
 async fn bind(client: &Client, id: BindingId, binding: Binding) -> Result<Binding, Error> {
     let first = client.service().bind(id, binding).await?;

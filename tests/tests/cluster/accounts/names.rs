@@ -85,6 +85,14 @@ fn a_failed_registration_frees_its_lookalikes_after_ten_minutes_and_a_deleted_ac
     let statuses = || ["scrat", "gone"].map(|name| anybody.post("/v1/players", &json!({ "name": name })).status);
     assert_eq!(statuses(), [409, 409]);
 
+    assert!(must(sdk.run(::names::reserve(sdk.client(), must("Manny".parse())))));
+    let survives_release = |cluster: &Cluster, name: &str| {
+        let sdk = cluster.operator();
+        must(sdk.run(::names::release(sdk.client(), must(name.parse()))));
+        must(sdk.run(::names::is_taken(sdk.client(), must(name.to_lowercase().parse()))))
+    };
+    assert!(survives_release(&cluster, "Manny"), "its registration may be under way");
+
     cluster.down();
     for node in THREE {
         let mut command = cluster.node_command(node);
@@ -92,5 +100,6 @@ fn a_failed_registration_frees_its_lookalikes_after_ten_minutes_and_a_deleted_ac
         must(cluster.start_node(node, command));
     }
     cluster.wait_ready(&THREE, LONG);
+    assert_eq!(["Manny", "Gone"].map(|name| survives_release(&cluster, name)), [false, true]);
     assert_eq!(statuses(), [201, 409]);
 }

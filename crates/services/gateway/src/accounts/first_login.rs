@@ -106,6 +106,7 @@ impl Intent {
         // The key yields the birth number.
         match service.act_with_key(action, format!("{:032x}", fastrand::u128(..))).await {
             Ok((ActionOutcome::Enrolled(account), existed, _)) => {
+                app.reservations.end(player);
                 let has_registered = tag & REGISTERS != 0 && !existed;
                 Ok(Ok((account, if has_registered { Progress::Registered } else { Progress::Done })))
             }

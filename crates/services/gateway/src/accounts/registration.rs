@@ -11,6 +11,7 @@ use crate::state::AppState;
 use actions::Binding;
 use auth::TokenError;
 use client::Submission;
+use std::time::Instant;
 use wire::Receipt;
 use wire::accounts::Issued;
 use world::{Command, Millis, Outcome, PlayerName, PlayerView};
@@ -43,8 +44,16 @@ fn is_limited(app: &AppState) -> bool {
 
 /// Reserves `name` for a new player; false if it is taken.
 pub async fn reserve(app: &AppState, name: PlayerName) -> Result<bool, Problem> {
-    let is_barred = app.auth.gate.check_player(name).is_err();
-    Ok(!is_barred && names::reserve(&app.client()?, name).await?)
+    if app.auth.gate.check_player(name).is_err() {
+        return Ok(false);
+    }
+
+    app.reservations.begin(name, Instant::now());
+    let is_reserved = names::reserve(&app.client()?, name).await?;
+    if !is_reserved {
+        app.reservations.end(name);
+    }
+    Ok(is_reserved)
 }
 
 /// A request to register a player who has no login.
@@ -121,6 +130,7 @@ impl Registration<'_> {
         let Outcome::Registered { player: wallet, new } = registered.outcome else {
             return Err(Problem::unexpected_answer());
         };
+        app.reservations.end(name);
         Ok(if new { Ok((wallet, registered.receipt)) } else { Err(NameTaken(Some(registered.receipt))) })
     }
 

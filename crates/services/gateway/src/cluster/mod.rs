@@ -11,5 +11,6 @@ pub mod link;
 pub mod online_players;
 pub mod peer_gateways;
 pub mod reads;
+pub mod reservations;
 pub mod scans;
 pub mod tap;
