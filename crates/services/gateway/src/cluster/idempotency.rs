@@ -168,7 +168,8 @@ pub fn for_instance(player: PlayerName, instance: &str) -> ClientId {
     hash_parts(&[b"page", player.as_str().as_bytes(), instance.as_bytes()])
 }
 
-/// Hashes `parts` into a client id. The player's name is always a part, so no player can impersonate another's client.
+/// Hashes `parts` into a client id. The hash is not cryptographic, so an id is safe from forgery only if its key is unpredictable.
+/// Gateways of all releases must derive the same id, or a retry would take effect twice.
 fn hash_parts(parts: &[&[u8]]) -> ClientId {
     let mut all = Vec::with_capacity(parts.iter().map(|part| 8 + part.len()).sum());
     for part in parts {
