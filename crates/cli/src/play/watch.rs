@@ -96,7 +96,8 @@ fn describe_change(before: Option<&FieldView>, now: &FieldView, rules: &RuleBook
         (Some(old), None) if old.ripe > time.plus(CLOCK_MARGIN_MS) => {
             changes.push(format!("the {} was removed", crop_name(rules, old.crop)));
         }
-        (Some(old), None) => changes.push(format!("the {} was harvested", crop_name(rules, old.crop))),
+        // A field does not record whether its ripe crop was harvested, uprooted or spoilt.
+        (Some(old), None) => changes.push(format!("the {} was harvested or removed", crop_name(rules, old.crop))),
         (None, None) => {}
     }
     let known_buildings = last.filter(|last| before.is_some() || now.structures.starts_with(&last.structures));
@@ -161,7 +162,7 @@ mod tests {
         let harvested = FieldView { crop: None, version: 4, ..tended.clone() };
         assert_eq!(describe_change(Some(&tended), &harvested), format!("5,6: the {lichen} was removed"));
         let ripe = FieldView { crop: Some(crop(0, 1_000)), ..tended.clone() };
-        assert_eq!(describe_change(Some(&ripe), &harvested), format!("5,6: the {lichen} was harvested"));
+        assert_eq!(describe_change(Some(&ripe), &harvested), format!("5,6: the {lichen} was harvested or removed"));
         let offered = FieldView { price: Some(Acorns(5)), version: 5, ..harvested.clone() };
         assert_eq!(describe_change(Some(&harvested), &offered), "5,6: for sale at 5 acorns");
         assert_eq!(describe_change(Some(&offered), &harvested), "5,6: no longer for sale");
