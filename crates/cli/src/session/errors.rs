@@ -41,10 +41,23 @@ pub fn failure(error: &Error, context: Context<'_>) -> Failure {
         Error::ActionRejected(..) => {
             Failure::new(Exit::Rejected, format!("{action}: {error}")).with_refusal(Refusal::of(error, context.rules))
         }
-        Error::NotAllowed { .. } => Failure::new(Exit::NotAllowed, format!("{action}: {error}"))
-            .hint("ask the cluster's operator for a profile whose token allows it"),
+        Error::NotAllowed { reason } => Failure::new(Exit::NotAllowed, format!("{action}: {error}"))
+            .hint(standing_hint(reason).unwrap_or("ask the cluster's operator for a profile whose token allows it")),
         Error::Closed => Failure::new(Exit::Bug, format!("{action}: {error}")),
         _ => Failure::usage(format!("{action}: {error}")),
+    }
+}
+
+/// The hint for a refusal that concerns the account, and that no other token would avoid. Nodes send only the text of such a refusal.
+fn standing_hint(reason: &str) -> Option<&'static str> {
+    if reason.ends_with(" is banned") || reason.contains(" is banned until ") {
+        Some("an operator can lift the ban: icefarm admin player unban NAME")
+    } else if reason.contains(" will be deleted on ") {
+        Some("an operator can keep the account: icefarm admin player cancel-deletion NAME")
+    } else if reason.ends_with(" was deleted") {
+        Some("a deleted account cannot play again: choose another name")
+    } else {
+        None
     }
 }
 
@@ -171,7 +184,7 @@ pub fn start_command(cluster: &Path, node: NodeId) -> String {
 pub fn not_connected(error: &ConnectError, profile: &str) -> Failure {
     if let Some(why) = error.refusal() {
         return Failure::new(Exit::NotAllowed, format!("the nodes refuse the token in {profile}: {why}"))
-            .hint("another profile comes from the cluster's operator");
+            .hint(standing_hint(why).unwrap_or("another profile comes from the cluster's operator"));
     }
     match error {
         ConnectError::Nobody(tried) => {
@@ -295,6 +308,23 @@ mod tests {
         let failure = of(&error);
         assert_eq!((failure.status, failure.refusal()), (Exit::Unavailable, Refusal::not_applied("too_stale")));
         assert!(failure.hint.as_deref().unwrap_or_default().contains("'session'"), "{failure}");
+    }
+
+    #[test]
+    fn a_refusal_of_the_account_does_not_suggest_another_profile() {
+        use auth::TokenError;
+
+        let scrat = test_data::name("scrat");
+        for (refusal, advice) in [
+            (TokenError::Banned(scrat), "unban"),
+            (TokenError::BannedUntil(scrat, Millis(1_000)), "unban"),
+            (TokenError::DeletionScheduled(scrat, Millis(1_000)), "cancel-deletion"),
+            (TokenError::Deleted(scrat), "another name"),
+            (TokenError::Revoked, "profile"),
+        ] {
+            let failure = of(&Error::NotAllowed { reason: refusal.to_string() });
+            assert!(failure.hint.as_deref().unwrap_or_default().contains(advice), "{failure}");
+        }
     }
 
     #[test]
