@@ -91,6 +91,7 @@ fn a_world_is_restored_to_a_time_and_only_its_own_players_get_back_in() {
     let restored = restore(&mut cluster, &cli, &format!("archive --at {time} --keys old"), 1);
     assert_eq!((&restored["point"]["time"], &restored["world"]["fields"]), (&json!(time), &json!(640)));
     history.assert_equal_at(&cluster.operator(), cluster.nodes());
+    assert!(must(fs::read_to_string(cluster.data().join("cluster.toml"))).contains("world = \"ice-age\""));
     assert_ne!(world_of(&cluster), world, "a page would keep what it holds");
     assert_eq!((claim(&cluster, &early, 30_980), recover(&cluster, &early)), (200, 201));
 

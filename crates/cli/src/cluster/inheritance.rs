@@ -3,7 +3,7 @@
 //! An archive holds only the public keys of rotations, and a folder may be an old copy. Whichever of the two is further along decides.
 
 use super::files::{newest_node_keys, node_dirs};
-use super::init::TokenSecrets;
+use super::init::{TokenSecrets, read_world};
 use super::key_files::KeyFiles;
 use super::template::Template;
 use crate::output::Failure;
@@ -97,6 +97,11 @@ impl OldKeys {
         } else {
             Template::of_node(&self.home)
         }
+    }
+
+    /// The name in the old nodes' world file, if the folder has that file.
+    pub fn world_name(&self) -> Option<String> {
+        read_world(Some(&self.home.join(&self.config.world))).ok().map(|file| file.world.name)
     }
 
     /// The latest copy of the access list in the old nodes' data, if the folder has any.

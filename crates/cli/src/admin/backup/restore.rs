@@ -145,13 +145,15 @@ async fn restore(
     reapplied::report(globals, &args.skip, &later)?;
     let audit = archive::audit(&mut world).map_err(failed)?;
 
+    // The world's name is in no log, and so in no archive.
+    let name = old_keys.as_ref().and_then(OldKeys::world_name).unwrap_or_else(|| "restored".to_owned());
     let Inheritance { secrets, rotation } = match old_keys {
         Some(keys) => keys.inherit(later.keyring.get(KeyKind::Tokens))?,
         None => Inheritance { secrets: TokenSecrets::create()?, rotation: None },
     };
     let keyring = Keyring(rotation.iter().map(|rotation| (KeyKind::Tokens, rotation.clone())).collect());
 
-    plan.world = world_file(&world, catalog.source).map_err(failed)?;
+    plan.world = world_file(name, &world, catalog.source).map_err(failed)?;
     init::check(&plan)?;
     let (founding, cluster) = (plan.founding(), init::new_cluster_id()?);
     let disks = founding
@@ -229,10 +231,10 @@ async fn replay(globals: &Globals, store: &dyn Store, point: &Point, world: &mut
 }
 
 /// The world file with the rules and the policy that were in force.
-fn world_file(world: &Replay, source: Source) -> Result<WorldText, Error> {
+fn world_file(name: String, world: &Replay, source: Source) -> Result<WorldText, Error> {
     let rules = world.rules().cloned().ok_or_else(|| Error::Inconsistent("it has no rules".to_owned()))?;
     let policies = world.policies().map(ToString::to_string).unwrap_or_default();
-    let world = World::new(rules.name.clone(), source.seed, rules);
+    let world = World::new(name, source.seed, rules);
     Ok(WorldText { file: "the archived world".to_owned(), text: format!("{world}\n{policies}"), world })
 }
 
