@@ -25,7 +25,7 @@ const DEFAULT_HTTP: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST)
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = "\
 Everything is kept under --data: run `icefarm up` again to continue where it stopped. Ctrl-C or SIGTERM stops all nodes.
-A node that ends is reported and not restarted; to see the others carry on without it:
+A node, a gateway or a history service that ends is reported and not restarted; to see the others carry on without a node:
   kill -9 $(cat icefarm-data/n2/pid)
   icefarm node --config icefarm-data/n2/node.toml     # bring it back")]
 pub struct UpArgs {
