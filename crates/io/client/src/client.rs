@@ -414,9 +414,15 @@ impl Client {
     /// Waits until every known node was dialled once. A client that has only just connected must not report the others as silent.
     #[doc(hidden)]
     pub async fn try_all_nodes(&self) {
+        let awaited = self.known_nodes();
         let mut tried = self.inner.shared.tried.subscribe();
         let all_tried = tried.wait_for(|tried| self.known_nodes().iter().all(|node| tried.contains(&node.id)));
-        let _ = tokio::time::timeout(CONNECT_WINDOW, all_tried).await;
+        let has_timed_out = tokio::time::timeout(CONNECT_WINDOW, all_tried).await.is_err();
+
+        // The first dial of a dead node outlasts the window. The next report must not wait for that node again.
+        if has_timed_out {
+            self.inner.shared.tried.send_modify(|tried| tried.extend(awaited.iter().map(|node| node.id)));
+        }
     }
 
     /// Asks every known node at the same time. If one node does not allow it, the whole call fails, because no

@@ -108,7 +108,7 @@ pub(crate) struct Shared {
     pub nodes: RwLock<Vec<NodeEntry>>,
     /// Why some of them are not connected, as far as that is known.
     pub connection_errors: Mutex<BTreeMap<NodeId, String>>,
-    /// Those that have been connected, or could not be reached, at least once.
+    /// Those that have been connected, or could not be reached in time, at least once.
     pub tried: watch::Sender<BTreeSet<NodeId>>,
     /// Attempts refused because a queue was full.
     pub overloads: AtomicU64,

@@ -91,6 +91,19 @@ async fn nodes_that_take_a_command_and_say_nothing_leave_it_unknown() {
 }
 
 #[tokio::test]
+async fn only_the_first_report_waits_for_the_dial_of_a_node_that_is_down() {
+    use std::time::Duration;
+
+    let mut cluster = Cluster::unstarted();
+    cluster.start_node(NodeId(2));
+    let options = Options { connect_timeout: Duration::from_mins(1), ..impatient() };
+    let client = Client::connect(cluster.profile(), options).await.unwrap();
+
+    client.try_all_nodes().await;
+    assert!(tokio::time::timeout(Duration::ZERO, client.try_all_nodes()).await.is_ok());
+}
+
+#[tokio::test]
 async fn a_node_that_is_down_is_reported_with_the_reason_and_the_others_with_what_they_say() {
     let mut cluster = Cluster::unstarted();
     cluster.start_node(NodeId(2));
