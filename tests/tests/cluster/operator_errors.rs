@@ -28,7 +28,7 @@ fn a_node_that_was_dead_when_it_was_removed_is_told_and_the_others_start_without
     cluster.wait_ready(&[new], LONG);
     cluster.kill(dead);
     let cli = cluster.cli();
-    cli.retry(&format!("admin remove-node {dead}"));
+    let _ = cli.words(&format!("admin remove-node {dead} --timeout 1m")).expect(0);
     cluster.stop(new);
     cluster.down();
     for printed in ["n3 was removed from the cluster", "node n3 has no folder"] {
