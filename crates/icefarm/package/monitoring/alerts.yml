@@ -167,7 +167,7 @@ groups:
         expr: max(icefarm_process_fault{fault="memory_high"}) == 1
         labels: { severity: warning }
         annotations:
-          summary: "A node or a gateway has reached 70 % of its memory limit"
+          summary: "A node, a gateway or the history service has reached 70 % of its memory limit"
           runbook: "Memory is short"
       - alert: IcefarmMemoryFull
         expr: max(icefarm_process_fault{fault="memory_full"}) == 1

@@ -10,14 +10,16 @@ use archive_io::Heartbeat;
 use client::Client;
 use history::RetentionChoice;
 use history_postgres::DatabaseUrl;
-use node::MemoryLimit;
+use node::{MemoryGuard, MemoryLimit};
 use placement::ClusterId;
+use std::convert::Infallible;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
+use wire::processes::ProcessFault;
 use wire::vitals::{HEARTBEAT_INTERVAL, Service, VitalsAsk};
 
 /// Less log than this is replayed without waking another thread.
@@ -74,7 +76,7 @@ pub async fn run(client: &Client, config: Config, stop: impl Future<Output = ()>
         while !heartbeat.has_report() {
             sleep(HEARTBEAT_INTERVAL / 10).await;
         }
-        heartbeat.run(client, Service::History, "").await
+        report(client, &heartbeat).await
     };
     tokio::select! {
         result = process.run_on_database(url) => result?,
@@ -102,7 +104,7 @@ impl Process<'_> {
             tokio::select! {
                 failure = queries::serve(client, &shared) => Err(failure),
                 Err(error) = webhooks::serve(client, &shared) => Err(ServiceError::Webhooks(error)),
-                never = shared.heartbeat.run(client, Service::History, "") => match never {},
+                never = report(client, &shared.heartbeat) => match never {},
                 () = stop => Ok(()),
             }
         };
@@ -130,6 +132,20 @@ impl Process<'_> {
         // Otherwise the lease expires.
         let _ = timeout(RELEASE_TIMEOUT, blocking(move || database.lease().release())).await;
         result
+    }
+}
+
+/// Sends the heartbeats, with a warning while memory is short. The service must follow every log, so it cannot refuse work instead.
+async fn report(client: &Client, heartbeat: &Heartbeat) -> Infallible {
+    let limit = MemoryLimit::of_process().effective_bytes();
+    let mut guard = MemoryGuard::default();
+    let mut heartbeats = pin!(heartbeat.run(client, Service::History, ""));
+    loop {
+        heartbeat.set_fault(ProcessFault::MemoryHigh, guard.warning(limit).as_deref());
+        tokio::select! {
+            never = &mut heartbeats => match never {},
+            () = sleep(HEARTBEAT_INTERVAL) => {}
+        }
     }
 }
 

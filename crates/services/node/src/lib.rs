@@ -66,5 +66,6 @@ pub use error::NodeError;
 pub use founding_permit::FoundingPermit;
 pub use gateway::ReloadableSettings;
 pub use inspection::inspect;
+pub use memory_guard::MemoryGuard;
 pub use memory_limit::MemoryLimit;
 pub use standalone::StandaloneGateway;

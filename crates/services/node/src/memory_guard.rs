@@ -14,6 +14,7 @@ const HYSTERESIS_PERCENT: u64 = 5;
 /// Every process has the access list, so further machines do not help. It counts as short once it takes this part of the limit.
 const ACCESS_LIST_DIVISOR: usize = 32;
 
+/// The memory pressure of this process.
 #[derive(Debug, Default)]
 pub struct MemoryGuard {
     limit: u64,
@@ -22,12 +23,22 @@ pub struct MemoryGuard {
 
 impl MemoryGuard {
     /// Measures the process, and tells its gateway.
-    pub fn check(&mut self, limit: usize, gate: &Gate, scarcity: &Scarcity) -> MemoryPressure {
+    pub(crate) fn check(&mut self, limit: usize, gate: &Gate, scarcity: &Scarcity) -> MemoryPressure {
         self.observe(process::anonymous_bytes(), limit as u64);
         scarcity.set_memory_short(
             self.pressure >= MemoryPressure::High || gate.access_bytes() > limit / ACCESS_LIST_DIVISOR,
         );
         self.pressure
+    }
+
+    /// Measures a process that has nothing to refuse. Returns the cause of its [`ProcessFault::MemoryHigh`], if memory is short.
+    pub fn warning(&mut self, limit: usize) -> Option<String> {
+        self.observe(process::anonymous_bytes(), limit as u64);
+        (self.pressure >= MemoryPressure::High).then(|| self.cause(HIGH_PERCENT))
+    }
+
+    fn cause(&self, percent: u64) -> String {
+        format!("it has reached {percent} % of {} MiB", self.limit >> 20)
     }
 
     fn observe(&mut self, used: u64, limit: u64) {
@@ -47,19 +58,18 @@ impl MemoryGuard {
     }
 
     /// What the process should report about shortages.
-    pub fn faults(&self, scarcity: &Scarcity) -> impl Iterator<Item = (ProcessFault, String)> + use<> {
+    pub(crate) fn faults(&self, scarcity: &Scarcity) -> impl Iterator<Item = (ProcessFault, String)> + use<> {
         let memory = match self.pressure {
             MemoryPressure::Normal => None,
             MemoryPressure::High => Some((ProcessFault::MemoryHigh, HIGH_PERCENT)),
             MemoryPressure::Full => Some((ProcessFault::MemoryFull, FULL_PERCENT)),
         };
-        let memory =
-            memory.map(|(fault, percent)| (fault, format!("it has reached {percent} % of {} MiB", self.limit >> 20)));
+        let memory = memory.map(|(fault, percent)| (fault, self.cause(percent)));
         memory.into_iter().chain(scarcity.heavy_callers.summary().map(|callers| (ProcessFault::HeavyCallers, callers)))
     }
 
     /// The account of a process that has a gateway, and these further `kinds`.
-    pub fn report(
+    pub(crate) fn report(
         &self,
         gate: &Gate,
         scarcity: &Scarcity,
@@ -72,6 +82,13 @@ impl MemoryGuard {
         }
         report
     }
+}
+
+#[test]
+fn a_process_without_refusals_warns_until_it_has_room() {
+    let mut guard = MemoryGuard::default();
+    assert!(guard.warning(1).is_some_and(|cause| cause.contains("70 %")));
+    assert_eq!(guard.warning(usize::MAX), None);
 }
 
 #[test]

@@ -389,7 +389,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: "A node or a gateway has reached 70 % of its memory limit"
+              summary: "A node, a gateway or the history service has reached 70 % of its memory limit"
               runbook: "Memory is short"
       - { eval_time: 7m, alertname: IcefarmMemoryHigh, exp_alerts: [] }
 
