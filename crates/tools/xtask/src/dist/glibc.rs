@@ -1,19 +1,22 @@
-//! The oldest glibc that runs the program. It depends on the machine that builds it, so the archive's README gets the measured version.
+//! The oldest glibc that runs the programs. It depends on the machine that builds them, so the archive's README gets the measured version.
 
 use crate::{
     Failure,
     workspace::{capture, read, write},
 };
-use std::{path::Path, process::Command};
+use std::{
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 /// What the README says in the repository: the result of a build on Debian 12.
 const STATED: &str = "glibc 2.34 or later";
 
-/// Makes `readme` state the version that `program` needs.
-pub fn state(program: &Path, readme: &Path) -> Result<(), Failure> {
-    let headers = capture(Command::new("objdump").arg("--private-headers").arg(program))?;
+/// Makes `readme` state the highest version that any of the `programs` needs.
+pub fn state(programs: &[PathBuf], readme: &Path) -> Result<(), Failure> {
+    let headers = capture(Command::new("objdump").arg("--private-headers").args(programs))?;
     let text = read(readme)?;
-    let problem = || Failure::Missing(format!("objdump finds no glibc version in {}", program.display()));
+    let problem = || Failure::Missing("objdump finds no glibc version in the programs".to_owned());
     write(readme, stating(&text, &headers).ok_or_else(problem)?.as_bytes())
 }
 

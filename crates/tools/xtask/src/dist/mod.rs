@@ -4,7 +4,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`smoke_test`] | runs the archive in a bare Debian |
-//! | [`glibc`] | the oldest glibc that runs the program |
+//! | [`glibc`] | the oldest glibc that runs the programs |
 
 mod glibc;
 mod smoke_test;
@@ -18,6 +18,8 @@ use std::{
     path::{Path, PathBuf},
     process::Command,
 };
+
+const PROGRAMS: [&str; 2] = ["icefarm", "icefarm-load"];
 
 /// Files that are included unchanged: the path in the workspace, and the path in the archive.
 const FILES: [(&str, &str); 15] = [
@@ -82,7 +84,7 @@ fn stage(workspace: &Workspace, to: &Path) -> Result<(), Failure> {
     }
     let program = to.join("bin/icefarm");
     create_parent(&program)?;
-    for name in ["icefarm", "icefarm-load"] {
+    for name in PROGRAMS {
         succeed(Command::new("strip").arg("-o").arg(to.join("bin").join(name)).arg(workspace.program(name)))?;
     }
     for (from, name) in FILES {
@@ -91,7 +93,7 @@ fn stage(workspace: &Workspace, to: &Path) -> Result<(), Failure> {
         // The chart has a link to the alert rules.
         succeed(Command::new("cp").args(["-r", "--dereference"]).arg(workspace.root.join(from)).arg(target))?;
     }
-    glibc::state(&program, &to.join("README.md"))?;
+    glibc::state(&PROGRAMS.map(|name| to.join("bin").join(name)), &to.join("README.md"))?;
     succeed(Command::new(&program).arg("man").arg(to.join("share/man/man1")))?;
     for (shell, name) in COMPLETIONS {
         let target = to.join("share").join(name);
