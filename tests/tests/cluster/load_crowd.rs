@@ -85,6 +85,11 @@ fn newcomers_play_over_tls_only_if_they_trust_the_certificate() {
 
     let answer = load(&cluster, &format!("{run} --ca {} --source 127.0.0.2,127.0.0.3", home.join("web.crt").display()));
     assert!(report(&answer)["checked"]["fields"].as_u64() >= Some(4), "{answer:#?}");
+
+    // n1 serves no `/metrics` over plain HTTP.
+    let trusting = format!("{run} --ca {}", home.join("web.crt").display());
+    let answer = load(&cluster, &format!("{trusting} --cluster {}", cluster.profile_file().display()));
+    assert!(report(&answer)["cpu_s_per_1000"]["servers"].as_f64() > Some(0.0), "{answer:#?}");
     cluster.end();
 }
 

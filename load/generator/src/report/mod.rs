@@ -509,8 +509,15 @@ mod tests {
         for is_local in [true, false] {
             // This process is not a node, as if another had taken the id of one that has ended.
             let (node, pid) = (paxos::NodeId(1), std::process::id());
-            let server =
-                Server { node, http: String::new(), pid, is_local, data: String::new(), version: String::new() };
+            let server = Server {
+                node,
+                http: String::new(),
+                pid,
+                is_local,
+                data: String::new(),
+                version: String::new(),
+                quic: None,
+            };
             let report = Report::new("test", &plan, &outcome, &[server], String::new());
             assert_eq!(report.servers_beside, Some(is_local));
         }

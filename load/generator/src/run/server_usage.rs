@@ -35,10 +35,11 @@ impl ProcessHistory {
     pub fn note(&mut self, all: &[Option<Metrics>]) {
         for (processes, metrics) in self.0.iter_mut().zip(all) {
             let Some(metrics) = metrics else { continue };
-            match processes.iter_mut().find(|known| known.began.total_cmp(&metrics.began).is_eq()) {
+            match processes.iter_mut().rfind(|known| known.began.total_cmp(&metrics.began).is_eq()) {
                 Some(known) if known.at > metrics.at => {}
-                Some(known) => *known = *metrics,
-                None => processes.push(*metrics),
+                // A restarted container has the same process id, and only its counters show the restart.
+                Some(known) if metrics.cpu_s >= known.cpu_s / 2.0 => *known = *metrics,
+                _ => processes.push(*metrics),
             }
         }
     }
@@ -74,6 +75,16 @@ mod tests {
         let usage =
             ProcessHistory::new(3).between(&at(1.0, 10.0), &at(3.0, 50.0)).expect("all were scraped").shared_by(2);
         assert_eq!((usage.cpu_s, usage.syncs), (3.0, 60.0));
+    }
+
+    #[test]
+    fn a_restart_under_the_same_process_id_is_recognized_by_the_cpu_time() {
+        let begin = Instant::now();
+        let look = |second, cpu_s| [Some(Metrics { cpu_s, ..Metrics::nothing(begin + Duration::from_secs(second)) })];
+        let mut processes_seen = ProcessHistory::new(1);
+        processes_seen.note(&look(2, 52.0));
+        processes_seen.note(&look(4, 1.0));
+        assert_eq!(processes_seen.between(&look(0, 50.0), &look(6, 3.0)).map(|usage| usage.cpu_s), Some(5.0));
     }
 
     #[test]

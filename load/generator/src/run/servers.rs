@@ -1,4 +1,4 @@
-//! Lists a cluster's nodes and their processes, and fetches and parses their `/metrics`.
+//! Lists a cluster's nodes and their processes, and fetches their figures: from `/metrics`, or else over QUIC.
 
 use crate::protocol::http::{Request, fetch};
 use crate::{Failure, NoAnswer};
@@ -6,6 +6,7 @@ use client::{Client, NodeState};
 use paxos::NodeId;
 use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
+use wire::{AnswerBody, RequestBody};
 
 /// A node that has not answered by then is treated as silent.
 const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -18,7 +19,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 pub struct Metrics {
     /// When the node was asked.
     pub at: Instant,
-    /// When its process started, in seconds since the Unix epoch. After a restart it is another process, which counts from zero.
+    /// Identifies its process: the start in seconds since the Unix epoch or, over QUIC, the process id. Each process counts from zero.
     pub began: f64,
     /// The CPU seconds that it has used.
     pub cpu_s: f64,
@@ -56,6 +57,8 @@ pub struct Server {
     pub data: String,
     /// The version of its program.
     pub version: String,
+    /// The client that asks for its figures if `/metrics` needs TLS or a token. The operator's token must not travel over plain HTTP.
+    pub quic: Option<Client>,
 }
 
 /// Lists all nodes; every one of them must answer.
@@ -70,11 +73,18 @@ pub async fn servers(client: &Client) -> Result<Vec<Server>, Failure> {
                 is_local: is_a_node(report.pid),
                 data: report.data,
                 version: report.version,
+                quic: None,
             })
         }
         NodeState::Down(why) => Err(NoAnswer(format!("{} is down: {why}", node.entry.id)).into()),
     });
-    nodes.collect()
+    let mut servers = nodes.collect::<Result<Vec<_>, Failure>>()?;
+
+    let scraped = all(&servers).await;
+    for (server, metrics) in servers.iter_mut().zip(scraped) {
+        server.quic = metrics.is_none().then(|| client.clone());
+    }
+    Ok(servers)
 }
 
 /// Lists all nodes after faults. One that was started again has another process id, and gets some time to answer.
@@ -95,8 +105,26 @@ fn is_a_node(pid: u32) -> bool {
 
 /// Scrapes all nodes concurrently; `None` for a node that does not answer in time.
 pub async fn all(servers: &[Server]) -> Vec<Option<Metrics>> {
-    let scrape = async |server: &Server| Some(read(&timeout(SCRAPE_TIMEOUT, page(&server.http)).await.ok()?.ok()?));
     futures_util::future::join_all(servers.iter().map(scrape)).await
+}
+
+async fn scrape(server: &Server) -> Option<Metrics> {
+    let Some(client) = &server.quic else {
+        return Some(read(&timeout(SCRAPE_TIMEOUT, page(&server.http)).await.ok()?.ok()?));
+    };
+
+    let answer = client.ask_node(server.node, RequestBody::Node, SCRAPE_TIMEOUT).await;
+    let Ok(AnswerBody::Node(report)) = answer else { return None };
+    Some(Metrics {
+        at: Instant::now(),
+        began: report.pid.into(),
+        cpu_s: report.figures.cpu_ms as f64 / 1e3,
+        memory: report.figures.memory_bytes as f64,
+        syncs: report.figures.syncs as f64,
+        leads: report.leads.into(),
+        refusals: report.figures.refusals as f64,
+        estate_reports: None,
+    })
 }
 
 /// A node's page of metrics.

@@ -114,15 +114,10 @@ async fn reach_nodes(cluster: &mut TargetCluster, plan: &Plan) -> Result<(Vec<Cl
         return reached.await;
     }
 
-    let why = match reached.await {
-        Ok((clients, servers)) if servers::all(&servers).await.iter().all(Option::is_some) => {
-            return Ok((clients, servers));
-        }
-        Ok(_) => "they do not all serve /metrics over plain HTTP, and without a token".to_owned(),
-        Err(failure) => failure.to_string(),
-    };
-    eprintln!("     the report will lack the nodes' figures: {why}");
-    Ok((Vec::new(), Vec::new()))
+    Ok(reached.await.unwrap_or_else(|failure| {
+        eprintln!("     the report will lack the nodes' figures: {failure}");
+        (Vec::new(), Vec::new())
+    }))
 }
 
 /// Reads the profile and applies the changes from the command line. Returns its name too, and a factor for its rates.
