@@ -199,7 +199,8 @@ impl<'a> CrowdRun<'a> {
                 StepEnd::Answered { kind, is_rejected } => {
                     self.recorder.answered(0, kind, at - due, is_measured);
                     if self.measured.contains(&(at.into_std() - self.begin)) {
-                        self.recorder.counts(0, kind);
+                        // Syncs are measured only for prepared players, who enter without a command.
+                        self.recorder.counts(0, kind.is_write() && kind != ActionKind::Enter);
                     }
                     if is_rejected && is_measured {
                         self.recorder.rejected(kind);

@@ -66,9 +66,9 @@ impl Recorder {
     }
 
     /// Records that an action of this group was answered in the measured time, so that it counts for the throughput.
-    pub fn counts(&mut self, group: usize, kind: ActionKind) {
+    pub fn counts(&mut self, group: usize, is_write: bool) {
         self.results.done += 1;
-        self.results.writes += u64::from(kind.is_write());
+        self.results.writes += u64::from(is_write);
         if let Some(group) = self.results.groups.get_mut(group) {
             group.done += 1;
         }

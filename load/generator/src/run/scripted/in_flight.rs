@@ -307,7 +307,7 @@ impl InFlight {
         let group = self.population.group(turn.player);
         self.recorder.answered(group, action.kind, now.saturating_sub(turn.at), measured);
         if (self.from..self.to).contains(&now) {
-            self.recorder.counts(group, action.kind);
+            self.recorder.counts(group, action.kind.is_write());
         }
         if let Some((read, level)) = rest_of_watch(action, success).filter(|_| now < self.to) {
             let job = Job::Ask(read, ReadOptions::at(level));
