@@ -1,8 +1,12 @@
 //! An S3 server on the loopback interface, with one empty bucket.
 
-use crate::{LONG, Program, http, program, until};
+use crate::{Program, http, must, program, until};
 use std::net::SocketAddr;
 use std::process::Command;
+use std::time::Duration;
+
+/// The first start compiles the server's modules on one thread, which competes with all threads of the other tests' clusters.
+const START_TIMEOUT: Duration = Duration::from_mins(5);
 
 /// A running server. Its files are in memory, and end with it.
 #[derive(Debug)]
@@ -19,11 +23,16 @@ impl S3Server {
     pub fn start(address: SocketAddr) -> Self {
         let mut command = Command::new(program::installed("s3/bin/moto_server"));
         command.args(["--host", &address.ip().to_string(), "--port", &address.port().to_string()]);
-        let process = Program::start("the S3 server", &mut command);
-        until("the bucket exists", LONG, || {
-            match http::ask(&address.to_string(), &format!("PUT /{}", Self::BUCKET), &[], None)? {
-                reply if reply.status == 200 => Ok(()),
-                reply => Err(reply.body),
+        // Many container images set this variable, and then every start compiles the modules again.
+        command.env_remove("PYTHONDONTWRITEBYTECODE");
+        let mut process = Program::start("the S3 server", &mut command);
+
+        until("the bucket exists", START_TIMEOUT, || {
+            must(process.check_running());
+            match http::ask(&address.to_string(), &format!("PUT /{}", Self::BUCKET), &[], None) {
+                Ok(reply) if reply.status == 200 => Ok(()),
+                Ok(reply) => Err(reply.body),
+                Err(error) => Err(format!("{error}\n{}", process.stderr())),
             }
         });
         Self { address, _process: process }
