@@ -135,7 +135,8 @@ export class Care extends Emitter<{ learned: undefined }> {
     // Without neighbours, nobody can have helped.
     const fields = game.land.fields(Math.floor(at.x / BLOCK), Math.floor(at.y / BLOCK))?.values() ?? [];
     const { helping: _, ...alone } = game.rules;
-    if (proven([...fields].some(({ owner }) => owner && owner !== game.player) ? game.rules : alone).tended) return false;
+    if (proven([...fields].some(({ owner }) => owner && owner !== game.player) ? game.rules : alone).tended)
+      return false;
 
     if (isTended) this.#log.ask("tended", at, ripeMs);
     return true;

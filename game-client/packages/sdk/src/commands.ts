@@ -101,7 +101,10 @@ export class Commands {
   }
 
   /** Does the same for many fields, in one message if the gateway takes that many. */
-  giveEach<Result extends AnyAnswer = Answer>(places: readonly Place[], deed: AnyDeed): readonly Promise<Answer | Result>[];
+  giveEach<Result extends AnyAnswer = Answer>(
+    places: readonly Place[],
+    deed: AnyDeed,
+  ): readonly Promise<Answer | Result>[];
   giveEach(places: readonly Place[], deed: AnyDeed): readonly Promise<Answer>[];
   giveEach(places: readonly Place[], deed: AnyDeed): readonly Promise<Answer>[] {
     const same = { ...deed };
