@@ -3,8 +3,12 @@
  * of the distant view of the world. Otherwise every change of the level of detail would show black for a moment.
  */
 
-import { COARSEST, cellSide, GRID } from "@icefarm/sdk";
+import { COARSEST, cellSide, GRID, type Rect } from "@icefarm/sdk";
 import type { Camera } from "./camera.ts";
+import type { View } from "./plates.ts";
+
+/** A cell of the world's picture that is wider than this many screens looks flat, so smoothing it would be wasted. */
+const SMOOTH_SCREENS = 8;
 
 /** Fills the places where nothing is painted yet. */
 export class Backdrop {
@@ -30,14 +34,27 @@ export class Backdrop {
     this.#from = undefined;
   }
 
-  /** Draws the backdrop on `to`; `world` shows the whole world, with one pixel for each cell of the coarsest level. */
-  draw(to: CanvasRenderingContext2D, camera: Camera, ratio: number, world: HTMLCanvasElement | undefined): void {
+  /** Fills these rectangles of device pixels; `world` shows the whole world, with one pixel for each cell of the coarsest level. */
+  fill(view: Omit<View, "screen">, gaps: readonly Rect[], world: HTMLCanvasElement | undefined): void {
+    // Without a graphics card, stretching a picture over the whole screen takes half a frame.
+    const { to } = view;
+    for (const { x, y, w, h } of gaps) {
+      to.save();
+      to.beginPath();
+      to.rect(x, y, w, h);
+      to.clip();
+      this.#draw(view, world);
+      to.restore();
+    }
+  }
+
+  #draw({ to, camera, ratio }: Omit<View, "screen">, world: HTMLCanvasElement | undefined): void {
     const { width, height } = to.canvas;
     const scale = camera.z * ratio;
-    to.imageSmoothingEnabled = true;
     if (world) {
       // Draw only the visible part: the whole world at this scale would be wider than a canvas may be.
       const cell = cellSide(COARSEST);
+      to.imageSmoothingEnabled = cell * scale < SMOOTH_SCREENS * width;
       const [left, top] = [Math.max(0, camera.x - width / 2 / scale), Math.max(0, camera.y - height / 2 / scale)];
       const right = Math.min(GRID, camera.x + width / 2 / scale);
       const bottom = Math.min(GRID, camera.y + height / 2 / scale);
@@ -48,6 +65,7 @@ export class Backdrop {
     }
     const from = this.#from;
     if (!from) return;
+    to.imageSmoothingEnabled = true;
     const grown = scale / (from.z * this.#ratio);
     const [w, h] = [this.#canvas.width * grown, this.#canvas.height * grown];
     const x = (from.x - camera.x) * scale + (width - w) / 2;

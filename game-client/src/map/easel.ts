@@ -1,17 +1,15 @@
 /** Paints the known land on sheets, one row at a time, so that a frame never has to wait for a whole sheet. */
 
-import { BLOCK, type BlockAt, bannerOf, cellSide, cellsAcross, type Game, GRID, offsetOf } from "@icefarm/sdk";
+import { BLOCK, type BlockAt, cellSide, cellsAcross, type Game, GRID, offsetOf } from "@icefarm/sdk";
 import { isCloseUp } from "./detail.ts";
-import { flat, fromAfar, stage, type Whose } from "./paint.ts";
-import { css, GROUND, type Rgb, sceneryOf, shade } from "./palette.ts";
+import { flatCrop, flatField, fromAfar, stage, type Whose } from "./paint.ts";
+import { cachedBanner, css, GROUND, type Rgb, sceneryOf, shade } from "./palette.ts";
 import type { Job, Painter } from "./scene/painter.ts";
 import { blockOf, type Sheet } from "./sheets.ts";
 
 const NOBODY: Whose = { kind: "nobody" };
 const OWN: Whose = { kind: "own" };
 const OTHERS: readonly Whose[] = Array.from({ length: 8 }, (_, banner) => ({ kind: "other", banner }) as const);
-/** The number of names whose banners are remembered: enough for a view, not for the whole world. */
-const NAMES = 10_000;
 /** Sheets with up to this many pixels per cell are written pixel by pixel, which is twenty times as fast as painting. */
 const PIXELS = 4;
 
@@ -23,10 +21,9 @@ export class Easel {
   /** The number of device pixels per CSS pixel. */
   ratio = 1;
   readonly #game: Game;
-  readonly #banners = new Map<string, number>();
   /** Has room for a row of the largest sheet that is written pixel by pixel; all sheets share it. */
   readonly #pixels = new ImageData(BLOCK * PIXELS, PIXELS);
-  readonly #words = new Uint32Array(this.#pixels.data.buffer);
+  readonly #words = new Int32Array(this.#pixels.data.buffer);
 
   constructor(game: Game) {
     this.#game = game;
@@ -47,29 +44,43 @@ export class Easel {
       for (let column = 0; column < side; column += 1) this.cell(sheet, ground, row * side + column);
       return;
     }
-    const wide = side * scale;
-    const block = blockOf(sheet);
-    const now = this.#game.now();
-    const sy = sheet.sy * side + row;
-    for (let column = 0; column < side; column += 1) {
-      const sx = sheet.sx * side + column;
-      const offset = (sy % BLOCK) * BLOCK + (sx % BLOCK);
-      let [outer, inner]: readonly (Rgb | undefined)[] = [undefined, undefined];
-      if (level > 0) outer = this.#afar(block, sx, sy, ground, offset);
-      else {
-        const terrain = ground[offset] ?? 255;
-        if (terrain < GROUND.length) [outer, inner] = this.#flat(sx, sy, terrain, now);
+    if (level === 0) this.#flatRow(sheet, ground, row);
+    else {
+      const block = blockOf(sheet);
+      for (let column = 0; column < BLOCK; column += 1) {
+        const offset = row * BLOCK + column;
+        const colour = this.#afar(block, block.bx * BLOCK + column, block.by * BLOCK + row, ground, offset);
+        this.#words[column] = colour ? packed(colour) : 0;
       }
-      const word = outer ? packed(outer) : 0;
-      const heart = inner ? packed(inner) : word;
+    }
+    sheet.context.putImageData(this.#pixels, 0, row * scale, 0, 0, side * scale, scale);
+  }
+
+  /** Writes the pixels of a row of flat fields. Such a sheet is a whole chunk. */
+  #flatRow({ sx, sy, detail: { scale } }: Sheet, ground: Uint8Array, row: number): void {
+    const game = this.#game;
+    const words = this.#words;
+    const now = game.now();
+    const fields = game.land.fields(sx, sy);
+    const hasPredictions = game.underWay > 0;
+    const y = sy * BLOCK + row;
+
+    for (let column = 0; column < BLOCK; column += 1) {
+      const x = sx * BLOCK + column;
+      const offset = row * BLOCK + column;
+      const state = hasPredictions ? game.shown(x, y).state : fields?.get(offset);
+      const colour = this.scenery.colours[ground[offset] ?? 255];
+      const edge = colour ? packed(flatField(shade(colour, x, y), this.whose(state?.owner))) : 0;
+      const crop = flatCrop(stage(state, now));
+      const centre = crop ? packed(crop) : edge;
+
       for (let py = 0; py < scale; py += 1) {
         for (let px = 0; px < scale; px += 1) {
-          const within = py > 0 && px > 0 && py < scale - 1 && px < scale - 1;
-          this.#words[py * BLOCK * PIXELS + column * scale + px] = within ? heart : word;
+          const isInside = py > 0 && px > 0 && py < scale - 1 && px < scale - 1;
+          words[py * BLOCK * PIXELS + column * scale + px] = isInside ? centre : edge;
         }
       }
     }
-    sheet.context.putImageData(this.#pixels, 0, row * scale, 0, 0, wide, scale);
   }
 
   /** Paints one cell of a sheet again. */
@@ -92,7 +103,9 @@ export class Easel {
       this.painter.field(this.#job(sheet, ground), x, y);
       return;
     }
-    const [outer, inner] = this.#flat(x, y, terrain, this.#game.now());
+    const { state } = this.#game.shown(x, y);
+    const outer = flatField(shade(this.scenery.colours[terrain] ?? [0, 0, 0], x, y), this.whose(state?.owner));
+    const inner = flatCrop(stage(state, this.#game.now()));
     context.fillStyle = css(outer);
     context.fillRect(column * scale, row * scale, scale, scale);
     if (!inner || scale < PIXELS) return;
@@ -104,13 +117,7 @@ export class Easel {
   whose(owner: string | null | undefined): Whose {
     if (owner === null || owner === undefined) return NOBODY;
     if (owner === this.#game.player) return OWN;
-    let banner = this.#banners.get(owner);
-    if (banner === undefined) {
-      banner = bannerOf(owner);
-      if (this.#banners.size > NAMES) this.#banners.clear();
-      this.#banners.set(owner, banner);
-    }
-    return OTHERS[banner] ?? NOBODY;
+    return OTHERS[cachedBanner(owner)] ?? NOBODY;
   }
 
   #afar(block: BlockAt, cx: number, cy: number, ground: Uint8Array, offset: number): Rgb | undefined {
@@ -118,11 +125,6 @@ export class Easel {
     if (cx >= across || cy >= across) return undefined;
     const rgb: Rgb = [ground[offset * 4] ?? 0, ground[offset * 4 + 1] ?? 0, ground[offset * 4 + 2] ?? 0];
     return fromAfar(rgb, this.#game.land.tiles(block)?.get(offset), cellSide(block.level) ** 2);
-  }
-
-  #flat(x: number, y: number, terrain: number, nowMs: number): ReturnType<typeof flat> {
-    const { state } = this.#game.shown(x, y);
-    return flat(shade(this.scenery.colours[terrain] ?? [0, 0, 0], x, y), this.whose(state?.owner), stage(state, nowMs));
   }
 
   #job(sheet: Sheet, ground: Uint8Array): Job {
@@ -154,7 +156,7 @@ export class Easel {
 }
 
 /** Packs a colour into a pixel, with the lowest byte first, as on all machines that have browsers. */
-function packed([red, green, blue]: Rgb): number {
+function packed(colour: Rgb): number {
   const byte = (part: number) => (part < 0 ? 0 : part > 255 ? 255 : part);
-  return ((255 << 24) | (byte(blue) << 16) | (byte(green) << 8) | byte(red)) >>> 0;
+  return (255 << 24) | (byte(colour[2]) << 16) | (byte(colour[1]) << 8) | byte(colour[0]);
 }

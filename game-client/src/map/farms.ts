@@ -4,6 +4,7 @@ import {
   BLOCK,
   type BlockAt,
   blockKey,
+  CELLS,
   campsIn,
   cellOf,
   type FieldState,
@@ -37,35 +38,41 @@ type Fields = ReadonlyMap<number, FieldState>;
  * this keeps the cost of grouping the same however much of it is seen.
  */
 const AGAIN_MS = 150;
-/** The time that a frame may spend on grouping, in milliseconds. */
-const BUDGET_MS = 2;
 
-/** The farms of a chunk, the largest first. */
+/** The farms of a chunk, the largest first. Their positions break ties, so the order in which fields have arrived does not matter. */
 export function farmsIn(block: Omit<BlockAt, "level">, fields: Fields): Farm[] {
+  const ungrouped = new Array<string | null>(CELLS).fill(null);
+  fields.forEach(({ owner }, offset) => {
+    ungrouped[offset] = owner;
+  });
+
   const farms: Farm[] = [];
-  const seen = new Uint8Array(BLOCK * BLOCK);
-  for (const [first, { owner }] of fields) {
-    if (owner === null || seen[first]) continue;
-    seen[first] = 1;
-    const offsets = [first];
-    // The list grows while it is walked.
-    for (const offset of offsets) {
-      for (let nth = 0; nth < 9; nth += 1) {
-        const column = (offset % BLOCK) + (nth % 3) - 1;
-        const next = (Math.floor(offset / BLOCK) + Math.floor(nth / 3) - 1) * BLOCK + column;
-        if (column < 0 || column >= BLOCK || seen[next] || fields.get(next)?.owner !== owner) continue;
-        seen[next] = 1;
+  ungrouped.forEach((owner, first) => {
+    if (owner !== null) farms.push({ owner, fields: takeFarm(ungrouped, first).map((at) => cellOf(block, at)) });
+  });
+  return farms.sort((one, other) => other.fields.length - one.fields.length);
+}
+
+/** Clears the owners of the farm that has the field `first`; returns the farm's offsets in order. */
+function takeFarm(owners: (string | null)[], first: number): number[] {
+  const owner = owners[first];
+  owners[first] = null;
+  const offsets = [first];
+
+  // The list grows while it is walked.
+  for (const offset of offsets) {
+    const x = offset % BLOCK;
+    const y = (offset - x) / BLOCK;
+    for (let row = Math.max(0, y - 1); row <= Math.min(BLOCK - 1, y + 1); row += 1) {
+      for (let column = Math.max(0, x - 1); column <= Math.min(BLOCK - 1, x + 1); column += 1) {
+        const next = row * BLOCK + column;
+        if (owners[next] !== owner) continue;
+        owners[next] = null;
         offsets.push(next);
       }
     }
-    farms.push({ owner, fields: offsets.sort((one, other) => one - other).map((offset) => cellOf(block, offset)) });
   }
-  return farms.sort(largestFirst);
-}
-
-/** Names break ties, so that the order does not depend on the order in which fields have arrived. */
-export function largestFirst(one: Farm, other: Farm): number {
-  return other.fields.length - one.fields.length || (one.owner < other.owner ? -1 : Number(one.owner > other.owner));
+  return offsets.length > 1 ? offsets.sort((one, other) => one - other) : offsets;
 }
 
 /** The field of a farm that is nearest to its centre of gravity, which itself may lie outside. */
@@ -99,8 +106,8 @@ export class Farms {
     for (const event of ["welcome", "rules"] as const) game.on(event, () => this.#known.clear());
   }
 
-  /** These chunks, as far as they are known. All others are forgotten. */
-  of(blocks: readonly BlockAt[]): Chunk[] {
+  /** These chunks, as far as they are known. All others are forgotten. No chunk is grouped after the time `until`. */
+  of(blocks: readonly BlockAt[], until: number): Chunk[] {
     const now = performance.now();
     const before = this.#known;
     this.#known = new Map();
@@ -110,8 +117,7 @@ export class Farms {
       let known = before.get(blockKey(block));
       const fields = this.#game.land.fields(block.bx, block.by);
       if (fields && (!known || known.stale)) {
-        if (performance.now() - now > BUDGET_MS || (known && now - known.since < AGAIN_MS * blocks.length))
-          this.#later();
+        if (performance.now() > until || (known && now - known.since < AGAIN_MS * blocks.length)) this.#later();
         else {
           known = { chunk: this.#group(block, fields), since: now, stale: false };
         }

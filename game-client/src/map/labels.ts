@@ -3,7 +3,7 @@
 import type { FieldState, Rect } from "@icefarm/sdk";
 import { visible } from "./camera.ts";
 import { isCloseUp } from "./detail.ts";
-import { type Chunk, type Farm, largestFirst } from "./farms.ts";
+import type { Chunk, Farm } from "./farms.ts";
 import type { At } from "./marks.ts";
 import { css, ownerColour, RIPE } from "./palette.ts";
 import { Board, onScreen, shortened, touches, type View } from "./plates.ts";
@@ -48,26 +48,36 @@ export interface Obstacles {
   field(x: number, y: number): FieldState | undefined;
 }
 
+function isSeen({ x, y }: At, seen: Rect): boolean {
+  return x + 1 > seen.x && x < seen.x + seen.w && y >= seen.y && y < seen.y + seen.h;
+}
+
 /** Where a farm's name stands, if it is in view. */
 export function gateOf({ fields }: Farm, seen: Rect): Gate | undefined {
-  const isSeen = ({ x, y }: At) => x + 1 > seen.x && x < seen.x + seen.w && y >= seen.y && y < seen.y + seen.h;
-  const first = fields.findIndex(isSeen);
-  const top = fields[first];
+  const first = fields.findIndex((at) => isSeen(at, seen));
+  const top = first < 0 ? undefined : fields[first];
   if (!top) return undefined;
   let wide = 1;
-  for (let next = fields[first + 1]; next?.y === top.y && next.x === top.x + wide && isSeen(next); ) {
+  for (let next = fields[first + 1]; next?.y === top.y && next.x === top.x + wide && isSeen(next, seen); ) {
     wide += 1;
     next = fields[first + wide];
   }
   return { x: top.x + wide / 2, y: top.y, wide };
 }
 
-/** The first farms that are in view, with their gates. */
-function firstSeen(farms: readonly Farm[], seen: Rect, most: number): (Farm & { readonly gate: Gate })[] {
+/** A farm that competes for a name. */
+interface Candidate {
+  readonly owner: string;
+  readonly size: number;
+  readonly gate: Gate;
+}
+
+/** The first farms that are in view. */
+function firstSeen(farms: readonly Farm[], seen: Rect, most: number): Candidate[] {
   const found = [];
   for (const farm of farms) {
     const gate = gateOf(farm, seen);
-    if (gate && found.push({ ...farm, gate }) === most) break;
+    if (gate && found.push({ owner: farm.owner, size: farm.fields.length, gate }) === most) break;
   }
   return found;
 }
@@ -136,7 +146,7 @@ export class Labels {
     );
     const most = Math.ceil(CANDIDATES / chunks.length);
     const farms = (["own", "others"] as const).flatMap((whose) =>
-      chunks.flatMap((chunk) => firstSeen(chunk[whose], below, most)).sort(largestFirst),
+      chunks.flatMap((chunk) => firstSeen(chunk[whose], below, most)).sort((one, other) => other.size - one.size),
     );
     const named: (At & { readonly owner: string })[] = [];
     for (const { owner, gate } of farms) {

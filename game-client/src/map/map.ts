@@ -25,7 +25,7 @@ import { paintBounds } from "./bounds.ts";
 import { type Camera, type Screen, visible, within } from "./camera.ts";
 import { cellsSeen, type Detail, detail, STOPGAPS, sheetSide } from "./detail.ts";
 import { Easel } from "./easel.ts";
-import { Farms } from "./farms.ts";
+import { type Chunk, Farms } from "./farms.ts";
 import { Ground, WORLD } from "./ground.ts";
 import { Hearts } from "./hearts.ts";
 import { Labels } from "./labels.ts";
@@ -40,6 +40,12 @@ import type { Signs } from "./signs/signs.ts";
 const BUDGET_MS = 5;
 /** The same until land is visible for the first time: nothing moves yet that could stutter, and the player is waiting. */
 const FIRST_MS = 40;
+/** The time that a frame may spend on grouping fields into farms. */
+const GROUPING_MS = 2;
+/** While the camera moves, both kinds of work end this long after the frame was due, so that a late frame does not delay the next one. */
+const MOVING_MS = 6;
+/** The time that even a late frame has for them. */
+const LEAST_MS = 2;
 /** How often the map checks whether crops have grown, in milliseconds. */
 const GROW_MS = 500;
 
@@ -125,7 +131,10 @@ export class WorldMap {
     game.on("rules", drawBy);
     new ResizeObserver(() => this.#resized()).observe(canvas);
     onDensity(() => this.#resized());
-    setInterval(() => this.#grow(), GROW_MS);
+    setInterval(() => {
+      // A crowded view takes longer than a frame, so each sheet is a task of its own.
+      if (!document.hidden) for (const sheet of this.#inView) setTimeout(() => this.#grow(sheet));
+    }, GROW_MS);
     this.#resized();
   }
 
@@ -256,17 +265,21 @@ export class WorldMap {
     if (cells && !this.#asleep) {
       this.#game.look(detail.level, cells, this.#read);
       this.ground.want([...outwards(blocksIn(detail.level, cells), cells), WORLD]);
-      this.#drawSheets(detail, cells);
-      this.#drawOverlays(detail.level, cells, now);
+      const isMoving = this.#shown && before?.camera !== this.#camera;
+      const latest = isMoving ? Math.max(now + MOVING_MS, performance.now() + LEAST_MS) : Number.POSITIVE_INFINITY;
+      const deadline = (budgetMs: number) => Math.min(latest, performance.now() + budgetMs);
+      this.#drawSheets(detail, cells, deadline(this.#shown ? BUDGET_MS : FIRST_MS));
+      const chunks = detail.level === 0 ? this.#farms.of(blocksIn(0, cells), deadline(GROUPING_MS)) : undefined;
+      this.#drawOverlays(chunks, cells, now);
     }
     if (this.marks.moving(now)) this.draw();
     this.onFrame();
   }
 
-  #drawOverlays(level: number, cells: Rect, now: number): void {
+  /** A distant view has no `chunks`. */
+  #drawOverlays(chunks: readonly Chunk[] | undefined, cells: Rect, now: number): void {
     const [to, camera, screen, ratio] = [this.#context, this.#camera, this.#screen, this.#ratio];
     const view = { to, camera, screen, ratio };
-    const chunks = level === 0 ? this.#farms.of(blocksIn(0, cells)) : undefined;
     if (chunks) {
       paintBounds(view, this.#game, chunks, this.marks.cursor);
       this.#hearts.paint(to, camera, screen, ratio);
@@ -283,8 +296,7 @@ export class WorldMap {
     });
   }
 
-  #drawSheets(detail: Detail, cells: Rect): void {
-    const until = performance.now() + (this.#shown ? BUDGET_MS : FIRST_MS);
+  #drawSheets(detail: Detail, cells: Rect, until: number): void {
     let unfinished = false;
     const { sheet: side } = detail;
     const pixels = this.#camera.z * this.#ratio * cellSide(detail.level);
@@ -294,17 +306,21 @@ export class WorldMap {
     for (let sy = top; sy <= bottom; sy += 1) {
       for (let sx = left; sx <= right; sx += 1) {
         const sheet = this.#sheets.at(detail, sx, sy);
-        if (!sheet) continue;
-        sheets.push(sheet);
-        if (!this.#fresh(sheet, until)) unfinished = true;
+        if (sheet) sheets.push(sheet);
       }
     }
-    if (sheets.every((sheet) => sheet.drawn)) this.#backdrop.forget();
-    else this.#backdrop.draw(this.#context, this.#camera, this.#ratio, this.ground.world);
+    // A missing sheet is easier to notice than a late change.
+    for (const sheet of sheets.toSorted((one, other) => Number(one.painted) - Number(other.painted))) {
+      if (!this.#fresh(sheet, until)) unfinished = true;
+    }
+
+    const gaps = sheets.filter(({ drawn }) => !drawn).map(({ sx, sy }) => this.#place(detail, sx, sy, pixels));
+    if (gaps.length === 0) this.#backdrop.forget();
+    else this.#backdrop.fill({ to: this.#context, camera: this.#camera, ratio: this.#ratio }, gaps, this.ground.world);
     const mosaic =
       detail.level > 0 ? this.#mosaic.begin((right - left + 1) * side, (bottom - top + 1) * side) : undefined;
-    // Single fields have hard edges; with pictures in them, or in a distant view, they are smoothed.
-    this.#context.imageSmoothingEnabled = detail.scale > 1 || detail.level > 0;
+    // Flat fields have hard edges, which are also cheaper; pictures and distant views are smoothed.
+    this.#context.imageSmoothingEnabled = detail.scale >= PICTURED || detail.level > 0;
     for (const { drawn, canvas, sx, sy } of sheets) {
       const place = this.#place(detail, sx, sy, pixels);
       if (!drawn) this.#stopgap(detail, sx, sy, place);
@@ -385,23 +401,18 @@ export class WorldMap {
     return true;
   }
 
-  /** Repaints crops in view that have reached another stage since their sheet was last painted, however long ago that was. */
-  #grow(): void {
-    if (document.hidden) return;
+  /** Repaints the crops that have reached another stage since their sheet was last painted, however long ago that was. */
+  #grow(sheet: Sheet): void {
+    if (sheet.detail.level > 0 || sheet.detail.scale < GROWING) return;
+
     const now = this.#game.now();
-    let any = false;
-    for (const sheet of this.#inView) {
-      const { level, scale } = sheet.detail;
-      if (level > 0 || scale < GROWING) continue;
-      const block = blockOf(sheet);
-      for (const [offset, state] of this.#game.land.fields(block.bx, block.by) ?? []) {
-        if (!state.crop || stage(state, sheet.grownMs) === stage(state, now)) continue;
-        const { x, y } = cellOf(block, offset);
-        if (markStale(sheet, x, y)) any = true;
-      }
-      sheet.grownMs = now;
-    }
-    if (any) this.draw();
+    const block = blockOf(sheet);
+    this.#game.land.fields(block.bx, block.by)?.forEach((state, offset) => {
+      if (stage(state, sheet.grownMs) === stage(state, now)) return;
+      const { x, y } = cellOf(block, offset);
+      if (markStale(sheet, x, y)) this.draw();
+    });
+    sheet.grownMs = now;
   }
 }
 

@@ -88,7 +88,9 @@ export class Minimap {
   draw(): void {
     const { camera, screen, ground, labels, marks } = this.#map;
     const { world } = ground;
-    const parts = [camera, screen, world, labels.settlements, marks.homes];
+    // One pixel here is thousands of fields, so most moves of the camera change nothing.
+    const place = [camera.x, camera.y].map((at) => Math.round((at / GRID) * this.#canvas.width * 4));
+    const parts = [...place, camera.z, screen, world, labels.settlements, marks.homes];
     if (parts.every((part, nth) => part === this.#drawn[nth])) return;
     this.#drawn = parts;
     const { width, height } = this.#canvas;

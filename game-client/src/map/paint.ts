@@ -7,6 +7,8 @@ import { BANNER, blend, GROWING, OWN, type Rgb, RIPE, SOIL } from "./palette.ts"
 const MILESTONES = [0.08, 0.25, 0.5, 0.75, 1];
 /** The stage of a ripe crop. */
 export const STAGES = MILESTONES.length;
+/** By stage. */
+const FLAT_CROPS = [...MILESTONES.map((_, grown) => blend(SOIL, GROWING, grown / STAGES)), RIPE];
 
 /** No owner, the player, or another player, who is shown as one of eight banners. */
 export type Whose = { readonly kind: "nobody" | "own" } | { readonly kind: "other"; readonly banner: number };
@@ -15,7 +17,8 @@ export type Whose = { readonly kind: "nobody" | "own" } | { readonly kind: "othe
 export function stage(state: FieldState | undefined, nowMs: number): number {
   if (!state?.crop) return -1;
   const grown = growth(state, nowMs);
-  return MILESTONES.findLastIndex((milestone) => grown >= milestone) + 1;
+  const next = MILESTONES.findIndex((milestone) => grown < milestone);
+  return next < 0 ? STAGES : next;
 }
 
 /** The colour that stands for an owner. */
@@ -24,11 +27,15 @@ export function colourOf(whose: Whose): Rgb | undefined {
   return whose.kind === "other" ? BANNER[whose.banner] : undefined;
 }
 
-/** The colour of a field that is too small for pictures, and the colour of its centre if a crop is at a stage there. */
-export function flat(ground: Rgb, whose: Whose, grown: number): readonly [outer: Rgb, inner: Rgb | undefined] {
+/** The colour of a field that is too small for pictures. */
+export function flatField(ground: Rgb, whose: Whose): Rgb {
   const owner = colourOf(whose);
-  const inner = grown < 0 ? undefined : grown >= STAGES ? RIPE : blend(SOIL, GROWING, grown / STAGES);
-  return [owner ? blend(ground, owner, 0.72) : ground, inner];
+  return owner ? blend(ground, owner, 0.72) : ground;
+}
+
+/** The colour of such a field's centre, if it has a crop at this stage. */
+export function flatCrop(grown: number): Rgb | undefined {
+  return grown < 0 ? undefined : FLAT_CROPS[grown];
 }
 
 /**

@@ -59,9 +59,24 @@ export const RIPE: Rgb = [255, 214, 64];
 export const GROWING: Rgb = [66, 140, 52];
 export const SOIL: Rgb = [112, 82, 58];
 
+/** The number of names whose banners are remembered: enough for a view, not for the whole world. */
+const NAMES = 10_000;
+const banners = new Map<string, number>();
+
+/** `bannerOf` without hashing the name again in every frame. */
+export function cachedBanner(owner: string): number {
+  let banner = banners.get(owner);
+  if (banner === undefined) {
+    banner = bannerOf(owner);
+    if (banners.size > NAMES) banners.clear();
+    banners.set(owner, banner);
+  }
+  return banner;
+}
+
 /** The colour of an owner on a player's page. */
 export function ownerColour(owner: string, player: string | undefined): Rgb {
-  return owner === player ? OWN : (BANNER[bannerOf(owner)] ?? OWN);
+  return owner === player ? OWN : (BANNER[cachedBanner(owner)] ?? OWN);
 }
 
 export function css([red, green, blue]: Rgb, alpha = 1): string {

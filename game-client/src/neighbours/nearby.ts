@@ -27,22 +27,42 @@ export interface Around {
   enter(settlement: Settlement): void;
 }
 
-/** The owners of the fields in view, with these fields; who has the most comes first. None in a distant view. */
-export function ownersInView({ game, map }: Pick<Around, "game" | "map">): (readonly [string, readonly At[]])[] {
+type Sight = Pick<Around, "game" | "map">;
+
+/** Calls `each` for every owned field in view; for none in a distant view. */
+function forOwnedInView({ game, map }: Sight, each: (owner: string, x: number, y: number) => void): void {
   const { cells } = map;
-  if (!cells || map.level > 0) return [];
-  const owners = new Map<string, At[]>();
+  if (!cells || map.level > 0) return;
+
   for (const block of blocksIn(0, cells)) {
-    for (const [offset, { owner }] of game.land.fields(block.bx, block.by) ?? []) {
-      const at = cellOf(block, offset);
-      if (owner === null || at.x < cells.x || at.y < cells.y) continue;
-      if (at.x >= cells.x + cells.w || at.y >= cells.y + cells.h) continue;
-      const fields = owners.get(owner) ?? [];
-      owners.set(owner, fields);
-      fields.push(at);
-    }
+    game.land.fields(block.bx, block.by)?.forEach(({ owner }, offset) => {
+      const { x, y } = cellOf(block, offset);
+      const isSeen = x >= cells.x && y >= cells.y && x < cells.x + cells.w && y < cells.y + cells.h;
+      if (owner !== null && isSeen) each(owner, x, y);
+    });
   }
+}
+
+/** The owners of the fields in view, with these fields; who has the most comes first. */
+export function ownersInView(sight: Sight): (readonly [string, readonly At[]])[] {
+  const owners = new Map<string, At[]>();
+  forOwnedInView(sight, (owner, x, y) => {
+    const fields = owners.get(owner) ?? [];
+    owners.set(owner, fields);
+    fields.push({ x, y });
+  });
   return [...owners].sort(([, one], [, other]) => other.length - one.length);
+}
+
+/** The same with only a count and one field for each owner, which is fast enough to run between two frames. */
+function countsInView(sight: Sight): (readonly [string, { readonly count: number; readonly first: At }])[] {
+  const owners = new Map<string, { count: number; first: At }>();
+  forOwnedInView(sight, (owner, x, y) => {
+    const known = owners.get(owner);
+    if (known) known.count += 1;
+    else owners.set(owner, { count: 1, first: { x, y } });
+  });
+  return [...owners].sort(([, one], [, other]) => other.count - one.count);
 }
 
 /** A button with a player's name and a figure. */
@@ -78,12 +98,12 @@ export function listNearby(root: HTMLElement, around: Around): void {
           .filter(({ name }) => name !== undefined)
           .slice(0, LISTED)
           .map((settlement) => settlementButton(settlement, () => around.enter(settlement)))
-      : ownersInView(around)
+      : countsInView(around)
           .slice(0, LISTED)
-          .map(([name, fields]) => {
+          .map(([name, { count, first }]) => {
             // The row may be kept while the view moves on.
-            const there = () => middleOf(ownersInView(around).find(([owner]) => owner === name)?.[1] ?? fields);
-            return playerButton(game, name, grouped(fields.length), () => around.visit(there()));
+            const there = () => middleOf(ownersInView(around).find(([owner]) => owner === name)?.[1] ?? [first]);
+            return playerButton(game, name, grouped(count), () => around.visit(there()));
           });
     const parts = [
       h("h2", {}, isAfar ? words.settlements : text.mostFields),

@@ -234,9 +234,9 @@ function receipt(value: unknown): Receipt {
 }
 
 function growing(value: unknown): Crop {
-  const [kind, planted, ripe] = list(value).map(toNumber);
+  const [kind, planted, ripe] = list(value);
   if (kind === undefined || planted === undefined || ripe === undefined) throw new ProtocolError("half a crop");
-  return { kind, plantedMs: planted, ripeMs: ripe };
+  return { kind: toNumber(kind), plantedMs: toNumber(planted), ripeMs: toNumber(ripe) };
 }
 
 function offset(value: unknown): number {

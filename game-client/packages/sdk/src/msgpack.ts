@@ -67,8 +67,10 @@ export function unpack(bytes: Uint8Array): unknown {
     power === 0 ? view.getUint8(skip(1)) : power === 1 ? view.getUint16(skip(2)) : view.getUint32(skip(4));
   const text = (size: number) => toText.decode(bytes.subarray(skip(size), at));
   const list = (length: number) => {
-    const all: unknown[] = [];
-    while (all.length < length) all.push(next());
+    if (length > bytes.length - at) throw new RangeError(`a list of ${length} in ${bytes.length} bytes`);
+    // An array that grows reserves 17 entries at once, and a chunk has thousands of short ones.
+    const all = new Array<unknown>(length);
+    for (let nth = 0; nth < length; nth += 1) all[nth] = next();
     return all;
   };
   const map = (size: number) => {
