@@ -2,17 +2,15 @@
 //! itself; these commands start it and report its progress, so they can be interrupted at any time.
 
 use super::gateways::warn_of_seeds;
-use super::query::{POLL_INTERVAL, query_directory, query_snapshot, unexpected_answer};
+use super::query::{POLL_INTERVAL, query_directory, unexpected_answer};
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use api_json::{Job, Jobs, PlanAnswer};
-use client::NodeState;
 use paxos::NodeId;
 use placement::directory::Task;
 use placement::{JobId, ShardId};
 use serde_json::json;
-use wire::{ClusterSnapshot, DirectoryAnswer, DirectoryAsk, JobReport, JobState};
-use world::Bucket;
+use wire::{DirectoryAnswer, DirectoryAsk, JobReport, JobState};
 
 /// Starts a job, and waits for it unless `detach` is set.
 pub async fn begin(session: &Session<'_>, task: Task, detach: bool) -> Result<(), Failure> {
@@ -60,43 +58,10 @@ async fn start_and_wait(
 }
 
 pub async fn start(session: &Session<'_>, action: &str, request: DirectoryAsk) -> Result<JobId, Failure> {
-    let mut answer = query_directory(session, action, request.clone()).await;
-
-    // The controller may have judged by an outdated view. A split is not repeated, because it is not idempotent.
-    let is_refused = answer.as_ref().is_err_and(|failure| failure.status == Exit::Rejected);
-    if is_refused && !matches!(request, DirectoryAsk::Split(_)) {
-        let _ = tokio::time::timeout(session.globals.timeout, await_controller(session, action)).await;
-        answer = query_directory(session, action, request).await;
-    }
-
-    match answer? {
+    match query_directory(session, action, request).await? {
         DirectoryAnswer::Done(Some(job)) => Ok(job),
         _ => Err(Failure::new(Exit::Bug, format!("{action}: the cluster named no job"))),
     }
-}
-
-/// Waits until every shard, and every node that answers, has reported to the controller. That takes a moment after a split, an election
-/// or the start of a node.
-async fn await_controller(session: &Session<'_>, action: &str) {
-    let mut running = session.client.nodes().await.unwrap_or_default();
-    running.retain(|node| matches!(node.state, NodeState::Up(_)));
-
-    while let Ok(view) = query_snapshot(session, action).await {
-        let is_counted = |node: NodeId| view.up.contains(&node) && view.directory.nodes().contains_key(&node);
-        let has_all_nodes =
-            running.iter().all(|node| is_counted(node.entry.id) || view.directory.was_removed(node.entry.id));
-        if has_all_nodes && has_each_bucket_once(&view) {
-            return;
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
-}
-
-/// After a split, the reports of parent and child leave a gap or overlap until both have arrived.
-fn has_each_bucket_once(view: &ClusterSnapshot) -> bool {
-    let ranges = || view.shards.iter().map(|shard| shard.buckets).map(|(first, last)| (first.0, last.0));
-    let reported: u32 = ranges().map(|(first, last)| u32::from(last.abs_diff(first)) + 1).sum();
-    reported == Bucket::COUNT && Bucket::outside(ranges()) == 0
 }
 
 /// Reports the progress of the job that `request` has begun.
