@@ -26,7 +26,7 @@ use wire::{Envelope, Receipt};
 use world::{AccountStatus, Acorns, FieldId, FieldView, PlayerName, PlayerView, Standing, TokenId};
 
 /// For this long, a removal of logins waits for the previous one, which the cluster ends within a second.
-const REMOVAL_PATIENCE: Duration = Duration::from_secs(5);
+const REMOVAL_PATIENCE: Duration = Duration::from_secs(7);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Keyed commands, moderation, logins and the audit log. Cheap to clone. The client's token decides what is allowed.

@@ -1,6 +1,6 @@
 //! The job that follows the access list: it removes unlinked logins, and the wallets, land and logins of deleted players.
 //!
-//! The access list is the job's only state, and every step is idempotent. So the job runs on whichever node leads the list's shard, and
+//! The access list is the job's only durable state, and every step is idempotent. So the job runs on whichever node leads the list's shard, and
 //! resumes after any failure, a restore included.
 
 use super::first_login::Intent;
@@ -8,8 +8,8 @@ use super::identities;
 use crate::state::AppState;
 use actions::{AccessChange, Action, ActionOutcome, Binding};
 use client::{Client, Error, ReadOptions};
-use futures_util::{StreamExt, TryStreamExt, stream};
-use std::collections::BTreeMap;
+use futures_util::{StreamExt, stream};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -19,36 +19,60 @@ use world::{AccountStatus, ChunkId, Estate, FeatureLevel, PlayerName};
 
 /// By then every reachable node refuses the player's commands, so no new land appears after the job has released it.
 const GRACE: Duration = Duration::from_secs(5);
+/// By then a thief's last commands have normally been applied, and the estate index lists their chunks. The next removal waits this long.
+const PRICE_GRACE: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The most players in one round, and how many players or chunks are worked on at a time.
 const MAX_PER_ROUND: usize = 4_096;
 const CONCURRENCY: usize = 16;
 
+/// What this node has done for one deletion, or for one removal of logins. Losing it only repeats steps.
+struct Cleanup {
+    removal: Option<LoginRemoval>,
+    first_seen: Instant,
+    has_removed_logins: bool,
+    /// The chunks whose prices are withdrawn. While another chunk stalls the removal, the owner may set new prices in these.
+    withdrawn: BTreeSet<ChunkId>,
+}
+
+impl Cleanup {
+    fn new(removal: Option<LoginRemoval>) -> Self {
+        Self { removal, first_seen: Instant::now(), has_removed_logins: false, withdrawn: BTreeSet::new() }
+    }
+}
+
 pub async fn run(app: Arc<AppState>, leads_directory: watch::Receiver<bool>) {
     let Some(client) = app.slow_link.client().await else { return };
-    let mut first_seen = BTreeMap::<PlayerName, Instant>::new();
+    let mut cleanups = BTreeMap::<PlayerName, Cleanup>::new();
     loop {
         sleep(POLL_INTERVAL).await;
         let players = if *leads_directory.borrow() { app.auth.gate.unfinished(MAX_PER_ROUND) } else { Vec::new() };
-        let deleting =
-            players.iter().filter(|player| app.auth.gate.standing(**player).status == AccountStatus::Deleting);
-        first_seen =
-            deleting.map(|player| (*player, first_seen.get(player).copied().unwrap_or_else(Instant::now))).collect();
 
-        let attempt = async |player| {
-            let result = match app.auth.gate.standing(player).pending_removal() {
-                Some(removal) => finish_removal(&app, &client, player, removal).await,
-                None if first_seen.get(&player).is_some_and(|since| since.elapsed() >= GRACE) => {
-                    delete(&client, player).await
-                }
-                None => Ok(()),
-            };
-            if let Err(error) = result {
-                tracing::debug!(%player, %error, "the cleanup of an account will be retried");
+        let mut attempts = Vec::new();
+        for player in players {
+            let standing = app.auth.gate.standing(player);
+            let removal = standing.pending_removal();
+            if removal.is_some() || standing.status == AccountStatus::Deleting {
+                let begun = cleanups.remove(&player).filter(|cleanup| cleanup.removal == removal);
+                attempts.push((player, begun.unwrap_or_else(|| Cleanup::new(removal))));
             }
-        };
-        stream::iter(players).for_each_concurrent(CONCURRENCY, &attempt).await;
+        }
+
+        let attempts = stream::iter(attempts).map(|(player, cleanup)| attempt(&app, &client, player, cleanup));
+        cleanups = attempts.buffer_unordered(CONCURRENCY).collect().await;
     }
+}
+
+async fn attempt(app: &AppState, client: &Client, player: PlayerName, mut cleanup: Cleanup) -> (PlayerName, Cleanup) {
+    let result = match cleanup.removal {
+        Some(removal) => finish_removal(app, client, player, removal, &mut cleanup).await,
+        None if cleanup.first_seen.elapsed() >= GRACE => delete(client, player).await,
+        None => Ok(()),
+    };
+    if let Err(error) = result {
+        tracing::debug!(%player, %error, "the cleanup of an account will be retried");
+    }
+    (player, cleanup)
 }
 
 /// Removes the logins, and the prices at which a thief's accomplice could buy the land. The last step marks the removal as done.
@@ -57,13 +81,20 @@ async fn finish_removal(
     client: &Client,
     player: PlayerName,
     removal: LoginRemoval,
+    cleanup: &mut Cleanup,
 ) -> Result<(), Error> {
     let service = client.service();
-    identities::remove(&service, player, removal).await?;
+    if !cleanup.has_removed_logins {
+        identities::remove(&service, player, removal).await?;
+        cleanup.has_removed_logins = true;
+    }
 
     if *app.level.borrow() >= FeatureLevel::FIFTH {
+        if cleanup.first_seen.elapsed() < PRICE_GRACE {
+            return Ok(());
+        }
         let chunks = indexed_chunks(client, player).await?;
-        if !act_on_chunks(client, player, chunks, Action::WithdrawPrices).await? {
+        if !act_on_chunks(client, player, chunks, Action::WithdrawPrices, &mut cleanup.withdrawn).await? {
             return Ok(());
         }
     }
@@ -81,17 +112,29 @@ async fn indexed_chunks(client: &Client, player: PlayerName) -> Result<Vec<Chunk
     Ok(estate.chunks.into_iter().map(|(chunk, _)| chunk).collect())
 }
 
-/// Returns whether the action is done in all chunks. A trade under way makes it wait.
+/// Takes the action in the chunks that are not `done`, and returns whether none is left. A trade under way makes its chunk wait.
 async fn act_on_chunks(
     client: &Client,
     player: PlayerName,
-    chunks: Vec<ChunkId>,
+    mut chunks: Vec<ChunkId>,
     action: fn(PlayerName, ChunkId) -> Action,
+    done: &mut BTreeSet<ChunkId>,
 ) -> Result<bool, Error> {
-    let service = client.service();
-    let steps = stream::iter(chunks).map(|chunk| service.act(action(player, chunk)));
-    let outcomes: Vec<ActionOutcome> = steps.buffer_unordered(CONCURRENCY).try_collect().await?;
-    Ok(!outcomes.contains(&ActionOutcome::Pending))
+    chunks.retain(|chunk| !done.contains(chunk));
+    let service = &client.service();
+    let step = |chunk| async move { (chunk, service.act(action(player, chunk)).await) };
+    let mut outcomes = stream::iter(chunks).map(step).buffer_unordered(CONCURRENCY);
+
+    // A shard that is down must not keep the action from the others.
+    let mut result = Ok(true);
+    while let Some((chunk, outcome)) = outcomes.next().await {
+        match outcome {
+            Ok(ActionOutcome::Pending) => result = result.and(Ok(false)),
+            Ok(_) => _ = done.insert(chunk),
+            Err(error) => result = Err(error),
+        }
+    }
+    result
 }
 
 /// Takes all steps that are possible now. The last one marks the player as deleted.
@@ -103,7 +146,7 @@ async fn delete(client: &Client, player: PlayerName) -> Result<(), Error> {
 
     let chunks = client.estate(player.as_str(), ReadOptions::strong()).await?.chunks;
     let chunks = chunks.into_iter().map(|(chunk, _)| chunk).collect();
-    if !act_on_chunks(client, player, chunks, Action::Release).await? {
+    if !act_on_chunks(client, player, chunks, Action::Release, &mut BTreeSet::new()).await? {
         return Ok(());
     }
 
