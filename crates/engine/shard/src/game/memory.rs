@@ -6,11 +6,11 @@ use wire::Envelope;
 use world::{Bucket, Command, Edit, Outcome, WorldSeed};
 
 impl Game {
-    /// The bucket in which a call creates a shared document. That is usually in another shard, so only the call's conditions tell.
+    /// The bucket in which a call may create a shared document. That is usually in another shard, so only the call's conditions tell.
     pub fn bucket_of_new_shared(envelope: &Envelope, seed: WorldSeed) -> Option<Bucket> {
         let part = envelope.command()?.change()?.other.as_deref()?;
-        let creates = |edit: &Edit| edit.expects == Some(0) && edit.stored().is_some();
-        (part.holder.key().is_some() && part.documents.iter().any(creates)).then(|| part.holder.bucket(seed))
+        let may_create = |edit: &Edit| edit.expects.is_none_or(|version| version == 0) && edit.stored().is_some();
+        (part.holder.key().is_some() && part.documents.iter().any(may_create)).then(|| part.holder.bucket(seed))
     }
 
     /// Whether the write would add an account or a document.
