@@ -112,6 +112,9 @@ pub async fn reserve(client: &Client, name: PlayerName) -> Result<bool, Error> {
     Ok(true)
 }
 
+/// The tag of a reservation between the two steps of its release.
+const EXPIRED: u64 = 1;
+
 /// Removes the reservation of `name`, unless the name has an account, or was asked for in the last ten minutes. Needs feature level 4.
 pub async fn release(client: &Client, name: PlayerName) -> Result<(), Error> {
     let service = client.service();
@@ -120,7 +123,7 @@ pub async fn release(client: &Client, name: PlayerName) -> Result<(), Error> {
     }
 
     // All registrations of one name share its reservation. Only a rebinding checks that none of them may still be under way.
-    let expired = Binding { player: name, tag: 1 };
+    let expired = Binding { player: name, tag: EXPIRED };
     for id in binding_ids(name) {
         if service.act(Action::Rebind(id, expired, name)).await? == ActionOutcome::Bound(expired) {
             service.act(Action::Unbind(id, expired)).await?;
@@ -131,7 +134,12 @@ pub async fn release(client: &Client, name: PlayerName) -> Result<(), Error> {
 
 /// Returns the reservation in force. One whose registration has failed gives way after a while.
 async fn bind(client: &Client, id: BindingId, binding: Binding) -> Result<Binding, Error> {
-    let first = client.service().bind(id, binding).await?;
+    let mut first = client.service().bind(id, binding).await?;
+    if first.tag == EXPIRED {
+        client.service().act(Action::Unbind(id, first)).await?;
+        first = client.service().bind(id, binding).await?;
+    }
+
     if first == binding || client.service().profile(first.player).await?.0.is_some() {
         return Ok(first);
     }
