@@ -53,8 +53,12 @@ impl Caller {
         let service = self.service(client, reason);
         let Some(key) = key else { return service.change_access(change).await };
 
+        // A retry may resolve a provider's name to another login, and must not remove that one too.
+        let request =
+            if let AccessChange::Unlink(player, _) = change { AccessChange::Unlink(player, None) } else { change };
+
         // In the journal, all changes of the access list share one scope of keys.
-        let scoped = digest(&SHA256, &wire::codec::encode(&(self.verified.id, change, key)));
+        let scoped = digest(&SHA256, &wire::codec::encode(&(self.verified.id, request, key)));
         service.change_access_once(change, &BASE64_URL_SAFE_NO_PAD.encode(scoped)).await
     }
 
