@@ -3,6 +3,7 @@
 use crate::protocol::http::{Request, fetch};
 use crate::{Failure, NoAnswer};
 use client::{Client, NodeState};
+use futures_util::future::join_all;
 use paxos::NodeId;
 use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
@@ -80,9 +81,11 @@ pub async fn servers(client: &Client) -> Result<Vec<Server>, Failure> {
     });
     let mut servers = nodes.collect::<Result<Vec<_>, Failure>>()?;
 
-    let scraped = all(&servers).await;
-    for (server, metrics) in servers.iter_mut().zip(scraped) {
-        server.quic = metrics.is_none().then(|| client.clone());
+    // A slow answer proves nothing on a busy machine, and only `/metrics` has all figures. A firewall may drop the request, though.
+    let probes = join_all(servers.iter().map(|server| timeout(SCRAPE_TIMEOUT, page(&server.http)))).await;
+    for (server, probe) in servers.iter_mut().zip(probes) {
+        let is_closed = probe.map_or(!server.is_local, |page| page.is_err());
+        server.quic = is_closed.then(|| client.clone());
     }
     Ok(servers)
 }
@@ -105,7 +108,7 @@ fn is_a_node(pid: u32) -> bool {
 
 /// Scrapes all nodes concurrently; `None` for a node that does not answer in time.
 pub async fn all(servers: &[Server]) -> Vec<Option<Metrics>> {
-    futures_util::future::join_all(servers.iter().map(scrape)).await
+    join_all(servers.iter().map(scrape)).await
 }
 
 async fn scrape(server: &Server) -> Option<Metrics> {
