@@ -41,7 +41,7 @@ const BUDGET_MS = 5;
 /** The same until land is visible for the first time: nothing moves yet that could stutter, and the player is waiting. */
 const FIRST_MS = 40;
 /** The time that a frame may spend on grouping fields into farms. */
-const GROUPING_MS = 2;
+const GROUPING_MS = 1;
 /** While the camera moves, both kinds of work end this long after the frame was due, so that a late frame does not delay the next one. */
 const MOVING_MS = 6;
 /** The time that even a late frame has for them. */
@@ -268,8 +268,8 @@ export class WorldMap {
       const isMoving = this.#shown && before?.camera !== this.#camera;
       const latest = isMoving ? Math.max(now + MOVING_MS, performance.now() + LEAST_MS) : Number.POSITIVE_INFINITY;
       const deadline = (budgetMs: number) => Math.min(latest, performance.now() + budgetMs);
-      this.#drawSheets(detail, cells, deadline(this.#shown ? BUDGET_MS : FIRST_MS));
       const chunks = detail.level === 0 ? this.#farms.of(blocksIn(0, cells), deadline(GROUPING_MS)) : undefined;
+      this.#drawSheets(detail, cells, deadline(this.#shown ? BUDGET_MS : FIRST_MS));
       this.#drawOverlays(chunks, cells, now);
     }
     if (this.marks.moving(now)) this.draw();
