@@ -22,13 +22,13 @@ pub enum Benchmark {
     Trades(args::TradesArgs),
     /// Claims, farming and reads over HTTP and WebSocket beside the SDK, and compared with another build
     Gateway(gateway::GatewayArgs),
-    /// Players who do what the web page does: players for each core, memory, `memory_limit`, and how long they wait
+    /// Players who do what the web page does: players for each core, memory, and how long they wait
     Crowd(crowd::CrowdArgs),
     /// The machines, disks and traffic for some number of players, from reports of `bench crowd --footprint --json`
     Sizing(sizing::SizingArgs),
     /// One scripted visit of a player of the crowd; prints the requests of each step as JSON
     Visit(visit::VisitArgs),
-    /// People who watch busy land through one node's WebSocket: memory, `memory_limit`, CPU, bytes, and how late they see changes
+    /// People who watch busy land through one node's WebSocket: memory, CPU, bytes, and how late they see changes
     Viewers(args::ViewersArgs),
     /// A gateway's fan-out beside nats-server and nginx with Nchan: CPU for each delivery, memory for each socket, delay
     Fanout(fanout::FanoutArgs),

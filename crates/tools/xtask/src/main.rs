@@ -76,7 +76,7 @@ Ice Age Farmland: set up, run, test.
                                     --tuning, here and for `load`: an optimized build that follows an edit within minutes
   cargo xtask figures [RUN ...]     measure every published figure on one build, and write the tables: about an hour, as root, on an
                                     idle machine; if interrupted, the next run continues; the RUNs are measured again in any case
-  cargo xtask load PROFILE [ARGS]   let the players of a profile loose on a cluster; see load/profiles: village, claims,
+  cargo xtask load PROFILE [ARGS]   run a load profile against a cluster; see load/profiles: village, claims,
                                     contest, day. `load village --help` says what else it takes
   cargo xtask race [ARGS]           beside etcd, ZooKeeper, Redis and PostgreSQL, and consensus beside other libraries':
                                     half an hour; `race --rounds 1 --seconds 1` for a first look, `race --help` for more

@@ -11,6 +11,9 @@ use std::{ops::Range, os::unix::process::CommandExt, path::PathBuf, process::Com
 const DEFAULT_UP_ARGUMENTS: [&str; 2] = ["--bots", "20"];
 /// The cargo targets that the drill needs.
 pub const DRILL_TARGETS: &[&str] = &["--bin=icefarm", "--example=drill"];
+/// The verbs of `icefarm-load bench`, so that a typo is refused before the release build.
+const BENCHMARKS: &str = "claims scale slow-disk reads trades gateway crowd sizing visit viewers fanout failover restart backup events \
+                          rounds rebuild growth split sockets memory-limit slice regions sites calls soak fill idle workers paths partitions";
 
 /// `up [--release] [-- ARGS]`
 pub fn up(arguments: &[String]) -> Result<(), Failure> {
@@ -83,30 +86,19 @@ pub fn fuzz(arguments: &[String]) -> Result<(), Failure> {
 
 /// `bench WHAT [--json] ...`, and also `soak`.
 pub fn bench(arguments: &[String]) -> Result<(), Failure> {
-    let Some((what, rest)) = arguments.split_first() else {
+    let Some(what) = arguments.first() else {
         return Err(Failure::Usage("bench what? `cargo xtask bench claims`".to_owned()));
     };
-    let verb = match what.as_str() {
-        "claims" | "scale" | "slow-disk" | "reads" | "trades" | "viewers" | "failover" | "restart" | "rebuild"
-        | "backup" | "rounds" | "growth" | "regions" | "sites" | "calls" | "gateway" | "crowd" | "workers"
-        | "split" | "sockets" => {
-            format!("bench-{what}")
-        }
-        "events" | "slice" => {
-            postgres::provide()?;
-            format!("bench-{what}")
-        }
-        "fanout" => {
-            setup::fanout_programs()?;
-            "bench-fanout".to_owned()
-        }
+    match what.as_str() {
+        "events" | "slice" => postgres::provide()?,
+        "fanout" => setup::fanout_programs()?,
         // These run in virtual time, so they need neither nodes nor a release build.
         "slas" | "nodes" => return sim(arguments),
-        "soak" | "idle" | "paths" => what.clone(),
+        known if BENCHMARKS.split_whitespace().any(|name| name == known) => {}
         other => return Err(Failure::Usage(format!("there is no benchmark '{other}'"))),
-    };
+    }
     setup::programs()?;
-    exec_load_generator(&verb, rest)
+    exec_load_generator("bench", arguments)
 }
 
 /// `load PROFILE [ARGS]`: the profile is a file, or the name of one in `load/profiles`.
@@ -188,4 +180,14 @@ fn exec_load_generator(verb: &str, arguments: &[String]) -> Result<(), Failure> 
     build_for_load(&workspace, profile)?;
     let source = Command::new(workspace.target.join(profile).join("icefarm-load")).arg(verb).args(arguments).exec();
     Err(Failure::Start { program: "icefarm-load".to_owned(), source })
+}
+
+#[test]
+fn bench_accepts_every_benchmark_of_the_load_generator() {
+    let source = include_str!("../../../../load/src/bench/verbs.rs");
+    let variants = source.lines().filter_map(|line| Some(line.strip_suffix("Args),")?.split_once('(')?.0));
+
+    let variants: Vec<String> = variants.map(|name| name.trim().to_lowercase()).collect();
+    let accepted: Vec<String> = BENCHMARKS.split_whitespace().map(|name| name.replace('-', "")).collect();
+    assert_eq!(accepted, variants);
 }
