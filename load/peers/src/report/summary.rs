@@ -23,13 +23,14 @@ pub fn summary(race: &Race) -> Value {
     };
 
     let peers = Peer::ALL.map(|peer| {
-        let single = |round| Some(race.sample(round, System::Peer(peer), Subject::Work(Work::Claims), 1)?.p50_ms);
+        let single = |round| race.sample(round, System::Peer(peer), Subject::Work(Work::Claims), 1);
         json!({
             "peer": word(peer),
             "version": race.versions.get(peer.title()),
             "writes": rates(peer, &[Work::Claims, Work::Puts]),
             "strong_reads": rates(peer, &[Work::StrongReads]),
-            "single_claim_p50_ms": median(&single),
+            "single_claim_p50_ms": median(&|round| Some(single(round)?.p50_ms)),
+            "single_claim_p99_ms": median(&|round| Some(single(round)?.p99_ms)),
         })
     });
     json!({ "peers": peers })

@@ -23,6 +23,8 @@ pub struct Queries {
     pub player_ms: f64,
     pub inbox_ms: f64,
     pub area_ms: f64,
+    /// The highest p99 of the five kinds.
+    pub p99_ms: f64,
     pub resident_mb: f64,
     /// The feed's file, or its tables.
     pub file_mb: f64,
@@ -44,24 +46,36 @@ pub async fn measure(client: &Client, store: &Store, service: &Process, players:
     let oldest = history.events(EventFilter::default(), PageStart::Oldest, 1).await?.events;
     let area = Rect::new(oldest.first().and_then(|it| it.event.field).ok_or("the feed has no claim")?, 64, 32)?;
 
+    let resident_mb = figure(procfs::memory_bytes(service.pid(), "VmRSS")?) / 1e6;
+
+    let times = [
+        time(async |_| history.top(Board::Land, Period::AllTime, 10).await).await?,
+        time(async |nth| history.around(player(nth), Board::Land, Period::ThisWeek, 10).await).await?,
+        time(of_player).await?,
+        time(async |nth| history.inbox(player(nth), None, 10).await).await?,
+        time(async |_| history.area(area, None, 10).await).await?,
+    ];
+    let [top_ms, around_ms, player_ms, inbox_ms, area_ms] = times.each_ref().map(|times| times.ms(0.5));
+
     Ok(Queries {
-        resident_mb: figure(procfs::memory_bytes(service.pid(), "VmRSS")?) / 1e6,
+        resident_mb,
         file_mb: figure(store.feed_bytes()?) / 1e6,
         players: history.top(Board::Land, Period::AllTime, 1).await?.players,
-        top_ms: median_ms(async |_| history.top(Board::Land, Period::AllTime, 10).await).await?,
-        around_ms: median_ms(async |nth| history.around(player(nth), Board::Land, Period::ThisWeek, 10).await).await?,
-        player_ms: median_ms(of_player).await?,
-        inbox_ms: median_ms(async |nth| history.inbox(player(nth), None, 10).await).await?,
-        area_ms: median_ms(async |_| history.area(area, None, 10).await).await?,
+        top_ms,
+        around_ms,
+        player_ms,
+        inbox_ms,
+        area_ms,
+        p99_ms: times.iter().map(|times| times.ms(0.99)).fold(0.0, f64::max),
     })
 }
 
-async fn median_ms<T, E: Into<Failure>>(query: impl AsyncFn(usize) -> Result<T, E>) -> Result<f64, Failure> {
+async fn time<T, E: Into<Failure>>(query: impl AsyncFn(usize) -> Result<T, E>) -> Result<Distribution, Failure> {
     let mut times = Distribution::of_times();
     for nth in 0..QUERIES {
         let begun = Instant::now();
         query(nth).await.map_err(Into::into)?;
         times.note(begun.elapsed());
     }
-    Ok(times.ms(0.5))
+    Ok(times)
 }

@@ -46,11 +46,21 @@ impl Report {
 
 impl Figures {
     fn print(&self) {
-        let mut table =
-            Table::new(["players", "top ms", "around", "player", "inbox", "area", "resident MB", "feed MB"]);
-        for Queries { players, top_ms, around_ms, player_ms, inbox_ms, area_ms, resident_mb, file_mb } in &self.queries
+        let mut table = Table::new([
+            "players",
+            "top ms",
+            "around",
+            "player",
+            "inbox",
+            "area",
+            "worst p99",
+            "resident MB",
+            "feed MB",
+        ]);
+        for Queries { players, top_ms, around_ms, player_ms, inbox_ms, area_ms, p99_ms, resident_mb, file_mb } in
+            &self.queries
         {
-            let times = [top_ms, around_ms, player_ms, inbox_ms, area_ms].map(|ms| format!("{ms:.2}"));
+            let times = [top_ms, around_ms, player_ms, inbox_ms, area_ms, p99_ms].map(|ms| format!("{ms:.2}"));
             table.row(players, times.into_iter().chain([resident_mb, file_mb].map(|mb| format!("{mb:.0}"))));
         }
         say!("{table}");
