@@ -1,4 +1,4 @@
-/** Runs every example of the SDK's README against a cluster, as a reader would: in order, in one folder, with the built package. */
+/** Runs the examples of the SDK's README and of the front page against a cluster, in order, in one folder, with the built package. */
 
 import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -11,6 +11,9 @@ import { installSdk, SDK } from "./programs.ts";
 import { ICE_AGE } from "./worlds.ts";
 
 const run = promisify(execFile);
+
+/** The file of the one example that names none. */
+const FRONT_PAGE = "front-page.mjs";
 
 /** What each example prints. */
 const PRINTS: Readonly<Record<string, RegExp>> = {
@@ -27,12 +30,14 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   "history.mjs": /^ellie claimed 30982,8190\n1 ellie 2\ntraded by sid\n$/,
   "account.mjs": /^active\n$/,
   "settle.mjs": /^settled on pine\nno lasting home\n$/,
+  [FRONT_PAGE]: /^(owner: \w+\n)*owner: manny\nclaimed\n/,
 };
 
-test("every example of the SDK's README does what it says", async () => {
+test("every example of the READMEs does what it says", async () => {
   const readme = readFileSync(join(SDK, "README.md"), "utf8");
-  const examples = [...readme.matchAll(/(?:`(\S+)`:\n\n)?```[jt]s\n(.*?)```/gs)];
-  expect(examples.map(([, file]) => file)).toEqual(Object.keys(PRINTS));
+  const frontPage = readFileSync(join(SDK, "../../../README.md"), "utf8");
+  const examples = [...(readme + frontPage).matchAll(/(?:`(\S+)`:\n\n)?```[jt]s\n(.*?)```/gs)];
+  expect(examples.map(([, file = FRONT_PAGE]) => file)).toEqual(Object.keys(PRINTS));
 
   const cluster = await Cluster.of(ICE_AGE, "--nodes", "1", "--voters", "1", "--history");
   const cwd = mkdtempSync(join(tmpdir(), "icefarm-readme-"));
@@ -41,7 +46,7 @@ test("every example of the SDK's README does what it says", async () => {
     const may = /--service shop --may ([\w,]+)/.exec(readme)?.[1] ?? "";
     const env = { ...process.env, FORCE_COLOR: "0", SHOP_TOKEN: cluster.service("shop", may) };
     const flags = typeof WebSocket === "undefined" ? ["--experimental-websocket"] : [];
-    for (const [, file = "", code = ""] of examples) {
+    for (const [, file = FRONT_PAGE, code = ""] of examples) {
       writeFileSync(join(cwd, file), code.replaceAll("http://localhost:8080", cluster.at(1)));
       const { stdout } = await run(process.execPath, [...flags, file], { cwd, env, timeout: 20_000 });
       expect(stdout, file).toMatch(PRINTS[file] ?? "");
