@@ -421,7 +421,14 @@ impl Client {
 
         // The first dial of a dead node outlasts the window. The next report must not wait for that node again.
         if has_timed_out {
-            self.inner.shared.tried.send_modify(|tried| tried.extend(awaited.iter().map(|node| node.id)));
+            let shared = &self.inner.shared;
+            let mut errors = shared.connection_errors.lock().unwrap_or_else(PoisonError::into_inner);
+            for NodeEntry { id, quic, .. } in awaited {
+                if shared.tried.send_if_modified(|tried| tried.insert(id)) {
+                    let advice = "is it running, and is the address right?";
+                    errors.insert(id, format!("{id} at {quic} did not answer within {CONNECT_WINDOW:?}: {advice}"));
+                }
+            }
         }
     }
 

@@ -101,6 +101,10 @@ async fn only_the_first_report_waits_for_the_dial_of_a_node_that_is_down() {
 
     client.try_all_nodes().await;
     assert!(tokio::time::timeout(Duration::ZERO, client.try_all_nodes()).await.is_ok());
+
+    let address = cluster.addr(NodeId(1)).to_string();
+    let nodes = client.nodes().await.unwrap();
+    assert!(matches!(&nodes[0].state, NodeState::Down(why) if why.contains(&address)), "{nodes:?}");
 }
 
 #[tokio::test]
