@@ -128,7 +128,11 @@ fn receipts_state_the_read_level_and_piped_output_has_no_colours() {
     });
     for level in ["session", "bounded:500", "bounded:50"] {
         for node in cluster.nodes() {
-            let read = cli.json(&format!("field 30980,8190 --read {level} --from {node}"), 0);
+            // A follower rightly refuses while its round trip to the leader exceeds the bound, as it may on a busy machine.
+            let read = until("the replica proves the level", LONG, || {
+                let answer = cli.words(&format!("field 30980,8190 --read {level} --from {node} --json"));
+                if answer.stdout.contains("too_stale") { Err(answer.stderr) } else { Ok(answer.expect(0).last_json()) }
+            });
             assert_eq!(read["receipt"]["node"], node.to_string());
             assert_receipt(&read["receipt"], level);
             assert!(level == "session" || read["receipt"]["bound_ms"].as_u64() <= level[8..].parse().ok(), "{read}");

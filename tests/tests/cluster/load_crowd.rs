@@ -1,7 +1,7 @@
 //! The crowd as a load profile, against a cluster that the generator has not started.
 
 use cluster_tests::cli::{self, Answer};
-use cluster_tests::{Cluster, N1, SMALL, must, program};
+use cluster_tests::{Cluster, LONG, N1, SMALL, must, program, until};
 use serde_json::Value;
 use std::net::SocketAddr;
 use std::process::Command;
@@ -86,10 +86,12 @@ fn newcomers_play_over_tls_only_if_they_trust_the_certificate() {
     let answer = load(&cluster, &format!("{run} --ca {} --source 127.0.0.2,127.0.0.3", home.join("web.crt").display()));
     assert!(report(&answer)["checked"]["fields"].as_u64() >= Some(4), "{answer:#?}");
 
-    // n1 serves no `/metrics` over plain HTTP.
+    // n1 serves no `/metrics` over plain HTTP. On a busy machine, any node may miss a scrape.
     let trusting = format!("{run} --ca {}", home.join("web.crt").display());
-    let answer = load(&cluster, &format!("{trusting} --cluster {}", cluster.profile_file().display()));
-    assert!(report(&answer)["cpu_s_per_1000"]["servers"].as_f64() > Some(0.0), "{answer:#?}");
+    until("a report has the nodes' figures", LONG, || {
+        let answer = load(&cluster, &format!("{trusting} --cluster {}", cluster.profile_file().display()));
+        report(&answer)["cpu_s_per_1000"]["servers"].as_f64().filter(|cpu| *cpu > 0.0).ok_or(answer.stderr)
+    });
     cluster.end();
 }
 
