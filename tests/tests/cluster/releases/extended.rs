@@ -176,7 +176,11 @@ fn missing(place: &str, old: &Value, new: &Value, found: &mut Vec<String>) {
     // The releases declare an unbounded `u32` as `int32`, which cannot hold it.
     let is_corrected =
         old["format"] == "int32" && old["minimum"] == 0 && old["maximum"].is_null() && new["format"] == "int64";
-    let is_compared = |key: &str| !(WORDS.contains(&key) || key == "format" && is_corrected);
+    // A request that was valid stays valid. An answer, though, must not grow.
+    let limits = old["maxLength"].as_u64().zip(new["maxLength"].as_u64());
+    let accepts_more = place.contains("/parameters/") && limits.is_some_and(|(old, new)| new > old);
+    let is_compared =
+        |key: &str| !(WORDS.contains(&key) || key == "format" && is_corrected || key == "maxLength" && accepts_more);
 
     match (old, new) {
         (Value::Object(old), Value::Object(new)) => {
@@ -339,6 +343,13 @@ fn parts_that_a_newer_document_lacks_are_found() {
     assert_eq!(found, Vec::<String>::new());
     missing("", &old, &serde_json::json!({ "a": { "type": "integer" }, "b": ["one"] }), &mut found);
     assert_eq!(found, [r#"/a/type: "string" is "integer""#, r#"/b: {"c":1}"#]);
+
+    for (place, limit, differences) in [("/parameters/a", 65, 0), ("/parameters/a", 16, 1), ("/schemas/A", 65, 1)] {
+        let [old, new] = [32, limit].map(|limit| serde_json::json!({ "maxLength": limit }));
+        found.clear();
+        missing(place, &old, &new, &mut found);
+        assert_eq!(found.len(), differences, "{place}: {limit}");
+    }
 
     for (minimum, old, new, differences) in
         [(0, "int32", "int64", 0), (-1, "int32", "int64", 1), (0, "int64", "int32", 1)]
