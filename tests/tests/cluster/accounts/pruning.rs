@@ -24,7 +24,16 @@ fn now() -> Millis {
 /// Does what the leader does when this many days have passed since the first revocation.
 fn pass_days(cluster: &Cluster, days: u64) {
     let (sdk, step) = (cluster.operator(), PruneStep::Age { hours: 24 * days, wall: now().plus(days * DAY_MS) });
-    must(sdk.run(sdk.client().service().act(Action::Access(AccessChange::Prune(step)))));
+    sdk.run(apply_once(sdk.client().service(), AccessChange::Prune(step)));
+}
+
+/// Retries with one key. On a busy machine, a checkpoint or the pruning of a million records outlasts the client's time-out.
+async fn apply_once(service: client::Service, change: AccessChange) {
+    let key = format!("{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(format!("{change:?}")));
+    let began = Instant::now();
+    while let Err(error) = service.act_with_key(Action::Access(change), key.clone()).await {
+        assert!(matches!(error, client::Error::Unavailable { .. }) && began.elapsed() < LONG, "{error}");
+    }
 }
 
 /// Revokes `tokens` tokens that last a day and then `players` players, none of whom has one of the `sockets` at node 1. Prints the cost.
@@ -68,20 +77,7 @@ fn revoke_beside_sockets(nodes: u32, sockets: usize, tokens: u64, players: u64) 
     };
     let mut revoke = |count: u64, change: &dyn Fn(u64) -> AccessChange| {
         for first in (0..count).step_by(10_000) {
-            in_bulk(&sdk, first..count.min(first + 10_000), |nth| {
-                let (service, action) = (sdk.client().service(), Action::Access(change(nth)));
-                async move {
-                    // A load from the journal waits for the checkpoint under way, which is slow on a busy machine.
-                    let (key, began) = (format!("{action:?}"), Instant::now());
-                    let key = format!("{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(key));
-                    while let Err(error) = service.act_with_key(action.clone(), key.clone()).await {
-                        assert!(
-                            matches!(error, client::Error::Unavailable { .. }) && began.elapsed() < LONG,
-                            "{error}"
-                        );
-                    }
-                }
-            });
+            in_bulk(&sdk, first..count.min(first + 10_000), |nth| apply_once(sdk.client().service(), change(nth)));
             keep_alive(&mut open);
         }
     };
