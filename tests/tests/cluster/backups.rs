@@ -155,6 +155,7 @@ fn a_full_disk_is_named_and_leaves_nothing_that_counts_as_whole() {
     // The log's segments alone are larger than the disk.
     let _ = cli.words("admin restore small/archive --data small/restored").expect(6).mentions(&["space"]);
     assert!(!cluster.folder().join("small/restored").exists());
+    drop(disk);
     cluster.end();
 }
 
