@@ -105,14 +105,18 @@ fn revoke_beside_sockets(nodes: u32, sockets: usize, tokens: u64, players: u64) 
     let checks = cluster.metric(N1, CHECKS);
     assert_eq!(checks, first_checks);
 
+    // This also answers the gateway's pings. After the close, those answers would fail before the goodbye is read.
+    open[..2].iter_mut().for_each(assert_open);
     must(sdk.run(sdk.client().service().revoke_signed_token(&token_of(0))));
     must(sdk.run(sdk.client().service().ban(must("online 1".parse()))));
     assert_eq!([open[0].closed().2["status"].take(), open[1].closed().2["status"].take()], [401, 403]);
     assert_eq!(cluster.metric(N1, CHECKS), checks + 2);
-    for socket in &mut open[2..] {
-        socket.send(&json!({"type": "ping", "id": 8}));
-        socket.control_where("pong", |pong| pong["id"] == 8);
-    }
+    open[2..].iter_mut().for_each(assert_open);
+}
+
+fn assert_open(socket: &mut Viewer) {
+    socket.send(&json!({"type": "ping", "id": 8}));
+    socket.control_where("pong", |pong| pong["id"] == 8);
 }
 
 #[test]
