@@ -359,7 +359,6 @@ async fn sample_lag(app: &AppState) -> Infallible {
 /// Expires the tables of callers, reports the connections for the account of memory, and bounds the followed documents.
 async fn upkeep(app: Arc<AppState>, connections: ConnectionLimiter) {
     loop {
-        sleep(UPKEEP_INTERVAL).await;
         app.scarcity.heavy_callers.expire();
         app.summary_scans.sweep();
         app.land_scans.sweep();
@@ -368,6 +367,8 @@ async fn upkeep(app: Arc<AppState>, connections: ConnectionLimiter) {
         let followed_bytes = app.watch_link.try_client().map_or(0, |client| client.followed_bytes());
         let memory_limit = app.settings.borrow().memory_limit;
         fit_followed_documents(&app.followed_documents, followed_bytes, memory_limit);
+
+        sleep(UPKEEP_INTERVAL).await;
     }
 }
 

@@ -15,8 +15,9 @@ const LARGEST_BYTES: usize = MAX_DOCUMENT_BYTES + MAX_READERS * size_of::<Player
 pub fn fit_followed_documents(pool: &Pool, bytes: usize, memory_limit: usize) {
     let budget = memory_limit / 8;
     let capacity = match budget.checked_sub(bytes) {
-        // With so much room, a crowd that comes from another gateway must not displace anybody.
-        Some(room) if room >= bytes => MAX_FOLLOWED_DOCUMENTS,
+        // With so much room, a crowd that comes from another gateway should not displace anybody. It may exceed the budget until the
+        // next fitting, but not half of the memory, even if each permit is for another document of the largest size.
+        Some(room) if room >= bytes => pool.held() + (memory_limit / 2 - bytes) / LARGEST_BYTES,
         Some(room) => pool.held() + room / LARGEST_BYTES,
         None => pool.held() * budget / bytes,
     };
@@ -38,5 +39,7 @@ fn beyond_the_budget_the_largest_follower_gives_way_until_there_is_room_again() 
 
     drop(permits);
     fit(0);
+    assert_eq!(pool.free(), 400, "a burst fits into half of the memory");
+    fit_followed_documents(&pool, 0, usize::MAX);
     assert_eq!(pool.free(), MAX_FOLLOWED_DOCUMENTS);
 }
