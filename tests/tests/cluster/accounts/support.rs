@@ -62,6 +62,22 @@ impl Desk {
     }
 }
 
+fn offer_field(seller: &Api, name: &str) {
+    seller.command(field(0), "claim", &json!({})).expect(200);
+    seller.command(field(0), "offer", &json!({"price": 1})).expect(200);
+    until("the estate index has the field", LONG, || {
+        let estate = seller.get(&format!("/v1/players/{name}/chunks")).expect(200);
+        if estate["chunks"][0].is_null() { Err(estate.to_string()) } else { Ok(()) }
+    });
+}
+
+fn await_price_withdrawn(buyer: &Api) {
+    until("the removal has reached the field's shard", LONG, || {
+        let refusal = buyer.command(field(0), "buy", &json!({"at_most": 0})).expect(409);
+        if refusal["reason"] == "not_for_sale" { Ok(()) } else { Err(refusal.to_string()) }
+    });
+}
+
 #[test]
 fn support_returns_a_stolen_account_that_its_thief_has_tried_to_delete() {
     let desk = Desk::open("stolen");
@@ -121,6 +137,24 @@ fn a_player_removes_logins_and_can_repeat_the_request() {
     assert_eq!(["phone", "tablet", "console"].map(|id| desk.login(id).status), [200, 404, 404]);
     desk.link("tablet", &desk.login("phone").expect(200)).expect(200);
     desk.login("tablet").expect(200);
+    desk.cluster.end();
+}
+
+#[test]
+fn a_late_retry_of_an_unlink_leaves_a_newer_login() {
+    let desk = Desk::open("unlink-retry");
+    let body = json!({"login": "studio"}).to_string();
+    let unlink = || desk.support.ask("POST /v1/players/vera/unlink", &[("Idempotency-Key", "52")], Some(&body));
+    desk.enrol("thief", "vera").expect(200);
+    unlink().expect(200);
+
+    let issued = desk.cluster.cli().json("cluster token vera", 0);
+    desk.link("owner", &issued).expect(200);
+    until("the provider's name means the new login", LONG, || {
+        let reply = unlink();
+        if reply.status == 422 { Ok(()) } else { Err(reply.body) }
+    });
+    assert_eq!(["thief", "owner"].map(|id| desk.login(id).status), [404, 200]);
     desk.cluster.end();
 }
 
@@ -198,7 +232,7 @@ fn a_deletion_begins_by_itself_after_its_waiting_period_and_a_crash() {
 }
 
 #[test]
-fn a_restore_brings_back_no_login_that_was_removed_later() {
+fn a_restore_brings_back_no_login_or_price_that_was_removed_later() {
     let mut desk = Desk::open("restore-logins");
     let cli = desk.cluster.cli();
     for (name, others) in [("once", &["a"][..]), ("twice", &["b", "c"])] {
@@ -207,12 +241,14 @@ fn a_restore_brings_back_no_login_that_was_removed_later() {
             desk.link(external_id, &issued).expect(200);
         }
     }
+    offer_field(&Api::holding(&desk.cluster, N1, &desk.login("a").expect(200)), "once");
     let mut archiver = cli.spawn("admin backup create archive --follow --json");
     let time = await_point(&archiver);
 
     for words in ["once --login a", "twice --login b", "twice --login c", "twice --login c"] {
         cli.json(&format!("admin player unlink {words}"), 0);
     }
+    await_price_withdrawn(&Api::enter(&desk.cluster, N2, "fred"));
     await_point(&archiver);
     archiver.signal(Signal::TERM);
     archiver.wait_ended(LONG);
@@ -220,6 +256,7 @@ fn a_restore_brings_back_no_login_that_was_removed_later() {
     restore(&mut desk.cluster, &cli, &format!("archive --at {time} --keys old"), 3);
     desk.studio = Api::holding(&desk.cluster, N1, &cli.json("cluster token --service accounts --may login", 0));
     assert_eq!(["once", "a", "b", "c"].map(|id| desk.login(id).status), [200, 404, 404, 404]);
+    await_price_withdrawn(&Api::enter(&desk.cluster, N2, "wilma"));
     desk.cluster.end();
 }
 
@@ -231,12 +268,7 @@ fn unlinking_withdraws_a_thiefs_offers_and_prices() {
     let offer = thief.post("/v1/trades", &json!({"with": "fred", "give": {"acorns": 50}})).expect(201);
     let id = offer["trade"].as_str().expect("an id");
 
-    thief.command(field(0), "claim", &json!({})).expect(200);
-    thief.command(field(0), "offer", &json!({"price": 1})).expect(200);
-    until("the estate index has the field", LONG, || {
-        let estate = thief.get("/v1/players/vera/chunks").expect(200);
-        if estate["chunks"][0].is_null() { Err(estate.to_string()) } else { Ok(()) }
-    });
+    offer_field(&thief, "vera");
 
     desk.act("vera", "unlink", &json!({})).expect(200);
     until("the removal has reached the player's shard", LONG, || {
@@ -244,8 +276,5 @@ fn unlinking_withdraws_a_thiefs_offers_and_prices() {
         if trades.contains("\"withdrawn\"") { Ok(()) } else { Err(trades) }
     });
     accomplice.post(&format!("/v1/trades/{id}/accept"), &json!({})).expect(409);
-    until("the removal has reached the field's shard", LONG, || {
-        let refusal = accomplice.command(field(0), "buy", &json!({"at_most": 0})).expect(409);
-        if refusal["reason"] == "not_for_sale" { Ok(()) } else { Err(refusal.to_string()) }
-    });
+    await_price_withdrawn(&accomplice);
 }

@@ -76,6 +76,10 @@ fn at_full_memory_a_call_writes_a_shared_document_but_creates_none() {
     });
     assert_eq!(call("first").expect(200)["versions"], versions);
 
+    let shared = json!({"key": "unconditional", "documents": {"chest": {"value": 1}}});
+    server.answer(move |_| response("200 OK", &json!({"change": {"shared": shared}}).to_string()));
+    assert!(call("unconditional").expect(503).to_string().contains("memory_full"));
+
     let shared = json!({"key": "guild-1", "documents": {"chest": {"version": versions["chest"], "value": 2}}});
     server.answer(move |_| response("200 OK", &json!({"change": {"shared": shared}}).to_string()));
     call("deposit").expect(200);
