@@ -110,8 +110,8 @@ pub trait Log {
     fn release(&mut self, shard: ShardId, through: Slot);
 
     /// Drops the oldest segments while the log takes more than `keep` bytes and these segments hold little that is
-    /// still needed; that little is written again first. If this stops early, [`Log::laggards`] names the shards in the
-    /// way. After [`LogError::Full`] no segment was dropped and nothing is lost.
+    /// still needed; that little is written again first. If this stops early without [`Compaction::has_more`],
+    /// [`Log::laggards`] names the shards in the way. After [`LogError::Full`] no segment was dropped and nothing is lost.
     fn compact(&mut self, keep: u64) -> Result<Compaction, LogError>;
 
     /// The shards whose slots pin the oldest segment, the largest share first. Checkpoint and [`Log::release`] them,
@@ -181,6 +181,8 @@ pub struct Compaction {
     pub rewritten_records: u64,
     /// Bytes of these records.
     pub rewritten_bytes: u64,
+    /// The call has stopped so that appends need not wait longer. The next one continues.
+    pub has_more: bool,
 }
 
 /// A shard whose slots pin the oldest segment.

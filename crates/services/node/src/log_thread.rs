@@ -301,11 +301,13 @@ impl<L: Log> Worker<L> {
 
     fn compact(&mut self, keep: u64) -> Result<(), LogError> {
         match self.log.compact(keep) {
-            Ok(done) if done.dropped_segments > 0 => {
-                self.throttle = ReportThrottle::default();
-                tracing::debug!(segments = done.dropped_segments, freed_bytes = done.freed_bytes, "log compacted");
+            Ok(done) => {
+                self.compaction_due |= done.has_more;
+                if done.dropped_segments > 0 {
+                    self.throttle = ReportThrottle::default();
+                    tracing::debug!(segments = done.dropped_segments, freed_bytes = done.freed_bytes, "log compacted");
+                }
             }
-            Ok(_) => {}
             Err(error) if error.is_full() => tracing::warn!(%error, "cannot compact the log"),
             Err(error) => return Err(error),
         }
@@ -364,6 +366,7 @@ mod tests {
         kept: Vec<u64>,
         failing_appends: u32,
         failing_syncs: u32,
+        compaction_steps: usize,
     }
 
     impl Log for TestLog {
@@ -387,7 +390,7 @@ mod tests {
 
         fn compact(&mut self, keep: u64) -> Result<Compaction, LogError> {
             self.kept.push(keep);
-            self.log.compact(keep)
+            Ok(Compaction { has_more: self.kept.len() < self.compaction_steps, ..self.log.compact(keep)? })
         }
 
         fn laggards(&self) -> Vec<Laggard> {
@@ -427,6 +430,16 @@ mod tests {
             _ => None,
         });
         (reports.collect(), worker.log.kept)
+    }
+
+    #[test]
+    fn a_compaction_stays_due_until_its_last_step() {
+        let log = TestLog { compaction_steps: 2, ..TestLog::default() };
+        let mut worker = Worker::new(log, LogConfig::default(), mpsc::channel(1).0);
+        for is_due in [true, false] {
+            worker.compact_and_report().expect("sound");
+            assert_eq!(worker.compaction_due, is_due);
+        }
     }
 
     #[test]

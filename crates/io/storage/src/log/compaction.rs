@@ -3,6 +3,9 @@
 //! The order makes this safe: first everything that is still needed, then the record that names the dropped segments,
 //! then a sync, then the removals, oldest first. A tail torn anywhere in between loses the record that names the
 //! segments before it loses any of the copies written ahead of it, so the segments stay.
+//!
+//! Appends wait for a compaction, and a node whose appends wait for a second gives up its leadership. So one call copies only a step's
+//! worth of records. The index then points to the copies, and the next call finds less to do.
 
 use super::file::FileLog;
 use super::frame;
@@ -14,32 +17,33 @@ use placement::ShardId;
 
 /// Approximate size of the frames in which records are written again.
 const FRAME: usize = 256 << 10;
+/// The bytes that one call copies.
+const STEP_BYTES: usize = 4 << 20;
+/// Each record takes a system call and perhaps a read from the disk, so it counts as at least this many bytes.
+const MIN_RECORD_COST: usize = 4 << 10;
+
+type LiveRecord = (ShardId, Slot, RecordLocation);
+
+/// What one call does.
+#[derive(Default)]
+struct Step {
+    records: Vec<LiveRecord>,
+    /// The last segment that is dropped once the records are copied; 0 for none.
+    through: u32,
+    has_more: bool,
+}
 
 pub(super) fn compact(log: &mut FileLog, keep: u64, rewrite_bytes: u32) -> Result<Compaction, LogError> {
-    let (mut needed, mut through) = (Vec::new(), 0);
-    let mut left = log.stats().bytes;
-    // Bound the total too: segments that are cheap one by one may together need more space than the disk has, and then none would be
-    // dropped.
-    let mut copied = 0;
-    for segment in log.segments().sealed() {
-        let pinned = log.index().pinned(segment.number);
-        copied += usize::try_from(pinned).expect("within a segment");
-        let fits = || log.left() >= rewrite_size(log.index().states(segment.number).count(), copied);
-        let is_too_much =
-            pinned > u64::from(rewrite_bytes) || pinned > 0 && log.segments().is_low_on_space() && !fits();
-        if left <= keep || is_too_much {
-            break;
-        }
-        needed.extend(log.index().needed(segment.number));
-        through = segment.number;
-        left -= u64::from(segment.capacity);
-    }
-    let mut done = Compaction::default();
+    let Step { records, through, has_more } = plan(log, keep, rewrite_bytes);
+    let mut done = Compaction { has_more, ..Compaction::default() };
     if through == 0 {
+        // The originals stay, so the copies can wait for the next sync.
+        copy(log, &records, &mut done)?;
         return Ok(done);
     }
+
     rewrite_states(log, through, &mut done)?;
-    copy(log, &needed, &mut done)?;
+    copy(log, &records, &mut done)?;
     log.push_frame(MAX_OVERHEAD, true, |buffer, _| {
         record::encode_content(buffer, ShardId(0), Content::Dropped { through });
         Vec::new()
@@ -47,6 +51,39 @@ pub(super) fn compact(log: &mut FileLog, keep: u64, rewrite_bytes: u32) -> Resul
     log.flush()?;
     (done.dropped_segments, done.freed_bytes) = log.drop_through(through)?;
     Ok(done)
+}
+
+fn plan(log: &FileLog, keep: u64, rewrite_bytes: u32) -> Step {
+    let is_low_on_space = log.segments().is_low_on_space();
+    // On a full disk, a copy that frees no segment would only take space.
+    let mut budget = if is_low_on_space { usize::MAX } else { STEP_BYTES };
+    let (mut step, mut left, mut copied) = (Step::default(), log.stats().bytes, 0);
+
+    for segment in log.segments().sealed() {
+        let pinned = log.index().pinned(segment.number);
+        // Segments that are cheap one by one may together need more space than the disk has, and then none would be dropped.
+        copied += usize::try_from(pinned).expect("within a segment");
+        let fits = || log.left() >= rewrite_size(log.index().states(segment.number).count(), copied);
+        let is_too_much = pinned > u64::from(rewrite_bytes) || pinned > 0 && is_low_on_space && !fits();
+        if left <= keep || is_too_much {
+            break;
+        }
+
+        // In the file's order, a step reads one part of a segment that the kernel no longer caches.
+        let mut live: Vec<LiveRecord> = log.index().needed(segment.number).collect();
+        live.sort_unstable_by_key(|(.., location)| location.offset);
+        for record @ (.., location) in live {
+            if budget == 0 {
+                return Step { has_more: true, ..step };
+            }
+            budget = budget.saturating_sub(MIN_RECORD_COST.max(location.len as usize));
+            step.records.push(record);
+        }
+
+        step.through = segment.number;
+        left -= u64::from(segment.capacity);
+    }
+    step
 }
 
 /// An upper bound on the bytes needed to rewrite `states` shard states and `copied` bytes of records, and to append the `Dropped` record.
@@ -90,11 +127,11 @@ fn rewrite_states(log: &mut FileLog, through: u32, done: &mut Compaction) -> Res
 }
 
 /// Writes the given slots' records again, byte for byte.
-fn copy(log: &mut FileLog, needed: &[(ShardId, Slot, RecordLocation)], done: &mut Compaction) -> Result<(), LogError> {
+fn copy(log: &mut FileLog, needed: &[LiveRecord], done: &mut Compaction) -> Result<(), LogError> {
     let mut rest = needed;
     while !rest.is_empty() {
         let mut bytes = 0;
-        let fits = |(_, _, location): &&(ShardId, Slot, RecordLocation)| {
+        let fits = |(_, _, location): &&LiveRecord| {
             let first = bytes == 0;
             bytes += location.len as usize;
             first || bytes <= FRAME.min(log.max_frame() / 2)

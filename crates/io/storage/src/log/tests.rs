@@ -1,5 +1,6 @@
 //! Shared fixtures for the log's tests.
 
+mod compaction_steps;
 mod conformance;
 mod crashes;
 mod damage;
