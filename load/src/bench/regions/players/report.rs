@@ -70,6 +70,14 @@ struct Threshold {
     aim: Limit,
 }
 
+impl Threshold {
+    fn describe(&self) -> String {
+        let measured = self.p99_ms.or(self.p50_ms).map_or("no samples".to_owned(), |ms| format!("{ms:.0} ms"));
+        let (variant, what) = (self.variant.name(), title(self.what));
+        format!("{what} in {} ({variant}) has {measured}, and may take {:.0} ms", self.region, self.must.ms)
+    }
+}
+
 #[derive(Debug, Serialize)]
 struct Limit {
     ms: f64,
@@ -129,10 +137,14 @@ impl Report {
 
     /// Fails if a latency is above what it must be.
     pub fn verdict(&self) -> Result<(), Failure> {
-        match self.thresholds.iter().filter(|threshold| !threshold.must.met).count() {
-            0 => Ok(()),
-            missed => Err(Missed(format!("{missed} of {} latencies miss their must", self.thresholds.len())).into()),
+        let missed: Vec<String> =
+            self.thresholds.iter().filter(|threshold| !threshold.must.met).map(Threshold::describe).collect();
+        if missed.is_empty() {
+            return Ok(());
         }
+
+        let (count, all) = (missed.len(), self.thresholds.len());
+        Err(Missed(format!("{count} of {all} latencies miss their must: {}", missed.join("; "))).into())
     }
 }
 
