@@ -2,7 +2,7 @@
 //!
 //! One task, the `hub`, tracks what each viewer sees, and subscribes to each block once however many viewers it has. The nodes push the
 //! changes. Only a view at a strong or bounded level, or one of nodes of an earlier release, is polled.
-//! Changes within 33 ms are coalesced into one frame, which is encoded once.
+//! Changes that arrive together are coalesced into one frame, which is encoded once.
 //!
 //! Each viewer's `mailbox` is bounded. When it is full the hub keeps only the viewer's cursor in each block, and later sends one delta or a
 //! snapshot. A slow viewer therefore costs constant memory and delays nobody else.

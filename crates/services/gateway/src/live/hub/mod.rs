@@ -50,7 +50,9 @@ const MAX_QUEUED_FETCHES: usize = 1_024;
 /// After a flush, changes are combined for this long for each viewer that it has woken, up to a limit. The nodes have combined them once
 /// already, so a second wait pays only if it saves many writes.
 const WINDOW_PER_VIEWER: Duration = Duration::from_micros(250);
-const MAX_WINDOW: Duration = Duration::from_millis(33);
+/// Busy nodes push every 40 ms. Two windows must fit in between, one after the first node's push and one after the others', or every push
+/// would meet a window.
+const MAX_WINDOW: Duration = Duration::from_millis(16);
 /// A shorter window would not be worth its timer.
 const MIN_WINDOW: Duration = Duration::from_millis(8);
 const TICK: Duration = Duration::from_millis(250);
