@@ -57,7 +57,9 @@ fn plan(log: &FileLog, keep: u64, rewrite_bytes: u32) -> Step {
     let is_low_on_space = log.segments().is_low_on_space();
     // On a full disk, a copy that frees no segment would only take space.
     let mut budget = if is_low_on_space { usize::MAX } else { STEP_BYTES };
-    let (mut step, mut left, mut copied) = (Step::default(), log.stats().bytes, 0);
+    let mut step = Step::default();
+    let mut log_bytes = log.stats().bytes;
+    let mut copied = 0;
 
     for segment in log.segments().sealed() {
         let pinned = log.index().pinned(segment.number);
@@ -65,7 +67,7 @@ fn plan(log: &FileLog, keep: u64, rewrite_bytes: u32) -> Step {
         copied += usize::try_from(pinned).expect("within a segment");
         let fits = || log.left() >= rewrite_size(log.index().states(segment.number).count(), copied);
         let is_too_much = pinned > u64::from(rewrite_bytes) || pinned > 0 && is_low_on_space && !fits();
-        if left <= keep || is_too_much {
+        if log_bytes <= keep || is_too_much {
             break;
         }
 
@@ -81,7 +83,7 @@ fn plan(log: &FileLog, keep: u64, rewrite_bytes: u32) -> Step {
         }
 
         step.through = segment.number;
-        left -= u64::from(segment.capacity);
+        log_bytes -= u64::from(segment.capacity);
     }
     step
 }
