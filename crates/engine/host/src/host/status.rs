@@ -210,6 +210,11 @@ impl Host {
         self.disk.writes().is_behind()
     }
 
+    /// Whether a write has timed out. The node leads no shard until that write is durable.
+    pub fn is_disk_stuck(&self, now: Mono) -> bool {
+        self.disk.writes().is_stuck(now)
+    }
+
     /// Whether the disk is full, as last reported by the driver.
     pub fn is_disk_full(&self) -> bool {
         self.disk.writes().is_full()

@@ -31,6 +31,22 @@ impl Node {
         Ok(())
     }
 
+    /// Tells the operator why the node resigns, and when the cause is gone.
+    pub(super) fn log_stuck_disk(&mut self, now: host::Now) {
+        let is_stuck = self.host.is_disk_stuck(now.mono);
+        if is_stuck == self.was_disk_stuck {
+            return;
+        }
+        self.was_disk_stuck = is_stuck;
+
+        let data = self.data.path.display();
+        if is_stuck {
+            tracing::warn!(%data, "a write to the log has timed out: this node leads no shard until the disk catches up");
+        } else {
+            tracing::info!(%data, "the disk has caught up");
+        }
+    }
+
     pub(super) fn log_done(&mut self, done: LogDone) -> Result<(), NodeError> {
         match done {
             LogDone::Written(id, stats, took) => {

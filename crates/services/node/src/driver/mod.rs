@@ -140,6 +140,8 @@ pub struct Node {
     readiness_at: Mono,
     sweep_at: Mono,
     reclaim_at: Mono,
+    /// Whether the disk was stuck in the last turn.
+    was_disk_stuck: bool,
     /// Requests for the metrics.
     scrapes: mpsc::Receiver<Scrape>,
 }
@@ -242,6 +244,7 @@ impl Node {
         }
         let now = clock::now();
         self.check_disk_space(now)?;
+        self.log_stuck_disk(now);
         for event in events.drain(..) {
             self.event(now, event);
         }

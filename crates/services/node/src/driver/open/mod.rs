@@ -184,6 +184,7 @@ impl Node {
             handover: config.public.handover.unwrap_or(DEFAULT_HANDOVER),
             readiness_at: Mono(0),
             reclaim_at: Mono(0),
+            was_disk_stuck: false,
             scrapes,
         })
     }
