@@ -1,4 +1,4 @@
-//! The benchmarks whose results are published. Together they take about an hour on two cores; drop a figure that is not worth its part.
+//! The benchmarks whose results are published. Together they take about 95 minutes on two cores; drop a figure that is not worth its part.
 
 /// One benchmark with its arguments.
 pub struct Run {
