@@ -3,10 +3,12 @@
 //! | module | content |
 //! |---|---|
 //! | `trade_book` | offers, and the transactions that the player coordinates |
+//! | `trades` | a book's trades, and the memory that they take |
 //! | `appraisals` | the versions of the offers' fields |
 
 pub mod appraisals;
 pub mod trade_book;
+mod trades;
 
 use super::paged_table::{PagedRow, PagedTable};
 use super::remove_and_shrink;

@@ -1,6 +1,7 @@
 //! One player's offers, and the transactions that the player coordinates.
 
 use super::appraisals::Appraisals;
+use super::trades::Trades;
 use crate::parts::remove_and_shrink;
 use intershard::{Asker, Mark, Site};
 use primitives::part::small_btree_bytes;
@@ -21,7 +22,7 @@ pub struct TradeBook {
     /// The number of the player's latest offer.
     offers: u64,
     /// The player's active trades, and the most recently ended ones.
-    trades: BTreeMap<TradeId, Trade>,
+    trades: Trades,
     /// The ended trades, oldest first.
     ended: VecDeque<TradeId>,
     /// The trades that were withdrawn or declined while being prepared. If one aborts, its offer does not reopen.
@@ -89,7 +90,7 @@ impl TradeBook {
     }
 
     pub fn trade(&self, id: TradeId) -> Option<&Trade> {
-        self.trades.get(&id)
+        self.trades.get(id)
     }
 
     /// Numbers and adds an offer of `player`, whose book this is.
@@ -116,7 +117,7 @@ impl TradeBook {
 
     /// Forgets an offer that could not be delivered.
     pub fn remove(&mut self, id: TradeId) {
-        self.trades.remove(&id);
+        self.trades.remove(id);
     }
 
     /// Keeps an accepted offer from reopening if its transaction aborts; false if that was arranged before.
@@ -137,10 +138,7 @@ impl TradeBook {
     }
 
     pub fn heap_bytes(&self) -> usize {
-        let fields =
-            |trade: &Trade| size_of_val(&trade.offer.gives.fields[..]) + size_of_val(&trade.offer.wants.fields[..]);
-        small_btree_bytes::<(TradeId, Trade)>(self.trades.len())
-            + self.trades.values().map(fields).sum::<usize>()
+        self.trades.heap_bytes()
             + small_btree_bytes::<(u64, Transaction)>(self.transactions.len())
             + self.ended.capacity() * size_of::<TradeId>()
     }
@@ -157,7 +155,7 @@ impl TradeBook {
 
     /// The trades that the player knows, by id.
     pub fn trades(&self) -> impl Iterator<Item = &Trade> {
-        self.trades.values()
+        self.trades.iter()
     }
 
     /// Forgets all trades, none of which may be active. The offers' numbers go on.
@@ -167,12 +165,14 @@ impl TradeBook {
 
     /// Adds an open offer that this book has forgotten.
     pub fn recall(&mut self, offer: &Offer) {
-        self.trades.entry(offer.id).or_insert_with(|| Trade { offer: offer.clone(), state: TradeState::Open });
+        if self.trade(offer.id).is_none() {
+            self.trades.open(offer.clone());
+        }
     }
 
     /// The transactions that the player coordinates, each with its number and its offer.
     pub fn transactions(&self) -> impl Iterator<Item = (u64, &Transaction, &Offer)> {
-        self.transactions.iter().filter_map(|(number, txn)| Some((*number, txn, &self.trades.get(&txn.trade)?.offer)))
+        self.transactions.iter().filter_map(|(number, txn)| Some((*number, txn, &self.trades.get(txn.trade)?.offer)))
     }
 
     /// Whether the player coordinates no transaction.
@@ -197,14 +197,14 @@ impl TradeBook {
 
     fn count_active(&self, which: impl Fn(&Offer) -> bool) -> usize {
         let is_active = |trade: &&Trade| matches!(trade.state, TradeState::Open | TradeState::UnderWay);
-        self.trades.values().filter(is_active).filter(|trade| which(&trade.offer)).count()
+        self.trades.iter().filter(is_active).filter(|trade| which(&trade.offer)).count()
     }
 
     pub fn set_state(&mut self, id: TradeId, state: TradeState) {
-        let Some(trade) = self.trades.get_mut(&id) else { return };
+        let Some(current) = self.trades.state_mut(id) else { return };
         let lapses = self.expire_on_abort.remove(&id) && state == TradeState::Open;
         let state = if lapses { TradeState::Expired } else { state };
-        trade.state = state;
+        *current = state;
         self.ended.retain(|ended| *ended != id);
         if !matches!(state, TradeState::Open | TradeState::UnderWay) {
             self.ended.push_back(id);
@@ -223,13 +223,13 @@ impl TradeBook {
             self.transactions.values().any(|transaction| transaction.trade == *id) || self.appraisals.is_pending(*id)
         };
         let is_droppable = |id: &TradeId| Some(*id) != last && !in_use(id) && !is_needed(id);
-        for done in [true, false] {
-            let is_done = |id: &TradeId| self.trades.get(id).is_some_and(|trade| trade.state == TradeState::Done);
-            let is_of_kind = |id: &&TradeId| is_done(id) == done;
-            let all: Vec<TradeId> = self.ended.iter().filter(is_of_kind).copied().collect();
+        let is_done = |id: &TradeId| self.trade(*id).is_some_and(|trade| trade.state == TradeState::Done);
+
+        let (committed, others): (Vec<TradeId>, Vec<TradeId>) = self.ended.iter().copied().partition(is_done);
+        for all in [committed, others] {
             let surplus = all.len().saturating_sub(ENDED_KEPT);
             for id in all.into_iter().filter(is_droppable).take(surplus) {
-                self.trades.remove(&id);
+                self.trades.remove(id);
                 self.ended.retain(|ended| *ended != id);
             }
         }
@@ -239,7 +239,7 @@ impl TradeBook {
     fn expire(&mut self, now: Millis) {
         let expired = |trade: &&Trade| trade.state == TradeState::Open && trade.state_at(now) == TradeState::Expired;
         let mut expired: Vec<(Millis, TradeId)> =
-            self.trades.values().filter(expired).map(|trade| (trade.offer.until, trade.offer.id)).collect();
+            self.trades.iter().filter(expired).map(|trade| (trade.offer.until, trade.offer.id)).collect();
         expired.sort_unstable();
         for (_, id) in expired {
             self.set_state(id, TradeState::Expired);
@@ -273,7 +273,7 @@ impl TradeBook {
         self.expire(now);
         let has_room = self.count_active(which) < MAX_OFFERS as usize;
         if has_room {
-            self.trades.insert(offer.id, Trade { offer, state: TradeState::Open });
+            self.trades.open(offer);
         }
         has_room
     }
