@@ -2,6 +2,7 @@
 
 use crate::bench::args::FailoverArgs;
 use crate::bench::claims::{check_claimed, claim};
+use crate::bench::wait_until;
 use client::Client;
 use generator::cluster::{Cluster, Shape};
 use generator::{Failure, closed_loop, say};
@@ -9,21 +10,24 @@ use hdrhistogram::Histogram;
 use paxos::NodeId;
 use placement::{ShardId, ShardMap};
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use world::grid::CHUNKS;
 use world::{Bucket, ChunkId, FieldId, PlayerName};
+
+const BALANCE_TIMEOUT: Duration = Duration::from_mins(5);
 
 /// Kills the node that leads the most shards, and sends each of its shards a claim at that moment.
 pub async fn bench(args: &FailoverArgs) -> Result<(), Failure> {
     let shape = Shape { shards: args.shards, ..Shape::default() };
     let (cluster, client, _) = Cluster::launch(args.common.data.clone(), shape).await?;
-    let mut led: BTreeMap<NodeId, BTreeSet<ShardId>> = BTreeMap::new();
-    for status in client.shards().await?.shards {
-        if let Some(leader) = status.leader {
-            led.entry(leader).or_default().insert(status.shard);
-        }
-    }
-    let (victim, shards) = led.into_iter().max_by_key(|(_, shards)| shards.len()).ok_or("nobody leads anything")?;
+
+    // A slow sync during the founding makes a node resign, and its shards stay with another node until the next rebalancing.
+    let share = (args.shards as usize).div_ceil(cluster.nodes().count());
+    let tolerated = share + (share / 5).max(2);
+    let is_balanced = async || Ok(busiest_leader(&client).await?.1.len() <= tolerated);
+    wait_until("the leaders are balanced", BALANCE_TIMEOUT, is_balanced).await?;
+
+    let (victim, shards) = busiest_leader(&client).await?;
     let fields = one_field_each(&client, args.shards, &shards)?;
     let player: PlayerName = "scrat".parse()?;
     eprintln!("{victim} leads {} shards and is killed", shards.len());
@@ -47,6 +51,17 @@ pub async fn bench(args: &FailoverArgs) -> Result<(), Failure> {
         say!("  after (over the shards): p50 {p50} ms, p99 {p99} ms, the last {max} ms");
     }
     Ok(())
+}
+
+/// The node that leads the most shards, and those shards.
+async fn busiest_leader(client: &Client) -> Result<(NodeId, BTreeSet<ShardId>), Failure> {
+    let mut led: BTreeMap<NodeId, BTreeSet<ShardId>> = BTreeMap::new();
+    for status in client.shards().await?.shards {
+        if let Some(leader) = status.leader {
+            led.entry(leader).or_default().insert(status.shard);
+        }
+    }
+    Ok(led.into_iter().max_by_key(|(_, shards)| shards.len()).ok_or("nobody leads anything")?)
 }
 
 /// Finds a claimable field in each of the `wanted` shards, in a world with `shards` shards.
