@@ -1,6 +1,6 @@
 //! `admin status`, `/readyz` and the metrics agree with what a client experiences.
 
-use cluster_tests::{Cluster, N1, N2, N3, Size, THREE};
+use cluster_tests::{Cluster, N1, N2, N3, Size, THREE, must, until_contains};
 use paxos::NodeId;
 
 #[test]
@@ -43,4 +43,18 @@ fn a_node_without_replicas_reports_the_outage_of_the_nodes_that_have_them() {
     cluster.kill_together(&THREE);
     cluster.wait_unready(bystander, "no shard is served");
     cluster.wait_metric(bystander, "icefarm_shards_unserved", |shards| shards == 1);
+}
+
+#[test]
+fn a_node_logs_a_write_that_times_out_and_its_recovery() {
+    let mut cluster = Cluster::prepare("stuck-disk", Size { nodes: 3, shards: 1 });
+    cluster.found();
+    cluster.run_nodes(&THREE);
+    cluster.stop(N2);
+    must(harness::Cluster::configure(&cluster, N2, Some("[storage]"), "sync_delay_ms = 2000"));
+    cluster.restart(N2);
+    cluster.cli().json("claim 30980,8190 --as scrat", 0);
+
+    until_contains("a write to the log has timed out", || cluster.log(N2));
+    until_contains("the disk has caught up", || cluster.log(N2));
 }
