@@ -65,13 +65,19 @@ const FOR_ROOT: [Needed; 1] =
 const FOR_RELEASES: [Needed; 1] =
     [Needed { program: "git", why: "earlier releases are built from the repository's history", packages: &["git"] }];
 
-/// The programs that make the archive, and the bare Debian that it is tested in.
-const FOR_DIST: [Needed; 4] = [
+/// The programs that make the archive.
+const FOR_DIST: [Needed; 3] = [
     Needed { program: "objdump", why: "it says which glibc a program needs", packages: &["binutils"] },
     Needed { program: "strip", why: "it makes programs small", packages: &["binutils"] },
     Needed { program: "git", why: "it knows how old the sources are", packages: &["git"] },
-    Needed { program: "debootstrap", why: "it makes a bare Debian to try the archive in", packages: &["debootstrap"] },
 ];
+
+/// The program that `dist --try` needs. It is only on root's `PATH`.
+const FOR_THE_SMOKE_TEST: [Needed; 1] = [Needed {
+    program: "debootstrap",
+    why: "it makes a bare Debian to try the archive in",
+    packages: &["debootstrap"],
+}];
 
 /// The program that counts instructions in CI.
 const FOR_COUNTING: [Needed; 1] =
@@ -169,9 +175,17 @@ pub fn release_programs() -> Result<(), Failure> {
     install(&FOR_RELEASES)
 }
 
-/// Installs the programs that make and test the archive.
+/// Installs the programs that make the archive.
 pub fn dist_programs() -> Result<(), Failure> {
     install(&FOR_DIST)
+}
+
+/// Installs the program that makes the bare Debian for the archive's smoke test.
+pub fn smoke_test_programs() -> Result<(), Failure> {
+    if !is_root() {
+        return Err(Failure::Missing("dist --try needs root, because it runs the archive in a chroot".to_owned()));
+    }
+    install(&FOR_THE_SMOKE_TEST)
 }
 
 /// Installs the programs that build the web page.

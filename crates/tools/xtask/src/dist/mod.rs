@@ -56,6 +56,10 @@ pub fn run(arguments: &[String]) -> Result<(), Failure> {
     };
     setup::programs()?;
     setup::dist_programs()?;
+    if tried {
+        setup::smoke_test_programs()?;
+    }
+
     let workspace = Workspace::find()?;
     page::build(&workspace)?;
     succeed(&mut workspace.cargo(&[
