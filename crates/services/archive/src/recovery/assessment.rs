@@ -8,9 +8,14 @@ use crate::survey::ClusterSurvey;
 use paxos::{Configuration, NodeId};
 use placement::{MergedShards, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 use wire::backup::{Evidence, ShardMembers};
 use wire::{BackupAnswer, BackupAsk};
 use world::Bucket;
+
+/// How long to wait for survivors that apply nothing. A replica can be blocked for good, for example by a merge with a lost shard.
+const APPLY_STALL_TIMEOUT: Duration = Duration::from_secs(5);
+const APPLY_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Debug)]
 pub(super) struct Assessment {
@@ -73,8 +78,35 @@ impl Assessment {
         Ok(Self { source, survey, evidence, configurations, heard_of, merged, healthy })
     }
 
+    /// Like [`Assessment::take`], once the shards without a quorum have applied their chosen slots, or have stalled.
+    ///
+    /// A survivor that still applies writes new checkpoints while an older one is copied. If its log is over budget, it then truncates
+    /// the slots after the copy, in spite of any hold.
+    pub async fn take_when_applied(recovery: &Recovery<'_>, archived: Option<&Archived>) -> Result<Self, Error> {
+        let (mut fewest, mut progressed_at) = (u64::MAX, Duration::ZERO);
+        loop {
+            let assessment = Self::take(recovery, archived).await?;
+            let (unapplied, now) = (assessment.unapplied_slots(), recovery.nodes.elapsed());
+            if unapplied < fewest {
+                (fewest, progressed_at) = (unapplied, now);
+            }
+            if unapplied == 0 || now >= progressed_at + APPLY_STALL_TIMEOUT {
+                return Ok(assessment);
+            }
+
+            recovery.nodes.sleep(APPLY_POLL_INTERVAL).await;
+        }
+    }
+
     pub fn is_healthy(&self, shard: ShardId) -> bool {
         self.healthy.contains(&shard)
+    }
+
+    /// How many chosen slots the most advanced replicas of the shards without a quorum have yet to apply.
+    fn unapplied_slots(&self) -> u64 {
+        let without_quorum = self.survey.shards().filter(|shard| !self.is_healthy(*shard));
+        let sources = without_quorum.filter_map(|shard| self.survey.replicas(shard).first());
+        sources.map(|(_, replica)| replica.chosen.0.saturating_sub(replica.applied.0)).sum()
     }
 }
 

@@ -99,7 +99,7 @@ pub struct Recovery<'a> {
 impl Recovery<'_> {
     /// Reports what a recovery would do, and changes nothing. `scratch` is empty.
     pub async fn plan(&self, archived: Option<&mut Archived>, mut scratch: Replay) -> Result<Report, Error> {
-        let assessment = Assessment::take(self, archived.as_deref()).await?;
+        let assessment = Assessment::take_when_applied(self, archived.as_deref()).await?;
         self.prepare(&assessment, archived, &mut scratch).await
     }
 
@@ -112,7 +112,7 @@ impl Recovery<'_> {
     ) -> Result<Report, Error> {
         install::fence(self.nodes, &Assessment::take(self, archived.as_deref()).await?, &self.lost).await?;
         progress(Step::Fenced);
-        let assessment = Assessment::take(self, archived.as_deref()).await?;
+        let assessment = Assessment::take_when_applied(self, archived.as_deref()).await?;
         let report = self.prepare(&assessment, archived.as_deref_mut(), &mut scratch).await?;
 
         // Installing a shard that is running would undo what it has acknowledged since it was loaded.

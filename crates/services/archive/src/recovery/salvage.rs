@@ -156,6 +156,12 @@ impl Loader<'_> {
                 Ok(())
             })
             .await?;
+        if let Some(shard) = cut.gap.filter(|shard| self.is_healthy(*shard)) {
+            return Err(Error::Unavailable(format!(
+                "the survivors truncated the log of shard {shard} while its checkpoint was copied: repeat the recovery"
+            )));
+        }
+
         match cut.silent.into_iter().find(|shard| self.is_healthy(*shard)) {
             Some(shard) => Err(Error::Unavailable(format!(
                 "shard {shard} has a quorum, but does not answer; a survivor whose data is an older copy needs `icefarm admin adopt` first"

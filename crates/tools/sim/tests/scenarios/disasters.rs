@@ -167,6 +167,14 @@ fn a_checkpoint_stays_pinned_while_a_slow_disk_reads_it() {
     assert_eq!(recover(&mut cluster, &[N1, N2]).recovered.len(), 1);
 }
 
+#[test]
+fn a_recovery_waits_for_a_slow_survivor_that_truncates_its_log_as_it_applies() {
+    let plan = Plan::of_seed(9_009_649);
+    assert!(plan.settings.trim_eagerly);
+
+    assert_eq!(run(plan, false).failure, None);
+}
+
 /// Recovers from a split that only client 1 knows of. Returns a field of the former child and one of its parent, which player 0 owns.
 fn lose_a_split() -> (Cluster, [FieldId; 2]) {
     let mut cluster = managed_cluster_of(quiet(7, 5, 5, 1));
