@@ -74,12 +74,13 @@ const EXTENDED: &[(&str, usize)] = &[
 ];
 
 /// What each feature level added.
-const LEVELS: [(FeatureLevel, &str); 5] = [
+const LEVELS: [(FeatureLevel, &str); 6] = [
     (FeatureLevel::FIRST, include_str!("../formats/1.txt")),
     (FeatureLevel::SECOND, include_str!("../formats/2.txt")),
     (FeatureLevel::THIRD, include_str!("../formats/3.txt")),
     (FeatureLevel::FOURTH, include_str!("../formats/4.txt")),
     (FeatureLevel::FIFTH, include_str!("../formats/5.txt")),
+    (FeatureLevel::SIXTH, include_str!("../formats/6.txt")),
 ];
 
 #[test]

@@ -25,8 +25,10 @@ impl FeatureLevel {
     pub const FOURTH: Self = Self(4);
     /// From this level on, nodes know each process that runs beside them, and its settings.
     pub const FIFTH: Self = Self(5);
+    /// From this level on, pages of any size travel in fragments.
+    pub const SIXTH: Self = Self(6);
     /// The newest level that this program knows.
-    pub const NEWEST: Self = Self::FIFTH;
+    pub const NEWEST: Self = Self::SIXTH;
     /// The released name of [`Self::SECOND`].
     #[doc(hidden)]
     pub const LEVELLED: Self = Self::SECOND;
@@ -38,7 +40,8 @@ impl FeatureLevel {
             Self::SECOND => "0.2.0",
             Self::THIRD => "0.3.0",
             Self::FOURTH => "0.4.0",
-            _ => "0.5.0",
+            Self::FIFTH => "0.5.0",
+            _ => "0.6.0",
         }
     }
 }

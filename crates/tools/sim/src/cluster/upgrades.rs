@@ -18,7 +18,7 @@ impl Cluster {
             && !is_repaired
             && self.unmounted.is_none()
             && self.random.chance(400_000);
-        let released = [FeatureLevel::FIRST, FeatureLevel::SECOND, FeatureLevel::THIRD, FeatureLevel::FOURTH];
+        let released: Vec<FeatureLevel> = (FeatureLevel::FIRST.0..FeatureLevel::NEWEST.0).map(FeatureLevel).collect();
         let old = is_old.then(|| *self.random.pick(&released));
         let reads = old.filter(|old| self.may_run(node, *old)).unwrap_or(FeatureLevel::NEWEST);
         let reads = if releases == Releases::First { FeatureLevel::FIRST } else { reads };
