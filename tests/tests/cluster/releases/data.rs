@@ -1,6 +1,6 @@
 //! The data that a killed cluster of an earlier release left behind opens whole: every fact in its `facts.json` still holds.
 
-use super::{assert_includes, includes, kept, kept_json};
+use super::{assert_includes, kept, kept_json};
 use crate::backups::restore;
 use crate::history::{events, types};
 use cluster_tests::viewer::Viewer;
@@ -48,6 +48,11 @@ fn the_data_feed_and_backup_of_release_4_open_whole_with_documents_and_the_estat
     assert_a_key_stays_bound_across_the_upgrade();
 }
 
+#[test]
+fn the_data_feed_and_backup_of_release_5_open_whole_with_shared_documents() {
+    assert_data_feed_and_backup(5);
+}
+
 /// Level 5 binds keys in another bucket. This is no test of its own, because the archive fixes the ports.
 fn assert_a_key_stays_bound_across_the_upgrade() {
     let (cluster, _) = open(4);
@@ -65,48 +70,27 @@ fn assert_a_key_stays_bound_across_the_upgrade() {
     cluster.end();
 }
 
-/// The cluster may add a read standby at any time, so a slow run would see one.
-fn without_read_standbys(mut answer: serde_json::Value) -> serde_json::Value {
-    if let Some(replicas) = answer.get_mut("replicas").and_then(|it| it.as_array_mut()) {
-        replicas.retain(|replica| replica["role"] != "read_standby");
-    }
-    answer
-}
-
 #[test]
-fn the_zoned_cluster_of_release_4_keeps_its_homes_copies_and_towns() {
-    let mut cluster = Cluster::prepare("release-zones", Size { nodes: 9, shards: 8 });
-    unpack(&kept(4, "zoned/data.tar.xz"), cluster.folder());
-    cluster.up();
-
-    let cli = cluster.cli();
-    let facts = kept_json(4, "zoned/facts.json");
-    for (words, expected) in facts["answers"].as_object().expect("answers") {
-        // Leaders return to their homes a moment after the start.
-        until(&format!("`{words}` answers {expected}"), LONG, || match cli.words(&format!("{words} --json")) {
-            answer if answer.status == Some(0) && includes(&without_read_standbys(answer.json()), expected) => Ok(()),
-            answer => Err(format!("{answer:?}")),
-        });
-    }
-
-    for (region, town) in facts["towns"].as_object().expect("towns") {
-        let site = cli.json(&format!("sites --region {region}"), 0)["sites"][0].take();
-        assert_eq!(json!(["x", "y"].map(|axis| site[axis].as_u64().unwrap() / 64)), *town, "{region}");
-        cli.json(&format!("claim {},{} --as newcomer", site["x"], site["y"]), 0);
-    }
+#[ignore = "needs PostgreSQL"]
+fn the_database_of_release_4_keeps_its_feed_and_views_and_goes_on_without_a_gap() {
+    assert_database(4);
 }
 
 #[test]
 #[ignore = "needs PostgreSQL"]
-fn the_database_of_release_4_keeps_its_feed_and_views_and_goes_on_without_a_gap() {
+fn the_database_of_release_5_keeps_its_feed_and_views_and_goes_on_without_a_gap() {
+    assert_database(5);
+}
+
+fn assert_database(level: u32) {
     let mut cluster = Cluster::prepare("release-database", Size { nodes: 1, shards: 4 });
-    unpack(&kept(4, "postgres/data.tar.xz"), cluster.folder());
+    unpack(&kept(level, "postgres/data.tar.xz"), cluster.folder());
     cluster.up();
     let database = must(Postgres::start());
     must(database.sql(&must(fs::read_to_string(cluster.folder().join("history.sql")))));
 
     let cli = cluster.cli();
-    let facts = kept_json(4, "postgres/facts.json");
+    let facts = kept_json(level, "postgres/facts.json");
     let _service = assert_feed(&cli, &facts, &format!("--data history --database {}", database.url()));
     for (query, rows) in facts["queries"].as_object().expect("queries") {
         assert_eq!(must(database.sql(query)).lines().collect::<Value>(), *rows, "{query}");

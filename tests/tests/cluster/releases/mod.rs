@@ -2,7 +2,8 @@
 //!
 //! | module | what it tests |
 //! |---|---|
-//! | `data` | a release's data directory, feed, backup, database and zones open whole |
+//! | `data` | a release's data directory, feed, backup and database open whole |
+//! | `zoned` | so does its cluster with regions: homes, copies, machines and local wallets |
 //! | `programs` | programs written for a release's SDKs run unchanged |
 //! | `released` | the wrappers of the released Rust interface |
 //! | `surface` | a release's flags, routes, JSON keys and metrics still exist |
@@ -15,13 +16,14 @@ mod programs;
 mod released;
 mod surface;
 mod watches;
+mod zoned;
 
 use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The releases, by the feature level that each introduced.
-const RELEASES: [u32; 4] = [1, 2, 3, 4];
+const RELEASES: [u32; 5] = [1, 2, 3, 4, 5];
 
 /// A file that was kept from a release.
 fn kept(level: u32, name: &str) -> PathBuf {
