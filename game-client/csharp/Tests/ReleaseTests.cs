@@ -10,9 +10,11 @@ namespace IceFarm.Tests
     {
         private const BindingFlags Declared = BindingFlags.Public | BindingFlags.Instance | BindingFlags.Static | BindingFlags.DeclaredOnly;
 
-        public static void EveryTypeAndMemberOfRelease4StillExists()
+        private static readonly int[] Releases = { 4, 5 };
+
+        public static void EveryTypeAndMemberOfEachReleaseStillExists()
         {
-            var promised = Repository.Read("tests/releases/4/csharp/surface.txt").TrimEnd().Split('\n');
+            var promised = Releases.SelectMany(level => Repository.Read($"tests/releases/{level}/csharp/surface.txt").TrimEnd().Split('\n'));
             var offered = typeof(GameClient).Assembly.GetExportedTypes().SelectMany(SurfaceOf);
 
             // Mono qualifies the type of a field.
@@ -24,6 +26,14 @@ namespace IceFarm.Tests
             using var cluster = new Cluster();
             var client = cluster.Client(1);
             Assert.Equal("manny, lichen, hut, Keep out, already_planted", client.Await(Release4.FirstFarm.PlayAsync(client)));
+        }
+
+        public static void TheProgramOfRelease5RunsUnchanged()
+        {
+            using var server = new GameServer();
+            using var cluster = new Cluster(server);
+            var client = cluster.Client(1);
+            Assert.Equal("elks, flint, flint, not-allowed", client.Await(Release5.Guild.PlayAsync(client)));
         }
 
         private static IEnumerable<string> SurfaceOf(Type type)
