@@ -12,6 +12,7 @@ import * as first from "./released/1/messages.ts";
 import * as second from "./released/2/messages.ts";
 import * as third from "./released/3/messages.ts";
 import * as fourth from "./released/4/messages.ts";
+import * as fifth from "./released/5/messages.ts";
 
 /** Of today's messages those that a release knows by their name; it passes over the others. */
 type Known<Message, Released> = Extract<Message, { type: Released extends { type: infer Name } ? Name : never }>;
@@ -59,6 +60,16 @@ it("messages of the fourth release are understood, and it understands what it is
   ];
   expect(checked).toHaveLength(3);
   expect(PROTOCOL).toBe(fourth.PROTOCOL);
+});
+
+it("messages of the fifth release are understood, and it understands what it is sent", () => {
+  const checked = [
+    fits<ToGateway, fifth.ToGateway>("to the gateway"),
+    fits<fifth.FromGateway, Known<FromGateway, fifth.FromGateway>>("from the gateway"),
+    fits<fifth.Frame, Extract<Frame, readonly [fifth.Frame[0], ...unknown[]]>>("land"),
+  ];
+  expect(checked).toHaveLength(3);
+  expect(PROTOCOL).toBe(fifth.PROTOCOL);
 });
 
 it("an exhaustive switch over the deeds of the third release still compiles", () => {
