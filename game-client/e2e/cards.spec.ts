@@ -3,7 +3,7 @@
 import { type BrowserContext, expect, test } from "@playwright/test";
 import { Cluster, ONE_NODE } from "./cluster.ts";
 import { Farmer, link, patch, type Spot } from "./farmer.ts";
-import { chooseMiddle, drag, EXTENDED, fact, painted, press, shareOfMap, sitAs } from "./seat.ts";
+import { chooseMiddle, drag, EXTENDED, fact, painted, press, shareOfMap, sitAs, skewableTime } from "./seat.ts";
 import { MARS } from "./worlds.ts";
 
 let cluster: Cluster;
@@ -118,6 +118,7 @@ test("several fields have the choices of one", async ({ context }) => {
 });
 
 test("what is said about the chosen field stays current", async ({ context }) => {
+  const skew = await skewableTime(context);
   const page = await sitAs(context, cluster, 1, await Farmer.enter(cluster, "crash"), link(snow(4)));
   const spoken = page.locator("#cursor");
   await chooseMiddle(page);
@@ -130,7 +131,7 @@ test("what is said about the chosen field stays current", async ({ context }) =>
 
   const tend = page.getByRole("button", { name: "Tend it" });
   await expect(tend).toContainText("Ripe 3 min sooner");
-  await page.clock.setFixedTime(Date.now() + 7 * 60_000);
+  await skew(page, 7 * 60_000);
   await expect(tend).toContainText(/Ripe 5\d sec sooner/);
   await page.keyboard.press("Escape");
   await expect(spoken).toBeEmpty();

@@ -5,7 +5,7 @@ import { type BrowserContext, test as base, expect, type Page } from "@playwrigh
 import { Api, Documents } from "../packages/sdk/src/index.ts";
 import { Cluster, ONE_NODE } from "./cluster.ts";
 import { Farmer, link, patch, type Spot } from "./farmer.ts";
-import { chooseMiddle, EXTENDED, follow, press, register, shareOfMap, sitAs } from "./seat.ts";
+import { chooseMiddle, EXTENDED, follow, press, register, shareOfMap, sitAs, skewableTime } from "./seat.ts";
 import { FRIENDLESS, HAMLETS } from "./worlds.ts";
 
 const test = base.extend<{ phone: BrowserContext }>({
@@ -197,10 +197,11 @@ test("a crop that another neighbour tended long ago needs no help", EXTENDED, as
     await early.does("tend", crops.slice(1));
     await listed(world, "Owner");
 
+    const skew = await skewableTime(context);
     const page = await sitAs(context, world, 1, late, link([500_000, 500_000], 0.01));
     await expect(page.locator("#purse")).toContainText("1 field");
     // By then, the owner's tending would explain the crop's times too.
-    await page.clock.setFixedTime(Date.now() + 5 * 60_000);
+    await skew(page, 5 * 60_000);
     const asked = page.waitForResponse("**/v1/history?*");
     await press(page, "Friends");
     await add(page, "Owner");

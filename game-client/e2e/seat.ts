@@ -1,5 +1,6 @@
 /** Opens pages and uses them as a player does. */
 
+import { decode, encode } from "@msgpack/msgpack";
 import { type BrowserContext, expect, type Locator, type Page } from "@playwright/test";
 import type { Cluster } from "./cluster.ts";
 
@@ -129,4 +130,28 @@ export async function register(page: Page, name: string): Promise<void> {
 /** Everything that the browser keeps for the page, as text. */
 export function stored(page: Page): Promise<string> {
   return page.evaluate(() => JSON.stringify([{ ...localStorage }, { ...sessionStorage }]));
+}
+
+/** For pages that are opened later: returns a function that makes the world's time seem later to one of them. */
+export async function skewableTime(context: BrowserContext): Promise<(page: Page, ms: number) => Promise<void>> {
+  let aheadMs = 0;
+  let told = () => {};
+  await context.routeWebSocket(/\/v1\/ws$/, (socket) =>
+    socket.connectToServer().onMessage((bytes) => {
+      const message = decode(Buffer.from(bytes)) as { type?: string; time_ms: number };
+      if (message.type !== "pong") return socket.send(bytes);
+      socket.send(Buffer.from(encode({ ...message, time_ms: message.time_ms + aheadMs })));
+      told();
+    }),
+  );
+
+  return async (page, ms) => {
+    aheadMs = ms;
+    const pong = new Promise<void>((settle) => {
+      told = settle;
+    });
+    // The page pings when it gets the focus.
+    await page.evaluate(() => dispatchEvent(new Event("focus")));
+    await pong;
+  };
 }

@@ -1,6 +1,7 @@
 /** Pauses that grow while requests fail, so that an overloaded cluster is asked less. */
 
 import { ApiError } from "./http-client.ts";
+import { steadyNow } from "./steady-clock.ts";
 
 /** Cap on the pause before jitter, unless the gateway asks for more; in milliseconds. */
 const LONGEST_MS = 60_000;
@@ -27,7 +28,7 @@ export class Backoff {
 
   /** How long the pause still lasts, in milliseconds. */
   get leftMs(): number {
-    return Math.max(0, Math.ceil(this.#until - performance.now()));
+    return Math.max(0, Math.ceil(this.#until - steadyNow()));
   }
 
   /** Begins the next pause. It is never shorter than the error's `retry_after_ms`. */
@@ -35,7 +36,7 @@ export class Backoff {
     const asked = error instanceof ApiError ? (error.problem.retry_after_ms ?? 0) : 0;
     const own = Math.min(LONGEST_MS, this.#firstMs * 2 ** this.#failures);
     this.#failures += 1;
-    this.#until = performance.now() + jittered(Math.max(asked, own));
+    this.#until = steadyNow() + jittered(Math.max(asked, own));
   }
 
   /** Resolves when the pause is over, or as soon as `signal` aborts. */

@@ -1,10 +1,9 @@
 /** A player's calls to the game's own server, which a gateway forwards. */
 
-import { type Access, withoutDocuments } from "./documents.ts";
+import { type Access, keyOrNew, withoutDocuments } from "./documents.ts";
 import { HttpClient } from "./http-client.ts";
 import type { ChangeAnswer } from "./messages.ts";
 import { pathSegment } from "./path-segment.ts";
-import { drawId } from "./random.ts";
 
 /** Failures of the game's server. Every gateway asks the same server, so retries would only multiply its load. */
 const SERVER_FAILURES = ["bad-answer", "server-silent", "no-game-server"];
@@ -33,7 +32,7 @@ export class Calls {
 
   /** Makes a call, which takes effect once however often it has to be sent. A refusal rejects with the kind `refused`. */
   call<Result = unknown>(name: string, args: unknown = null, { key }: CallOptions = {}): Promise<Called<Result>> {
-    const call = { post: true, token: this.#access.token, key: key ?? drawId(), body: args, final: SERVER_FAILURES };
+    const call = { post: true, token: this.#access.token, ...keyOrNew(key), body: args, final: SERVER_FAILURES };
     return this.#http.send<Called<Result>>(`/v1/calls/${pathSegment(name)}`, call).catch(withoutDocuments);
   }
 }

@@ -5,6 +5,8 @@
 
 import { fieldKey } from "./grid.ts";
 import type { AnyDeed, AnyDid, Command, Done, Each, FromGateway, Outcome, ProblemDetails } from "./messages.ts";
+import { RETRY_WINDOW_MS } from "./retry-window.ts";
+import { steadyNow } from "./steady-clock.ts";
 
 /** The result of a command: what the command line would print, or why the command was not even tried. */
 export type Answer = Outcome | { readonly outcome: "problem"; readonly problem: ProblemDetails };
@@ -35,7 +37,7 @@ interface Open {
   waits: boolean;
   /** Whether the command may have taken effect: its answer was lost, or the cluster could not tell. */
   unsure: boolean;
-  /** When the first attempt that may have taken effect was sent, in Unix milliseconds. */
+  /** When the first attempt that may have taken effect was sent, by `steadyNow()`. */
   saidMs: number;
   /** Whether the cluster has said that it no longer knows the answer. It may be wrong once, while its clock is ahead of the gateway's. */
   forgotten: boolean;
@@ -46,11 +48,6 @@ interface Open {
 
 /** A command that one gateway puts off again and again is given up after this time, in milliseconds. */
 const PATIENCE_MS = 30_000;
-/**
- * A command that may have taken effect is not sent again after this time, in milliseconds: the cluster remembers for ten
- * minutes which commands it has seen, and would carry the command out twice after that.
- */
-const REMEMBERED_MS = 480_000;
 const UNANSWERED: ProblemDetails = {
   type: "urn:icefarm:problem:unanswered",
   title: "Nobody has said in time what came of it",
@@ -72,7 +69,7 @@ export class Commands {
   /** Higher than every number that this client gave before it was restarted: the cluster has forgotten lower numbers. */
   #next = BigInt(Date.now()) << 10n;
 
-  /** When the latest answer came, by `performance.now()`. */
+  /** When the latest answer came, by `steadyNow()`. */
   #answeredAt = 0;
 
   /** How many fields the gateway takes in one message. */
@@ -150,7 +147,7 @@ export class Commands {
     if (!this.#send({ type: "each", id, number, floor, fields, ...first.deed })) return false;
     for (const open of opens) {
       clearTimeout(open.retry);
-      if (!open.unsure) open.saidMs = Date.now();
+      if (!open.unsure) open.saidMs = steadyNow();
       Object.assign(open, { waits: true, carrier: id });
     }
     return true;
@@ -192,7 +189,7 @@ export class Commands {
       const open = this.#open.get(number);
       if (!open) return true;
       open.waits = false;
-      if (result.outcome !== "unavailable") this.#answeredAt = performance.now();
+      if (result.outcome !== "unavailable") this.#answeredAt = steadyNow();
       if ("field" in result && fieldKey(result.field.x, result.field.y) !== open.field) {
         this.#settle(number, { outcome: "problem", problem: NUMBER_TAKEN });
       } else if (result.outcome === "unavailable" && !(open.forgotten && result.reason === "forgotten")) {
@@ -233,7 +230,7 @@ export class Commands {
       this.#giveUp(number, { outcome: "problem", problem: UNANSWERED });
       return;
     }
-    if (!open.unsure) open.saidMs = Date.now();
+    if (!open.unsure) open.saidMs = steadyNow();
     // The map keeps the order in which the commands were given, so its first number is the lowest.
     open.message.floor = this.#open.keys().next().value ?? number;
     open.carrier = open.message.id;
@@ -249,11 +246,11 @@ export class Commands {
   #later(number: bigint, waitMs: number, answer: Answer): void {
     const open = this.#open.get(number);
     if (!open) return;
-    open.putOffAt ??= performance.now();
+    open.putOffAt ??= steadyNow();
     // Whoever gives thousands of commands at once is too fast for most of them, until it is their turn.
     const inLine = "problem" in answer && answer.problem.status === 429;
     const since = inLine ? Math.max(open.putOffAt, this.#answeredAt) : open.putOffAt;
-    if (performance.now() - since > PATIENCE_MS) {
+    if (steadyNow() - since > PATIENCE_MS) {
       this.#giveUp(number, answer);
       return;
     }
@@ -289,5 +286,5 @@ export class Commands {
 
 /** Whether the cluster may carry a command out twice if it is sent again. */
 function isForgotten({ unsure, saidMs }: Open): boolean {
-  return unsure && Date.now() - saidMs > REMEMBERED_MS;
+  return unsure && steadyNow() - saidMs > RETRY_WINDOW_MS;
 }

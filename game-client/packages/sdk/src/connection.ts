@@ -18,6 +18,7 @@ import {
   type Welcome,
 } from "./messages.ts";
 import { RegionSelector } from "./region-selector.ts";
+import { steadyNow } from "./steady-clock.ts";
 import { Watchdog } from "./watchdog.ts";
 import type { TimeSample } from "./world-clock.ts";
 
@@ -265,7 +266,7 @@ export class Connection extends Emitter<Events> {
     }
     this.#socket = socket;
     socket.binaryType = "arraybuffer";
-    this.#openedAt = performance.now();
+    this.#openedAt = steadyNow();
     this.#watchdog = new Watchdog();
     this.#pulse = setInterval(() => this.#check(), CHECK_MS);
     socket.onopen = () => {
@@ -336,7 +337,7 @@ export class Connection extends Emitter<Events> {
     this.#isQuiet = this.#asksForQuiet && (welcome.features ?? []).includes("quiet");
     this.#movedFrom = undefined;
     this.#selector?.welcomed(this.gateway, welcome.region);
-    this.emit("time", { timeMs: welcome.time_ms, roundTripMs: performance.now() - this.#openedAt });
+    this.emit("time", { timeMs: welcome.time_ms, roundTripMs: steadyNow() - this.#openedAt });
 
     const turn = this.#turn;
     this.#become({ state: "open", gateway: this.gateway, node: welcome.node, region: welcome.region });
@@ -347,7 +348,7 @@ export class Connection extends Emitter<Events> {
 
   #check(): void {
     if (this.#status.state === "connecting") {
-      if (performance.now() - this.#openedAt > OPEN_WITHIN_MS) this.#lost("the gateway does not answer");
+      if (steadyNow() - this.#openedAt > OPEN_WITHIN_MS) this.#lost("the gateway does not answer");
       return;
     }
 
@@ -359,7 +360,7 @@ export class Connection extends Emitter<Events> {
   #ping(): void {
     this.#lastPing += 1;
     if (!this.send({ type: "ping", id: this.#lastPing })) return;
-    this.#pings.set(this.#lastPing, performance.now());
+    this.#pings.set(this.#lastPing, steadyNow());
     this.#watchdog.pinged();
   }
 
@@ -368,7 +369,7 @@ export class Connection extends Emitter<Events> {
     this.#pings.delete(id);
     if (sent === undefined) return;
 
-    const roundTripMs = performance.now() - sent;
+    const roundTripMs = steadyNow() - sent;
     this.emit("time", { timeMs, roundTripMs });
     this.emit("latency", roundTripMs);
   }
@@ -378,7 +379,7 @@ export class Connection extends Emitter<Events> {
     const { pool, gateway } = this;
     const problem = this.#bye;
     const wasOpen = this.#status.state === "open";
-    const lasted = wasOpen && performance.now() - this.#openedAt > LASTING_MS;
+    const lasted = wasOpen && steadyNow() - this.#openedAt > LASTING_MS;
     if (lasted) this.#resetRounds();
     this.#drop();
 

@@ -71,7 +71,7 @@ export interface DocumentWritten<Value = unknown> extends Versioned<Value> {
 export interface WriteOptions {
   /** Only at this version, or with 0 only if there is no document. Otherwise the write is rejected as `stale_version`. */
   readonly version?: number | undefined;
-  /** The `Idempotency-Key`, for repeating a write whose outcome is unknown. By default a new one. */
+  /** The `Idempotency-Key`, for repeating a write whose outcome is unknown, within eight minutes. By default a new one. */
   readonly key?: string | undefined;
 }
 
@@ -137,7 +137,7 @@ export class Documents {
   }
 
   #send<T>(path: string, key: string | undefined, call: Call): Promise<T> {
-    const request = { ...call, token: this.#access.token, key: key ?? drawId() };
+    const request = { ...call, token: this.#access.token, ...keyOrNew(key) };
     return this.#http.send<T>(path, request).catch(withoutDocuments);
   }
 }
@@ -151,6 +151,11 @@ function pathOf(of: AnyHolder, collection: string): string {
 
   const holder = typeof of === "string" ? playerPath(of) : `/v1/fields/${of.x}/${of.y}`;
   return `${holder}/data/${pathSegment(collection)}`;
+}
+
+/** The caller's own `Idempotency-Key`, which may come again, or else a new one. */
+export function keyOrNew(key: string | undefined): Pick<Call, "key" | "tracksKey"> {
+  return { key: key ?? drawId(), tracksKey: key !== undefined };
 }
 
 /** Explains the answer of a gateway that has no routes for documents and calls. */

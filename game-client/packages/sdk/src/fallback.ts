@@ -5,6 +5,7 @@ import { BLOCK } from "./grid.ts";
 import type { Api } from "./http.ts";
 import type { Chunks, Me } from "./me.ts";
 import type { Player } from "./messages.ts";
+import { steadyNow } from "./steady-clock.ts";
 
 /** How old trades and progress may be while the wallet stays the same, in milliseconds. */
 const TRADES_MS = 4_000;
@@ -33,11 +34,11 @@ class Cached<T> {
 
   get(key: string, maxAgeMs: number, read: () => Promise<T>): Promise<T | undefined> {
     if (this.#backoff.leftMs > 0) return this.#latest;
-    if (key === this.#key && performance.now() - this.#askedAt < maxAgeMs) return this.#latest;
+    if (key === this.#key && steadyNow() - this.#askedAt < maxAgeMs) return this.#latest;
 
     const before = this.#latest;
     this.#key = key;
-    this.#askedAt = performance.now();
+    this.#askedAt = steadyNow();
     this.#latest = read().then(
       (answer) => {
         this.#backoff.reset();

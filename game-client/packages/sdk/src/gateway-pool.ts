@@ -1,6 +1,7 @@
-/** The gateways that a client knows, and which of them it tries next. Times are those of `performance.now()`. */
+/** The gateways that a client knows, and which of them it tries next. Times are those of `steadyNow()`. */
 
 import type { OtherNode, Welcome } from "./messages.ts";
+import { steadyNow } from "./steady-clock.ts";
 
 /** Cap on the learned addresses: two full lists of a gateway. */
 export const MAX_LEARNED = 32;
@@ -94,14 +95,14 @@ export class GatewayPool {
     const entry = this.#entries.get(baseOf(address));
     if (!entry) return;
 
-    const now = performance.now();
+    const now = steadyNow();
     entry.readyAt = Math.max(entry.readyAt, now + retryAfterMs);
     entry.avoidUntil = Math.max(entry.readyAt, now + AVOID_MS);
   }
 
   /** What is left of a gateway's `retry_after_ms`. */
   readyInMs(address: string): number {
-    return Math.max(0, (this.#entries.get(baseOf(address))?.readyAt ?? 0) - performance.now());
+    return Math.max(0, (this.#entries.get(baseOf(address))?.readyAt ?? 0) - steadyNow());
   }
 
   /** Whether a gateway outside `tried` may be asked now. */
@@ -117,7 +118,7 @@ export class GatewayPool {
   /** For an HTTP request: the socket's gateway or the previous request's, unless they have failed lately. */
   forRequest(tried: ReadonlySet<string>): string {
     const ready = this.#ready(tried, 0);
-    const healthy = ready.filter(({ avoidUntil }) => avoidUntil <= performance.now());
+    const healthy = ready.filter(({ avoidUntil }) => avoidUntil <= steadyNow());
     const best = this.#bestTier(healthy);
 
     this.#lastRequested =
@@ -143,7 +144,7 @@ export class GatewayPool {
   }
 
   #ready(tried: ReadonlySet<string>, afterMs: number): Entry[] {
-    return this.#where(({ address, readyAt }) => !tried.has(address) && readyAt <= performance.now() + afterMs);
+    return this.#where(({ address, readyAt }) => !tried.has(address) && readyAt <= steadyNow() + afterMs);
   }
 
   #readyFirst(): Entry {

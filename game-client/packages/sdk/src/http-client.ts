@@ -5,6 +5,8 @@ import { type JsonOptions, parseJson, stringifyJson } from "./json.ts";
 import type { ProblemDetails, Rejected } from "./messages.ts";
 import { pathSegment } from "./path-segment.ts";
 import { watchGateway } from "./probe.ts";
+import { RetryWindow } from "./retry-window.ts";
+import { steadyNow } from "./steady-clock.ts";
 
 /** How often a command is sent again if there is no answer, and how long to wait unless the gateway says so, in milliseconds. */
 const TRIES = 5;
@@ -18,6 +20,15 @@ const LONGEST_WAIT_MS = 60_000;
  * request to a node without power would take minutes.
  */
 const ANSWERED_WITHIN_MS = 20_000;
+/** How often an attempt checks whether that time has passed in sleep, in milliseconds. */
+const WAKE_CHECK_MS = 250;
+
+const KEY_EXPIRED: ProblemDetails = {
+  type: "urn:icefarm:problem:key-expired",
+  title: "An earlier request with this key may have taken effect, and is too old to be repeated",
+  status: 0,
+  applied: "unknown",
+};
 
 /** The gateway refused a request, or could not be reached. */
 export class ApiError extends Error {
@@ -68,6 +79,8 @@ export interface Call extends JsonOptions {
   readonly token?: string | undefined;
   /** The `Idempotency-Key`. */
   readonly key?: string;
+  /** Whether the caller may come again with `key`, and the cluster forgets it after ten minutes. */
+  readonly tracksKey?: boolean;
   /** For the audit log, where a request has no body to carry it. */
   readonly reason?: string | undefined;
   readonly body?: unknown;
@@ -105,7 +118,11 @@ export class HttpClient {
   }
 
   /** Sends a request that is safe to repeat. If the gateway fails, it tries others, but none twice, and it never pauses. */
-  async ask<T>(path: string, call: Call = {}): Promise<T> {
+  ask<T>(path: string, call: Call = {}): Promise<T> {
+    return withinWindow(path, call, (window) => this.#failOver(path, call, window));
+  }
+
+  async #failOver<T>(path: string, call: Call, window: RetryWindow | undefined): Promise<T> {
     const [request, pool, tried] = [this.#request(call), this.#pool, new Set<string>()];
     let answered: ApiError | undefined;
     let unsure = false;
@@ -116,13 +133,13 @@ export class HttpClient {
       } catch (error) {
         if (!(error instanceof ApiError) || call.signal?.aborted) throw error;
         const { status, applied } = error.problem;
-        if (!isUnanswered(status) && status !== 429) throw error;
+        if (!isUnanswered(status) && status !== 429) throw unsure ? withUnknownOutcome(error) : error;
 
         // A refusal says when to come back, so it is worth more than a later gateway's silence.
         if (status !== 0) answered = error;
         if (call.post && status !== 429) unsure ||= applied !== "no";
         const hasOther = pool?.hasOther(tried) && tried.size < Math.max(GATEWAYS_ASKED, pool.configured);
-        if (hasOther && isGatewayFailure(error)) continue;
+        if (hasOther && isGatewayFailure(error) && !window?.isOver) continue;
         throw unsure ? withUnknownOutcome(answered ?? error) : (answered ?? error);
       }
     }
@@ -132,11 +149,12 @@ export class HttpClient {
   async send<T>(path: string, call: Call = {}): Promise<T> {
     // A gateway recognizes a retry by its token too, so a renewal must not change the request.
     const request = this.#request(call);
-    return this.retry(() => this.#fetchJson(path, request, call), call.final);
+    const attempt = () => this.#fetchJson<T>(path, request, call);
+    return withinWindow(path, call, (window) => this.retry(attempt, call.final, window));
   }
 
-  /** Repeats `attempt` while no gateway answers it, or one asks for patience. */
-  async retry<T>(attempt: () => Promise<T>, final?: Call["final"]): Promise<T> {
+  /** Repeats `attempt` while no gateway answers it, or one asks for patience. A write has a `window`. */
+  async retry<T>(attempt: () => Promise<T>, final?: Call["final"], window?: RetryWindow): Promise<T> {
     const most = Math.max(TRIES, this.#pool?.configured ?? 0);
     let unsure = false;
     for (let tries = 1; ; tries += 1) {
@@ -148,7 +166,8 @@ export class HttpClient {
 
         const { problem } = error;
         const unanswered = isUnanswered(problem.status);
-        if (!unanswered && problem.status !== 429) throw error;
+        // A token that has expired since, for example, says nothing about the earlier attempts at a write.
+        if (!unanswered && problem.status !== 429) throw unsure && window ? withUnknownOutcome(error) : error;
         // Being too fast now says nothing about earlier attempts, which may have taken effect.
         if (unanswered) unsure ||= problem.applied !== "no";
         // One gateway's `retry_after_ms` does not bind the others.
@@ -156,7 +175,10 @@ export class HttpClient {
         const asked = problem.retry_after_ms ?? AGAIN_MS;
         const wait = movesOn ? Math.min(asked, AGAIN_MS) : asked;
         if (tries === most || wait > LONGEST_WAIT_MS) throw unsure ? withUnknownOutcome(error) : error;
+
         await new Promise((settle) => setTimeout(settle, wait));
+        // The device may have slept in the pause, so nothing is awaited between this check and the attempt.
+        if (window?.isOver) throw unsure ? withUnknownOutcome(error) : error;
       }
     }
   }
@@ -188,6 +210,9 @@ export class HttpClient {
     const patience = new AbortController();
     const giveUp = () => patience.abort(new Error("it does not answer"));
     const timer = setTimeout(giveUp, ANSWERED_WITHIN_MS);
+    // That timer may stand still in sleep, and a retry that was still connecting would then leave after its window.
+    const deadline = steadyNow() + ANSWERED_WITHIN_MS;
+    const wakeCheck = setInterval(() => steadyNow() > deadline && giveUp(), WAKE_CHECK_MS);
     // The last gateway gets the full time, since it may recover.
     const unwatch = pool?.hasOther(tried) ? watchGateway(base, this.#fetch, waitMs, giveUp) : undefined;
     const abort = () => patience.abort();
@@ -206,6 +231,7 @@ export class HttpClient {
       throw new ApiError(unreachable(base, error));
     } finally {
       clearTimeout(timer);
+      clearInterval(wakeCheck);
       unwatch?.();
       signal?.removeEventListener("abort", abort);
     }
@@ -215,6 +241,24 @@ export class HttpClient {
     if (isGatewayFailure(error)) pool?.failed(gateway, error.problem.retry_after_ms);
     // The gateway may be cut off from the cluster. A game's requests stay with its socket all the same.
     else if (isUnanswered(response.status) && pool?.current === undefined) pool?.failed(gateway);
+    throw error;
+  }
+}
+
+/** Runs the attempts at a request. A write gets a window, which a caller's repeat with the same key shares. */
+async function withinWindow<T>(path: string, call: Call, run: (window?: RetryWindow) => Promise<T>): Promise<T> {
+  if (!call.post && !call.method) return run();
+
+  const window = new RetryWindow(call.tracksKey ? JSON.stringify([call.token, path, call.key]) : undefined);
+  if (window.isOver) throw new ApiError(KEY_EXPIRED);
+
+  try {
+    const answer = await run(window);
+    window.settled();
+    return answer;
+  } catch (error) {
+    if (error instanceof ApiError && error.rejected) window.settled();
+    else if (!(error instanceof ApiError) || error.problem.applied !== "unknown") window.notApplied();
     throw error;
   }
 }
@@ -252,8 +296,9 @@ async function readJson(response: Response, options: JsonOptions): Promise<unkno
   return text || response.bodyUsed ? parseJson(text, options) : response.json();
 }
 
-function withUnknownOutcome({ problem, requestId }: ApiError): ApiError {
-  return new ApiError({ ...problem, applied: "unknown" }, undefined, requestId);
+/** A rejection is the outcome of all attempts; any other problem is only that of the last. */
+function withUnknownOutcome(error: ApiError): ApiError {
+  return error.rejected ? error : new ApiError({ ...error.problem, applied: "unknown" }, undefined, error.requestId);
 }
 
 function refusal(body: unknown, response: Response): ApiError {

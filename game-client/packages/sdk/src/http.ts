@@ -96,13 +96,16 @@ export class Api {
   }
 
   /**
-   * Enters the world as a player. `key` is chosen at random once: a request that is repeated with the same key returns the token again. An
-   * existing player gets another token in return for its `token`, or for the `recoveryCode` that came with the first one. The answer has
-   * the player's name as everybody else sees it: spaces around it are dropped, and a world with `local_wallets` adds a tag, as in
-   * `Anna.4821`.
+   * Enters the world as a player. `key` is chosen at random once: a repeat with the same key, within eight minutes, returns the token
+   * again. An existing player gets another token in return for its `token`, or for the `recoveryCode` that came with the first one. The
+   * answer has the player's name as everybody else sees it: spaces around it are dropped, and a world with `local_wallets` adds a tag, as
+   * in `Anna.4821`.
    */
   enter(name: string, key: string, { token, recoveryCode }: Proof = {}): Promise<Registered> {
-    return this.#http.ask("/v1/players", { post: true, token, key, body: { name, recovery_code: recoveryCode } });
+    // With a proof, a repeat does not depend on the key.
+    const tracksKey = token === undefined && recoveryCode === undefined;
+    const body = { name, recovery_code: recoveryCode };
+    return this.#http.ask("/v1/players", { post: true, token, key, tracksKey, body });
   }
 
   /** The wallet, land, progress and trades of the token's player, from one shard. Needs feature level 4. */

@@ -108,5 +108,6 @@ export {
 } from "./service.ts";
 export { type FollowRefused, SharedDocuments } from "./shared-documents.ts";
 export type { Ranked, ReadLevel, ReadOptions, Sla, SlaRank } from "./sla.ts";
+export { steadyNow } from "./steady-clock.ts";
 export { claimable, TERRAINS, type Terrain, TerrainMap } from "./terrain.ts";
 export { ProtocolError, toBigInt, toNumber } from "./u64.ts";

@@ -4,6 +4,7 @@ import { Backoff, jittered } from "./backoff.ts";
 import { type FollowOptions, isTransient, unlessAborted, WAIT_MS } from "./history.ts";
 import { ApiError } from "./http-client.ts";
 import type { EventsAnswer, ReadEvents } from "./messages.ts";
+import { steadyNow } from "./steady-clock.ts";
 
 /** Notices within this time after a read share the next one, in milliseconds. */
 const GAP_MS = 500;
@@ -48,7 +49,7 @@ export class Notices {
     const backoff = new Backoff(FIRST_PAUSE_MS);
     while (!signal?.aborted) {
       // Noted before the read, because its answer may lack what is announced meanwhile.
-      const [count, comebacks, askedAt] = [this.#count, this.#comebacks, performance.now()];
+      const [count, comebacks, askedAt] = [this.#count, this.#comebacks, steadyNow()];
       const wait_ms = feed.notifies() || after === "now" ? 0 : WAIT_MS;
       let page: EventsAnswer | undefined;
       try {
@@ -78,7 +79,7 @@ export class Notices {
 
       while (!signal?.aborted) {
         feed.check();
-        const leftMs = Math.max(askedAt + pauseMs() - performance.now(), backoffMs());
+        const leftMs = Math.max(askedAt + pauseMs() - steadyNow(), backoffMs());
         if (leftMs <= 0) break;
         await this.#sleep(leftMs, signal);
       }

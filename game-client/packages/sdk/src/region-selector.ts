@@ -3,6 +3,7 @@
 import { jittered, sleep } from "./backoff.ts";
 import type { GatewayPool } from "./gateway-pool.ts";
 import { findNearer, type Measured, measure, measureRegion } from "./round-trips.ts";
+import { steadyNow } from "./steady-clock.ts";
 
 /** The first and the longest pause before an attempt to return, in milliseconds. */
 const FIRST_RETURN_MS = 30_000;
@@ -64,7 +65,7 @@ export class RegionSelector {
     const home = this.#pool.region;
     if (home === undefined || home === region) return;
     // The pause keeps growing if the region drops the client soon after each return.
-    if (performance.now() - this.#movedAt > LONGEST_RETURN_MS) this.#pauseMs = FIRST_RETURN_MS;
+    if (steadyNow() - this.#movedAt > LONGEST_RETURN_MS) this.#pauseMs = FIRST_RETURN_MS;
 
     for (;;) {
       await sleep(jittered(this.#pauseMs), signal);
@@ -81,7 +82,7 @@ export class RegionSelector {
     // A region that is cut off may answer quickly and yet serve nothing.
     if (from?.isReady && !to.isReady) return false;
 
-    this.#movedAt = performance.now();
+    this.#movedAt = steadyNow();
     this.#move(to.gateway);
     return true;
   }

@@ -1,5 +1,7 @@
 /** Decides when to ping a gateway and when to give it up. Pings are rare, unless the gateway owes a message and stays silent. */
 
+import { steadyNow } from "./steady-clock.ts";
+
 /** The time between pings while all is well, in milliseconds. */
 const PING_MS = 20_000;
 /** A gateway that owes a message is pinged after this much silence, and given up after that much; in milliseconds. */
@@ -8,9 +10,9 @@ const SILENT_MS = 4_000;
 /** The least time that a ping gets for its answer. In a background tab, timers may run only once a minute. */
 const PONG_MS = 1_500;
 
-/** Watches one socket. Times are those of `performance.now()`. */
+/** Watches one socket. Times are those of `steadyNow()`. */
 export class Watchdog {
-  #heardAt = performance.now();
+  #heardAt = steadyNow();
   #pingedAt = this.#heardAt;
   /** When the first message, and the first ping, were sent since the gateway last spoke. */
   #askedAt: number | undefined;
@@ -22,17 +24,17 @@ export class Watchdog {
 
   /** A message was sent. The gateway answers every kind. */
   sent(): void {
-    this.#askedAt ??= performance.now();
+    this.#askedAt ??= steadyNow();
   }
 
   pinged(): void {
-    this.#pingedAt = performance.now();
+    this.#pingedAt = steadyNow();
     this.#probedAt ??= this.#pingedAt;
   }
 
   /** Any message has arrived. */
   heard(): void {
-    const now = performance.now();
+    const now = steadyNow();
     // The gateway is only slow, and a ping for each late frame would add to its load.
     if (now - this.#heardAt >= SUSPECT_MS) this.#expectsFresh = false;
 
@@ -43,7 +45,7 @@ export class Watchdog {
 
   /** A `fresh` frame has arrived, so the next is due in a second. */
   heardFresh(): void {
-    const now = performance.now();
+    const now = steadyNow();
     if (now - (this.#freshAt ?? now) >= SUSPECT_MS) this.#lateAt = now;
     this.#freshAt = now;
     this.#expectsFresh = now - this.#lateAt >= PING_MS;
@@ -51,7 +53,7 @@ export class Watchdog {
 
   /** What to do now. `isWaiting` says whether a command has no answer yet. */
   check(isWaiting: boolean): "wait" | "ping" | "leave" {
-    const now = performance.now();
+    const now = steadyNow();
     const owesSince = this.#expectsFresh ? this.#heardAt : (this.#askedAt ?? (isWaiting ? this.#heardAt : now));
     const silence = now - owesSince;
 

@@ -1,5 +1,7 @@
 /** Estimates the cluster's clock from the times in welcomes and pongs. */
 
+import { steadyNow } from "./steady-clock.ts";
+
 /** An answer that took longer may have waited for a busy program to read it; in milliseconds. */
 const PROMPT_MS = 500;
 
@@ -11,10 +13,10 @@ export interface TimeSample {
 
 /** Starts as the device's clock. */
 export class WorldClock {
-  #aheadMs = 0;
+  #aheadMs = Date.now() - steadyNow();
 
   now(): number {
-    return Date.now() + this.#aheadMs;
+    return Math.round(steadyNow() + this.#aheadMs);
   }
 
   /** Takes the earliest possible time, so that no crop looks ripe too soon. A slow sample counts only if it disproves the estimate. */
