@@ -30,12 +30,19 @@ namespace IceFarm
 
         internal Accounts(Api api) => _api = api;
 
-        /// <summary>Creates a player, or fails with <c>name_taken</c>. If the outcome is unknown, repeat it with the same name.</summary>
+        /// <summary>
+        /// Creates a player, or fails with <c>name_taken</c>. If the outcome is unknown, repeat it with the same name. After eight minutes
+        /// that fails once with <c>key-expired</c>, and the next call is a new registration.
+        /// </summary>
         public Task<Credentials> RegisterAsync(string name)
         {
             // Only the same key gets the token of a registration whose answer was lost.
             if (_registration?.Name != name) _registration = (name, Chance.NewId());
-            return _api.Enter("/v1/players", Value.Map(("name", name)), _registration?.Key);
+            var entered = _api.Enter("/v1/players", Value.Map(("name", name)), _registration?.Key);
+
+            // An expired key fails at once.
+            if (entered.Exception?.InnerException is GameException { Reason: "key-expired" }) _registration = null;
+            return entered;
         }
 
         /// <summary>Gets another token for an existing player.</summary>

@@ -11,7 +11,6 @@ namespace IceFarm
         private readonly string _instance = Chance.NewId();
         private TaskCompletionSource<bool>? _connecting;
         private Welcome? _welcome;
-        private long _worldAheadMs;
 
         private Value Hello() => Value.Sparse(
             ("type", "hello"),
@@ -41,7 +40,6 @@ namespace IceFarm
                 case "looking": _viewport.OnLooking(); break;
                 case "answer": OnAnswer(message["id"], message["result"]); break;
                 case "problem": OnProblem(message["id"], Problem.Read(message["problem"])); break;
-                case "pong": SetWorldTime(message["time_ms"]); break;
             }
         }
 
@@ -50,7 +48,6 @@ namespace IceFarm
             var (previous, welcome) = (_welcome, new Welcome(message, _welcome));
             var hasNewRules = previous != null && previous.Rules.Content != message["rules"];
             welcome.Rules.Replace(message["rules"]);
-            SetWorldTime(message["time_ms"]);
             _welcome = welcome;
 
             if (previous != null && previous.Cluster != welcome.Cluster) ForgetWorld();
@@ -112,8 +109,6 @@ namespace IceFarm
             if (_connecting != null) _thread.Fail(_connecting, new GameException(problem));
             _connecting = null;
         }
-
-        private void SetWorldTime(Value ms) => _worldAheadMs = UnixTime.Read(ms).ToUnixTimeMilliseconds() - _clock.NowMs;
 
         private void Report(Problem problem) => _thread.Post(() => ProblemReported?.Invoke(new GameException(problem)));
 

@@ -19,7 +19,7 @@ namespace IceFarm
         private readonly GameThread _thread = new();
         private readonly SeenSlots _seen = new();
         private readonly ITransport _transport;
-        private readonly IClock _clock;
+        private readonly WorldClock _worldClock;
         private readonly Connection _connection;
         private readonly CommandQueue _commands;
         private readonly Viewport _viewport;
@@ -38,7 +38,7 @@ namespace IceFarm
         {
             var pool = new GatewayPool(gateways, clock);
             _transport = transport;
-            _clock = clock;
+            _worldClock = new WorldClock(clock);
             _connection = new Connection(transport, pool, clock, Hello);
             _commands = new CommandQueue(_connection, _thread, clock);
             _http = new HttpQueue(transport, pool, _seen, _thread, clock);
@@ -51,6 +51,7 @@ namespace IceFarm
             _viewport = new Viewport(_connection, Land, clock);
 
             _connection.Received += OnMessage;
+            _connection.TimeSampled += _worldClock.Adjust;
             _connection.Refused += EndSession;
             _connection.FellSilent += _http.Leave;
             _connection.StatusChanged += status => _thread.Post(() => StatusChanged?.Invoke(status));
@@ -108,7 +109,7 @@ namespace IceFarm
         /// <summary>The time by which crops ripen, whatever the device's clock says.</summary>
         /// <exception cref="InvalidOperationException">No gateway has welcomed the client yet.</exception>
         public DateTimeOffset WorldTime =>
-            _welcome == null ? throw NotWelcomed() : DateTimeOffset.FromUnixTimeMilliseconds(_clock.NowMs + _worldAheadMs);
+            _welcome == null ? throw NotWelcomed() : DateTimeOffset.FromUnixTimeMilliseconds(_worldClock.NowMs);
 
         private Welcome Welcomed => _welcome ?? throw NotWelcomed();
 
@@ -199,7 +200,7 @@ namespace IceFarm
         /// <param name="arguments">Any JSON, up to 16 KiB.</param>
         /// <param name="key">
         /// The <c>Idempotency-Key</c>: 1 to 64 printable ASCII characters, by default random. A game needs its own only to repeat a call
-        /// itself, as after a restart. The cluster remembers a key for ten minutes.
+        /// itself, within eight minutes. A later repeat fails with <c>key-expired</c>, but only this client knows the key's age.
         /// </param>
         public Task<Value> CallAsync(string name, Value arguments = default, string? key = null)
         {

@@ -18,18 +18,31 @@ namespace IceFarm
         /// <summary>The two clocks tick in different steps, so a smaller jump is noise.</summary>
         private const long LeastSleepMs = 1_000;
 
-        private readonly Stopwatch _awake = Stopwatch.StartNew();
-        private long _startMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        private readonly Func<long> _monotonicMs;
+        private readonly Func<long> _wallMs;
+
+        /// <summary>The wall clock's lowest lead over the monotonic one since the last sleep.</summary>
+        private long _leadMs;
         private long _sleptMs;
+
+        public SystemClock(Func<long>? monotonicMs = null, Func<long>? wallMs = null)
+        {
+            var awake = Stopwatch.StartNew();
+            _monotonicMs = monotonicMs ?? (() => awake.ElapsedMilliseconds);
+            _wallMs = wallMs ?? (() => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            _leadMs = _wallMs() - _monotonicMs();
+        }
 
         public long NowMs
         {
             get
             {
-                var awakeMs = _awake.ElapsedMilliseconds;
-                var startMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - awakeMs;
-                if (startMs - _startMs >= LeastSleepMs) _sleptMs += startMs - _startMs;
-                _startMs = startMs;
+                var awakeMs = _monotonicMs();
+                var gainMs = _wallMs() - awakeMs - _leadMs;
+                if (gainMs >= LeastSleepMs) _sleptMs += gainMs;
+
+                // Small gains are left to add up.
+                if (gainMs is >= LeastSleepMs or < 0) _leadMs += gainMs;
 
                 return awakeMs + _sleptMs;
             }

@@ -43,6 +43,9 @@ namespace IceFarm
         /// <summary>A gateway has stopped answering, without closing the socket.</summary>
         public event Action<Gateway>? FellSilent;
 
+        /// <summary>The cluster's time, and the round trip in which a gateway has read it.</summary>
+        public event Action<long, long>? TimeSampled;
+
         public ConnectionStatus Status { get; private set; }
 
         public bool IsOpen => Status.State == ConnectionState.Open;
@@ -101,7 +104,9 @@ namespace IceFarm
                     break;
                 case ConnectionState.Open:
                     var verdict = _watchdog.Check(now, owesMessage);
-                    if (verdict == Watchdog.Verdict.Ping) Send(Value.Map(("type", "ping"), ("id", 0)));
+
+                    // The pong repeats the id, and so tells its own round trip.
+                    if (verdict == Watchdog.Verdict.Ping) Send(Value.Map(("type", "ping"), ("id", now & uint.MaxValue)));
                     if (verdict == Watchdog.Verdict.Leave) LeaveSilentGateway();
                     break;
             }
@@ -128,6 +133,10 @@ namespace IceFarm
             {
                 OnWelcome(message);
             }
+            else if (type == "pong")
+            {
+                SampleTime(message, (_clock.NowMs - message["id"].AsLong()) & uint.MaxValue);
+            }
             else if (IsOpen)
             {
                 Received?.Invoke(message);
@@ -138,12 +147,16 @@ namespace IceFarm
         {
             _pool.OnWelcome(_gateway, welcome["region"].AsString());
             _pool.Learn(welcome["nodes"]);
+            SampleTime(welcome, _clock.NowMs - _openedAtMs);
 
             // The handler may start over with another socket.
             var socket = _socket;
             Received?.Invoke(welcome);
             if (socket == _socket) Become(ConnectionState.Open, null);
         }
+
+        private void SampleTime(Value message, long roundTripMs) =>
+            TimeSampled?.Invoke(UnixTime.Read(message["time_ms"]).ToUnixTimeMilliseconds(), roundTripMs);
 
         private void OnBye(Value bye)
         {

@@ -8,6 +8,7 @@ namespace IceFarm
         public static readonly Problem Closed = new("closed", "The client was disposed");
         public static readonly Problem Replaced = new("replaced", "The gateway serves another world now, or a restored one");
         public static readonly Problem Unanswered = new("unanswered", "No gateway has answered in time");
+        public static readonly Problem KeyExpired = new("key-expired", "An earlier request with this key is too old to be repeated");
         public static readonly Problem QueueFull = new("queue-full", "Too many requests have no answer yet");
 
         private const ulong LongestWaitMs = 86_400_000;

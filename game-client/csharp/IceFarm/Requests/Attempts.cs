@@ -1,3 +1,5 @@
+using System;
+
 namespace IceFarm
 {
     /// <summary>What the attempts at one request have shown so far, and how long it may still be sent.</summary>
@@ -12,7 +14,17 @@ namespace IceFarm
         private readonly long _begunAtMs;
         private readonly long _limitMs;
 
-        public Attempts(long nowMs, long limitMs = RememberedMs) => (_begunAtMs, _limitMs, DueAtMs) = (nowMs, limitMs, nowMs);
+        /// <summary>With <paramref name="firstUseMs"/>, it repeats an earlier request that may have taken effect.</summary>
+        public Attempts(long nowMs, long limitMs = RememberedMs, long? firstUseMs = null)
+        {
+            _begunAtMs = nowMs;
+            _limitMs = Math.Min(limitMs, (firstUseMs ?? nowMs) + RememberedMs - nowMs);
+            DueAtMs = nowMs;
+            IsRepeat = firstUseMs != null;
+        }
+
+        /// <summary>Whether an earlier request with the same key may have taken effect.</summary>
+        public bool IsRepeat { get; }
 
         /// <summary>Whether an attempt has no answer yet.</summary>
         public bool IsUnderWay { get; private set; }
@@ -29,7 +41,8 @@ namespace IceFarm
         public bool IsDue(long nowMs) => !IsUnderWay && nowMs >= DueAtMs;
 
         /// <summary>Whether the request must be given up. That is so at once if the gateway asks for too long a pause.</summary>
-        public bool IsOver(long nowMs) => (DueAtMs > nowMs ? DueAtMs : nowMs) - _begunAtMs > (MayHaveApplied ? _limitMs : PatienceMs);
+        public bool IsOver(long nowMs) =>
+            Math.Max(DueAtMs, nowMs) - _begunAtMs > (MayHaveApplied ? _limitMs : Math.Min(_limitMs, PatienceMs));
 
         public void Begin() => IsUnderWay = true;
 
@@ -42,6 +55,6 @@ namespace IceFarm
         }
 
         /// <summary>A rejection is the outcome of all attempts; any other problem is only that of the last.</summary>
-        public GameException ToError(Problem problem) => new(problem, MayHaveApplied && !problem.IsRejection);
+        public GameException ToError(Problem problem) => new(problem, (MayHaveApplied || IsRepeat) && !problem.IsRejection);
     }
 }

@@ -96,12 +96,12 @@ namespace IceFarm
         {
             if (!_connection.IsOpen) return;
 
-            var now = _clock.NowMs;
             _busyFields.Clear();
             foreach (var entry in _open)
             {
                 // Commands in flight together may be done in any order, and a later one for the same field may build on this one.
                 var isFirstForField = _busyFields.Add(entry.Place);
+                var now = _clock.NowMs;
                 if (!isFirstForField || !entry.Attempts.IsDue(now) || entry.Attempts.IsOver(now)) continue;
 
                 entry.Attempts.Begin();

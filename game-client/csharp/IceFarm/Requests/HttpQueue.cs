@@ -23,6 +23,7 @@ namespace IceFarm
         private readonly GameThread _thread;
         private readonly IClock _clock;
         private readonly List<Entry> _open = new();
+        private readonly UnsettledKeys _keys = new();
 
         public HttpQueue(ITransport transport, GatewayPool pool, SeenSlots seen, GameThread thread, IClock clock) =>
             (_transport, _pool, _seen, _thread, _clock) = (transport, pool, seen, thread, clock);
@@ -34,8 +35,12 @@ namespace IceFarm
         {
             if (_open.Count >= Capacity) return Task.FromException<T>(new GameException(Problem.QueueFull));
 
+            var now = _clock.NowMs;
+            var attempts = new Attempts(now, limitMs, _keys.FirstUseMs(request));
+            if (attempts.IsOver(now)) return Task.FromException<T>(attempts.ToError(Problem.KeyExpired));
+            _keys.Add(request, now);
+
             var task = new TaskCompletionSource<T>();
-            var attempts = new Attempts(_clock.NowMs, limitMs);
             var entry = new Entry(request, attempts, answer => _thread.Succeed(task, read(answer)), error => _thread.Fail(task, error));
             _open.Add(entry);
             Begin(entry);
@@ -44,11 +49,13 @@ namespace IceFarm
 
         public void Tick()
         {
-            var now = _clock.NowMs;
             for (var at = _open.Count - 1; at >= 0; at--)
             {
-                // A reply that has waited for the game counts, however late it is by now.
+                // The process may be frozen at any moment, so each request reads the clock itself.
                 var entry = _open[at];
+                var now = _clock.NowMs;
+
+                // A reply that has waited for the game counts, however late it is by now.
                 if (entry.Flight is { Reply: { IsCompleted: true } reply }) OnReply(entry, reply.Result);
                 else if (entry.Attempts.IsOver(now)) GiveUp(entry, entry.Attempts.LastProblem);
                 else if (now - entry.Flight?.SentAtMs >= ReplyWithinMs) OnSilence(entry);
@@ -117,6 +124,7 @@ namespace IceFarm
 
             // A gateway has failed this request, so later ones begin where it has succeeded.
             if (entry.Tried.Contains(_pool.Preferred) && entry.Flight is { } flight) _pool.Preferred = flight.Gateway;
+            _keys.Remove(entry.Request);
             Remove(entry);
         }
 
@@ -134,7 +142,10 @@ namespace IceFarm
 
         private void GiveUp(Entry entry, Problem problem)
         {
-            entry.Fail(entry.Writes ? entry.Attempts.ToError(problem) : new GameException(problem));
+            var error = entry.Writes ? entry.Attempts.ToError(problem) : new GameException(problem);
+            if (!error.MayHaveApplied) _keys.Remove(entry.Request);
+
+            entry.Fail(error);
             Remove(entry);
         }
 

@@ -26,6 +26,9 @@ namespace IceFarm.Tests
 
         public List<FakeFetch> Fetches { get; } = new();
 
+        /// <summary>How long the process is frozen right after it has begun an HTTP request.</summary>
+        public long FreezeMs { get; set; }
+
         public FakeSocket Socket => Sockets[^1];
 
         /// <summary>JSON with single quotes, since C# 9 has no raw strings. A backtick is a quote inside a string.</summary>
@@ -115,6 +118,7 @@ namespace IceFarm.Tests
         public Task<HttpReply> Fetch(Uri address, HttpRequest request, CancellationToken cancel)
         {
             Fetches.Add(new FakeFetch(address, request));
+            NowMs += FreezeMs;
             return Fetches[^1].Reply.Task;
         }
 
@@ -123,8 +127,6 @@ namespace IceFarm.Tests
 
     internal sealed class FakeSocket : ISocket
     {
-        private static readonly byte[] Pong = MessagePackWriter.Write(Fake.Json("{'type':'pong','time_ms':1}"));
-
         private readonly List<Value> _sent = new();
 
         public FakeSocket(string host) => Host = host;
@@ -148,8 +150,12 @@ namespace IceFarm.Tests
         public void Send(byte[] message)
         {
             _sent.Add(MessagePackReader.Read(message));
-            if (AnswersPings && _sent[^1]["type"] == "ping") Inbox.Enqueue(Pong);
+            if (AnswersPings && _sent[^1]["type"] == "ping") Pong(timeMs: 1);
         }
+
+        /// <summary>Answers the latest ping.</summary>
+        public void Pong(long timeMs) =>
+            Inbox.Enqueue(MessagePackWriter.Write(Value.Map(("type", "pong"), ("id", Sent("ping")[^1]["id"]), ("time_ms", timeMs))));
 
         public bool TryReceive([NotNullWhen(true)] out byte[]? message) => Inbox.TryDequeue(out message);
 
