@@ -12,7 +12,7 @@ export async function whenAdmitted<T>(enter: () => Promise<T>, waits: () => void
     try {
       return await enter();
     } catch (error) {
-      if (!(error instanceof ApiError) || signal?.aborted) throw error;
+      if (!(error instanceof ApiError) || error.kind === "key-expired" || signal?.aborted) throw error;
       // The player was promised a place, so a gateway that restarts meanwhile does not end the wait.
       const { reason, status } = error.problem;
       if (reason !== "overloaded" && !(hasWaited && (status === 0 || status >= 500))) throw error;

@@ -1,6 +1,6 @@
 /** "While you were away": remembers the land while the player looks, and tells what has changed when the player returns. */
 
-import { BLOCK, harvestOf, heldIn, type messages } from "@icefarm/sdk";
+import { BLOCK, harvestOf, heldIn, type messages, steadyNow } from "@icefarm/sdk";
 import { changesBetween, changesIn, type Memory, memoryOf, merged, neighboursIn, sentences, who } from "./changes.ts";
 import type { Farm } from "./harvest.ts";
 import type { Holding } from "./holdings.ts";
@@ -54,8 +54,8 @@ export class Away {
     addEventListener("pagehide", () => leftAt ?? this.#remember());
     document.addEventListener("visibilitychange", () => {
       if (document.hidden) this.#remember();
-      else if (leftAt !== undefined && Date.now() - leftAt > AWAY_MS) void this.tell();
-      leftAt = document.hidden ? Date.now() : undefined;
+      else if (leftAt !== undefined && steadyNow() - leftAt > AWAY_MS) void this.tell();
+      leftAt = document.hidden ? steadyNow() : undefined;
     });
   }
 

@@ -1,6 +1,6 @@
 /** Asks the history who has tended a crop, for the cases that a crop's times leave open. */
 
-import { BLOCK, type Game, type messages, type Rect } from "@icefarm/sdk";
+import { BLOCK, type Game, type messages, type Rect, steadyNow } from "@icefarm/sdk";
 import type { At } from "./map/marks.ts";
 
 /** The most questions that are remembered. */
@@ -31,7 +31,7 @@ export class CareLog {
   /** Asks once for each time of ripening. One request serves the waiting questions about a chunk. */
   ask(type: CareEvent, { x, y }: At, ripeMs: number): void {
     const question = `${type} ${x} ${y} ${ripeMs}`;
-    if (this.#asked.has(question) || performance.now() < this.#pausedUntil) return;
+    if (this.#asked.has(question) || steadyNow() < this.#pausedUntil) return;
     if (this.#asked.size >= KEPT) this.#asked.clear();
     this.#asked.add(question);
 
@@ -53,7 +53,7 @@ export class CareLog {
       }
     } catch {
       this.#due.clear();
-      this.#pausedUntil = performance.now() + PAUSE_MS;
+      this.#pausedUntil = steadyNow() + PAUSE_MS;
     }
     this.#isReading = false;
   }

@@ -1,6 +1,6 @@
 /** Knows how fresh the displayed land is, and whether it can be changed now. */
 
-import type { Game } from "@icefarm/sdk";
+import { type Game, steadyNow } from "@icefarm/sdk";
 
 /**
  * If no node can prove for this long how fresh the land is, it cannot be changed now. Electing a new leader takes less time. In
@@ -40,7 +40,7 @@ export class Pulse {
       const { state } = status;
       if (state === "open") this.#wasTurnedAway = false;
       else if (state === "waiting" && status.problem?.reason === "overloaded") this.#wasTurnedAway = true;
-      this.#lostMs = state === "open" ? undefined : (this.#lostMs ?? performance.now());
+      this.#lostMs = state === "open" ? undefined : (this.#lostMs ?? steadyNow());
       changed();
     });
     game.on("latency", (latency) => {
@@ -49,7 +49,7 @@ export class Pulse {
     game.on("fresh", ({ receipts }) => {
       const bounds = receipts.map(({ boundMs }) => boundMs);
       const boundMs = bounds.includes(null) ? null : Math.max(0, ...bounds.map((bound) => bound ?? 0));
-      const atMs = performance.now();
+      const atMs = steadyNow();
       // (A replica that no longer hears its leader may still know an age. It grows. If that is so for some of the land, the rest can be
       // changed.)
       const isProven = bounds.some((bound) => bound !== null && bound <= OLD_MS);
@@ -65,12 +65,12 @@ export class Pulse {
   }
 
   get #isLost(): boolean {
-    return this.#lostMs !== undefined && performance.now() - this.#lostMs > BRIEF_MS;
+    return this.#lostMs !== undefined && steadyNow() - this.#lostMs > BRIEF_MS;
   }
 
   get health(): Health {
     if (!this.#heard) return "begins";
-    const now = performance.now();
+    const now = steadyNow();
     if (this.#isLost) return "lost";
     if (this.#unprovenMs !== undefined) return now - this.#unprovenMs > STUCK_MS ? "stuck" : "old";
 
@@ -83,7 +83,7 @@ export class Pulse {
   get ageMs(): number | undefined {
     const heard = this.#heard;
     if (!heard || heard.boundMs === null) return undefined;
-    return heard.boundMs + performance.now() - heard.atMs;
+    return heard.boundMs + steadyNow() - heard.atMs;
   }
 
   /** A summary for people who help a player: the node, its latency, the consistency level and the age. */

@@ -14,6 +14,7 @@ import {
   type Site,
   siteOf,
   stateOf,
+  steadyNow,
   TERRAINS,
 } from "@icefarm/sdk";
 import type { At } from "./map/marks.ts";
@@ -138,7 +139,7 @@ export class Holdings {
   async round(usedAt: number): Promise<void> {
     if (this.#reading > 0 || this.#backoff.leftMs > 0) return;
 
-    const now = performance.now();
+    const now = steadyNow();
     const stale = this.#listed()
       .filter((chunk) => !this.#takeInView(cornerOf(chunk)))
       .map((chunk) => ({ chunk, atMs: this.#seenAt(chunk) }))
@@ -178,7 +179,7 @@ export class Holdings {
     };
 
     this.#reading += 1;
-    this.#readAt = performance.now();
+    this.#readAt = steadyNow();
     await Promise.all(Array.from({ length: AT_ONCE }, work));
     this.#reading -= 1;
     return found;
@@ -196,7 +197,7 @@ export class Holdings {
       if (known.version > (fields.get(offset)?.version ?? known.version)) fields.set(offset, known);
     }
     const read = all.filter(({ owner }) => owner === player);
-    this.#kept.set(keyOf(corner), { corner, fields, read, atMs: performance.now() });
+    this.#kept.set(keyOf(corner), { corner, fields, read, atMs: steadyNow() });
     this.#takeInView(corner);
     return this.of(corner);
   }
@@ -206,7 +207,7 @@ export class Holdings {
     const fields = this.#game.land.fields(corner.x / BLOCK, corner.y / BLOCK);
     if (!fields || this.#game.shown(corner.x, corner.y).seen !== "now") return false;
     this.#changed.delete(keyOf(corner));
-    this.#kept.set(keyOf(corner), { corner, fields, read: this.of(corner)?.read ?? [], atMs: performance.now() });
+    this.#kept.set(keyOf(corner), { corner, fields, read: this.of(corner)?.read ?? [], atMs: steadyNow() });
     return true;
   }
 }

@@ -1,6 +1,6 @@
 /** Asks the gateway where to settle, and which land is at home far away. Without an answer the page goes on without advice. */
 
-import { BLOCK, Emitter, type Game, type messages, offsetOf, type SiteQuery } from "@icefarm/sdk";
+import { BLOCK, Emitter, type Game, type messages, offsetOf, type SiteQuery, steadyNow } from "@icefarm/sdk";
 import { keyOf } from "./holdings.ts";
 import type { At } from "./map/marks.ts";
 import type { Fields } from "./neighbours/peek.ts";
@@ -63,11 +63,11 @@ export class Sites extends Emitter<{ home: undefined }> {
 
   /** Forgets stale homes. Only the player's actions call this, so an open panel never polls. */
   expire(): void {
-    for (const [key, { askedAt }] of this.#homes) if (performance.now() - askedAt > STALE_MS) this.#homes.delete(key);
+    for (const [key, { askedAt }] of this.#homes) if (steadyNow() - askedAt > STALE_MS) this.#homes.delete(key);
   }
 
   async #read(at: At): Promise<void> {
-    const entry = { askedAt: performance.now() };
+    const entry = { askedAt: steadyNow() };
     this.#homes.set(keyOf(at), entry);
 
     Object.assign(entry, { answer: await this.#game.home(at.x, at.y).catch(() => undefined) });

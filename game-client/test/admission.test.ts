@@ -22,6 +22,13 @@ it("another refusal ends the wait", async () => {
   await Promise.all([expect(whenAdmitted(enter, () => {})).rejects.toThrow(gone.title), vi.runAllTimersAsync()]);
 });
 
+it("a key that has expired ends the wait", async () => {
+  const expired = { type: "urn:icefarm:problem:key-expired", title: "Too old", status: 0 };
+  const enter = vi.fn().mockResolvedValue("token");
+  for (const problem of [overloaded, expired]) enter.mockRejectedValueOnce(new ApiError(problem));
+  await Promise.all([expect(whenAdmitted(enter, () => {})).rejects.toThrow(expired.title), vi.runAllTimersAsync()]);
+});
+
 it("a newcomer who gives up is not registered later", async () => {
   const [enter, closing] = [vi.fn().mockRejectedValue(new ApiError(overloaded)), new AbortController()];
   const entered = whenAdmitted(enter, () => {}, closing.signal);

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { Pulse } from "../src/health.ts";
 
 beforeEach(() => {
-  vi.useFakeTimers({ toFake: ["performance"] });
+  vi.useFakeTimers({ toFake: ["performance", "Date"], now: 0 });
 });
 afterEach(() => {
   vi.useRealTimers();
@@ -61,4 +61,11 @@ it.each([
   expect([pulse.health, pulse.ageMs]).toEqual(["live", liveMs + 100]);
   vi.advanceTimersByTime(1_000);
   expect(pulse.health).toBe("old");
+});
+
+it("land is old after a sleep in which the monotonic clock stood still", () => {
+  const { pulse, tell } = begin(true);
+  tell("fresh", { receipts: [{ boundMs: 100, level: "eventual" }] });
+  vi.setSystemTime(Date.now() + 720_000);
+  expect([pulse.health, pulse.ageMs]).toEqual(["old", 720_100]);
 });

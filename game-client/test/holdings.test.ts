@@ -1,4 +1,4 @@
-import type { Game, messages } from "@icefarm/sdk";
+import { type Game, type messages, steadyNow } from "@icefarm/sdk";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { Holdings } from "../src/holdings.ts";
 
@@ -18,7 +18,7 @@ async function rounds(seconds: number, usedAt = 0): Promise<number[]> {
 }
 
 beforeEach(async () => {
-  vi.useFakeTimers({ toFake: ["performance"] });
+  vi.useFakeTimers({ toFake: ["performance", "Date"] });
   isOverloaded = false;
   listed = Array.from({ length: 20 }, (_, nth) => ({ x: nth * 64, y: 0, fields: 1 }));
   const view = async ({ x }: { x: number }) => {
@@ -37,7 +37,7 @@ afterEach(() => {
 
 it("an idle page reads one chunk in two minutes, and the others when the player is back", async () => {
   expect(await rounds(360)).toEqual([0, 64, 128]);
-  expect(await rounds(10, performance.now())).toHaveLength(19);
+  expect(await rounds(10, steadyNow())).toHaveLength(19);
 });
 
 it("a chunk that has changed is read once, also if the list disagrees with it", async () => {
@@ -50,4 +50,9 @@ it("a read that fails is repeated ever more rarely", async () => {
   isOverloaded = true;
   listed[1] = { x: 64, y: 0, fields: 2 };
   expect(await rounds(60)).toEqual([64, 64, 64]);
+});
+
+it("all chunks are read again when the player is back after a sleep", async () => {
+  vi.setSystemTime(Date.now() + 720_000);
+  expect(await rounds(10, steadyNow())).toHaveLength(20);
 });

@@ -62,3 +62,14 @@ it("a failed request is not reported as a lack of land", async () => {
   expect(await whereIs(farm, sites, HERE, ["ice"])).toBeUndefined();
   expect(farm.say).toHaveBeenCalledWith(says.noSite, true);
 });
+
+it("a home from before a sleep is read again", () => {
+  vi.useFakeTimers();
+  const { game, sites } = farmOf(1);
+  sites.farHome(HERE);
+  vi.setSystemTime(Date.now() + 720_000);
+
+  sites.expire();
+  sites.farHome(HERE);
+  expect(game.home).toHaveBeenCalledTimes(2);
+});

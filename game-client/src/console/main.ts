@@ -1,6 +1,6 @@
 /** The operators' page, which shows the nodes and the health of the shards. It is updated every two seconds. */
 
-import type { messages } from "@icefarm/sdk";
+import { type messages, steadyNow } from "@icefarm/sdk";
 import { keepReadLevel, readLevel } from "../keep.ts";
 import { lazy, untilLoaded } from "../retries.ts";
 import { grouped } from "../text/index.ts";
@@ -83,7 +83,7 @@ async function look(): Promise<void> {
     drawOnline(vitals);
     drawGateways(gateways);
     const warnings = drawWarnings(vitals);
-    const now: Sample = { atMs: performance.now(), nodes: latest.nodes, shards: latest.shards };
+    const now: Sample = { atMs: steadyNow(), nodes: latest.nodes, shards: latest.shards };
     // A button that is replaced while it is pressed would not work.
     if (!document.querySelector("button:active")) {
       keepingFocus(() => {

@@ -19,6 +19,7 @@ export function explained(error: unknown): string {
   if (!(error instanceof ApiError)) return String(error);
   if (error.kind === "key-reused")
     return "An earlier attempt, with another value or reason, has arrived. See the audit log.";
+  if (error.kind === "key-expired") return `${error.message}. Close this, and look at the result.`;
   return error.problem.applied === "unknown"
     ? `${error.message}. It may have been done; trying again here is safe.`
     : error.message;

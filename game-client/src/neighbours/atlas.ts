@@ -3,7 +3,7 @@
  * the settlements that are in view. Then it rests until the player uses the page again.
  */
 
-import { Backoff, type BlockAt, COARSEST, cellSide, type Game } from "@icefarm/sdk";
+import { Backoff, type BlockAt, COARSEST, cellSide, type Game, steadyNow } from "@icefarm/sdk";
 import { lastUse } from "../activity.ts";
 import { farmsIn, middleOf } from "../map/farms.ts";
 import { WORLD } from "../map/ground.ts";
@@ -96,14 +96,14 @@ export class Atlas {
     if (look) {
       if (await look()) this.#backoff.reset();
       else this.#backoff.failed();
-      this.#lookedAt = performance.now();
+      this.#lookedAt = steadyNow();
     }
     setTimeout(() => void this.#survey(), Math.max(PAUSE_MS, this.#backoff.leftMs));
   }
 
   /** The most urgent look, if any is due. */
   #nextLook(): Look | undefined {
-    const [isAfar, usedAt, now] = [this.#map.level > 0, lastUse(), performance.now()];
+    const [isAfar, usedAt, now] = [this.#map.level > 0, lastUse(), steadyNow()];
     if (usedAt === this.#doneFor) {
       // Every other look is left for the regions.
       return isAfar && now - this.#lookedAt >= IDLE_MS ? this.#countsBefore(now - 2 * IDLE_MS) : undefined;
@@ -137,7 +137,7 @@ export class Atlas {
   async #readWorld(): Promise<boolean> {
     const world = await this.#read(WORLD);
     if (!world) return false;
-    [this.#world, this.#worldSince] = [world, performance.now()];
+    [this.#world, this.#worldSince] = [world, steadyNow()];
     this.#publish();
     return true;
   }
@@ -159,7 +159,7 @@ export class Atlas {
     // Where land was given up, the heart may have moved.
     const before = new Map(this.#regions.get(keyOf(region))?.cells.map((cell) => [keyOf(cell), cell.fields]));
     for (const cell of cells) if (cell.fields < (before.get(keyOf(cell)) ?? 0)) this.#hearts.delete(keyOf(cell));
-    this.#regions.set(keyOf(region), { cells, fields: region.fields, since: performance.now() });
+    this.#regions.set(keyOf(region), { cells, fields: region.fields, since: steadyNow() });
     this.#publish();
     return cells;
   }

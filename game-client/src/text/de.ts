@@ -37,6 +37,8 @@ export const de: Text = {
   wrongCode: (name) => `Dieser Code gehört nicht zu ${name}. Prüfe Namen und Code.`,
   overloaded: "Gerade ist sehr viel los. Lass die Seite offen, dann kommst du automatisch hinein.",
   passwordPrompt: "Die Passwortabfrage dieser Seite blockiert das Spiel. Bitte sag den Betreibern Bescheid.",
+  entryUnknown:
+    "Dein früherer Versuch blieb ohne Antwort und hat den Namen vielleicht belegt. Versuch es noch einmal oder wähl einen anderen.",
   noAnswer: "Keine Antwort. Bitte versuch es noch einmal.",
   otherWorld: "Dein Hof liegt in einer anderen Welt. Such dir einen Namen aus, um hier anzufangen.",
   notSaved: "Dieser Browser merkt sich dich nicht. Schreib dir deinen Code auf, bevor du die Seite schließt.",

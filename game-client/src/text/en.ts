@@ -33,6 +33,7 @@ export const en = {
   wrongCode: (name: string) => `That isn’t ${name}’s recovery code. Check the name and the code.`,
   overloaded: "The world is very busy right now. Keep this page open, and you’ll get in automatically.",
   passwordPrompt: "This site’s password prompt blocks the game. Please tell whoever runs the site.",
+  entryUnknown: "Your earlier try got no answer, and may have taken this name. Try again, or choose another.",
   noAnswer: "No answer. Please try again.",
   otherWorld: "Your farm is in another world. Choose a name to start here.",
   notSaved: "This browser won’t remember you. Write down your recovery code before you close the page.",

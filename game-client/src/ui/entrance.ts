@@ -175,6 +175,8 @@ export function askName(
       } catch (error) {
         const kind = error instanceof ApiError ? error.kind : "";
         problem.textContent = whyRefused(error, wanted);
+        // The player has been told, so the next press is a new registration.
+        if (kind === "key-expired") attempt = undefined;
         if (kind === "registration-closed") void loginOptions(game).then(offer);
         if (kind === "name_taken") returning.hidden = false;
         if (kind === "wrong-recovery-code") code.select();
@@ -231,6 +233,7 @@ const REFUSED: Readonly<Record<string, (name: string) => string>> = {
   "wrong-recovery-code": text.wrongCode,
   "bad-request": (name) => (new TextEncoder().encode(name).length > longestName() ? text.nameLong : text.nameBad),
   "too-many-requests": () => text.tooFast,
+  "key-expired": () => text.entryUnknown,
   "registration-closed": () => text.closedLogin,
   "bad-login": () => text.loginFailed,
   "not-allowed": () => text.codeToo,
