@@ -33,7 +33,7 @@ mod session;
 mod test_data;
 
 use cli::{Cli, Verb};
-use output::{Exit, Failure, log, stdout};
+use output::{Exit, Failure, log, stdout, streams};
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -51,7 +51,7 @@ pub fn main() -> ExitCode {
         Err(Failure::new(Exit::Bug, "this is a bug: the lines above say where")
             .hint("please report them with what you typed; whether a command took effect is unknown"))
     });
-    match result {
+    let status = match result.and_then(|()| stdout::drain()) {
         Ok(()) => Exit::Done.into(),
         Err(failure) => {
             if json && !failure.json_printed {
@@ -59,9 +59,12 @@ pub fn main() -> ExitCode {
                 let _ = stdout::json(&failure.refusal());
             }
             log::print_failure(&failure);
+            let _ = stdout::drain();
             failure.status.into()
         }
-    }
+    };
+    streams::drain_logs();
+    status
 }
 
 fn run(cli: Cli) -> Result<(), Failure> {

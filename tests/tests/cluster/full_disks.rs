@@ -2,7 +2,7 @@
 //! space again. Nothing acknowledged is lost.
 
 use cluster_tests::workload::{Plan, Workload};
-use cluster_tests::{Cluster, LONG, N1, N2, N3, Program, Size, SmallDisk, THREE, http, until};
+use cluster_tests::{Cluster, LONG, N1, N2, N3, Program, Size, SmallDisk, THREE, http, until, until_contains};
 use paxos::NodeId;
 use std::time::{Duration, Instant};
 
@@ -41,7 +41,7 @@ fn wait_full(cluster: &Cluster, node: NodeId) {
     });
     let data = cluster.home(node).join("data").display().to_string();
     assert!(body.contains(&data) && body.contains("free space"), "{body}");
-    assert!(cluster.log(node).contains("the disk is full"));
+    until_contains("the disk is full", || cluster.log(node));
 }
 
 /// n2 leads a third of the shards when its disk fills up. It stops leading, the others serve its shards, and with space
@@ -127,7 +127,7 @@ fn one_node_alone_refuses_claims_while_its_disk_is_full_also_after_kill_nine_and
     workload.stop_claiming();
     let history = workload.finish();
     history.assert_equal_at(&operator, [N1].into_iter());
-    assert!(cluster.log(N1).contains("there is space on the disk again"));
+    until_contains("there is space on the disk again", || cluster.log(N1));
     cluster.down();
     // An operator who suspects a disk mounts it read-only to inspect it.
     disk.make_read_only();
@@ -160,7 +160,7 @@ mod extended {
         workload.stop_claiming();
         let history = workload.finish();
 
-        assert!(cluster.log(N1).contains("the disk is full"));
+        until_contains("the disk is full", || cluster.log(N1));
         println!("{} claims; the slowest took {:?}", history.claims.len(), history.slowest());
         let operator = cluster.operator();
         history.assert_equal_at(&operator, [N1, N2].into_iter());

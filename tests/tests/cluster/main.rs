@@ -14,6 +14,7 @@
 //! | `database` | the history service on PostgreSQL: takeovers, outages, TLS and imports |
 //! | `processes` | starting and stopping `icefarm up` and its nodes |
 //! | `json_logs` | `--log-format json` on every long-running verb |
+//! | `stalled_logs` | the same verbs while nobody reads their output |
 //! | `containers` | read-only mounts, empty volumes and limits; the Helm chart and the compose file |
 //! | `slow_clients`, `invalid_frames` | clients that misbehave, and invalid input from the network |
 //! | `shares` | who gives way when connections, memory or the nodes' time run short |
@@ -76,6 +77,7 @@ mod self_management;
 mod shares;
 mod slow_clients;
 mod stale_offers;
+mod stalled_logs;
 mod stores;
 mod trades;
 mod uproot;

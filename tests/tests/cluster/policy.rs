@@ -1,7 +1,7 @@
 //! The cluster has one policy: it is replicated, validated, and reported when it is not met.
 
 use client::ReadOptions;
-use cluster_tests::{Cli, Cluster, LONG, N1, N2, N3, Size, THREE, until};
+use cluster_tests::{Cli, Cluster, LONG, N1, N2, N3, Size, THREE, until, until_contains};
 use paxos::NodeId;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -52,7 +52,7 @@ fn one_nodes_file_decides_nothing_and_is_reported() {
     wait_policy(&cli, "/policy", &json!({ "replace_after_s": 600, "reads": [], "policies": [] }));
     cluster.wait_metric(N2, r#"icefarm_policy_file_differs{file="world.toml"}"#, |differs| differs == 1);
     cluster.wait_metric(N1, r#"icefarm_policy_file_differs{file="world.toml"}"#, |differs| differs == 0);
-    assert!(cluster.log(N1).contains("the policy in world.toml differs between nodes"));
+    until_contains("the policy in world.toml differs between nodes", || cluster.log(N1));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! What `icefarm node` and `icefarm gateway` share: logging, reloading, and exit statuses.
 
 use crate::output::log::{self, LogArgs};
-use crate::output::{Exit, Failure};
+use crate::output::{Exit, Failure, streams};
 use crate::runtime;
 use node::config::{ServingConfig, Threads};
 use node::{ConfigError, NodeError};
@@ -72,12 +72,12 @@ impl DaemonArgs {
 
     /// The names of the log files begin with `prefix`.
     pub fn start_logging(&self, prefix: &str) -> Result<LogLevel, Failure> {
-        self.logging.choose_format();
+        self.logging.detach()?;
         let (filter, handle) = reload::Layer::new(self.log);
         let level = LogLevel { from_args: self.log, set: handle };
         let registry = tracing_subscriber::registry().with(filter);
         let Some(dir) = &self.log_dir else {
-            registry.with(log::layer(std::io::stderr, std::io::stderr().is_terminal())).init();
+            registry.with(log::layer(streams::stderr, std::io::stderr().is_terminal())).init();
             return Ok(level);
         };
         let unusable = |error: String| Failure::machine(format!("cannot log to {}: {error}", dir.display()));
@@ -89,7 +89,8 @@ impl DaemonArgs {
             .max_log_files(LOGS_KEPT)
             .build(dir)
             .map_err(|error| unusable(error.to_string()))?;
-        registry.with(log::layer(std::sync::Mutex::new(files), false)).init();
+        let files = streams::detach_files(files, log::gap_notice).map_err(|error| unusable(error.to_string()))?;
+        registry.with(log::layer(move || files.clone(), false)).init();
         Ok(level)
     }
 

@@ -8,7 +8,7 @@ use super::init::{Plan, TokenSecrets};
 use super::supervisor::{Extras, Supervisor};
 use super::{files, init, live_tables, ports, wan};
 use crate::args::parse_listen;
-use crate::output::log::LogArgs;
+use crate::output::log::{self, LogArgs};
 use crate::output::{Failure, stdout, text};
 use crate::runtime;
 use clap::builder::RangedU64ValueParser;
@@ -77,7 +77,8 @@ pub struct UpArgs {
 
 /// Runs the cluster until it is told to stop.
 pub fn run(args: &UpArgs) -> Result<(), Failure> {
-    args.logging.start_if_json();
+    args.logging.detach()?;
+    log::start_if_json();
     let world = init::read_world(args.world.as_deref())?;
     let game_server = args.game_server.as_deref().map(live_tables::game_server).transpose()?;
     let known = files::read_cluster_file(&args.data)?;

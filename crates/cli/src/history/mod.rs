@@ -19,7 +19,7 @@ pub enum HistoryVerb {
 
 pub fn run(globals: &Globals, verb: &HistoryVerb) -> Result<(), Failure> {
     if let HistoryVerb::History(args) = verb {
-        args.logging.choose_format();
+        args.logging.detach()?;
     }
     with_session(globals, false, async |session| match verb {
         HistoryVerb::Events(args) => reading::events(session, args).await,

@@ -4,7 +4,7 @@
 //! one at a time on the only thread, which bounds the load.
 
 use super::{Table, catalogue, mistakes, play_all, print};
-use crate::output::{Failure, stdout};
+use crate::output::{Failure, log, stdout};
 use crate::runtime;
 use axum::extract::{Query, State};
 use axum::http::{HeaderValue, StatusCode, header};
@@ -33,6 +33,7 @@ pub struct Lab {
 
 /// Serves until the process is interrupted.
 pub fn run(address: SocketAddr, lab: Lab) -> Result<(), Failure> {
+    log::detach()?;
     runtime::block_on(async {
         let cannot_listen = |error| Failure::cannot(&format!("listen on {address}"), error);
         let listener = tokio::net::TcpListener::bind(address).await.map_err(cannot_listen)?;

@@ -1,10 +1,10 @@
 //! The log as one flat JSON object per line.
 
+use super::streams;
 use gateway::server::log_context::LogContext;
 use serde_json::Value;
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::fmt;
-use std::io::{self, Write};
 use std::panic::PanicHookInfo;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
@@ -33,11 +33,7 @@ pub struct JsonLine(Vec<(&'static str, Value)>);
 
 impl JsonLine {
     fn new(level: Level) -> Self {
-        let mut timestamp = String::new();
-        // Writing to a string cannot fail.
-        let _ = SystemTime.format_time(&mut Writer::new(&mut timestamp));
-
-        let mut line = Self(vec![("timestamp", timestamp.into()), ("level", level.as_str().into())]);
+        let mut line = Self(vec![("timestamp", timestamp().into()), ("level", level.as_str().into())]);
         if let Some(context) = LogContext::current() {
             line.set("request_id", &*context.request_id);
             line.set("trace_id", context.trace_id.as_deref());
@@ -65,7 +61,7 @@ impl JsonLine {
 
     /// Writes the line to stderr, whatever the log's level and destination are.
     pub fn print(&self) {
-        let _ = io::stderr().write_all(format!("{self}\n").as_bytes());
+        streams::write_stderr(&format!("{self}\n"));
     }
 
     fn set(&mut self, key: &'static str, value: impl Into<Value>) {
@@ -112,6 +108,14 @@ impl Visit for JsonLine {
     fn record_f64(&mut self, field: &Field, value: f64) {
         self.set_field(field, value);
     }
+}
+
+/// The present time, as both formats of the log write it.
+pub fn timestamp() -> String {
+    let mut timestamp = String::new();
+    // Writing to a string cannot fail.
+    let _ = SystemTime.format_time(&mut Writer::new(&mut timestamp));
+    timestamp
 }
 
 /// The message of a line of JSON. Any other line is its own message.

@@ -1,8 +1,11 @@
 //! The format of a long-running process's log. With JSON, all that the process writes to stderr is JSON.
 
 use super::failure::Failure;
-use super::json_log::{JsonEvents, JsonLine};
-use std::io::{self, IsTerminal, Write};
+use super::json_log::{JsonEvents, JsonLine, timestamp};
+use super::streams;
+use std::backtrace::{Backtrace, BacktraceStatus};
+use std::io::{self, IsTerminal};
+use std::panic::PanicHookInfo;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tracing::{Level, Subscriber};
 use tracing_subscriber::filter::LevelFilter;
@@ -32,25 +35,65 @@ pub struct LogArgs {
 }
 
 impl LogArgs {
-    /// Call this before anything can fail.
+    /// Call this, or [`Self::detach`], before anything can fail.
     pub fn choose_format(self) {
         if self.log_format == LogFormat::Json {
             choose_json();
         }
     }
 
-    /// Starts the log of a verb that otherwise prints only sentences of its own.
-    pub fn start_if_json(self) {
+    /// Chooses the format of a long-running process, and [`detach`]es it.
+    pub fn detach(self) -> Result<(), Failure> {
         self.choose_format();
-        if is_json() {
-            start();
-        }
+        detach()
     }
+}
+
+/// From now on, no thread waits for the readers of stdout and stderr.
+pub fn detach() -> Result<(), Failure> {
+    // Scripts parse stdout, so its gaps are told on stderr.
+    let stdout_notice = |lines| {
+        streams::write_stderr(&warning(
+            "lines of stdout were dropped: it was not read, or could not be written",
+            lines,
+        ));
+        String::new()
+    };
+    std::panic::set_hook(Box::new(print_panic));
+    streams::detach(stdout_notice, gap_notice).map_err(|error| Failure::cannot("start the log's threads", error))
+}
+
+/// The line that stands for the dropped lines of a log, whatever the log's level is.
+pub fn gap_notice(lines: u64) -> String {
+    warning("log lines were dropped: the log was not read, or could not be written", lines)
+}
+
+fn warning(message: &str, lines: u64) -> String {
+    if is_json() {
+        format!("{}\n", JsonLine::message(Level::WARN, message).with("lines", lines))
+    } else {
+        format!("{}  WARN {message} lines={lines}\n", timestamp())
+    }
+}
+
+/// The default hook would wait for stderr.
+fn print_panic(panic: &PanicHookInfo<'_>) {
+    if is_json() {
+        return streams::write_panic(&format!("{}\n", JsonLine::panic(panic)));
+    }
+
+    let backtrace = Backtrace::capture();
+    let trace = match backtrace.status() {
+        BacktraceStatus::Captured => format!("stack backtrace:\n{backtrace}"),
+        _ => "note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace\n".to_owned(),
+    };
+    let thread = std::thread::current();
+    streams::write_panic(&format!("\nthread '{}' {panic}\n{trace}", thread.name().unwrap_or("<unnamed>")));
 }
 
 pub fn choose_json() {
     IS_JSON.store(true, Ordering::Relaxed);
-    std::panic::set_hook(Box::new(|panic| JsonLine::panic(panic).print()));
+    std::panic::set_hook(Box::new(print_panic));
 }
 
 pub fn is_json() -> bool {
@@ -59,7 +102,17 @@ pub fn is_json() -> bool {
 
 /// Starts logging to stderr.
 pub fn start() {
-    tracing_subscriber::registry().with(LevelFilter::INFO).with(layer(io::stderr, io::stderr().is_terminal())).init();
+    tracing_subscriber::registry()
+        .with(LevelFilter::INFO)
+        .with(layer(streams::stderr, io::stderr().is_terminal()))
+        .init();
+}
+
+/// Starts the log of a verb that otherwise prints only sentences of its own.
+pub fn start_if_json() {
+    if is_json() {
+        start();
+    }
 }
 
 /// Writes events in the chosen format.
@@ -81,7 +134,7 @@ pub fn print(level: Level, text: impl std::fmt::Display) {
     if is_json() {
         JsonLine::message(level, &text.to_string()).print();
     } else {
-        let _ = writeln!(io::stderr(), "{text}");
+        streams::write_stderr(&format!("{text}\n"));
     }
 }
 
@@ -108,9 +161,12 @@ mod tests {
     fn an_event_and_a_panic_with_line_breaks_are_one_object_each() {
         let text = "a \"Größe\"\n\\ \u{1b}[0m";
         if std::env::var_os(CHILD).is_some() {
-            LogArgs { log_format: LogFormat::Json }.start_if_json();
+            LogArgs { log_format: LogFormat::Json }.detach().unwrap();
+            start();
             tracing::info!(level = 5, name = text, is_new = true, "{text}");
-            panic!("{text}");
+            let panicked = std::panic::catch_unwind(|| panic!("{text}"));
+            streams::drain_logs();
+            return assert!(panicked.is_err());
         }
 
         let mut child = Command::new(std::env::current_exe().unwrap());
@@ -125,5 +181,21 @@ mod tests {
 
         assert_eq!(panic["message"], format!("panic: {text}"));
         assert!(panic["level"] == "ERROR" && panic["location"].as_str().unwrap().contains("log.rs"), "{panic}");
+    }
+
+    #[test]
+    fn a_panic_and_the_exit_do_not_wait_for_a_stderr_that_nobody_reads() {
+        if std::env::var_os(CHILD).is_some() {
+            detach().unwrap();
+            assert!(std::panic::catch_unwind(|| panic!("{}", "more than a pipe holds ".repeat(10_000))).is_err());
+            return streams::drain_logs();
+        }
+
+        let (_unread, writer) = io::pipe().unwrap();
+        let mut child = Command::new(std::env::current_exe().unwrap());
+        child.args(["a_panic_and_the_exit_do_not_wait", "--nocapture"]).env(CHILD, "1").stderr(writer);
+        let (ended, status) = std::sync::mpsc::channel();
+        std::thread::spawn(move || ended.send(child.output().unwrap().status));
+        assert!(status.recv_timeout(std::time::Duration::from_mins(1)).unwrap().success());
     }
 }

@@ -2,9 +2,11 @@
 
 mod failure;
 pub mod json_log;
+mod line_queue;
 pub mod log;
 pub mod map;
 pub mod stdout;
+pub mod streams;
 pub mod text;
 
 pub use failure::{Exit, Failure};

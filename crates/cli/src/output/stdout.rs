@@ -2,10 +2,10 @@
 //! partial output for complete output.
 
 use super::failure::Failure;
-use super::log;
+use super::{log, streams};
 use serde::Serialize;
 use std::fmt;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind};
 use tracing::Level;
 
 pub fn text(text: &str) -> Result<(), Failure> {
@@ -14,7 +14,7 @@ pub fn text(text: &str) -> Result<(), Failure> {
 
 /// Like [`text`], and returns `false` if the reader has closed the pipe.
 pub fn try_text(text: &str) -> Result<bool, Failure> {
-    check_write(write_to(&mut io::stdout().lock(), text.as_bytes()))
+    check_write(streams::write_stdout(text))
 }
 
 /// Writes an object on a line of its own.
@@ -43,8 +43,9 @@ pub fn status(line: impl fmt::Display) -> Result<(), Failure> {
     Ok(())
 }
 
-fn write_to(out: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
-    out.write_all(bytes).and_then(|()| out.flush())
+/// Writes what a long-running process has left in its queue.
+pub fn drain() -> Result<(), Failure> {
+    check_write(streams::drain_stdout()).map(|_| ())
 }
 
 fn check_write(result: io::Result<()>) -> Result<bool, Failure> {
@@ -63,12 +64,13 @@ mod tests {
     use super::*;
     use crate::output::Exit;
     use std::fs::File;
+    use std::io::Write;
 
     #[test]
     fn a_closed_pipe_is_no_failure() {
         let (reader, mut writer) = io::pipe().unwrap();
         drop(reader);
-        let result = write_to(&mut writer, b"land");
+        let result = writer.write_all(b"land");
         assert_eq!(result.as_ref().unwrap_err().kind(), ErrorKind::BrokenPipe);
         assert_eq!(check_write(result), Ok(false));
     }
@@ -76,7 +78,7 @@ mod tests {
     #[test]
     fn a_failed_write_is_reported() {
         let mut full = File::options().write(true).open("/dev/full").unwrap();
-        let failure = check_write(write_to(&mut full, b"land")).unwrap_err();
+        let failure = check_write(full.write_all(b"land")).unwrap_err();
         assert_eq!(failure.status, Exit::Machine);
     }
 }

@@ -69,3 +69,4 @@ pub use inspection::inspect;
 pub use memory_guard::MemoryGuard;
 pub use memory_limit::MemoryLimit;
 pub use standalone::StandaloneGateway;
+pub use telemetry::process::count_dropped_log_line;

@@ -27,7 +27,7 @@ pub use restore::RestoreArgs;
 
 use crate::args::{Globals, parse_time};
 use crate::output::Failure;
-use crate::output::log::LogArgs;
+use crate::output::log::{self, LogArgs};
 use crate::runtime::block_on;
 use archive_io::Target;
 use clap::Subcommand;
@@ -99,7 +99,11 @@ fn parse_interval(text: &str) -> Result<Duration, &'static str> {
 pub fn run(globals: &Globals, verb: &BackupVerb) -> Result<(), Failure> {
     match verb {
         BackupVerb::Create { target, follow, interval, logging } => {
-            logging.start_if_json();
+            logging.choose_format();
+            if *follow {
+                log::detach()?;
+            }
+            log::start_if_json();
             create::run(globals, target, follow.then_some(*interval))
         }
         BackupVerb::List { target } => block_on(inspect::list(globals, target)),

@@ -186,6 +186,7 @@ pub fn describe() {
         "Time until the certificate for the public address expires"
     );
     describe_gauge!("process_start_time_seconds", Unit::Seconds, "When the process started, since the Unix epoch");
+    describe_counter!("icefarm_log_lines_dropped_total", "Lines dropped because the log was not read or not writable");
     describe_gauge!("icefarm_build_info", "1; the version of the program is in its label");
     describe_gauge!(
         "icefarm_feature_level",

@@ -74,6 +74,7 @@ impl MetricsSource for GatewayTelemetry {
     fn render(&self, _per_shard: bool) -> Rendering {
         let usage = process::usage();
         self.memory.set(float(usage.resident_bytes));
+        with_local_recorder(&*self.recorder, process::set_dropped_log_lines);
         Box::pin(std::future::ready(Some(self.handle.render() + &process::render_cpu(usage))))
     }
 }

@@ -320,6 +320,7 @@ impl Telemetry {
         with_local_recorder(&*self.recorder, || {
             sampled::set_host(status, clients);
             sampled::set_network(network);
+            process::set_dropped_log_lines();
             sampled::set_resources(disk, self.figures.log_size_bytes, usage.resident_bytes);
         });
         self.health.set(status);

@@ -1,6 +1,20 @@
-//! The process's CPU time and resident memory, read from `/proc`.
+//! The process's CPU time and resident memory, read from `/proc`, and the lines that its log has dropped.
 
 use std::fs;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// It is global, like the log, which is older than any node of the process.
+static DROPPED_LOG_LINES: AtomicU64 = AtomicU64::new(0);
+
+/// Counts a line that the process could not log.
+pub fn count_dropped_log_line() {
+    DROPPED_LOG_LINES.fetch_add(1, Ordering::Relaxed);
+}
+
+/// Writes their number to the current recorder.
+pub(super) fn set_dropped_log_lines() {
+    metrics::counter!("icefarm_log_lines_dropped_total").absolute(DROPPED_LOG_LINES.load(Ordering::Relaxed));
+}
 
 /// The resources that the process has used.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
