@@ -9,7 +9,7 @@
 //! | `/`, `/console` | the web page for players, and the one for operators |
 //! | `/v1/...` | the API; `/openapi.json` describes it |
 //! | `/v1/ws` | the WebSocket: commands, and land as it changes; `docs/protocol.md` describes it |
-//! | `/healthz` | 200 as long as the process lives |
+//! | `/healthz` | 200 as long as the node's turns go on |
 //! | `/readyz` | 200 when the node serves claims; 503 and what is missing while it does not |
 //! | `/metrics` | the node's metrics in Prometheus' text format; `?per=shard` adds a line for each shard and metric |
 //!

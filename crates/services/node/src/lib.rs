@@ -23,7 +23,7 @@
 //! | `founding_permit` | the file without which a node under an orchestrator founds none |
 //! | `gateway_setup` | starts a gateway from its configuration |
 //! | `standalone`, `gateway_registry` | the driver of a gateway without a node; the list of such gateways |
-//! | `readiness` | the diagnosis behind `/readyz` |
+//! | `readiness`, `watchdog` | the diagnoses behind `/readyz` and `/healthz` |
 //! | `telemetry` | Prometheus metrics |
 //! | `inspection` | offline verification of a data directory |
 //! | `error` | fatal errors, and whether a restart can help |
@@ -59,6 +59,7 @@ mod readiness;
 mod services;
 mod standalone;
 mod telemetry;
+mod watchdog;
 
 pub use config::{ConfigError, GameServerTable, NodeConfig, NodeFile};
 pub use driver::{LOCK_TIMEOUT, Node};

@@ -1,6 +1,7 @@
 //! Diagnoses why the node cannot serve, for `/readyz` and the log.
 
 use crate::clock::micros;
+use crate::watchdog::Watchdog;
 use gateway::{Missing, Readiness};
 use host::{DiskDoubt, Host, Mono};
 use paxos::{Incarnation, NodeId};
@@ -30,7 +31,10 @@ pub(crate) struct DataInfo {
 
 /// Updated at intervals by the driver, and read by the gateway.
 #[derive(Debug)]
-pub(crate) struct NodeReadiness(Mutex<State>);
+pub(crate) struct NodeReadiness {
+    state: Mutex<State>,
+    pub watchdog: Watchdog,
+}
 
 #[derive(Debug)]
 struct State {
@@ -49,6 +53,10 @@ impl Readiness for NodeReadiness {
         state.missing.iter().cloned().chain(state.stops.then_some(stops)).collect()
     }
 
+    fn stalled(&self) -> Option<Missing> {
+        self.watchdog.expired()
+    }
+
     fn stops(&self) -> bool {
         self.lock().stops
     }
@@ -58,11 +66,12 @@ impl NodeReadiness {
     /// The state of a node that has not recovered yet.
     pub fn starting() -> Self {
         let missing = vec![Missing { what: "recovery", detail: "the node is starting".into() }];
-        Self(Mutex::new(State { missing, stops: false, lenient_from: None, warned: BTreeSet::new() }))
+        let state = State { missing, stops: false, lenient_from: None, warned: BTreeSet::new() };
+        Self { state: Mutex::new(state), watchdog: Watchdog::start() }
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Reports the node as unready, so that load balancers drain it.

@@ -19,6 +19,11 @@ pub trait Readiness: Send + Sync + 'static {
     /// not block.
     fn missing(&self) -> Vec<Missing>;
 
+    /// Says so if the node's turns have stopped. Then [`Self::missing`] is out of date, and both probes fail.
+    fn stalled(&self) -> Option<Missing> {
+        None
+    }
+
     /// Whether the node will stop in a moment, so that connections should not be kept for another request.
     fn stops(&self) -> bool {
         false
@@ -28,8 +33,8 @@ pub trait Readiness: Send + Sync + 'static {
 /// A condition that keeps a node from being ready.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Missing {
-    /// A stable name for scripts: `leader`, `disk`, `recovery`, `founding`, `incarnation`, `copy`, `removed`, `stopping` or, for a
-    /// standalone gateway, `cluster`.
+    /// A stable name for scripts: `leader`, `disk`, `recovery`, `founding`, `incarnation`, `copy`, `removed`, `stopping`, `stalled` or,
+    /// for a standalone gateway, `cluster`.
     pub what: &'static str,
     /// An explanation for people.
     pub detail: String,
@@ -50,6 +55,10 @@ impl Readiness for OnceConnected {
         missing
     }
 
+    fn stalled(&self) -> Option<Missing> {
+        self.node.stalled()
+    }
+
     fn stops(&self) -> bool {
         self.node.stops()
     }
@@ -62,18 +71,22 @@ pub(crate) fn routes(readiness: Arc<dyn Readiness>) -> Router {
 /// Both answers can change every second.
 const NO_STORE: (header::HeaderName, &str) = (header::CACHE_CONTROL, "no-store");
 
-async fn healthz() -> impl IntoResponse {
-    ([NO_STORE], "ok\n")
+async fn healthz(State(readiness): State<Arc<dyn Readiness>>, untrusted: Option<Extension<Untrusted>>) -> Response {
+    verdict("ok\n", readiness.stalled().as_slice(), untrusted.is_some())
 }
 
 async fn readyz(State(readiness): State<Arc<dyn Readiness>>, untrusted: Option<Extension<Untrusted>>) -> Response {
-    let missing = readiness.missing();
+    let missing = readiness.stalled().map_or_else(|| readiness.missing(), |stalled| vec![stalled]);
+    verdict("ready\n", &missing, untrusted.is_some())
+}
+
+fn verdict(success: &'static str, missing: &[Missing], is_untrusted: bool) -> Response {
     if missing.is_empty() {
-        return ([NO_STORE], "ready\n").into_response();
+        return ([NO_STORE], success).into_response();
     }
-    let describe = |m: &Missing| match untrusted {
-        Some(_) => json!({ "what": m.what }),
-        None => json!({ "what": m.what, "detail": m.detail }),
+
+    let describe = |m: &Missing| {
+        if is_untrusted { json!({ "what": m.what }) } else { json!({ "what": m.what, "detail": m.detail }) }
     };
     let list: Vec<_> = missing.iter().map(describe).collect();
     let problem = Problem::from(Kind::NotReady).with("missing", list.into());

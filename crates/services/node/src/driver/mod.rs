@@ -155,6 +155,8 @@ impl Node {
     /// Runs until `stop` completes, or until an error that the node must not survive.
     pub async fn run(mut self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
         self.follow_recoveries();
+        // The recovery may have taken long. Only now does the gateway begin to answer probes.
+        self.ready.watchdog.reset();
         let gateway = self.gateway.take().map(|it| it.start(self.transport.local_port())).transpose()?;
         let (ready, drain) = (self.ready.clone(), self.drain);
         let handover = gateway.as_ref().map(|gateway| gateway.hand_over(self.handover));
@@ -268,6 +270,7 @@ impl Node {
         }
         if now.mono >= self.readiness_at {
             self.readiness_at = now.mono.plus(micros(READINESS_INTERVAL));
+            self.ready.watchdog.reset();
             self.ready.update(now.mono, &self.host, &self.data, self.key_problem());
             self.check_shortages(now.mono);
             self.announce_time(now);
@@ -345,7 +348,8 @@ impl Node {
     }
 
     fn next_tick(&self) -> Mono {
-        self.legacy_clients.next_due().into_iter().fold(self.host.next_tick(), Mono::min)
+        // Without the sweep, an idle node with a long `probe_ms` would look stalled.
+        self.legacy_clients.next_due().into_iter().fold(self.host.next_tick().min(self.sweep_at), Mono::min)
     }
 
     /// Gives up leadership, disconnects the clients, and writes checkpoints to shorten the next boot.

@@ -1,4 +1,5 @@
 //! Tests of the node's metadata: slow writes do not block the node, dependent work waits for them, and the marker outlasts a wipe.
+//! Also the probes of a node whose thread is blocked.
 
 use super::metadata::MetadataWriter;
 use super::*;
@@ -13,6 +14,8 @@ use paxos::NodeId;
 use placement::{Boot, KeyId};
 use std::fs;
 use std::future::pending;
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -241,5 +244,46 @@ async fn a_wiped_node_that_reaches_no_peer_greets_clients_only_with_the_seed_of_
 
         let node = dir.open().await;
         assert_eq!(node.may_welcome(clock::now().mono.plus(host::Micros::from_secs(60))), keeps_seed);
+    }
+}
+
+/// Blocks this thread until the answer to `GET path` contains `wanted`.
+fn await_probe(http: SocketAddr, path: &str, wanted: &str) -> String {
+    let deadline = Instant::now() + Duration::from_mins(1);
+    loop {
+        let mut stream = TcpStream::connect(http).expect("the gateway listens");
+        let mut answer = String::new();
+        stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).expect("the gateway reads");
+        stream.read_to_string(&mut answer).expect("the gateway answers");
+        if answer.contains(wanted) {
+            return answer;
+        }
+        assert!(Instant::now() < deadline, "{path}: {answer}");
+        // It polls.
+        std::thread::sleep(Duration::from_millis(50));
+    }
+}
+
+#[tokio::test]
+async fn a_node_fails_both_probes_while_its_thread_is_blocked_and_not_while_it_waits_for_its_disk() {
+    let dir = NodeDir::new();
+    let mut node = dir.node().await;
+    let _disk = slow_disk(&mut node);
+    node.metadata.pending().lease_grant = Some(Duration::from_secs(1));
+    let http = node.gateway.as_ref().expect("not started yet").listeners.public.local_addr().expect("bound");
+
+    let probes = async {
+        let probe = |wanted| tokio::task::spawn_blocking(move || await_probe(http, "/healthz", wanted));
+        assert!(probe("HTTP").await.expect("an answer").contains(" 200 "));
+
+        // The turns share this thread.
+        assert!(await_probe(http, "/healthz", "stalled").contains(" 503 "));
+        assert!(await_probe(http, "/readyz", "stalled").contains(" 503 "));
+
+        probe(" 200 ").await.expect("the turns go on, and the disk has still finished nothing");
+    };
+    tokio::select! {
+        ended = Box::pin(node.run(pending())) => panic!("{ended:?}"),
+        () = probes => {}
     }
 }

@@ -16,6 +16,7 @@ use crate::keys::{KeyKeeper, KeySource, KeyUsers};
 use crate::memory_guard::MemoryGuard;
 use crate::open_file_limit;
 use crate::telemetry::GatewayTelemetry;
+use crate::watchdog::Watchdog;
 use access_lease::AccessLease;
 use auth::Gate;
 use client::NodeEntry;
@@ -49,6 +50,7 @@ pub struct StandaloneGateway {
     tap: NodeTap,
     telemetry: Arc<GatewayTelemetry>,
     status: watch::Sender<Status>,
+    watchdog: Watchdog,
     link: Link,
     heartbeats: Heartbeats,
     /// How many nodes got the last heartbeat.
@@ -79,12 +81,15 @@ struct Status {
     failure: Option<String>,
 }
 
-struct GatewayReadiness(watch::Receiver<Status>);
+struct GatewayReadiness {
+    status: watch::Receiver<Status>,
+    watchdog: Watchdog,
+}
 
 /// An overload does not count: a load balancer would cut off those who play.
 impl Readiness for GatewayReadiness {
     fn missing(&self) -> Vec<Missing> {
-        let Status { has_lease, stops, failure } = &*self.0.borrow();
+        let Status { has_lease, stops, failure } = &*self.status.borrow();
         let why = failure.as_deref().unwrap_or("it is starting");
         let cluster = (!has_lease).then(|| Missing {
             what: "cluster",
@@ -96,8 +101,12 @@ impl Readiness for GatewayReadiness {
             .collect()
     }
 
+    fn stalled(&self) -> Option<Missing> {
+        self.watchdog.expired()
+    }
+
     fn stops(&self) -> bool {
-        self.0.borrow().stops
+        self.status.borrow().stops
     }
 }
 
@@ -139,8 +148,9 @@ impl StandaloneGateway {
         tap.set_gate_lease(None);
         let (status, telemetry) =
             (watch::Sender::default(), Arc::new(GatewayTelemetry::new(public.live.certificate.is_some())));
+        let watchdog = Watchdog::start();
         let local = LocalNode {
-            readiness: Arc::new(GatewayReadiness(status.subscribe())),
+            readiness: Arc::new(GatewayReadiness { status: status.subscribe(), watchdog: watchdog.clone() }),
             metrics: telemetry.clone(),
             tap: gateways_tap,
             meters: telemetry.meters.clone(),
@@ -156,6 +166,7 @@ impl StandaloneGateway {
             tap,
             telemetry,
             status,
+            watchdog,
             link,
             heartbeats: Heartbeats::default(),
             nodes: 0,
@@ -218,6 +229,7 @@ impl StandaloneGateway {
                     ticks.reset_immediately();
                 }
                 _ = ticks.tick() => {
+                    self.watchdog.reset();
                     self.upkeep();
                     if is_dialled {
                         self.broadcast(self.state());
