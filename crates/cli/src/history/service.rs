@@ -48,7 +48,6 @@ pub struct ServiceArgs {
 
 pub async fn run(session: &Session<'_>, args: &ServiceArgs) -> Result<(), Failure> {
     log::start();
-    let stop = runtime::stop_signal(args.until_stdin_closes)?;
 
     // An error of clap's would quote the URL with its password.
     let url = args
@@ -57,6 +56,9 @@ pub async fn run(session: &Session<'_>, args: &ServiceArgs) -> Result<(), Failur
         .map(DatabaseUrl::with_environment)
         .transpose()
         .map_err(|why| Failure::usage(format!("--database: {why}")))?;
+
+    // Not earlier: the URL's default user may come from a directory server, and SIGTERM must end a process that waits for it.
+    let stop = runtime::stop_signal(args.until_stdin_closes)?;
 
     let config = Config {
         cluster: session.cluster,

@@ -7,6 +7,7 @@ pub use proxy::{Proxies, with_proxy};
 pub use signing::{SignedMessage, WebhookSecret};
 
 use reqwest::Response;
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use rustls::pki_types::CertificateDer;
 use std::error::Error;
 use std::sync::{LazyLock, OnceLock};
@@ -36,10 +37,25 @@ pub fn client(timeout: Duration) -> reqwest::Result<reqwest::Client> {
     reqwest::Client::builder()
         .tls_certs_merge(roots.collect::<Result<Vec<_>, _>>()?)
         .proxy(reqwest::Proxy::custom(|target| Proxies::of_environment().url_for(target)))
+        .dns_resolver(Resolver)
         .user_agent(USER_AGENT)
         .redirect(reqwest::redirect::Policy::none())
         .timeout(timeout)
         .build()
+}
+
+/// The library's own resolver takes a thread of the blocking pool for each new connection, and keeps it beyond the request's time-out.
+struct Resolver;
+
+impl Resolve for Resolver {
+    fn resolve(&self, name: Name) -> Resolving {
+        Box::pin(async move {
+            // The library replaces the port.
+            let found =
+                transport::look_up(&format!("{}:0", name.as_str()), transport::Tuning::default().look_up).await?;
+            Ok(Box::new(found.into_iter()) as Addrs)
+        })
+    }
 }
 
 /// A [`client`] that is created on first use, because that loads the system's root certificates.
@@ -69,4 +85,20 @@ pub(crate) async fn body(response: &mut Response, max_bytes: usize) -> reqwest::
 pub fn with_causes(error: &dyn Error) -> String {
     let causes = std::iter::successors(Some(error), |error| (*error).source());
     causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+}
+
+#[test]
+fn a_request_to_a_host_name_needs_no_thread_of_the_blocking_pool() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(1).build().unwrap();
+    let (_release, released) = std::sync::mpsc::channel::<()>();
+    runtime.spawn_blocking(move || released.recv());
+
+    runtime.block_on(async {
+        let server = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://localhost:{}/", server.local_addr().unwrap().port());
+        tokio::select! {
+            ended = client(Duration::from_mins(1)).unwrap().get(url).send() => panic!("{ended:?}"),
+            accepted = server.accept() => assert!(accepted.is_ok()),
+        }
+    });
 }
