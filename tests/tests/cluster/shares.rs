@@ -155,3 +155,23 @@ fn an_address_has_a_share_of_the_registrations_only_while_memory_is_short() {
     await_warning(&cluster, "no memory for new accounts");
     assert!((1_000..2_000).any(|nth| status(nth) == 429));
 }
+
+#[test]
+fn the_kernel_s_buffers_of_clients_that_read_nothing_count_as_used_memory() {
+    const CLIENTS: u64 = 200;
+    let cluster = one_node("shares-buffers", "http.requests_per_s = 100000");
+    let address: SocketAddr = must(cluster.http(N1).parse());
+    let stall = |_| {
+        let socket = must(Socket::new(Domain::IPV4, Type::STREAM, None));
+        must(socket.set_recv_buffer_size(4 << 10).and_then(|()| socket.connect(&address.into())));
+        must(socket.send("GET /openapi.json HTTP/1.1\r\nHost: test\r\n\r\n".repeat(4).as_bytes()));
+        socket
+    };
+    let _clients: Vec<Socket> = (0..CLIENTS).map(stall).collect();
+
+    let least = CLIENTS * (32 << 10);
+    cluster.wait_metric(N1, "icefarm_memory_used_bytes", |used| {
+        used > must(harness::procfs::memory_bytes(cluster.pid(N1), "RssAnon")) + least
+    });
+    assert!(cluster.metric(N1, r#"icefarm_memory_bytes{kind="socket_buffers"}"#) > least);
+}

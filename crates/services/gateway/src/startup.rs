@@ -24,11 +24,12 @@ use crate::routes::health::{OnceConnected, Readiness};
 use crate::routes::{self, Listener, metrics::MetricsSource, middleware::cors};
 use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
 use crate::server::http::{serve, shutdown_signalled};
+use crate::server::socket_memory;
 use crate::server::tls::{Certificate, CertificateWatcher, acceptor};
 use crate::shares::{MAX_FOLLOWED_DOCUMENTS, Pool, Quota, Resource, fit_followed_documents};
 use crate::state::AppState;
 use std::convert::Infallible;
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::num::NonZeroUsize;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -50,6 +51,10 @@ const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_mins(1);
 const LAG_INTERVAL: Duration = Duration::from_millis(20);
 const IDLE_LAG_INTERVAL: Duration = Duration::from_millis(250);
 const NOTICEABLE_LAG: Duration = Duration::from_millis(5);
+
+/// The least pause between two measurements of the sockets' buffers, and its least multiple of the time that one takes.
+const SOCKET_MEMORY_INTERVAL: Duration = Duration::from_secs(1);
+const SOCKET_MEMORY_PAUSE_FACTOR: u32 = 20;
 
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(2);
 /// The connection limits of the admin listener.
@@ -313,6 +318,7 @@ async fn run(
     let limiter = |limits| ConnectionLimiter::new(limits, app.meters.refused.clone(), app.scarcity.clone());
     let connections = limiter(limits);
     tokio::spawn(upkeep(app.clone(), connections.clone()));
+    tokio::spawn(sample_socket_memory(app.clone(), listener.local_addr().map_err(system("listen"))?));
     let shutdown = || {
         let mut stopping = controls.stop.subscribe();
         async move { shutdown_signalled(&mut stopping).await }
@@ -369,6 +375,28 @@ async fn upkeep(app: Arc<AppState>, connections: ConnectionLimiter) {
         fit_followed_documents(&app.followed_documents, followed_bytes, memory_limit);
 
         sleep(UPKEEP_INTERVAL).await;
+    }
+}
+
+/// Reports the kernel's share of the connections for the account of memory.
+async fn sample_socket_memory(app: Arc<AppState>, listener: SocketAddr) {
+    let mut has_warned = false;
+    loop {
+        // It is timed on its own thread, so that the lag of an overload does not make it rarer.
+        let measure = move || {
+            let began = Instant::now();
+            (socket_memory::measure(listener), began.elapsed())
+        };
+        let Ok((measured, took)) = tokio::task::spawn_blocking(measure).await else { return };
+
+        if let Err(error) = &measured
+            && !std::mem::replace(&mut has_warned, true)
+        {
+            tracing::warn!(%error, "cannot measure the sockets' buffers: only a control group's limit covers them");
+        }
+        app.scarcity.set_socket_buffer_bytes(measured.unwrap_or(0));
+
+        sleep(SOCKET_MEMORY_INTERVAL.max(took * SOCKET_MEMORY_PAUSE_FACTOR)).await;
     }
 }
 

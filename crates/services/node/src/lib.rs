@@ -12,6 +12,7 @@
 //! | `client_sessions`, `authorization` | authentication of clients; what each token may request |
 //! | `player_limits` | the rate limits of players' own connections |
 //! | `load_monitor`, `memory_guard` | whether time or memory is short |
+//! | `memory_usage`, `control_group` | what the process and its container are charged |
 //! | `keys` | the keys in use, and their rotation |
 //! | `history_relay`, `services` | queries on their way to the history service; its heartbeats, and the archiver's |
 //! | `process_registry` | the processes that report to the node, and how many it expects |
@@ -33,6 +34,7 @@ mod authorization;
 mod client_sessions;
 mod clock;
 pub mod config;
+mod control_group;
 mod driver;
 mod error;
 mod founding;
@@ -49,6 +51,7 @@ mod load_monitor;
 mod log_thread;
 mod memory_guard;
 mod memory_limit;
+mod memory_usage;
 mod metadata_thread;
 mod open_file_limit;
 mod page_thread;

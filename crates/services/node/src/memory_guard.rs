@@ -1,5 +1,7 @@
-//! Compares the memory of the process with its limit. It goes by what the kernel charges, because that is what gets a process killed.
+//! Compares the memory of the process, and of its control group, with their limits. It goes by what the kernel charges and cannot reclaim,
+//! because that is what gets a process killed.
 
+use crate::memory_usage::Usage;
 use crate::telemetry::process;
 use auth::Gate;
 use gateway::shares::Scarcity;
@@ -17,14 +19,14 @@ const ACCESS_LIST_DIVISOR: usize = 32;
 /// The memory pressure of this process.
 #[derive(Debug, Default)]
 pub struct MemoryGuard {
-    limit: u64,
+    usage: Usage,
     pressure: MemoryPressure,
 }
 
 impl MemoryGuard {
     /// Measures the process, and tells its gateway.
     pub(crate) fn check(&mut self, limit: usize, gate: &Gate, scarcity: &Scarcity) -> MemoryPressure {
-        self.observe(process::anonymous_bytes(), limit as u64);
+        self.measure(scarcity.socket_buffer_bytes(), limit);
         scarcity.set_memory_short(
             self.pressure >= MemoryPressure::High || gate.access_bytes() > limit / ACCESS_LIST_DIVISOR,
         );
@@ -33,16 +35,22 @@ impl MemoryGuard {
 
     /// Measures a process that has nothing to refuse. Returns the cause of its [`ProcessFault::MemoryHigh`], if memory is short.
     pub fn warning(&mut self, limit: usize) -> Option<String> {
-        self.observe(process::anonymous_bytes(), limit as u64);
+        self.measure(0, limit);
         (self.pressure >= MemoryPressure::High).then(|| self.cause(HIGH_PERCENT))
     }
 
     fn cause(&self, percent: u64) -> String {
-        format!("it has reached {percent} % of {} MiB", self.limit >> 20)
+        format!("it has reached {percent} % of {} MiB", self.usage.limit >> 20)
     }
 
-    fn observe(&mut self, used: u64, limit: u64) {
-        let percent = used.saturating_mul(100) / limit.max(1);
+    fn measure(&mut self, socket_buffers: usize, limit: usize) {
+        let own = Usage { used: process::anonymous_bytes() + socket_buffers as u64, limit: limit as u64 };
+        self.observe(decisive(own, Usage::of_fullest_group()));
+    }
+
+    fn observe(&mut self, usage: Usage) {
+        let Usage { used, limit } = usage;
+        let percent = usage.percent();
         let is_reached = |&(pressure, mark): &(MemoryPressure, u64)| {
             percent >= if self.pressure >= pressure { mark - HYSTERESIS_PERCENT } else { mark }
         };
@@ -54,7 +62,7 @@ impl MemoryGuard {
         } else if pressure < self.pressure {
             tracing::info!(?pressure, used_mib = used >> 20, limit_mib = limit >> 20, "memory has been freed");
         }
-        *self = Self { limit, pressure };
+        *self = Self { usage, pressure };
     }
 
     /// What the process should report about shortages.
@@ -75,13 +83,27 @@ impl MemoryGuard {
         scarcity: &Scarcity,
         kinds: impl IntoIterator<Item = (&'static str, usize)>,
     ) -> MemoryReport {
-        let mut report =
-            MemoryReport { limit: self.limit, used: process::anonymous_bytes(), ..MemoryReport::default() };
+        let mut report = MemoryReport { limit: self.usage.limit, used: self.usage.used, ..MemoryReport::default() };
         for (kind, bytes) in kinds.into_iter().chain(scarcity.memory()).chain([("access", gate.access_bytes())]) {
             *report.kinds.entry(kind.to_owned()).or_default() += bytes as u64;
         }
         report
     }
+}
+
+/// The fuller of the two. A group with another limit is shared, and says nothing about this process until it nears the marks.
+fn decisive(own: Usage, group: Option<Usage>) -> Usage {
+    let Some(group) = group else { return own };
+    let is_relevant = group.limit == own.limit || group.percent() >= HIGH_PERCENT - HYSTERESIS_PERCENT;
+    if is_relevant && group.percent() > own.percent() { group } else { own }
+}
+
+#[test]
+fn a_fuller_group_counts_if_it_has_the_same_limit_or_nears_the_marks() {
+    let own = Usage { used: 32, limit: 100 };
+    let counts = |used, limit| decisive(own, Some(Usage { used, limit })) != own;
+    assert!(counts(40, 100) && counts(910, 1_000));
+    assert!(!counts(20, 100) && !counts(500, 1_000));
 }
 
 #[test]
@@ -97,7 +119,7 @@ fn the_warning_precedes_the_refusal_and_neither_flaps() {
 
     let mut guard = MemoryGuard::default();
     let pressures = [69, 70, 79, 80, 75, 74, 65, 64].map(|used| {
-        guard.observe(used, 100);
+        guard.observe(Usage { used, limit: 100 });
         guard.pressure
     });
     assert_eq!(pressures, [Normal, High, High, Full, Full, High, High, Normal]);

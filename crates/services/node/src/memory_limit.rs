@@ -2,9 +2,8 @@
 //!
 //! CPU quotas need no such module. [`std::thread::available_parallelism`] follows them in both versions of cgroups, rounded down.
 
-use std::fs;
+use crate::control_group::{self, ControlGroup, ReadFile};
 use std::num::NonZeroU16;
-use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 /// The memory that a process may use, if that is less than the machine has.
@@ -18,8 +17,7 @@ pub struct MemoryLimit {
 impl MemoryLimit {
     /// The limit that this process had when it first asked.
     pub fn of_process() -> Self {
-        static LIMIT: LazyLock<MemoryLimit> =
-            LazyLock::new(|| MemoryLimit::read(&|path| fs::read_to_string(path).unwrap_or_default()));
+        static LIMIT: LazyLock<MemoryLimit> = LazyLock::new(|| MemoryLimit::read(&control_group::read_file));
         *LIMIT
     }
 
@@ -66,72 +64,16 @@ impl MemoryLimit {
         self.bytes.and_then(|bytes| usize::try_from(bytes / divisor).ok())
     }
 
-    /// `read` returns the text of a file, which is empty if the file is missing.
-    fn read(read: &dyn Fn(&Path) -> String) -> Self {
-        let groups = read(Path::new("/proc/self/cgroup"));
-        let mut limits = Vec::new();
-        for mount in read(Path::new("/proc/self/mountinfo")).lines().filter_map(Mount::parse) {
-            let Some(own) = mount.folder_of(&groups) else { continue };
-            for folder in own.ancestors().take_while(|folder| folder.starts_with(&mount.point)) {
-                // A group is throttled above `memory.high`. A file without a limit says `max`.
-                for name in ["memory.max", "memory.high", "memory.limit_in_bytes"] {
-                    limits.extend(read(&folder.join(name)).trim().parse::<u64>());
-                }
-            }
-            // Version 1 also tells the limits of the groups that a container cannot see.
-            limits.extend(number_after("hierarchical_memory_limit", &read(&own.join("memory.stat"))));
-        }
-
-        // Version 1 writes a huge number for no limit.
-        let machine = number_after("MemTotal:", &read(Path::new("/proc/meminfo"))).map(|kib| kib << 10);
-        Self { bytes: limits.into_iter().min().filter(|bytes| *bytes < machine.unwrap_or(1 << 62)), machine }
+    fn read(read: ReadFile<'_>) -> Self {
+        let lowest = ControlGroup::limited(read).iter().map(|group| group.limit).min();
+        Self { bytes: lowest, machine: control_group::machine_bytes(read) }
     }
-}
-
-/// A mounted hierarchy of control groups that may limit memory.
-struct Mount {
-    is_version_2: bool,
-    /// The group that appears at `point`.
-    root: PathBuf,
-    point: PathBuf,
-}
-
-impl Mount {
-    /// Parses a line of `mountinfo`, as proc(5) describes it.
-    fn parse(line: &str) -> Option<Self> {
-        let (mount, file_system) = line.split_once(" - ")?;
-        let mut file_system = file_system.split(' ');
-        let is_version_2 = match file_system.next()? {
-            "cgroup2" => true,
-            "cgroup" if names_memory(file_system.nth(1)?) => false,
-            _ => return None,
-        };
-
-        let mut paths = mount.split(' ').skip(3).map(|path| path.replace("\\040", " ").replace("\\134", "\\").into());
-        Some(Self { is_version_2, root: paths.next()?, point: paths.next()? })
-    }
-
-    /// The folder of the process's group, given `/proc/self/cgroup`.
-    fn folder_of(&self, groups: &str) -> Option<PathBuf> {
-        groups.lines().find_map(|line| {
-            let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
-            let is_here = if self.is_version_2 { controllers.is_empty() } else { names_memory(controllers) };
-            Path::new(group).strip_prefix(&self.root).ok().filter(|_| is_here).map(|below| self.point.join(below))
-        })
-    }
-}
-
-fn names_memory(controllers: &str) -> bool {
-    controllers.split(',').any(|controller| controller == "memory")
-}
-
-fn number_after(label: &str, text: &str) -> Option<u64> {
-    text.lines().find_map(|line| line.strip_prefix(label)?.split_whitespace().next()?.parse().ok())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::path::Path;
 
     const VERSION_2: &str = "30 24 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate";
 

@@ -44,3 +44,14 @@ fn processes_size_themselves_from_their_containers_limits_unless_they_are_config
     pods.set_live("[http]\nsockets = 20000");
     assert_eq!(sizes(&mut pods, "n1", "--workers=3"), "memory_mib=300 sockets=20000 workers=3 gateway_threads=1");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_process_warns_when_the_group_above_it_is_full_of_sockets_and_tmpfs() {
+    let mut pods = Pods::prepare("charged", 1);
+    sizes(&mut pods, "n1", "");
+
+    let stat = format!("anon {}\nfile {}\nshmem {1}\nsock {}\n", 100 << 20, 150 << 20, 200 << 20);
+    must(fs::write(pods.engine().folder().join("system/sys/fs/cgroup/pod/memory.stat"), stat));
+    until_contains("memory is short pressure=Full used_mib=450 limit_mib=512", || pods.log("n1"));
+}

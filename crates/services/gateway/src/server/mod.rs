@@ -6,5 +6,6 @@ pub mod http;
 pub mod listener;
 pub mod log_context;
 pub(crate) mod request_id;
+pub(crate) mod socket_memory;
 pub mod timing;
 pub(crate) mod tls;

@@ -16,6 +16,7 @@ pub struct Scarcity {
     is_memory_short: AtomicBool,
     connections: AtomicUsize,
     scene_bytes: AtomicUsize,
+    socket_buffer_bytes: AtomicUsize,
 }
 
 impl Scarcity {
@@ -45,8 +46,21 @@ impl Scarcity {
         self.scene_bytes.store(bytes, Relaxed);
     }
 
+    pub(crate) fn set_socket_buffer_bytes(&self, bytes: usize) {
+        self.socket_buffer_bytes.store(bytes, Relaxed);
+    }
+
+    /// What the kernel holds for the connections to the public address.
+    pub fn socket_buffer_bytes(&self) -> usize {
+        self.socket_buffer_bytes.load(Relaxed)
+    }
+
     /// An estimate of the gateway's memory, by kind.
-    pub fn memory(&self) -> [(&'static str, usize); 2] {
-        [("sockets", self.connections.load(Relaxed) * SOCKET_BYTES), ("scenes", self.scene_bytes.load(Relaxed))]
+    pub fn memory(&self) -> [(&'static str, usize); 3] {
+        [
+            ("sockets", self.connections.load(Relaxed) * SOCKET_BYTES),
+            ("socket_buffers", self.socket_buffer_bytes()),
+            ("scenes", self.scene_bytes.load(Relaxed)),
+        ]
     }
 }
