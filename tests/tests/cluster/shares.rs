@@ -175,3 +175,16 @@ fn the_kernel_s_buffers_of_clients_that_read_nothing_count_as_used_memory() {
     });
     assert!(cluster.metric(N1, r#"icefarm_memory_bytes{kind="socket_buffers"}"#) > least);
 }
+
+#[test]
+fn up_divides_the_memory_among_its_nodes_gateways_and_history_service() {
+    const LIMIT: &str = "icefarm_memory_limit_bytes";
+    let mut cluster = Cluster::prepare("shares-up", Size { nodes: 2, shards: 1 });
+    cluster.found();
+    cluster.up_with(&["--gateways", "1", "--history"]);
+    let share = cluster.metric(N1, LIMIT);
+
+    cluster.stop(N1);
+    cluster.restart(N1);
+    assert_eq!(share, cluster.wait_metric(N1, LIMIT, |whole| whole > 0) / 4);
+}

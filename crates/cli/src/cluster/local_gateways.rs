@@ -1,6 +1,6 @@
 //! The standalone gateways of `icefarm up --gateways`.
 
-use super::processes::{ChildProcess, describe};
+use super::processes::{ChildProcess, MemoryShares, describe};
 use crate::output::{Exit, Failure, stdout};
 use client::Client;
 use std::path::Path;
@@ -20,13 +20,14 @@ impl LocalGateways {
         &mut self,
         data: &Path,
         names: &[String],
+        shares: MemoryShares,
         connect: impl Future<Output = Result<Client, Failure>>,
     ) -> Result<String, Failure> {
         if names.is_empty() {
             return Ok(String::new());
         }
         for name in names {
-            self.0.push(ChildProcess::start("gateway", &data.join(name), name)?);
+            self.0.push(ChildProcess::start("gateway", &data.join(name), name, shares)?);
         }
 
         let (client, deadline) = (connect.await?, Instant::now() + START_TIMEOUT);
@@ -54,7 +55,7 @@ impl LocalGateways {
                     format!("gateway {} has ended: {}\n{}", process.name(), describe(status), process.stderr_tail())
                         .trim_end(),
                 );
-                stdout::note(format_args!("  to restart it: icefarm gateway --config {}", config.display()));
+                process.print_restart_hint(format_args!("gateway --config {}", config.display()));
             }
         }
     }

@@ -1,15 +1,29 @@
 //! Spawns, inspects and signals the processes of local nodes.
 
-use crate::output::{Failure, json_log, log};
+use crate::output::{Failure, json_log, log, stdout};
+use node::MemoryLimit;
 use rustix::process::{Pid, Signal, kill_process};
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom};
+use std::num::NonZeroU16;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
 
 const STDERR_TAIL_BYTES: u64 = 4_096;
+
+/// The number of equal parts into which the children divide the memory.
+#[derive(Clone, Copy, Debug)]
+pub struct MemoryShares(NonZeroU16);
+
+impl MemoryShares {
+    /// This process may itself have only a share.
+    pub fn among(children: usize) -> Self {
+        let children = NonZeroU16::new(u16::try_from(children).unwrap_or(u16::MAX)).unwrap_or(NonZeroU16::MIN);
+        Self(MemoryLimit::shares().saturating_mul(children))
+    }
+}
 
 /// A node, a gateway or the history service that runs as a child process.
 #[derive(Debug)]
@@ -19,34 +33,37 @@ pub struct ChildProcess {
     child: Child,
     /// The pipe closes however this process ends, and then the node stops too.
     _stdin: Option<ChildStdin>,
+    shares: MemoryShares,
     ended: bool,
 }
 
 impl ChildProcess {
     /// `verb` is `node` or `gateway`.
-    pub fn start(verb: &str, home: &Path, name: &str) -> Result<Self, Failure> {
+    pub fn start(verb: &str, home: &Path, name: &str, shares: MemoryShares) -> Result<Self, Failure> {
         let (config, logs) = (home.join(format!("{verb}.toml")), home.join("logs"));
         Self::spawn(
             home,
             name,
             &[verb.as_ref(), "--config".as_ref(), config.as_ref(), "--log-dir".as_ref(), logs.as_ref()],
+            shares,
         )
     }
 
     /// Starts the history service of the cluster in `data`.
-    pub fn start_history(data: &Path) -> Result<Self, Failure> {
+    pub fn start_history(data: &Path, shares: MemoryShares) -> Result<Self, Failure> {
         let (home, profile) = (data.join("history"), data.join("client.toml"));
         let process = Self::spawn(
             &home,
             "history",
             &["history".as_ref(), "--data".as_ref(), home.as_ref(), "--cluster".as_ref(), profile.as_ref()],
+            shares,
         )?;
         let path = home.join("pid");
         fs::write(&path, format!("{}\n", process.pid())).map_err(|error| Failure::io("write", &path, &error))?;
         Ok(process)
     }
 
-    fn spawn(home: &Path, name: &str, arguments: &[&OsStr]) -> Result<Self, Failure> {
+    fn spawn(home: &Path, name: &str, arguments: &[&OsStr], shares: MemoryShares) -> Result<Self, Failure> {
         let logs = home.join("logs");
         fs::create_dir_all(&logs).map_err(|error| Failure::io("create", &logs, &error))?;
         let stderr_path = logs.join("stderr.log");
@@ -63,6 +80,7 @@ impl ChildProcess {
             // A local world must not move into the database of another.
             .env_remove("ICEFARM_DATABASE")
             .env(log::FORMAT_VARIABLE, if log::is_json() { "json" } else { "text" })
+            .env(MemoryLimit::SHARES_VARIABLE, shares.0.to_string())
             .arg("--until-stdin-closes")
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
@@ -74,7 +92,7 @@ impl ChildProcess {
         tracing::info!(name, pid = child.id(), logs = %logs.display(), "started a process");
 
         let pipe = child.stdin.take();
-        Ok(Self { name: name.to_owned(), home: home.to_owned(), child, _stdin: pipe, ended: false })
+        Ok(Self { name: name.to_owned(), home: home.to_owned(), child, _stdin: pipe, shares, ended: false })
     }
 
     /// `n1`, `n2`, ...
@@ -84,6 +102,15 @@ impl ChildProcess {
 
     pub fn pid(&self) -> u32 {
         self.child.id()
+    }
+
+    /// Tells how to start the process again with these arguments. Under a memory limit it must keep to its share.
+    pub fn print_restart_hint(&self, arguments: impl std::fmt::Display) {
+        let variable = match MemoryLimit::of_process().mib() {
+            Some(_) => format!("{}={} ", MemoryLimit::SHARES_VARIABLE, self.shares.0),
+            None => String::new(),
+        };
+        stdout::note(format_args!("  to restart it: {variable}icefarm {arguments}"));
     }
 
     /// The exit status. It is returned only once.

@@ -2,7 +2,7 @@
 
 use super::files::ClusterFile;
 use super::local_gateways::LocalGateways;
-use super::processes::{ChildProcess, describe};
+use super::processes::{ChildProcess, MemoryShares, describe};
 use super::public_address::PublicAddress;
 use super::{bots, files, processes};
 use crate::output::{Exit, Failure, log, stdout};
@@ -60,9 +60,7 @@ fn report_history_exit(process: &mut ChildProcess, data: &Path) -> bool {
     if let Some(status) = process.poll_exit() {
         let (stderr, data) = (process.stderr_tail(), data.display());
         stdout::note(format_args!("the history service has ended: {}\n{stderr}", describe(status)));
-        stdout::note(format_args!(
-            "  to restart it: icefarm history --data {data}/history --cluster {data}/client.toml"
-        ));
+        process.print_restart_hint(format_args!("history --data {data}/history --cluster {data}/client.toml"));
     }
     process.has_exited()
 }
@@ -103,8 +101,10 @@ impl Supervisor {
         founded: &ClusterFile,
         Extras { bots, history, gateways }: Extras,
     ) -> Result<(), Failure> {
-        for name in nodes_to_start(&self.data, founded)? {
-            let process = ChildProcess::start("node", &self.data.join(&name), &name)?;
+        let nodes = nodes_to_start(&self.data, founded)?;
+        let shares = MemoryShares::among(nodes.len() + gateways.len() + usize::from(history));
+        for name in nodes {
+            let process = ChildProcess::start("node", &self.data.join(&name), &name, shares)?;
             self.nodes.push(process);
         }
         let addresses = self.configs()?.iter().map(PublicAddress::of).collect::<Result<Vec<_>, _>>()?;
@@ -118,11 +118,11 @@ impl Supervisor {
             return Err(Failure::machine("all nodes were removed from the cluster"));
         };
         let profile = self.data.join("client.toml");
-        if history && !self.start_history(&profile).await? {
+        if history && !self.start_history(&profile, shares).await? {
             return Ok(());
         }
         let gateways = tokio::select! {
-            rows = self.gateways.start(&self.data, &gateways, connect(&profile)) => rows?,
+            rows = self.gateways.start(&self.data, &gateways, shares, connect(&profile)) => rows?,
             () = self.stop.recv() => return Ok(()),
         };
         if log::is_json() {
@@ -234,8 +234,8 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
 
     /// Starts the history service, and waits until it follows the cluster; returns `false` on a stop signal. Play does not need the
     /// service, so its failure is only reported.
-    async fn start_history(&mut self, profile: &Path) -> Result<bool, Failure> {
-        let process = self.history.insert(ChildProcess::start_history(&self.data)?);
+    async fn start_history(&mut self, profile: &Path, shares: MemoryShares) -> Result<bool, Failure> {
+        let process = self.history.insert(ChildProcess::start_history(&self.data, shares)?);
         let client = connect(profile).await?;
         let follows = async {
             let mut poll = interval(POLL_INTERVAL);
@@ -302,7 +302,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
                         stdout::note(stderr);
                     }
                     let config = self.data.join(node.name()).join("node.toml");
-                    stdout::note(format_args!("  to restart it: icefarm node --config {}", config.display()));
+                    node.print_restart_hint(format_args!("node --config {}", config.display()));
                 }
             }
         }

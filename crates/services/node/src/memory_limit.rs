@@ -15,17 +15,46 @@ pub struct MemoryLimit {
 }
 
 impl MemoryLimit {
-    /// The limit that this process had when it first asked.
+    /// The variable that says how many processes divide the limit, or else the machine.
+    pub const SHARES_VARIABLE: &str = "ICEFARM_MEMORY_SHARES";
+
+    /// This process's part of the limit that it had when it first asked.
     pub fn of_process() -> Self {
+        Self::undivided().divided(Self::shares())
+    }
+
+    /// The same for a node with this `nodes_per_machine`. The nodes are among the processes of [`Self::SHARES_VARIABLE`].
+    pub fn of_one_in(nodes: NonZeroU16) -> Self {
+        if nodes.get() == 1 { Self::of_process() } else { Self::undivided().shared_by(nodes.max(Self::shares())) }
+    }
+
+    /// The value of [`Self::SHARES_VARIABLE`], or 1.
+    pub fn shares() -> NonZeroU16 {
+        static SHARES: LazyLock<NonZeroU16> = LazyLock::new(|| {
+            let text = std::env::var(MemoryLimit::SHARES_VARIABLE).unwrap_or_default();
+            let shares = text.trim().parse();
+            if shares.is_err() && !text.is_empty() {
+                tracing::warn!("{}={text} is ignored: expected 1 to 65535", MemoryLimit::SHARES_VARIABLE);
+            }
+            shares.unwrap_or(NonZeroU16::MIN)
+        });
+        *SHARES
+    }
+
+    fn undivided() -> Self {
         static LIMIT: LazyLock<MemoryLimit> = LazyLock::new(|| MemoryLimit::read(&control_group::read_file));
         *LIMIT
     }
 
+    /// One of equal parts. A part of the machine moves the marks, but is no limit, so sizes keep their defaults.
+    fn divided(self, parts: NonZeroU16) -> Self {
+        let part = |bytes: u64| bytes / u64::from(parts.get());
+        Self { bytes: self.bytes.map(part), machine: self.machine.map(part) }
+    }
+
     /// The limit of one of several processes that divide this limit, or else the machine.
-    #[must_use]
-    pub fn shared_by(self, processes: NonZeroU16) -> Self {
-        let whole = self.bytes.or(self.machine.filter(|_| processes.get() > 1));
-        Self { bytes: whole.map(|bytes| bytes / u64::from(processes.get())), ..self }
+    fn shared_by(self, processes: NonZeroU16) -> Self {
+        Self { bytes: self.bytes.or(self.machine.filter(|_| processes.get() > 1)), ..self }.divided(processes)
     }
 
     /// The limit, lowered to what the operator has set.
@@ -138,6 +167,13 @@ mod tests {
         assert_eq!(sizes(Some(512)), (128, 4_096));
         assert_eq!(sizes(Some(16_384)), (4_096, 16_384));
         assert_eq!(sizes(Some(0)), (1, 1));
+    }
+
+    #[test]
+    fn shares_divide_a_limit_and_make_none_of_the_machine() {
+        let third = |bytes| MemoryLimit { bytes, machine: Some(900 << 20) }.divided(NonZeroU16::new(3).unwrap());
+        assert_eq!(third(Some(512 << 20)).mib(), Some(170));
+        assert_eq!((third(None).mib(), third(None).effective_bytes()), (None, 300 << 20));
     }
 
     #[test]

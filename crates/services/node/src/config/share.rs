@@ -20,7 +20,7 @@ impl Share {
     }
 
     pub fn memory(self) -> MemoryLimit {
-        MemoryLimit::of_process().shared_by(self.0)
+        MemoryLimit::of_one_in(self.0)
     }
 
     /// Checks the number that `key` has, or supplies one thread for each core that is not `reserved`.
