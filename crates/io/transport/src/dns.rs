@@ -119,6 +119,39 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_peers_look_up_has_its_own_time_out_and_is_named_when_that_ends() {
+        use crate::{ClusterCa, Event, Transport, TransportConfig, draw_cluster_id};
+        use paxos::NodeId;
+
+        let ca = ClusterCa::create(draw_cluster_id().unwrap()).unwrap();
+        let anywhere = SocketAddr::from(([127, 0, 0, 1], 0));
+        let config = |node, peers| TransportConfig::new(ca.issue_node(NodeId(node)).unwrap(), anywhere, peers);
+        let (one, _at_one) = Transport::bind(config(1, Vec::new())).unwrap();
+        let addr = one.local_addr().unwrap();
+
+        // The transport joins this look-up, which hangs as with a dead name server.
+        let name = format!("localhost:{}", addr.port());
+        let (release, released) = std::sync::mpsc::channel();
+        join_or_start(&name, move |_| Ok(vec![released.recv().unwrap()])).unwrap();
+        let mut slow = config(2, vec![(NodeId(1), name.parse().ok())]);
+        slow.tuning.handshake = Duration::from_secs(1);
+        slow.tuning.look_up = Duration::from_millis(1_200);
+        let (two, mut at_two) = Transport::bind(slow).unwrap();
+
+        let mut polls = tokio::time::interval(Duration::from_millis(2));
+        let trouble = loop {
+            polls.tick().await;
+            if let Some(trouble) = two.peers().swap_remove(0).trouble {
+                break trouble;
+            }
+        };
+        assert!(trouble.contains(&format!("cannot look up {name}: no name server answered within 1.2s")), "{trouble}");
+
+        release.send(addr).unwrap();
+        assert!(matches!(timeout(LONG, at_two.recv()).await.unwrap(), Some(Event::PeerUp(NodeId(1), ..))));
+    }
+
+    #[tokio::test]
     async fn a_silent_name_takes_one_thread_and_delays_no_other_name() {
         let addr = SocketAddr::from(([127, 0, 0, 1], 1));
         let (release, released) = std::sync::mpsc::channel();

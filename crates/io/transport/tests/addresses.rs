@@ -5,9 +5,7 @@
 mod support;
 
 use std::net::{Ipv6Addr, SocketAddr, UdpSocket};
-use std::sync::mpsc;
-use std::time::Duration;
-use support::{LONG, N1, N2, anywhere, authority, bind, config, next, until_trouble, up};
+use support::{LONG, N1, N2, anywhere, authority, bind, config, next, up};
 use tokio::time::timeout;
 use transport::{ClientEndpoint, ClientTuning, Event, TransportConfig};
 
@@ -26,25 +24,6 @@ async fn an_ipv4_node_and_an_ipv6_node_connect_whichever_dials_and_keep_each_oth
         two.shutdown("good night", LONG).await;
         assert_eq!(next(&mut at_one).await, Event::PeerDown(N2));
     }
-}
-
-#[test]
-fn a_look_up_has_its_own_time_out_and_is_named_when_that_ends() {
-    // Look-ups run on the runtime's blocking threads. While the only one is busy, they hang as with a dead name server.
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(1).build().unwrap();
-    let (release, released) = mpsc::channel::<()>();
-    runtime.spawn_blocking(move || released.recv());
-    runtime.block_on(async {
-        let ca = authority();
-        let (_one, _at_one, addr) = bind(config(&ca, N1, &[]));
-        let name = format!("localhost:{}", addr.port());
-        let mut config = TransportConfig::new(ca.issue_node(N2).unwrap(), anywhere(), vec![(N1, name.parse().ok())]);
-        (config.tuning.handshake, config.tuning.look_up) = (Duration::from_secs(1), Duration::from_millis(1_200));
-        let (two, mut at_two, _) = bind(config);
-        until_trouble(&two, N1, &format!("cannot look up {name}: no name server answered within 1.2s")).await;
-        drop(release);
-        assert_eq!(next(&mut at_two).await, up(N1));
-    });
 }
 
 #[tokio::test]
