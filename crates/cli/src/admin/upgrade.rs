@@ -7,7 +7,7 @@ use clap::Subcommand;
 use client::Reason;
 use paxos::NodeId;
 use serde_json::{Value, json};
-use wire::{NodeLevel, UpgradeOrder, UpgradeReport};
+use wire::{NodeLevel, ProcessLevel, UpgradeOrder, UpgradeReport};
 use world::FeatureLevel;
 
 /// Raises the feature level once every node runs a new version.
@@ -97,7 +97,7 @@ fn is_done(report: &UpgradeReport, target: FeatureLevel) -> bool {
     report.cluster >= target && report.behind == 0
 }
 
-/// The failure if a node is unreachable, or supports a lower level than another.
+/// The failure if a node is unreachable or supports a lower level than another, or if a process beside the nodes holds the level.
 fn obstacle(report: &UpgradeReport) -> Option<Failure> {
     let silent: Vec<NodeId> = report.nodes.iter().filter(|node| !node.heard).map(|node| node.node).collect();
     let refused = |message: String, hint: String, nodes: &[NodeId]| {
@@ -114,11 +114,25 @@ fn obstacle(report: &UpgradeReport) -> Option<Failure> {
     let newest = report.nodes.iter().filter_map(|node| node.reads).max().unwrap_or_default();
     let old = |node: &&NodeLevel| node.reads.unwrap_or_default() < newest;
     let old: Vec<NodeId> = report.nodes.iter().filter(old).map(|node| node.node).collect();
-    if old.is_empty() || report.cluster < report.target {
+    if report.cluster < report.target {
+        // Once a node has raised its data, nothing holds the level.
+        let has_begun = report.nodes.iter().any(|node| node.data >= report.target);
+        let waiting = process_obstacles(report).filter(|_| !has_begun)?;
+        let hint = "`icefarm admin upgrade status` lists every process with its version".to_owned();
+        return refused(format!("admin upgrade finalize: {waiting}"), hint, &[]);
+    }
+    if old.is_empty() {
         return None;
     }
     let message = format!("admin upgrade finalize: {} cannot read level {newest} yet", text::list(&old));
     refused(message, format!("start version {} or later there, and try again", newest.first_version()), &old)
+}
+
+/// What the gateways, archivers and history processes need before the cluster can move on.
+fn process_obstacles(report: &UpgradeReport) -> Option<String> {
+    let obstacles: Vec<String> =
+        report.processes.iter().filter_map(|process| process.obstacle(report.target)).collect();
+    (!obstacles.is_empty()).then(|| obstacles.join("; "))
 }
 
 fn as_json(report: &UpgradeReport) -> Value {
@@ -131,6 +145,16 @@ fn as_json(report: &UpgradeReport) -> Value {
             "level": node.data.0,
         })
     };
+    let process = |process: &ProcessLevel| {
+        json!({
+            "kind": process.group.kind.word(),
+            "group": process.group.name,
+            "count": process.count,
+            "heard": process.reads.is_some(),
+            "version": process.reads.map(FeatureLevel::first_version),
+            "reads": process.reads.map(|level| level.0),
+        })
+    };
     json!({
         "outcome": "ok",
         "level": report.cluster.0,
@@ -139,6 +163,7 @@ fn as_json(report: &UpgradeReport) -> Value {
         "due_ms": report.due_ms,
         "behind": report.behind,
         "nodes": report.nodes.iter().map(node).collect::<Vec<_>>(),
+        "processes": report.processes.iter().map(process).collect::<Vec<_>>(),
     })
 }
 
@@ -167,6 +192,8 @@ fn show(session: &Session<'_>, report: &UpgradeReport) -> Result<(), Failure> {
             0 => "there is no later level that every node reads".to_owned(),
             behind => format!("{} to be raised to it", text::count(behind.into(), "shard")),
         }
+    } else if let Some(waiting) = process_obstacles(report) {
+        format!("it stays there, because {waiting}")
     } else if let Some(due) = report.due_ms {
         let goes = format!("it moves up to level {} in {}", report.target, text::duration(due));
         format!(
@@ -177,5 +204,25 @@ fn show(session: &Session<'_>, report: &UpgradeReport) -> Result<(), Failure> {
     } else {
         format!("it moves up to level {} when every node is heard and can read it", report.target)
     };
-    stdout::text(&format!("the cluster is at feature level {}: {next}\n\n{}", report.cluster, text::table(&rows)))
+    let tables = text::table(&rows) + &process_table(&report.processes);
+    stdout::text(&format!("the cluster is at feature level {}: {next}\n\n{tables}", report.cluster))
+}
+
+fn process_table(processes: &[ProcessLevel]) -> String {
+    if processes.is_empty() {
+        return String::new();
+    }
+
+    let mut rows = vec![["process", "group", "count", "state", "version", "reads up to"].map(str::to_owned).to_vec()];
+    rows.extend(processes.iter().map(|process| {
+        vec![
+            process.group.kind.word().to_owned(),
+            process.group.name.clone(),
+            process.count.to_string(),
+            if process.reads.is_some() { "up" } else { "not heard" }.to_owned(),
+            process.reads.map_or("?", FeatureLevel::first_version).to_owned(),
+            process.reads.map_or_else(|| "?".to_owned(), |level| level.to_string()),
+        ]
+    }));
+    format!("\n{}", text::table(&rows))
 }

@@ -66,6 +66,7 @@ const EXTENDED: &[(&str, usize)] = &[
     ("SownPage", 4),
     ("Surveyed", 9),
     ("TradeBook", 5),
+    ("UpgradeReport", 6),
     ("Vitals", 9),
     ("Wallet", 3),
     ("Why", 5),

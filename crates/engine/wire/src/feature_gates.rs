@@ -193,6 +193,7 @@ impl AnswerBody {
             Self::Vitals(_) | Self::Gateways(_) | Self::Time(_) | Self::Push(_) | Self::Homes(_) => {
                 FeatureLevel::FOURTH
             }
+            Self::Upgrade(report) if !report.processes.is_empty() => FeatureLevel::SIXTH,
             Self::Node(report) if !report.machine.is_empty() => FeatureLevel::FIFTH,
             Self::Node(report) if !report.zone.is_empty() => FeatureLevel::FOURTH,
             Self::Acted(acted, _) if acted.first.is_some() => FeatureLevel::FIFTH,

@@ -78,4 +78,4 @@ pub use policy::{HomeChange, PolicyReport, PolicyReview, PolicySource, Unmet};
 pub use receipt::Receipt;
 pub use session::{NotASession, Session};
 pub use shard_location::ShardLocation;
-pub use upgrade::{Hold, NodeLevel, NodeVersion, UpgradeOrder, UpgradeReport};
+pub use upgrade::{Hold, NodeLevel, NodeVersion, ProcessLevel, UpgradeOrder, UpgradeReport};

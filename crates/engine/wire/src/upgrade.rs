@@ -1,5 +1,6 @@
 //! Rolling upgrades: the versions and feature levels that nodes report to each other and to operators.
 
+use crate::processes::{ProcessGroup, ProcessKind};
 use paxos::NodeId;
 use serde::{Deserialize, Serialize};
 use world::FeatureLevel;
@@ -60,6 +61,45 @@ pub struct UpgradeReport {
     pub nodes: Vec<NodeLevel>,
     /// How many of the shards on the answering node have logs below the cluster's level.
     pub behind: u32,
+    /// The gateways, archivers and history processes that the answering node hears or expects.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub processes: Vec<ProcessLevel>,
+}
+
+/// The processes of one group that read the same feature level.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProcessLevel {
+    /// Their group. Its name is empty if the processes are too old to report one.
+    pub group: ProcessGroup,
+    /// The highest feature level that they read; `None` if they are expected, and do not report.
+    pub reads: Option<FeatureLevel>,
+    /// How many they are.
+    pub count: u32,
+}
+
+impl ProcessLevel {
+    /// Why these processes keep the cluster from moving to `target`, with the remedy.
+    pub fn obstacle(&self, target: FeatureLevel) -> Option<String> {
+        let kind = self.group.kind;
+        let noun = match kind {
+            ProcessKind::Archiver => "an archiver",
+            ProcessKind::History => "a history process",
+            ProcessKind::Gateway => "a gateway",
+        };
+        let name = if self.group.name.is_empty() { String::new() } else { format!(" ({})", self.group.name) };
+        let needed = target.first_version();
+
+        match self.reads {
+            Some(reads) if reads >= target => None,
+            Some(reads) => {
+                Some(format!("{noun}{name} runs version {}: restart it with {needed} or later", reads.first_version()))
+            }
+            None => Some(format!(
+                "{noun}{name} is expected and does not report: start it with {needed} or later, or run `icefarm admin retire {}`",
+                kind.word()
+            )),
+        }
+    }
 }
 
 /// What a node knows about another node's program, or its own.

@@ -2,7 +2,7 @@
 
 use crate::store::StoreError;
 use storage::PagesError;
-use world::Millis;
+use world::{FeatureLevel, Millis};
 
 /// The error of every operation of this crate.
 #[derive(Debug, thiserror::Error)]
@@ -28,6 +28,9 @@ pub enum Error {
         /// Its format.
         found: u32,
     },
+    /// The world has moved to a feature level of a later release.
+    #[error("the world is at feature level {0}, and this version reads up to {newest}: run the nodes' version", newest = FeatureLevel::NEWEST)]
+    LaterLevel(FeatureLevel),
     /// The store has no record.
     #[error("there is no archive")]
     Empty,

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use storage::{MemoryPages, PageSplit};
 use wire::peer::SnapshotPart;
-use world::{Bucket, ChunkId, FieldId, FieldView};
+use world::{Bucket, ChunkId, FeatureLevel, FieldId, FieldView};
 
 /// Pages are committed in transactions of about this size.
 const COMMIT_BYTES: usize = 16 << 20;
@@ -162,6 +162,7 @@ impl Replay {
         self.commit()?;
         for (&shard, found) in shards.iter().zip(self.pages.load(shards)?) {
             let found = found.ok_or_else(|| inconsistent(shard, "it has no checkpoint"))?;
+            shard::checkpoint::stored_level(&found.head).map_or(Ok(()), check_level)?;
             let stored =
                 StoredCheckpoint { slot: found.slot, head: found.head, pages: found.pages, chunks: found.prefixes };
             let restored = Restored::new(&stored).map_err(|error| inconsistent(shard, error))?;
@@ -401,7 +402,19 @@ impl Replay {
 /// The batch in a value that follows slot `after`, if it has one.
 pub(crate) fn decode(shard: ShardId, after: Slot, value: &Value) -> Result<Option<Batch>, Error> {
     let Value::Command(bytes) = value else { return Ok(None) };
-    Batch::decode(bytes).map(Some).map_err(|error| inconsistent(shard, format_args!("after slot {after}: {error}")))
+    let batch =
+        Batch::decode(bytes).map_err(|error| inconsistent(shard, format_args!("after slot {after}: {error}")))?;
+    for item in &batch.items {
+        if let Item::Raise(level) = item {
+            check_level(*level)?;
+        }
+    }
+    Ok(Some(batch))
+}
+
+/// At a later level, even the items that this version can decode may have another effect.
+pub(crate) fn check_level(level: FeatureLevel) -> Result<(), Error> {
+    if level > FeatureLevel::NEWEST { Err(Error::LaterLevel(level)) } else { Ok(()) }
 }
 
 /// The first half of [`Replay::apply`], which touches nothing but the shard. `batch` is that of `value`, and its pages are loaded.

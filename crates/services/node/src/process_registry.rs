@@ -5,11 +5,17 @@
 
 use crate::clock::micros;
 use host::Mono;
+use shard::ConnId;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use wire::gateways::GatewaysAsk;
+use wire::history::HistoryAsk;
 use wire::processes::{
     Expectations, GroupSize, ProcessGroup, ProcessKind, ProcessReport, ProcessState, ProcessSummary,
 };
+use wire::vitals::VitalsAsk;
+use wire::{BackupAsk, ProcessLevel, RequestBody};
+use world::FeatureLevel;
 
 /// A process is down after this long without a heartbeat.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(6);
@@ -26,6 +32,8 @@ const MAX_STATES: usize = 32;
 pub struct ProcessRegistry {
     processes: BTreeMap<u64, Process>,
     expected: Expectations,
+    /// The connections of the processes before version 0.5.0, which send no report.
+    unreported: BTreeMap<ConnId, (ProcessKind, FeatureLevel)>,
 }
 
 #[derive(Debug)]
@@ -33,11 +41,12 @@ struct Process {
     first_heard: Mono,
     last_heard: Mono,
     report: ProcessReport,
+    reads: FeatureLevel,
 }
 
 impl ProcessRegistry {
     pub fn new(expected: Expectations) -> Self {
-        Self { processes: BTreeMap::new(), expected }
+        Self { expected, ..Self::default() }
     }
 
     pub fn expected(&self) -> &Expectations {
@@ -49,7 +58,8 @@ impl ProcessRegistry {
         self.expected.merge(theirs);
     }
 
-    pub fn record(&mut self, now: Mono, report: ProcessReport) {
+    /// Takes the heartbeat of a process whose program `reads` this level.
+    pub fn record(&mut self, now: Mono, report: ProcessReport, reads: FeatureLevel) {
         let known = self.processes.get(&report.id);
         if known.is_none() && self.processes.len() >= MAX_PROCESSES
             || wire::codec::encode(&report).len() > MAX_REPORT_BYTES
@@ -64,7 +74,55 @@ impl ProcessRegistry {
             self.expected.set(&report.group, count.saturating_sub(1));
         }
         let first_heard = known.map_or(now, |known| known.first_heard);
-        self.processes.insert(report.id, Process { first_heard, last_heard: now, report });
+        self.processes.insert(report.id, Process { first_heard, last_heard: now, report, reads });
+    }
+
+    /// Recognizes a process that sends no report by a request that only its kind makes.
+    pub fn observe(&mut self, conn: ConnId, reads: FeatureLevel, request: &RequestBody) {
+        let kind = match request {
+            RequestBody::Vitals(ask) => match **ask {
+                VitalsAsk::Heartbeat(service, _) => service.kind(),
+                _ => return,
+            },
+            RequestBody::Gateways(ask) if matches!(**ask, GatewaysAsk::Heartbeat(_)) => ProcessKind::Gateway,
+            RequestBody::History(ask) if matches!(**ask, HistoryAsk::Poll(_)) => ProcessKind::History,
+            // Version 0.3.0 has no heartbeats, and its history service holds the log too.
+            RequestBody::Backup(ask) if matches!(**ask, BackupAsk::Retain(_)) && reads < FeatureLevel::FOURTH => {
+                self.unreported.get(&conn).map_or(ProcessKind::Archiver, |(known, _)| *known)
+            }
+            _ => return,
+        };
+        self.unreported.insert(conn, (kind, reads));
+    }
+
+    pub fn disconnected(&mut self, conn: ConnId) {
+        self.unreported.remove(&conn);
+    }
+
+    /// What the running processes read, and which are missing. `silent` are the services that are expected and send no heartbeat.
+    pub fn levels(&self, silent: impl Iterator<Item = ProcessKind>) -> Vec<ProcessLevel> {
+        let unnamed = |kind| ProcessGroup { kind, name: String::new() };
+        let mut counts = BTreeMap::<(ProcessGroup, Option<FeatureLevel>), u32>::new();
+        for process in self.staying() {
+            *counts.entry((process.report.group.clone(), Some(process.reads))).or_default() += 1;
+        }
+        for &(kind, reads) in self.unreported.values() {
+            *counts.entry((unnamed(kind), Some(reads))).or_default() += 1;
+        }
+
+        let running = count_by_group(self.staying());
+        for (group, expected) in self.expected.counts() {
+            let missing = expected.saturating_sub(running.get(group).copied().unwrap_or(0));
+            if missing > 0 {
+                counts.insert((group.clone(), None), missing);
+            }
+        }
+        for kind in silent {
+            if counts.keys().all(|(group, _)| group.kind != kind) {
+                counts.insert((unnamed(kind), None), 1);
+            }
+        }
+        counts.into_iter().map(|((group, reads), count)| ProcessLevel { group, reads, count }).collect()
     }
 
     /// Forgets the processes that have fallen silent, and expects those that run side by side.
@@ -136,7 +194,11 @@ mod tests {
     impl Node {
         fn hear(&mut self, id: u64, is_leaving: bool) {
             let group = ProcessGroup { kind: ProcessKind::Gateway, name: "VA".to_owned() };
-            self.registry.record(self.now, ProcessReport { group, id, is_leaving, state: ProcessState::default() });
+            self.registry.record(
+                self.now,
+                ProcessReport { group, id, is_leaving, state: ProcessState::default() },
+                FeatureLevel::NEWEST,
+            );
         }
 
         /// Hears these gateways for ten seconds. Returns how many are then missing.
@@ -160,6 +222,24 @@ mod tests {
 
         node.registry.retire(ProcessKind::Gateway);
         assert_eq!([node.run(&[4]), node.run(&[])], [0, 1]);
+    }
+
+    #[test]
+    fn the_levels_include_processes_that_are_missing_or_too_old_to_report() {
+        let mut node = Node::default();
+        node.run(&[1, 2]);
+        node.run(&[1]);
+        let heartbeat = VitalsAsk::Heartbeat(wire::vitals::Service::History, wire::vitals::ServiceReport::default());
+        node.registry.observe(ConnId(9), FeatureLevel::FOURTH, &RequestBody::Vitals(Box::new(heartbeat)));
+
+        let levels = node.registry.levels([ProcessKind::Archiver].into_iter());
+        let expected = [
+            (ProcessKind::Archiver, None),
+            (ProcessKind::History, Some(FeatureLevel::FOURTH)),
+            (ProcessKind::Gateway, None),
+            (ProcessKind::Gateway, Some(FeatureLevel::NEWEST)),
+        ];
+        assert!(levels.iter().map(|it| (it.group.kind, it.reads)).eq(expected), "{levels:?}");
     }
 
     #[test]

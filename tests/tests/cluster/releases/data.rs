@@ -64,7 +64,10 @@ fn assert_a_key_stays_bound_across_the_upgrade() {
     };
     let first = send(1, "claim").expect(200);
 
-    let _ = cluster.cli().words("admin upgrade finalize").expect(0);
+    // This cluster has had a history service.
+    let _ = cluster.cli().words("admin upgrade finalize").expect(4).mentions(&["admin retire history"]);
+    cluster.cli().retry("admin retire history");
+    cluster.cli().retry("admin upgrade finalize");
     assert_eq!(send(2, "abandon").problem(422), "key-reused");
     assert_eq!(send(3, "claim").expect(200)["field"], first["field"]);
     cluster.end();

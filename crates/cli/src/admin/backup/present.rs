@@ -90,7 +90,7 @@ pub fn failure(target: &Target, error: &Error) -> Failure {
         Error::Damaged { .. } => Failure::machine(message).hint(
             "earlier points may be intact: try `verify --at` with the times that `icefarm admin backup list` shows",
         ),
-        Error::Store(_) => Failure::machine(message),
+        Error::Store(_) | Error::LaterLevel(_) => Failure::machine(message),
         Error::Overwrites => {
             Failure::machine(message).hint("\"Backups\" in docs/operations.md says what a store needs")
         }

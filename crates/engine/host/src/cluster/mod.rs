@@ -349,6 +349,10 @@ impl Cluster {
         outbox.emit_all(self.upgrade.handle_version(from, version).err().map(Effect::Fail));
     }
 
+    pub fn set_process_levels(&mut self, processes: Vec<wire::ProcessLevel>) {
+        self.upgrade.set_processes(processes);
+    }
+
     pub fn handle_upgrade_order(&mut self, order: UpgradeOrder) -> Result<(), String> {
         self.upgrade.handle_order(order, self.detector.reachable())
     }

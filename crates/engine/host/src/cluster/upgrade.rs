@@ -8,6 +8,9 @@
 //! 2. Once a node knows that every node has done so, the *cluster* is permanently at that level: leaders raise the logs of their shards,
 //!    and the level's features may be written.
 //!
+//! The first step waits for the gateways, archivers and history processes too. An archiver and the history service replay the logs, and
+//! cannot follow to a level that they do not read.
+//!
 //! A node that is downgraded between the two steps only delays the second one.
 //!
 //! Invariants: a node's data level never falls; the cluster's level is at most any node's data level; a data level is at most what the
@@ -20,7 +23,7 @@ use crate::error::HostError;
 use paxos::NodeId;
 use primitives::FeatureLevel;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::{Hold, NodeLevel, NodeVersion, UpgradeOrder, UpgradeReport};
+use wire::{Hold, NodeLevel, NodeVersion, ProcessLevel, UpgradeOrder, UpgradeReport};
 
 /// What is known of another node's program.
 #[derive(Debug, Default)]
@@ -53,6 +56,7 @@ pub(crate) struct Upgrade {
     /// What `own` was at the last round of probes.
     announced: Option<NodeVersion>,
     peers: BTreeMap<NodeId, Peer>,
+    processes: Vec<ProcessLevel>,
     finalize_after: Micros,
     /// The level to which every node could move, and since when all have been reachable and able to.
     ready: Option<(FeatureLevel, Mono)>,
@@ -70,6 +74,7 @@ impl Upgrade {
             me,
             own: NodeVersion { program, reads, data, oldest, cluster: FeatureLevel::FIRST, hold },
             peers: nodes.into_iter().filter(|&node| node != me).map(|node| (node, Peer::default())).collect(),
+            processes: Vec::new(),
             finalize_after,
             announced: None,
             ready: None,
@@ -141,6 +146,10 @@ impl Upgrade {
                 self.note_program(speaks);
             }
         }
+    }
+
+    pub fn set_processes(&mut self, processes: Vec<ProcessLevel>) {
+        self.processes = processes;
     }
 
     pub fn note_log_level(&mut self, level: FeatureLevel) {
@@ -237,6 +246,7 @@ impl Upgrade {
             due_ms: self.due_in(now).map(Micros::ceil_ms),
             nodes,
             behind,
+            processes: self.processes.clone(),
         }
     }
 
@@ -251,7 +261,7 @@ impl Upgrade {
         self.raise_cluster();
     }
 
-    /// The highest level that every node reads. An error names the nodes that prevent an upgrade.
+    /// The highest level that every node reads. An error names the nodes or the processes that prevent an upgrade.
     fn target(&self, reachable: &BTreeSet<NodeId>) -> Result<FeatureLevel, String> {
         let silent: Vec<String> =
             self.peers.keys().filter(|node| !reachable.contains(node)).map(ToString::to_string).collect();
@@ -272,6 +282,14 @@ impl Upgrade {
                 "{} runs a program that reads only up to level {target}: start version {program} there, which reads {own}",
                 old.join(", ")
             ));
+        }
+
+        // At the first level nothing replays the logs, and a founding must not wait for a gateway that has crashed.
+        if target > self.wanted.data && self.wanted.data > FeatureLevel::FIRST {
+            let obstacles: Vec<String> = self.processes.iter().filter_map(|process| process.obstacle(target)).collect();
+            if !obstacles.is_empty() {
+                return Err(obstacles.join("; "));
+            }
         }
         Ok(target)
     }

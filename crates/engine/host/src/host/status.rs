@@ -286,6 +286,16 @@ impl Host {
         self.cluster.upgrade().cluster()
     }
 
+    /// The highest feature level that `peer` is known to read.
+    pub fn peer_level(&self, peer: NodeId) -> FeatureLevel {
+        self.cluster.upgrade().reads(peer)
+    }
+
+    /// The processes that run beside the nodes, or should. They hold the feature level until they read the next.
+    pub fn set_process_levels(&mut self, processes: Vec<wire::ProcessLevel>) {
+        self.cluster.set_process_levels(processes);
+    }
+
     /// What is known of the nodes' programs, and of the feature level of their data.
     pub fn upgrade_report(&self, now: Mono) -> UpgradeReport {
         let level = self.cluster.upgrade().cluster();

@@ -53,6 +53,10 @@ impl Answer {
                 }
                 AnswerBody::Node(report)
             }
+            AnswerBody::Upgrade(mut report) => {
+                report.processes.clear();
+                AnswerBody::Upgrade(report)
+            }
             AnswerBody::Vitals(mut vitals) => {
                 vitals.deployment = None;
                 AnswerBody::Vitals(vitals)

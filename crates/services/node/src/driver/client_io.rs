@@ -46,6 +46,9 @@ impl Node {
                 self.close_client(conn, "the shards have changed: connect again to learn of them");
             }
             Received::Requests(mut requests, refused) => {
+                if self.clients.level(conn) < FeatureLevel::NEWEST {
+                    self.screen_earlier_program(conn, &mut requests);
+                }
                 self.relay_history(now.mono, conn, &mut requests);
                 self.telemetry.requested(now.mono, conn, &requests, refused.len());
                 for answer in &refused {

@@ -338,6 +338,7 @@ impl Node {
                 self.host.handle_disconnected(ConnId(conn.0));
                 self.legacy_clients.down(ConnId(conn.0));
                 self.history.disconnected(ConnId(conn.0));
+                self.processes.disconnected(ConnId(conn.0));
             }
             Event::ClientFrame { conn, frame } => {
                 let conn = ConnId(conn.0);

@@ -7,7 +7,7 @@ use shard::{ConnId, MS};
 use transport::PeerStatus;
 use wire::processes::{ProcessFault, ProcessKind, ProcessState};
 use wire::vitals::{Deployment, Service, Vitals, VitalsAsk};
-use wire::{Answer, AnswerBody, Request, RequestBody};
+use wire::{Answer, AnswerBody, Refusal, Request, RequestBody};
 use world::FeatureLevel;
 
 /// Clients are told the time again once their extrapolation is off by more than this.
@@ -54,7 +54,7 @@ impl Node {
         match ask {
             VitalsAsk::Read => return AnswerBody::Vitals(Box::new(self.vitals_with_deployment(now))),
             VitalsAsk::Process(report) => {
-                self.processes.record(now.mono, report);
+                self.processes.record(now.mono, report, self.clients.level(conn));
                 return AnswerBody::Changed;
             }
             VitalsAsk::Heartbeat(service, report) => self.services.heartbeat(now.mono, conn, service, report),
@@ -78,6 +78,28 @@ impl Node {
         }
     }
 
+    /// Takes note of the requests of a program from an earlier release. If it would replay logs that it cannot read, it is told so.
+    pub(super) fn screen_earlier_program(&mut self, conn: ConnId, requests: &mut Vec<Request>) {
+        let reads = self.clients.level(conn);
+        if reads < FeatureLevel::FIFTH {
+            for request in &*requests {
+                self.processes.observe(conn, reads, &request.body);
+            }
+        }
+
+        let level = self.host.cluster_level();
+        for request in
+            requests.extract_if(.., |request| reads < level && matches!(request.body, RequestBody::Backup(_)))
+        {
+            let reason = format!(
+                "the cluster is at feature level {level}, whose logs version {} cannot read: run version {} or later",
+                reads.first_version(),
+                level.first_version()
+            );
+            self.answer_all(conn, &[Answer::new(request.id, AnswerBody::Refused(Refusal::NotAllowed { reason }))]);
+        }
+    }
+
     /// Expires heartbeats, and exchanges with the peers which processes are expected.
     pub(super) fn sweep_processes(&mut self, now: Mono) {
         self.services.merge(self.host.gossip_services(self.services.counts()));
@@ -85,6 +107,9 @@ impl Node {
         self.processes.sweep(now);
         self.processes.merge(self.host.gossip_expectations(self.processes.expected()));
         self.expectations_file.store(self.processes.expected());
+
+        let silent = self.services.reports(now).into_iter().filter(|(_, report)| report.is_none());
+        self.host.set_process_levels(self.processes.levels(silent.map(|(service, _)| service.kind())));
     }
 
     /// Why the node's keys keep it from serving.

@@ -211,3 +211,34 @@ fn a_level_is_near_only_if_the_cluster_does_not_wait_for_it() {
     assert!(old.node(1).is_near(NEXT));
     assert!(!Cluster::of([NEXT, FIRST, NEXT], NEXT).node(1).is_near(NEXT), "a node runs the old program");
 }
+
+#[test]
+fn a_process_that_is_old_or_missing_holds_the_level() {
+    use wire::processes::{ProcessGroup, ProcessKind};
+
+    let config = UpgradeConfig {
+        program: String::new(),
+        reads: FeatureLevel::SIXTH,
+        data: FeatureLevel::FIFTH,
+        oldest: FeatureLevel::FIFTH,
+        hold: Hold::default(),
+        finalize_after: Micros(DAY),
+    };
+    let mut node = Upgrade::new(NodeId(1), [], &config);
+    let peers = BTreeSet::new();
+    let group = ProcessGroup { kind: ProcessKind::Archiver, name: "s3://farm".to_owned() };
+    let archiver = |reads| vec![ProcessLevel { group: group.clone(), reads, count: 1 }];
+
+    for (reads, remedy) in [(Some(FeatureLevel::FIFTH), "restart it with 0.6.0"), (None, "admin retire archiver")] {
+        node.set_processes(archiver(reads));
+        node.check(Mono(0), &peers);
+        node.check(Mono(2 * DAY), &peers);
+        assert!(node.handle_order(UpgradeOrder::Finalize, &peers).is_err_and(|why| why.contains(remedy)));
+        assert_eq!(node.take_unstored(), None);
+    }
+
+    node.set_processes(archiver(Some(FeatureLevel::SIXTH)));
+    node.check(Mono(3 * DAY), &peers);
+    node.check(Mono(4 * DAY), &peers);
+    assert_eq!(node.take_unstored().map(|levels| levels.data), Some(FeatureLevel::SIXTH));
+}
