@@ -242,7 +242,8 @@ fn garbage_from_a_genuine_peer_is_dropped_and_counted_and_the_node_goes_on() {
         config.limits.peer_frame *= 2;
         config.limits.peer_queue *= 2;
         let (transport, _events) = transport::Transport::bind(config).expect("a free port");
-        let pull = wire::peer::PeerMessage::Pull { shard: placement::ShardId(1), slot: None, after: None };
+        let pull =
+            wire::peer::PeerMessage::Pull { shard: placement::ShardId(1), slot: None, after: None, offset: None };
         let frame = wire::peer::Frame { messages: vec![pull], ..Default::default() };
         let frames = [vec![0xC1; 300], half(&encode(&frame)), vec![0x91; 100_000], vec![0xDD, 0xFF, 0xFF, 0xFF, 0xFF]];
         let count = frames.len() as u64;

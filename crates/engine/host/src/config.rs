@@ -71,6 +71,8 @@ pub struct HostConfig {
     pub quarantine: Micros,
     /// The most bytes a second at which checkpoints are fetched from other nodes.
     pub snapshot_rate: u64,
+    /// A part of a checkpoint with more bytes travels in fragments of half this size.
+    pub whole_part_bytes: usize,
     /// How long a checkpoint and the log after it are retained after a fetching node's last request. That node may be cut off for a while,
     /// and a large checkpoint is slow to install.
     pub snapshot_retention: Micros,

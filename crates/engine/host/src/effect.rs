@@ -184,4 +184,6 @@ pub struct PartRead {
     pub slot: Option<Slot>,
     /// The last key that the reader has.
     pub after: Option<Bytes>,
+    /// The bytes that the reader has of the next part, if that travels in fragments. The driver reads the whole part regardless.
+    pub offset: u64,
 }

@@ -9,7 +9,8 @@ use crate::replicas::Replicas;
 use placement::ShardId;
 use shard::{Origin, Replica};
 use wire::backup::Fragment;
-use wire::{AnswerBody, Refusal, codec};
+use wire::fragments::{Assembly, AssemblyError};
+use wire::{AnswerBody, Refusal};
 
 /// An installation whose sender is silent for this long no longer keeps the replica from fetching a peer's snapshot.
 const IDLE_TIMEOUT: Micros = Micros::from_secs(30);
@@ -24,7 +25,7 @@ pub(crate) struct Installer {
     /// Whether that fragment ended the checkpoint.
     is_complete: bool,
     /// The fragments of the current part.
-    buffer: Vec<u8>,
+    assembly: Assembly,
     /// The shard whose part is being stored, and the request that waits for that.
     storing: Option<(ShardId, Origin)>,
 }
@@ -47,22 +48,29 @@ impl Installer {
         if self.storing.is_some() {
             return Err(BUSY);
         }
-        let (shard, offset) = (fragment.shard, usize::try_from(fragment.offset).unwrap_or(usize::MAX));
-        let continues = self.last.is_some_and(|(last, _)| last == shard) && offset <= self.buffer.len();
-        if offset > 0 && !continues || offset + fragment.bytes.len() > codec::MAX_PEER_FRAME {
+        let shard = fragment.shard;
+        if fragment.offset > 0 && self.last.is_none_or(|(last, _)| last != shard) {
             return Err(out_of_order(shard));
         }
+        // The answer to a checkpoint's last fragment was lost.
+        if fragment.offset > 0 && fragment.ends_part && self.is_complete && self.assembly.received() == 0 {
+            return Ok(true);
+        }
+
+        let invalid = |error: AssemblyError| Refusal::Invalid { reason: format!("shard {shard}: {error}") };
+        self.assembly.push(fragment.offset, &fragment.bytes).map_err(invalid)?;
         (self.last, self.is_complete) = (Some((shard, now)), false);
-        // A retry repeats a fragment.
-        self.buffer.truncate(offset);
-        self.buffer.extend_from_slice(&fragment.bytes);
         if !fragment.ends_part {
             return Ok(true);
         }
-        let part = Fragment::decode_part(&self.buffer).ok().filter(|part| part.shard == shard);
-        let part = part.ok_or_else(|| out_of_order(shard))?;
+
+        let part = self.assembly.decode().map_err(invalid)?;
+        if part.shard != shard {
+            return Err(out_of_order(shard));
+        }
         self.is_complete = part.last;
         if part.slot <= replica.applied() {
+            self.release_assembly();
             return Ok(true);
         }
         if part.last && !replica.begin_install() {
@@ -71,6 +79,13 @@ impl Installer {
         self.storing = Some((shard, origin));
         outbox.emit(Effect::StagePart(part));
         Ok(false)
+    }
+
+    /// A part may be very large, so the last one does not stay in memory once the replica has it.
+    fn release_assembly(&mut self) {
+        if self.is_complete {
+            self.assembly = Assembly::default();
+        }
     }
 
     /// The store has taken a part of `shard`, or has refused it. Returns the answer if the part was this installer's.
@@ -82,6 +97,9 @@ impl Installer {
     ) -> Option<(Origin, AnswerBody)> {
         let (_, origin) = self.storing.take_if(|(storing, _)| *storing == shard)?;
         let is_stored = replicas.touch(shard).map(Replica::end_install).is_some() && fits;
+        if is_stored {
+            self.release_assembly();
+        }
         Some((origin, if is_stored { AnswerBody::Changed } else { AnswerBody::Refused(out_of_order(shard)) }))
     }
 }

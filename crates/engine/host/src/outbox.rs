@@ -5,6 +5,7 @@ use paxos::{Ballot, Incarnation, Message, NodeId, Value};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::accounts::AccessMessage;
+use wire::codec;
 use wire::peer::{Epoch, Frame, PeerMessage};
 
 /// A frame is closed when it holds about this many bytes.
@@ -176,6 +177,7 @@ impl Class {
             | PeerMessage::Members { .. }
             | PeerMessage::MembersHeard { .. }
             | PeerMessage::Part(_)
+            | PeerMessage::Fragment(_)
             | PeerMessage::NoPart { .. }
             | PeerMessage::Pay { .. }
             | PeerMessage::ForwardedPay { .. }
@@ -238,16 +240,16 @@ pub(crate) fn leading_ballot(message: &Message) -> Option<Ballot> {
 /// An estimate of a message's encoded size.
 fn weight(message: &PeerMessage) -> usize {
     const BASE: usize = 64;
-    /// A field with two players' names.
-    const FIELD: usize = 80;
     const ACCESS_RECORD: usize = 96;
     BASE + match message {
         PeerMessage::Paxos { message, .. } => paxos_weight(message),
-        PeerMessage::Errand { errand, .. } => errand.chore.fields() * FIELD + errand.chore.payload_bytes(),
+        PeerMessage::Errand { errand, .. } => codec::encoded_len(errand),
+        PeerMessage::Report { report, .. } => codec::encoded_len(report),
         PeerMessage::Access(AccessMessage::Records { records, .. }) => records.len() * ACCESS_RECORD,
         PeerMessage::Estates { reports, .. } | PeerMessage::EstateAcks { reports, .. } => size_of_val(&reports[..]),
         // A part travels in a frame of its own. The others are small, or sent at most once per turn.
         PeerMessage::Part(_)
+        | PeerMessage::Fragment(_)
         | PeerMessage::Probe(_)
         | PeerMessage::ProbeReply(_)
         | PeerMessage::Members { .. }
@@ -269,7 +271,6 @@ fn weight(message: &PeerMessage) -> usize {
         | PeerMessage::Profile(_)
         | PeerMessage::Roster(_)
         | PeerMessage::Change { .. }
-        | PeerMessage::Report { .. }
         | PeerMessage::Introduction(_)
         | PeerMessage::Refused(_)
         | PeerMessage::Cheer(_)

@@ -2,7 +2,8 @@
 //!
 //! A replica that needs truncated slots fetches a peer's checkpoint. It requests the next part while it stores the previous one, so the
 //! disk paces the transfer, and a transfer resumes after a lost connection or a restart. The sender pins the checkpoint as of the first
-//! request, and keeps the log after it until the receiver has had time to catch up. Parts travel on streams of their own.
+//! request, and keeps the log after it until the receiver has had time to catch up. Parts travel on streams of their own, and
+//! one with a very large page in [fragments](wire::fragments).
 //!
 //! Invariant: parts are stored in the order of their keys, each once, and all from the same checkpoint.
 
@@ -15,6 +16,8 @@ use paxos::{NodeId, Slot};
 use placement::ShardId;
 use shard::{ConnId, Replica, Restored};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use wire::codec;
+use wire::fragments::{Assembly, PartFragment};
 use wire::peer::{PeerMessage, SnapshotPart};
 
 /// The most concurrent fetches; others are queued.
@@ -38,6 +41,8 @@ struct Pull {
     /// The snapshot's slot and the last key received; `None` before the first part.
     slot: Option<Slot>,
     after: Option<Bytes>,
+    /// The fragments of the next part.
+    assembly: Assembly,
     /// Whether a part has arrived since the fetch began or resumed.
     progressed: bool,
     /// When the next request is due, or when it was sent.
@@ -48,6 +53,15 @@ struct Pull {
     /// A received part that waits for the store, and the earliest time to store it.
     arrived: Option<SnapshotPart>,
     store_at: Mono,
+}
+
+/// A part or a fragment that has arrived.
+struct Arrival<'a> {
+    from: NodeId,
+    shard: ShardId,
+    slot: Slot,
+    after: Option<&'a Bytes>,
+    bytes: usize,
 }
 
 /// A suspended fetch.
@@ -77,7 +91,7 @@ impl From<Reader> for Receiver {
 }
 
 /// An outgoing snapshot, which is kept for a while after its last part.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 struct Served {
     /// The time of the last request or answer.
     last: Mono,
@@ -86,6 +100,25 @@ struct Served {
     /// The snapshot's slot, once its first part has been read.
     slot: Option<Slot>,
     done: bool,
+    /// The part that travels in fragments, so that it is read and encoded once.
+    fragmented: Option<EncodedPart>,
+}
+
+#[derive(Debug)]
+struct EncodedPart {
+    slot: Slot,
+    after: Option<Bytes>,
+    is_last: bool,
+    bytes: Bytes,
+}
+
+/// The answer to a [`PartRead`].
+#[derive(Debug)]
+pub(crate) enum PartReply {
+    Whole(SnapshotPart),
+    Fragment(PartFragment),
+    /// The store does not hold that snapshot.
+    Missing,
 }
 
 impl Served {
@@ -111,8 +144,19 @@ enum Request {
 impl Pull {
     fn new(from: NodeId, staged: Option<Suspended>, at: Mono) -> Self {
         let (slot, after) = staged.map(|staged| (staged.slot, staged.after)).unzip();
-        let (progressed, attempts, storing, arrived) = Default::default();
-        Self { from, slot, after, progressed, at, attempts, request: Request::Due, storing, arrived, store_at: at }
+        Self {
+            from,
+            slot,
+            after,
+            assembly: Assembly::default(),
+            progressed: false,
+            at,
+            attempts: 0,
+            request: Request::Due,
+            storing: false,
+            arrived: None,
+            store_at: at,
+        }
     }
 
     /// When the received part may be stored; `None` if there is none, or another is being stored.
@@ -123,6 +167,7 @@ impl Pull {
     fn restart(&mut self, at: Mono) {
         (self.slot, self.after, self.arrived) = (None, None, None);
         (self.request, self.at) = (Request::Due, at);
+        self.assembly = Assembly::default();
     }
 }
 
@@ -142,15 +187,16 @@ pub(crate) struct Snapshots {
     rate: u64,
     /// The earliest time at which the rate limit allows another request.
     free_at: Mono,
-    /// The parts to send in this turn, and its other effects.
-    parts: Vec<(NodeId, SnapshotPart)>,
+    whole_part_bytes: usize,
+    /// The parts and fragments to send in this turn, and its other effects.
+    parts: Vec<(NodeId, PeerMessage)>,
     effects: Vec<Effect>,
 }
 
 impl Snapshots {
-    pub fn new(staged: BTreeMap<ShardId, (Slot, Bytes)>, rate: u64, kept_for: Micros) -> Self {
+    pub fn new(staged: BTreeMap<ShardId, (Slot, Bytes)>, rate: u64, kept_for: Micros, whole_part_bytes: usize) -> Self {
         let staged = staged.into_iter().map(|(shard, (slot, after))| (shard, Suspended { slot, after, from: None }));
-        Self { staged: staged.collect(), rate, kept_for, ..Self::default() }
+        Self { staged: staged.collect(), rate, kept_for, whole_part_bytes, ..Self::default() }
     }
 
     /// When [`Snapshots::tick`] is next needed.
@@ -193,7 +239,7 @@ impl Snapshots {
         self.pulls.len() + self.waiting.len()
     }
 
-    pub fn take_output(&mut self) -> (Vec<(NodeId, SnapshotPart)>, Vec<Effect>) {
+    pub fn take_output(&mut self) -> (Vec<(NodeId, PeerMessage)>, Vec<Effect>) {
         (std::mem::take(&mut self.parts), std::mem::take(&mut self.effects))
     }
 
@@ -237,7 +283,8 @@ impl Snapshots {
                 Request::Due if now >= pull.at => {
                     pull.request = Request::Asked;
                     pull.at = now;
-                    let ask = PeerMessage::Pull { shard, slot: pull.slot, after: pull.after.clone() };
+                    let offset = Some(pull.assembly.received()).filter(|received| *received > 0);
+                    let ask = PeerMessage::Pull { shard, slot: pull.slot, after: pull.after.clone(), offset };
                     outbox.send(pull.from, ask);
                 }
                 Request::Asked if now >= pull.at.plus(PART_TIMEOUT) => {
@@ -280,7 +327,8 @@ impl Snapshots {
         if !self.served.contains_key(&key) && (slot.is_some() || self.serves_most(now)) {
             return false;
         }
-        let served = self.served.entry(key).or_insert(Served { last: now, is_reading: false, slot, done: false });
+        let new = Served { last: now, is_reading: false, slot, done: false, fragmented: None };
+        let served = self.served.entry(key).or_insert(new);
         (served.last, served.slot, served.done) = (now, slot, false);
         if self.reading < MAX_READS {
             served.is_reading = true;
@@ -300,31 +348,93 @@ impl Snapshots {
         self.served.values().filter(is_active).count() >= MAX_SERVED
     }
 
-    /// A [`PartRead`] has finished, and has found this part.
-    pub fn note_part_read(&mut self, now: Mono, read: &PartRead, found: Option<&SnapshotPart>) {
+    /// A [`PartRead`] has finished, and has found this part. A reader that does not `take_fragments` gets it whole, whatever its size.
+    pub fn finish_read(
+        &mut self,
+        now: Mono,
+        read: &PartRead,
+        found: Option<SnapshotPart>,
+        takes_fragments: bool,
+    ) -> PartReply {
         self.reading = self.reading.saturating_sub(1);
-        let key = (read.shard, read.to.into());
+        let mut served = self.served.get_mut(&(read.shard, read.to.into()));
+        if let Some(served) = &mut served {
+            served.last = now;
+            served.is_reading = false;
+            served.fragmented = None;
+        }
+
+        let Some(part) = found else {
+            if !matches!(read.to, Reader::Peer(_)) {
+                self.end_serving(read);
+            }
+            return PartReply::Missing;
+        };
+        if let Some(served) = served.filter(|_| takes_fragments && codec::encoded_len(&part) > self.whole_part_bytes) {
+            let bytes = codec::encode(&part);
+            served.fragmented = Some(EncodedPart { slot: part.slot, after: part.after, is_last: part.last, bytes });
+            return self.cut_fragment(now, read).map_or(PartReply::Missing, PartReply::Fragment);
+        }
+
+        self.note_sent(read, part.slot, part.last);
+        PartReply::Whole(part)
+    }
+
+    /// The fragment that `read` asks for, if its part is in memory.
+    pub fn next_fragment(&mut self, now: Mono, read: &PartRead) -> Option<PartFragment> {
+        let part = self.served.get(&(read.shard, read.to.into()))?.fragmented.as_ref()?;
+        if read.slot != Some(part.slot) || read.after != part.after {
+            return None;
+        }
+        self.cut_fragment(now, read)
+    }
+
+    fn cut_fragment(&mut self, now: Mono, read: &PartRead) -> Option<PartFragment> {
+        let served = self.served.get_mut(&(read.shard, read.to.into()))?;
+        let EncodedPart { slot, ref after, is_last, ref bytes } = *served.fragmented.as_ref()?;
+        let start = usize::try_from(read.offset).ok().filter(|start| *start < bytes.len())?;
+        let end = bytes.len().min(start + self.whole_part_bytes / 2);
+        let fragment = PartFragment {
+            shard: read.shard,
+            slot,
+            after: after.clone(),
+            offset: read.offset,
+            bytes: bytes.slice(start..end),
+            ends_part: end == bytes.len(),
+        };
+
+        served.last = now;
+        // If the last fragment is lost, the part is read again.
+        served.fragmented.take_if(|_| fragment.ends_part);
+        self.note_sent(read, slot, is_last && fragment.ends_part);
+        Some(fragment)
+    }
+
+    fn note_sent(&mut self, read: &PartRead, slot: Slot, is_done: bool) {
         // An archiver goes through all shards, and needs no time to catch up.
         let has_ended = match read.to {
             Reader::Peer(_) => false,
-            Reader::Client(_) => found.is_none_or(|part| part.last),
+            Reader::Client(_) => is_done,
             Reader::Batch(_) => true,
         };
         if has_ended {
-            self.served.remove(&key);
-            if self.served_of(read.shard).next().is_none() {
-                self.effects.push(Effect::ReleaseSnapshot(read.shard));
-            }
-        } else if let Some(served) = self.served.get_mut(&key) {
-            (served.last, served.is_reading) = (now, false);
-            if let Some(part) = found {
-                (served.slot, served.done) = (Some(part.slot), part.last);
-            }
+            self.end_serving(read);
+        } else if let Some(served) = self.served.get_mut(&(read.shard, read.to.into())) {
+            served.slot = Some(slot);
+            served.done = is_done;
         }
     }
 
-    pub fn send_part(&mut self, to: NodeId, part: SnapshotPart) {
-        self.parts.push((to, part));
+    fn end_serving(&mut self, read: &PartRead) {
+        self.served.remove(&(read.shard, read.to.into()));
+        if self.served_of(read.shard).next().is_none() {
+            self.effects.push(Effect::ReleaseSnapshot(read.shard));
+        }
+    }
+
+    /// Sends a part or a fragment on a stream of its own.
+    pub fn send_part(&mut self, to: NodeId, message: PeerMessage) {
+        self.parts.push((to, message));
     }
 
     /// Whether a part of a peer's snapshot of `shard` is being stored.
@@ -333,23 +443,63 @@ impl Snapshots {
     }
 
     pub fn handle_part(&mut self, now: Mono, from: NodeId, part: SnapshotPart, replicas: &mut Replicas) {
-        let (shard, slot) = (part.shard, part.slot);
-        let Some(pull) = self.pulls.get_mut(&shard) else { return };
-        let expected = pull.request == Request::Asked && pull.from == from && pull.after == part.after;
-        if !expected || pull.slot.is_some_and(|begun| begun != slot) {
+        let bytes = part.pages.iter().map(|(key, page)| key.len() + page.len()).sum();
+        let arrival = Arrival { from, shard: part.shard, slot: part.slot, after: part.after.as_ref(), bytes };
+        if self.accept(now, &arrival, replicas) {
+            self.take_part(now, part, replicas);
+        }
+    }
+
+    pub fn handle_fragment(&mut self, now: Mono, from: NodeId, fragment: &PartFragment, replicas: &mut Replicas) {
+        let PartFragment { shard, slot, ref after, offset, ref bytes, ends_part } = *fragment;
+        let is_next = self.pulls.get(&shard).is_some_and(|pull| pull.assembly.received() == offset);
+        let arrival = Arrival { from, shard, slot, after: after.as_ref(), bytes: bytes.len() };
+        if !is_next || !self.accept(now, &arrival, replicas) {
             return;
         }
+
+        let Some(pull) = self.pulls.get_mut(&shard) else { return };
+        pull.request = Request::Due;
+        pull.at = self.free_at;
+        if pull.assembly.push(offset, bytes).is_err() {
+            pull.restart(self.free_at);
+        } else if ends_part {
+            match pull.assembly.decode() {
+                Ok(part) if (part.shard, part.slot) == (shard, slot) => self.take_part(now, part, replicas),
+                Ok(_) | Err(_) => pull.restart(self.free_at),
+            }
+        }
+    }
+
+    /// Whether a part or a fragment answers the open request, and is still needed. If so, it counts against the rate limit.
+    fn accept(&mut self, now: Mono, arrival: &Arrival<'_>, replicas: &mut Replicas) -> bool {
+        let Arrival { from, shard, slot, after, bytes } = *arrival;
+        let Some(pull) = self.pulls.get_mut(&shard) else { return false };
+        let expected = pull.request == Request::Asked && pull.from == from && pull.after.as_ref() == after;
+        if !expected || pull.slot.is_some_and(|begun| begun != slot) {
+            return false;
+        }
+
         let lacks = |replica: &Replica| slot > replica.applied() && !replica.paxos().is_leader();
         if !replicas.get(shard).is_some_and(lacks) {
             // The replica has caught up meanwhile, or leads and gets the missing slots from the others' logs.
-            return self.end(shard, replicas);
+            self.end(shard, replicas);
+            return false;
         }
+
         pull.slot = Some(slot);
-        (pull.progressed, pull.attempts) = (true, 0);
-        pull.after = part.pages.last().map(|(key, _)| key.clone()).or_else(|| part.after.clone());
-        let bytes: usize = part.pages.iter().map(|(key, page)| key.len() + page.len()).sum();
+        pull.progressed = true;
+        pull.attempts = 0;
         let duration = (bytes as u64).saturating_mul(1_000_000) / self.rate.max(1);
         self.free_at = self.free_at.max(now).plus(Micros(duration));
+        true
+    }
+
+    fn take_part(&mut self, now: Mono, part: SnapshotPart, replicas: &mut Replicas) {
+        let shard = part.shard;
+        let Some(pull) = self.pulls.get_mut(&shard) else { return };
+        pull.after = part.pages.last().map(|(key, _)| key.clone()).or_else(|| part.after.clone());
+        pull.assembly = Assembly::default();
         pull.arrived = Some(part);
         pull.request = Request::Idle;
         if !pull.storing {

@@ -61,6 +61,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
         clock_drift_ppm: 10_000,
         quarantine: Micros::ZERO,
         snapshot_rate: 1_000_000,
+        whole_part_bytes: wire::fragments::MAX_WHOLE_PART,
         snapshot_retention: 12 * SECOND,
         checkpoint_bytes: 1 << 20,
         memory_bytes: 1 << 30,

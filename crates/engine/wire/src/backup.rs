@@ -1,7 +1,8 @@
 //! The requests with which an archiver copies a world, and those of a recovery without a majority. Each is answered by the node that
 //! gets it, from that node's own replicas.
 
-use crate::codec::{self, CodecError};
+use crate::codec;
+use crate::fragments::PartFragment;
 use crate::peer::SnapshotPart;
 use crate::{AnswerBody, Roster};
 use bytes::Bytes;
@@ -34,10 +35,14 @@ pub enum BackupAsk {
     Part {
         /// The shard.
         shard: ShardId,
-        /// The checkpoint's slot and the last key received; `None` for the first part of the latest checkpoint.
+        /// The checkpoint's slot and the last key received, which is empty before the first; `None` for the first part of the latest
+        /// checkpoint.
         resume: Option<(Slot, Bytes)>,
         /// The request is refused until the checkpoint includes this slot.
         at_least: Slot,
+        /// The reader has this many bytes of the part, which comes in fragments.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        offset: Option<u64>,
     },
     /// Asks for the configuration of each replica, and for the splits and merges that the node knows of.
     Members,
@@ -86,7 +91,7 @@ impl From<ShardRead> for BackupAsk {
     fn from(read: ShardRead) -> Self {
         match read {
             ShardRead::Log(shard, after, through) => Self::Log { shard, after, through },
-            ShardRead::Checkpoint(shard, at_least) => Self::Part { shard, resume: None, at_least },
+            ShardRead::Checkpoint(shard, at_least) => Self::Part { shard, resume: None, at_least, offset: None },
         }
     }
 }
@@ -100,7 +105,7 @@ pub enum ShardData {
     Log(Vec<Value>),
     /// A whole checkpoint.
     Checkpoint(SnapshotPart),
-    /// The checkpoint has several parts.
+    /// The checkpoint has several parts, or one that is too large to share a frame.
     TooLarge,
 }
 
@@ -165,6 +170,8 @@ pub enum BackupAnswer {
     Evidence(Box<Evidence>),
     /// The next records of the access list.
     Access(Vec<AccessRecord>),
+    /// In place of a [`BackupAnswer::Part`] that is too large.
+    Fragment(PartFragment),
 }
 
 /// What a survivor can tell a recovery about the history that it belongs to.
@@ -283,9 +290,4 @@ pub struct Fragment {
 impl Fragment {
     /// The most bytes in one fragment.
     pub const MAX_BYTES: usize = codec::MAX_REQUEST_FRAME / 2;
-
-    /// Decodes the concatenated fragments of a part.
-    pub fn decode_part(bytes: &[u8]) -> Result<SnapshotPart, CodecError> {
-        codec::decode("part of a checkpoint", bytes)
-    }
 }

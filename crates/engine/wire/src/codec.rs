@@ -5,6 +5,7 @@
 pub mod packed;
 
 use bytes::Bytes;
+use primitives::FeatureLevel;
 use primitives::compact::{self, DecodeError};
 use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -13,6 +14,11 @@ use serde::{Deserialize, Deserializer, Serialize};
 pub const MAX_PEER_FRAME: usize = 16 << 20;
 /// The largest frame to a client, in bytes (a view of 65,536 fields fits).
 pub const MAX_CLIENT_FRAME: usize = 8 << 20;
+/// A single message or answer that exceeds its frame travels alone, in an *oversized* frame of up to this many bytes. Only nodes and
+/// trusted clients get one, and only if they read [`OVERSIZED_SINCE`].
+pub const MAX_OVERSIZED_FRAME: usize = 256 << 20;
+/// A program below this level closes the connection at an oversized frame.
+pub const OVERSIZED_SINCE: FeatureLevel = FeatureLevel::SIXTH;
 /// The largest frame from a client, in bytes.
 pub const MAX_REQUEST_FRAME: usize = 256 << 10;
 /// The largest first frame from a client, its greeting, in bytes.
@@ -59,6 +65,26 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Bytes {
     let mut buffer = Vec::with_capacity(128);
     encode_into(value, &mut buffer);
     Bytes::from(buffer)
+}
+
+/// The length of what [`encode`] returns. It copies nothing.
+pub fn encoded_len<T: Serialize + ?Sized>(value: &T) -> usize {
+    let mut counter = Counter(0);
+    rmp_serde::encode::write(&mut counter, value).expect("our types have a MessagePack form");
+    counter.0
+}
+
+struct Counter(usize);
+
+impl std::io::Write for Counter {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        self.0 += bytes.len();
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
 }
 
 /// Encodes a value with its field names, for the greeting.

@@ -29,6 +29,7 @@ impl PeerMessage {
             {
                 FeatureLevel::THIRD
             }
+            Self::Pull { offset: Some(_), .. } | Self::Fragment(_) => FeatureLevel::SIXTH,
             Self::Errand { errand, .. } => errand.chore.since(),
             Self::Report { report, .. } => report.since(),
             Self::Probe(Probe { header, .. }) | Self::ProbeReply(ProbeReply { header, .. })
@@ -293,6 +294,7 @@ impl VitalsAsk {
 impl BackupAsk {
     fn since(&self) -> FeatureLevel {
         match self {
+            Self::Part { offset: Some(_), .. } => FeatureLevel::SIXTH,
             Self::Survey
             | Self::Retain(_)
             | Self::Checkpoint
@@ -314,6 +316,7 @@ impl BackupAnswer {
             }
             Self::Boots(_) | Self::Hold(_) | Self::Batch(_) => FeatureLevel::FOURTH,
             Self::Evidence(_) | Self::Access(_) => FeatureLevel::FIFTH,
+            Self::Fragment(_) => FeatureLevel::SIXTH,
         }
     }
 }

@@ -7,6 +7,7 @@
 //! | [`directory`], [`policy`], [`upgrade`], [`checksums`], [`vitals`], [`processes`] | operators' requests and reports |
 //! | [`memory`] | a process's reports on its memory |
 //! | [`splits`] | the load of shards that may be split |
+//! | [`fragments`] | parts of checkpoints that exceed a frame |
 //! | [`gateways`] | the heartbeats of standalone gateways |
 //! | [`accounts`] | actions, their records, and requests for tokens |
 //! | [`history`], `news_filter` | queries of the history service |
@@ -35,6 +36,7 @@ pub mod codec;
 pub mod directory;
 mod feature_gates;
 mod field_rows;
+pub mod fragments;
 pub mod gateways;
 pub mod history;
 pub mod holdings;

@@ -6,6 +6,7 @@
 use crate::accounts::AccessMessage;
 use crate::cheers::CheerMessage;
 use crate::codec::{self, CodecError};
+use crate::fragments::PartFragment;
 use crate::memory::MemoryState;
 use crate::splits::ProfileMessage;
 use crate::{Causes, Change, Checksum, Introduction, NodeRuns, NodeVersion, PeerRefusal, Receipt, Roster};
@@ -119,6 +120,9 @@ pub enum PeerMessage {
         slot: Option<Slot>,
         /// The sender already has everything up to this key.
         after: Option<Bytes>,
+        /// It also has this many bytes of the next part, which comes in fragments.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        offset: Option<u64>,
     },
     /// Answers [`PeerMessage::Pull`]. It is large, so it is sent on a stream of its own.
     Part(Box<SnapshotPart>),
@@ -282,6 +286,8 @@ pub enum PeerMessage {
         /// The reports.
         reports: Vec<EstateReport>,
     },
+    /// In place of a [`PeerMessage::Part`] that is too large.
+    Fragment(Box<PartFragment>),
 }
 
 /// A node's own assessment of whether it can commit writes.

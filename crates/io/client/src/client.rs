@@ -29,7 +29,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot, watch};
 use transport::{ClientEndpoint, ClientTuning, ClusterCert, LocalPort, WanSite};
-use wire::codec::{MAX_CLIENT_FRAME, MAX_REQUEST_FRAME};
+use wire::codec::{MAX_OVERSIZED_FRAME, MAX_REQUEST_FRAME};
 use wire::{ClientId, Hello, Session};
 use world::{Bucket, FeatureLevel, Millis, PlayerName, RuleBook, TerrainMap, WorldSeed};
 
@@ -163,7 +163,7 @@ impl Client {
         let certificate = ClusterCert::load(&ca, cluster)?;
         let tuning = ClientTuning {
             connect: options.connect_timeout,
-            frame: MAX_CLIENT_FRAME,
+            frame: MAX_OVERSIZED_FRAME,
             request: MAX_REQUEST_FRAME,
             ..ClientTuning::default()
         };

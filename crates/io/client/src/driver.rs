@@ -26,7 +26,10 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
 use transport::{ClientSendError, ClientSender};
 use wire::codec::{MAX_REQUEST_FRAME, encode_into};
-use wire::{Change, DirectoryAsk, Envelope, Level, Request, RequestBody, RequestNo, Session, Sla, UpgradeOrder};
+use wire::{
+    Answer, AnswerBody, Change, DirectoryAsk, Envelope, Level, Refusal, Request, RequestBody, RequestNo, Session, Sla,
+    UpgradeOrder,
+};
 use world::{Bucket, Millis, PlayerName, RuleBook};
 
 /// The most entries taken from a queue in one round.
@@ -40,6 +43,10 @@ const REQUEST_BYTES: usize = 256 + 9 * wire::client::MAX_FIELDS;
 /// The most nodes that a client connects to.
 const MAX_NODES: usize = 1_000;
 const _: () = assert!(REQUEST_BYTES <= MAX_REQUEST_FRAME, "the largest request fits");
+
+fn has_documents(request: &Request) -> bool {
+    matches!(&request.body, RequestBody::Write { envelope, .. } if envelope.payload_bytes() > 0)
+}
 
 /// A call from a [`Client`](crate::Client).
 #[derive(Debug)]
@@ -247,7 +254,7 @@ impl Driver {
     pub async fn run(mut self) {
         let mut calls = Vec::new();
         let mut events = Vec::new();
-        let mut timer = std::pin::pin!(sleep_until(self.begin));
+        let mut timer = std::pin::pin!(sleep_until(Instant::now()));
         while !(self.draining && self.proto.in_flight() == 0 && self.backlog.is_empty()) {
             let next = self.proto.next_timeout();
             let wake = next.map(|next| self.begin + Duration::from_micros(next.0));
@@ -573,7 +580,7 @@ impl Driver {
             return;
         }
         let mut requests = std::mem::take(&mut self.outgoing[link]);
-        let sent = self.send_requests(link, &requests);
+        let sent = self.send_requests(now, link, &requests);
         requests.clear();
         self.outgoing[link] = requests;
         if let Err(error) = sent {
@@ -585,18 +592,44 @@ impl Driver {
         }
     }
 
-    /// Sends the requests in one frame, or in several if one would be too long.
-    fn send_requests(&mut self, link: usize, requests: &[Request]) -> Result<(), ClientSendError> {
+    /// Sends the requests in one frame, or in several if one would be too long. A request that fits into none is refused here, because
+    /// the node would close the connection on all others.
+    fn send_requests(&mut self, now: Now, link: usize, requests: &[Request]) -> Result<(), ClientSendError> {
         encode_into(requests, &mut self.buffer);
-        if self.buffer.len() > MAX_REQUEST_FRAME && requests.len() > 1 {
+        if self.buffer.len() > MAX_REQUEST_FRAME {
+            if let [request] = requests {
+                let reason =
+                    format!("the request has {} bytes: at most {MAX_REQUEST_FRAME} are allowed", self.buffer.len());
+                self.refuse(now, link, request, Refusal::Invalid { reason });
+                return Ok(());
+            }
+
             let (some, others) = requests.split_at(requests.len() / 2);
-            self.send_requests(link, some)?;
-            return self.send_requests(link, others);
+            self.send_requests(now, link, some)?;
+            return self.send_requests(now, link, others);
         }
-        match &self.senders[link] {
-            Some(sender) => sender.send(Bytes::copy_from_slice(&self.buffer)),
-            None => Err(ClientSendError::Closed),
+
+        let sender = self.senders[link].as_ref().ok_or(ClientSendError::Closed)?;
+        let sent = sender.send(Bytes::copy_from_slice(&self.buffer));
+        if !matches!(sent, Err(ClientSendError::QueueFull)) || !requests.iter().any(has_documents) {
+            return sent;
         }
+
+        // A burst of documents fills the queue although the node reads. They wait, and the connection goes on serving the rest.
+        for request in requests {
+            if has_documents(request) {
+                self.refuse(now, link, request, Refusal::Overloaded { retry_after_ms: 100 });
+            } else {
+                self.send_requests(now, link, std::slice::from_ref(request))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Answers a request that was not sent, as its node would.
+    fn refuse(&mut self, now: Now, link: usize, request: &Request, refusal: Refusal) {
+        let answer = Answer::new(request.id, AnswerBody::Refused(refusal));
+        self.handle_event(now, LinkEvent::Answers { link, answers: vec![answer] });
     }
 
     async fn shut_down(mut self) {

@@ -166,7 +166,7 @@ async fn run_client(shared: &Shared, connection: Connection, streams: (SendStrea
     let remote = connection.remote_address();
     let limits = &shared.limits;
     let stall = Some(shared.tuning.client_stall);
-    let link = Link::new(connection, limits.client_queue, limits.client_frame, stall);
+    let link = Link::new(connection, limits.client_outbox(), stall);
     {
         let mut clients = shared.clients();
         // Other clients may have connected during this one's handshake.

@@ -229,7 +229,7 @@ impl ClientEndpoint {
         }
         let (send, receive) = open(&connection).await.map_err(refused)?;
         let ClientTuning { queue, frame, request, .. } = self.settings;
-        let link = Link::new(connection.clone(), queue, request, None);
+        let link = Link::new(connection.clone(), Outbox::new(queue, request), None);
         // The writer ends with the connection, or when the last sender is gone.
         tokio::spawn(link.clone().write(send));
         let reader = ClientReader::Quic(connection, FrameReader::new(receive, frame, frame));

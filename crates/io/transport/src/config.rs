@@ -2,6 +2,7 @@
 
 use crate::address::Address;
 use crate::identity::NodeIdentity;
+use crate::outbox::Outbox;
 use crate::wan_socket::WanSite;
 use paxos::NodeId;
 use std::net::SocketAddr;
@@ -39,6 +40,9 @@ pub struct Limits {
     pub peer_frame: usize,
     /// The longest frame to a client.
     pub client_frame: usize,
+    /// One frame at a time to a peer or a client may exceed those limits, up to this length. The sender must know that the receiver
+    /// takes it.
+    pub oversized_frame: usize,
     /// The longest frame from a client. This bounds memory: the part of a frame that has arrived is held for each
     /// client, and there may be many.
     pub client_request: usize,
@@ -56,11 +60,22 @@ pub struct Limits {
     pub handshakes: usize,
 }
 
+impl Limits {
+    pub(crate) fn peer_outbox(&self) -> Outbox {
+        Outbox::new(self.peer_queue, self.peer_frame).with_oversized(self.oversized_frame)
+    }
+
+    pub(crate) fn client_outbox(&self) -> Outbox {
+        Outbox::new(self.client_queue, self.client_frame).with_oversized(self.oversized_frame)
+    }
+}
+
 impl Default for Limits {
     fn default() -> Self {
         Self {
             peer_frame: 16 << 20,
             client_frame: 1 << 20,
+            oversized_frame: 0,
             client_request: 256 << 10,
             client_greeting: 4 << 10,
             peer_queue: 32 << 20,

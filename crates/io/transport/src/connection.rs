@@ -42,10 +42,10 @@ impl Link {
         self.outbox.bytes()
     }
 
-    pub(crate) fn new(connection: Connection, queue: usize, max_frame: usize, stall: Option<Duration>) -> Arc<Self> {
+    pub(crate) fn new(connection: Connection, outbox: Outbox, stall: Option<Duration>) -> Arc<Self> {
         Arc::new(Self {
             connection,
-            outbox: Outbox::new(queue, max_frame),
+            outbox,
             stall,
             has_stalled: AtomicBool::new(false),
             close_reason: Mutex::new(None),

@@ -31,7 +31,7 @@ impl LocalPort {
         let owner = self.owner.upgrade()?;
         let shared = owner.accepting().filter(|shared| shared.me == node)?;
 
-        let answers = Outbox::new(shared.limits.client_queue, shared.limits.client_frame);
+        let answers = shared.limits.client_outbox();
         let [client_end, node_end] = LocalLink::pair([requests, answers]);
         let conn = ConnId(shared.next_conn.fetch_add(1, Ordering::Relaxed));
         shared.clients().insert(conn, ClientLink::Local(node_end.clone()));

@@ -5,8 +5,8 @@
 //! waits for a buffer to fill: the writer takes what is there whenever the stream has room, so batches grow under load
 //! by themselves.
 //!
-//! Invariant: at most `limit` bytes wait here, prefixes included; a frame that would exceed the limit is refused as a
-//! whole.
+//! Invariant: at most `limit` bytes wait here, prefixes included, and one *oversized* frame; a frame that would exceed the limit is
+//! refused as a whole.
 
 use crate::frame::PREFIX;
 use bytes::{BufMut, Bytes, BytesMut};
@@ -28,7 +28,7 @@ pub(crate) enum Refused {
     Full,
     /// The stream has ended, or is about to end.
     Closed,
-    /// The frame is longer than the other side accepts.
+    /// The frame is longer than the other side accepts, or is a second oversized one.
     TooLarge,
 }
 
@@ -47,6 +47,7 @@ pub(crate) struct Outbox {
     ready: Notify,
     limit: usize,
     max_frame: usize,
+    max_oversized: usize,
 }
 
 #[derive(Debug, Default)]
@@ -54,12 +55,19 @@ struct Queue {
     frozen: VecDeque<Bytes>,
     open: BytesMut,
     bytes: usize,
+    /// The length of the oversized frame among these bytes, or 0.
+    oversized: usize,
     closed: bool,
 }
 
 impl Outbox {
     pub(crate) fn new(limit: usize, max_frame: usize) -> Self {
-        Self { queue: Mutex::default(), ready: Notify::new(), limit, max_frame }
+        Self { queue: Mutex::default(), ready: Notify::new(), limit, max_frame, max_oversized: max_frame }
+    }
+
+    /// Also takes one frame at a time of up to this length, which does not count against the limit.
+    pub(crate) fn with_oversized(self, max_oversized: usize) -> Self {
+        Self { max_oversized: max_oversized.max(self.max_frame), ..self }
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -68,14 +76,21 @@ impl Outbox {
 
     /// Queues a frame, or returns why not. Never waits.
     pub(crate) fn push(&self, frame: Bytes) -> Result<(), Refused> {
-        let len = u32::try_from(frame.len()).ok().filter(|_| frame.len() <= self.max_frame).ok_or(Refused::TooLarge)?;
+        let len = u32::try_from(frame.len()).map_err(|_| Refused::TooLarge)?;
         let mut queue = self.lock();
         if queue.closed {
             return Err(Refused::Closed);
         }
-        if queue.bytes + PREFIX + frame.len() > self.limit {
+
+        if frame.len() > self.max_frame {
+            if frame.len() > self.max_oversized || queue.oversized > 0 {
+                return Err(Refused::TooLarge);
+            }
+            queue.oversized = frame.len();
+        } else if queue.bytes - queue.oversized + PREFIX + frame.len() > self.limit {
             return Err(Refused::Full);
         }
+
         let was_empty = queue.bytes == 0;
         queue.append(len, frame);
         drop(queue);
@@ -144,6 +159,9 @@ impl Queue {
         while taken < WRITE_BATCH_BYTES {
             let Some(chunk) = self.frozen.pop_front() else { break };
             taken += chunk.len();
+            if chunk.len() == self.oversized {
+                self.oversized = 0;
+            }
             batch.push(chunk);
         }
         self.bytes -= taken;
@@ -182,6 +200,24 @@ mod tests {
         assert_eq!(outbox.lock().bytes, 100);
         outbox.close();
         assert_eq!(outbox.push(Bytes::new()), Err(Refused::Closed));
+    }
+
+    #[tokio::test]
+    async fn one_oversized_frame_at_a_time_passes_beside_the_limit() {
+        let outbox = Outbox::new(100, 64).with_oversized(100_000);
+        let large = Bytes::from(vec![1; 100_000]);
+        let small = Bytes::from(vec![2; 60]);
+        assert_eq!(outbox.push(Bytes::from(vec![0; 100_001])), Err(Refused::TooLarge));
+        assert_eq!(outbox.push(large.clone()), Ok(()));
+        assert_eq!(outbox.push(large.clone()), Err(Refused::TooLarge));
+        assert_eq!(outbox.push(small.clone()), Ok(()));
+
+        let mut decoder = Decoder::new(100_000, 100_000);
+        let mut got = Vec::new();
+        drain(&outbox, &mut decoder, &mut got).await;
+        assert_eq!(outbox.push(large.clone()), Ok(()));
+        drain(&outbox, &mut decoder, &mut got).await;
+        assert_eq!(got, [large.clone(), small, large]);
     }
 
     async fn drain(outbox: &Outbox, decoder: &mut Decoder, got: &mut Vec<Bytes>) -> Next {

@@ -157,7 +157,7 @@ pub(crate) async fn run_peer(
     let active = peer.active.lock().await;
     // Only peers may open further streams, for large frames.
     connection.set_max_concurrent_uni_streams(MAX_BULK_STREAMS.into());
-    let link = Link::new(connection, limits.peer_queue, limits.peer_frame, None);
+    let link = Link::new(connection, limits.peer_outbox(), None);
     {
         let mut state = peer.state();
         state.link = Some(link.clone());
@@ -171,7 +171,7 @@ pub(crate) async fn run_peer(
         counters: &shared.counters,
         source: Source::Peer(node),
         first_frame: limits.peer_frame,
-        max_frame: limits.peer_frame,
+        max_frame: limits.peer_frame.max(limits.oversized_frame),
     };
     let ended = session.run(&link, streams, Event::PeerUp(node, key, reads), Event::PeerDown(node)).await;
     shared.counters.peers_now.sub(1);

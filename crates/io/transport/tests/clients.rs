@@ -40,6 +40,24 @@ async fn drain(client: &mut ClientConnection) -> Option<CloseCode> {
 }
 
 #[tokio::test]
+async fn an_oversized_frame_that_exceeds_the_queue_arrives_in_order() {
+    let (node, mut events, addr, endpoint) = serving(|config| {
+        config.limits.client_frame = 1 << 10;
+        config.limits.client_queue = 2 << 10;
+        config.limits.oversized_frame = 512 << 10;
+    });
+    let (mut client, conn) = connect(&endpoint, addr, &mut events).await;
+
+    let frames = [1, 512 << 10, 2].map(|bytes| Bytes::from(vec![7; bytes]));
+    for frame in &frames {
+        node.send_client(conn, frame.clone()).unwrap();
+    }
+    for frame in frames {
+        assert_eq!(client.recv().await.unwrap(), frame);
+    }
+}
+
+#[tokio::test]
 async fn a_client_and_a_node_exchange_frames_and_close_reasons() {
     let (node, mut events, addr, endpoint) = serving(|_| {});
     let mut client = endpoint.connect(addr, N1).await.unwrap();

@@ -10,8 +10,10 @@ use paxos::{NodeId, Slot};
 use placement::ShardId;
 use shard::StoredCheckpoint;
 use shard::state::State;
+use std::fmt::Display;
 use std::time::Duration;
 use wire::backup::ReplicaSurvey;
+use wire::fragments::Assembly;
 use wire::peer::SnapshotPart;
 use wire::{AnswerBody, BackupAnswer, BackupAsk, Refusal, RequestBody};
 use world::{Bucket, FeatureLevel};
@@ -46,8 +48,33 @@ impl CheckpointReader {
         if self.is_done {
             return Ok(self.prefetched.take());
         }
+
+        let mut assembly = Assembly::default();
+        let part = loop {
+            let fragment = match self.ask(nodes, assembly.received()).await? {
+                BackupAnswer::Part(Some(part)) => break part,
+                BackupAnswer::Fragment(fragment) => fragment,
+                _ => return Err(self.unavailable("it no longer has it")),
+            };
+            self.resume = Some((fragment.slot, fragment.after.unwrap_or_default()));
+            assembly.push(fragment.offset, &fragment.bytes).map_err(|error| self.unavailable(error))?;
+            if fragment.ends_part {
+                break assembly.decode().map_err(|error| self.unavailable(error))?;
+            }
+        };
+
+        self.resume = part.pages.last().map(|(key, _)| (part.slot, key.clone()));
+        self.is_done = part.last;
+        Ok(Some(part))
+    }
+
+    /// Asks for the next part, of which `received` bytes have arrived in fragments.
+    async fn ask(&self, nodes: &dyn Nodes, received: u64) -> Result<BackupAnswer, Error> {
         let Self { node, shard, at_least, .. } = *self;
-        let request = RequestBody::Backup(Box::new(BackupAsk::Part { shard, resume: self.resume.clone(), at_least }));
+        let offset = (received > 0).then_some(received);
+        let ask = BackupAsk::Part { shard, resume: self.resume.clone(), at_least, offset };
+        let request = RequestBody::Backup(Box::new(ask));
+
         // Only a node that asks for it is waited for. After any other failure, another replica is the better choice.
         let attempt = async || match nodes::ask(nodes, node, request.clone(), SLOW).await {
             Ok(answer @ AnswerBody::Refused(Refusal::Behind { .. } | Refusal::Overloaded { .. })) => {
@@ -55,16 +82,14 @@ impl CheckpointReader {
             }
             answer => Ok(answer),
         };
-        let answer = match retry(nodes, PART_PATIENCE, attempt).await?? {
-            AnswerBody::Backup(answer) => *answer,
-            other => return Err(unexpected(node, &other)),
-        };
-        let BackupAnswer::Part(Some(part)) = answer else {
-            return Err(Error::Unavailable(format!("{node}: it no longer has its checkpoint of shard {shard}")));
-        };
-        self.resume = part.pages.last().map(|(key, _)| (part.slot, key.clone()));
-        self.is_done = part.last;
-        Ok(Some(part))
+        match retry(nodes, PART_PATIENCE, attempt).await?? {
+            AnswerBody::Backup(answer) => Ok(*answer),
+            other => Err(unexpected(node, &other)),
+        }
+    }
+
+    fn unavailable(&self, why: impl Display) -> Error {
+        Error::Unavailable(format!("{}: its checkpoint of shard {}: {why}", self.node, self.shard))
     }
 }
 

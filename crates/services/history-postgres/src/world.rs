@@ -21,6 +21,8 @@ use wire::codec;
 use wire::peer::SnapshotPart;
 
 const PAGES_PER_LAYER: usize = 16_384;
+/// The server refuses a message or a value of 1 GiB.
+const STATEMENT_BYTES: usize = 16 << 20;
 /// A smaller layer counts as this large, for the cost of its row.
 const MIN_LAYER_BYTES: usize = 4 << 10;
 /// The room of even the smallest shard.
@@ -293,9 +295,22 @@ fn append(shard: ShardId, layer: &Layer) -> impl Iterator<Item = Statement> {
     const APPEND: &str = "
         INSERT INTO icefarm_store.layers
         VALUES ($1, (SELECT coalesce(max(number), 0) + 1 FROM icefarm_store.layers WHERE shard = $1), $2)";
-    layer
-        .chunks(PAGES_PER_LAYER)
+    batches(layer, PAGES_PER_LAYER)
         .map(move |pages| sql(APPEND).number(shard.0.into()).bind(Vec::from(codec::encode(pages))))
+}
+
+/// Cuts `pages` into runs of at most `max_pages`. A run also ends with the page that reaches [`STATEMENT_BYTES`].
+fn batches(mut pages: &[(Bytes, Option<Bytes>)], max_pages: usize) -> impl Iterator<Item = &[(Bytes, Option<Bytes>)]> {
+    std::iter::from_fn(move || {
+        let mut bytes = 0;
+        let has_room = |(_, page): &&(Bytes, Option<Bytes>)| {
+            let before = bytes;
+            bytes += page.as_ref().map_or(0, Bytes::len);
+            before < STATEMENT_BYTES
+        };
+        let len = pages.iter().take(max_pages).take_while(has_room).count();
+        pages.split_off(..len).filter(|batch| !batch.is_empty())
+    })
 }
 
 fn forget(shard: ShardId) -> Statement {
@@ -319,9 +334,16 @@ fn store_pages<'a>(pages: impl Iterator<Item = &'a (Bytes, Option<Bytes>)>, need
     let (written, removed): (Layer, Layer) = changed.into_iter().partition(|(_, page)| page.is_some());
     let keys = |pages: &[(Bytes, Option<Bytes>)]| pages.iter().map(|(key, _)| key.to_vec()).collect::<Vec<_>>();
 
-    let upserts = written.chunks(CHUNKS_PER_STATEMENT).map(|chunks| {
+    let upserts = batches(&written, CHUNKS_PER_STATEMENT).map(|chunks| {
         let pages: Vec<Vec<u8>> = chunks.iter().filter_map(|(_, page)| Some(page.as_ref()?.to_vec())).collect();
         sql(UPSERT).bind(keys(chunks)).bind(pages)
     });
     upserts.chain(removed.chunks(CHUNKS_PER_STATEMENT).map(|chunks| sql(DELETE_CHUNKS).bind(keys(chunks)))).collect()
+}
+
+#[test]
+fn large_pages_end_a_statement_early() {
+    let page = |bytes| (Bytes::new(), Some(Bytes::from(vec![0; bytes])));
+    let pages = [1, 1, 1, STATEMENT_BYTES / 2, STATEMENT_BYTES / 2, 2 * STATEMENT_BYTES, 1].map(page);
+    assert!(batches(&pages, 3).map(<[_]>::len).eq([3, 2, 1, 1]));
 }

@@ -179,7 +179,7 @@ pub fn kind(message: &PeerMessage) -> usize {
         PeerMessage::Members { .. } => 17,
         PeerMessage::MembersHeard { .. } => 18,
         PeerMessage::Pull { .. } => 19,
-        PeerMessage::Part(_) => 20,
+        PeerMessage::Part(_) | PeerMessage::Fragment(_) => 20,
         PeerMessage::NoPart { .. } => 21,
         PeerMessage::Pay { .. } | PeerMessage::ForwardedPay { .. } => 22,
         PeerMessage::Paid { .. } => 23,
@@ -220,6 +220,7 @@ pub fn shard(message: &PeerMessage) -> Option<placement::ShardId> {
         | PeerMessage::NoPart { shard, .. }
         | PeerMessage::Change { shard, .. } => Some(*shard),
         PeerMessage::Part(part) => Some(part.shard),
+        PeerMessage::Fragment(fragment) => Some(fragment.shard),
         PeerMessage::Pay { to, .. }
         | PeerMessage::Paid { to, .. }
         | PeerMessage::Estate { to, .. }

@@ -123,6 +123,8 @@ pub struct NodeSettings {
     pub trim_eagerly: bool,
     /// The rate limit of snapshot transfers, in bytes per second.
     pub snapshot_rate: u64,
+    /// A part of a checkpoint with more bytes travels in fragments.
+    pub whole_part_bytes: usize,
     /// How long a checkpoint stays pinned for a snapshot transfer.
     pub snapshot_kept: Micros,
     /// About how many bytes of chunks a node keeps in memory.
@@ -336,6 +338,7 @@ impl Plan {
                 checkpoint_bytes: 1 << 20,
                 trim_eagerly: false,
                 snapshot_rate: 1 << 20,
+                whole_part_bytes: wire::fragments::MAX_WHOLE_PART,
                 snapshot_kept: 60 * SECOND,
                 memory_bytes: 1 << 20,
                 turn_fields: 65_536,

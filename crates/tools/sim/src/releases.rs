@@ -109,6 +109,7 @@ pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
         | PeerMessage::MembersHeard { .. }
         | PeerMessage::Pull { .. }
         | PeerMessage::Part(_)
+        | PeerMessage::Fragment(_)
         | PeerMessage::NoPart { .. }
         | PeerMessage::Pay { .. }
         | PeerMessage::Paid { .. }

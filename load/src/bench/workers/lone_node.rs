@@ -118,6 +118,7 @@ fn config(world: World, shards: u32, workers: Option<Arc<dyn Workers>>) -> Resul
         clock_drift_ppm: 10_000,
         quarantine: Micros::ZERO,
         snapshot_rate: 128 << 20,
+        whole_part_bytes: wire::fragments::MAX_WHOLE_PART,
         snapshot_retention: second,
         checkpoint_bytes: 2 << 20,
         memory_bytes: 1 << 30,

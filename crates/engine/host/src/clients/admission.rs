@@ -11,6 +11,8 @@ const MAX_WAITING: usize = 262_144;
 const MAX_WATCHING: usize = 262_144;
 /// The most operator requests per turn. The separate limit lets an overloaded node be inspected and drained.
 const MAX_OPERATOR_REQUESTS: usize = 16_384;
+/// The most requests for the shards' homes per turn. Any player may ask, and an answer grows with the number of shards.
+const MAX_HOMES_REQUESTS: usize = 64;
 const RETRY_AFTER_MS: u64 = 100;
 
 #[derive(Debug, Default)]
@@ -21,6 +23,7 @@ pub(crate) struct Admission {
     arrived: usize,
     /// The same for operator requests.
     operator_requests: usize,
+    homes_requests: usize,
 }
 
 /// The limit that a request counts against.
@@ -29,6 +32,7 @@ enum Limit {
     Waiting,
     Watching,
     Operator,
+    Homes,
     /// A stream has its own limits, and a refused ask would end it.
     Stream,
 }
@@ -45,6 +49,7 @@ impl Limit {
                 Self::Waiting
             }
             RequestBody::Stream(_) => Self::Stream,
+            RequestBody::Homes => Self::Homes,
             RequestBody::Change { .. }
             | RequestBody::Directory(_)
             | RequestBody::Node
@@ -55,7 +60,6 @@ impl Limit {
             | RequestBody::Vitals(_)
             | RequestBody::Gateways(_)
             | RequestBody::Keys
-            | RequestBody::Homes
             | RequestBody::Backup(_)
             | RequestBody::Recovery(_)
             | RequestBody::Upgrade(_) => Self::Operator,
@@ -69,6 +73,7 @@ impl Admission {
             Limit::Waiting => (self.waiting.total(), &mut self.arrived, MAX_WAITING),
             Limit::Watching => (self.watching.total(), &mut self.arrived, MAX_WATCHING),
             Limit::Operator => (0, &mut self.operator_requests, MAX_OPERATOR_REQUESTS),
+            Limit::Homes => (0, &mut self.homes_requests, MAX_HOMES_REQUESTS),
             Limit::Stream => return Ok(()),
         };
         if counted + *arrived >= limit {
@@ -84,7 +89,9 @@ impl Admission {
 
     /// From here on, the replicas count the requests that have arrived.
     pub fn begin_turn(&mut self) {
-        (self.arrived, self.operator_requests) = (0, 0);
+        self.arrived = 0;
+        self.operator_requests = 0;
+        self.homes_requests = 0;
     }
 
     pub fn note_step(&mut self, shard: ShardId, replica: &Replica) {

@@ -38,9 +38,14 @@ impl Host {
                 AnswerBody::Changed
             }
             BackupAsk::Log { shard, after, through } => return self.read_log(LogRead { shard, to, after, through }),
-            BackupAsk::Part { shard, resume, at_least } => {
+            BackupAsk::Part { shard, resume, at_least, offset } => {
                 let (slot, after) = resume.unzip();
-                return self.read_part(now, PartRead { shard, to, slot, after }, at_least);
+                let after = after.filter(|key| !key.is_empty());
+                let read = PartRead { shard, to, slot, after, offset: offset.unwrap_or(0) };
+                if let Some(fragment) = self.snapshots.next_fragment(now, &read) {
+                    return Some(BackupAnswer::Fragment(fragment).into());
+                }
+                return self.read_part(now, read, at_least);
             }
             BackupAsk::Batch(reads) => {
                 self.batch_reads.begin(origin, reads);
@@ -72,7 +77,7 @@ impl Host {
             let refusal = match read {
                 ShardRead::Log(shard, after, through) => self.read_log(LogRead { shard, to, after, through }),
                 ShardRead::Checkpoint(shard, at_least) => {
-                    self.read_part(now, PartRead { shard, to, slot: None, after: None }, at_least)
+                    self.read_part(now, PartRead { shard, to, slot: None, after: None, offset: 0 }, at_least)
                 }
             };
             if refusal.is_some() {

@@ -1,17 +1,23 @@
 //! Takes the results of the disk's reads and writes, which [`Effect`](crate::Effect)s asked for.
 
 use super::Host;
-use crate::clock::Now;
+use crate::clock::{Mono, Now};
 use crate::effect::{LogRead, PartRead, Reader, StoredLevels};
+use crate::snapshots::PartReply;
 use paxos::{Incarnation, NodeId, Slot, Value};
 use placement::{Membership, PeerBoots, ShardId};
+use primitives::FeatureLevel;
 use shard::Restored;
 use shard::game::LazyPage;
 use shard::game::PageError;
 use std::collections::BTreeMap;
-use wire::BackupAnswer;
-use wire::backup::ShardData;
+use wire::backup::{BATCH_BYTES, ShardData};
+use wire::fragments::MAX_WHOLE_PART;
 use wire::peer::{PeerMessage, SnapshotPart};
+use wire::{BackupAnswer, codec};
+
+/// A batch may be almost full when its last result is added.
+const MAX_BATCHED_PART: usize = MAX_WHOLE_PART - BATCH_BYTES;
 
 impl Host {
     /// Write `id` and all earlier writes are durable.
@@ -77,18 +83,47 @@ impl Host {
 
     /// The result of a [`PartRead`]; `None` if the store does not hold that snapshot.
     pub fn handle_part_read(&mut self, now: Now, read: &PartRead, found: Option<SnapshotPart>) {
-        self.snapshots.note_part_read(now.mono, read, found.as_ref());
-        match (read.to, found) {
-            (Reader::Peer(node), Some(part)) => self.snapshots.send_part(node, part),
-            (Reader::Peer(node), None) => {
-                self.outbox.send(node, PeerMessage::NoPart { shard: read.shard, slot: read.slot });
+        let takes_fragments = match read.to {
+            Reader::Peer(node) => {
+                self.cluster.upgrade().reads(node).min(self.cluster.upgrade().own_reads()) >= FeatureLevel::SIXTH
             }
-            (Reader::Client(origin), found) => self.clients.answer(origin, BackupAnswer::Part(found).into()),
-            (Reader::Batch(origin), found) => {
-                let whole =
-                    |part: SnapshotPart| if part.last { ShardData::Checkpoint(part) } else { ShardData::TooLarge };
-                self.batch_reads.complete(origin, read.shard, found.map_or(ShardData::Missing, whole));
-                self.advance_batch(now.mono, origin);
+            // An older client is told that it needs a later version: the part would not fit into a frame either.
+            Reader::Client(_) => true,
+            Reader::Batch(_) => false,
+        };
+        let reply = self.snapshots.finish_read(now.mono, read, found, takes_fragments);
+        self.reply_with_part(now.mono, read, reply);
+    }
+
+    pub(super) fn reply_with_part(&mut self, now: Mono, read: &PartRead, reply: PartReply) {
+        match read.to {
+            Reader::Peer(node) => match reply {
+                PartReply::Whole(part) => self.snapshots.send_part(node, PeerMessage::Part(Box::new(part))),
+                PartReply::Fragment(fragment) => {
+                    self.snapshots.send_part(node, PeerMessage::Fragment(Box::new(fragment)));
+                }
+                PartReply::Missing => {
+                    self.outbox.send(node, PeerMessage::NoPart { shard: read.shard, slot: read.slot });
+                }
+            },
+            Reader::Client(origin) => {
+                let answer = match reply {
+                    PartReply::Whole(part) => BackupAnswer::Part(Some(part)),
+                    PartReply::Fragment(fragment) => BackupAnswer::Fragment(fragment),
+                    PartReply::Missing => BackupAnswer::Part(None),
+                };
+                self.clients.answer(origin, answer.into());
+            }
+            Reader::Batch(origin) => {
+                let data = match reply {
+                    PartReply::Whole(part) if part.last && codec::encoded_len(&part) <= MAX_BATCHED_PART => {
+                        ShardData::Checkpoint(part)
+                    }
+                    PartReply::Whole(_) | PartReply::Fragment(_) => ShardData::TooLarge,
+                    PartReply::Missing => ShardData::Missing,
+                };
+                self.batch_reads.complete(origin, read.shard, data);
+                self.advance_batch(now, origin);
             }
         }
     }

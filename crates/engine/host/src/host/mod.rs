@@ -103,7 +103,7 @@ impl Host {
             schedule: Schedule::new(config.probe_interval, config.turn_fields),
             replication: Replication::default(),
             disk: Disk::new(&config),
-            snapshots: Snapshots::new(staged, config.snapshot_rate, config.snapshot_retention),
+            snapshots: Snapshots::new(staged, config.snapshot_rate, config.snapshot_retention, config.whole_part_bytes),
             batch_reads: BatchReads::default(),
             installer: Installer::default(),
             cluster: Cluster::new(now.mono, &config, &replicas),

@@ -5,9 +5,9 @@ use crate::clock::{Mono, Now};
 use crate::effect::{PartRead, Reader};
 use crate::leadership::Sender;
 use crate::outbox::Class;
-use bytes::Bytes;
+use crate::snapshots::PartReply;
 use paxos::{NodeId, Slot};
-use placement::{Founding, KeyId, ShardId};
+use placement::{Founding, KeyId};
 use primitives::FeatureLevel;
 use shard::{Replica, ShardMessage};
 use wire::peer::{Frame, PeerMessage};
@@ -130,7 +130,11 @@ impl Host {
                 }
             }
 
-            PeerMessage::Pull { shard, slot, after } => self.handle_pull(now.mono, from, shard, (slot, after)),
+            PeerMessage::Pull { shard, slot, after, offset } => {
+                let offset = offset.unwrap_or(0);
+                self.handle_pull(now.mono, &PartRead { shard, to: Reader::Peer(from), slot, after, offset });
+            }
+            PeerMessage::Fragment(fragment) => snapshots.handle_fragment(now.mono, from, &fragment, replicas),
             PeerMessage::Part(part) => snapshots.handle_part(now.mono, from, *part, replicas),
             PeerMessage::NoPart { shard, slot } => snapshots.handle_no_part(now.mono, from, (shard, slot), replicas),
 
@@ -180,17 +184,12 @@ impl Host {
     }
 
     /// `from` requests the part of the snapshot at `slot` that follows the key `after`.
-    pub(super) fn handle_pull(
-        &mut self,
-        now: Mono,
-        from: NodeId,
-        shard: ShardId,
-        (slot, after): (Option<Slot>, Option<Bytes>),
-    ) {
-        let read = PartRead { shard, to: Reader::Peer(from), slot, after };
-        // An explicit refusal saves the peer a time-out, for instance if this node has left the shard during the transfer.
-        if self.replicas.get(shard).is_none() || !self.snapshots.serve(now, read) {
-            self.outbox.send(from, PeerMessage::NoPart { shard, slot });
+    pub(super) fn handle_pull(&mut self, now: Mono, read: &PartRead) {
+        if let Some(fragment) = self.snapshots.next_fragment(now, read) {
+            self.reply_with_part(now, read, PartReply::Fragment(fragment));
+        } else if self.replicas.get(read.shard).is_none() || !self.snapshots.serve(now, read.clone()) {
+            // An explicit refusal saves the peer a time-out, for instance if this node has left the shard during the transfer.
+            self.reply_with_part(now, read, PartReply::Missing);
         }
     }
 

@@ -235,10 +235,9 @@ impl Host {
     fn emit_snapshot_effects(&mut self) {
         let (parts, effects) = self.snapshots.take_output();
         self.outbox.emit_all(effects);
-        for (to, part) in parts.into_iter().filter(|(to, _)| self.cluster.vetting().accepts(*to)) {
+        for (to, message) in parts.into_iter().filter(|(to, _)| self.cluster.vetting().accepts(*to)) {
             let (epoch, incarnation) = (self.leadership.grants().epoch(to), self.cluster.incarnations().own());
-            let messages = vec![PeerMessage::Part(Box::new(part))];
-            self.outbox.emit(Effect::SendPart(to, Frame { epoch, incarnation, messages }));
+            self.outbox.emit(Effect::SendPart(to, Frame { epoch, incarnation, messages: vec![message] }));
         }
     }
 

@@ -7,7 +7,7 @@ use crate::game::Input;
 use bytes::Bytes;
 use paxos::{NodeId, Slot};
 use std::collections::{BTreeMap, VecDeque};
-use wire::Refusal;
+use wire::{Refusal, codec};
 
 /// The most queued items; beyond that, clients are refused.
 pub(crate) const MAX_QUEUED: usize = 16_384;
@@ -16,8 +16,9 @@ const MAX_IN_FLIGHT: usize = 32;
 /// The most bytes in slots that are not chosen. A new leader receives all of them in one message, whose size is limited.
 const MAX_OPEN_BYTES: usize = 4 << 20;
 const MAX_BATCH_ITEMS: usize = 1_024;
-/// The most bytes of documents and lists in a batch, and in the queue. Any other item is small, so that counting items suffices.
-const MAX_BATCH_PAYLOAD: usize = 256 << 10;
+/// A batch ends with the item that reaches this size. Items of a fixed size do not count: their number limits them.
+const MAX_BATCH_BYTES: usize = 256 << 10;
+/// The most bytes of documents and lists in the queue.
 const MAX_QUEUED_PAYLOAD: usize = 4 << 20;
 /// How long a deferred item waits to share a batch. With many shards most batches are small, and cost about as much as large ones.
 pub(crate) const AWAITED_DEFERRAL: Micros = Micros::from_ms(30);
@@ -85,6 +86,35 @@ pub(crate) struct Proposals {
 #[inline]
 fn payload_of(item: &Item) -> usize {
     item.input().map_or(0, Input::payload_bytes)
+}
+
+/// About the encoded size of an item whose size varies; 0 for any other.
+#[inline]
+fn varying_bytes(item: &Item) -> usize {
+    match item {
+        Item::Write(envelope)
+            if envelope.chunk().is_some() && envelope.ticket().is_some() && envelope.change().is_none() =>
+        {
+            0
+        }
+        Item::Write(_) | Item::Errand(_) | Item::Report(..) | Item::Order(_) | Item::Rules(_) | Item::Genesis(_) => {
+            codec::encoded_len(item)
+        }
+        Item::Receive(_)
+        | Item::PaymentAck { .. }
+        | Item::Raise(_)
+        | Item::Split(..)
+        | Item::Freeze
+        | Item::Absorb(..)
+        | Item::Abort(_)
+        | Item::Causes(_)
+        | Item::Tick(_)
+        | Item::Estate(_)
+        | Item::EstateAck(_)
+        | Item::Backfill(_)
+        | Item::Estates(_)
+        | Item::EstateAcks(_) => payload_of(item),
+    }
 }
 
 impl Proposals {
@@ -162,6 +192,7 @@ impl Proposals {
 
     /// Queues one of the leader's own items at the front.
     pub fn queue_first(&mut self, item: Item) {
+        self.payload += payload_of(&item);
         self.queue.push_front((item, Waiter::Nobody));
         self.urgent += 1;
     }
@@ -212,17 +243,16 @@ impl Proposals {
 
     /// The number of items in the next batch. Their payload no longer counts as queued.
     fn measure_batch(&mut self) -> usize {
-        let most = self.queue.len().min(MAX_BATCH_ITEMS);
-        if self.payload == 0 {
-            return most;
-        }
-
-        let (mut items, mut payload) = (0, 0);
-        while items < most && payload < MAX_BATCH_PAYLOAD {
-            payload += payload_of(&self.queue[items].0);
+        let mut items = 0;
+        let mut bytes = 0;
+        for (item, _) in self.queue.iter().take(MAX_BATCH_ITEMS) {
+            self.payload -= payload_of(item);
             items += 1;
+            bytes += varying_bytes(item);
+            if bytes >= MAX_BATCH_BYTES {
+                break;
+            }
         }
-        self.payload -= payload;
         items
     }
 

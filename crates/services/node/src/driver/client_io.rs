@@ -9,6 +9,7 @@ use crate::history_relay::Sender;
 use auth::Subject;
 use client::Redaction;
 use shard::ConnId;
+use transport::SendClientError;
 use wire::history::HistoryAsk;
 use wire::vitals::{Service, ServiceReport};
 use wire::{Answer, AnswerBody, Refusal, Request, RequestBody, codec};
@@ -58,8 +59,9 @@ impl Node {
                     let status = self.host.status(now);
                     self.host.note_figures(self.telemetry.figures(&status, self.clients.len()));
                 }
-                let near = self.clients.near(conn).unwrap_or(self.data.node);
-                self.host.count_demand(conn, near, &requests);
+                // The client has named this node, and the load is reported by node.
+                let near = self.clients.near(conn).filter(|near| self.host.roster().nodes.contains_key(near));
+                self.host.count_demand(conn, near.unwrap_or(self.data.node), &requests);
                 if self.clients.level(conn) < FeatureLevel::SECOND {
                     let (map, seed) = (self.host.map(), self.host.founding().seed);
                     let intercept = |request| self.legacy_clients.intercept(now.mono, map, seed, conn, request);
@@ -226,10 +228,45 @@ impl Node {
         }
     }
 
+    /// Sends the answers in one frame, or in several if their weights have underrated them.
     fn answer(&mut self, conn: ConnId, answers: &[Answer]) {
         codec::encode_into(answers, &mut self.buffer);
-        let frame = bytes::Bytes::copy_from_slice(&self.buffer);
-        self.send_to_client(conn, frame);
+        if self.buffer.len() <= codec::MAX_CLIENT_FRAME {
+            return self.send_to_client(conn, bytes::Bytes::copy_from_slice(&self.buffer));
+        }
+
+        // The buffer must not keep this capacity.
+        let frame = std::mem::take(&mut self.buffer);
+        if let [answer] = answers {
+            self.send_oversized(conn, answer.id, frame.into());
+        } else {
+            drop(frame);
+            let (some, others) = answers.split_at(answers.len() / 2);
+            self.answer(conn, some);
+            self.answer(conn, others);
+        }
+    }
+
+    /// Sends the frame of one answer that exceeds the usual limit, or tells the client why not.
+    fn send_oversized(&mut self, conn: ConnId, id: u64, frame: bytes::Bytes) {
+        let bytes = frame.len();
+        let takes_oversized = self.clients.is_trusted(conn) && self.clients.level(conn) >= codec::OVERSIZED_SINCE;
+        let limit = if takes_oversized { codec::MAX_OVERSIZED_FRAME } else { codec::MAX_CLIENT_FRAME };
+
+        let refusal = if bytes > limit {
+            tracing::warn!(conn = conn.0, bytes, limit, "an answer is too large for its client");
+            Refusal::Invalid {
+                reason: format!("the answer has {bytes} bytes, and this client may get at most {limit}"),
+            }
+        } else if let Err(SendClientError::TooLarge { .. }) =
+            self.transport.send_client(transport::ConnId(conn.0), frame)
+        {
+            // Another oversized frame is still waiting.
+            Refusal::Overloaded { retry_after_ms: 100 }
+        } else {
+            return;
+        };
+        self.answer(conn, &[Answer::new(id, AnswerBody::Refused(refusal))]);
     }
 
     fn send_to_client(&self, conn: ConnId, frame: bytes::Bytes) {

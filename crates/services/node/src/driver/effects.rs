@@ -7,6 +7,7 @@ use crate::log_thread::LogJob;
 use crate::page_thread::PageJob;
 use host::Effect;
 use paxos::NodeId;
+use wire::codec;
 use wire::peer::Frame;
 use world::FeatureLevel;
 
@@ -49,9 +50,11 @@ impl Node {
             Effect::SendPart(node, frame) => {
                 let frame = frame.encode();
                 self.telemetry.frame_sent(node, frame.len());
-                if let Err(error) = self.transport.send_bulk(node, frame) {
+                match self.transport.send_bulk(node, frame) {
+                    Err(transport::SendError::TooLarge { len, .. }) => log_unsendable(node, len),
                     // The node that needs the part asks again.
-                    tracing::debug!(peer = %node, %error, "part of a checkpoint dropped");
+                    Err(error) => tracing::debug!(peer = %node, %error, "part of a checkpoint dropped"),
+                    Ok(()) => {}
                 }
             }
             Effect::StagePart(part) => {
@@ -93,13 +96,19 @@ impl Node {
     fn send_to_peer(&mut self, node: NodeId, frame: &Frame) {
         frame.encode_into(&mut self.buffer);
         self.telemetry.frame_sent(node, self.buffer.len());
-        match self.transport.send(node, bytes::Bytes::copy_from_slice(&self.buffer)) {
-            Err(error @ transport::SendError::TooLarge { .. }) => {
-                tracing::error!(peer = %node, %error, "frame dropped: this is a bug");
-            }
+        let frame = if self.buffer.len() <= codec::MAX_PEER_FRAME {
+            bytes::Bytes::copy_from_slice(&self.buffer)
+        } else {
+            // The buffer must not keep this capacity.
+            std::mem::take(&mut self.buffer).into()
+        };
+
+        let takes_oversized = || self.host.peer_level(node) >= codec::OVERSIZED_SINCE;
+        if frame.len() > codec::MAX_OVERSIZED_FRAME || frame.len() > codec::MAX_PEER_FRAME && !takes_oversized() {
+            log_unsendable(node, frame.len());
+        } else if let Err(error) = self.transport.send(node, frame) {
             // A peer that is gone, or does not keep up, asks again when it is back.
-            Err(error) => tracing::trace!(peer = %node, %error, "frame dropped"),
-            Ok(()) => {}
+            tracing::trace!(peer = %node, %error, "frame dropped");
         }
     }
 
@@ -116,4 +125,9 @@ impl Node {
             self.host.reuse_answers(answers);
         }
     }
+}
+
+fn log_unsendable(peer: NodeId, bytes: usize) {
+    let version = codec::OVERSIZED_SINCE.first_version();
+    tracing::error!(%peer, bytes, "a message is too large: a peer takes 16 MiB, and from version {version} on 256 MiB");
 }

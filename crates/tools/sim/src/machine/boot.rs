@@ -111,6 +111,7 @@ impl Machine {
             first_map: map,
             map: known,
             snapshot_rate: plan.settings.snapshot_rate,
+            whole_part_bytes: plan.settings.whole_part_bytes,
             snapshot_retention: plan.settings.snapshot_kept,
             memory_bytes: plan.settings.memory_bytes,
             turn_fields: plan.settings.turn_fields,

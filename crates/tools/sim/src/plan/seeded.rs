@@ -32,6 +32,8 @@ const AUTO_SPLIT_EVERY: u64 = 23;
 const LARGE_EVERY: u64 = 1_000;
 /// So little memory that barely two chunks fit.
 const TIGHT_MEMORY: usize = 1_000;
+/// So few bytes that most parts of a checkpoint travel in fragments.
+const SMALL_PART: usize = 700;
 /// In one seed out of this many, frames travel as bytes.
 const ENCODE_EVERY: u64 = 100;
 
@@ -106,6 +108,9 @@ impl Plan {
         plan.settings.checkpoint_bytes = *random.pick(&[300, 1_500, 6_000, 40_000, 1 << 20]);
         plan.settings.trim_eagerly = random.chance(300_000);
         plan.settings.memory_bytes = if seed % 4 == 1 { TIGHT_MEMORY } else { plan.settings.memory_bytes };
+        if seed % 7 == 3 {
+            plan.settings.whole_part_bytes = SMALL_PART;
+        }
         plan.settings.turn_fields = *random.pick(&[1, 10, 65_536, 65_536]);
         plan.workload.players = usize::try_from(random.between(4, 7)).unwrap_or(4);
         plan.workload.hot_fields = random.index(4) + 1;

@@ -127,3 +127,30 @@ fn a_snapshot_transfer_respects_its_rate_limit() {
     let (_, fast) = time(1 << 20);
     assert!(fast < slowly / 4, "{fast:?}, and {slowly:?} when it must be slow");
 }
+
+#[test]
+fn a_snapshot_in_fragments_arrives_although_every_third_is_lost() {
+    let mut cluster = cluster_of(quiet(7, 5, 3, 1).with(|plan| {
+        plan.settings.checkpoint_bytes = 200;
+        plan.settings.trim_eagerly = true;
+        plan.settings.whole_part_bytes = 400;
+        plan.releases = sim::releases::Releases::Newest;
+    }));
+    claim_many(&mut cluster, 60);
+    cluster.run_for(SECOND);
+
+    let fragments = Arc::new(Mutex::new(0));
+    let counted = fragments.clone();
+    cluster.interceptor().frames(move |_, _, frame| {
+        let mut count = counted.lock().unwrap();
+        let is_fragment = matches!(frame.messages[..], [PeerMessage::Fragment(_)]);
+        *count += u32::from(is_fragment);
+        drop_if(is_fragment && count.is_multiple_of(3))
+    });
+    let installed = cluster.stats().installed;
+    cluster.ask_for(N1, SHARD, Change::Add(N4));
+    assert!(cluster.run_until(120 * SECOND, |cluster| cluster.stats().installed > installed));
+    let fragments = *fragments.lock().unwrap();
+    assert!(fragments > 6, "{fragments} fragments");
+    recover_and_check(&mut cluster);
+}

@@ -82,7 +82,7 @@ type Ask = (NodeId, ShardId, Option<Slot>, Option<Bytes>);
 
 fn pulls(turn: &Turn) -> Vec<Ask> {
     let pulls = turn.messages().filter_map(|(to, message)| match message {
-        PeerMessage::Pull { shard, slot, after } => Some((to, *shard, *slot, after.clone())),
+        PeerMessage::Pull { shard, slot, after, .. } => Some((to, *shard, *slot, after.clone())),
         _ => None,
     });
     pulls.collect()
@@ -262,7 +262,7 @@ fn a_snapshot_is_not_installed_while_a_delta_is_written() {
 /// `from` requests a part from n1.
 fn ask(nodes: &mut Nodes, from: NodeId, shard: ShardId, slot: Option<Slot>) -> Turn {
     let now = nodes.now();
-    nodes.host(N1).handle_pull(now.mono, from, shard, (slot, None));
+    nodes.host(N1).handle_pull(now.mono, &PartRead { shard, to: Reader::Peer(from), slot, after: None, offset: 0 });
     Turn::of(nodes.host(N1), now)
 }
 
@@ -338,7 +338,7 @@ fn concurrent_outgoing_snapshots_are_limited() {
     // Two transfers finish. That leaves two in progress, and the one that n3 continues.
     let now = nodes.now;
     for shard in &shards[..2] {
-        let read = PartRead { shard: *shard, to: Reader::Peer(N2), slot: Some(Slot(2)), after: None };
+        let read = PartRead { shard: *shard, to: Reader::Peer(N2), slot: Some(Slot(2)), after: None, offset: 0 };
         complete_read(&mut nodes, &read, true);
     }
     assert_eq!(refusals(&ask(&mut nodes, N2, late, None)), []);

@@ -51,6 +51,7 @@ pub fn build(
         },
         departed: stored.departed.iter().copied().collect(),
         snapshot_rate: config.snapshot_rate,
+        whole_part_bytes: wire::fragments::MAX_WHOLE_PART,
         snapshot_retention: micros(SNAPSHOT_RETENTION),
         memory_bytes: config.memory_bytes,
         turn_fields: MAX_FIELDS_PER_TURN,

@@ -28,6 +28,7 @@ pub fn bind_transport(
         limits: Limits {
             peer_frame: codec::MAX_PEER_FRAME,
             client_frame: codec::MAX_CLIENT_FRAME,
+            oversized_frame: codec::MAX_OVERSIZED_FRAME,
             client_request: codec::MAX_REQUEST_FRAME,
             client_greeting: codec::MAX_GREETING_FRAME,
             client_queue: 2 * codec::MAX_CLIENT_FRAME,
