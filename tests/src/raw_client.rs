@@ -120,6 +120,7 @@ impl RawClient {
 /// The greeting of a client that knows only the first feature level.
 pub fn hello(token: &[u8]) -> Hello {
     Hello {
+        client: None,
         version: wire::client::VERSION,
         token: token.to_vec(),
         reads: FeatureLevel::FIRST,

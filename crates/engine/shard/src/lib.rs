@@ -48,6 +48,7 @@ pub use clock::{MS, Micros, Mono, SECOND};
 pub use context::{EstateRounds, StepContext};
 pub use cross_shard::{Destination, ESTATE_INTERVAL, Outgoing, ShardMessage};
 pub use effect::{ConnId, Effect, Origin, ReplicaAddress};
+pub use exactly_once::Submitter;
 pub use log::log_clock::LogClock;
 pub use log::{Batch, Genesis, Item};
 pub use replica::Replica;

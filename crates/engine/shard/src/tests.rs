@@ -127,7 +127,7 @@ impl Solo {
 
     pub(crate) fn command(&mut self, player: PlayerName, command: Command) {
         self.requests += 1;
-        self.replica.handle_write(origin(self.requests), envelope(self.requests, player, command));
+        self.replica.handle_write(Millis(0), origin(self.requests), envelope(self.requests, player, command));
         self.run();
     }
 
@@ -261,5 +261,5 @@ pub(crate) fn named(name: &str) -> PlayerName {
 
 /// Sends a registration of `name` as request number `id`, without stepping the replica.
 pub(crate) fn register(replica: &mut Replica, id: u64, name: &str) {
-    replica.handle_write(origin(id), envelope(id, named(name), Command::Register));
+    replica.handle_write(Millis(0), origin(id), envelope(id, named(name), Command::Register));
 }

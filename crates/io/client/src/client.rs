@@ -173,7 +173,8 @@ impl Client {
         }?;
         let (mut id, home) = ([0; 16], options.requests.home);
         getrandom::fill(&mut id)?;
-        let proto = ClientProto::new(ClientId(u128::from_le_bytes(id)), getrandom::u64()?, options.requests);
+        let id = ClientId(u128::from_le_bytes(id));
+        let proto = ClientProto::new(id, getrandom::u64()?, options.requests);
         let dialer = Arc::new(Dialer {
             endpoint: endpoint.with_local_port(local_port),
             hello: Hello {
@@ -182,6 +183,7 @@ impl Client {
                 reason,
                 reads: FeatureLevel::NEWEST,
                 near: None,
+                client: Some(id),
             },
             token: watch::Sender::new(token.as_bytes().to_vec()),
             near: home.map_or_else(OnceLock::new, OnceLock::from),

@@ -59,6 +59,10 @@ impl Entry<'_> {
 }
 
 impl Segment {
+    fn has_expired(&self, now: Millis) -> bool {
+        self.period < now.0.saturating_sub(RETENTION_MS) / PERIOD_MS
+    }
+
     fn entry(&self, offset: usize) -> Option<Entry<'_>> {
         let (key, rest) = self.bytes.get(offset..)?.split_first_chunk()?;
         let (len, rest) = rest.split_first_chunk()?;
@@ -97,6 +101,12 @@ impl ExpiringMap {
         Some(self.segments.get(&(position >> OFFSET_BITS))?.entry(offset)?.value)
     }
 
+    /// Whether [`ExpiringMap::expire`] would drop `key` at `now`.
+    pub fn has_expired(&self, key: u128, now: Millis) -> bool {
+        let segment = self.positions.get(&key.to_be_bytes()).and_then(|at| self.segments.get(&(at >> OFFSET_BITS)));
+        segment.is_some_and(|segment| segment.has_expired(now))
+    }
+
     /// Adds an entry, whose value must not exceed [`MAX_VALUE_BYTES`].
     pub fn insert(&mut self, now: Millis, key: u128, value: &[u8]) {
         assert!(value.len() <= MAX_VALUE_BYTES, "the caller checks the size");
@@ -125,8 +135,7 @@ impl ExpiringMap {
 
     /// Drops the entries that have expired at `now`.
     pub fn expire(&mut self, now: Millis) {
-        let first_kept = now.0.saturating_sub(RETENTION_MS) / PERIOD_MS;
-        while self.segments.first_key_value().is_some_and(|(_, oldest)| oldest.period < first_kept) {
+        while self.segments.first_key_value().is_some_and(|(_, oldest)| oldest.has_expired(now)) {
             self.drop_oldest_segment();
         }
     }

@@ -3,9 +3,7 @@
 use actions::{AccessChange, Action, BindingId, Role};
 use auth::{Gate, Permission, Subject, Verified};
 use client::Redaction;
-use ring::digest;
 use std::time::Duration;
-use wire::ClientId;
 use wire::accounts::{ActionCall, RecordQuery};
 use wire::client::FIRST_INTERNAL_ID;
 use wire::gateways::GatewaysAsk;
@@ -107,14 +105,6 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
         RequestBody::Change { .. } => operator_only(subject, "change who takes part in a shard"),
         RequestBody::Directory(_) => operator_only(subject, "change the cluster"),
     }
-}
-
-/// The client id of a ticket from a player's own connection. The hash is cryptographic, so no player can choose an id that another has.
-pub fn scoped_client(ticket: &Ticket) -> ClientId {
-    let mut hash = digest::Context::new(&digest::SHA256);
-    hash.update(&ticket.client.0.to_be_bytes());
-    hash.update(ticket.player.as_bytes());
-    ClientId(u128::from_be_bytes(*hash.finish().as_ref().first_chunk().expect("it has 32 bytes")))
 }
 
 /// Makes a deletion that a player has asked for wait, whether the request comes from a gateway or from the player's own connection.

@@ -1,6 +1,7 @@
 //! Client sessions: the handshake, and the token that authorizes each request of a connection.
 
 use crate::authorization::authorize;
+use crate::client_ids::IdSource;
 use crate::clock::micros;
 use crate::player_limits::{PlayerLimits, Rates};
 use actions::MAX_REASON;
@@ -20,7 +21,7 @@ use wire::RequestBody;
 use wire::client::FIRST_INTERNAL_ID;
 use wire::client::{Hello, VERSION};
 use wire::codec;
-use wire::{Answer, AnswerBody, Greeting, Refusal, Request, Welcome};
+use wire::{Answer, AnswerBody, ClientId, Greeting, Refusal, Request, Welcome};
 use world::{Account, FeatureLevel, Millis, PlayerName};
 
 /// A connection that sends no `Hello` within this time is closed.
@@ -60,6 +61,8 @@ pub struct Session {
     level: FeatureLevel,
     /// The node nearest to the client, if the client knew one when it connected.
     near: Option<NodeId>,
+    /// The id of the client's own commands, if it has named one.
+    client: Option<ClientId>,
     /// Its requests for tokens that have no answer yet.
     token_requests: usize,
 }
@@ -134,6 +137,17 @@ impl ClientSessions {
     /// Whether the connection is known to be no player's.
     pub fn is_trusted(&self, conn: ConnId) -> bool {
         self.session(conn).is_some_and(|session| session.player().is_none())
+    }
+
+    /// A connection without a session may have been a player's.
+    pub fn id_source(&self, conn: ConnId) -> IdSource {
+        match self.session(conn) {
+            Some(Session { token: Verified { subject: Subject::Gateway(_), .. }, client, .. }) => {
+                IdSource::Gateway { own: *client }
+            }
+            Some(session) if session.player().is_none() => IdSource::Trusted,
+            Some(_) | None => IdSource::Player,
+        }
     }
 
     /// The connections whose `Hello` has timed out. Unauthenticated clients must not exhaust the node's connections.
@@ -309,7 +323,8 @@ impl ClientSessions {
 
         let mut reason = hello.reason.unwrap_or_default();
         reason.truncate(reason.floor_char_boundary(MAX_REASON));
-        let session = Session { token, reason, level: hello.reads, near: hello.near, token_requests: 0 };
+        let session =
+            Session { token, reason, level: hello.reads, near: hello.near, client: hello.client, token_requests: 0 };
         match session.token.required_account(self.recoveries) {
             Some(account) => Received::CheckAccount(account, Box::new(session)),
             None => self.admit(conn, Ok(session)),
@@ -351,7 +366,8 @@ mod tests {
         let mut conns = (0..).map(ConnId);
         let mut connect = |subject| {
             let token = key.issue(&auth::Token::new(transport::ClusterId(1), subject, Millis(0))).as_bytes().to_vec();
-            let hello = Hello { version: VERSION, token, reads: FeatureLevel::NEWEST, near: None, reason: None };
+            let hello =
+                Hello { version: VERSION, token, reads: FeatureLevel::NEWEST, near: None, reason: None, client: None };
             let conn = conns.next().unwrap();
             clients.up(conn, HOME, Mono(0));
             (
@@ -385,6 +401,7 @@ mod tests {
         let key = key();
         let token = key.issue(&auth::Token::new(transport::ClusterId(1), Subject::Observer, Millis(0)));
         let hello = Hello {
+            client: None,
             version: VERSION,
             token: token.as_bytes().to_vec(),
             reads: FeatureLevel::NEWEST,

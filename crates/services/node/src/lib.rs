@@ -9,7 +9,7 @@
 //! | `driver` | start-up, the event loop and shutdown |
 //! | [`config`] | `node.toml` and `live.toml` |
 //! | `log_thread`, `page_thread`, `metadata_thread` | the threads that write to the disk, each behind a bounded queue |
-//! | `client_sessions`, `authorization` | authentication of clients; what each token may request |
+//! | `client_sessions`, `authorization`, `client_ids` | authentication of clients; what each token may request; ids that players choose |
 //! | `player_limits` | the rate limits of players' own connections |
 //! | `load_monitor`, `memory_guard` | whether time or memory is short |
 //! | `memory_usage`, `control_group` | what the process and its container are charged |
@@ -31,6 +31,7 @@
 //! | `clock`, `open_file_limit`, `memory_limit` | the system's clocks, and the budgets of file descriptors and memory |
 
 mod authorization;
+mod client_ids;
 mod client_sessions;
 mod clock;
 pub mod config;

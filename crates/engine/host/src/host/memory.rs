@@ -2,11 +2,10 @@
 //! decides before it proposes.
 
 use super::Host;
-use crate::Mono;
+use crate::Now;
 use paxos::NodeId;
 use placement::ShardId;
 use shard::Origin;
-use shard::game::Game;
 use std::collections::BTreeMap;
 use wire::memory::MemoryPressure;
 use wire::{Envelope, Refusal};
@@ -34,25 +33,26 @@ impl Host {
     #[inline]
     pub(super) fn write(
         &mut self,
-        now: Mono,
+        now: Now,
         origin: Origin,
         shard: ShardId,
         envelope: Envelope,
     ) -> Result<(), Refusal> {
+        let time = self.log_time(now);
         if !self.cluster.short_of_memory().is_empty() {
             self.check_second_shard(now, shard, &envelope)?;
         }
 
         let Some(replica) = self.replicas.touch(shard) else { return Ok(()) };
         let counts =
-            |node: NodeId| replica.paxos().configuration().contains(node) && self.cluster.is_reachable(now, node);
+            |node: NodeId| replica.paxos().configuration().contains(node) && self.cluster.is_reachable(now.mono, node);
         // A write for a bucket that has moved is redirected instead.
         let would_grow = || {
             replica.holds(envelope.bucket(self.cluster.founding().seed))
                 && replica.state().game().is_some_and(|game| game.would_grow(&envelope))
         };
 
-        let is_repeat = || envelope.ticket().is_some_and(|ticket| replica.state().has_outcome(ticket));
+        let is_repeat = || envelope.ticket().is_some_and(|ticket| replica.state().has_outcome(time, ticket));
 
         let mut is_short = false;
         for (&node, state) in self.cluster.short_of_memory().iter().filter(|(node, _)| counts(**node) && !is_repeat()) {
@@ -66,23 +66,27 @@ impl Host {
         }
 
         replica.set_memory_short(is_short);
-        replica.handle_write(origin, envelope);
+        replica.handle_write(time, origin, envelope);
         Ok(())
     }
 
-    /// The second shard of a change refuses nothing for memory, so the first one keeps a call from creating a shared document there.
+    /// Refuses the first step of a write whose second step would need memory in a shard that has none. A change's second shard refuses
+    /// nothing for memory, and a registration that is refused there would leave its name reserved.
     #[cold]
-    fn check_second_shard(&self, now: Mono, shard: ShardId, envelope: &Envelope) -> Result<(), Refusal> {
+    fn check_second_shard(&self, now: Now, shard: ShardId, envelope: &Envelope) -> Result<(), Refusal> {
         let seed = self.cluster.founding().seed;
-        let Some(bucket) = Game::bucket_of_new_shared(envelope, seed) else { return Ok(()) };
-        let Some((replica, ticket)) = self.replicas.get(shard).zip(envelope.ticket()) else { return Ok(()) };
-        if !replica.holds(envelope.bucket(seed)) || replica.state().has_outcome(ticket) {
+        let Some(replica) = self.replicas.get(shard).filter(|it| it.holds(envelope.bucket(seed))) else {
+            return Ok(());
+        };
+        let state = replica.state();
+        let Some(bucket) = state.game().and_then(|game| game.would_grow_next(envelope)) else { return Ok(()) };
+        if envelope.ticket().is_some_and(|ticket| state.has_outcome(self.log_time(now), ticket)) {
             return Ok(());
         }
 
         let is_full = |node: &NodeId| {
             self.cluster.short_of_memory().get(node).is_some_and(|state| state.pressure == MemoryPressure::Full)
-                && self.cluster.is_reachable(now, *node)
+                && self.cluster.is_reachable(now.mono, *node)
         };
         let full = self.map().shard_of(bucket).voters.iter().copied().find(is_full);
         full.map_or(Ok(()), |node| Err(Refusal::MemoryFull(node)))

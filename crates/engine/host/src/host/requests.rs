@@ -8,7 +8,7 @@ use paxos::NodeId;
 use placement::{Layout, ShardId};
 use primitives::{Bucket, FeatureLevel, PlayerName};
 use shard::game::Game;
-use shard::{ConnId, Origin, Replica};
+use shard::{ConnId, Origin, Replica, Submitter};
 use wire::audit::Sampled;
 use wire::client::FIRST_INTERNAL_ID;
 use wire::history::{HistoryAnswer, HistoryFailure, HistoryReply};
@@ -62,26 +62,25 @@ impl Host {
         }
     }
 
-    /// A request on a player's own connection. `scoped` maps a ticket to a client id that no other player can name.
-    pub fn handle_player_request(
+    /// A request whose player may have chosen its client id. `scoped` maps a ticket to an id that no other player can name.
+    pub fn handle_scoped_request(
         &mut self,
         now: Now,
         conn: ConnId,
         mut request: Request,
+        submitter: Submitter,
         scoped: fn(&Ticket) -> ClientId,
     ) {
         if let RequestBody::Write { shard, envelope } = &mut request.body
             && let Some((replica, ticket)) = self.replicas.get(*shard).zip(envelope.ticket_mut())
         {
             // Such a leader cannot tell yet which id an earlier attempt has had.
-            if replica.takes_writes()
-                && replica.state().level() < FeatureLevel::FIFTH
-                && self.cluster_level() >= FeatureLevel::FIFTH
-            {
+            let since = submitter.scoped_since();
+            if replica.takes_writes() && replica.state().level() < since && self.cluster_level() >= since {
                 let refusal = Refusal::Overloaded { retry_after_ms: 50 };
                 return self.clients.answer(Origin { conn, id: request.id }, AnswerBody::Refused(refusal));
             }
-            replica.state().scope_client(ticket, scoped(ticket));
+            replica.state().scope_client(self.log_time(now), submitter, ticket, scoped(ticket));
         }
         self.handle_request(now, conn, request);
     }
@@ -107,7 +106,7 @@ impl Host {
                 return self.handle_cheer(now.mono, origin, cheer).err().map(AnswerBody::Refused);
             }
             RequestBody::Write { shard, envelope } => {
-                return self.write(now.mono, origin, shard, envelope).err().map(AnswerBody::Refused);
+                return self.write(now, origin, shard, envelope).err().map(AnswerBody::Refused);
             }
             RequestBody::Read { shard, query, level, after, past } => {
                 let replica = self.replicas.touch(shard)?;

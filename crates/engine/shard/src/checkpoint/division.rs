@@ -16,7 +16,7 @@ impl Division {
     /// Whether the parent keeps the page with this key, and whether the child gets it; `None` if it must be [cut](Division::cut).
     pub fn page_homes(&self, key: &[u8]) -> Option<(bool, bool)> {
         let home = match EngineKey::parse(key) {
-            Ok(Some(EngineKey::Client(_) | EngineKey::FirstRequests(_) | EngineKey::ClientScope)) => PageHome::Both,
+            Ok(Some(EngineKey::Client(_) | EngineKey::FirstRequests(_) | EngineKey::ClientScope(_))) => PageHome::Both,
             Ok(Some(EngineKey::Directory | EngineKey::Causes)) | Err(_) => PageHome::Parent,
             Ok(None) => PageHome::of(self.seed, key),
         };

@@ -1,12 +1,14 @@
 //! The keys of the engine's own pages. The game's keys begin with lower bytes.
 
 use super::RestoreError;
+use crate::exactly_once::Submitter;
 use primitives::part::KeySpace;
 use wire::ClientId;
 
 const CLIENT_TAG: u8 = 0xC0;
 const FIRST_REQUESTS_TAG: u8 = 0xC1;
-const CLIENT_SCOPE_TAG: u8 = 0xC2;
+const PLAYER_SCOPE_TAG: u8 = 0xC2;
+const GATEWAY_SCOPE_TAG: u8 = 0xC3;
 /// The key of the directory's page.
 pub const DIRECTORY_TAG: u8 = 0xD0;
 pub(crate) const CAUSES_TAG: u8 = 0xE0;
@@ -17,8 +19,8 @@ pub(crate) enum EngineKey {
     Client(ClientId),
     /// A segment of the outcomes of first requests. Written from feature level 4 on.
     FirstRequests(u64),
-    /// Written in an upgrade to feature level 5.
-    ClientScope,
+    /// Written in an upgrade to the level from which the submitter's client ids are scoped.
+    ClientScope(Submitter),
     Directory,
     /// Written from feature level 3 on.
     Causes,
@@ -40,7 +42,8 @@ impl EngineKey {
             [FIRST_REQUESTS_TAG, number @ ..] => {
                 Self::FirstRequests(u64::from_be_bytes(number.try_into().map_err(malformed)?))
             }
-            [CLIENT_SCOPE_TAG] => Self::ClientScope,
+            [PLAYER_SCOPE_TAG] => Self::ClientScope(Submitter::Player),
+            [GATEWAY_SCOPE_TAG] => Self::ClientScope(Submitter::Gateway),
             [DIRECTORY_TAG] => Self::Directory,
             [CAUSES_TAG] => Self::Causes,
             _ => return Ok(None),
@@ -57,7 +60,8 @@ impl EngineKey {
                 into.push(FIRST_REQUESTS_TAG);
                 into.extend(number.to_be_bytes());
             }
-            Self::ClientScope => into.push(CLIENT_SCOPE_TAG),
+            Self::ClientScope(Submitter::Player) => into.push(PLAYER_SCOPE_TAG),
+            Self::ClientScope(Submitter::Gateway) => into.push(GATEWAY_SCOPE_TAG),
             Self::Directory => into.push(DIRECTORY_TAG),
             Self::Causes => into.push(CAUSES_TAG),
         }

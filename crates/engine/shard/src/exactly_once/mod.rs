@@ -5,7 +5,8 @@
 //!
 //! An idle client is dropped after [`RETENTION_MS`] of log time. That is safe because a command's deadline is at most
 //! [`MAX_DEADLINE_MS`] ahead of log time: a late retry is too old to be applied, and is reported as forgotten, not as expired. A full
-//! table refuses new clients and never evicts one.
+//! table refuses new clients and never evicts one. From feature level 6 on, the table itself raises the floor of an active client past
+//! the requests that are older than the retention.
 //!
 //! Each `Idempotency-Key` is a client with a single request, so such clients far outnumber the others. From feature level 4 on, the final
 //! outcome of a client's first request is therefore kept encoded in an [`ExpiringMap`], and only a second request creates a record.
@@ -25,12 +26,13 @@ mod scope;
 mod tests;
 
 pub(crate) use quotas::Quotas;
-pub(crate) use scope::ClientScope;
+pub(crate) use scope::ClientScopes;
+pub use scope::Submitter;
 
 use crate::game::{CommandEnded, Outcome, ShardSlot};
 use outcomes::Outcomes;
 use primitives::{ExpiringMap, FeatureLevel, Millis, SeededMap, expiring_map};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{ClientId, RequestNo, Ticket};
 
@@ -68,21 +70,47 @@ pub enum Verdict {
 }
 
 /// One client's page of the table.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename = "Answers")]
 pub(crate) struct ClientRecord {
     floor: RequestNo,
     active: Millis,
     outcomes: Outcomes,
     /// The slots of other shards that decided an outcome. Omitted when empty, so that the first release can read the page.
-    #[serde(rename = "places", default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(rename = "places", default)]
     decided_at: BTreeMap<RequestNo, Vec<ShardSlot>>,
+    /// A request, and when it was applied. The floor passes it after the retention. Set only from feature level 6 on.
+    #[serde(default)]
+    ageing: Option<(RequestNo, Millis)>,
     /// Whether the client is listed in [`RequestTable::changed`].
     #[serde(skip)]
     is_changed: bool,
 }
 
+impl Serialize for ClientRecord {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { floor, active, outcomes, decided_at, ageing, is_changed: _ } = self;
+        match ageing {
+            Some(_) => (floor, active, outcomes, decided_at, ageing).serialize(serializer),
+            None if decided_at.is_empty() => (floor, active, outcomes).serialize(serializer),
+            None => (floor, active, outcomes, decided_at).serialize(serializer),
+        }
+    }
+}
+
 impl ClientRecord {
+    /// Raises the floor of a client that does not, so that its outcomes go 10 to 20 minutes after their requests. A retry of such a
+    /// request is then forgotten, and never applied again.
+    fn age(&mut self, request: RequestNo, now: Millis) {
+        let ended = self.ageing.take_if(|(number, since)| *number < self.floor || since.plus(RETENTION_MS) <= now);
+        if let Some((number, _)) = ended {
+            self.floor = self.floor.max(RequestNo(number.0.saturating_add(1)).min(request));
+        }
+        if request > self.floor {
+            self.ageing.get_or_insert((request, now));
+        }
+    }
+
     /// Lists `client`, whose record this is, for the next checkpoint.
     fn mark_changed(&mut self, client: ClientId, changed: &mut Vec<ClientId>) {
         if !std::mem::replace(&mut self.is_changed, true) {
@@ -175,7 +203,7 @@ impl RequestTable {
                 outcomes.insert(FIRST_REQUEST, first);
             }
             self.outcome_bytes += outcomes.heap_bytes();
-            ClientRecord { floor: RequestNo(0), active: now, outcomes, decided_at: BTreeMap::new(), is_changed: false }
+            ClientRecord { active: now, outcomes, ..ClientRecord::default() }
         });
         if now.0 >= record.active.0 + ACTIVITY_GRAIN_MS {
             self.by_activity.remove(&(record.active, ticket.client));
@@ -183,6 +211,9 @@ impl RequestTable {
             record.active = now;
         }
         record.floor = record.floor.max(ticket.floor);
+        if self.level >= FeatureLevel::SIXTH {
+            record.age(ticket.number, now);
+        }
         self.outcome_bytes -= record.outcomes.heap_bytes();
         record.outcomes.forget_below(record.floor);
         while let Some(oldest) = record.decided_at.first_entry().filter(|oldest| *oldest.key() < record.floor) {
@@ -226,12 +257,29 @@ impl RequestTable {
         }
     }
 
-    /// Whether the request has an outcome, or its client's floor has passed it.
-    fn has_decided(&self, ticket: &Ticket) -> bool {
+    /// The outcome that a retry gets at `now` without going through the log.
+    ///
+    /// Only a batch prunes the table, so an idle or restored shard still has outcomes that have expired.
+    pub fn recorded(&self, ticket: &Ticket, now: Millis) -> Option<Outcome> {
+        let Verdict::Repeat(outcome) = self.verdict(ticket, now) else { return None };
+        (!self.has_expired(ticket, now)).then_some(outcome)
+    }
+
+    /// Whether the request has an outcome at `now`, or its client's floor has passed it.
+    fn has_decided(&self, ticket: &Ticket, now: Millis) -> bool {
         let is_in =
             |record: &ClientRecord| ticket.number < record.floor || record.outcomes.get(ticket.number).is_some();
-        self.clients.get(&ticket.client.0).is_some_and(is_in)
-            || ticket.number == FIRST_REQUEST && self.first_requests.get(ticket.client.0).is_some()
+        let is_known = self.clients.get(&ticket.client.0).is_some_and(is_in)
+            || ticket.number == FIRST_REQUEST && self.first_requests.get(ticket.client.0).is_some();
+        is_known && !self.has_expired(ticket, now)
+    }
+
+    /// Whether a batch at `now` would drop what the table has of the ticket's client.
+    fn has_expired(&self, ticket: &Ticket, now: Millis) -> bool {
+        match self.clients.get(&ticket.client.0) {
+            Some(record) => record.active.plus(RETENTION_MS) <= now,
+            None => self.first_requests.has_expired(ticket.client.0, now),
+        }
     }
 
     pub fn knows(&self, client: ClientId) -> bool {

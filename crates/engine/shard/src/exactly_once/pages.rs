@@ -21,7 +21,7 @@ impl Part<EngineKey> for RequestTable {
                     table.clients.get_or_insert_with(client.0, || record);
                 }
                 EngineKey::FirstRequests(number) => table.first_requests.restore(number, page)?,
-                EngineKey::ClientScope | EngineKey::Directory | EngineKey::Causes => {}
+                EngineKey::ClientScope(_) | EngineKey::Directory | EngineKey::Causes => {}
             }
         }
         table.recount();

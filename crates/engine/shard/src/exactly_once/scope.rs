@@ -1,7 +1,8 @@
-//! From when on the client ids of players' own connections are scoped by player.
+//! From when on client ids are scoped by player.
 //!
-//! A gateway derives a client id from an `Idempotency-Key`, so another player could guess the id, and read or pre-empt the outcome. Nodes
-//! therefore hash a player's ids with the player's name. A shard that was in use before the upgrade begins with that at its *cutover*.
+//! A gateway derives a client id from an `Idempotency-Key`, with a hash that is not cryptographic. So another player could name that id
+//! over QUIC, or choose a key with the same hash, and read or pre-empt the outcome. Nodes therefore hash such ids with the player's name.
+//! A shard that was in use before the upgrade begins with that at its *cutover*, of which each kind of [`Submitter`] has its own.
 //!
 //! Invariant: no command takes effect under both ids. An attempt under the plain id expires at the cutover, and a leader uses the scoped
 //! id only after it has applied the log up to there. That leader sees the outcome of every plain attempt that can ever have one.
@@ -11,6 +12,50 @@ use crate::checkpoint::{EngineKey, EnginePages, RestoreError};
 use primitives::part::{Cut, PageWriter, Part, Size};
 use primitives::{FeatureLevel, Millis};
 use wire::{ClientId, Ticket, codec};
+
+/// Who has submitted a ticket with a client id that its player can choose.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Submitter {
+    /// The player's own connection.
+    Player,
+    /// A gateway.
+    Gateway,
+}
+
+impl Submitter {
+    const ALL: [Self; 2] = [Self::Player, Self::Gateway];
+
+    /// The feature level from which its client ids are scoped.
+    pub fn scoped_since(self) -> FeatureLevel {
+        match self {
+            Self::Player => FeatureLevel::FIFTH,
+            Self::Gateway => FeatureLevel::SIXTH,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ClientScopes([ClientScope; Submitter::ALL.len()]);
+
+impl ClientScopes {
+    pub fn of(&self, submitter: Submitter) -> ClientScope {
+        self.0[submitter as usize]
+    }
+
+    /// The log of a shard in use has risen from level `from` to level `to` at `now`.
+    pub fn postpone(&mut self, from: FeatureLevel, to: FeatureLevel, now: Millis) {
+        for submitter in Submitter::ALL {
+            if from < submitter.scoped_since() && submitter.scoped_since() <= to {
+                self.0[submitter as usize].postpone(now);
+            }
+        }
+    }
+
+    /// Whether the ticket has a cutover in place of its client's deadline. If it expires, the client may still retry.
+    pub fn has_shortened(&self, ticket: &Ticket) -> bool {
+        self.0.iter().any(|scope| scope.cutover > Millis(0) && ticket.deadline == scope.cutover)
+    }
+}
 
 /// Both times are zero in a shard that was not in use before the upgrade.
 #[derive(Clone, Copy, Debug, Default)]
@@ -22,38 +67,38 @@ pub(crate) struct ClientScope {
 }
 
 impl ClientScope {
-    pub const SINCE: FeatureLevel = FeatureLevel::FIFTH;
-
     /// The log has reached the level at `now`. No command that was admitted before has a deadline anywhere near the cutover.
-    pub fn postpone(&mut self, now: Millis) {
+    fn postpone(&mut self, now: Millis) {
         let cutover = now.plus(RETENTION_MS);
         *self = Self { cutover, plain_outcomes_until: cutover.plus(RETENTION_MS), is_changed: true };
     }
 
-    /// The ticket with which an attempt goes into the log.
-    pub fn choose(self, plain: Ticket, scoped: ClientId, now: Millis, requests: &RequestTable) -> Ticket {
+    /// The ticket with which an attempt goes into the log, which is applied up to the time `applied`.
+    pub fn choose(
+        self,
+        plain: Ticket,
+        scoped: ClientId,
+        applied: Millis,
+        now: Millis,
+        requests: &RequestTable,
+    ) -> Ticket {
         let scoped = Ticket { client: scoped, ..plain };
-        if now >= self.plain_outcomes_until {
+        if applied >= self.plain_outcomes_until {
             return scoped;
         }
 
         // A merged shard may have had an earlier cutover, so either id can be in use.
-        if let Some(earlier) = [scoped, plain].into_iter().find(|ticket| requests.has_decided(ticket)) {
+        if let Some(earlier) = [scoped, plain].into_iter().find(|ticket| requests.has_decided(ticket, now)) {
             return earlier;
         }
 
         // A client relies on the refusal of its probe for the log time, and renumbers the command.
         let is_probe = plain.deadline == Ticket::PROBE_DEADLINE;
-        if now < self.cutover && !is_probe {
+        if applied < self.cutover && !is_probe {
             Ticket { deadline: plain.deadline.min(self.cutover), ..plain }
         } else {
             scoped
         }
-    }
-
-    /// Whether the ticket has the cutover in place of its client's deadline. If it expires, the client may still retry.
-    pub fn has_shortened(self, ticket: &Ticket) -> bool {
-        self.cutover > Millis(0) && ticket.deadline == self.cutover
     }
 
     fn page(self) -> Option<[Millis; 2]> {
@@ -61,32 +106,42 @@ impl ClientScope {
     }
 }
 
-impl Part<EngineKey> for ClientScope {
+impl Part<EngineKey> for ClientScopes {
     fn restore(pages: &EnginePages<'_>) -> Result<Self, RestoreError> {
-        let times = EngineKey::ClientScope.find(pages).map(|page| codec::decode("clients' scope", page));
-        let [cutover, plain_outcomes_until]: [Millis; 2] = times.transpose()?.unwrap_or_default();
-        Ok(Self { cutover, plain_outcomes_until, is_changed: false })
+        let mut scopes = Self::default();
+        for (submitter, scope) in Submitter::ALL.into_iter().zip(&mut scopes.0) {
+            if let Some(page) = EngineKey::ClientScope(submitter).find(pages) {
+                [scope.cutover, scope.plain_outcomes_until] = codec::decode("clients' scope", page)?;
+            }
+        }
+        Ok(scopes)
     }
 
     fn drain_changes(&mut self, pages: &mut PageWriter<'_, EngineKey>) {
-        if std::mem::take(&mut self.is_changed) {
-            pages.set(EngineKey::ClientScope, self.page().map(|times| codec::encode(&times)).as_deref());
+        for (submitter, scope) in Submitter::ALL.into_iter().zip(&mut self.0) {
+            if std::mem::take(&mut scope.is_changed) {
+                pages
+                    .set(EngineKey::ClientScope(submitter), scope.page().map(|times| codec::encode(&times)).as_deref());
+            }
         }
     }
 
     fn size(&self) -> Size {
-        self.page().map_or_else(Size::default, |_| Size { pages: 1, bytes: size_of::<Self>() })
+        let pages = self.0.iter().filter_map(|scope| scope.page()).count();
+        Size { pages, bytes: pages * size_of::<ClientScope>() }
     }
 
     fn split_off(&mut self, _: Cut) -> Self {
         *self
     }
 
-    /// The cutover stays, because attempts in this log rely on it. The other log is frozen, and has no attempt in flight.
+    /// The cutovers stay, because attempts in this log rely on them. The other log is frozen, and has no attempt in flight.
     fn absorb(&mut self, other: Self) {
-        if other.plain_outcomes_until > self.plain_outcomes_until {
-            self.plain_outcomes_until = other.plain_outcomes_until;
-            self.is_changed = true;
+        for (ours, theirs) in self.0.iter_mut().zip(other.0) {
+            if theirs.plain_outcomes_until > ours.plain_outcomes_until {
+                ours.plain_outcomes_until = theirs.plain_outcomes_until;
+                ours.is_changed = true;
+            }
         }
     }
 }

@@ -38,6 +38,44 @@ fn a_retry_gets_the_first_outcome_however_late() {
 }
 
 #[test]
+fn an_outcome_expires_although_no_batch_prunes_the_table() {
+    let mut requests = RequestTable::default();
+    requests.raise(FeatureLevel::NEWEST);
+    let keyed = Ticket { client: ClientId(2), ..ticket(1, 1, 1_000) };
+    for ticket in [keyed, ticket(2, 1, 1_000)] {
+        requests.record(&ticket, Millis(0), outcome(7));
+        assert_eq!(requests.recorded(&ticket, Millis(RETENTION_MS - 1)), Some(outcome(7)));
+        assert_eq!(requests.recorded(&ticket, Millis(RETENTION_MS + ACTIVITY_GRAIN_MS)), None);
+    }
+}
+
+#[test]
+fn a_client_that_never_raises_its_floor_keeps_ten_to_twenty_minutes_of_outcomes() {
+    const MINUTE: u64 = 60_000;
+    for (level, most) in [(FeatureLevel::FIFTH, 180), (FeatureLevel::SIXTH, 19)] {
+        let mut requests = RequestTable::default();
+        requests.raise(level);
+        let mut largest = 0;
+        for minute in 1..=180 {
+            let now = Millis(minute * MINUTE);
+            let retry = |number| ticket(number, 1, now.0 + 1_000);
+            requests.prune(now);
+            requests.record(&retry(minute), now, outcome(minute));
+
+            for number in 1..=minute {
+                let verdict = requests.verdict(&retry(number), now);
+                assert!(
+                    verdict == Verdict::Repeat(outcome(number))
+                        || verdict == Verdict::Forgotten && number + 10 <= minute
+                );
+            }
+            largest = largest.max(requests.clients.get(&1).map_or(0, |record| record.outcomes.len()));
+        }
+        assert_eq!(largest, most);
+    }
+}
+
+#[test]
 fn a_command_below_the_floor_is_never_applied_again() {
     let mut requests = RequestTable::default();
     requests.record(&ticket(1, 1, 1_000), Millis(0), outcome(7));

@@ -3,11 +3,19 @@
 use super::Game;
 use actions::{Action, BindingId};
 use wire::Envelope;
-use world::{Bucket, Command, Edit, Outcome, WorldSeed};
+use world::{Bucket, Command, Edit, Outcome};
 
 impl Game {
-    /// The bucket in which a call may create a shared document. That is usually in another shard, so only the call's conditions tell.
-    pub fn bucket_of_new_shared(envelope: &Envelope, seed: WorldSeed) -> Option<Bucket> {
+    /// The bucket in which the write's next step may add an account or a shared document. That is usually in another shard.
+    pub fn would_grow_next(&self, envelope: &Envelope) -> Option<Bucket> {
+        let seed = self.0.seed();
+        if let Envelope::Action(call) = envelope
+            && let Action::Bind(id @ BindingId::Name(_), binding) = call.request.action
+        {
+            return self.0.binding(id).is_none().then(|| Bucket::of_player(seed, &binding.player));
+        }
+
+        // Only the call's conditions tell.
         let part = envelope.command()?.change()?.other.as_deref()?;
         let may_create = |edit: &Edit| edit.expects.is_none_or(|version| version == 0) && edit.stored().is_some();
         (part.holder.key().is_some() && part.documents.iter().any(may_create)).then(|| part.holder.bucket(seed))

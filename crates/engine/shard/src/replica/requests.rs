@@ -3,7 +3,6 @@
 use super::Replica;
 use crate::clock::Mono;
 use crate::effect::{Effect, Origin};
-use crate::exactly_once::Verdict;
 use crate::game::{Input, Outcome, ShardSlot};
 use crate::log::Item;
 use crate::log::proposals::{MAX_QUEUED, Waiter};
@@ -11,7 +10,7 @@ use crate::reads::{Read, UNKNOWN_FLOOR, may_have_lost_splits};
 use crate::refusals::{MOVED, OVERLOADED, not_leader};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
-use primitives::{Bucket, Cheer};
+use primitives::{Bucket, Cheer, Millis};
 use wire::cheers::CheerDecision;
 use wire::{Envelope, Level, Order, Query, Refusal};
 
@@ -19,9 +18,11 @@ use wire::{Envelope, Level, Order, Query, Refusal};
 const MAX_QUEUED_BEFORE_CHEER: usize = MAX_QUEUED / 2;
 
 impl Replica {
-    /// Takes a client's write that [needs the leader](Envelope::needs_leader).
-    pub fn handle_write(&mut self, origin: Origin, envelope: Envelope) {
-        if let Err(refusal) = self.check_write(&envelope).and_then(|()| self.admit(origin, envelope)) {
+    /// Takes a client's write that [needs the leader](Envelope::needs_leader). `now` is the world's time, which the log of an idle
+    /// shard lags behind.
+    pub fn handle_write(&mut self, now: Millis, origin: Origin, envelope: Envelope) {
+        let now = now.max(self.state().log_time());
+        if let Err(refusal) = self.check_write(&envelope).and_then(|()| self.admit(now, origin, envelope)) {
             self.effects.refuse(origin, refusal);
         }
     }
@@ -50,23 +51,21 @@ impl Replica {
         Ok(())
     }
 
-    fn admit(&mut self, origin: Origin, envelope: Envelope) -> Result<(), Refusal> {
+    fn admit(&mut self, now: Millis, origin: Origin, envelope: Envelope) -> Result<(), Refusal> {
         let Some(ticket) = envelope.ticket() else {
             // The game deduplicates such a write itself.
             return self.submit(origin, envelope);
         };
 
-        let state = self.machine.state();
-        let requests = state.requests();
-        if let Verdict::Repeat(outcome) = requests.verdict(ticket, state.log_time()) {
+        let requests = self.machine.state().requests();
+        if let Some(outcome) = requests.recorded(ticket, now) {
             self.answer(origin, outcome, &requests.decided_at(ticket));
             return Ok(());
         }
         if envelope.is_recall() {
             return Err(Refusal::Invalid { reason: "no answer to this request is recorded".to_owned() });
         }
-        if !self.proposals.has_room() || !self.quotas.admit(state.log_time(), requests, ticket, envelope.result_bytes())
-        {
+        if !self.proposals.has_room() || !self.quotas.admit(now, requests, ticket, envelope.result_bytes()) {
             return Err(OVERLOADED);
         }
         self.submit(origin, envelope)

@@ -152,7 +152,7 @@ fn full_queues_refuse_the_excess_and_answer_the_rest() {
         let (client, floor, deadline) = (ClientId(u128::from(number)), RequestNo(1), Millis(100_000));
         let envelope =
             Envelope::Command(Ticket { client, number: RequestNo(1), floor, deadline, player }, command.clone());
-        solo.replica.handle_write(origin(number), envelope);
+        solo.replica.handle_write(Millis(0), origin(number), envelope);
     }
     assert_eq!((solo.replica.queued(), solo.replica.waiting()), (MAX_QUEUED, MAX_QUEUED));
     solo.run();
@@ -228,7 +228,7 @@ fn unchosen_bytes_fit_into_one_message() {
     for id in 1..=16 * 1_024 {
         let (client, number, deadline) = (ClientId(5), RequestNo(id), Millis(9_000));
         let ticket = Ticket { client, number, floor: number, deadline, player };
-        pair.replicas[0].handle_write(origin(id), Envelope::Command(ticket, offer.clone().into()));
+        pair.replicas[0].handle_write(Millis(0), origin(id), Envelope::Command(ticket, offer.clone().into()));
     }
     for _ in 0..16 {
         pair.step(0, Mono(0));
@@ -406,7 +406,7 @@ fn an_oversized_offer_is_refused_before_the_log() {
     let (number, deadline, player) = (RequestNo(1), Millis(9_000), "scrat".parse().unwrap());
     let ticket = Ticket { client: ClientId(5), number, floor: number, deadline, player };
     solo.effects.clear();
-    solo.replica.handle_write(origin(1), Envelope::Command(ticket, offer.into()));
+    solo.replica.handle_write(Millis(0), origin(1), Envelope::Command(ticket, offer.into()));
     assert!(!solo.replica.has_queued());
     solo.run();
     assert!(matches!(solo.answers()[..], [(1, AnswerBody::Refused(Refusal::Invalid { .. }))]));
@@ -448,7 +448,7 @@ impl Trade {
     fn bargain(&mut self, number: u64, player: PlayerName, bargain: Bargain) {
         let (client, number, deadline) = (ClientId(5), RequestNo(number), Millis(9_000));
         let ticket = Ticket { client, number, floor: number, deadline, player };
-        self.solo.replica.handle_write(origin(90 + number.0), Envelope::Command(ticket, bargain.into()));
+        self.solo.replica.handle_write(Millis(0), origin(90 + number.0), Envelope::Command(ticket, bargain.into()));
         self.solo.run();
         self.collect();
     }

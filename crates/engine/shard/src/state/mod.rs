@@ -25,8 +25,7 @@ pub use persistence::Restored;
 pub use split_merge::{ChildShard, FrozenShard, RangeOperation};
 
 use crate::checkpoint::{EngineKey, RangeHistory};
-use crate::exactly_once::ClientScope;
-use crate::exactly_once::{RequestTable, Verdict};
+use crate::exactly_once::{ClientScopes, RequestTable, Submitter, Verdict};
 use crate::game::{Event, Game, Input, LazyPage, Outcome, Output, ShardSlot};
 use crate::log::{Batch, Genesis, Item};
 use crate::refusals::{MOVED, OVERLOADED};
@@ -71,7 +70,7 @@ primitives::parts! {
     #[derive(Debug, Default)]
     struct EngineParts: Part<EngineKey> {
         requests: RequestTable,
-        client_scope: ClientScope,
+        client_scope: ClientScopes,
         directory: StoredDirectory,
         causes: HighestCauses,
     }
@@ -151,16 +150,17 @@ impl State {
         &self.parts.requests
     }
 
-    /// Replaces the client id in a ticket from a player's own connection by `scoped`, which no other player can name.
-    pub fn scope_client(&self, ticket: &mut Ticket, scoped: ClientId) {
-        if self.level >= ClientScope::SINCE {
-            *ticket = self.parts.client_scope.choose(*ticket, scoped, self.log_time, &self.parts.requests);
+    /// Replaces the client id in a ticket by `scoped`, which no other player can name. `now` is the world's time.
+    pub fn scope_client(&self, now: Millis, submitter: Submitter, ticket: &mut Ticket, scoped: ClientId) {
+        if self.level >= submitter.scoped_since() {
+            let scope = self.parts.client_scope.of(submitter);
+            *ticket = scope.choose(*ticket, scoped, self.log_time, now.max(self.log_time), &self.parts.requests);
         }
     }
 
-    /// Whether the command with this ticket has been applied, and its outcome is still known.
-    pub fn has_outcome(&self, ticket: &Ticket) -> bool {
-        matches!(self.parts.requests.verdict(ticket, self.log_time), Verdict::Repeat(_))
+    /// Whether the command with this ticket has been applied, and its outcome is still known at the world's time `now`.
+    pub fn has_outcome(&self, now: Millis, ticket: &Ticket) -> bool {
+        self.parts.requests.recorded(ticket, now.max(self.log_time)).is_some()
     }
 
     /// The pages to load before `batch` is applied.
@@ -264,8 +264,8 @@ impl State {
                 let is_in_use = self.level > FeatureLevel::FIRST
                     || self.parts.requests.clients() > 0
                     || game.as_ref().is_some_and(|it| it.owned_fields() > 0);
-                if is_in_use && self.level < ClientScope::SINCE && *level >= ClientScope::SINCE {
-                    self.parts.client_scope.postpone(self.log_time);
+                if is_in_use {
+                    self.parts.client_scope.postpone(self.level, *level, self.log_time);
                 }
 
                 self.level = self.level.max(*level);

@@ -1,5 +1,6 @@
 //! The first frames of a client's connection.
 
+use crate::ClientId;
 use crate::codec::{self, CodecError};
 use paxos::NodeId;
 use placement::{Layout, ReadLevels, ShardId, ShardMap};
@@ -23,6 +24,10 @@ pub struct Hello {
     /// For the audit log: why an operator makes the changes on this connection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// The random id of the client's own commands. A node scopes every other id from a gateway, since players choose what it is derived
+    /// from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client: Option<ClientId>,
 }
 
 impl Hello {

@@ -2,7 +2,7 @@
 
 use super::{Node, audit_log};
 use crate::authorization::delay_deletion;
-use crate::authorization::scoped_client;
+use crate::client_ids::{IdSource, scoped_client};
 use crate::client_sessions::OVER_SHARE;
 use crate::client_sessions::{Received, greet};
 use crate::history_relay::Sender;
@@ -78,11 +78,11 @@ impl Node {
                         self.operator_changes.requested(conn, session, request);
                     }
                 }
-                let is_trusted = self.clients.is_trusted(conn);
+                let ids = self.clients.id_source(conn);
                 for mut request in requests {
                     delay_deletion(&mut request, || self.live.borrow().accounts.deletion_wait);
                     audit_log::requested(&request.body);
-                    self.submit(now, conn, is_trusted, request);
+                    self.submit(now, conn, ids, request);
                 }
                 if !refused.is_empty() {
                     self.answer_all(conn, &refused);
@@ -102,11 +102,10 @@ impl Node {
 
     /// Passes a request to the host.
     #[inline]
-    pub(super) fn submit(&mut self, now: host::Now, conn: ConnId, is_trusted: bool, request: Request) {
-        if is_trusted {
-            self.host.handle_request(now, conn, request);
-        } else {
-            self.host.handle_player_request(now, conn, request, scoped_client);
+    pub(super) fn submit(&mut self, now: host::Now, conn: ConnId, ids: IdSource, request: Request) {
+        match ids.submitter_to_scope(&request.body) {
+            Some(submitter) => self.host.handle_scoped_request(now, conn, request, submitter, scoped_client),
+            None => self.host.handle_request(now, conn, request),
         }
     }
 

@@ -252,7 +252,7 @@ impl Node {
         }
         self.close_displaced();
         while let Some((conn, request)) = self.legacy_clients.take_due(now.mono) {
-            self.submit(now, conn, self.clients.is_trusted(conn), request);
+            self.submit(now, conn, self.clients.id_source(conn), request);
         }
         if now.mono >= self.host.next_tick() {
             self.host.handle_tick(now);

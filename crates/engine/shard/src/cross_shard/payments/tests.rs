@@ -85,7 +85,7 @@ fn payment(player: PlayerName, seq: u64) -> ShardMessage {
 
 fn fill(solo: &mut Solo, player: PlayerName, from: u64) {
     for id in from..from + MAX_QUEUED as u64 {
-        solo.replica.handle_write(origin(id), envelope(id, player, Command::Register));
+        solo.replica.handle_write(world::Millis(0), origin(id), envelope(id, player, Command::Register));
     }
     assert_eq!(solo.replica.queued(), MAX_QUEUED);
 }
@@ -148,7 +148,7 @@ fn earnings_between_two_rounds_of_acks_travel_as_one_payment() {
         for (command, id) in
             [Command::Plant { field, crop: CropId(0) }, Command::Harvest { field }].into_iter().zip(&mut numbers)
         {
-            solo.replica.handle_write(origin(id), envelope(id, player, command));
+            solo.replica.handle_write(world::Millis(0), origin(id), envelope(id, player, command));
             solo.run_now();
         }
     };
@@ -182,7 +182,7 @@ fn a_payment_is_deferred_until_another_item_a_strong_read_or_a_timeout() {
         solo.replica.batches()
     };
     let (batches, items) = pay(&mut solo, 1);
-    solo.replica.handle_write(origin(7), envelope(7, player, Command::Register));
+    solo.replica.handle_write(world::Millis(0), origin(7), envelope(7, player, Command::Register));
     solo.run_now();
     assert_eq!((paid(&solo), solo.replica.batches()), (1, (batches + 1, items + 2)), "both went together");
     (solo.effects, solo.sent) = Default::default();

@@ -14,16 +14,21 @@ const CUTOVER: u64 = UPGRADE + RETENTION_MS;
 struct Log {
     state: State,
     slot: Slot,
+    submitter: Submitter,
 }
 
 impl Log {
     /// Request 1 was applied before the upgrade.
     fn upgraded_at(time: u64) -> Self {
-        let mut log = Self { state: State::default(), slot: Slot(0) };
+        Self::upgraded_for(Submitter::Player, time)
+    }
+
+    fn upgraded_for(submitter: Submitter, time: u64) -> Self {
+        let mut log = Self { state: State::default(), slot: Slot(0), submitter };
         log.apply(0, workload::genesis());
-        log.apply(0, Item::Raise(FeatureLevel::FOURTH));
+        log.apply(0, Item::Raise(FeatureLevel(submitter.scoped_since().0 - 1)));
         assert!(log.takes_effect(0, log.admit(1, 9_000)));
-        log.apply(time, Item::Raise(FeatureLevel::FIFTH));
+        log.apply(time, Item::Raise(submitter.scoped_since()));
         log
     }
 
@@ -34,10 +39,14 @@ impl Log {
 
     /// The ticket that a leader with this state proposes.
     fn admit(&self, number: u64, deadline: u64) -> Ticket {
+        self.admit_at(0, number, deadline)
+    }
+
+    fn admit_at(&self, now: u64, number: u64, deadline: u64) -> Ticket {
         let number = RequestNo(number);
         let mut ticket =
             Ticket { client: PLAIN, number, floor: number, deadline: Millis(deadline), player: named("sid") };
-        self.state.scope_client(&mut ticket, SCOPED);
+        self.state.scope_client(Millis(now), self.submitter, &mut ticket, SCOPED);
         ticket
     }
 
@@ -52,11 +61,23 @@ fn write(ticket: Ticket) -> Item {
 
 #[test]
 fn a_retry_across_the_upgrade_keeps_its_id_and_later_commands_are_scoped() {
-    let mut log = Log::upgraded_at(UPGRADE);
-    assert!(!log.takes_effect(UPGRADE, log.admit(1, 20_000)));
+    for submitter in [Submitter::Player, Submitter::Gateway] {
+        let mut log = Log::upgraded_for(submitter, UPGRADE);
+        assert!(!log.takes_effect(UPGRADE, log.admit(1, 20_000)));
 
-    log.apply(3 * RETENTION_MS, Item::Tick(1));
-    assert_eq!(log.admit(1, 9_000).client, SCOPED, "an old deadline must not open the plain ids for ever");
+        log.apply(3 * RETENTION_MS, Item::Tick(1));
+        assert_eq!(log.admit(1, 9_000).client, SCOPED, "an old deadline must not open the plain ids for ever");
+    }
+}
+
+#[test]
+fn a_shard_that_was_idle_since_the_upgrade_neither_answers_nor_applies_under_the_plain_id() {
+    let mut log = Log::upgraded_for(Submitter::Gateway, UPGRADE);
+    let now = 6 * RETENTION_MS;
+    let first = log.admit_at(now, 1, now + 9_000);
+    assert!(!log.state.has_outcome(Millis(now), &first));
+    assert_eq!(log.apply(now, write(first)), ItemResult::Refused(OVERLOADED));
+    assert_eq!(log.admit_at(now, 1, now + 9_000).client, SCOPED);
 }
 
 #[test]
