@@ -124,6 +124,7 @@ impl JournalEntry {
                 | Action::Own(player, _)
                 | Action::Lapse(player, _)
                 | Action::WithdrawPrices(player, _)
+                | Action::ForgetErrands(player, _)
                 | Action::Release(player, _),
                 _,
             ) => Some(*player),

@@ -83,7 +83,13 @@ pub enum Action {
     Change(Option<PlayerName>, Box<Change>),
     /// A step of a removal of logins: takes the prices off the player's fields in one chunk, because a thief may have set them.
     WithdrawPrices(PlayerName, ChunkId),
+    /// A step of a deletion: drops the records of the player's rejected errands in the [`FORGOTTEN_BUCKETS`] buckets from this one on, as
+    /// far as its shard has them.
+    ForgetErrands(PlayerName, Bucket),
 }
+
+/// The buckets of one [`Action::ForgetErrands`]. Each may take the read of a page.
+pub const FORGOTTEN_BUCKETS: u16 = 1_024;
 
 /// What players do in their own shard. Each action is idempotent, unlike a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -263,6 +269,7 @@ impl Action {
             Self::Change(None, change) => change.second_holder().map_or(ACCESS_BUCKET, |holder| holder.bucket(seed)),
             Self::Access(_) | Self::Note(Note { player: None, .. }) => ACCESS_BUCKET,
             Self::Bind(id, _) | Self::Rebind(id, ..) | Self::Unbind(id, _) => id.bucket(),
+            Self::ForgetErrands(_, first) => *first,
         }
     }
 
@@ -284,6 +291,7 @@ impl Action {
             | Self::Rebind(..)
             | Self::Unbind(..)
             | Self::Own(..)
+            | Self::ForgetErrands(..)
             | Self::Close(_) => None,
         }
     }
@@ -323,6 +331,7 @@ impl Action {
             | Self::Rebind(..) => FeatureLevel::FOURTH,
             Self::Change(_, change) => change.since(),
             Self::WithdrawPrices(..) => FeatureLevel::FIFTH,
+            Self::ForgetErrands(..) => FeatureLevel::SIXTH,
             _ => FeatureLevel::THIRD,
         }
     }
@@ -379,6 +388,7 @@ impl Action {
             | Self::Own(..)
             | Self::Lapse(..)
             | Self::WithdrawPrices(..)
+            | Self::ForgetErrands(..)
             | Self::Release(..) => false,
         }
     }
@@ -458,6 +468,7 @@ impl ActionRequest {
             | Action::Own(..)
             | Action::Lapse(..)
             | Action::WithdrawPrices(..)
+            | Action::ForgetErrands(..)
             | Action::Release(..) => Ok(()),
         }
     }

@@ -62,6 +62,8 @@ pub enum ActionOutcome {
     /// Internal: a change waits for the report of this errand. Never sent to a client.
     #[doc(hidden)]
     UnderWay(ErrandId),
+    /// The account is closed, and other shards may have records of its errands.
+    ClosedWithErrands,
 }
 
 /// Why an action was rejected. Nothing has changed.
@@ -201,6 +203,7 @@ impl ActionOutcome {
             Self::Standing(standing) if !standing.terms.is_empty() => FeatureLevel::FOURTH,
             Self::Progress(progress) => progress.since(),
             Self::Charged(..) | Self::Removed(_) | Self::Changed(_) | Self::UnderWay(_) => FeatureLevel::FOURTH,
+            Self::ClosedWithErrands => FeatureLevel::SIXTH,
             Self::Wallet(_)
             | Self::Field(..)
             | Self::Standing(_)

@@ -161,10 +161,15 @@ impl Chore {
         }
     }
 
-    /// Whether the chore involves a player who is not asked: it takes up that player's offer or sale, or changes that player's documents.
+    /// Whether the chore may change land, acorns or documents that no earlier errand has locked. The standing of its players decides
+    /// whether it may run.
     pub fn is_deal(&self) -> bool {
-        matches!(self, HoldAcorns(_) | Do(Command::Buy { .. }, _))
-            || self.other_part().is_some_and(|part| part.holder.player().is_some())
+        match self {
+            Do(..) | Camp(..) | Change(..) | ChangeOther(..) | HoldAcorns(_) | HoldFields(..) | HoldAppraised(..) => {
+                true
+            }
+            Tell(_) | TellAppraised(..) | End(..) | Appraise(..) | Settle(..) | Refuse(..) => false,
+        }
     }
 
     /// The part of a key or another player that the chore decides.

@@ -34,8 +34,8 @@ pub use land::actions::ActionEffects;
 pub use land::audit::{ChunkAudit, audit};
 pub use land::cache::{Readiness, Rows};
 pub use land::reconcile::{
-    Discrepancy, Reconciliation, WorldPart, chunks_in_trades, players_with_half_a_change, rebuild_estate_index,
-    reconcile,
+    Discrepancy, Forgotten, HighestNumbers, Reconciliation, UsedNumbers, WorldPart, chunks_in_trades,
+    players_with_half_a_change, rebuild_estate_index, reconcile, rows_in_trades, settle_pending,
 };
 pub use land::trades::Decided;
 pub use page::{Backfill, LazyPage, PageError, PageFault, PageKey, SegmentId};

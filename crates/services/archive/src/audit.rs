@@ -28,7 +28,7 @@ pub struct Audit {
 /// that the acorns add up.
 pub fn audit(world: &mut Replay) -> Result<Audit, Error> {
     let audit = audit_fields(world)?;
-    world.load_rows_of_errands()?;
+    world.load_rows(world.rows_of_errands())?;
     let lands = world.lands();
     let totals = land::audit(&lands).map_err(|imbalance| Error::Inconsistent(imbalance.to_string()))?;
     Ok(Audit { totals, players: lands.iter().map(|land| land.accounts()).sum(), ..audit })

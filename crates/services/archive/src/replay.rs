@@ -6,7 +6,7 @@ use crate::parallel::parallel_map;
 use crate::world_store::{WorldStore, delta_of};
 use bytes::Bytes;
 use host::Workers;
-use land::{Land, LazyPage, PageKey, WorldPart};
+use land::{Land, LazyPage, PageError, PageKey, WorldPart};
 use paxos::{Configuration, Slot, Value};
 use placement::{MergedShards, ShardId};
 use shard::game::Game;
@@ -202,36 +202,45 @@ impl Replay {
         missing.chunks(PAGES_PER_READ).try_for_each(|wanted| self.load_pages(wanted))
     }
 
-    /// Loads the rows that the pending errands need at both ends.
-    pub(crate) fn load_rows_of_errands(&mut self) -> Result<(), Error> {
+    /// Loads rows of paged tables, each into the shard that has it.
+    pub(crate) fn load_rows(&mut self, rows: impl IntoIterator<Item = LazyPage>) -> Result<(), Error> {
+        let Some(seed) = self.lands().first().map(|land| land.seed()) else { return Ok(()) };
         let ranges = self.ranges();
         let holder = |bucket| Some(ranges.get(ranges.partition_point(|(_, (_, last))| *last < bucket))?.0);
-
-        let mut wanted = Vec::new();
-        for land in self.lands() {
-            for errand in land.errands_after(None) {
-                let documents = LazyPage::Documents(errand.id.player);
-                let pages = land.rows_for_errand(&errand).into_iter().flatten().chain([documents]);
-                wanted.extend(pages.filter_map(|page| Some((holder(page.key().bucket(land.seed())?)?, page))));
-            }
-        }
-        self.load_missing(wanted)
+        self.load_missing(rows.into_iter().filter_map(|row| Some((holder(row.key().bucket(seed)?)?, row))).collect())
     }
 
-    /// Loads every activity and every history of errands, which are the evidence for a reconciliation.
-    pub(crate) fn load_evidence(&mut self) -> Result<(), Error> {
-        self.commit()?;
-        for (shard, _) in self.ranges() {
-            let stored = self.pages.load(&[shard])?.into_iter().flatten().flat_map(|found| found.prefixes);
-            let pages = stored.filter_map(|(key, _)| LazyPage::of(PageKey::from_bytes(&key).ok()?));
-            let evidence = pages.filter(|page| matches!(page, LazyPage::Activity(_) | LazyPage::History(..)));
-            self.load_missing(evidence.map(|page| (shard, page)).collect())?;
-
-            if let Some(game) = self.get_mut(shard)?.state.game_mut() {
-                game.land_mut().note_evidence_loaded();
+    /// The rows that the pending errands need at both ends.
+    pub(crate) fn rows_of_errands(&self) -> Vec<LazyPage> {
+        let mut rows = Vec::new();
+        for land in self.lands() {
+            for errand in land.errands_after(None) {
+                rows.extend(land.rows_for_errand(&errand).into_iter().flatten());
+                rows.push(LazyPage::Documents(errand.id.player));
             }
         }
-        self.load_rows_of_errands()
+        rows
+    }
+
+    /// The lazy pages in the shard's last checkpoint.
+    pub(crate) fn stored_pages(&self, shard: ShardId) -> Result<impl Iterator<Item = LazyPage> + use<>, Error> {
+        let stored = self.pages.load(&[shard])?.into_iter().flatten().flat_map(|found| found.prefixes);
+        Ok(stored.filter_map(|(key, _)| LazyPage::of(PageKey::from_bytes(&key).ok()?)))
+    }
+
+    /// Passes pages of the shard's last checkpoint to `read`, without keeping them in memory.
+    pub(crate) fn read_pages(
+        &self,
+        shard: ShardId,
+        pages: impl Iterator<Item = LazyPage>,
+        mut read: impl FnMut(LazyPage, &[u8]) -> Result<(), PageError>,
+    ) -> Result<(), Error> {
+        for wanted in pages.map(|page| (shard, page)).collect::<Vec<_>>().chunks(PAGES_PER_READ) {
+            for (&(_, key), page) in wanted.iter().zip(self.pages.lazy_pages(wanted)?) {
+                page.map_or(Ok(()), |page| read(key, &page)).map_err(|error| inconsistent(shard, error))?;
+            }
+        }
+        Ok(())
     }
 
     /// Marks the shard as changed by this much log.

@@ -179,6 +179,7 @@ fn act(gate: &Gate, connection: &Verified, call: &mut ActionCall, now: Millis) -
             | Action::LinkAt(..)
             | Action::RemoveLogins(..)
             | Action::WithdrawPrices(..)
+            | Action::ForgetErrands(..)
             | Action::Unlink(..)
             | Action::Bind(..)
             | Action::Rebind(..)

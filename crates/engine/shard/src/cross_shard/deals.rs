@@ -1,4 +1,4 @@
-//! Errands that involve a player who is not asked, until the leader has checked that player against its node's access list.
+//! Errands that wait until the leader has checked their players against its node's access list.
 //!
 //! Replicas have different copies of that list, so `apply` never reads one: the log holds the errand as the leader has screened it.
 

@@ -4,11 +4,16 @@ use super::outbox::Outbox;
 use crate::effect::Origin;
 use crate::game::{Errand, ErrandId, Game, ShardSlot};
 use primitives::{Millis, PlayerName};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use wire::Causes;
+use wire::{Causes, codec};
 
-/// The most errands in one round of retries.
+/// A round of retries visits at most this many errands, and sends about this many bytes of them.
 const RETRY_WINDOW: usize = 1_024;
+const RETRY_BYTES: usize = 1 << 20;
+/// The pause before an errand's next retry is this fraction of its age, so an outage seems only that much longer.
+const BACKOFF_DIVISOR: u64 = 8;
+const MAX_BACKOFF_ROUNDS: u64 = 32;
 /// The most requests that wait for one report. A client that retries has abandoned its earlier attempts.
 const MAX_WAITING: usize = 8;
 
@@ -20,8 +25,11 @@ pub(super) struct Errands {
     is_retry_due: bool,
     /// The last errand of the previous round of retries; the next round continues after it.
     cursor: Option<ErrandId>,
-    /// How many errands of that round still have no report.
+    /// How many more reports it takes until half of that round is answered.
     outstanding: usize,
+    /// The number of rounds that the timer has begun.
+    round: u64,
+    backoffs: BTreeMap<ErrandId, Backoff>,
     /// Whether errands of a former leader have yet to be sent by this one.
     has_backlog: bool,
     /// Other shards' errands that are queued or proposed.
@@ -30,6 +38,24 @@ pub(super) struct Errands {
     reports: BTreeMap<ErrandId, Option<ShardSlot>>,
     /// Commit errands that were sent before the votes were in the log.
     sent_early: BTreeSet<ErrandId>,
+}
+
+/// The rounds of an errand's first retry and of its next one.
+#[derive(Clone, Copy, Debug)]
+struct Backoff {
+    first: u64,
+    next: u64,
+}
+
+impl Backoff {
+    fn pause(self, round: u64) -> u64 {
+        1 + ((round - self.first) / BACKOFF_DIVISOR).min(MAX_BACKOFF_ROUNDS)
+    }
+
+    /// How late a retry in `round` would be, in thousandths of its pause; `None` if it is not due.
+    fn lateness(self, round: u64) -> Option<u64> {
+        Some((round.checked_sub(self.next)? + 1) * 1_000 / self.pause(round))
+    }
 }
 
 impl Errands {
@@ -63,6 +89,7 @@ impl Errands {
 
     pub fn retry(&mut self) {
         self.is_retry_due = true;
+        self.round += 1;
     }
 
     /// Sends the new errands, and a round of retries if one is due.
@@ -74,13 +101,39 @@ impl Errands {
             }
         }
         if std::mem::take(&mut self.is_retry_due) {
-            let round: Vec<_> = game.errands(self.cursor).take(RETRY_WINDOW).collect();
-            self.cursor = round.last().filter(|_| round.len() == RETRY_WINDOW).map(|errand| errand.id);
-            self.outstanding = round.len();
-            self.has_backlog &= self.cursor.is_some();
-            for errand in round {
-                outbox.send_errand(errand.leaving(now), Causes::new());
+            self.send_retries(now, game, outbox);
+        }
+    }
+
+    fn send_retries(&mut self, now: Millis, game: &Game, outbox: &mut Outbox) {
+        let round = self.round;
+        let window: Vec<Errand> = game.errands(self.cursor).take(RETRY_WINDOW).collect();
+        self.cursor = window.last().filter(|_| window.len() == RETRY_WINDOW).map(|errand| errand.id);
+
+        let mut due = Vec::new();
+        for errand in window {
+            let backoff = self.backoffs.entry(errand.id).or_insert(Backoff { first: round, next: round });
+            due.extend(backoff.lateness(round).map(|lateness| (lateness, errand)));
+        }
+        // Large errands to a shard that is down must not use up the round: those without documents go first, and then the young ones.
+        due.sort_by_key(|(lateness, errand)| (errand.chore.payload_bytes() > 0, Reverse(*lateness)));
+
+        let mut sent = 0;
+        let mut bytes = 0;
+        for (_, errand) in due {
+            if bytes >= RETRY_BYTES {
+                break;
             }
+            self.backoffs.entry(errand.id).and_modify(|backoff| backoff.next = round + backoff.pause(round));
+            sent += 1;
+            bytes += codec::encoded_len(&errand);
+            outbox.send_errand(errand.leaving(now), Causes::new());
+        }
+
+        self.outstanding = sent / 2;
+        if self.cursor.is_none() {
+            self.has_backlog = false;
+            self.backoffs.retain(|id, _| game.awaits_report(*id));
         }
     }
 
@@ -110,13 +163,14 @@ impl Errands {
         let is_new = self.reports.insert(id, succeeded_at).is_none();
         // A backlog may have thousands of errands, so the next round starts once half of this one is answered.
         self.outstanding = self.outstanding.saturating_sub(usize::from(is_new));
-        self.is_retry_due |= self.has_backlog && self.outstanding < RETRY_WINDOW / 2;
+        self.is_retry_due |= self.has_backlog && self.outstanding == 0;
         is_new
     }
 
     pub fn note_report_chosen(&mut self, id: ErrandId) {
         self.reports.remove(&id);
         self.sent_early.remove(&id);
+        self.backoffs.remove(&id);
     }
 
     /// Whether the errand's report is queued or proposed.

@@ -117,7 +117,7 @@ impl Game {
                 missing.extend(Land::rows_for_part(part).filter(|page| self.0.lacks_page(*page)));
             }
             if let Input::Write(Envelope::Action(call)) = input {
-                missing.extend(self.0.segments_for(&call.request).filter(|page| self.0.lacks_page(*page)));
+                missing.extend(self.0.further_pages_for(&call.request).filter(|page| self.0.lacks_page(*page)));
             }
         }
         missing

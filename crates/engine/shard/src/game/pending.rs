@@ -108,9 +108,10 @@ impl Game {
     /// Turns `errand` into a refusal if it is a deal with a player who may not play; or returns the pages that
     /// this needs.
     pub(crate) fn screen(&self, errand: &mut Errand, access: &AccessList) -> BTreeSet<LazyPage> {
-        let missing = self.missing(errand.chore.chunk().into_iter());
+        let is_purchase = matches!(errand.chore.command(), Some(world::Command::Buy { .. }));
+        let missing = self.missing(errand.chore.chunk().filter(|_| is_purchase).into_iter());
         if missing.is_empty() {
-            self.0.screen(&mut errand.chore, |player| access.standing(player).may_play());
+            self.0.screen(errand, |player| access.standing(player));
         }
         missing
     }

@@ -548,3 +548,76 @@ fn land_lapses_in_a_shard_that_gets_no_requests() {
     }
     assert_eq!((owned(&solo), solo.now.0 / 3_600_000_000), (0, 3));
 }
+
+#[test]
+fn errands_to_a_silent_shard_are_retried_less_and_less_often() {
+    let mut solo = Solo::leading();
+    solo.cluster = world::FeatureLevel::NEWEST;
+    solo.run();
+    solo.command(named("sid"), Command::Register);
+    solo.command(
+        named("sid"),
+        Command::Buy { field: FieldId::new(1, 1).unwrap(), at_most: Acorns::ZERO, version: None },
+    );
+    let retry = |solo: &mut Solo| {
+        solo.sent.clear();
+        solo.replica.handle_retry(&|_| true);
+        solo.run();
+        solo.sent.iter().filter(|message| matches!(message, crate::ShardMessage::Errand { .. })).count()
+    };
+
+    let retries: Vec<usize> = (0..400).map(|_| retry(&mut solo)).collect();
+    assert_eq!(retries[..8], [1; 8], "a lost message is replaced at once");
+    assert!((3..=4).contains(&retries[300..].iter().sum::<usize>()), "{retries:?}");
+}
+
+#[test]
+fn a_round_of_retries_has_about_a_mebibyte_and_large_errands_do_not_delay_a_small_one() {
+    use world::{CallAnswer, Change, Edit, Json};
+
+    let mut solo = Solo::leading();
+    solo.cluster = world::FeatureLevel::NEWEST;
+    solo.run();
+    let document = Json::parse(&format!("\"{}\"", "x".repeat(16_000))).unwrap();
+    let change =
+        Change::default().with_key("guild".parse().unwrap(), vec![Edit::write("board".parse().unwrap(), document)]);
+    for player in ["giant", "sid"] {
+        solo.command(named(player), Command::Register);
+    }
+    for _ in 0..200 {
+        solo.command(named("giant"), Command::Call(Box::new(CallAnswer::Done(None, change.clone()))));
+    }
+    solo.command(
+        named("sid"),
+        Command::Buy { field: FieldId::new(1, 1).unwrap(), at_most: Acorns::ZERO, version: None },
+    );
+
+    solo.sent.clear();
+    solo.replica.handle_retry(&|_| true);
+    solo.run();
+    let sender = |message: &crate::ShardMessage| match message {
+        crate::ShardMessage::Errand { errand, .. } => Some(errand.id.player),
+        _ => None,
+    };
+    let senders: Vec<_> = solo.sent.iter().filter_map(sender).collect();
+    assert_eq!((senders[0], senders.len()), (named("sid"), 67));
+}
+
+#[test]
+fn large_items_without_documents_end_a_batch_early() {
+    let mut solo = Solo::leading();
+    solo.cluster = world::FeatureLevel::NEWEST;
+    solo.run();
+
+    let before = solo.chosen();
+    let long_name = named(&"x".repeat(32));
+    let transfer = |x| intershard::Transfer { field: FieldId::new(x, 1).unwrap(), from: long_name, to: long_name };
+    let chore = intershard::Chore::Appraise(transfer(0).field.chunk(), (0..64).map(transfer).collect());
+    for number in 1..=1_000 {
+        let id = world::ErrandId { player: long_name, number };
+        let errand = intershard::Errand { id, floor: number, chore: chore.clone(), funds: Acorns::ZERO };
+        assert!(solo.replica.try_queue(Item::Errand(Box::new(errand)), crate::log::proposals::Waiter::Nobody));
+    }
+    solo.run();
+    assert!(solo.chosen().0 - before.0 >= 16, "4.7 MB in one slot exceed the smallest segment of the log");
+}

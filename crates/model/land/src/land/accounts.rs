@@ -5,7 +5,7 @@
 use super::Land;
 use super::actions::{ActionEffects, ActionResult};
 use crate::parts::profiles::{Profile, RemovedLogins};
-use actions::{ActionOutcome, ActionRejection, BindingId, Link, OwnAction};
+use actions::{ActionOutcome, ActionRejection, BindingId, FORGOTTEN_BUCKETS, Link, OwnAction};
 use intershard::Asker;
 use primitives::standing::LoginRemoval;
 use world::play::Context;
@@ -13,13 +13,18 @@ use world::progress::Delivery;
 use world::rules::Mechanics;
 use world::rules::logic::Access;
 use world::{
-    Account, Acorns, Birth, ChunkId, Command, EventKind, FeatureLevel, FieldId, Millis, Outcome, PlayerName,
+    Account, Acorns, Birth, Bucket, ChunkId, Command, EventKind, FeatureLevel, FieldId, Millis, Outcome, PlayerName,
     PlayerView, Progress, Shift, WorldEvent,
 };
 use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128};
 
 /// The most external identities of one account.
 const MAX_LINKS: usize = 16;
+
+/// The buckets of an [`Action::ForgetErrands`](actions::Action::ForgetErrands).
+pub(super) fn forgotten_buckets(first: Bucket) -> impl Iterator<Item = Bucket> {
+    (first.0..=first.0.saturating_add(FORGOTTEN_BUCKETS - 1)).map(Bucket)
+}
 
 impl Land {
     /// The account of a registered player, even if it was deleted.
@@ -243,6 +248,20 @@ impl Land {
         }
         if self.parts.activities.get(&player).is_some() {
             self.update_activity(player, |activity| activity.book_mut().clear());
+        }
+
+        let has_errands = self.parts.activities.get(&player).is_some_and(|activity| activity.last_number() > 0);
+        if has_errands && self.level >= FeatureLevel::SIXTH {
+            ActionOutcome::ClosedWithErrands
+        } else {
+            ActionOutcome::Done
+        }
+    }
+
+    /// The player's account is closed, so no errand is pending, and a leader [refuses](Land::screen) a late duplicate.
+    pub(super) fn forget_errands(&mut self, player: PlayerName, first: Bucket) -> ActionOutcome {
+        for bucket in forgotten_buckets(first) {
+            self.parts.histories.forget_rejected((bucket, player));
         }
         ActionOutcome::Done
     }

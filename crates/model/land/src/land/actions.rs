@@ -1,6 +1,7 @@
 //! Applies [actions]: deduplicates the audited ones, and holds the rules of keyed commands.
 
 use super::Land;
+use super::accounts::forgotten_buckets;
 use crate::page::LazyPage;
 use crate::parts::expiry::Sweep;
 use actions::journal::{JournalEntry, JournalFilter};
@@ -24,7 +25,7 @@ pub struct ActionEffects {
 }
 
 impl Land {
-    /// Applies an action at log time `now`. Its chunk, its [rows](Land::rows_for_action) and its [segments](Land::segments_for) must be in memory.
+    /// Applies an action at log time `now`. Its chunk, its [rows](Land::rows_for_action) and its [further pages](Land::further_pages_for) must be in memory.
     pub fn act(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {
         match request.action {
             // An event with an origin was caused by a service or an operator.
@@ -35,10 +36,16 @@ impl Land {
         }
     }
 
-    /// The segments of the journal that may hold an earlier request with this key. For a new key, there are almost never any.
-    pub fn segments_for(&self, request: &ActionRequest) -> impl Iterator<Item = LazyPage> {
+    /// The pages that an action needs beside its chunk and its [rows](Land::rows_for_action): the segments of the journal that may hold an
+    /// earlier request with this key, of which a new key almost never has any, or the histories that the action forgets.
+    pub fn further_pages_for(&self, request: &ActionRequest) -> impl Iterator<Item = LazyPage> {
         let segments = || self.parts.journal.segments_of(request.action.bucket(self.seed), request);
-        request.action.is_audited().then(segments).into_iter().flatten().map(LazyPage::Journal)
+        let segments = request.action.is_audited().then(segments).into_iter().flatten().map(LazyPage::Journal);
+
+        let forgotten =
+            if let Action::ForgetErrands(player, first) = request.action { Some((player, first)) } else { None };
+        let histories = |(player, first)| forgotten_buckets(first).map(move |bucket| LazyPage::History(bucket, player));
+        segments.chain(forgotten.into_iter().flat_map(histories))
     }
 
     fn apply_action(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {
@@ -79,6 +86,7 @@ impl Land {
             Action::Release(player, chunk) => Ok(self.release_land(EventKind::Released, *player, *chunk, &mut effects)),
             Action::Lapse(player, chunk) => Ok(self.lapse(*player, *chunk, &mut effects)),
             Action::WithdrawPrices(player, chunk) => Ok(self.withdraw_prices(now, *player, *chunk, &mut effects)),
+            Action::ForgetErrands(player, first) => Ok(self.forget_errands(*player, *first)),
             Action::Own(player, action) => self.apply_own(now, *player, *action, &mut effects),
         };
 

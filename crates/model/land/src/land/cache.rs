@@ -70,12 +70,6 @@ impl Land {
         }
     }
 
-    /// The caller has loaded every activity and every history that the store has, so any other does not exist.
-    pub fn note_evidence_loaded(&mut self) {
-        self.parts.activities.note_all_loaded();
-        self.parts.histories.rows_mut().note_all_loaded();
-    }
-
     /// Evicts a chunk from memory, if it is there and has not changed since [`Land::take_changes`]; returns whether it did.
     ///
     /// Call this only when those changes are durable, since the store's page is all that is left.
@@ -171,6 +165,7 @@ impl Land {
             | Action::Unbind(..)
             | Action::Release(..)
             | Action::WithdrawPrices(..)
+            | Action::ForgetErrands(..)
             | Action::Lapse(..) => [None; 2],
         }
     }

@@ -4,7 +4,10 @@ use super::Land;
 use crate::parts::histories::intents::Intent;
 use intershard::{Chore, Errand, Report, Run};
 use world::play::{Context, Played};
-use world::{Acorns, Bucket, Changed, Command, Deed, ErrandId, Millis, Outcome, PlayerName, Rejection, Shift};
+use world::{
+    AccountStatus, Acorns, Bucket, Changed, Command, Deed, ErrandId, Millis, Outcome, PlayerName, Rejection, Shift,
+    Standing,
+};
 
 /// The result of an errand that has spent nothing and changed no field.
 fn unchanged(id: ErrandId, result: Result<(), Rejection>) -> Run {
@@ -75,12 +78,18 @@ impl Land {
         Some(run)
     }
 
-    /// Refuses a [deal](Chore::is_deal) with a player who `may_play` no longer. The chore's chunk must be in memory.
+    /// Refuses a [deal](Chore::is_deal) with a player who may play no longer, or from a player who is deleted. The chunk of a purchase
+    /// must be in memory.
     ///
     /// Nodes learn of a ban at different times, so only the leader asks this, and logs the result. A trade whose sender's shard has voted
     /// finishes.
-    pub fn screen(&self, chore: &mut Chore, may_play: impl Fn(PlayerName) -> bool) {
+    pub fn screen(&self, Errand { id, chore, .. }: &mut Errand, standing: impl Fn(PlayerName) -> Standing) {
+        let may_play = |player| standing(player).may_play();
         let rejection = match *chore {
+            // The deletion drops the records that would stop a late duplicate.
+            _ if matches!(standing(id.player).status, AccountStatus::Deleting | AccountStatus::Deleted) => {
+                Some(Rejection::NoSuchPlayer { player: id.player })
+            }
             Chore::HoldAcorns(trade) => (!may_play(trade.by)).then_some(Rejection::OfferSuspended { trade }),
             Chore::Do(Command::Buy { field, .. }, _) => {
                 let view = self.field(field);

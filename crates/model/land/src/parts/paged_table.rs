@@ -145,10 +145,6 @@ impl<R: PagedRow> PagedTable<R> {
         Ok(())
     }
 
-    pub fn note_all_loaded(&mut self) {
-        self.stored = KeyFilter::default();
-    }
-
     pub fn loaded(&self) -> usize {
         self.resident.len()
     }

@@ -32,7 +32,7 @@ pub(super) async fn find(
             for value in &values {
                 let items = decode(shard, after, value)?.map(|batch| batch.items).unwrap_or_default();
                 for (player, concern) in items.iter().filter_map(|item| concern(item, is_lost)) {
-                    report.players.entry(player).or_default().insert(concern);
+                    report.note(player, [concern]);
                 }
                 after = after.next();
             }

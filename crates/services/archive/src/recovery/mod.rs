@@ -14,6 +14,7 @@
 //! | `ancestry` | whether the survivors and the archive share one history |
 //! | `salvage` | loading the world from the survivors and the archive |
 //! | `revocations` | the bans, revocations and rotations that only the survivors' copies have |
+//! | `evidence` | the records of errands, read within bounded memory |
 //! | `settlement` | reconciling the shards, and the report on what may be lost |
 //! | `lost_errands` | purchases and changes whose field's part is lost |
 //! | `lost_ranges` | splits and merges that are lost, although survivors know of them |
@@ -21,6 +22,7 @@
 
 mod ancestry;
 mod assessment;
+mod evidence;
 mod install;
 mod lost_errands;
 mod lost_ranges;

@@ -1,11 +1,12 @@
 //! Reconciles the shards that have lost the end of their logs with the others, and reports what may be lost and who is concerned.
 
 use super::assessment::Assessment;
+use super::evidence;
 use super::salvage::Salvaged;
 use crate::audit::{audit_fields, owners_without_camp};
 use crate::error::Error;
 use crate::replay::Replay;
-use land::{Discrepancy, chunks_in_trades, players_with_half_a_change, reconcile};
+use land::{Discrepancy, chunks_in_trades, players_with_half_a_change, settle_pending};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +28,14 @@ pub struct Report {
     pub difference: i128,
     /// The survivors whose program is too old to say which history it belongs to, and which revocations it knows.
     pub unchecked: Vec<NodeId>,
+}
+
+impl Report {
+    pub(super) fn note(&mut self, player: PlayerName, concerns: impl IntoIterator<Item = Concern>) {
+        for concern in concerns {
+            self.players.entry(player).or_default().insert(concern);
+        }
+    }
 }
 
 /// What is left of one shard.
@@ -82,7 +91,7 @@ pub(super) fn settle(
     for (shard, salvaged) in world.ranges().into_iter().filter_map(|(shard, _)| salvaged.get_key_value(&shard)) {
         let &Salvaged { is_from_archive, chosen, chosen_at, adopted, ref players } = salvaged;
         for player in players {
-            report.players.entry(*player).or_default().insert(Concern::AdoptedCommand);
+            report.note(*player, [Concern::AdoptedCommand]);
         }
         let survivors = assessment.survey.replicas(*shard).iter().map(|(node, _)| *node).collect();
         let acted_on = causes.get(shard).copied().filter(|cause| *cause > chosen);
@@ -113,32 +122,36 @@ fn reconcile_shards(world: &mut Replay, recovered: &BTreeSet<ShardId>) -> Result
     let Some(seed) = world.shards().find_map(|(.., state)| Some(state.genesis()?.seed)) else {
         return Ok(Report::default());
     };
-    world.load_evidence()?;
+
+    let mut report = Report { shards: ranges.len(), ..Report::default() };
+    let home = |player: PlayerName| holder(Bucket::of_player(seed, &player));
+    evidence::skip_used_numbers(world, |player| Some(home(player)).filter(|it| recovered.contains(it)), &mut report)?;
+    evidence::load_pending(world)?;
     for chunk in chunks_in_trades(&world.lands()) {
         world.load_chunk(holder(Bucket::of_chunk(seed, chunk)), chunk)?;
     }
+
     let mut parts = world.parts(|shard| recovered.contains(&shard));
     let half_changes = players_with_half_a_change(&mut parts);
     // Trades are settled first: their participants may have applied the next version of a field.
-    let reconciliation = reconcile(&mut parts);
+    let reconciliation = settle_pending(&mut parts);
     for part in parts.iter_mut().filter(|part| part.is_recovered) {
         part.land.skip_versions(audit.highest_version.saturating_add(SKIPPED_VERSIONS));
     }
     for ended in reconciliation.ended {
-        let home = holder(Bucket::of_player(seed, &ended.1.player));
-        world.get_mut(home)?.state.conclude(&ended.into());
+        world.get_mut(home(ended.1.player))?.state.conclude(&ended.into());
     }
-    let concerns = |(player, found): (PlayerName, BTreeSet<Discrepancy>)| {
-        (player, found.into_iter().map(Concern::Settled).collect())
-    };
-    let mut players: BTreeMap<_, BTreeSet<_>> = reconciliation.discrepancies.into_iter().map(concerns).collect();
+
+    for (player, found) in reconciliation.discrepancies {
+        report.note(player, found.into_iter().map(Concern::Settled));
+    }
     for player in half_changes {
-        players.entry(player).or_default().insert(Concern::HalfAChange);
+        report.note(player, [Concern::HalfAChange]);
     }
     for (shard, _) in ranges.iter().filter(|(shard, _)| recovered.contains(shard)) {
         for player in owners_without_camp(world, *shard)? {
-            players.entry(player).or_default().insert(Concern::LandWithoutCamp);
+            report.note(player, [Concern::LandWithoutCamp]);
         }
     }
-    Ok(Report { shards: ranges.len(), players, difference: reconciliation.difference, ..Report::default() })
+    Ok(Report { difference: reconciliation.difference, ..report })
 }

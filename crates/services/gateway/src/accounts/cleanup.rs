@@ -6,16 +6,17 @@
 use super::first_login::Intent;
 use super::identities;
 use crate::state::AppState;
-use actions::{AccessChange, Action, ActionOutcome, Binding};
+use actions::{AccessChange, Action, ActionOutcome, Binding, FORGOTTEN_BUCKETS};
 use client::{Client, Error, ReadOptions};
-use futures_util::{StreamExt, stream};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
+use wire::Receipt;
 use world::standing::LoginRemoval;
-use world::{AccountStatus, ChunkId, Estate, FeatureLevel, PlayerName};
+use world::{AccountStatus, Bucket, ChunkId, Estate, FeatureLevel, PlayerName};
 
 /// By then every reachable node refuses the player's commands, so no new land appears after the job has released it.
 const GRACE: Duration = Duration::from_secs(5);
@@ -137,17 +138,33 @@ async fn act_on_chunks(
     result
 }
 
+/// Has every shard drop the records of the player's rejected errands. `receipts` has one of each shard.
+async fn forget_errands(client: &Client, player: PlayerName, receipts: &[Receipt]) -> Result<(), Error> {
+    // An action ends with its shard, so one must begin wherever a shard does.
+    let step = (Bucket::COUNT as usize / client.founding_shards()).min(FORGOTTEN_BUCKETS.into());
+    let mut firsts: BTreeSet<Bucket> = (0..=u16::MAX).step_by(step).map(Bucket).collect();
+    firsts.extend(receipts.iter().filter_map(|receipt| receipt.shard.begins()));
+
+    let service = &client.service();
+    let forget = |first| async move { service.act(Action::ForgetErrands(player, first)).await.map(drop) };
+    stream::iter(firsts).map(forget).buffer_unordered(CONCURRENCY).try_collect().await
+}
+
 /// Takes all steps that are possible now. The last one marks the player as deleted.
 async fn delete(client: &Client, player: PlayerName) -> Result<(), Error> {
     let service = client.service();
-    if service.act(Action::Close(player)).await? == ActionOutcome::Pending {
+    let closed = service.act(Action::Close(player)).await?;
+    if closed == ActionOutcome::Pending {
         return Ok(());
     }
 
-    let chunks = client.estate(player.as_str(), ReadOptions::strong()).await?.chunks;
-    let chunks = chunks.into_iter().map(|(chunk, _)| chunk).collect();
+    let estate = client.estate(player.as_str(), ReadOptions::strong()).await?;
+    let chunks = estate.chunks.into_iter().map(|(chunk, _)| chunk).collect();
     if !act_on_chunks(client, player, chunks, Action::Release, &mut BTreeSet::new()).await? {
         return Ok(());
+    }
+    if closed == ActionOutcome::ClosedWithErrands {
+        forget_errands(client, player, &estate.receipts).await?;
     }
 
     if let (Some(account), links) = service.profile(player).await? {

@@ -1,21 +1,16 @@
 //! Finds the changes that the second holder's land has committed, and that the player's recovered land can no longer complete.
 
 use super::{Reconciler, Reconciliation, WorldPart};
-use crate::parts::activities::PlayerActivity;
 use intershard::{Chore, Site};
 use std::collections::BTreeSet;
 use world::PlayerName;
 
-/// The players who lose their part of such a change. Call it before [`reconcile`](super::reconcile), which erases the evidence.
+/// The players who lose their part of such a change although its errand is pending. Call it before
+/// [`settle_pending`](super::settle_pending), which erases the evidence.
 pub fn players_with_half_a_change(parts: &mut [WorldPart<'_>]) -> BTreeSet<PlayerName> {
     let world = Reconciler { lands: parts, result: Reconciliation::default() };
 
     let mut players = BTreeSet::new();
-    for (&(_, player), history) in world.lands().flat_map(|land| land.parts.histories.resident()) {
-        let known = world.land(Site::Home(player)).parts.activities.get(&player).map_or(0, PlayerActivity::last_number);
-        players.extend(history.has_change_after(known).then_some(player));
-    }
-
     // The report of an errand that has ended is gone, so the player's part is dropped whatever the other land has decided.
     for errand in world.lands().flat_map(|land| land.errands_after(None)) {
         let history = world.history(errand.chore.site(), errand.id.player);

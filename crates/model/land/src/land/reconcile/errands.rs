@@ -1,54 +1,11 @@
-//! Moves a recovered land's counters past the numbers of its lost history, and concludes its errands that have already run.
+//! Concludes a recovered land's errands that have already run.
 
 use super::{Discrepancy, Reconciler};
 use intershard::{Chore, Errand, Mark, Report, Site};
 use std::collections::BTreeMap;
 use world::{Acorns, Command, Outcome, PlayerName, Rejection, TradeId};
 
-/// Counters skip this many numbers, which the lost history may have used without another land knowing.
-const SKIPPED_NUMBERS: u64 = 1_000_000;
-
-/// The highest errand number and offer number of a player.
-#[derive(Clone, Copy, Default)]
-struct Counters {
-    errand: u64,
-    offer: u64,
-}
-
 impl Reconciler<'_, '_> {
-    pub(super) fn skip_used_numbers(&mut self) {
-        let mut seen = BTreeMap::<PlayerName, Counters>::new();
-        let mut see = |player: PlayerName, errand: u64, offer: u64| {
-            if self.is_recovered(Site::Home(player)) {
-                let highest = seen.entry(player).or_default();
-                *highest = Counters { errand: highest.errand.max(errand), offer: highest.offer.max(offer) };
-            }
-        };
-        for land in self.lands() {
-            for ((_, player), history) in land.parts.histories.resident() {
-                see(*player, history.highest_number(), 0);
-            }
-            for (player, activity) in land.parts.activities.resident() {
-                see(*player, 0, 0);
-                activity.book().trades().for_each(|trade| see(trade.offer.id.by, 0, trade.offer.id.number));
-            }
-        }
-        for (player, seen) in seen {
-            let own = self.land_mut(Site::Home(player)).update_activity(player, |activity| {
-                let own = Counters { errand: activity.last_number(), offer: activity.book().last_offer() };
-                activity.skip_numbers(own.errand.max(seen.errand) + SKIPPED_NUMBERS);
-                activity.book_mut().skip_offers(own.offer.max(seen.offer) + SKIPPED_NUMBERS);
-                own
-            });
-            if seen.errand > own.errand {
-                self.note(player, Discrepancy::ForgottenErrand);
-            }
-            if seen.offer > own.offer {
-                self.note(player, Discrepancy::ForgottenOffer);
-            }
-        }
-    }
-
     /// Concludes each pending errand of a recovered land that has run, and then those that follow from it.
     pub(super) fn conclude_errands(&mut self) {
         let mut floors = BTreeMap::<PlayerName, u64>::new();

@@ -7,7 +7,8 @@
 //!
 //! | module | what it settles |
 //! |---|---|
-//! | `errands` | the counters of errands and offers, and errands that have already run |
+//! | `numbers` | the counters of errands and offers |
+//! | `errands` | errands that have already run |
 //! | `trades` | transactions, forgotten votes, and intents without a transaction |
 //! | `payments` | the payment numbers of channels and wallets |
 //! | `camps` | the players' counts of their camps |
@@ -18,12 +19,14 @@ mod camps;
 mod changes;
 mod errands;
 mod estates;
+mod numbers;
 mod payments;
 mod trades;
 
 pub use changes::players_with_half_a_change;
 pub use estates::rebuild_estate_index;
-pub use trades::chunks_in_trades;
+pub use numbers::{Forgotten, HighestNumbers, UsedNumbers};
+pub use trades::{chunks_in_trades, rows_in_trades};
 
 use super::Land;
 use super::audit::held_and_created;
@@ -35,8 +38,7 @@ use world::{Acorns, Bucket, ErrandId, Outcome, PlayerName};
 /// One land of a world.
 #[derive(Debug)]
 pub struct WorldPart<'a> {
-    /// The land. Its activities, its histories, the documents that its changes lock and the chunks of [`chunks_in_trades`] must be
-    /// in memory.
+    /// The land.
     pub land: &'a mut Land,
     /// Its first bucket.
     pub first: Bucket,
@@ -75,19 +77,28 @@ pub struct Reconciliation {
     pub difference: i128,
 }
 
-/// Settles everything that is open between a recovered land and any other. `parts` are all lands of the world, by bucket.
+/// Settles everything that is open between a recovered land and any other. `parts` are all lands of the world, by bucket, with
+/// all their rows in memory.
 pub fn reconcile(parts: &mut [WorldPart<'_>]) -> Reconciliation {
     let mut world = Reconciler { lands: parts, result: Reconciliation::default() };
-    // Later steps begin errands, which need unused numbers.
-    world.skip_used_numbers();
-    world.settle_trades();
-    world.conclude_errands();
-    // Trades make payments that a wallet may already have.
-    world.settle_payments();
-    world.uncount_lost_camps();
-    world.rebuild_estate_index();
-    world.book_difference();
-    world.result
+    let mut used = UsedNumbers::new(|player| world.is_recovered(Site::Home(player)));
+    world.lands().for_each(|land| used.add_resident(land));
+
+    for (player, used) in used.into_players() {
+        for discrepancy in world.land_mut(Site::Home(player)).skip_used_numbers(player, used).discrepancies {
+            world.note(player, discrepancy);
+        }
+    }
+    world.settle()
+}
+
+/// The second half of [`reconcile`], for a world that is too large for that. It begins errands, so the recovered lands must have
+/// [skipped the used numbers](Land::skip_used_numbers).
+///
+/// These must be in memory: the rows of the pending errands, the documents that their changes lock, [`rows_in_trades`], all histories of
+/// the players that any of these rows names, and [`chunks_in_trades`].
+pub fn settle_pending(parts: &mut [WorldPart<'_>]) -> Reconciliation {
+    Reconciler { lands: parts, result: Reconciliation::default() }.settle()
 }
 
 struct Reconciler<'a, 'b> {
@@ -96,6 +107,17 @@ struct Reconciler<'a, 'b> {
 }
 
 impl Reconciler<'_, '_> {
+    fn settle(mut self) -> Reconciliation {
+        self.settle_trades();
+        self.conclude_errands();
+        // Trades make payments that a wallet may already have.
+        self.settle_payments();
+        self.uncount_lost_camps();
+        self.rebuild_estate_index();
+        self.book_difference();
+        self.result
+    }
+
     fn bucket(&self, site: Site) -> Bucket {
         site.bucket(self.lands[0].land.seed)
     }
@@ -125,7 +147,7 @@ impl Reconciler<'_, '_> {
 
     /// The errands of `player` that ran at `site`.
     fn history(&self, site: Site, player: PlayerName) -> Option<&ErrandHistory> {
-        self.land(site).parts.histories.get(&(self.bucket(site), player))
+        self.land(site).parts.histories.rows().peek(&(self.bucket(site), player))
     }
 
     fn note(&mut self, player: PlayerName, discrepancy: Discrepancy) {

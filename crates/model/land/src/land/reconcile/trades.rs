@@ -6,6 +6,7 @@
 use super::{Discrepancy, Reconciler};
 use crate::land::Land;
 use crate::land::trades::{resolution_of, transfers};
+use crate::page::LazyPage;
 use crate::parts::activities::PendingErrand;
 use crate::parts::activities::trade_book::Transaction;
 use crate::parts::histories::ErrandHistory;
@@ -43,6 +44,28 @@ pub fn chunks_in_trades(lands: &[&Land]) -> BTreeSet<ChunkId> {
         chunks.extend(transfers(&trade.offer).into_keys());
     }
     chunks
+}
+
+/// The rows that [`settle_pending`](super::settle_pending) may change for the trades that are under way: the activities of both players,
+/// and the histories of the participants.
+pub fn rows_in_trades(lands: &[&Land]) -> BTreeSet<LazyPage> {
+    let mut rows = BTreeSet::new();
+    for land in lands {
+        for (&(_, acceptor), history) in land.parts.histories.resident() {
+            for (_, other) in history.intents().filter_map(|intent| site_and_other_player(intent, acceptor)) {
+                rows.extend([acceptor, other].map(LazyPage::Activity));
+            }
+        }
+
+        for (&acceptor, activity) in land.parts.activities.resident() {
+            for (.., offer) in activity.book().transactions() {
+                let sites = transfers(offer).into_keys().map(Site::Chunk).chain([Site::Home(offer.id.by)]);
+                rows.extend(sites.map(|site| LazyPage::History(site.bucket(land.seed), acceptor)));
+                rows.extend([acceptor, offer.id.by].map(LazyPage::Activity));
+            }
+        }
+    }
+    rows
 }
 
 /// How far a participant has got.

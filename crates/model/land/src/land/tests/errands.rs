@@ -202,3 +202,26 @@ fn a_settled_errand_leaves_memory_and_its_duplicate_still_does_not_run() {
     assert_eq!(run(&mut land, &errand), rejection);
     assert_eq!(land.field(field).owner, Some(name("sid")));
 }
+
+#[test]
+fn a_deleted_players_rejected_purchase_is_forgotten_and_its_late_duplicate_is_refused() {
+    use super::actions::act;
+    use ::actions::{Action, ActionOutcome};
+    use world::{AccountStatus, Bucket, FeatureLevel, Standing};
+
+    for (price, is_kept) in [(None, false), (Some(10), true)] {
+        let (mut land, mut home, field) = market(price);
+        land.raise(FeatureLevel::SIXTH);
+        home.raise(FeatureLevel::SIXTH);
+        let mut errand = pay(&mut home, &Command::Buy { field, at_most: Acorns(10), version: None });
+        home.conclude(&run(&mut land, &errand), Mark::default());
+
+        assert_eq!(act(&mut home, "", Action::Close(name("scrat"))).outcome, Ok(ActionOutcome::ClosedWithErrands));
+        let bucket = Bucket::of_chunk(land.seed(), field.chunk());
+        act(&mut land, "", Action::ForgetErrands(name("scrat"), bucket));
+        assert_eq!(land.report(&errand).is_some(), is_kept, "a recovery needs the record of a purchase");
+
+        land.screen(&mut errand, |_| Standing { status: AccountStatus::Deleted, ..Standing::default() });
+        assert!(matches!(errand.chore, intershard::Chore::Refuse(..)));
+    }
+}

@@ -60,6 +60,19 @@ impl Histories {
         self.table.update((bucket, report.id.player), |history| history.record(report, floor));
     }
 
+    /// Drops a history that holds nothing but rejections. Any other report is a recovery's evidence that an errand has taken effect.
+    ///
+    /// The bucket may belong to another shard, so the row need not be loaded unless it exists here.
+    pub fn forget_rejected(&mut self, key: HistoryKey) {
+        let is_rejected = |history: &ErrandHistory| {
+            history.intents.is_empty()
+                && history.reports.iter().all(|(_, outcome, _)| matches!(outcome, Outcome::Rejected(_)))
+        };
+        if self.table.peek(&key).is_some_and(is_rejected) {
+            self.table.remove(key);
+        }
+    }
+
     /// Records the intent that the errand `prepare` has made at log position `since`.
     pub fn add_intent(&mut self, bucket: Bucket, prepare: ErrandId, intent: Intent, since: u64) {
         self.intents.add(&intent, prepare.player, since);
@@ -151,9 +164,10 @@ impl ErrandHistory {
         self.reports.last().is_some_and(|(_, outcome, _)| matches!(outcome, Outcome::Rejected(_)))
     }
 
-    /// Whether an errand after the one with this number has committed a change.
-    pub fn has_change_after(&self, known: u64) -> bool {
-        self.reports.iter().any(|(number, outcome, _)| *number > known && matches!(outcome, Outcome::Changed(_)))
+    /// The number of the latest errand that is known to have committed a change, or 0.
+    pub fn last_change(&self) -> u64 {
+        let change = self.reports.iter().rfind(|(_, outcome, _)| matches!(outcome, Outcome::Changed(_)));
+        change.map_or(0, |(number, ..)| *number)
     }
 
     /// The highest errand number that the sender is known to have used.
