@@ -3,7 +3,7 @@
 use crate::accounts::{profile_of, register};
 use cluster_tests::raw_client::RawClient;
 use cluster_tests::viewer::Viewer;
-use cluster_tests::{Api, Cluster, LONG, N1, N3, Signal, Size, must, until};
+use cluster_tests::{Api, Cluster, LONG, N1, N2, N3, Signal, Size, must, until};
 use paxos::NodeId;
 use placement::ShardId;
 use serde_json::{Value, json};
@@ -143,6 +143,30 @@ fn one_full_voter_stops_registrations_and_players_play_on() {
 
     reload(&cluster, N3, "");
     register_until(&cluster, "late", 201);
+}
+
+#[test]
+fn a_first_login_that_is_refused_for_memory_leaves_no_binding_in_any_shard() {
+    // Each node has one shard, so most logins begin in a shard that has memory.
+    let cluster = Cluster::start("shares-logins", Size { nodes: 2, shards: 2 });
+    let studio = Api::holding(&cluster, N1, &cluster.cli().json("cluster token --service accounts --may login", 0));
+    let sdk = cluster.operator();
+    reload(&cluster, N2, "memory_limit_mib = 4");
+    await_warning(&cluster, "no memory for new accounts");
+    register_until(&cluster, "a", 503);
+
+    let mut refused = 0;
+    for nth in 0..24 {
+        let name = format!("anna{nth}");
+        if studio.post("/v1/logins", &json!({"external_id": name, "name": name})).status == 503 {
+            refused += 1;
+            let intent = actions::BindingId::Identity(auth::identity::hash(auth::identity::STUDIO, &name) ^ 1);
+            assert_eq!(must(sdk.run(sdk.client().service().binding(intent))), None);
+            let lookalike = must(format!("Anna{nth}").parse());
+            assert!(!must(sdk.run(names::is_taken(sdk.client(), lookalike))), "{name} is reserved");
+        }
+    }
+    assert!(refused > 0);
 }
 
 #[test]

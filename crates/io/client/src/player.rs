@@ -65,7 +65,14 @@ impl Player {
 
     async fn read_trades(&self, options: ReadOptions) -> Result<(Vec<Trade>, Receipt), Error> {
         match self.client.read(Read::Trades(self.name), options).await? {
-            Success::Trades { trades, receipt } => Ok((trades, receipt)),
+            Success::Trades { mut trades, receipt } => {
+                // The shard goes by its log time, which stands still while it is idle.
+                let now = self.client.time();
+                for trade in &mut trades {
+                    trade.state = trade.state_at(now);
+                }
+                Ok((trades, receipt))
+            }
             _ => Err(mismatched_answer()),
         }
     }

@@ -76,8 +76,8 @@ pub enum Action {
     LinkAt(PlayerName, Link, u64),
     /// Takes logins off an account's list, as the access list has decided. A repeat spares the logins that were linked since.
     RemoveLogins(PlayerName, LoginRemoval),
-    /// Like [`Action::Bind`], and replaces a reservation for the other name that nobody has asked for in ten minutes. The caller has
-    /// found that the other name was never registered.
+    /// Like [`Action::Bind`], and replaces a reservation for the other name that nobody has asked for in ten minutes; from feature level
+    /// 6, also a first login's intent of that age. The caller has found that the other name was never registered.
     Rebind(BindingId, Binding, PlayerName),
     /// A change of this player and perhaps one other holder, or of a field or a key alone. It takes effect once for its key.
     Change(Option<PlayerName>, Box<Change>),

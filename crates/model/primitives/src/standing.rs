@@ -59,6 +59,17 @@ impl Standing {
         self.status == AccountStatus::Active && self.terms.deletion.is_none()
     }
 
+    /// The time since the player's credentials were last revoked, at the world's time `now`. `None` if they never were, or if the
+    /// generation is of a history whose clock was ahead.
+    pub fn revocation_age_ms(&self, now: Millis) -> Option<u64> {
+        /// An estimate of the world's time may lag behind a log.
+        const MAX_LAG_MS: u64 = 60_000;
+
+        // A generation is the sequence number of its record, which follows log time.
+        let revoked_at = self.generation / 1_000;
+        (self.generation > 0 && revoked_at <= now.0 + MAX_LAG_MS).then(|| now.0.saturating_sub(revoked_at))
+    }
+
     /// Whether the player is banned, or was when the account was deleted.
     pub fn is_banned(&self) -> bool {
         self.status == AccountStatus::Banned || self.terms.keeps_ban

@@ -7,6 +7,7 @@
 //! | `names` | one rule for names in HTTP and on the command line |
 //! | `local_wallets` | tagged names, whose wallets are in their players' region |
 //! | `revocation` | bans, revoked tokens and sign-outs, on open connections and across restarts |
+//! | `expiry` | keys, offers and unfinished logins in idle and restored shards |
 //! | `keyed` | keyed commands, service tokens and the audit log |
 //! | `journal` | a journal that is larger than the memory |
 //! | `pruning` | many revocations beside open sockets, and when their records go |
@@ -16,6 +17,7 @@
 //! | `rotation` | new keys while players play |
 
 mod deletion;
+mod expiry;
 mod journal;
 mod keyed;
 mod local_wallets;

@@ -239,6 +239,21 @@ fn an_expired_secret_is_logged_and_does_not_blame_the_player() {
 
 #[test]
 #[ignore = "needs openssl"]
+fn a_token_from_before_a_revocation_is_refused() {
+    let logins = Logins::start("provider-revocation");
+    logins.configure(&[logins.entry("plain", "")], "plain");
+    let earlier = json!({"iat": now() - 10});
+    logins.by_token("plain", &earlier, "Sid").expect(200);
+
+    logins.cluster.cli().retry("admin player revoke Sid");
+    assert_eq!(logins.by_token("plain", &earlier, "Sid").status, 401);
+    logins.by_token("plain", &json!({}), "Sid").expect(200);
+    logins.by_token("plain", &json!({"iat": now() - 300, "tid": "backdates"}), "Sid").expect(200);
+    logins.cluster.end();
+}
+
+#[test]
+#[ignore = "needs openssl"]
 fn a_token_for_another_time_audience_or_issuer_is_refused() {
     let logins = Logins::start("provider-checks");
     logins.configure(&[logins.entry("plain", "")], "plain");

@@ -166,7 +166,7 @@ impl Land {
 
     fn rebind(&mut self, now: Millis, id: BindingId, binding: Binding, other: PlayerName) -> Binding {
         if let Some(&(reservation, since)) = self.parts.bindings.get(&id)
-            && matches!(id, BindingId::Name(_))
+            && (matches!(id, BindingId::Name(_)) || self.level >= FeatureLevel::SIXTH)
             && reservation.player == other
             && since.plus(RESERVATION_MS) <= now
         {

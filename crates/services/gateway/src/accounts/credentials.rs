@@ -146,7 +146,9 @@ pub async fn sign_out(app: &AppState, player: PlayerName, asked: SignOut<'_>) ->
 
     // The thief of a revoked token must not use up the player's rate limit. A retry stores nothing.
     let is_retry = generation < known.generation;
-    if is_retry && request != known.request {
+    // The access list recognizes a retry for as long as the generation lasts, but a revoked token must not stay a credential.
+    let is_recent = known.revocation_age_ms(app.client()?.time()).is_some_and(|age| age < SIGN_OUT_RETRY_MS);
+    if is_retry && (request != known.request || !is_recent) {
         return Err(TokenError::Revoked.into());
     }
     require_owner(app, player, token, recovery_code).await?;
@@ -172,3 +174,5 @@ pub async fn sign_out(app: &AppState, player: PlayerName, asked: SignOut<'_>) ->
 
 /// Every node stores each sign-out, so one counts as this many commands in the rate limit.
 const SIGN_OUT_COST: usize = 50;
+/// For this long, a sign-out that is repeated with its key yields the new credentials again.
+const SIGN_OUT_RETRY_MS: u64 = 600_000;

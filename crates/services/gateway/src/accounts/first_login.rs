@@ -2,7 +2,7 @@
 //!
 //! It takes steps in several shards. So it begins with an *intent*: a first-wins binding beside the identity's own, which says what is to
 //! be done. Every login that finds an intent carries out that one, with idempotent steps. Overlapping logins thereby make one account, and
-//! the next login finishes one that was interrupted.
+//! the next login finishes one that was interrupted. A login that is refused removes its intent.
 
 use super::{identities, registration};
 use crate::protocol::problem::Problem;
@@ -61,15 +61,44 @@ impl Intent {
         service.act(Action::Unbind(intent_id(identity.id), self.0)).await.map(drop)
     }
 
+    /// Removes the intent of another login, if it is ten minutes old and no step of it has taken effect. Returns whether it did.
+    pub async fn drop_if_abandoned(self, app: &AppState, identity: &Link) -> Result<bool, Problem> {
+        let service = app.client()?.service();
+        if *app.level.borrow() < FeatureLevel::SIXTH || self.is_listed(&service, identity).await? {
+            return Ok(false);
+        }
+
+        // Only the shard knows the age of the intent, and replaces an old one.
+        let replacement = Self::register(self.0.player);
+        let rebind = Action::Rebind(intent_id(identity.id), replacement.0, self.0.player);
+        if service.act(rebind).await? != ActionOutcome::Bound(replacement.0) {
+            return Ok(false);
+        }
+        replacement.remove(&service, identity).await?;
+        Ok(true)
+    }
+
+    async fn is_listed(self, service: &Service, identity: &Link) -> Result<bool, Error> {
+        Ok(identities::is_listed(&service.profile(self.0.player).await?.1, identity.id))
+    }
+
     /// Takes the steps that are left, and removes the intent.
     pub async fn carry_out(self, app: &AppState, identity: &Link) -> Result<Progress, Problem> {
         let service = app.client()?.service();
         // Another intent may have ended just before this one was recorded.
         let progress = match identities::holder(app, identity.id).await? {
             Some(_) => Progress::Done,
-            None => match self.list(app, &service, identity).await? {
-                Ok((account, progress)) => self.bind(app, identity, account).await.map(|()| progress)?,
-                Err(rejection) => Progress::Rejected(rejection),
+            None => match self.list(app, &service, identity).await {
+                Ok(Ok((account, progress))) => self.bind(app, identity, account).await.map(|()| progress)?,
+                Ok(Err(rejection)) => Progress::Rejected(rejection),
+                Err(problem) => {
+                    // An earlier attempt may have listed the identity, and then the next login must finish it. If the removal fails, the
+                    // next login finds the intent abandoned.
+                    if problem.is_refusal() && matches!(self.is_listed(&service, identity).await, Ok(false)) {
+                        let _ = self.remove(&service, identity).await;
+                    }
+                    return Err(problem);
+                }
             },
         };
 

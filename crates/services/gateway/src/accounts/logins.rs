@@ -3,6 +3,8 @@
 use super::first_login::{Intent, Progress};
 use super::local_names::LocalNames;
 use super::{credentials, identities, notes, registration};
+use crate::access::oidc;
+use crate::access::tokens::now;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
 use crate::state::AppState;
@@ -10,12 +12,14 @@ use actions::{ActionRejection, BindingId, Link};
 use auth::identity::STUDIO;
 use auth::{Permission, TokenError, Verified};
 use wire::accounts::{FirstLogin, TokenAnswer};
-use world::{Millis, PlayerName};
+use world::{Millis, PlayerName, Standing};
 
 /// The longest external id, in bytes; the same as the longest subject in `OpenID` Connect.
 const MAX_EXTERNAL_ID: usize = 255;
 /// The most intents of other logins that one login carries out.
 const MAX_INTENTS: usize = 8;
+/// An ID token has its time in whole seconds, and the estimate of the world's time may be off by half of one.
+const IAT_RESOLUTION_S: u64 = 1;
 
 /// The identity of `subject` at `issuer`, which players know as `provider`.
 pub fn identity(provider: &str, issuer: &str, subject: &str) -> Link {
@@ -36,28 +40,58 @@ pub async fn for_service(
             external_id.len()
         )));
     }
-    let (answer, is_first) = enter(app, &identity(STUDIO, STUDIO, external_id), first, None, caller.expires).await?;
+    let (answer, is_first) =
+        enter(app, &identity(STUDIO, STUDIO, external_id), first, Proof::Service { expires: caller.expires }).await?;
     if let (TokenAnswer::Issued(issued), true) = (&answer, is_first) {
         notes::record(app, caller, ("link", issued.player.name), "").await?;
     }
     Ok(answer)
 }
 
-/// Enters the player of an identity that has been verified. Also returns whether this request has linked the identity.
-///
-/// A registration is charged to the address `from`, and the token expires at `limit` or earlier.
+/// How an identity was verified.
+#[derive(Clone, Copy)]
+pub enum Proof {
+    /// A service vouches for it. The player's token expires no later than the service's.
+    Service { expires: Option<Millis> },
+    /// A provider's ID token, with its Unix time of issue unless the gateway has just got it for a code. A registration is charged to
+    /// the address `from`.
+    IdToken { issued_s: Option<u64>, from: ClientAddr },
+}
+
+impl Proof {
+    /// An ID token from before a revocation may have been stolen with the credentials that were revoked.
+    fn check_age(self, app: &AppState, generation: u64) -> Result<(), Problem> {
+        let Self::IdToken { issued_s: Some(issued_s), .. } = self else { return Ok(()) };
+
+        // The world's time may be ahead of the clocks, so only the revocation's age is taken from it.
+        let age_ms = Standing { generation, ..Standing::default() }.revocation_age_ms(app.client()?.time());
+        if age_ms.is_some_and(|age_ms| issued_s + IAT_RESOLUTION_S < now().0.saturating_sub(age_ms) / 1_000) {
+            return Err(oidc::refused_token(
+                "it is older than the revocation of this player's credentials: log in again",
+            ));
+        }
+        Ok(())
+    }
+}
+
+/// Enters the player of an identity. Also returns whether this request has linked the identity.
 pub async fn enter(
     app: &AppState,
     identity: &Link,
     first: Option<FirstLogin>,
-    mut from: Option<ClientAddr>,
-    limit: Option<Millis>,
+    proof: Proof,
 ) -> Result<(TokenAnswer, bool), Problem> {
+    let (mut from, limit) = match proof {
+        Proof::Service { expires } => (None, expires),
+        Proof::IdToken { from, .. } => (Some(from), None),
+    };
     let service = app.client()?.service();
     let to_link = match &first {
         Some(FirstLogin::Link { token, recovery_code }) => Some(owner(app, token, recovery_code.as_deref()).await?),
         Some(FirstLogin::Register(_) | FirstLogin::RegisterIn { .. }) | None => None,
     };
+    // The refusal must come before the link.
+    to_link.map_or(Ok(()), |(_, generation)| proof.check_age(app, generation))?;
 
     let mut own = to_link.map(|(player, generation)| Intent::link(player, generation));
     let is_tagged = matches!(first, Some(FirstLogin::RegisterIn { .. }));
@@ -68,7 +102,8 @@ pub async fn enter(
             Some((player, ..)) if to_link.is_some_and(|(to_link, _)| to_link != player) => {
                 return Ok((TokenAnswer::LinkedElsewhere, false));
             }
-            Some(holder) => {
+            Some(holder @ (.., generation)) => {
+                proof.check_age(app, generation)?;
                 let issued = credentials::issue(app, holder, is_new, limit).await?;
                 return Ok((TokenAnswer::Issued(issued), is_first));
             }
@@ -96,6 +131,9 @@ pub async fn enter(
         let Some(intent) = intent else { return Ok((TokenAnswer::NotLinked, false)) };
 
         let is_own = own == Some(intent);
+        if !is_own && intent.drop_if_abandoned(app, identity).await? {
+            continue;
+        }
         match intent.carry_out(app, identity).await? {
             // Another registration was first with this tag.
             Progress::Rejected(ActionRejection::NameTaken(_)) if is_own && is_tagged => own = None,

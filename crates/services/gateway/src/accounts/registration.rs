@@ -2,7 +2,6 @@
 
 use super::credentials;
 use super::local_names::LocalNames;
-use crate::access::tokens::now;
 use crate::cluster::idempotency;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
@@ -16,8 +15,6 @@ use wire::Receipt;
 use wire::accounts::Issued;
 use world::{Command, Millis, Outcome, PlayerName, PlayerView};
 
-/// For this long, a registration is answered again when it is repeated with its key.
-const REPLAY_WINDOW_MS: u64 = 600_000;
 /// The most tagged names that one registration may lose to simultaneous ones.
 const MAX_CHOICES: u8 = 8;
 
@@ -68,8 +65,15 @@ pub struct Registration<'a> {
     pub limit: Option<Millis>,
 }
 
-/// The wallet that this request, or an earlier one with its key, has created.
-type Created = Result<(PlayerView, Receipt), NameTaken>;
+/// The account that this request, or an earlier one with its key, has created.
+struct NewAccount {
+    wallet: PlayerView,
+    receipt: Receipt,
+    /// The generation of the name's credentials at the registration.
+    generation: u64,
+}
+
+type Created = Result<NewAccount, NameTaken>;
 
 impl Registration<'_> {
     pub async fn carry_out(&self, app: &AppState) -> Result<Result<Issued, NameTaken>, Problem> {
@@ -82,7 +86,7 @@ impl Registration<'_> {
             None => self.create_as_asked(app).await?,
         };
         match created {
-            Ok((wallet, receipt)) => self.issue(app, wallet, receipt).await,
+            Ok(account) => self.issue(app, account).await.map(Ok),
             Err(taken) => Ok(Err(taken)),
         }
     }
@@ -123,33 +127,27 @@ impl Registration<'_> {
 
     async fn create(&self, app: &AppState, name: PlayerName) -> Result<Created, Problem> {
         let player = app.client()?.player(name.as_str())?;
-        let numbered =
-            self.key.map(|key| idempotency::for_key(name, key, &idempotency::fingerprint(&Command::Register)));
+
+        // A revocation changes the generation, and so makes a repeat a new request, which finds the name taken. The name may have a
+        // generation already, from an account that a restore has lost.
+        let generation = app.auth.gate.standing(name).generation;
+        let numbered = self.key.map(|key| idempotency::for_registration(name, key, generation));
         let registered = player.submit(Submission::from(Command::Register).numbered(numbered)).await?;
 
         let Outcome::Registered { player: wallet, new } = registered.outcome else {
             return Err(Problem::unexpected_answer());
         };
         app.reservations.end(name);
-        Ok(if new { Ok((wallet, registered.receipt)) } else { Err(NameTaken(Some(registered.receipt))) })
+        let receipt = registered.receipt;
+        Ok(if new { Ok(NewAccount { wallet, receipt, generation }) } else { Err(NameTaken(Some(receipt))) })
     }
 
-    async fn issue(
-        &self,
-        app: &AppState,
-        wallet: PlayerView,
-        receipt: Receipt,
-    ) -> Result<Result<Issued, NameTaken>, Problem> {
-        // A name can have an older generation from before a restore. A recent one has revoked this very registration, which is replayed.
+    async fn issue(&self, app: &AppState, account: NewAccount) -> Result<Issued, Problem> {
+        let NewAccount { wallet, receipt, generation } = account;
         let name = wallet.name;
-        let standing = app.auth.gate.standing(name);
-        if standing.generation / 1_000 + REPLAY_WINDOW_MS > now().0 {
-            return Ok(Err(NameTaken(Some(receipt))));
-        }
-
-        TokenError::check_standing(name, standing.generation, standing)?;
-        let holder = (name, credentials::account_after_write(app, name).await?, standing.generation);
-        Ok(Ok(credentials::sign(app, holder, (wallet, receipt), true, self.limit).await))
+        TokenError::check_standing(name, generation, app.auth.gate.standing(name))?;
+        let holder = (name, credentials::account_after_write(app, name).await?, generation);
+        Ok(credentials::sign(app, holder, (wallet, receipt), true, self.limit).await)
     }
 }
 

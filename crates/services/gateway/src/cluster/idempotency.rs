@@ -1,7 +1,7 @@
 //! Maps idempotency keys and WebSocket clients to the cluster's client ids, and detects keys or numbers that are reused for another
 //! command.
 
-use super::key_places::KeyPlaces;
+use super::key_places::{KeyPlaces, RETENTION};
 use crate::protocol::problem::{Kind, Problem};
 use actions::{Binding, BindingId};
 use api_json::as_requested;
@@ -20,6 +20,16 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 pub fn for_key(player: PlayerName, key: &str, command: &[u8]) -> (RequestNo, Given) {
     let client = hash_parts(&[b"key", player.as_str().as_bytes(), key.as_bytes(), command]);
     (RequestNo(1), Given { client, floor: RequestNo(1) })
+}
+
+/// The same for a registration, while the name's credentials have this generation.
+pub fn for_registration(name: PlayerName, key: &str, generation: u64) -> (RequestNo, Given) {
+    let mut command = fingerprint(&Command::Register).to_vec();
+    // Earlier releases add nothing, and a retry may reach either.
+    if generation > 0 {
+        command.extend(generation.to_le_bytes());
+    }
+    for_key(name, key, &command)
 }
 
 /// The id of the binding that holds the `nth` tagged name which a registration with this key has chosen.
@@ -44,13 +54,16 @@ impl IdempotencyKeys {
     /// The check only reports a client's mistake. So a command goes ahead without it if the binding's shard does not answer in time.
     pub async fn claim(&self, client: &Client, player: PlayerName, key: &str, command: &[u8]) -> Result<(), Problem> {
         let (name, command_hash) = key_use(player, key, command);
-        self.recent.record_all(&[(name, command_hash)]).map_err(|_| key_reused())?;
+        self.recent.record_all(Instant::now(), player, &[(name, command_hash)]).map_err(|_| key_reused())?;
 
         let binding = Binding { player, tag: xxh3_64(&command_hash.0.to_le_bytes()) };
         for id in self.places.of(name.0, Bucket::of_player(client.seed(), &player), Instant::now()) {
-            if matches!(timeout(CLAIM_TIMEOUT, client.service().bind(id, binding)).await, Ok(Ok(first)) if first != binding)
+            // Another player's binding is of a key with the same hash, and must not block this one.
+            if let Ok(Ok(first)) = timeout(CLAIM_TIMEOUT, client.service().bind(id, binding)).await
+                && first.player == player
+                && first != binding
             {
-                self.recent.forget(name);
+                self.recent.forget(player, name);
                 return Err(key_reused());
             }
         }
@@ -64,7 +77,13 @@ pub struct ReuseDetector(Mutex<Generations>);
 
 /// The current and the previous generation. Memory is bounded, and each entry survives at least one generation.
 #[derive(Debug, Default)]
-struct Generations([HashMap<ClientId, ClientId>; 2]);
+struct Generations([HashMap<(PlayerName, ClientId), FirstUse>; 2]);
+
+#[derive(Clone, Copy, Debug)]
+struct FirstUse {
+    command_hash: ClientId,
+    at: Instant,
+}
 
 const GENERATION_SIZE: usize = 32_768;
 /// How long a command waits for the binding of its key.
@@ -72,41 +91,48 @@ const CLAIM_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl ReuseDetector {
     /// Records the command for each number. Fails, and records nothing, if a number came with another command before.
-    pub fn record_numbers(&self, client: ClientId, commands: &[(RequestNo, Command)]) -> Result<(), Problem> {
+    pub fn record_numbers(
+        &self,
+        player: PlayerName,
+        client: ClientId,
+        commands: &[(RequestNo, Command)],
+    ) -> Result<(), Problem> {
         let entry = |(number, command): &(RequestNo, Command)| {
             (number_key(client, *number), hash_parts(&[b"command", &fingerprint(&unconditional(command))]))
         };
         let entries: Vec<_> = commands.iter().map(entry).collect();
-        self.record_all(&entries).map_err(|nth| number_reused(commands[nth].0))
+        self.record_all(Instant::now(), player, &entries).map_err(|nth| number_reused(commands[nth].0))
     }
 
     /// Forgets a number that another gateway has used for a different command, so that this command can be retried here.
-    pub fn forget_number(&self, client: ClientId, number: RequestNo) {
-        self.forget(number_key(client, number));
+    pub fn forget_number(&self, player: PlayerName, client: ClientId, number: RequestNo) {
+        self.forget(player, number_key(client, number));
     }
 
-    fn forget(&self, name: ClientId) {
+    fn forget(&self, player: PlayerName, name: ClientId) {
         let Generations(both) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         for generation in both {
-            generation.remove(&name);
+            generation.remove(&(player, name));
         }
     }
 
     /// Records pairs of key and command hash. On a conflict it records nothing, and returns the index of the first one.
-    fn record_all(&self, entries: &[(ClientId, ClientId)]) -> Result<(), usize> {
+    fn record_all(&self, now: Instant, player: PlayerName, entries: &[(ClientId, ClientId)]) -> Result<(), usize> {
         let Generations([latest, before]) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = |name| latest.get(name).or_else(|| before.get(name));
-        if let Some(nth) =
-            entries.iter().position(|(name, command_hash)| known(name).is_some_and(|known| known != command_hash))
-        {
+        let is_reused = |&(name, command_hash): &(ClientId, ClientId)| {
+            let first = latest.get(&(player, name)).or_else(|| before.get(&(player, name)));
+            first.is_some_and(|first| first.command_hash != command_hash && now < first.at + RETENTION)
+        };
+        if let Some(nth) = entries.iter().position(is_reused) {
             return Err(nth);
         }
+
         for &(name, command_hash) in entries {
             if latest.len() >= GENERATION_SIZE {
                 std::mem::swap(latest, before);
                 latest.clear();
             }
-            latest.insert(name, command_hash);
+            latest.insert((player, name), FirstUse { command_hash, at: now });
         }
         Ok(())
     }
@@ -168,8 +194,10 @@ pub fn for_instance(player: PlayerName, instance: &str) -> ClientId {
     hash_parts(&[b"page", player.as_str().as_bytes(), instance.as_bytes()])
 }
 
-/// Hashes `parts` into a client id. The hash is not cryptographic, so an id is safe from forgery only if its key is unpredictable.
-/// Gateways of all releases must derive the same id, or a retry would take effect twice.
+/// Hashes `parts` into a client id. Gateways of all releases must derive the same id, or a retry would take effect twice.
+///
+/// The hash is not cryptographic, so two players may have the same id. Whatever is looked up by it is also looked up by its player: the
+/// nodes scope it, for example.
 fn hash_parts(parts: &[&[u8]]) -> ClientId {
     let mut all = Vec::with_capacity(parts.iter().map(|part| 8 + part.len()).sum());
     for part in parts {
@@ -192,7 +220,9 @@ mod tests {
     fn a_reused_key_is_refused_and_still_serves_its_first_command() {
         let (keys, scrat, sid) = (ReuseDetector::default(), "scrat".parse().unwrap(), "sid".parse().unwrap());
         let (first, other) = (b"abandon", b"tend");
-        let record = |player, key: &str, command: &[u8]| keys.record_all(&[key_use(player, key, command)]).is_ok();
+        let record = |player, key: &str, command: &[u8]| {
+            keys.record_all(Instant::now(), player, &[key_use(player, key, command)]).is_ok()
+        };
         assert!(record(scrat, "a", first) && record(scrat, "a", first) && !record(scrat, "a", other));
         assert!(record(scrat, "a", first) && record(sid, "a", other));
         assert!((0..3 * GENERATION_SIZE).all(|nth| record(sid, &nth.to_string(), first)));
@@ -201,19 +231,34 @@ mod tests {
     }
 
     #[test]
+    fn a_key_is_free_after_ten_minutes_without_other_traffic() {
+        let keys = ReuseDetector::default();
+        let scrat = "scrat".parse().unwrap();
+        let start = Instant::now();
+        let record = |at, command: &[u8]| keys.record_all(at, scrat, &[key_use(scrat, "a", command)]).is_ok();
+        assert!(record(start, b"abandon") && !record(start + RETENTION / 2, b"tend"));
+        assert!(record(start + RETENTION, b"tend"));
+    }
+
+    #[test]
     fn a_number_that_comes_with_another_command_is_refused_and_a_repetition_is_not() {
-        let (keys, page) = (ReuseDetector::default(), for_instance("scrat".parse().unwrap(), "one"));
+        let scrat = "scrat".parse().unwrap();
+        let (keys, page) = (ReuseDetector::default(), for_instance(scrat, "one"));
         let (tend, abandon) = (Command::Tend { field: field() }, Command::Abandon { field: field() });
         let both = [(RequestNo(1), tend.clone()), (RequestNo(2), tend.clone())];
-        assert_eq!((keys.record_numbers(page, &both), keys.record_numbers(page, &both)), (Ok(()), Ok(())));
-        let refused =
-            keys.record_numbers(page, &[(RequestNo(3), abandon.clone()), (RequestNo(2), abandon.clone())]).unwrap_err();
+        assert_eq!(
+            (keys.record_numbers(scrat, page, &both), keys.record_numbers(scrat, page, &both)),
+            (Ok(()), Ok(()))
+        );
+        let refused = keys
+            .record_numbers(scrat, page, &[(RequestNo(3), abandon.clone()), (RequestNo(2), abandon.clone())])
+            .unwrap_err();
         assert!(refused.details().sentence().contains("number 2 "), "{refused:?}");
-        assert!(keys.record_numbers(page, &[(RequestNo(3), tend)]).is_ok(), "a refusal records nothing");
-        assert!(keys.record_numbers(for_instance("sid".parse().unwrap(), "one"), &[(RequestNo(1), abandon)]).is_ok());
+        assert!(keys.record_numbers(scrat, page, &[(RequestNo(3), tend)]).is_ok(), "a refusal records nothing");
+        assert!(keys.record_numbers("sid".parse().unwrap(), page, &[(RequestNo(1), abandon)]).is_ok());
         // The same request, before and after the building's price has changed.
         let build = |costs| (RequestNo(4), Command::build(field(), world::BuildingId(0), world::Acorns(costs)));
-        assert!([0, 5, 6].iter().all(|costs| keys.record_numbers(page, &[build(*costs)]).is_ok()));
+        assert!([0, 5, 6].iter().all(|costs| keys.record_numbers(scrat, page, &[build(*costs)]).is_ok()));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use world::{Bucket, FeatureLevel};
 
 /// How long a shard keeps a binding.
-const RETENTION: Duration = Duration::from_mins(10);
+pub const RETENTION: Duration = Duration::from_mins(10);
 
 #[derive(Debug, Default)]
 pub struct KeyPlaces {

@@ -171,6 +171,11 @@ impl Details {
 }
 
 impl Problem {
+    /// Whether the request has certainly had no effect.
+    pub fn is_refusal(&self) -> bool {
+        self.applied != Some("unknown")
+    }
+
     /// `detail` says what went wrong this time, and what to do.
     pub fn new(kind: Kind, detail: impl Display) -> Self {
         Self { detail: Some(detail.to_string()), ..kind.into() }

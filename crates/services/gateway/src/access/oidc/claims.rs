@@ -12,6 +12,8 @@ const CLOCK_SKEW_S: u64 = 60;
 /// Issuers, and the other spelling that some of their tokens have.
 const SPELLINGS: [(&str, &str); 2] =
     [("https://accounts.google.com", "accounts.google.com"), ("https://www.facebook.com", "https://facebook.com")];
+/// Entra, whose tokens name a tenant, sets `iat` this long before the time of issue.
+const ENTRA_BACKDATING_S: u64 = 300;
 /// Entra's tenant of personal accounts, which its `organizations` endpoint excludes.
 const PERSONAL_TENANT: &str = "9188040d-6c67-4c5b-b112-36a304b66dad";
 
@@ -21,6 +23,8 @@ pub struct Identity {
     /// In the configured spelling. Of a provider with many tenants, it is the tenant's own issuer.
     pub issuer: String,
     pub subject: String,
+    /// When the provider issued the token, in Unix seconds.
+    pub issued_s: u64,
 }
 
 /// What a token is checked against.
@@ -38,11 +42,11 @@ impl Expected<'_> {
     pub fn check(&self, token: &Signed<'_>) -> Result<Identity, String> {
         let issuer = self.check_issuer(token)?;
         self.check_audience(token.claims)?;
-        self.check_times(token.claims)?;
+        let issued_s = self.check_times(token.claims)?;
         self.check_nonce(token.claims)?;
 
         let subject = token.claims["sub"].as_str().filter(|subject| !subject.is_empty()).ok_or("it has no `sub`")?;
-        Ok(Identity { issuer, subject: subject.to_owned() })
+        Ok(Identity { issuer, subject: subject.to_owned(), issued_s })
     }
 
     fn check_issuer(&self, Signed { claims, key_issuer }: &Signed<'_>) -> Result<String, String> {
@@ -92,7 +96,8 @@ impl Expected<'_> {
         }
     }
 
-    fn check_times(&self, claims: &Value) -> Result<(), String> {
+    /// Returns the time of issue.
+    fn check_times(&self, claims: &Value) -> Result<u64, String> {
         let time = |claim: &str| seconds(&claims[claim]).ok_or_else(|| format!("its `{claim}` is not a time"));
         let (now, expires, issued) = (self.now_s, time("exp")?, time("iat")?);
         if now >= expires {
@@ -103,7 +108,7 @@ impl Expected<'_> {
         if begins > now + CLOCK_SKEW_S {
             return Err(format!("it is valid from {begins}, and this node's time is {now}"));
         }
-        Ok(())
+        Ok(if claims["tid"].is_string() { issued.saturating_add(ENTRA_BACKDATING_S) } else { issued })
     }
 
     fn check_nonce(&self, claims: &Value) -> Result<(), String> {

@@ -153,7 +153,7 @@ fn refused(why: impl Display) -> Problem {
     Problem::new(Kind::BadLogin, why)
 }
 
-fn refused_token(why: &str) -> Problem {
+pub fn refused_token(why: &str) -> Problem {
     refused(format!("the ID token is refused: {why}"))
 }
 

@@ -7,6 +7,7 @@ use super::responses::{CommonErrors, ServiceErrors, no_store};
 use crate::access::oidc::CodeGrant;
 use crate::access::tokens::{bearer, now};
 use crate::accounts::credentials::{self, Unlink};
+use crate::accounts::logins::Proof;
 use crate::accounts::{local_names, logins};
 use crate::config::Provider;
 use crate::protocol::problem::{Details, Kind, Problem};
@@ -159,6 +160,7 @@ pub async fn enter(
         }
         (name, link) => name.map(register).or(link.map(|token| FirstLogin::Link { token, recovery_code })),
     };
+    let has_token = id_token.is_some();
     let (provider, (verified, id_token)) = match (external_id, provider_name, id_token, (code, verifier, redirect_uri))
     {
         (Some(external_id), None, None, (None, None, None)) => {
@@ -185,13 +187,14 @@ pub async fn enter(
     };
     let identity = logins::identity(&provider.name, &verified.issuer, &verified.subject);
     // A code works only once, so the next attempt needs the ID token.
-    let entered = logins::enter(&app, &identity, first, Some(from), None).await;
+    let proof = Proof::IdToken { issued_s: has_token.then_some(verified.issued_s), from };
+    let entered = logins::enter(&app, &identity, first, proof).await;
     entered.and_then(|(answer, _)| respond(answer)).map_err(|problem| problem.with("id_token", id_token.into()))
 }
 
 /// Sign out everywhere: revoke all of the player's tokens and the recovery code, and get new ones.
 ///
-/// If the answer is lost, repeat the request with the same token and the same `Idempotency-Key`.
+/// If the answer is lost, repeat the request within ten minutes, with the same token and the same `Idempotency-Key`.
 #[utoipa::path(
     post, path = "/v1/players/{name}/sign-out", operation_id = "signOut", tag = "players", request_body = SignOut,
     security(("token" = [])), params(PlayerPath, IdempotencyKey),

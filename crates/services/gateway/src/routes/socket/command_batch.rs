@@ -136,7 +136,7 @@ impl CommandBatch {
         let answered = |result| FromGateway::Answer { id, number: Some(number.0), result };
         let answer = match answer {
             result if idempotency::answers_other_command(command, &result) => {
-                self.app.request_numbers.forget_number(self.client, number);
+                self.app.request_numbers.forget_number(self.player.name(), self.client, number);
                 let problem = idempotency::number_reused(number).details();
                 if self.is_single {
                     FromGateway::Problem { id: Some(id), problem }

@@ -474,7 +474,7 @@ impl Session {
             return Err(Problem::bad_request("`version` belongs to one field: send a `command` for each"));
         }
         self.app.charge_commands(player.name(), all.len())?;
-        self.app.request_numbers.record_numbers(client, &all)?;
+        self.app.request_numbers.record_numbers(player.name(), client, &all)?;
         self.events.check_room(all.len())?;
         let batch = CommandBatch {
             app: self.app.clone(),
