@@ -9,6 +9,7 @@ use crate::direct::{Caller, DirectRequests, Unanswered};
 use crate::error::{ConnectError, Error, Tried, WhyNot};
 use crate::pipeline::{Batch, Completion, PipelineQueue};
 use crate::profile::NodeEntry;
+use crate::stopwatch::Stopwatch;
 use crate::subscriptions::Subscribers;
 use bytes::Bytes;
 use client_proto::{
@@ -125,7 +126,7 @@ pub(crate) struct Shared {
 #[derive(Debug)]
 pub(crate) struct Driver {
     proto: ClientProto,
-    begin: Instant,
+    stopwatch: Stopwatch,
     /// The nodes, by link.
     nodes: Vec<NodeEntry>,
     /// The tasks that maintain the connections, by link.
@@ -164,7 +165,8 @@ impl Driver {
         (event_sender, events): (mpsc::Sender<LinkEvent>, mpsc::Receiver<LinkEvent>),
         dialer: Arc<Dialer>,
     ) -> Self {
-        let (count, begin) = (nodes.len(), Instant::now());
+        let count = nodes.len();
+        let stopwatch = Stopwatch::start();
         let mut links = JoinSet::new();
         let maintain = |(link, node): (usize, &NodeEntry)| {
             connection::maintain(link, node.clone(), dialer.clone(), event_sender.clone())
@@ -172,7 +174,6 @@ impl Driver {
         let tasks = nodes.iter().enumerate().map(|node| links.spawn(maintain(node))).collect();
         Self {
             proto,
-            begin,
             nodes,
             tasks,
             senders: vec![None; count],
@@ -181,7 +182,8 @@ impl Driver {
             waiter: Vec::new(),
             batch: Batch::default(),
             direct: DirectRequests::default(),
-            subscribers: Arc::new(Subscribers::new(begin.into_std())),
+            subscribers: Arc::new(Subscribers::new(stopwatch.origin().into_std())),
+            stopwatch,
             refusal: None,
             backlog: VecDeque::new(),
             calls,
@@ -257,7 +259,7 @@ impl Driver {
         let mut timer = std::pin::pin!(sleep_until(Instant::now()));
         while !(self.draining && self.proto.in_flight() == 0 && self.backlog.is_empty()) {
             let next = self.proto.next_timeout();
-            let wake = next.map(|next| self.begin + Duration::from_micros(next.0));
+            let wake = next.map(|next| self.stopwatch.origin() + Duration::from_micros(next.0));
             // Most deadlines are cancelled by an answer. Waking once in vain costs less than moving the timer for each.
             if let Some(wake) = wake.filter(|wake| timer.is_elapsed() || *wake < timer.deadline()) {
                 timer.as_mut().reset(wake);
@@ -301,6 +303,7 @@ impl Driver {
                 }
             }
             self.begin_all(now, &mut calls);
+            self.subscribers.set_epoch(self.stopwatch.origin().into_std());
             self.subscribers.exchange(now, &mut self.proto);
             self.send(now);
             self.finish();
@@ -308,8 +311,8 @@ impl Driver {
         self.shut_down().await;
     }
 
-    fn now(&self) -> Now {
-        Now(u64::try_from(self.begin.elapsed().as_micros()).expect("five hundred thousand years"))
+    fn now(&mut self) -> Now {
+        Now(u64::try_from(self.stopwatch.elapsed().as_micros()).expect("five hundred thousand years"))
     }
 
     fn handle_event(&mut self, now: Now, events: LinkEvent) {
@@ -494,7 +497,7 @@ impl Driver {
             Operation::Write(ref envelope, given) => self.proto.start_write(now, envelope.clone(), given),
             Operation::Read { read, level, from } => self.proto.start_read(now, read, level, from),
             Operation::SlaRead { read, ref sla, since } => {
-                let since = Now(0).plus(since.saturating_duration_since(self.begin));
+                let since = Now(0).plus(since.saturating_duration_since(self.stopwatch.origin()));
                 self.proto.start_sla_read(now, read, sla.clone(), since)
             }
             Operation::Change { shard, change } => self.proto.start_change(now, shard, change),

@@ -30,6 +30,7 @@ mod session_check;
 mod shared_documents;
 mod sites;
 mod status;
+mod stopwatch;
 mod subscriptions;
 mod trace;
 mod watch;

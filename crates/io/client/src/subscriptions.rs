@@ -75,15 +75,19 @@ struct State {
 
 #[derive(Debug)]
 pub(crate) struct Subscribers {
-    /// The origin of the protocol's clock.
-    epoch: Instant,
+    clock: StreamClock,
     state: Mutex<State>,
     wake_driver: Notify,
 }
 
 impl Subscribers {
     pub fn new(epoch: Instant) -> Self {
-        Self { epoch, state: Mutex::default(), wake_driver: Notify::new() }
+        Self { clock: StreamClock::new(epoch), state: Mutex::default(), wake_driver: Notify::new() }
+    }
+
+    /// Sets the origin of the protocol's clock, which moves when the machine has slept.
+    pub fn set_epoch(&self, epoch: Instant) {
+        *self.clock.0.lock().unwrap_or_else(PoisonError::into_inner) = epoch;
     }
 
     /// Subscribes to a record from position `seen`, unless another follower has.
@@ -193,7 +197,7 @@ impl LandStream {
 
     /// The origin of the times in notices.
     pub fn clock(&self) -> StreamClock {
-        StreamClock(self.subscribers.epoch)
+        self.subscribers.clock.clone()
     }
 
     /// The next notice; `None` once the client has opened another stream. Cancelling loses nothing.
@@ -207,12 +211,17 @@ impl LandStream {
 }
 
 /// The origin of the times in notices.
-#[derive(Clone, Copy, Debug)]
-pub struct StreamClock(pub Instant);
+#[derive(Clone, Debug)]
+pub struct StreamClock(Arc<Mutex<Instant>>);
 
 impl StreamClock {
+    /// A clock whose times count from `epoch`.
+    pub fn new(epoch: Instant) -> Self {
+        Self(Arc::new(Mutex::new(epoch)))
+    }
+
     /// Converts a time in a notice.
-    pub fn instant(self, at: Now) -> Instant {
-        self.0 + Duration::from_micros(at.0)
+    pub fn instant(&self, at: Now) -> Instant {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) + Duration::from_micros(at.0)
     }
 }

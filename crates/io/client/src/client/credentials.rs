@@ -5,10 +5,11 @@ use crate::direct::Unanswered;
 use crate::error::{ConnectError, Error};
 use crate::player::mismatched_answer;
 use crate::profile::Profile;
+use crate::stopwatch::Stopwatch;
 use auth::SignedToken;
 use client_proto::{Applied, Reason};
 use std::time::Duration;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 use transport::ClusterCert;
 use wire::accounts::{Issued, TokenAnswer, TokenAsk};
 use wire::{AnswerBody, Refusal, RequestBody};
@@ -78,7 +79,8 @@ impl Client {
 
     /// Asks one node after the other. Every such request is idempotent.
     pub(crate) async fn ask_token(&self, ask: TokenAsk) -> Result<Issued, Error> {
-        let (began, mut reason) = (Instant::now(), Reason::NotConnected);
+        let mut began = Stopwatch::start();
+        let mut reason = Reason::NotConnected;
         for node in self.known_nodes().into_iter().cycle().take_while(|_| began.elapsed() < RETRY_PERIOD) {
             match self.ask_node(node.id, RequestBody::Token(Box::new(ask.clone())), ATTEMPT_TIMEOUT).await {
                 Ok(AnswerBody::Token(answer)) => {

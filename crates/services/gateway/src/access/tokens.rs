@@ -4,9 +4,10 @@ use crate::config::Secrets;
 use crate::protocol::problem::{Kind, Problem};
 use auth::{Gate, SignedToken, Subject, Token, TokenDetails, TokenError, Verified};
 use axum::http::{HeaderMap, header};
+use boot_time::Instant;
 use placement::ClusterId;
 use std::sync::Arc;
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 use tokio::sync::watch;
 use world::{Account, Millis, PlayerName};
 

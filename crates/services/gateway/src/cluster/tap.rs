@@ -66,7 +66,7 @@ pub struct Tap {
     /// Changes when all open connections must check their tokens again.
     pub(crate) gate_version: watch::Receiver<u64>,
     pub(crate) access_watchers: Arc<AccessWatchers>,
-    pub(crate) gate_expiry: watch::Receiver<Option<Instant>>,
+    pub(crate) gate_expiry: watch::Receiver<Option<boot_time::Instant>>,
     pub(crate) leads_directory: watch::Receiver<bool>,
     pub(crate) samples: mpsc::Receiver<Box<Sample>>,
     pub(crate) auditor: Arc<SharedAuditor>,
@@ -86,7 +86,7 @@ pub struct NodeTap {
     notes: mpsc::Sender<OperatorNote>,
     gate_version: watch::Sender<u64>,
     access_watchers: Arc<AccessWatchers>,
-    gate_expiry: watch::Sender<Option<Instant>>,
+    gate_expiry: watch::Sender<Option<boot_time::Instant>>,
     leads_directory: watch::Sender<bool>,
     samples: mpsc::Sender<Box<Sample>>,
     auditor: Arc<SharedAuditor>,
@@ -235,8 +235,8 @@ impl NodeTap {
     }
 
     /// Reports until when the gate counts as level with a node's. Without a lease, the gateway closes its players' connections.
-    pub fn set_gate_lease(&self, end: Option<Instant>) {
-        self.gate_expiry.send_replace(Some(end.unwrap_or_else(Instant::now)));
+    pub fn set_gate_lease(&self, end: Option<boot_time::Instant>) {
+        self.gate_expiry.send_replace(Some(end.unwrap_or_else(boot_time::Instant::now)));
         if end.is_none() {
             self.gate_version.send_modify(|_| {});
         }

@@ -1,8 +1,10 @@
 //! Decides whether a standalone gateway may serve tokens: only while its access list is level with that of the nodes that it reaches.
+//!
+//! The lease runs on a clock that counts a suspend of the machine.
 
+use boot_time::Instant;
 use paxos::NodeId;
 use std::collections::BTreeSet;
-use std::time::Instant;
 use wire::gateways::GatewayHeartbeat;
 use wire::gateways::GatewayReport;
 use wire::gateways::{GatewayUpdate, HEARTBEAT_TIMEOUT, RosterExcerpt, RosterVersion};

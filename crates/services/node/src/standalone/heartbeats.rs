@@ -1,8 +1,8 @@
 //! Sends a standalone gateway's heartbeats, and collects the answers as they come: a frozen node must not delay the others.
 
+use boot_time::Instant;
 use client::Client;
 use paxos::NodeId;
-use std::time::Instant;
 use tokio::task::JoinSet;
 use wire::gateways::{GatewayHeartbeat, GatewayUpdate, GatewaysAnswer, GatewaysAsk, HEARTBEAT_TIMEOUT};
 use wire::{AnswerBody, RequestBody};

@@ -330,7 +330,7 @@ impl StandaloneGateway {
     }
 
     fn publish(&mut self) {
-        let end = self.lease.end(Instant::now());
+        let end = self.lease.end(boot_time::Instant::now());
         let has_lease = end.is_some();
         self.tap.set_level(self.level);
         self.tap.set_access(self.key_users.gate.version(), false);

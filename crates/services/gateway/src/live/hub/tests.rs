@@ -29,7 +29,7 @@ impl Harness {
         let state = HubState::new(
             NODE.to_string(),
             fetcher,
-            StreamClock(Instant::now()),
+            StreamClock::new(Instant::now()),
             SceneShares::new(MEMORY_LIMIT, Arc::default()),
             Meters::noop(),
         );

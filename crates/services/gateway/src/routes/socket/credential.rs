@@ -79,6 +79,15 @@ impl Credential {
         Ok(())
     }
 
+    /// Fails once the token has expired. The timer for that stands still while the machine sleeps, so each message asks.
+    pub fn check_expiry(&self) -> Result<(), Problem> {
+        if self.token.expires.is_some_and(|expires| expires <= now()) {
+            self.app.auth.recheck(&self.token)
+        } else {
+            Ok(())
+        }
+    }
+
     /// Goes on under the new token, and returns the message for the client.
     pub fn adopt(&mut self, Issued { token, recovery_code, .. }: Issued) -> Result<FromGateway, Problem> {
         (self.token, self.may_renew) = (self.app.auth.verify(&token)?, true);

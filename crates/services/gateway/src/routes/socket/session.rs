@@ -302,6 +302,9 @@ impl Session {
             self.events.add(sleep(Duration::from_millis(wait_ms)).map(|()| Event::Unthrottled));
         }
         let Received::Message(bytes) = received else { return Ok(()) };
+        if let Some(credential) = &self.credential {
+            credential.check_expiry().map_err(Close::unauthenticated)?;
+        }
         let reply = match decode(&bytes) {
             Ok(decoded) => self.handle(decoded).await,
             Err(problem) => {
