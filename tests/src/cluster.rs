@@ -43,8 +43,12 @@ impl DerefMut for Cluster {
 
 /// The default world's file with more top-level keys, and without its own collections, so that `keys` may list them all.
 pub fn world_with(keys: &str) -> String {
-    let paragraphs = include_str!("../../maps/worlds/ice-age.toml").split("\n\n");
-    let kept = paragraphs.filter(|paragraph| !paragraph.starts_with("[[collections]]"));
+    extend_world(include_str!("../../maps/worlds/ice-age.toml"), keys)
+}
+
+/// Like [`world_with`], for the text of another world file.
+pub fn extend_world(world: &str, keys: &str) -> String {
+    let kept = world.split("\n\n").filter(|paragraph| !paragraph.starts_with("[[collections]]"));
     [keys].into_iter().chain(kept).collect::<Vec<_>>().join("\n\n")
 }
 

@@ -42,7 +42,7 @@ pub mod workload;
 
 pub use api::Api;
 pub use cli::{Answer, Cli};
-pub use cluster::{Cluster, world_with};
+pub use cluster::{Cluster, extend_world, world_with};
 pub use harness::{Signal, Size, TempDir};
 pub use network::Network;
 pub use operator::Operator;

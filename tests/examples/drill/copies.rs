@@ -6,6 +6,7 @@ use cluster_tests::{Cli, must};
 use paxos::NodeId;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 pub const VOTERS: usize = 3;
 
@@ -15,6 +16,7 @@ pub type Shards = BTreeMap<u64, Copies>;
 /// The copies of one shard.
 #[derive(Clone, Debug)]
 pub struct Copies {
+    buckets: RangeInclusive<u16>,
     voters: BTreeSet<NodeId>,
     standbys: BTreeSet<NodeId>,
     chosen: u64,
@@ -31,7 +33,9 @@ pub fn read(cli: &Cli) -> Result<Shards, String> {
     let shards = report["shards"].as_array().ok_or(answer.stderr)?;
 
     let number = |value: &Value| value.as_u64().unwrap_or_default();
+    let bucket = |value: &Value| must(u16::try_from(number(value)));
     let copies = |shard: &Value| Copies {
+        buckets: bucket(&shard["buckets"][0])..=bucket(&shard["buckets"][1]),
         voters: nodes(&shard["voters"]),
         standbys: nodes(&shard["standbys"]),
         chosen: number(&shard["chosen"]),
@@ -66,6 +70,10 @@ fn by_node(object: &Value) -> impl Iterator<Item = (NodeId, &Value)> {
 }
 
 impl Copies {
+    pub fn buckets(&self) -> &RangeInclusive<u16> {
+        &self.buckets
+    }
+
     pub fn voters(&self) -> &BTreeSet<NodeId> {
         &self.voters
     }

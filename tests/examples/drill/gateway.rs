@@ -23,6 +23,11 @@ impl Gateway {
         Self { cli, region, address, data: data.to_owned(), home: None, process: None }
     }
 
+    /// The program of the next start.
+    pub fn set_program(&mut self, program: &Path) {
+        self.cli = self.cli.clone().with(program);
+    }
+
     pub fn address(&self) -> String {
         self.address.to_string()
     }

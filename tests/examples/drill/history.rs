@@ -37,6 +37,11 @@ impl History {
         Self { cli, directories: names.iter().map(|name| folder.join(name)).collect(), processes: Vec::new(), database }
     }
 
+    /// The program of the next start.
+    pub fn set_program(&mut self, program: &Path) {
+        self.cli = self.cli.clone().with(program);
+    }
+
     pub fn is_running(&self) -> bool {
         !self.processes.is_empty()
     }

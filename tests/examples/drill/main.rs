@@ -11,6 +11,7 @@
 //! | `site` | the nodes, the archiver and the history service, and what the drill has broken there |
 //! | `history` | the history service: on files for odd seeds, on PostgreSQL for even ones |
 //! | `gateway`, `game_server` | a region's standalone gateway; the server that guards claims |
+//! | `hoard` | the documents of a player at the limits |
 //! | `players` | the thread that plays |
 //! | `run` | one seed's run: its `procedures`, those of `accounts` among them, and the `checks` after each |
 
@@ -20,6 +21,7 @@ mod dice;
 mod game_server;
 mod gateway;
 mod history;
+mod hoard;
 mod model;
 mod players;
 mod run;
@@ -31,7 +33,7 @@ mod wan;
 use clap::Parser;
 use clap::builder::PossibleValuesParser;
 use run::Drill;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
@@ -62,12 +64,24 @@ struct Args {
     /// The `icefarm` to drill [default: the tests' build]
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
+    /// The last release's `icefarm`; `--upgrade` in its place builds it. Seeds 1, 4, 5, 8, 9, ... then begin with an upgrade from it
+    #[arg(long, value_name = "FILE")]
+    previous: Option<PathBuf>,
 }
 
 impl Args {
     fn command_for(&self, seed: u64) -> String {
-        let command = format!("cargo xtask drill --from {seed} --steps {}", self.steps);
-        if self.only.is_empty() { command } else { format!("{command} --only {:?}", self.only.join(",")) }
+        let mut words = vec![format!("cargo xtask drill --from {seed} --steps {}", self.steps)];
+        if !self.only.is_empty() {
+            words.push(format!("--only {:?}", self.only.join(",")));
+        }
+        words.extend(self.previous_for(seed).map(|previous| format!("--previous {}", previous.display())));
+        words.join(" ")
+    }
+
+    /// The program that founds the seed's site, if the seed begins with an upgrade. Half of the seeds of each kind of site do.
+    fn previous_for(&self, seed: u64) -> Option<&Path> {
+        self.previous.as_deref().filter(|_| seed % 4 < 2)
     }
 }
 
@@ -102,8 +116,15 @@ fn main() -> ExitCode {
 
 /// Panics at the first violation.
 fn run(args: &Args, seed: u64, has_time: impl Fn() -> bool) {
-    let mut drill = Drill::start(seed, &args.program.clone().unwrap_or_else(cluster_tests::program::icefarm));
+    let program = args.program.clone().unwrap_or_else(cluster_tests::program::icefarm);
+    let previous = args.previous_for(seed);
+    let mut drill = Drill::start(seed, &program, previous);
     drill.check();
+    if previous.is_some() {
+        drill.upgrade();
+        drill.check();
+    }
+
     for _ in (0..args.steps).take_while(|_| has_time()) {
         drill.run_any_procedure(&args.only);
         drill.check();

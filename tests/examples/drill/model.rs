@@ -9,12 +9,12 @@ pub type Field = (u32, u32);
 
 pub const PLAYERS: [Name; 6] = ["scrat", "sid", "manny", "diego", "ellie", "buck"];
 
-/// What the drill adds to the default world.
-pub const COLLECTIONS: &str = "collections = [
+/// The entries of the world file's `collections`.
+pub const COLLECTIONS: &str = "
     { name = 'pack', on = 'player', read = 'owner', write = 'service', max_bytes = 16 },
     { name = 'soil', on = 'field', read = 'public', write = 'service', max_bytes = 16, ends_with_ownership = false },
     { name = 'chest', on = 'key', read = 'service', write = 'service', max_bytes = 16 },
-]";
+";
 
 /// The effect of one command.
 #[derive(Clone, Copy, Debug)]

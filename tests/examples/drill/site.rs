@@ -138,6 +138,14 @@ impl Site {
         };
     }
 
+    /// Installs another program. Each process runs the old one until it is restarted.
+    pub fn set_program(&mut self, program: &Path) {
+        self.cluster.set_program(program);
+        self.cli = self.cli.clone().with(program);
+        self.history.set_program(program);
+        self.gateways.values_mut().for_each(|gateway| gateway.set_program(program));
+    }
+
     /// Shifts the wall clock of the operator's machine.
     pub fn set_clock(&mut self, offset: Option<&str>) {
         self.cli = self.cli.clone().with_environment(offset.map(clock::shifted).unwrap_or_default());

@@ -65,7 +65,7 @@ Ice Age Farmland: set up, run, test.
   cargo xtask generate              the files that are made from others: TypeScript's types of the gateway's messages, the tables of figures
   cargo xtask sim [--seeds N] [--minutes N] [--from S] [--trace] [--reshape] [--workers W]
                                     play clusters under faults, with assertions; the last line is `digest ...`
-  cargo xtask drill [--seeds N] [--minutes N] [--from S]
+  cargo xtask drill [--seeds N] [--minutes N] [--from S] [--upgrade]
                                     run random sequences of the runbook's procedures on real processes, while players play
   cargo xtask fuzz [TARGET] [--minutes N] [--seed N]
                                     fuzz the parsers of frames, tokens, the log and the archive; `fuzz --help` lists the targets

@@ -7,7 +7,11 @@ use crate::{
     Failure, setup,
     workspace::{Workspace, create_folder, once, read, succeed, write},
 };
-use std::{fs, path::Path, process::Command};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 /// The folder that describes the releases, relative to the workspace's root.
 const RELEASES: &str = "tests/releases";
@@ -17,21 +21,43 @@ const WEBSOCKET: &str = "ws@8";
 /// Installs each release's SDK, and builds its program if `with_programs`. Work that was done before is not repeated.
 pub fn prepare(workspace: &Workspace, with_programs: bool) -> Result<(), Failure> {
     setup::release_programs()?;
-    let folder = workspace.root.join(RELEASES);
-    let unreadable = |source| Failure::Read { path: folder.clone(), source };
-    for entry in fs::read_dir(&folder).map_err(unreadable)? {
-        let release = entry.map_err(unreadable)?.path();
-        if !release.is_dir() {
-            continue;
-        }
-        let home = workspace.target.join("releases").join(release.file_name().unwrap_or_default());
-        let (sdk, commit) = (release.join("sdk.tgz"), release.join("commit"));
-        once(&home.join("sdk"), &sdk, |folder| install_sdk(&sdk, folder))?;
+    for level in levels(workspace)? {
+        let sdk = kept(workspace, level).join("sdk.tgz");
+        once(&home(workspace, level).join("sdk"), &sdk, |folder| install_sdk(&sdk, folder))?;
         if with_programs {
-            once(&home, &commit, |home| build(workspace, &commit, home))?;
+            program(workspace, level)?;
         }
     }
     Ok(())
+}
+
+/// Returns the program of the last release, and builds it the first time.
+pub fn last_program(workspace: &Workspace) -> Result<PathBuf, Failure> {
+    setup::release_programs()?;
+    let last = levels(workspace)?.into_iter().max();
+    program(workspace, last.ok_or_else(|| Failure::Missing(format!("{RELEASES} has no release")))?)
+}
+
+fn levels(workspace: &Workspace) -> Result<Vec<u32>, Failure> {
+    let folder = workspace.root.join(RELEASES);
+    let entries = fs::read_dir(&folder).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+    let entries = entries.map_err(|source| Failure::Read { path: folder, source })?;
+    Ok(entries.iter().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect())
+}
+
+fn kept(workspace: &Workspace, level: u32) -> PathBuf {
+    workspace.root.join(RELEASES).join(level.to_string())
+}
+
+fn home(workspace: &Workspace, level: u32) -> PathBuf {
+    workspace.target.join("releases").join(level.to_string())
+}
+
+fn program(workspace: &Workspace, level: u32) -> Result<PathBuf, Failure> {
+    let home = home(workspace, level);
+    let commit = kept(workspace, level).join("commit");
+    once(&home, &commit, |home| build(workspace, &commit, home))?;
+    Ok(home.join("icefarm"))
 }
 
 fn build(workspace: &Workspace, commit: &Path, home: &Path) -> Result<(), Failure> {

@@ -2,7 +2,7 @@
 //! is that of `cargo xtask`.
 
 use crate::{
-    Failure, page, postgres, setup,
+    Failure, page, postgres, releases, setup,
     workspace::{Workspace, succeed},
 };
 use std::{ops::Range, os::unix::process::CommandExt, path::PathBuf, process::Command};
@@ -64,7 +64,7 @@ pub fn seeds(workspace: &Workspace, seeds: Range<u64>) -> Result<(), Failure> {
     succeed(Command::new(workspace.tested_program("sim")).args(arguments))
 }
 
-/// `drill ARGS`: runs on the tests' build, whose nodes have assertions.
+/// `drill ARGS`: runs on the tests' build, whose nodes have assertions. `--upgrade` stands for `--previous` with the last release.
 pub fn drill(arguments: &[String]) -> Result<(), Failure> {
     setup::programs()?;
     setup::drill_programs()?;
@@ -72,8 +72,31 @@ pub fn drill(arguments: &[String]) -> Result<(), Failure> {
     let workspace = Workspace::find()?;
     succeed(&mut workspace.cargo_for_all("build", DRILL_TARGETS))?;
 
-    let source = workspace.example("drill").args(arguments).exec();
-    Err(Failure::Start { program: "drill".to_owned(), source })
+    let mut drill = workspace.example("drill");
+    for argument in arguments {
+        if argument == "--upgrade" {
+            drill.arg("--previous").arg(releases::last_program(&workspace)?);
+        } else {
+            drill.arg(argument);
+        }
+    }
+    Err(Failure::Start { program: "drill".to_owned(), source: drill.exec() })
+}
+
+/// Runs the built drill for a minute, and if `extended` also the seeds that upgrade and that meet the limits.
+pub fn test_drill(workspace: &Workspace, extended: bool) -> Result<(), Failure> {
+    succeed(workspace.example("drill").args(["--from", "1", "--minutes", "1"]))?;
+    if !extended {
+        return Ok(());
+    }
+
+    let previous = releases::last_program(workspace)?;
+    // Seed 20 begins with an upgrade.
+    for (seed, procedure) in [("20", "recover at the limits"), ("15", "restore at the limits")] {
+        let arguments = ["--from", seed, "--steps", "2", "--only", procedure, "--previous"];
+        succeed(workspace.example("drill").args(arguments).arg(&previous))?;
+    }
+    Ok(())
 }
 
 /// `fuzz ARGS`: the tests' build, in which an arithmetic overflow panics.

@@ -90,7 +90,7 @@ static STEPS: [Step; 23] = [
         targets: &["--bin=icefarm", "--example=openapi_conformance", "--example=programs"],
         work: |run| api::check(&run.workspace, run.options.all) },
     Step { name: "drill", about: "a minute of the runbook's procedures in combination", phase: Foreground, scope: Ci,
-        targets: run::DRILL_TARGETS, work: |run| succeed(run.workspace.example("drill").args(["--from", "1", "--minutes", "1"])) },
+        targets: run::DRILL_TARGETS, work: |run| run::test_drill(&run.workspace, run.options.all) },
     Step { name: "browser", about: "the web page in a browser", phase: Foreground, scope: Ci,
         targets: &["--bin=icefarm", "--bin=icefarm-load"], work: |run| page::browse(&run.workspace, run.options.all) },
     Step { name: "csharp", about: "the C# SDK: format, lints, vectors, a real cluster; also under Mono", phase: Foreground, scope: All,

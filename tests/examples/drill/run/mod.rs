@@ -9,6 +9,7 @@ pub use procedures::procedure_names;
 
 use crate::dice::Dice;
 use crate::game_server::{GUARDS, GameServer};
+use crate::hoard::{self, HOARDER, Hoard};
 use crate::model::{COLLECTIONS, Field, PLAYERS, Snapshot};
 use crate::players::{Players, post};
 use crate::settings;
@@ -17,8 +18,10 @@ use crate::topology::Topology;
 use cluster_tests::{Answer, LONG, TempDir, must, until};
 use serde_json::json;
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
+use world::FeatureLevel;
 
 /// The exit status that asks for a retry.
 const UNAVAILABLE: i32 = 4;
@@ -54,19 +57,31 @@ pub struct Drill {
     moments: Vec<Moment>,
     consumer: Consumer,
     guests: accounts::Guests,
+    /// Whether the world has a player at the limits.
+    has_hoard: bool,
+    /// That player piles up changes only once, because their documents stay.
+    has_piled_up: bool,
     // Dropped last, after the processes.
     folder: TempDir,
 }
 
 impl Drill {
-    /// Founds a cluster, and registers the players.
-    pub fn start(seed: u64, program: &Path) -> Self {
+    /// Founds a cluster, and registers the players. With `previous`, the site runs that program until [`Drill::upgrade`].
+    pub fn start(seed: u64, program: &Path, previous: Option<&Path>) -> Self {
         let folder = must(TempDir::new(&format!("drill-{seed}")));
         let program = must(program.canonicalize());
-        let mut site = Site::new(&program, folder.path().join("founded"), seed);
+        let founder = previous.map_or_else(|| program.clone(), |previous| must(previous.canonicalize()));
+        let mut site = Site::new(&founder, folder.path().join("founded"), seed);
 
-        let additions = format!("{COLLECTIONS}\n{GUARDS}");
-        let world = must(folder.write("world.toml", cluster_tests::world_with(&additions)));
+        let has_hoard = seed.is_multiple_of(5);
+        let more = if has_hoard { hoard::collections() } else { String::new() };
+        let additions = format!("collections = [{COLLECTIONS}{more}]\n{GUARDS}");
+        let world = match previous {
+            // A release refuses the keys that came after it.
+            Some(_) => cluster_tests::extend_world(&world_of_last_release(), &additions),
+            None => cluster_tests::world_with(&additions),
+        };
+        let world = must(folder.write("world.toml", world));
         must(site.cluster().init(&site.addresses(), &["--world", &world.display().to_string()]));
         let game_server = GameServer::start();
         settings::write(&site, &game_server);
@@ -77,10 +92,15 @@ impl Drill {
 
         let players = Players::start(Dice::new(!seed));
         let token = site.operator_token();
+        let register =
+            |name| must(post(&site.gateways()[0], "/v1/players", Some(&token), &json!({ "name": name }))).expect(201);
         for name in PLAYERS {
-            let answer =
-                must(post(&site.gateways()[0], "/v1/players", Some(&token), &json!({ "name": name }))).expect(201);
-            players.lock().model.register(name, &answer);
+            players.lock().model.register(name, &register(name));
+        }
+        // This precedes every backup and copy, so no procedure may lose any of it.
+        if has_hoard {
+            register(HOARDER);
+            Hoard::connect(&site.cluster().profile_file()).fill();
         }
 
         let mut drill = Self {
@@ -94,6 +114,8 @@ impl Drill {
             moments: Vec::new(),
             consumer: Consumer::default(),
             guests: accounts::Guests::default(),
+            has_hoard,
+            has_piled_up: false,
             folder,
         };
         drill.log(&format!("founded as {:?}", drill.site.topology()));
@@ -101,6 +123,10 @@ impl Drill {
             drill.store_policy("zone");
         }
         drill
+    }
+
+    fn hoard(&self) -> Hoard {
+        Hoard::connect(&self.site.cluster().profile_file())
     }
 
     pub fn log(&self, text: &str) {
@@ -153,4 +179,9 @@ impl Drill {
         self.maybe_interrupt(words);
         self.run(words);
     }
+}
+
+fn world_of_last_release() -> String {
+    let level = FeatureLevel::NEWEST.0 - 1;
+    must(fs::read_to_string(format!("{}/releases/{level}/world.toml", env!("CARGO_MANIFEST_DIR"))))
 }

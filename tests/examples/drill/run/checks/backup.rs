@@ -6,7 +6,7 @@ use std::time::{Instant, SystemTime};
 
 impl Drill {
     /// Once the nodes report a backup of the paused world, that backup must restore at the first attempt.
-    pub(super) fn check_backup(&mut self, owners: &Owners) {
+    pub fn check_backup(&mut self, owners: &Owners) {
         let paused = Instant::now();
         until("a fresh backup is reported", LONG, || {
             // The reported age lacks the report's own transit time.

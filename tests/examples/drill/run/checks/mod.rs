@@ -30,10 +30,17 @@ impl Drill {
         self.check_status();
         self.check_credentials();
         self.check_barred_logins();
+        self.check_data();
+    }
 
+    /// Checks the world, and that the feed and the archive have it. Leaves the players playing.
+    pub fn check_data(&mut self) {
         self.pause();
         let owners = self.check_world();
         until("the estate index and the overview agree with the land", LONG, || self.compare_summaries());
+        if self.has_hoard {
+            self.hoard().check();
+        }
         if self.site.history().is_running() {
             self.consumer = until("the feed agrees with the world, or has a gap", LONG, || self.follow_feed());
         }

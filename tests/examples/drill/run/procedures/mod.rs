@@ -6,6 +6,7 @@ mod backups;
 mod drains;
 mod gateways;
 mod history;
+mod limits;
 mod moderation;
 mod nodes;
 mod outages;
@@ -13,6 +14,7 @@ mod placement;
 mod recoveries;
 mod rotations;
 mod settings;
+mod upgrade;
 
 use super::Drill;
 use crate::topology::Topology;
@@ -38,6 +40,8 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "restore", weight: 3, is_possible: Drill::is_backed_up, run: Drill::restore },
     Procedure { name: "recover", weight: 2, is_possible: |it| it.is_backed_up() && it.may_lose_all_nodes(), run: Drill::recover },
     Procedure { name: "recover after a rollback", weight: 3, is_possible: |it| it.is_backed_up() && it.may_lose_node(), run: Drill::recover_after_rollback },
+    Procedure { name: "recover at the limits", weight: 12, is_possible: Drill::may_recover_at_limits, run: Drill::recover_at_limits },
+    Procedure { name: "restore at the limits", weight: 12, is_possible: Drill::may_restore_at_limits, run: Drill::restore_at_limits },
     Procedure { name: "give up a region", weight: 5, is_possible: |it| it.has_regions() && it.may_lose_all_nodes(), run: Drill::give_up_region },
     Procedure { name: "go back to a cold copy", weight: 1, is_possible: Drill::has_all_nodes, run: Drill::roll_back },
     Procedure { name: "rotate the token key", weight: 3, is_possible: |_| true, run: |it| it.rotate(TOKEN_KEY) },

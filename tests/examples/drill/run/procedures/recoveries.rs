@@ -31,9 +31,12 @@ impl Drill {
         self.pause();
         let Moment { snapshot, .. } = self.moments.last().expect("the last check has seen a backup");
         self.players.lock().model.doubt_since(snapshot);
+        self.recover_with_archive(&lost);
+    }
 
-        self.run_recovery(&format!("admin recover --lost {} --archive archive", names(&lost)));
-        self.rebuild(&lost);
+    pub(super) fn recover_with_archive(&mut self, lost: &[NodeId]) {
+        self.run_recovery(&format!("admin recover --lost {} --archive archive", names(lost)));
+        self.rebuild(lost);
     }
 
     /// Prefers a node without the first shard, whose log has the directory and the access list.
