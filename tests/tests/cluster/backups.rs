@@ -31,6 +31,11 @@ pub fn await_point(archiver: &Program) -> String {
 /// Stops the cluster, moves its files to `old`, and starts a restored one of `nodes` nodes on the same ports.
 pub fn restore(cluster: &mut Cluster, cli: &Cli, words: &str, nodes: u32) -> Value {
     cluster.down();
+    restore_stopped(cluster, cli, words, nodes)
+}
+
+/// Like [`restore`], for a cluster whose processes have all ended.
+pub fn restore_stopped(cluster: &mut Cluster, cli: &Cli, words: &str, nodes: u32) -> Value {
     must(fs::rename(cluster.data(), cluster.folder().join("old")));
     cluster.set_nodes(nodes);
     let sites: Vec<String> = cluster.nodes().map(|node| format!("--node {}", must(cluster.site(node)))).collect();

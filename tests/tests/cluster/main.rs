@@ -34,6 +34,7 @@
 //! | `load`, `load_crowd` | the load generator: scripted players; the crowd as a profile |
 //! | `machines` | several nodes on a machine |
 //! | `crowd` | what a player of the web page costs, whatever the size of the cluster |
+//! | `sizes` | the largest pages, requests and answers |
 //! | `lab` | `icefarm lab`, which needs no cluster |
 //! | `releases` | compatibility with earlier releases |
 
@@ -75,6 +76,7 @@ mod repair;
 mod restored_copies;
 mod self_management;
 mod shares;
+mod sizes;
 mod slow_clients;
 mod stale_offers;
 mod stalled_logs;
