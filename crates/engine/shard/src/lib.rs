@@ -11,7 +11,7 @@
 //! | `clock`, `context` | monotonic time; what the host knows when it steps a replica |
 //! | `effect`, `refusals` | what a replica asks of its host; common refusals |
 //! | `log` | batches, and the leader's proposals |
-//! | `exactly_once` | the table of answered requests |
+//! | `exactly_once`, `submitter` | the table of answered requests |
 //! | [`checkpoint`] | the format of checkpoints |
 //! | [`state`] | the replicated state and `apply`, split and merge, checksums |
 //! | `reads` | consistency levels and watches |
@@ -40,6 +40,7 @@ mod reads;
 mod refusals;
 mod replica;
 pub mod state;
+mod submitter;
 #[cfg(test)]
 mod tests;
 
@@ -48,8 +49,8 @@ pub use clock::{MS, Micros, Mono, SECOND};
 pub use context::{EstateRounds, StepContext};
 pub use cross_shard::{Destination, ESTATE_INTERVAL, Outgoing, ShardMessage};
 pub use effect::{ConnId, Effect, Origin, ReplicaAddress};
-pub use exactly_once::Submitter;
 pub use log::log_clock::LogClock;
 pub use log::{Batch, Genesis, Item};
 pub use replica::Replica;
 pub use state::{ChildShard, FrozenShard, Restored};
+pub use submitter::Submitter;

@@ -1,7 +1,7 @@
 //! The keys of the engine's own pages. The game's keys begin with lower bytes.
 
 use super::RestoreError;
-use crate::exactly_once::Submitter;
+use crate::submitter::Submitter;
 use primitives::part::KeySpace;
 use wire::ClientId;
 

@@ -27,7 +27,6 @@ mod tests;
 
 pub(crate) use quotas::Quotas;
 pub(crate) use scope::ClientScopes;
-pub use scope::Submitter;
 
 use crate::game::{CommandEnded, Outcome, ShardSlot};
 use outcomes::Outcomes;

@@ -9,30 +9,10 @@
 
 use super::{RETENTION_MS, RequestTable};
 use crate::checkpoint::{EngineKey, EnginePages, RestoreError};
+use crate::submitter::Submitter;
 use primitives::part::{Cut, PageWriter, Part, Size};
 use primitives::{FeatureLevel, Millis};
 use wire::{ClientId, Ticket, codec};
-
-/// Who has submitted a ticket with a client id that its player can choose.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Submitter {
-    /// The player's own connection.
-    Player,
-    /// A gateway.
-    Gateway,
-}
-
-impl Submitter {
-    const ALL: [Self; 2] = [Self::Player, Self::Gateway];
-
-    /// The feature level from which its client ids are scoped.
-    pub fn scoped_since(self) -> FeatureLevel {
-        match self {
-            Self::Player => FeatureLevel::FIFTH,
-            Self::Gateway => FeatureLevel::SIXTH,
-        }
-    }
-}
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ClientScopes([ClientScope; Submitter::ALL.len()]);

@@ -25,10 +25,11 @@ pub use persistence::Restored;
 pub use split_merge::{ChildShard, FrozenShard, RangeOperation};
 
 use crate::checkpoint::{EngineKey, RangeHistory};
-use crate::exactly_once::{ClientScopes, RequestTable, Submitter, Verdict};
+use crate::exactly_once::{ClientScopes, RequestTable, Verdict};
 use crate::game::{Event, Game, Input, LazyPage, Outcome, Output, ShardSlot};
 use crate::log::{Batch, Genesis, Item};
 use crate::refusals::{MOVED, OVERLOADED};
+use crate::submitter::Submitter;
 use directory::StoredDirectory;
 use paxos::{Configuration, Slot};
 use placement::JobId;

@@ -1,7 +1,7 @@
 //! Reads the records of errands for a reconciliation. A world has one for each player in each bucket, so only those of the players with
 //! something under way stay in memory.
 
-use super::settlement::{Concern, Report};
+use super::settlement::{Concern, Report, note};
 use crate::error::Error;
 use crate::replay::{Replay, inconsistent};
 use land::{LazyPage, UsedNumbers, rows_in_trades};
@@ -37,8 +37,8 @@ pub(super) fn skip_used_numbers(
             let Some(shard) = recovered_home(player) else { continue };
             let game = world.get_mut(shard)?.state.game_mut().ok_or_else(|| inconsistent(shard, "it has no land"))?;
             let forgotten = game.land_mut().skip_used_numbers(player, used);
-            report.note(player, forgotten.discrepancies.into_iter().map(Concern::Settled));
-            report.note(player, forgotten.has_half_a_change.then_some(Concern::HalfAChange));
+            note(report, player, forgotten.discrepancies.into_iter().map(Concern::Settled));
+            note(report, player, forgotten.has_half_a_change.then_some(Concern::HalfAChange));
         }
         world.checkpoint()?;
     }

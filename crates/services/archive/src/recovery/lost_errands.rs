@@ -3,7 +3,7 @@
 //! A concluded errand leaves no record in the player's shard, so this reads the reports in that shard's log, as far as a survivor has it.
 
 use super::assessment::Assessment;
-use super::settlement::{Concern, Report};
+use super::settlement::{Concern, Report, note};
 use crate::error::Error;
 use crate::nodes::Nodes;
 use crate::replay::{Replay, decode};
@@ -32,7 +32,7 @@ pub(super) async fn find(
             for value in &values {
                 let items = decode(shard, after, value)?.map(|batch| batch.items).unwrap_or_default();
                 for (player, concern) in items.iter().filter_map(|item| concern(item, is_lost)) {
-                    report.note(player, [concern]);
+                    note(report, player, [concern]);
                 }
                 after = after.next();
             }

@@ -30,11 +30,9 @@ pub struct Report {
     pub unchecked: Vec<NodeId>,
 }
 
-impl Report {
-    pub(super) fn note(&mut self, player: PlayerName, concerns: impl IntoIterator<Item = Concern>) {
-        for concern in concerns {
-            self.players.entry(player).or_default().insert(concern);
-        }
+pub(super) fn note(report: &mut Report, player: PlayerName, concerns: impl IntoIterator<Item = Concern>) {
+    for concern in concerns {
+        report.players.entry(player).or_default().insert(concern);
     }
 }
 
@@ -91,7 +89,7 @@ pub(super) fn settle(
     for (shard, salvaged) in world.ranges().into_iter().filter_map(|(shard, _)| salvaged.get_key_value(&shard)) {
         let &Salvaged { is_from_archive, chosen, chosen_at, adopted, ref players } = salvaged;
         for player in players {
-            report.note(*player, [Concern::AdoptedCommand]);
+            note(&mut report, *player, [Concern::AdoptedCommand]);
         }
         let survivors = assessment.survey.replicas(*shard).iter().map(|(node, _)| *node).collect();
         let acted_on = causes.get(shard).copied().filter(|cause| *cause > chosen);
@@ -143,14 +141,14 @@ fn reconcile_shards(world: &mut Replay, recovered: &BTreeSet<ShardId>) -> Result
     }
 
     for (player, found) in reconciliation.discrepancies {
-        report.note(player, found.into_iter().map(Concern::Settled));
+        note(&mut report, player, found.into_iter().map(Concern::Settled));
     }
     for player in half_changes {
-        report.note(player, [Concern::HalfAChange]);
+        note(&mut report, player, [Concern::HalfAChange]);
     }
     for (shard, _) in ranges.iter().filter(|(shard, _)| recovered.contains(shard)) {
         for player in owners_without_camp(world, *shard)? {
-            report.note(player, [Concern::LandWithoutCamp]);
+            note(&mut report, player, [Concern::LandWithoutCamp]);
         }
     }
     Ok(Report { difference: reconciliation.difference, ..report })
