@@ -60,9 +60,9 @@ fn inspect(data: &Path, begin: Instant, printer: &mut ProgressPrinter<'_>) -> Re
     let mut printed = false;
     loop {
         match node::inspect(data, |progress| printer.print(progress)) {
-            Err(error @ NodeError::Data(DataError::InUse { .. })) if begin.elapsed() < node::LOCK_TIMEOUT => {
+            Err(error @ NodeError::Data(DataError::InUse { .. })) if begin.elapsed() < storage::LOCK_TIMEOUT => {
                 if !std::mem::replace(&mut printed, true) {
-                    eprintln!("{error}; waiting up to {} s for it to finish", node::LOCK_TIMEOUT.as_secs());
+                    eprintln!("{error}; waiting up to {} s for it to finish", storage::LOCK_TIMEOUT.as_secs());
                 }
                 thread::sleep(LOCK_POLL_INTERVAL);
             }

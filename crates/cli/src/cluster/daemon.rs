@@ -3,8 +3,8 @@
 use crate::output::log::{self, LogArgs};
 use crate::output::{Exit, Failure, streams};
 use crate::runtime;
-use node::config::{ServingConfig, Threads};
-use node::{ConfigError, NodeError};
+use node::NodeError;
+use settings::{ConfigError, ServingConfig, Threads};
 use std::cell::Cell;
 use std::fs;
 use std::io::IsTerminal;
@@ -101,7 +101,7 @@ impl DaemonArgs {
         config: &ServingConfig,
         level: LogLevel,
         load: Load,
-    ) -> Result<watch::Receiver<node::ReloadableSettings>, Failure> {
+    ) -> Result<watch::Receiver<settings::ReloadableSettings>, Failure> {
         level.apply(config);
         let hangup = runtime::signal(SignalKind::hangup())?;
 
@@ -137,7 +137,7 @@ struct Reloader {
     path: PathBuf,
     load: Load,
     level: LogLevel,
-    live: watch::Sender<node::ReloadableSettings>,
+    live: watch::Sender<settings::ReloadableSettings>,
     speaks_https: bool,
     /// What was last applied or reported.
     last: Result<ServingConfig, String>,

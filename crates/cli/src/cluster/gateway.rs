@@ -5,7 +5,7 @@ use crate::args::{parse_http, parse_listen};
 use crate::output::{Failure, log};
 use crate::runtime;
 use node::StandaloneGateway;
-use node::config::GatewayConfig;
+use settings::GatewayConfig;
 use std::net::SocketAddr;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;

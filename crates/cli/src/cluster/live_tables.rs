@@ -2,8 +2,7 @@
 
 use super::files;
 use crate::output::Failure;
-use node::GameServerTable;
-use node::config::read_text;
+use settings::{GameServerTable, read_text};
 use std::io::ErrorKind;
 use std::path::Path;
 use toml::Table;

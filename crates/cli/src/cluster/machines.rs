@@ -2,8 +2,8 @@
 
 use super::files::{NodeAddress, write};
 use crate::output::{Failure, stdout, text};
-use node::config::{NodeRow, read_text};
 use paxos::NodeId;
+use settings::{NodeRow, read_text};
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! Spawns, inspects and signals the processes of local nodes.
 
 use crate::output::{Failure, json_log, log, stdout};
-use node::MemoryLimit;
+use memory_guard::MemoryLimit;
 use rustix::process::{Pid, Signal, kill_process};
 use std::ffi::OsStr;
 use std::fs::{self, File};

@@ -1,7 +1,6 @@
 //! A node's public HTTP address: its URL, and the readiness probe at `/readyz`.
 
 use crate::output::{Exit, Failure};
-use node::NodeConfig;
 use reqwest::redirect::Policy;
 use reqwest::{Client, StatusCode};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -9,6 +8,7 @@ use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, SignatureScheme};
 use serde::{Deserialize, Serialize};
+use settings::NodeConfig;
 use std::fmt::Display;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ pub struct PublicAddress {
 impl PublicAddress {
     pub fn of(config: &NodeConfig) -> Result<Self, Failure> {
         let tls = config.public.live.certificate.as_ref().map(|files| {
-            let expected = files.own().map_err(Failure::machine)?;
+            let expected = gateway::own_certificate(files).map_err(Failure::machine)?;
             let provider = Arc::new(ring::default_provider());
             let verifier = Arc::new(PinnedCertificate { expected, provider: provider.clone() });
             let config = ClientConfig::builder_with_provider(provider)
@@ -53,7 +53,7 @@ impl PublicAddress {
             Ok((StatusCode::OK, _)) => None,
             Ok((_, body)) => Some(String::from_utf8_lossy(&body).into_owned()),
             Err(error) if error.is_timeout() => Some("it does not answer on HTTP".into()),
-            Err(error) => Some(format!("it does not answer on HTTP: {}", gateway::outbound::with_causes(&error))),
+            Err(error) => Some(format!("it does not answer on HTTP: {}", outbound::with_causes(&error))),
         }
     }
 }

@@ -2,8 +2,7 @@
 
 use super::files::{node_dirs, was_removed};
 use crate::output::{Failure, stdout};
-use node::NodeFile;
-use node::config::{Http, read_text};
+use settings::{Http, NodeFile, read_text};
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};

@@ -12,7 +12,7 @@ use crate::output::log::{self, LogArgs};
 use crate::output::{Failure, stdout, text};
 use crate::runtime;
 use clap::builder::RangedU64ValueParser;
-use node::NodeConfig;
+use settings::NodeConfig;
 use std::fs::{self, File, TryLockError};
 use std::io::{Read, Write};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};

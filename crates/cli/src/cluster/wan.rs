@@ -75,7 +75,7 @@ pub struct RegionsText {
 }
 
 pub fn read_regions(path: &Path) -> Result<RegionsText, Failure> {
-    let text = node::config::read_text(path)
+    let text = settings::read_text(path)
         .map_err(|error| Failure::usage(format!("cannot read the region file {}: {error}", path.display())))?;
     let regions = Regions::parse(&path.display().to_string(), &text);
     Ok(RegionsText { regions: regions.map_err(Failure::usage)?, text })

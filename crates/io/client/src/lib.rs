@@ -20,6 +20,7 @@ mod driver;
 mod error;
 mod history;
 mod node_cache;
+mod pending;
 mod pipeline;
 mod player;
 mod profile;
@@ -46,10 +47,11 @@ pub use direct::Unanswered;
 pub use documents::{ChangeReply, DocumentRead};
 pub use error::{ConnectError, Error, Tried, Unmet, WhyNot};
 pub use history::{History, Subscription};
+#[doc(hidden)]
+pub use pending::PendingClient;
 pub use pipeline::{Completion, Completions, Job, Submitter};
 pub use player::{Following, Player, PlayerReport, ProgressReport, Reply, Submission};
 pub use profile::{NodeEntry, Profile, ProfileError};
-#[doc(hidden)]
 pub use redaction::{Deletions, Redaction};
 pub use service::{AccountInfo, AuditEntry, AuditQuery, Export, Keyed, Login, Omission, PlayerHistory, Score, Service};
 pub use shared_documents::{FollowedDocument, MAX_LISTED_DOCUMENTS};

@@ -53,6 +53,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use version::Meta;
 
+/// How long to wait for another process to release the data directory: a process that was just killed holds it until the disk has finished
+/// its last operation.
+pub const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// Space for the small files and for the temporary files that replace them.
 const SPARE_BYTES: u64 = 64 << 10;
 

@@ -37,8 +37,8 @@ mod reserve;
 mod scratch;
 
 pub use data_dir::{
-    AccessFile, Adoption, DataDir, DataError, DiskBoots, InspectedShard, Inspection, Progress, StoreOptions, Stores,
-    Upgrade,
+    AccessFile, Adoption, DataDir, DataError, DiskBoots, InspectedShard, Inspection, LOCK_TIMEOUT, Progress,
+    StoreOptions, Stores, Upgrade,
 };
 pub use fsops::{free_bytes, replace_durably};
 pub use identity::Identity;

@@ -5,7 +5,6 @@ use archive::{Store, StoreError};
 use bytes::Bytes;
 use futures_util::future::{FutureExt, LocalBoxFuture};
 use futures_util::stream::{self, StreamExt};
-use gateway::outbound::{Proxies, with_proxy};
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key, Checksum};
 use object_store::client::{HttpClient, HttpConnector, HttpError, ReqwestConnector};
 use object_store::path::Path;
@@ -13,6 +12,7 @@ use object_store::prefix::PrefixStore;
 use object_store::{
     Certificate, ClientConfigKey, ClientOptions, Error, ObjectStore, ObjectStoreExt, PutMode, RetryConfig,
 };
+use outbound::{Proxies, with_proxy};
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 use url::Url;
@@ -209,7 +209,7 @@ struct WithFallbackRoots;
 impl HttpConnector for WithFallbackRoots {
     fn connect(&self, options: &ClientOptions) -> Result<HttpClient, Error> {
         let mut options = options.clone();
-        for root in gateway::outbound::fallback_roots() {
+        for root in outbound::fallback_roots() {
             options = options.with_root_certificate(Certificate::from_der(root)?);
         }
         ReqwestConnector::default().connect(&options)

@@ -2,10 +2,9 @@
 //! and `cargo xtask test generated` fails if that file differs.
 
 use api_json::Argument;
-use gateway::messages::{
-    ALL_SHARDS, CheerRows, DocumentRows, Follow, Frame, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, ToGateway,
-};
+use gateway::messages::{Follow, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, ToGateway};
 use gateway::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
+use live_views::rows::{ALL_SHARDS, CheerRows, DocumentRows, Frame};
 use std::collections::BTreeMap;
 use ts_rs::{Config, TS, TypeVisitor};
 use world::{FeatureLevel, Verb};

@@ -1,15 +1,14 @@
 //! Posts signed requests to a studio's game server. They are bounded in time, size and number.
 
-use crate::access::rate_limits::RateLimit;
 use crate::cluster::game_server_health::GameServerHealth;
-use crate::config::{GameServerSettings, ReloadableSettings};
 use crate::meters::Meters;
-use crate::outbound::{self, LazyClient, Proxies, SignedMessage, with_causes};
-use crate::shares::FairQueue;
 use api_json::lenient;
+use outbound::{LazyClient, Proxies, SignedMessage, with_causes};
 use reqwest::StatusCode;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use settings::{GameServerSettings, ReloadableSettings};
+use shares::{FairQueue, RateLimit};
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::watch;

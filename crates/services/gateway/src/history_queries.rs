@@ -2,12 +2,11 @@
 
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::shutdown_signalled;
-use crate::shares::CallerId;
-use crate::shares::Permit;
 use crate::state::AppState;
 use auth::{Permission, Subject, Verified};
 use client::History;
 use futures_util::future::OptionFuture;
+use shares::{CallerId, Permit};
 use wire::history::{Audience, Cursor, EventFilter, EventQuery, MAX_EVENTS, MAX_WAIT_MS, PageStart};
 use world::{EventKind, PlayerName};
 

@@ -22,15 +22,12 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `config`, `error`, `meters` | settings, start-up errors, metric handles |
+//! | `config`, `error`, `meters` | what the driver passes in, start-up errors, metric handles |
 //! | `handover` | the schedule for closing WebSockets before a shutdown |
-//! | [`outbound`] | the HTTP client for other people's servers |
 //! | `protocol` | WebSocket messages and problem details |
-//! | [`shares`] | who gives way when something runs short |
 //! | `server` | the HTTP server: listener, connection limits, TLS, request ids and timing |
-//! | `access` | tokens, login providers, rate limits, load shedding |
+//! | `access` | tokens, rate limits, load shedding |
 //! | `cluster` | the SDK client, reads, idempotency, peer gateways, the consistency audit |
-//! | `live` | streams land, cheers, documents and news to viewers |
 //! | `game_server` | signed requests to a studio's own server |
 //! | `state` | the state that all requests share |
 //! | `accounts` | registration, logins, credentials and deletion |
@@ -48,24 +45,18 @@ mod game_logic;
 mod game_server;
 mod handover;
 mod history_queries;
-mod live;
 mod meters;
-pub mod outbound;
 mod protocol;
 mod routes;
 pub mod server;
-pub mod shares;
 mod startup;
 mod state;
 
-pub use access::rate_limits::{KeyedLimit, payload_cost};
 pub use cluster::link::{Link, LinkConfig};
 pub use cluster::tap::{NodeTap, OperatorNote, Tap, Unconfirmed, tap};
-pub use config::{
-    AccountSettings, CertificateFiles, ClientAuth, ClientKey, ClientSecret, GameServerSettings, Provider,
-    ReloadableSettings, Secrets, Settings, Timeouts,
-};
+pub use config::{Secrets, Settings, Timeouts};
 pub use error::{BindError, StartError};
+pub use live_views::ViewMeters;
 pub use meters::{AuditMeters, Meters, SlaMeters};
 pub use protocol::messages;
 pub use routes::api::document;
@@ -74,4 +65,5 @@ pub use routes::metrics::{MetricsSource, Rendering};
 pub use routes::monitoring_routes;
 pub use routes::socket::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
 pub use server::listener::bind;
+pub use server::tls::own_certificate;
 pub use startup::{Listeners, LocalNode, Running, start};

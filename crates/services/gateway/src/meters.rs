@@ -1,9 +1,9 @@
 //! Handles to the gateway's metrics, which its node publishes at `/metrics`.
 
 use consistency_audit::{Finding, ReadFinding};
+use live_views::ViewMeters;
 use metrics::{Counter, Gauge, Histogram};
 use std::collections::BTreeMap;
-use std::time::Duration;
 use wire::audit::AuditedLevel;
 
 /// Handles to metrics that the node has registered under its own names.
@@ -11,20 +11,10 @@ use wire::audit::AuditedLevel;
 pub struct Meters {
     /// Players who have a WebSocket.
     pub players_online: Gauge,
-    /// WebSockets that have land in view.
-    pub viewers: Gauge,
     /// Checks of the tokens of open WebSockets.
     pub token_checks: Counter,
-    /// Blocks that have a viewer.
-    pub scenes: Gauge,
-    /// Bulk messages sent.
-    pub messages: Counter,
-    /// The bytes of these messages.
-    pub bytes: Counter,
-    /// How often a viewer's mailbox was full.
-    pub held_back: Counter,
-    /// The time from applying a change on this node to handing it to the network, in seconds.
-    pub delivery: Histogram,
+    /// Viewers, and what they are sent.
+    pub views: ViewMeters,
     /// Requests answered.
     pub requests: Counter,
     /// Requests refused because there were too many.
@@ -52,13 +42,8 @@ impl Meters {
     pub fn noop() -> Self {
         Self {
             players_online: Gauge::noop(),
-            viewers: Gauge::noop(),
             token_checks: Counter::noop(),
-            scenes: Gauge::noop(),
-            messages: Counter::noop(),
-            bytes: Counter::noop(),
-            held_back: Counter::noop(),
-            delivery: Histogram::noop(),
+            views: ViewMeters::noop(),
             requests: Counter::noop(),
             limited: Counter::noop(),
             refused: Counter::noop(),
@@ -69,21 +54,6 @@ impl Meters {
             game_server_failures: Counter::noop(),
             slas: SlaMeters::new(|_| Counter::noop()),
             audit: AuditMeters::new(|_, _| Counter::noop(), (Histogram::noop(), Counter::noop()), Counter::noop()),
-        }
-    }
-
-    pub(crate) fn watching(&self, viewers: usize, scenes: usize) {
-        #[expect(clippy::cast_precision_loss, reason = "far below 2^53")]
-        let (viewers, scenes) = (viewers as f64, scenes as f64);
-        self.viewers.set(viewers);
-        self.scenes.set(scenes);
-    }
-
-    pub(crate) fn sent(&self, bytes: usize, late: Option<Duration>) {
-        self.messages.increment(1);
-        self.bytes.increment(bytes as u64);
-        if let Some(late) = late {
-            self.delivery.record(late);
         }
     }
 }

@@ -2,7 +2,6 @@
 
 use crate::access::admission::Admission;
 use crate::access::known_services::KnownServices;
-use crate::access::oidc::RelyingParty;
 use crate::access::rate_limits::RateLimits;
 use crate::access::tokens::Authenticator;
 use crate::accounts::{cleanup, node_calls, notes};
@@ -12,13 +11,11 @@ use crate::cluster::link::{Link, LinkConfig};
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::scans::ScanQueue;
 use crate::cluster::tap::Tap;
-use crate::config::{ReloadableSettings, Settings};
+use crate::config::Settings;
 use crate::error::StartError;
 use crate::game_server::GameServer;
 use crate::handover::Handover;
 use crate::history_queries::MAX_LONG_POLLS;
-use crate::live::SceneShares;
-use crate::live::{Hub, Inboxes};
 use crate::meters::Meters;
 use crate::routes::health::{OnceConnected, Readiness};
 use crate::routes::{self, Listener, metrics::MetricsSource, middleware::cors};
@@ -26,8 +23,11 @@ use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
 use crate::server::http::{serve, shutdown_signalled};
 use crate::server::socket_memory;
 use crate::server::tls::{Certificate, CertificateWatcher, acceptor};
-use crate::shares::{MAX_FOLLOWED_DOCUMENTS, Pool, Quota, Resource, fit_followed_documents};
 use crate::state::AppState;
+use live_views::{Hub, Inboxes, SceneShares};
+use oidc::RelyingParty;
+use settings::ReloadableSettings;
+use shares::{MAX_FOLLOWED_DOCUMENTS, Pool, Quota, Resource, fit_followed_documents};
 use std::convert::Infallible;
 use std::net::{SocketAddr, TcpListener};
 use std::num::NonZeroUsize;
@@ -248,11 +248,11 @@ async fn run(
     let shares = SceneShares::new(settings.live.borrow().memory_limit, scarcity.clone());
     let hub = Hub::spawn(
         settings.name.clone(),
-        watch_link.clone(),
-        slow_link.clone(),
+        watch_link.pending(),
+        slow_link.pending(),
         recoveries.clone(),
         shares,
-        meters.clone(),
+        meters.views.clone(),
     );
     let scheme = if tls.is_some() || settings.behind_https { "https" } else { "http" };
     let peers =

@@ -1,7 +1,7 @@
 //! One delivery to a webhook, as the Standard Webhooks specification describes it.
 
 use crate::webhook_file::Webhook;
-use gateway::outbound::{SignedMessage, with_proxy};
+use outbound::{SignedMessage, with_proxy};
 use reqwest::StatusCode;
 use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
 use std::time::{Duration, SystemTime};

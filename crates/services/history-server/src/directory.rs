@@ -52,7 +52,7 @@ impl Directory {
         loop {
             match Feed::open(&path, id, |done| tracing::info!("checking the feed after a crash: {:.0} %", done * 100.0))
             {
-                Err(error) if error.is_in_use() && began.elapsed() < node::LOCK_TIMEOUT => {
+                Err(error) if error.is_in_use() && began.elapsed() < storage::LOCK_TIMEOUT => {
                     tokio::time::sleep(LOCK_RETRY_INTERVAL).await;
                 }
                 Err(error) if error.is_in_use() => {

@@ -1,16 +1,15 @@
 //! Starts the service on files or on a database, and runs it until it is stopped.
 
-use crate::ServiceError;
 use crate::directory::Directory;
 use crate::election::Candidate;
 use crate::publishing::{self, Settings};
 use crate::shared::{SharedFeed, blocking};
-use crate::{database, queries, webhook_file, webhooks};
+use crate::{ServiceError, database, queries, webhook_file, webhooks};
 use archive_io::Heartbeat;
 use client::Client;
 use history::RetentionChoice;
 use history_postgres::DatabaseUrl;
-use node::{MemoryGuard, MemoryLimit};
+use memory_guard::{MemoryGuard, MemoryLimit};
 use placement::ClusterId;
 use std::convert::Infallible;
 use std::num::NonZeroUsize;

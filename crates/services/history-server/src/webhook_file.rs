@@ -1,7 +1,7 @@
 //! `webhooks.toml`: where events are sent, and which.
 
 use crate::ServiceError;
-use gateway::outbound::WebhookSecret;
+use outbound::WebhookSecret;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::io::ErrorKind;

@@ -5,8 +5,8 @@ use crate::delivery::{self, Undelivered};
 use crate::shared::SharedFeed;
 use crate::webhook_file::{self, Start, Webhook};
 use client::Client;
-use gateway::outbound::SignedMessage;
 use history::{Consumer, DatabaseFault};
+use outbound::SignedMessage;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -105,7 +105,7 @@ async fn consumers(shared: &Arc<SharedFeed>) -> Result<BTreeMap<String, Consumer
 
 /// Ends if the webhook cannot go on. The feed and the other webhooks do.
 async fn send(hook: Webhook, client: Client, shared: Arc<SharedFeed>) -> Result<(), history::Error> {
-    let why = match gateway::outbound::client(delivery::TIMEOUT) {
+    let why = match outbound::client(delivery::TIMEOUT) {
         Ok(http) => {
             Sender { hook: &hook, http, client, shared: &shared, saved: None }.run_until_gone().await?;
             "the receiver answers 410 Gone".to_owned()

@@ -1,11 +1,11 @@
 //! Why a node could not start, or had to stop.
 
-use crate::config::ConfigError;
 use crate::founding::FoundingError;
 use auth::TokenKeyError;
 use gateway::{BindError, StartError};
 use land::PageError;
 use paxos::NodeId;
+use settings::ConfigError;
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use storage::{DataError, LogError, PagesError};

@@ -1,9 +1,9 @@
 //! The cluster's founding parameters: seed, shards, voters and nodes. `node.toml` supplies them at the first boot. From then on the stored
 //! ones are authoritative and the file is only checked against them, so deleting a row from it cannot change who votes.
 
-use crate::config::{Layout, NodeConfig};
 use paxos::{NodeId, Recovered};
 use placement::{Founding, FoundingMismatch, ShardInfo};
+use settings::{Layout, NodeConfig};
 use shard::{Genesis, StoredCheckpoint};
 use std::collections::BTreeSet;
 use std::path::PathBuf;

@@ -11,9 +11,9 @@
 //! seed 224054
 //! ```
 
-use crate::config::NodeConfig;
 use paxos::Incarnation;
 use placement::WorldId;
+use settings::NodeConfig;
 use std::path::{Path, PathBuf};
 use storage::replace_durably;
 use world::WorldSeed;

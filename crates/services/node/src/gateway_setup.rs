@@ -1,9 +1,9 @@
 //! Configures and starts a gateway, inside a node or alone.
 
-use crate::config::{NodeRow, ServingConfig};
 use crate::error::NodeError;
 use auth::Gate;
 use paxos::NodeId;
+use settings::{NodeRow, ServingConfig};
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +26,7 @@ pub struct Configured<'a> {
 pub fn settings(
     configured: Configured<'_>,
     far: Option<WanSite>,
-    live: watch::Receiver<gateway::ReloadableSettings>,
+    live: watch::Receiver<settings::ReloadableSettings>,
     (gate, secrets): (Arc<Gate>, watch::Receiver<gateway::Secrets>),
     files: usize,
 ) -> gateway::Settings {

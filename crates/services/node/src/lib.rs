@@ -7,12 +7,10 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `driver` | start-up, the event loop and shutdown |
-//! | [`config`] | `node.toml` and `live.toml` |
 //! | `log_thread`, `page_thread`, `metadata_thread` | the threads that write to the disk, each behind a bounded queue |
 //! | `client_sessions`, `authorization`, `client_ids` | authentication of clients; what each token may request; ids that players choose |
 //! | `player_limits` | the rate limits of players' own connections |
-//! | `load_monitor`, `memory_guard` | whether time or memory is short |
-//! | `memory_usage`, `control_group` | what the process and its container are charged |
+//! | `load_monitor` | whether time is short |
 //! | `keys` | the keys in use, and their rotation |
 //! | `history_relay`, `services` | queries on their way to the history service; its heartbeats, and the archiver's |
 //! | `process_registry` | the processes that report to the node, and how many it expects |
@@ -28,14 +26,12 @@
 //! | `telemetry` | Prometheus metrics |
 //! | `inspection` | offline verification of a data directory |
 //! | `error` | fatal errors, and whether a restart can help |
-//! | `clock`, `open_file_limit`, `memory_limit` | the system's clocks, and the budgets of file descriptors and memory |
+//! | `clock`, `open_file_limit` | the system's clocks, and the budget of file descriptors |
 
 mod authorization;
 mod client_ids;
 mod client_sessions;
 mod clock;
-pub mod config;
-mod control_group;
 mod driver;
 mod error;
 mod founding;
@@ -50,9 +46,6 @@ mod keys;
 mod legacy_clients;
 mod load_monitor;
 mod log_thread;
-mod memory_guard;
-mod memory_limit;
-mod memory_usage;
 mod metadata_thread;
 mod open_file_limit;
 mod page_thread;
@@ -65,13 +58,9 @@ mod standalone;
 mod telemetry;
 mod watchdog;
 
-pub use config::{ConfigError, GameServerTable, NodeConfig, NodeFile};
-pub use driver::{LOCK_TIMEOUT, Node};
+pub use driver::Node;
 pub use error::NodeError;
 pub use founding_permit::FoundingPermit;
-pub use gateway::ReloadableSettings;
 pub use inspection::inspect;
-pub use memory_guard::MemoryGuard;
-pub use memory_limit::MemoryLimit;
 pub use standalone::StandaloneGateway;
 pub use telemetry::process::count_dropped_log_line;

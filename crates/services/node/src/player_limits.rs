@@ -3,9 +3,9 @@
 //! Released programs send thousands of commands at once. So the default rates hold only while the node is short of something, and somebody
 //! else wants it too. Writes of documents, and a `commands_per_s` that the operator has set, are always limited.
 
-use gateway::shares::{CallerId, Resource, Scarcity};
-use gateway::{KeyedLimit, ReloadableSettings, payload_cost};
 use host::{Micros, Mono};
+use settings::ReloadableSettings;
+use shares::{CallerId, KeyedLimit, Resource, Scarcity, payload_cost};
 use std::collections::HashMap;
 use std::sync::Arc;
 use wire::{Query, Refusal, RequestBody};

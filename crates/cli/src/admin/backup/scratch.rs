@@ -2,7 +2,7 @@
 
 use crate::output::Failure;
 use archive::Replay;
-use node::MemoryLimit;
+use memory_guard::MemoryLimit;
 use paxos::{Incarnation, NodeId};
 use placement::ClusterId;
 use std::path::Path;

@@ -4,8 +4,8 @@
 //! the latency of requests it does not rise when a shard fails over. Nodes measure their own saturation, which counts like an overload here.
 
 use crate::protocol::problem::Problem;
-use crate::shares::{CallerId, Connections, Permit, Resource, Scarcity};
 use metrics::{Counter, Gauge};
+use shares::{CallerId, Connections, Permit, Resource, Scarcity};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -3,11 +3,11 @@
 //! The rate limit also bounds the signatures that an address can have checked. So only a sample of unknown tokens is verified here, and a
 //! service that sends much is soon in the sample.
 
-use super::rate_limits::RateLimit;
 use super::tokens::{Authenticator, bearer};
 use auth::{Subject, Verified};
 use axum::http::HeaderMap;
 use dashmap::DashMap;
+use shares::RateLimit;
 
 const SAMPLES_PER_S: u32 = 100;
 /// Beyond this, all are forgotten and sampled again.

@@ -2,7 +2,6 @@
 
 pub mod admission;
 pub mod known_services;
-pub mod oidc;
 mod proxies;
 pub mod rate_limits;
 pub mod tokens;

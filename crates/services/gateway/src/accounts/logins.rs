@@ -3,7 +3,6 @@
 use super::first_login::{Intent, Progress};
 use super::local_names::LocalNames;
 use super::{credentials, identities, notes, registration};
-use crate::access::oidc;
 use crate::access::tokens::now;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
@@ -11,6 +10,7 @@ use crate::state::AppState;
 use actions::{ActionRejection, BindingId, Link};
 use auth::identity::STUDIO;
 use auth::{Permission, TokenError, Verified};
+use oidc::LoginError;
 use wire::accounts::{FirstLogin, TokenAnswer};
 use world::{Millis, PlayerName, Standing};
 
@@ -66,9 +66,8 @@ impl Proof {
         // The world's time may be ahead of the clocks, so only the revocation's age is taken from it.
         let age_ms = Standing { generation, ..Standing::default() }.revocation_age_ms(app.client()?.time());
         if age_ms.is_some_and(|age_ms| issued_s + IAT_RESOLUTION_S < now().0.saturating_sub(age_ms) / 1_000) {
-            return Err(oidc::refused_token(
-                "it is older than the revocation of this player's credentials: log in again",
-            ));
+            let why = "it is older than the revocation of this player's credentials: log in again";
+            return Err(LoginError::TokenRefused(why.to_owned()).into());
         }
         Ok(())
     }

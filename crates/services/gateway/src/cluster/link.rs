@@ -3,7 +3,7 @@
 use crate::config::Secrets;
 use crate::protocol::problem::Problem;
 use auth::SignedToken;
-use client::{Client, ConnectError, NodeEntry, Options, Profile};
+use client::{Client, ConnectError, NodeEntry, Options, PendingClient, Profile};
 use paxos::NodeId;
 use placement::ClusterId;
 use std::sync::Arc;
@@ -37,8 +37,7 @@ pub struct Link {
     client: watch::Receiver<Option<Client>>,
     /// Why the last attempt to connect has failed.
     failure: watch::Receiver<Option<String>>,
-    /// `None` only in tests.
-    config: Option<Arc<LinkConfig>>,
+    config: Arc<LinkConfig>,
 }
 
 impl Link {
@@ -50,7 +49,7 @@ impl Link {
     fn spawn(config: Arc<LinkConfig>) -> Self {
         let (found, client) = watch::channel(None);
         let (failed, failure) = watch::channel(None);
-        let link = Self { client, failure, config: Some(config.clone()) };
+        let link = Self { client, failure, config: config.clone() };
         tokio::spawn(async move {
             // The client lives as long as any clone of the link.
             tokio::select! {
@@ -64,19 +63,17 @@ impl Link {
     /// A second link with its own client. A client limits its requests in flight, so slow requests must not share one with fast ones.
     #[must_use]
     pub fn with_own_client(&self) -> Self {
-        self.config.clone().map_or_else(|| self.clone(), Self::spawn)
+        Self::spawn(self.config.clone())
     }
 
-    /// A link without a cluster: no request gets an answer.
-    #[cfg(test)]
-    pub(crate) fn disconnected() -> Self {
-        Self { client: watch::channel(None).1, failure: watch::channel(None).1, config: None }
+    /// The client, for users that need not know how it connects.
+    pub(crate) fn pending(&self) -> PendingClient {
+        PendingClient(self.client.clone())
     }
 
     /// Waits for the client; `None` if there will never be one.
     pub async fn client(&self) -> Option<Client> {
-        let mut link = self.client.clone();
-        link.wait_for(Option::is_some).await.ok()?.clone()
+        self.pending().client().await
     }
 
     /// The client, if it is connected.
@@ -91,9 +88,9 @@ impl Link {
 
     /// A client of its own for an operator's `token`. The audit log gives `reason` for its changes.
     pub(crate) async fn client_with(&self, token: SignedToken, reason: Option<String>) -> Result<Client, Problem> {
-        let (Some(config), Some(known)) = (&self.config, self.try_client()) else { return Err(Problem::starting()) };
+        let known = self.try_client().ok_or_else(Problem::starting)?;
         // The nodes of the configuration may have left since.
-        config.connect((token, reason), known.known_nodes(), Options::default()).await.map_err(|error| {
+        self.config.connect((token, reason), known.known_nodes(), Options::default()).await.map_err(|error| {
             tracing::warn!(%error, "cannot connect for an operator");
             Problem::starting()
         })

@@ -1,8 +1,8 @@
 //! A queue of reads that ask every shard. It limits their rate, so that they cannot starve play.
 
 use crate::protocol::problem::Problem;
-use crate::shares::CallerId;
 use dashmap::DashMap;
+use shares::CallerId;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};

@@ -6,7 +6,6 @@
 //! [`Rejection::Retry`] for the one before. Every repeat of the call walks the same chain, so at most its last link takes effect.
 
 use super::guards::Decided;
-use crate::access::rate_limits::payload_cost;
 use crate::cluster::{commands, idempotency};
 use crate::game_server::{Failure, RequestKind, shortened};
 use crate::protocol::problem::{Kind, Problem};
@@ -14,6 +13,7 @@ use crate::state::AppState;
 use api_json::{JsonValue, escapes};
 use client::{Error, Given, Player, Reply};
 use serde::{Deserialize, Serialize};
+use shares::payload_cost;
 use std::time::{Duration, Instant};
 use wire::RequestNo;
 use world::change::MAX_RESULT_BYTES;

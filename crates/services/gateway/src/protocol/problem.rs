@@ -3,8 +3,8 @@
 use actions::ActionRejection;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use client::Reason;
-use client::{Error, Unmet};
+use client::{Error, Reason, Unmet};
+use oidc::LoginError;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::fmt::Display;
@@ -313,6 +313,16 @@ impl From<Error> for Problem {
             Error::History(HistoryFailure::OtherFeed(oldest)) => gone("other_feed", oldest.to_string()),
             Error::History(_) | Error::Unreachable { .. } => Self::at_capacity(&error),
             _ => Self::bad_request(&error),
+        }
+    }
+}
+
+impl From<LoginError> for Problem {
+    fn from(error: LoginError) -> Self {
+        match error {
+            LoginError::IdTokenOnly(_) | LoginError::RedirectUri(_) => Self::bad_request(error),
+            LoginError::CodeRefused(_) | LoginError::TokenRefused(_) => Self::new(Kind::BadLogin, error),
+            LoginError::Unavailable(_) | LoginError::Random(_) => Self::at_capacity(error),
         }
     }
 }

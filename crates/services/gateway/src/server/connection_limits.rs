@@ -1,8 +1,8 @@
 //! Admission control: limits the number of open connections, because the node needs file descriptors for its log.
 
 use super::counted_stream::CountedStream;
-use crate::shares::{CallerId, Permit, Pool, Resource, Scarcity};
 use metrics::Counter;
+use shares::{CallerId, Permit, Pool, Resource, Scarcity};
 use std::net::IpAddr;
 use std::sync::Arc;
 use tokio::net::TcpStream;

@@ -1,12 +1,12 @@
 //! TLS for the public address. The certificate is reloaded from its files, so a renewal needs no restart.
 
-use crate::config::CertificateFiles;
 use crate::error::StartError;
 use rustls::ServerConfig;
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
+use settings::CertificateFiles;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -17,12 +17,10 @@ use x509_parser::parse_x509_certificate;
 /// Warn this long before expiry, which leaves time to repair the renewal.
 const EXPIRY_WARNING: Duration = Duration::from_hours(14 * 24);
 
-impl CertificateFiles {
-    /// The node's own certificate.
-    pub fn own(&self) -> Result<CertificateDer<'static>, StartError> {
-        let invalid = |detail: String| StartError::Tls { path: self.chain.clone(), detail };
-        CertificateDer::from_pem_slice(&read_pem(&self.chain)?).map_err(|error| invalid(error.to_string()))
-    }
+/// The first certificate of the chain, which the gateway presents as its own.
+pub fn own_certificate(files: &CertificateFiles) -> Result<CertificateDer<'static>, StartError> {
+    let invalid = |detail: String| StartError::Tls { path: files.chain.clone(), detail };
+    CertificateDer::from_pem_slice(&read_pem(&files.chain)?).map_err(|error| invalid(error.to_string()))
 }
 
 #[derive(Debug)]

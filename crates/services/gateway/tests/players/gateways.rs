@@ -4,11 +4,12 @@ use crate::nodes::{Cluster, SEED, land};
 use auth::secrets::PlayerKeys;
 use auth::{Gate, PublicKeys, Subject, Token, TokenKey, TokenKeys};
 use gateway::{
-    AccountSettings, Listeners, LocalNode, Meters, MetricsSource, Missing, NodeTap, Readiness, ReloadableSettings,
-    Rendering, Running, Secrets, Settings, Timeouts, bind, tap,
+    Listeners, LocalNode, Meters, MetricsSource, Missing, NodeTap, Readiness, Rendering, Running, Secrets, Settings,
+    Timeouts, bind, tap,
 };
 use paxos::NodeId;
 use serde_json::Value;
+use settings::{AccountSettings, ReloadableSettings};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;

@@ -15,7 +15,6 @@
 
 use crate::client_sessions::{ClientSessions, Received, Session};
 use crate::clock::{self, micros};
-use crate::config::SharedSettings;
 use crate::error::NodeError;
 use crate::gateway_registry::GatewayRegistry;
 use crate::gateway_setup::{GATEWAY_GRACE, PendingGateway};
@@ -25,7 +24,6 @@ use crate::keys::KeyKeeper;
 use crate::legacy_clients::LegacyClients;
 use crate::load_monitor::LoadMonitor;
 use crate::log_thread::{LogDone, LogThread};
-use crate::memory_guard::MemoryGuard;
 use crate::page_thread::{PageDone, PageThread};
 use crate::peer_addresses::PeerAddresses;
 use crate::process_registry::ProcessRegistry;
@@ -35,6 +33,8 @@ use crate::telemetry::{Disk, Scrape, Telemetry};
 use auth::Gate;
 use gateway::NodeTap;
 use host::{Host, Mono};
+use memory_guard::MemoryGuard;
+use settings::SharedSettings;
 use shard::ConnId;
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -62,7 +62,6 @@ mod shortages;
 #[cfg(test)]
 mod tests;
 mod vitals;
-pub use open::LOCK_TIMEOUT;
 
 const MAX_EVENTS_PER_TURN: usize = 1_024;
 /// After a turn of this length, more input has probably arrived.
@@ -92,7 +91,7 @@ pub struct Node {
     memory: MemoryGuard,
     gate: Arc<Gate>,
     /// The settings of `live.toml`.
-    live: tokio::sync::watch::Receiver<gateway::ReloadableSettings>,
+    live: tokio::sync::watch::Receiver<settings::ReloadableSettings>,
     keys: KeyKeeper,
     operator_changes: operator_changes::OperatorChanges,
     legacy_clients: LegacyClients,

@@ -1,9 +1,9 @@
 //! Watches the node's load and memory, and tells the host, the gateway and the players' limits what is short.
 
 use super::Node;
-use gateway::shares::{CallerId, Resource};
 use host::Mono;
 use shard::ConnId;
+use shares::{CallerId, Resource};
 use std::cmp::Reverse;
 use wire::memory::{MemoryPressure, MemoryReport};
 

@@ -3,8 +3,6 @@
 
 use super::metadata::MetadataWriter;
 use super::*;
-use crate::NodeConfig;
-use crate::config::{Http, Layout, NodeFile, NodeRow, Storage, Threads, Timing};
 use crate::metadata_thread::{MetadataBatch, MetadataThread};
 use auth::secrets::PlayerKeys;
 use auth::{Subject, Token, TokenKey};
@@ -12,6 +10,7 @@ use host::Now;
 use paxos::Incarnation;
 use paxos::NodeId;
 use placement::{Boot, KeyId};
+use settings::{Http, Layout, NodeConfig, NodeFile, NodeRow, Storage, Threads, Timing};
 use std::fs;
 use std::future::pending;
 use std::io::{Read, Write};

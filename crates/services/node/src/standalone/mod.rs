@@ -9,21 +9,21 @@
 mod access_lease;
 mod heartbeats;
 
-use crate::config::{GatewayConfig, SharedSettings};
 use crate::error::NodeError;
 use crate::gateway_setup::{self, Configured, GATEWAY_GRACE};
 use crate::keys::{KeyKeeper, KeySource, KeyUsers};
-use crate::memory_guard::MemoryGuard;
 use crate::open_file_limit;
 use crate::telemetry::GatewayTelemetry;
 use crate::watchdog::Watchdog;
 use access_lease::AccessLease;
 use auth::Gate;
 use client::NodeEntry;
-use gateway::{Link, LinkConfig, Listeners, LocalNode, Missing, NodeTap, Readiness, ReloadableSettings, Running};
+use gateway::{Link, LinkConfig, Listeners, LocalNode, Missing, NodeTap, Readiness, Running};
 use heartbeats::{Answer, Heartbeats};
+use memory_guard::MemoryGuard;
 use paxos::NodeId;
 use placement::Keyring;
+use settings::{GatewayConfig, ReloadableSettings, SharedSettings};
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::pin::{Pin, pin};

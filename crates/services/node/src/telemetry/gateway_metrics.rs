@@ -1,7 +1,7 @@
 //! The metrics of a gateway, inside a node or alone.
 
 use super::{describe_process, float, process, recorder};
-use gateway::{AuditMeters, Meters, MetricsSource, Rendering, SlaMeters};
+use gateway::{AuditMeters, Meters, MetricsSource, Rendering, SlaMeters, ViewMeters};
 use metrics::{Gauge, counter, gauge, histogram, with_local_recorder};
 use metrics_exporter_prometheus::PrometheusHandle;
 use metrics_exporter_prometheus::PrometheusRecorder;
@@ -12,13 +12,15 @@ use wire::memory::MemoryReport;
 pub(super) fn meters(has_certificate: bool) -> Meters {
     Meters {
         players_online: gauge!("icefarm_players_online"),
-        viewers: gauge!("icefarm_gateway_viewers"),
         token_checks: counter!("icefarm_gateway_token_checks_total"),
-        scenes: gauge!("icefarm_gateway_scenes"),
-        messages: counter!("icefarm_gateway_messages_total"),
-        bytes: counter!("icefarm_gateway_sent_bytes_total"),
-        held_back: counter!("icefarm_gateway_held_back_total"),
-        delivery: histogram!("icefarm_gateway_delivery_seconds"),
+        views: ViewMeters {
+            viewers: gauge!("icefarm_gateway_viewers"),
+            scenes: gauge!("icefarm_gateway_scenes"),
+            messages: counter!("icefarm_gateway_messages_total"),
+            bytes: counter!("icefarm_gateway_sent_bytes_total"),
+            held_back: counter!("icefarm_gateway_held_back_total"),
+            delivery: histogram!("icefarm_gateway_delivery_seconds"),
+        },
         game_server: histogram!("icefarm_game_server_seconds"),
         game_server_failures: counter!("icefarm_game_server_failures_total"),
         requests: counter!("icefarm_gateway_requests_total"),

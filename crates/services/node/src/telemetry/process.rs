@@ -28,14 +28,7 @@ pub struct Usage {
 /// The present usage; zeros if there is no `/proc`.
 pub fn usage() -> Usage {
     let cpu_ms = fs::read_to_string("/proc/self/stat").ok().and_then(|text| cpu_ms(&text)).unwrap_or(0);
-    let resident_bytes = fs::read_to_string("/proc/self/statm").ok().and_then(|text| resident(&text)).unwrap_or(0);
-    Usage { cpu_ms, resident_bytes }
-}
-
-/// The resident memory that no file backs, and that the kernel therefore cannot reclaim.
-pub fn anonymous_bytes() -> u64 {
-    let statm = fs::read_to_string("/proc/self/statm").unwrap_or_default();
-    resident(&statm).zip(bytes_at(&statm, 2)).map_or(0, |(resident, shared)| resident.saturating_sub(shared))
+    Usage { cpu_ms, resident_bytes: memory_guard::resident_bytes() }
 }
 
 /// The CPU time in Prometheus' text format. It is rendered here because the recorder's counters hold only whole numbers.
@@ -50,15 +43,6 @@ fn cpu_ms(stat: &str) -> Option<u64> {
     let (_, numbers) = stat.rsplit_once(") ")?;
     let ticks = |index| numbers.split(' ').nth(index)?.parse::<u64>().ok();
     Some((ticks(11)? + ticks(12)?) * 1_000 / rustix::param::clock_ticks_per_second())
-}
-
-fn resident(statm: &str) -> Option<u64> {
-    bytes_at(statm, 1)
-}
-
-fn bytes_at(statm: &str, column: usize) -> Option<u64> {
-    let pages: u64 = statm.split(' ').nth(column)?.parse().ok()?;
-    Some(pages * u64::try_from(rustix::param::page_size()).ok()?)
 }
 
 #[cfg(test)]

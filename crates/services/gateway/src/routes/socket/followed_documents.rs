@@ -2,12 +2,11 @@
 
 use super::events::{Event, Events};
 use super::follows;
-use crate::access::rate_limits::RateLimit;
 use crate::game_logic::collections::known_collection;
 use crate::protocol::problem::{Kind, Problem};
-use crate::shares::CallerId;
 use crate::state::AppState;
 use futures_util::stream::{AbortHandle, StreamExt, abortable};
+use shares::{CallerId, RateLimit};
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use tokio::sync::oneshot;

@@ -1,12 +1,11 @@
 //! The messages that a connection `follows`: the player's own state, notices of news, and shared documents.
 
-use crate::live::Inbox;
 use crate::protocol::messages::Pushed;
 use auth::Gate;
-use client::Redaction;
-use client::{Client, FollowedDocument, Following, Player};
+use client::{Client, FollowedDocument, Following, Player, Redaction};
 use futures_util::StreamExt;
 use futures_util::stream::{BoxStream, unfold};
+use live_views::Inbox;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;

@@ -1,6 +1,6 @@
 //! Tells the hub which slots a client has seen, so that its view never falls behind its own commands and reads.
 
-use crate::live::{Hub, ViewerId};
+use live_views::{Hub, ViewerId};
 use paxos::Slot;
 use placement::ShardId;
 

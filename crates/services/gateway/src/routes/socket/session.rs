@@ -13,22 +13,21 @@ use super::hello;
 use super::seen_slots::SeenSlots;
 use super::{follows, requests, viewport};
 use crate::access::admission::Arrival;
-use crate::access::rate_limits::RateLimit;
 use crate::cluster::{commands, idempotency};
 use crate::handover::Handover;
-use crate::live::{Delivery, Follows, Mailbox, ViewError, ViewerId, new_rules, write_message};
 use crate::protocol::messages::{
     Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Look, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
 };
 use crate::protocol::problem::{Kind, Problem};
-use crate::shares::{CallerId, Permit};
 use crate::state::AppState;
 use client::{Client, Player};
 use futures_util::FutureExt;
 use hyper::upgrade::OnUpgrade;
+use live_views::{Delivery, Follows, Mailbox, ViewError, ViewerId, new_rules, write_message};
 use paxos::Slot;
 use placement::ShardId;
 use serde::Deserialize;
+use shares::{CallerId, Permit, RateLimit};
 use std::convert::Infallible;
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -367,7 +366,7 @@ impl Session {
         }
 
         let bytes = socket.queue_with(|message| write_message(message, &frames));
-        self.app.meters.sent(bytes, delivery.since.map(|since| since.elapsed()));
+        self.app.meters.views.sent(bytes, delivery.since.map(|since| since.elapsed()));
         if delivery.behind {
             socket.flush().await?;
             self.app.hub.drained(self.viewer).await;

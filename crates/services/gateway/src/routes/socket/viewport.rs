@@ -1,8 +1,9 @@
 //! Validates a `look` message, and converts its rectangle into blocks.
 
-use crate::live::Consistency;
-use crate::protocol::messages::{Have, Look};
+use crate::protocol::messages::Look;
 use crate::protocol::problem::{Kind, Problem};
+use live_views::Consistency;
+use live_views::rows::Have;
 use wire::Level;
 use world::{Block, Zoom, grid::CHUNK};
 

@@ -3,10 +3,10 @@
 use super::stored::{FoundingPermission, StoredCluster};
 use super::{random_seed, system};
 use crate::clock::micros;
-use crate::config::NodeConfig;
 use crate::error::NodeError;
 use host::{BootRecords, HostConfig, UpgradeConfig};
 use placement::KeyId;
+use settings::NodeConfig;
 use std::time::Duration;
 use storage::DataDir;
 use wire::{Hold, NodeReport};

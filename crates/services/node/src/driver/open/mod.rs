@@ -7,7 +7,6 @@ mod stored;
 use super::Node;
 use super::metadata::MetadataWriter;
 use crate::client_sessions::ClientSessions;
-use crate::config::{NodeConfig, SharedSettings};
 use crate::error::NodeError;
 use crate::founding_permit::FoundingPermit;
 use crate::gateway_registry::GatewayRegistry;
@@ -17,7 +16,6 @@ use crate::history_relay::HistoryRelay;
 use crate::keys::{KeyKeeper, KeySource, KeyUsers};
 use crate::load_monitor::LoadMonitor;
 use crate::log_thread::{LogConfig, LogLimits, LogThread};
-use crate::memory_guard::MemoryGuard;
 use crate::page_thread::PageThread;
 use crate::peer_addresses::PeerAddresses;
 use crate::process_registry::ProcessRegistry;
@@ -28,18 +26,17 @@ use crate::{clock, gateway_setup, open_file_limit, telemetry};
 use auth::Gate;
 use gateway::{Listeners, LocalNode};
 use host::{Host, Mono, RecoveredRetention};
+use memory_guard::MemoryGuard;
+use settings::{NodeConfig, SharedSettings};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use storage::{DataDir, DataError, Incarnation, MergedLogs};
+use storage::{DataDir, DataError, Incarnation, LOCK_TIMEOUT, MergedLogs};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use transport::WanSite;
 use wire::vitals::Service;
 
-/// How long to wait for another process to release the data directory: a process that was just killed holds it until the disk has finished
-/// its last operation.
-pub const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// With the drain and the checkpoints, a node stops within the ten seconds that container engines wait.
@@ -49,7 +46,7 @@ impl Node {
     /// Opens the stores, binds the ports, and recovers. It must be called inside a tokio runtime. The gateway follows `live`.
     pub async fn open(
         config: NodeConfig,
-        live: watch::Receiver<gateway::ReloadableSettings>,
+        live: watch::Receiver<settings::ReloadableSettings>,
     ) -> Result<Self, NodeError> {
         let files = open_file_limit::raise();
         let world = config.world()?;

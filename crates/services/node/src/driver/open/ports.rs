@@ -2,9 +2,9 @@
 
 use super::stored::StoredCluster;
 use super::system;
-use crate::config::NodeConfig;
 use crate::error::NodeError;
 use gateway::Listeners;
+use settings::NodeConfig;
 use std::net::SocketAddr;
 use transport::{Address, EventReceiver, Limits, NodeIdentity, Transport, TransportConfig, Tuning, WanSite};
 use wire::{NodeFigures, NodeReport, codec};

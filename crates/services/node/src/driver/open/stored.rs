@@ -1,6 +1,5 @@
 //! What the node finds on its disk: its cluster, its replicas, and whether it may found a world.
 
-use crate::config::{ConfigError, NodeConfig};
 use crate::error::NodeError;
 use crate::founding_marker::FoundingMarker;
 use crate::founding_permit::FoundingPermit;
@@ -9,6 +8,7 @@ use crate::{founding, page_thread};
 use host::RecoveredShard;
 use paxos::{NodeId, Recovered};
 use placement::{Founding, Membership, PolicyBook, ShardId, ShardMap, WorldId};
+use settings::{ConfigError, NodeConfig};
 use shard::Genesis;
 use storage::{DataDir, LogOptions, Pages, StoreOptions, Stores};
 use wire::Roster;

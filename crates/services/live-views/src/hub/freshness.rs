@@ -1,0 +1,216 @@
+//! Tells each viewer once a second how stale its view may be.
+//!
+//! These reports outnumber the changes. Sent all at once, they would delay every command that arrives meanwhile, so they are spread over
+//! several flushes. A viewer that gets a change in that time gets its report in the same message.
+//!
+//! A *quiet* viewer gets a message for a report alone only after it has moved or pinged, and while its bound is poor.
+
+use super::scene::{Cache, Scene};
+use super::{FRESHNESS_TICKS, HubState, SceneKey, Viewer, ViewerId, worst};
+use crate::{frames, rows};
+use bytes::Bytes;
+use foldhash::HashMap;
+use placement::ShardId;
+use std::collections::BTreeMap;
+use std::time::Instant;
+use wire::Receipt;
+use world::Millis;
+
+/// A round takes at most this many flushes. A page expects the next report within one and a half seconds.
+const FLUSHES_PER_ROUND: usize = 12;
+/// The cost of a flush is counted in blocks, since a report looks up each block of its view. Sending one costs as much as this many.
+const SEND_COST: usize = 16;
+const MIN_COST_PER_FLUSH: usize = 2_560;
+/// A higher bound is poor. Heartbeats keep it below this, and a page calls its land outdated at three seconds.
+const GOOD_BOUND_MS: u64 = 2_000;
+/// A change brings a quiet viewer a report once in this many rounds.
+const QUIET_ROUNDS: u64 = 5;
+
+/// The first and the last scene of a view. Views are rectangles, so these identify one.
+type Corners = [SceneKey; 2];
+
+/// When one viewer gets its next report.
+pub(super) struct Reporting {
+    is_quiet: bool,
+    /// Whether its next message carries a report.
+    pub is_due: bool,
+    /// Whether it needs one even if it is quiet: its view is new, or its last or its current bound is poor.
+    pub is_owed: bool,
+}
+
+impl Reporting {
+    pub fn new(is_quiet: bool) -> Self {
+        Self { is_quiet, is_due: false, is_owed: false }
+    }
+
+    fn is_periodic(&self) -> bool {
+        self.is_owed || !self.is_quiet
+    }
+}
+
+#[derive(Clone)]
+struct Report {
+    frame: Bytes,
+    is_poor: bool,
+}
+
+fn is_poor(bound_ms: Option<u64>) -> bool {
+    bound_ms.is_none_or(|bound| bound > GOOD_BOUND_MS)
+}
+
+/// The reports of the current round.
+#[derive(Default)]
+pub(super) struct DueReports {
+    /// Each viewer with the cost of its report. Sorted by view, and sent from the end.
+    queue: Vec<(ViewerId, usize)>,
+    cost_per_flush: usize,
+    rounds: u64,
+    /// Viewers that are about to get a message anyway.
+    early: Vec<ViewerId>,
+}
+
+impl DueReports {
+    pub fn is_empty(&self) -> bool {
+        self.queue.is_empty() && self.early.is_empty()
+    }
+
+    /// Lets the next flush tell this viewer.
+    pub fn expedite(&mut self, id: ViewerId) {
+        self.early.push(id);
+    }
+
+    /// Takes the viewers whom the next flush tells.
+    fn take_part(&mut self) -> Vec<ViewerId> {
+        let mut part = std::mem::take(&mut self.early);
+        let mut spent = 0;
+        while let Some((id, cost)) = self.queue.pop_if(|_| spent < self.cost_per_flush) {
+            part.push(id);
+            spent += cost;
+        }
+        part
+    }
+}
+
+impl Viewer {
+    fn corners(&self) -> Option<Corners> {
+        Some([self.view.first_key_value()?, self.view.last_key_value()?].map(|(block, _)| self.key(*block)))
+    }
+}
+
+impl HubState {
+    pub(super) fn begin_reports(&mut self) {
+        // Under load the last round may be unfinished, and its last viewers must not starve.
+        if self.reports.queue.is_empty() {
+            self.note_poor_scenes();
+            let waiting = self.up_to_date().filter(|(_, viewer)| viewer.reporting.is_periodic());
+            let mut due: Vec<_> =
+                waiting.filter_map(|(id, viewer)| Some((viewer.corners()?, *id, viewer.view.len()))).collect();
+            due.sort_unstable();
+            self.reports.rounds += 1;
+            let includes_quiet = self.reports.rounds.is_multiple_of(QUIET_ROUNDS);
+            for Viewer { reporting, .. } in self.viewers.values_mut() {
+                reporting.is_due |= includes_quiet || reporting.is_periodic();
+            }
+
+            self.reports.queue = due.into_iter().map(|(_, id, blocks)| (id, SEND_COST + blocks)).collect();
+            let cost: usize = self.reports.queue.iter().map(|(_, cost)| cost).sum();
+            self.reports.cost_per_flush = cost.div_ceil(FLUSHES_PER_ROUND).max(MIN_COST_PER_FLUSH);
+        } else {
+            self.reports.cost_per_flush = usize::MAX;
+        }
+        self.flush();
+    }
+
+    fn note_poor_scenes(&mut self) {
+        let now = Instant::now();
+        for scene in self.scenes.values() {
+            for id in if is_poor(scene.bound_ms(now)) { &scene.viewers } else { &scene.waiting } {
+                self.viewers.entry(*id).and_modify(|viewer| viewer.reporting.is_owed = true);
+            }
+        }
+    }
+
+    pub(super) fn report_with_next_flush(&mut self, id: ViewerId) {
+        if let Some(viewer) = self.viewers.get_mut(&id) {
+            viewer.reporting.is_due = true;
+            viewer.reporting.is_owed = true;
+            self.reports.expedite(id);
+        }
+    }
+
+    /// Sends the next part of the round. No scene may have undelivered changes.
+    pub(super) fn send_reports(&mut self) {
+        let due = self.reports.take_part();
+        let Some(time) = self.fetcher.link.try_client().map(|client| client.time()) else { return };
+
+        let mut shared = HashMap::default();
+        for id in due {
+            let is_due = self
+                .viewers
+                .get_mut(&id)
+                .is_some_and(|viewer| std::mem::take(&mut viewer.reporting.is_due) && !viewer.full);
+            if is_due
+                && let Some(report) = self.report(id, time, &mut shared)
+                && let Some(viewer) = self.viewers.get_mut(&id)
+            {
+                let is_sent = viewer.mailbox.put(&report.frame, None, &mut self.wakers);
+                viewer.reporting.is_owed = report.is_poor || !is_sent;
+            }
+        }
+    }
+
+    /// Viewers with the same view share a frame, unless one of them waits for a part of it.
+    fn report(&self, id: ViewerId, time: Millis, shared: &mut HashMap<Corners, Report>) -> Option<Report> {
+        let viewer = self.viewers.get(&id)?;
+        let corners = viewer.corners()?;
+        if let Some(report) = shared.get(&corners) {
+            return Some(report.clone());
+        }
+
+        let scenes = self.scenes_of(viewer);
+        let receipts = Some(self.freshness(id, &scenes)).filter(|receipts| !receipts.is_empty())?;
+        let is_poor = receipts.iter().any(|rows::Receipt(.., bound_ms)| is_poor(*bound_ms));
+        let report = Report { frame: frames::fresh(time, receipts), is_poor };
+        if scenes.iter().all(|scene| scene.waiting.is_empty()) {
+            shared.insert(corners, report.clone());
+        }
+        Some(report)
+    }
+
+    /// The viewers whose mailbox is not full. The others lag more than a freshness report would say.
+    pub(super) fn up_to_date(&self) -> impl Iterator<Item = (&ViewerId, &Viewer)> {
+        self.viewers.iter().filter(|(_, viewer)| !viewer.full)
+    }
+
+    /// In a loop of their own, the cache misses of these lookups overlap.
+    pub(super) fn scenes_of(&self, viewer: &Viewer) -> Vec<&Scene> {
+        viewer.view.keys().filter_map(|block| self.scenes.get(&viewer.key(*block))).collect()
+    }
+
+    /// The staleness bounds of a view: a receipt for each shard, and one for all zoomed-out blocks.
+    pub(super) fn freshness(&self, id: ViewerId, scenes: &[&Scene]) -> Vec<rows::Receipt> {
+        let now = Instant::now();
+        let mut receipts = BTreeMap::<ShardId, Receipt>::new();
+        let mut of_many = Vec::new();
+        for scene in scenes {
+            let since = scene.waiting_since.filter(|_| scene.waiting.contains(&id));
+            if since.is_some_and(|since| self.ticks - since >= FRESHNESS_TICKS) {
+                // No node could answer for a while.
+                of_many.push(None);
+            }
+
+            let bound_ms = scene.bound_ms(now);
+            match &scene.cache {
+                Cache::Land(land) => {
+                    let Some(receipt) = land.receipt() else { continue };
+                    let of_shard = receipts.entry(receipt.shard).or_insert(Receipt { bound_ms, ..*receipt });
+                    of_shard.bound_ms = worst([of_shard.bound_ms, bound_ms]);
+                }
+                Cache::Tiles(tiles) if tiles.is_known() => of_many.push(bound_ms),
+                Cache::Tiles(_) => {}
+            }
+        }
+        let of_many = (!of_many.is_empty()).then(|| frames::aggregate_receipt(&self.name, worst(of_many)));
+        receipts.values().map(Into::into).chain(of_many).collect()
+    }
+}
