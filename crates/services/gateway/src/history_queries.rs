@@ -1,24 +1,83 @@
 //! Queries of the history service, as HTTP and the WebSocket share them.
 
+use crate::access::tokens::Authenticator;
+use crate::cluster::Cluster;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::shutdown_signalled;
-use crate::state::AppState;
 use auth::{Permission, Subject, Verified};
 use client::History;
 use futures_util::future::OptionFuture;
-use shares::{CallerId, Permit};
+use shares::{CallerId, Permit, Pool, Resource, Scarcity};
+use std::sync::Arc;
+use tokio::sync::watch;
 use wire::history::{Audience, Cursor, EventFilter, EventQuery, MAX_EVENTS, MAX_WAIT_MS, PageStart};
 use world::{EventKind, PlayerName};
 
 const DEFAULT_EVENTS: u32 = 100;
 /// Those of players and the public. They leave room in a node's relay for queries that do not wait.
-pub const MAX_LONG_POLLS: usize = 2_560;
+const MAX_LONG_POLLS: usize = 2_560;
 
-/// The history as `audience` may read it.
-pub fn history(app: &AppState, audience: Audience, sync: bool) -> Result<History, Problem> {
-    let client = app.fan_out_client(None)?;
-    let history = client.history().on_behalf_of(audience, app.nearby_node(&client));
-    Ok(if sync { history.synced() } else { history })
+#[derive(Debug)]
+pub struct HistoryQueries {
+    cluster: Arc<Cluster>,
+    auth: Arc<Authenticator>,
+    long_polls: Arc<Pool>,
+    /// Whether the handover has ended, and the server is shutting down.
+    stopping: watch::Receiver<bool>,
+}
+
+impl HistoryQueries {
+    pub fn new(
+        cluster: Arc<Cluster>,
+        auth: Arc<Authenticator>,
+        scarcity: Arc<Scarcity>,
+        stopping: watch::Receiver<bool>,
+    ) -> Self {
+        Self { cluster, auth, long_polls: Pool::new(Resource::LONG_POLLS, MAX_LONG_POLLS, scarcity), stopping }
+    }
+
+    /// The history as `audience` may read it.
+    pub fn history(&self, audience: Audience, sync: bool) -> Result<History, Problem> {
+        let client = self.cluster.fan_out_client(None)?;
+        let history = client.history().on_behalf_of(audience, self.cluster.nearby_node(&client));
+        Ok(if sync { history.synced() } else { history })
+    }
+
+    /// Reads a page of events for the holder of `token`.
+    pub async fn page(
+        &self,
+        caller: CallerId,
+        token: Option<&Verified>,
+        query: EventQuery,
+        sync: bool,
+    ) -> Result<api_json::EventsAnswer, Problem> {
+        let audience = audience(token)?;
+        let history = self.history(audience, sync)?;
+        let mut stopping = self.stopping.clone();
+        let caller = if let Audience::Player(player) = audience { CallerId::Player(player) } else { caller };
+        let displaced = || Problem::displaced("long polls");
+        let is_shared = query.wait_ms > 0 && audience != Audience::Trusted;
+        let mut permit = is_shared.then(|| self.long_polls.take(caller).ok_or_else(displaced)).transpose()?;
+
+        let mut page = tokio::select! {
+            Some(()) = OptionFuture::from(permit.as_mut().map(Permit::revoked)) => return Err(displaced()),
+            page = history.page(query) => page?,
+            () = shutdown_signalled(&mut stopping) => return Err(Problem::stopping()),
+        };
+
+        // The token may have been revoked during a long poll.
+        token.map(|token| self.auth.recheck(token)).transpose()?;
+        if audience != Audience::Trusted {
+            self.auth.redaction().events(&mut page.events);
+        }
+        Ok(api_json::EventsAnswer::new(&page, &self.cluster.client()?.rules()))
+    }
+
+    /// The player that a typed name means.
+    pub async fn player(&self, name: Option<&str>) -> Result<Option<PlayerName>, Problem> {
+        let Some(name) = name else { return Ok(None) };
+        Ok(Some(names::resolve(&self.cluster.client()?, names::parse(name).map_err(Problem::bad_request)?).await?))
+    }
 }
 
 /// Which events the holder of `token` may read. A service without the verb is refused, so that it cannot mistake a part for the whole.
@@ -28,35 +87,6 @@ pub fn audience(token: Option<&Verified>) -> Result<Audience, Problem> {
         return Ok(Audience::Player(player));
     }
     token.require(Permission::Events).map(|()| Audience::Trusted).map_err(|why| Problem::new(Kind::NotAllowed, why))
-}
-
-/// Reads a page of events for the holder of `token`.
-pub async fn page(
-    app: &AppState,
-    caller: CallerId,
-    token: Option<&Verified>,
-    query: EventQuery,
-    sync: bool,
-) -> Result<api_json::EventsAnswer, Problem> {
-    let audience = audience(token)?;
-    let (history, mut stopping) = (history(app, audience, sync)?, app.stopping.clone());
-    let caller = if let Audience::Player(player) = audience { CallerId::Player(player) } else { caller };
-    let displaced = || Problem::displaced("long polls");
-    let is_shared = query.wait_ms > 0 && audience != Audience::Trusted;
-    let mut permit = is_shared.then(|| app.long_polls.take(caller).ok_or_else(displaced)).transpose()?;
-
-    let mut page = tokio::select! {
-        Some(()) = OptionFuture::from(permit.as_mut().map(Permit::revoked)) => return Err(displaced()),
-        page = history.page(query) => page?,
-        () = shutdown_signalled(&mut stopping) => return Err(Problem::stopping()),
-    };
-
-    // The token may have been revoked during a long poll.
-    token.map(|token| app.auth.recheck(token)).transpose()?;
-    if audience != Audience::Trusted {
-        app.redaction().events(&mut page.events);
-    }
-    Ok(api_json::EventsAnswer::new(&page, &app.client()?.rules()))
 }
 
 /// A query, from the values that a caller has given.
@@ -96,10 +126,4 @@ fn cursor(name: &str, text: &str) -> Result<Cursor, Problem> {
 
 pub fn kinds<'a>(words: impl IntoIterator<Item = &'a str>) -> Result<Vec<EventKind>, Problem> {
     words.into_iter().map(|word| word.parse().map_err(Problem::bad_request)).collect()
-}
-
-/// The player that a typed name means.
-pub async fn player(app: &AppState, name: Option<&str>) -> Result<Option<PlayerName>, Problem> {
-    let Some(name) = name else { return Ok(None) };
-    Ok(Some(names::resolve(&app.client()?, names::parse(name).map_err(Problem::bad_request)?).await?))
 }

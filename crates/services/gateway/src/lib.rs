@@ -26,15 +26,16 @@
 //! | `handover` | the schedule for closing WebSockets before a shutdown |
 //! | `protocol` | WebSocket messages and problem details |
 //! | `server` | the HTTP server: listener, connection limits, TLS, request ids and timing |
-//! | `access` | tokens, rate limits, load shedding |
 //! | `cluster` | the SDK client, reads, idempotency, peer gateways, the consistency audit |
+//! | `access` | tokens, rate limits, load shedding |
 //! | `game_server` | signed requests to a studio's own server |
-//! | `state` | the state that all requests share |
 //! | `accounts` | registration, logins, credentials and deletion |
 //! | `game_logic` | calls and guards |
 //! | `history_queries` | queries of the history service |
 //! | `routes` | the API, the WebSocket, pages, health and metrics |
-//! | `startup` | wires everything together on the gateway's runtime |
+//! | `upkeep` | periodic tasks |
+//! | `wiring` | creates the parts, and connects them |
+//! | `startup` | the gateway's threads and listeners, and its shutdown |
 
 mod access;
 mod accounts;
@@ -50,7 +51,8 @@ mod protocol;
 mod routes;
 pub mod server;
 mod startup;
-mod state;
+mod upkeep;
+mod wiring;
 
 pub use cluster::link::{Link, LinkConfig};
 pub use cluster::tap::{NodeTap, OperatorNote, Tap, Unconfirmed, tap};
@@ -66,4 +68,5 @@ pub use routes::monitoring_routes;
 pub use routes::socket::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
 pub use server::listener::bind;
 pub use server::tls::own_certificate;
-pub use startup::{Listeners, LocalNode, Running, start};
+pub use startup::{Listeners, Running, start};
+pub use wiring::LocalNode;

@@ -49,7 +49,7 @@ pub struct RelyingParty {
 
 impl RelyingParty {
     /// Warns of weak and unusable providers, for as long as the settings can change.
-    pub async fn review_providers(&self, settings: watch::Receiver<ReloadableSettings>) {
+    pub async fn review_providers(self: Arc<Self>, settings: watch::Receiver<ReloadableSettings>) {
         review::follow(&self.http, settings).await;
     }
 

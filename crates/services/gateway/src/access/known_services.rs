@@ -33,7 +33,7 @@ impl KnownServices {
             return auth.recheck(&verified).is_ok();
         }
 
-        let sampled = self.samples.take(1).ok().and_then(|()| auth.verify(token).ok());
+        let sampled = self.samples.take(1).ok().and_then(|()| auth.verify_locally(token).ok());
         let Some(verified) = sampled.filter(|verified| matches!(verified.subject, Subject::Service(_))) else {
             return false;
         };

@@ -2,6 +2,7 @@
 
 pub mod admission;
 pub mod known_services;
+pub mod limits;
 mod proxies;
 pub mod rate_limits;
 pub mod tokens;

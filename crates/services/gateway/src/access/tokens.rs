@@ -1,10 +1,12 @@
 //! Authentication: verifies bearer tokens, and signs tokens and recovery codes for players.
 
+use crate::cluster::birth_checks::BirthChecks;
 use crate::config::Secrets;
 use crate::protocol::problem::{Kind, Problem};
 use auth::{Gate, SignedToken, Subject, Token, TokenDetails, TokenError, Verified};
 use axum::http::{HeaderMap, header};
 use boot_time::Instant;
+use client::Redaction;
 use placement::ClusterId;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -18,6 +20,7 @@ pub type Holder = (PlayerName, Account, u64);
 #[derive(Debug)]
 pub struct Authenticator {
     pub gate: Arc<Gate>,
+    pub births: BirthChecks,
     /// In a standalone gateway, when the gate stops counting as current.
     gate_expiry: watch::Receiver<Option<Instant>>,
     cluster: ClusterId,
@@ -29,12 +32,50 @@ impl Authenticator {
         gate: Arc<Gate>,
         gate_expiry: watch::Receiver<Option<Instant>>,
         secrets: watch::Receiver<Secrets>,
+        births: BirthChecks,
     ) -> Self {
-        Self { cluster: gate.keys().cluster, gate, gate_expiry, secrets }
+        Self { cluster: gate.keys().cluster, gate, births, gate_expiry, secrets }
+    }
+
+    /// Checks a token, given as text, completely.
+    pub async fn verify(&self, token: &str) -> Result<Verified, Problem> {
+        let verified = self.verify_locally(token)?;
+        self.check_birth(&verified).await.map(|()| verified)
+    }
+
+    /// Checks that a player's token is for the account that has the name now.
+    pub async fn check_birth(&self, token: &Verified) -> Result<(), Problem> {
+        let recoveries = *self.births.recoveries().borrow();
+        let Some(account) = token.required_account(recoveries) else { return Ok(()) };
+        // Boxed, because few tokens need it.
+        Box::pin(self.births.check(account)).await
+    }
+
+    /// Like [`Self::verify`], for a token that must be a player's.
+    pub async fn player(&self, token: &str) -> Result<(PlayerName, Verified), Problem> {
+        let verified = self.verify(token).await?;
+        let Subject::Player(name) = verified.subject else {
+            return Err(Problem::new(
+                Kind::NotAllowed,
+                "this is not a player's token: `POST /v1/players` gives a new player one",
+            ));
+        };
+        Ok((name, verified))
+    }
+
+    /// The player whose token the request carries. Fails without one.
+    pub async fn require_player(&self, headers: &HeaderMap) -> Result<PlayerName, Problem> {
+        let hint = "send `Authorization: Bearer TOKEN`; `POST /v1/players` gives a new player a token";
+        Ok(self.player(bearer(headers)?.ok_or_else(|| Problem::new(Kind::NoToken, hint))?).await?.0)
+    }
+
+    /// What hides deleted players in an answer to a player or the public.
+    pub fn redaction(&self) -> Redaction<'_> {
+        Redaction(&*self.gate)
     }
 
     /// Checks a token, given as text. A player's token may also need a check of the account's birth number.
-    pub fn verify(&self, token: &str) -> Result<Verified, Problem> {
+    pub fn verify_locally(&self, token: &str) -> Result<Verified, Problem> {
         let verified = self.authenticate(token)?;
         self.gate.check(&verified, now())?;
         Ok(verified)
@@ -65,7 +106,7 @@ impl Authenticator {
     pub fn signed_token(&self, headers: &HeaderMap) -> Result<Option<(Verified, SignedToken)>, Problem> {
         let Some(text) = bearer(headers)? else { return Ok(None) };
         let signed = text.parse().map_err(TokenError::Text)?;
-        Ok(Some((self.verify(text)?, signed)))
+        Ok(Some((self.verify_locally(text)?, signed)))
     }
 
     /// Whether this gateway signs with the current key.

@@ -4,8 +4,7 @@
 //! resumes after any failure, a restore included.
 
 use super::first_login::Intent;
-use super::identities;
-use crate::state::AppState;
+use super::{Accounts, identities};
 use actions::{AccessChange, Action, ActionOutcome, Binding, FORGOTTEN_BUCKETS};
 use client::{Client, Error, ReadOptions};
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -42,16 +41,16 @@ impl Cleanup {
     }
 }
 
-pub async fn run(app: Arc<AppState>, leads_directory: watch::Receiver<bool>) {
-    let Some(client) = app.slow_link.client().await else { return };
+pub async fn run(accounts: Arc<Accounts>, leads_directory: watch::Receiver<bool>) {
+    let Some(client) = accounts.cluster.slow_link.client().await else { return };
     let mut cleanups = BTreeMap::<PlayerName, Cleanup>::new();
     loop {
         sleep(POLL_INTERVAL).await;
-        let players = if *leads_directory.borrow() { app.auth.gate.unfinished(MAX_PER_ROUND) } else { Vec::new() };
+        let players = if *leads_directory.borrow() { accounts.auth.gate.unfinished(MAX_PER_ROUND) } else { Vec::new() };
 
         let mut attempts = Vec::new();
         for player in players {
-            let standing = app.auth.gate.standing(player);
+            let standing = accounts.auth.gate.standing(player);
             let removal = standing.pending_removal();
             if removal.is_some() || standing.status == AccountStatus::Deleting {
                 let begun = cleanups.remove(&player).filter(|cleanup| cleanup.removal == removal);
@@ -59,14 +58,19 @@ pub async fn run(app: Arc<AppState>, leads_directory: watch::Receiver<bool>) {
             }
         }
 
-        let attempts = stream::iter(attempts).map(|(player, cleanup)| attempt(&app, &client, player, cleanup));
+        let attempts = stream::iter(attempts).map(|(player, cleanup)| attempt(&accounts, &client, player, cleanup));
         cleanups = attempts.buffer_unordered(CONCURRENCY).collect().await;
     }
 }
 
-async fn attempt(app: &AppState, client: &Client, player: PlayerName, mut cleanup: Cleanup) -> (PlayerName, Cleanup) {
+async fn attempt(
+    accounts: &Accounts,
+    client: &Client,
+    player: PlayerName,
+    mut cleanup: Cleanup,
+) -> (PlayerName, Cleanup) {
     let result = match cleanup.removal {
-        Some(removal) => finish_removal(app, client, player, removal, &mut cleanup).await,
+        Some(removal) => finish_removal(accounts, client, player, removal, &mut cleanup).await,
         None if cleanup.first_seen.elapsed() >= GRACE => delete(client, player).await,
         None => Ok(()),
     };
@@ -78,7 +82,7 @@ async fn attempt(app: &AppState, client: &Client, player: PlayerName, mut cleanu
 
 /// Removes the logins, and the prices at which a thief's accomplice could buy the land. The last step marks the removal as done.
 async fn finish_removal(
-    app: &AppState,
+    accounts: &Accounts,
     client: &Client,
     player: PlayerName,
     removal: LoginRemoval,
@@ -90,7 +94,7 @@ async fn finish_removal(
         cleanup.has_removed_logins = true;
     }
 
-    if *app.level.borrow() >= FeatureLevel::FIFTH {
+    if accounts.cluster.level() >= FeatureLevel::FIFTH {
         if cleanup.first_seen.elapsed() < PRICE_GRACE {
             return Ok(());
         }

@@ -2,9 +2,9 @@
 //!
 //! A credential never yields more than it has: a token that expires gets only tokens that expire no later, and no recovery code.
 
+use super::Accounts;
 use crate::access::tokens::{Holder, now};
 use crate::protocol::problem::{Kind, Problem};
-use crate::state::AppState;
 use actions::AccessChange;
 use auth::{TokenError, Verified};
 use client::{Applied, Error, ReadOptions};
@@ -20,9 +20,9 @@ use xxhash_rust::xxh3::xxh3_64;
 const STANDING_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A player's standing. A stale one is safe: it only yields credentials that are revoked once this node has caught up.
-pub async fn standing(app: &AppState, player: PlayerName) -> Result<Standing, Problem> {
-    let read = timeout(STANDING_TIMEOUT, app.client()?.service().standing(player)).await;
-    let local = app.auth.gate.standing(player);
+pub async fn standing(accounts: &Accounts, player: PlayerName) -> Result<Standing, Problem> {
+    let read = timeout(STANDING_TIMEOUT, accounts.cluster.client()?.service().standing(player)).await;
+    let local = accounts.auth.gate.standing(player);
     let Ok(Ok(read)) = read else { return Ok(local) };
 
     // After a recovery, the copy may have a revocation that the shard has lost.
@@ -31,17 +31,17 @@ pub async fn standing(app: &AppState, player: PlayerName) -> Result<Standing, Pr
 }
 
 /// The holder of the current credentials of a registered player who may play.
-pub async fn holder(app: &AppState, player: PlayerName) -> Result<Option<Holder>, Problem> {
-    let client = app.client()?;
-    let (account, standing) = tokio::join!(client.account(player), standing(app, player));
+pub async fn holder(accounts: &Accounts, player: PlayerName) -> Result<Option<Holder>, Problem> {
+    let client = accounts.cluster.client()?;
+    let (account, standing) = tokio::join!(client.account(player), standing(accounts, player));
     let standing = standing?;
     TokenError::check_standing(player, standing.generation, standing)?;
     Ok(account?.map(|account| (player, account, standing.generation)))
 }
 
 /// The account that a registration has made or found. A failure must not claim that the registration had no effect.
-pub async fn account_after_write(app: &AppState, player: PlayerName) -> Result<Account, Problem> {
-    let mut found = app.client()?.account(player).await;
+pub async fn account_after_write(accounts: &Accounts, player: PlayerName) -> Result<Account, Problem> {
+    let mut found = accounts.cluster.client()?.account(player).await;
     if let Err(Error::Unavailable { applied, .. }) = &mut found {
         *applied = Applied::Unknown;
     }
@@ -50,62 +50,66 @@ pub async fn account_after_write(app: &AppState, player: PlayerName) -> Result<A
 
 /// Signs credentials for a caller whose own credential is valid until `limit`.
 pub async fn sign(
-    app: &AppState,
+    accounts: &Accounts,
     holder: Holder,
     wallet: (PlayerView, Receipt),
     new: bool,
     limit: Option<Millis>,
 ) -> Issued {
-    let lifetime = app.settings.borrow().accounts.token_lifetime;
+    let lifetime = accounts.settings().accounts.token_lifetime;
     let usual = lifetime.map(|lifetime| now().plus(u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX)));
-    let token = app.auth.issue(holder, usual.into_iter().chain(limit).min(), confirm(app, holder).await).to_hex();
-    Issued::new(wallet, new, token, limit.is_none().then(|| app.auth.recovery_code(holder)))
+    let token =
+        accounts.auth.issue(holder, usual.into_iter().chain(limit).min(), confirm(accounts, holder).await).to_hex();
+    Issued::new(wallet, new, token, limit.is_none().then(|| accounts.auth.recovery_code(holder)))
 }
 
 /// In a recovered world: the recovery counter, if the account exists as of that count. The counter is read first, so that a recovery in
 /// between voids the confirmation.
-async fn confirm(app: &AppState, (player, account, _): Holder) -> Option<u32> {
-    let recoveries = confirmable(app).filter(|recoveries| *recoveries > 0)?;
-    app.births.check((player, account)).await.ok().map(|()| recoveries)
+async fn confirm(accounts: &Accounts, (player, account, _): Holder) -> Option<u32> {
+    let recoveries = confirmable(accounts).filter(|recoveries| *recoveries > 0)?;
+    accounts.auth.births.check((player, account)).await.ok().map(|()| recoveries)
 }
 
 /// Like [`sign`], and reads the wallet.
-pub async fn issue(app: &AppState, holder: Holder, new: bool, limit: Option<Millis>) -> Result<Issued, Problem> {
-    let (wallet, receipt) = app.client()?.player(holder.0.as_str())?.wallet(ReadOptions::strong()).await?;
-    Ok(sign(app, holder, (wallet.ok_or(TokenError::Deleted(holder.0))?, receipt), new, limit).await)
+pub async fn issue(accounts: &Accounts, holder: Holder, new: bool, limit: Option<Millis>) -> Result<Issued, Problem> {
+    let (wallet, receipt) = accounts.cluster.client()?.player(holder.0.as_str())?.wallet(ReadOptions::strong()).await?;
+    Ok(sign(accounts, holder, (wallet.ok_or(TokenError::Deleted(holder.0))?, receipt), new, limit).await)
 }
 
 /// Whether a rotation will void `token`, or a successor would no longer need the account's shard, which may be in another region.
-pub fn is_renewal_due(app: &AppState, token: &Verified) -> bool {
-    let is_unconfirmed = confirmable(app).is_some_and(|recoveries| token.required_account(recoveries).is_some());
-    (is_unconfirmed || app.auth.gate.is_retiring(token)) && app.auth.can_renew()
+pub fn is_renewal_due(accounts: &Accounts, token: &Verified) -> bool {
+    let is_unconfirmed = confirmable(accounts).is_some_and(|recoveries| token.required_account(recoveries).is_some());
+    (is_unconfirmed || accounts.auth.gate.is_retiring(token)) && accounts.auth.can_renew()
 }
 
 /// The recovery counter, if a token may name it. While it is odd, accounts can still be lost.
-fn confirmable(app: &AppState) -> Option<u32> {
-    let recoveries = *app.births.recoveries().borrow();
-    (recoveries.is_multiple_of(2) && *app.level.borrow() >= FeatureLevel::FOURTH).then_some(recoveries)
+fn confirmable(accounts: &Accounts) -> Option<u32> {
+    let recoveries = *accounts.auth.births.recoveries().borrow();
+    (recoveries.is_multiple_of(2) && accounts.cluster.level() >= FeatureLevel::FOURTH).then_some(recoveries)
 }
 
 /// A successor of a player's `token`. An operator's token may be for a player who has yet to register.
-pub async fn renew(app: &AppState, player: PlayerName, token: &Verified) -> Result<Issued, Problem> {
-    let (client, standing) = (app.client()?, standing(app, player).await?);
+pub async fn renew(accounts: &Accounts, player: PlayerName, token: &Verified) -> Result<Issued, Problem> {
+    let (client, standing) = (accounts.cluster.client()?, standing(accounts, player).await?);
     // This node may have accepted the token only because its copy of the access list lags.
     TokenError::check_standing(player, token.generation, standing)?;
     let registered = client.player(player.as_str())?.submit(Command::Register).await?;
-    let holder = (player, account_after_write(app, player).await?, token.generation);
+    let holder = (player, account_after_write(accounts, player).await?, token.generation);
     let Outcome::Registered { player, new } = registered.outcome else { return Err(Problem::unexpected_answer()) };
 
     // A recovery meanwhile may have given the name to somebody else.
-    if token.required_account(*app.births.recoveries().borrow()).is_some_and(|(_, account)| account != holder.1) {
+    if token
+        .required_account(*accounts.auth.births.recoveries().borrow())
+        .is_some_and(|(_, account)| account != holder.1)
+    {
         return Err(TokenError::Deleted(holder.0).into());
     }
-    Ok(sign(app, holder, (player, registered.receipt), new, token.expires).await)
+    Ok(sign(accounts, holder, (player, registered.receipt), new, token.expires).await)
 }
 
 /// Checks that the holder of `token` owns the account for good, as one must to change its credentials or to delete it.
 pub async fn require_owner(
-    app: &AppState,
+    accounts: &Accounts,
     player: PlayerName,
     token: &Verified,
     code: Option<&str>,
@@ -115,8 +119,8 @@ pub async fn require_owner(
     }
     let code =
         code.ok_or_else(|| Problem::new(Kind::NotAllowed, "this token expires, so `recovery_code` is needed too"))?;
-    match app.client()?.account(player).await? {
-        Some(account) if app.auth.recovers((player, account, token.generation), code) => Ok(()),
+    match accounts.cluster.client()?.account(player).await? {
+        Some(account) if accounts.auth.recovers((player, account, token.generation), code) => Ok(()),
         Some(_) | None => Err(Kind::WrongRecoveryCode.into()),
     }
 }
@@ -139,22 +143,23 @@ pub enum Unlink<'a> {
 }
 
 /// Carries out a sign-out, and issues new credentials.
-pub async fn sign_out(app: &AppState, player: PlayerName, asked: SignOut<'_>) -> Result<Issued, Problem> {
+pub async fn sign_out(accounts: &Accounts, player: PlayerName, asked: SignOut<'_>) -> Result<Issued, Problem> {
     let SignOut { token, key, recovery_code, unlink } = asked;
-    let (known, generation) = (app.auth.gate.standing(player), token.generation);
+    let (known, generation) = (accounts.auth.gate.standing(player), token.generation);
     let request = xxh3_64(format!("{} {key}", token.id).as_bytes()).max(1);
 
     // The thief of a revoked token must not use up the player's rate limit. A retry stores nothing.
     let is_retry = generation < known.generation;
     // The access list recognizes a retry for as long as the generation lasts, but a revoked token must not stay a credential.
-    let is_recent = known.revocation_age_ms(app.client()?.time()).is_some_and(|age| age < SIGN_OUT_RETRY_MS);
+    let is_recent =
+        known.revocation_age_ms(accounts.cluster.client()?.time()).is_some_and(|age| age < SIGN_OUT_RETRY_MS);
     if is_retry && (request != known.request || !is_recent) {
         return Err(TokenError::Revoked.into());
     }
-    require_owner(app, player, token, recovery_code).await?;
-    app.charge_commands(player, if is_retry { 1 } else { SIGN_OUT_COST })?;
+    require_owner(accounts, player, token, recovery_code).await?;
+    accounts.limits.charge_commands(player, if is_retry { 1 } else { SIGN_OUT_COST })?;
 
-    let client = app.client()?;
+    let client = accounts.cluster.client()?;
     let account = client.account(player).await?.ok_or_else(|| Problem::new(Kind::NoSuchPlayer, player))?;
 
     let service = client.service();
@@ -169,7 +174,7 @@ pub async fn sign_out(app: &AppState, player: PlayerName, asked: SignOut<'_>) ->
     };
 
     let standing = service.change_access(change).await?;
-    issue(app, (player, account, standing.generation), false, None).await
+    issue(accounts, (player, account, standing.generation), false, None).await
 }
 
 /// Every node stores each sign-out, so one counts as this many commands in the rate limit.

@@ -4,9 +4,8 @@
 //! be done. Every login that finds an intent carries out that one, with idempotent steps. Overlapping logins thereby make one account, and
 //! the next login finishes one that was interrupted. A login that is refused removes its intent.
 
-use super::{identities, registration};
+use super::{Accounts, identities, registration};
 use crate::protocol::problem::Problem;
-use crate::state::AppState;
 use actions::{Action, ActionOutcome, ActionRejection, Binding, BindingId, Link};
 use client::{Error, Service};
 use world::{Account, FeatureLevel, PlayerName};
@@ -62,9 +61,9 @@ impl Intent {
     }
 
     /// Removes the intent of another login, if it is ten minutes old and no step of it has taken effect. Returns whether it did.
-    pub async fn drop_if_abandoned(self, app: &AppState, identity: &Link) -> Result<bool, Problem> {
-        let service = app.client()?.service();
-        if *app.level.borrow() < FeatureLevel::SIXTH || self.is_listed(&service, identity).await? {
+    pub async fn drop_if_abandoned(self, accounts: &Accounts, identity: &Link) -> Result<bool, Problem> {
+        let service = accounts.cluster.client()?.service();
+        if accounts.cluster.level() < FeatureLevel::SIXTH || self.is_listed(&service, identity).await? {
             return Ok(false);
         }
 
@@ -83,13 +82,13 @@ impl Intent {
     }
 
     /// Takes the steps that are left, and removes the intent.
-    pub async fn carry_out(self, app: &AppState, identity: &Link) -> Result<Progress, Problem> {
-        let service = app.client()?.service();
+    pub async fn carry_out(self, accounts: &Accounts, identity: &Link) -> Result<Progress, Problem> {
+        let service = accounts.cluster.client()?.service();
         // Another intent may have ended just before this one was recorded.
-        let progress = match identities::holder(app, identity.id).await? {
+        let progress = match identities::holder(accounts, identity.id).await? {
             Some(_) => Progress::Done,
-            None => match self.list(app, &service, identity).await {
-                Ok(Ok((account, progress))) => self.bind(app, identity, account).await.map(|()| progress)?,
+            None => match self.list(accounts, &service, identity).await {
+                Ok(Ok((account, progress))) => self.bind(accounts, identity, account).await.map(|()| progress)?,
                 Ok(Err(rejection)) => Progress::Rejected(rejection),
                 Err(problem) => {
                     // An earlier attempt may have listed the identity, and then the next login must finish it. If the removal fails, the
@@ -109,24 +108,24 @@ impl Intent {
     /// Lists the identity with the account, which it creates if that is the intent.
     async fn list(
         self,
-        app: &AppState,
+        accounts: &Accounts,
         service: &Service,
         identity: &Link,
     ) -> Result<Result<(Account, Progress), ActionRejection>, Problem> {
         let Binding { player, tag } = self.0;
         let (account, links) = service.profile(player).await?;
         // A recovery may have lost an earlier account of this name. Its removal of logins must not hit the new one.
-        let has_past = account.is_some() || app.auth.gate.standing(player).terms.removal.is_some();
-        let generation = if has_past { identities::standing(app, player).await?.generation } else { 0 };
+        let has_past = account.is_some() || accounts.auth.gate.standing(player).terms.removal.is_some();
+        let generation = if has_past { identities::standing(accounts, player).await?.generation } else { 0 };
 
         let action = if tag & REGISTERS != 0 {
-            if !identities::is_listed(&links, identity.id) && !registration::reserve(app, player).await? {
+            if !identities::is_listed(&links, identity.id) && !registration::reserve(accounts, player).await? {
                 return Ok(Err(ActionRejection::NameTaken(player)));
             }
             Action::Enrol(player, identity.clone())
         } else if tag < generation && !identities::is_listed(&links, identity.id) {
             return Ok(Err(ActionRejection::Revoked));
-        } else if *app.level.borrow() >= FeatureLevel::FOURTH {
+        } else if accounts.cluster.level() >= FeatureLevel::FOURTH {
             Action::LinkAt(player, identity.clone(), tag)
         } else {
             Action::Link(player, identity.clone())
@@ -135,7 +134,7 @@ impl Intent {
         // The key yields the birth number.
         match service.act_with_key(action, format!("{:032x}", fastrand::u128(..))).await {
             Ok((ActionOutcome::Enrolled(account), existed, _)) => {
-                app.reservations.end(player);
+                accounts.reservations.end(player);
                 let has_registered = tag & REGISTERS != 0 && !existed;
                 Ok(Ok((account, if has_registered { Progress::Registered } else { Progress::Done })))
             }
@@ -145,11 +144,11 @@ impl Intent {
         }
     }
 
-    async fn bind(self, app: &AppState, identity: &Link, account: Account) -> Result<(), Problem> {
-        let (service, binding) = (app.client()?.service(), Binding::to_account(self.0.player, account));
+    async fn bind(self, accounts: &Accounts, identity: &Link, account: Account) -> Result<(), Problem> {
+        let (service, binding) = (accounts.cluster.client()?.service(), Binding::to_account(self.0.player, account));
         while service.bind(identity.id, binding).await? != binding {
             // A binding without a listing goes now. One with a listing is from a gateway of release 0.3, which records no intent.
-            if let Some((winner, ..)) = identities::holder(app, identity.id).await? {
+            if let Some((winner, ..)) = identities::holder(accounts, identity.id).await? {
                 if winner != binding.player {
                     service.act(Action::Unlink(binding.player, identity.id)).await?;
                 }

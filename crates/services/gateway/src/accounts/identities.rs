@@ -3,10 +3,9 @@
 //! An identity belongs to an account if the identity's binding names the account, and the account lists the identity. The two records
 //! are in different shards. Whoever finds a binding without its listing removes the binding.
 
-use super::credentials;
+use super::{Accounts, credentials};
 use crate::access::tokens::Holder;
 use crate::protocol::problem::Problem;
-use crate::state::AppState;
 use actions::{Action, ActionOutcome, Binding, BindingId, Link};
 use auth::TokenError;
 use client::{Error, Service};
@@ -14,13 +13,13 @@ use world::standing::LoginRemoval;
 use world::{Account, AccountStatus, PlayerName, Standing};
 
 /// The holder of the credentials that an identity yields; `None` if it has no player. Fails if the player may not play.
-pub async fn holder(app: &AppState, id: BindingId) -> Result<Option<Holder>, Problem> {
-    let service = app.client()?.service();
+pub async fn holder(accounts: &Accounts, id: BindingId) -> Result<Option<Holder>, Problem> {
+    let service = accounts.cluster.client()?.service();
     let Some(binding) = service.binding(id).await? else { return Ok(None) };
     let player = binding.player;
 
     // The standing is read before the list. So if a removal follows either read, it also revokes this generation.
-    let standing = standing(app, player).await?;
+    let standing = standing(accounts, player).await?;
     check_kept_ban(player, standing)?;
     // A recovery may have lost this step of the deletion.
     if standing.status == AccountStatus::Deleted {
@@ -42,10 +41,10 @@ fn check_kept_ban(player: PlayerName, standing: Standing) -> Result<(), TokenErr
 }
 
 /// A player's standing, once the player's shard has followed it. Even a removal that has ended is repeated: a recovery may have lost it.
-pub async fn standing(app: &AppState, player: PlayerName) -> Result<Standing, Problem> {
-    let standing = credentials::standing(app, player).await?;
+pub async fn standing(accounts: &Accounts, player: PlayerName) -> Result<Standing, Problem> {
+    let standing = credentials::standing(accounts, player).await?;
     if let Some(removal) = standing.terms.removal {
-        app.client()?.service().act(Action::RemoveLogins(player, removal)).await?;
+        accounts.cluster.client()?.service().act(Action::RemoveLogins(player, removal)).await?;
     }
     Ok(standing)
 }

@@ -1,20 +1,20 @@
 //! Chooses a new player's name so that the wallet is at home in a region: `Anna` becomes `Anna.4821`.
 
+use super::Accounts;
 use crate::protocol::problem::Problem;
-use crate::state::AppState;
 use client::{Client, LocalBuckets};
 use names::{InvalidName, Tagger};
 use std::collections::BTreeSet;
 use world::{Bucket, PlayerName};
 
 /// The region for the wallet of a player who enters here without naming one; `None` if such a name gets no tag.
-pub fn default_region(app: &AppState) -> Option<String> {
-    app.settings.borrow().accounts.has_local_wallets.then(|| app.region.clone())
+pub fn default_region(accounts: &Accounts) -> Option<String> {
+    accounts.settings().accounts.has_local_wallets.then(|| accounts.cluster.region.clone())
 }
 
 /// The tagged names that one new player could get.
 pub struct LocalNames<'a> {
-    app: &'a AppState,
+    accounts: &'a Accounts,
     client: Client,
     base: PlayerName,
     /// A name that is too long for a tag may be a whole one, and taken.
@@ -23,13 +23,13 @@ pub struct LocalNames<'a> {
 }
 
 impl<'a> LocalNames<'a> {
-    pub async fn new(app: &'a AppState, base: PlayerName, region: &str) -> Result<Self, Problem> {
-        let client = app.client()?;
-        if region != app.region {
+    pub async fn new(accounts: &'a Accounts, base: PlayerName, region: &str) -> Result<Self, Problem> {
+        let client = accounts.cluster.client()?;
+        if region != accounts.cluster.region {
             check_region(&client, region)?;
         }
         let tagger = Tagger::new(base, fastrand::Rng::new());
-        Ok(Self { app, base, tagger, buckets: client.local_buckets(region).await?, client })
+        Ok(Self { accounts, base, tagger, buckets: client.local_buckets(region).await?, client })
     }
 
     /// A name that no account has now; `None` if the wanted name counts as taken.
@@ -44,7 +44,9 @@ impl<'a> LocalNames<'a> {
         let tagger = self.tagger.as_mut().map_err(Problem::bad_request)?;
         let seed = self.client.seed();
         while let Some(name) = tagger.draw(|name| self.buckets.contains(Bucket::of_player(seed, name))) {
-            if self.app.auth.gate.check_player(name).is_ok() && self.client.service().profile(name).await?.0.is_none() {
+            if self.accounts.auth.gate.check_player(name).is_ok()
+                && self.client.service().profile(name).await?.0.is_none()
+            {
                 return Ok(Some(name));
             }
         }

@@ -2,11 +2,10 @@
 
 use super::first_login::{Intent, Progress};
 use super::local_names::LocalNames;
-use super::{credentials, identities, notes, registration};
+use super::{Accounts, credentials, identities, notes, registration};
 use crate::access::tokens::now;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
-use crate::state::AppState;
 use actions::{ActionRejection, BindingId, Link};
 use auth::identity::STUDIO;
 use auth::{Permission, TokenError, Verified};
@@ -28,7 +27,7 @@ pub fn identity(provider: &str, issuer: &str, subject: &str) -> Link {
 
 /// Enters a player for a studio's server.
 pub async fn for_service(
-    app: &AppState,
+    accounts: &Accounts,
     caller: &Verified,
     external_id: &str,
     first: Option<FirstLogin>,
@@ -41,9 +40,10 @@ pub async fn for_service(
         )));
     }
     let (answer, is_first) =
-        enter(app, &identity(STUDIO, STUDIO, external_id), first, Proof::Service { expires: caller.expires }).await?;
+        enter(accounts, &identity(STUDIO, STUDIO, external_id), first, Proof::Service { expires: caller.expires })
+            .await?;
     if let (TokenAnswer::Issued(issued), true) = (&answer, is_first) {
-        notes::record(app, caller, ("link", issued.player.name), "").await?;
+        notes::record(&accounts.cluster, caller, ("link", issued.player.name), "").await?;
     }
     Ok(answer)
 }
@@ -60,11 +60,12 @@ pub enum Proof {
 
 impl Proof {
     /// An ID token from before a revocation may have been stolen with the credentials that were revoked.
-    fn check_age(self, app: &AppState, generation: u64) -> Result<(), Problem> {
+    fn check_age(self, accounts: &Accounts, generation: u64) -> Result<(), Problem> {
         let Self::IdToken { issued_s: Some(issued_s), .. } = self else { return Ok(()) };
 
         // The world's time may be ahead of the clocks, so only the revocation's age is taken from it.
-        let age_ms = Standing { generation, ..Standing::default() }.revocation_age_ms(app.client()?.time());
+        let age_ms =
+            Standing { generation, ..Standing::default() }.revocation_age_ms(accounts.cluster.client()?.time());
         if age_ms.is_some_and(|age_ms| issued_s + IAT_RESOLUTION_S < now().0.saturating_sub(age_ms) / 1_000) {
             let why = "it is older than the revocation of this player's credentials: log in again";
             return Err(LoginError::TokenRefused(why.to_owned()).into());
@@ -75,7 +76,7 @@ impl Proof {
 
 /// Enters the player of an identity. Also returns whether this request has linked the identity.
 pub async fn enter(
-    app: &AppState,
+    accounts: &Accounts,
     identity: &Link,
     first: Option<FirstLogin>,
     proof: Proof,
@@ -84,26 +85,28 @@ pub async fn enter(
         Proof::Service { expires } => (None, expires),
         Proof::IdToken { from, .. } => (Some(from), None),
     };
-    let service = app.client()?.service();
+    let service = accounts.cluster.client()?.service();
     let to_link = match &first {
-        Some(FirstLogin::Link { token, recovery_code }) => Some(owner(app, token, recovery_code.as_deref()).await?),
+        Some(FirstLogin::Link { token, recovery_code }) => {
+            Some(owner(accounts, token, recovery_code.as_deref()).await?)
+        }
         Some(FirstLogin::Register(_) | FirstLogin::RegisterIn { .. }) | None => None,
     };
     // The refusal must come before the link.
-    to_link.map_or(Ok(()), |(_, generation)| proof.check_age(app, generation))?;
+    to_link.map_or(Ok(()), |(_, generation)| proof.check_age(accounts, generation))?;
 
     let mut own = to_link.map(|(player, generation)| Intent::link(player, generation));
     let is_tagged = matches!(first, Some(FirstLogin::RegisterIn { .. }));
     let mut is_new = false;
     let mut is_first = false;
     for _ in 0..=MAX_INTENTS {
-        match identities::holder(app, identity.id).await? {
+        match identities::holder(accounts, identity.id).await? {
             Some((player, ..)) if to_link.is_some_and(|(to_link, _)| to_link != player) => {
                 return Ok((TokenAnswer::LinkedElsewhere, false));
             }
             Some(holder @ (.., generation)) => {
-                proof.check_age(app, generation)?;
-                let issued = credentials::issue(app, holder, is_new, limit).await?;
+                proof.check_age(accounts, generation)?;
+                let issued = credentials::issue(accounts, holder, is_new, limit).await?;
                 return Ok((TokenAnswer::Issued(issued), is_first));
             }
             None => {}
@@ -111,15 +114,15 @@ pub async fn enter(
 
         if let (None, Some(FirstLogin::Register(name))) = (own, &first) {
             let name = names::validate(name).map_err(Problem::bad_request)?;
-            registration::charge(app, name, from).await?;
+            registration::charge(accounts, name, from).await?;
             own = Some(Intent::register(name));
         }
         if let (None, Some(FirstLogin::RegisterIn { name, region })) = (own, &first) {
             let base = names::validate(name).map_err(Problem::bad_request)?;
-            let Some(name) = free_name(app, base, region).await? else {
+            let Some(name) = free_name(accounts, base, region).await? else {
                 return Ok((TokenAnswer::Rejected(ActionRejection::NameTaken(base)), false));
             };
-            registration::charge_address(app, from.take())?;
+            registration::charge_address(accounts, from.take())?;
             own = Some(Intent::register(name));
         }
 
@@ -130,10 +133,10 @@ pub async fn enter(
         let Some(intent) = intent else { return Ok((TokenAnswer::NotLinked, false)) };
 
         let is_own = own == Some(intent);
-        if !is_own && intent.drop_if_abandoned(app, identity).await? {
+        if !is_own && intent.drop_if_abandoned(accounts, identity).await? {
             continue;
         }
-        match intent.carry_out(app, identity).await? {
+        match intent.carry_out(accounts, identity).await? {
             // Another registration was first with this tag.
             Progress::Rejected(ActionRejection::NameTaken(_)) if is_own && is_tagged => own = None,
             Progress::Rejected(rejection) if is_own => return Ok((TokenAnswer::Rejected(rejection), false)),
@@ -145,10 +148,10 @@ pub async fn enter(
 }
 
 /// A tagged name that is free. It is not reserved yet, because the intent of another login may win.
-async fn free_name(app: &AppState, base: PlayerName, region: &str) -> Result<Option<PlayerName>, Problem> {
-    let mut candidates = LocalNames::new(app, base, region).await?;
+async fn free_name(accounts: &Accounts, base: PlayerName, region: &str) -> Result<Option<PlayerName>, Problem> {
+    let mut candidates = LocalNames::new(accounts, base, region).await?;
     while let Some(name) = candidates.next().await? {
-        if !names::is_taken(&app.client()?, name).await? {
+        if !names::is_taken(&accounts.cluster.client()?, name).await? {
             return Ok(Some(name));
         }
     }
@@ -156,8 +159,8 @@ async fn free_name(app: &AppState, base: PlayerName, region: &str) -> Result<Opt
 }
 
 /// The player whose farm the holder of `token` may link, and the token's generation. A link outlives any token, so it takes the owner.
-async fn owner(app: &AppState, token: &str, recovery_code: Option<&str>) -> Result<(PlayerName, u64), Problem> {
-    let (player, verified) = app.player(token).await?;
-    TokenError::check_standing(player, verified.generation, credentials::standing(app, player).await?)?;
-    credentials::require_owner(app, player, &verified, recovery_code).await.map(|()| (player, verified.generation))
+async fn owner(accounts: &Accounts, token: &str, recovery_code: Option<&str>) -> Result<(PlayerName, u64), Problem> {
+    let (player, verified) = accounts.auth.player(token).await?;
+    TokenError::check_standing(player, verified.generation, credentials::standing(accounts, player).await?)?;
+    credentials::require_owner(accounts, player, &verified, recovery_code).await.map(|()| (player, verified.generation))
 }

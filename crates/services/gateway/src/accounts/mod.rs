@@ -21,3 +21,40 @@ pub mod logins;
 pub mod node_calls;
 pub mod notes;
 pub mod registration;
+
+use crate::access::limits::Limits;
+use crate::access::tokens::Authenticator;
+use crate::cluster::Cluster;
+use crate::cluster::reservations::Reservations;
+use settings::ReloadableSettings;
+use std::sync::Arc;
+use tokio::sync::watch;
+
+/// What the operations on accounts work with. The fields are private, so a route that has this can only call those operations.
+#[derive(Debug)]
+pub struct Accounts {
+    cluster: Arc<Cluster>,
+    auth: Arc<Authenticator>,
+    limits: Arc<Limits>,
+    settings: watch::Receiver<ReloadableSettings>,
+    reservations: Arc<Reservations>,
+}
+
+impl Accounts {
+    /// Also starts the task that releases unused reservations of names.
+    pub fn spawn(
+        cluster: Arc<Cluster>,
+        auth: Arc<Authenticator>,
+        limits: Arc<Limits>,
+        settings: watch::Receiver<ReloadableSettings>,
+    ) -> Self {
+        let reservations = Arc::<Reservations>::default();
+        tokio::spawn(reservations.clone().release_unused(cluster.slow_link.clone()));
+        Self { cluster, auth, limits, settings, reservations }
+    }
+
+    /// The settings in force. A reload waits while the guard is held.
+    pub fn settings(&self) -> watch::Ref<'_, ReloadableSettings> {
+        self.settings.borrow()
+    }
+}

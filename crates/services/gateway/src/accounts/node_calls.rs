@@ -1,10 +1,9 @@
 //! Answers the node's requests on behalf of its QUIC clients.
 
 use super::credentials::{self, SignOut, Unlink};
-use super::logins;
+use super::{Accounts, logins};
 use crate::cluster::tap::{MAX_RUNNING_REQUESTS, NodeCall, Unconfirmed};
 use crate::protocol::problem::{Kind, Problem};
-use crate::state::AppState;
 use auth::{Subject, Verified};
 use axum::http::StatusCode;
 use futures_util::StreamExt;
@@ -13,20 +12,20 @@ use tokio::sync::mpsc;
 use wire::accounts::{TokenAnswer, TokenAsk};
 use wire::{AnswerBody, Refusal};
 
-pub async fn serve(app: Arc<AppState>, mut calls: mpsc::Receiver<NodeCall>) {
+pub async fn serve(accounts: Arc<Accounts>, mut calls: mpsc::Receiver<NodeCall>) {
     futures_util::stream::poll_fn(|cx| calls.poll_recv(cx))
-        .for_each_concurrent(MAX_RUNNING_REQUESTS, |call| answer(&app, call))
+        .for_each_concurrent(MAX_RUNNING_REQUESTS, |call| answer(&accounts, call))
         .await;
 }
 
 /// The connection that waits for the answer may have closed meanwhile.
-async fn answer(app: &AppState, call: NodeCall) {
+async fn answer(accounts: &Accounts, call: NodeCall) {
     match call {
         NodeCall::CheckAccount(account, done) => {
-            _ = done.send(app.births.check(account).await.map_err(|problem| unconfirmed(&problem)));
+            _ = done.send(accounts.auth.births.check(account).await.map_err(|problem| unconfirmed(&problem)));
         }
         NodeCall::Token(request, done) => {
-            let answer = token(app, &request.0, request.1).await;
+            let answer = token(accounts, &request.0, request.1).await;
             _ =
                 done.send(answer.map_or_else(
                     |problem| AnswerBody::Refused(refusal(&problem)),
@@ -36,22 +35,22 @@ async fn answer(app: &AppState, call: NodeCall) {
     }
 }
 
-async fn token(app: &AppState, caller: &Verified, ask: TokenAsk) -> Result<TokenAnswer, Problem> {
+async fn token(accounts: &Accounts, caller: &Verified, ask: TokenAsk) -> Result<TokenAnswer, Problem> {
     match (ask, &caller.subject) {
-        (TokenAsk::Login { external_id, first }, _) => logins::for_service(app, caller, &external_id, first).await,
+        (TokenAsk::Login { external_id, first }, _) => logins::for_service(accounts, caller, &external_id, first).await,
         (TokenAsk::Renew, &Subject::Player(player)) => {
-            app.charge_commands(player, 1)?;
-            credentials::renew(app, player, caller).await.map(TokenAnswer::Issued)
+            accounts.limits.charge_commands(player, 1)?;
+            credentials::renew(accounts, player, caller).await.map(TokenAnswer::Issued)
         }
         (TokenAsk::SignOut { key, recovery_code }, &Subject::Player(player)) => {
             let (recovery_code, unlink) = (recovery_code.as_deref(), Unlink::Nothing);
             let asked = SignOut { token: caller, key: &key, recovery_code, unlink };
-            credentials::sign_out(app, player, asked).await.map(TokenAnswer::Issued)
+            credentials::sign_out(accounts, player, asked).await.map(TokenAnswer::Issued)
         }
         (TokenAsk::Unlink { login, key, recovery_code }, &Subject::Player(player)) => {
             let (recovery_code, unlink) = (recovery_code.as_deref(), login.as_deref().map_or(Unlink::All, Unlink::One));
             let asked = SignOut { token: caller, key: &key, recovery_code, unlink };
-            credentials::sign_out(app, player, asked).await.map(TokenAnswer::Issued)
+            credentials::sign_out(accounts, player, asked).await.map(TokenAnswer::Issued)
         }
         (TokenAsk::Renew | TokenAsk::SignOut { .. } | TokenAsk::Unlink { .. }, _) => Err(Problem::new(
             Kind::NotAllowed,

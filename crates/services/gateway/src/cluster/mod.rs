@@ -5,6 +5,7 @@ pub mod auditor;
 pub mod birth_checks;
 pub mod commands;
 pub mod game_server_health;
+mod handle;
 pub mod idempotency;
 pub mod key_places;
 pub mod link;
@@ -14,3 +15,5 @@ pub mod reads;
 pub mod reservations;
 pub mod scans;
 pub mod tap;
+
+pub use handle::Cluster;

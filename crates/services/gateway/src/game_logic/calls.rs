@@ -7,9 +7,9 @@
 
 use super::guards::Decided;
 use crate::cluster::{commands, idempotency};
+use crate::game_logic::submitter::Submitter;
 use crate::game_server::{Failure, RequestKind, shortened};
 use crate::protocol::problem::{Kind, Problem};
-use crate::state::AppState;
 use api_json::{JsonValue, escapes};
 use client::{Error, Given, Player, Reply};
 use serde::{Deserialize, Serialize};
@@ -72,12 +72,12 @@ impl Answer {
 }
 
 /// Makes the call, which takes effect once for its `Idempotency-Key`.
-pub async fn make(app: &AppState, call: &Call<'_>, key: Option<&str>) -> Result<Decided, Problem> {
-    let client = app.client()?;
+pub async fn make(submitter: &Submitter, call: &Call<'_>, key: Option<&str>) -> Result<Decided, Problem> {
+    let client = submitter.cluster.client()?;
     let fingerprint = format!("call {} {}", call.name, call.arguments.0.as_str());
     let given = key.map(|key| idempotency::for_key(call.player, key, fingerprint.as_bytes()).1);
     let mut attempt = Attempt {
-        app,
+        submitter,
         call,
         rules: &client.rules(),
         player: client.player(call.player.as_str())?,
@@ -89,7 +89,7 @@ pub async fn make(app: &AppState, call: &Call<'_>, key: Option<&str>) -> Result<
     // The key is bound while the server thinks.
     let claim = async {
         let Some(key) = key else { return Ok(()) };
-        app.idempotency_keys.claim(&client, call.player, key, fingerprint.as_bytes()).await
+        submitter.idempotency_keys.claim(&client, call.player, key, fingerprint.as_bytes()).await
     };
     let (claimed, mut answered) = tokio::join!(claim, attempt.ask());
     claimed?;
@@ -106,7 +106,7 @@ pub async fn make(app: &AppState, call: &Call<'_>, key: Option<&str>) -> Result<
         if let Some((Some(result), _)) = answer.content()
             && let extra @ 1.. = payload_cost(result.bytes()).saturating_sub(charged)
         {
-            app.charge_commands(call.player, extra)?;
+            submitter.limits.charge_commands(call.player, extra)?;
             charged += extra;
         }
         let result = attempt.submit(answer).await;
@@ -127,7 +127,7 @@ pub async fn make(app: &AppState, call: &Call<'_>, key: Option<&str>) -> Result<
 
 /// One link of a call's chain.
 struct Attempt<'a> {
-    app: &'a AppState,
+    submitter: &'a Submitter,
     call: &'a Call<'a>,
     rules: &'a RuleBook,
     player: Player,
@@ -143,7 +143,7 @@ impl Attempt<'_> {
             .given
             .map_or_else(|| fastrand::u128(..), |given| given.client.0.wrapping_add((self.number - 1).into()));
         let check = |answer: Answer| answer.check(self.rules);
-        self.app.game_server.ask(RequestKind::Call, self.call.player, id, self.call, check).await
+        self.submitter.game_server.ask(RequestKind::Call, self.call.player, id, self.call, check).await
     }
 
     async fn submit(&self, answer: CallAnswer) -> Result<Reply, Error> {
@@ -156,8 +156,9 @@ impl Attempt<'_> {
     }
 
     fn may_retry(&self) -> bool {
-        let is_affordable =
-            || self.call_began.elapsed() < RETRY_TIME && self.app.limits.commands(self.call.player, 1).is_ok();
+        let is_affordable = || {
+            self.call_began.elapsed() < RETRY_TIME && self.submitter.limits.rates.commands(self.call.player, 1).is_ok()
+        };
         self.rules.mechanics.logic.retries_conflicts
             && self.number < MAX_ATTEMPTS
             && (self.number < FREE_ATTEMPTS || is_affordable())

@@ -2,8 +2,7 @@
 //!
 //! A refused command is submitted too. Only its shard knows whether it is the retry of a command that has taken effect.
 
-use crate::game_server::{RequestKind, parse, shortened};
-use crate::state::AppState;
+use crate::game_server::{GameServer, RequestKind, parse, shortened};
 use client::{Error, Player, Reply, Submission};
 use futures_util::future::{FutureExt, join_all};
 use serde::{Deserialize, Serialize};
@@ -70,7 +69,7 @@ pub struct Ruling {
 
 /// Submits a command.
 pub fn submit(
-    app: &AppState,
+    server: &GameServer,
     rules: &RuleBook,
     player: &Player,
     submission: Submission,
@@ -82,24 +81,24 @@ pub fn submit(
     }
 
     // Boxed, so that a simple command does not pay for this future.
-    Box::pin(submit_in_steps(app, rules, player, submission)).right_future()
+    Box::pin(submit_in_steps(server, rules, player, submission)).right_future()
 }
 
-async fn submit_in_steps(app: &AppState, rules: &RuleBook, player: &Player, submission: Submission) -> Decided {
+async fn submit_in_steps(server: &GameServer, rules: &RuleBook, player: &Player, submission: Submission) -> Decided {
     if rules.mechanics.logic.guard(submission.command()).is_none() {
         return Decided { result: player.submit(submission).await, message: None };
     }
 
-    match Box::pin(consult(app, rules, player, submission.command())).await {
+    match Box::pin(consult(server, rules, player, submission.command())).await {
         Ok(ruling) => ruling.submit(player, submission).await,
         Err(error) => Decided { result: Err(error), message: None },
     }
 }
 
 /// Submits independent commands of one verb concurrently, and returns the results in their order.
-pub async fn submit_all(app: &AppState, rules: &RuleBook, player: &Player, all: Vec<Submission>) -> Vec<Decided> {
+pub async fn submit_all(server: &GameServer, rules: &RuleBook, player: &Player, all: Vec<Submission>) -> Vec<Decided> {
     let commands: Vec<&Command> = all.iter().map(Submission::command).collect();
-    let rulings = consult_all(app, rules, player.name(), &commands).await;
+    let rulings = consult_all(server, rules, player.name(), &commands).await;
 
     let ruled: Vec<_> = all.into_iter().zip(&rulings).map(|(it, ruling)| it.with_verdict(ruling.verdict)).collect();
     let results = player.submit_all(ruled).await;
@@ -107,15 +106,20 @@ pub async fn submit_all(app: &AppState, rules: &RuleBook, player: &Player, all: 
 }
 
 /// The rulings on commands of one verb about fields, in their order.
-pub async fn consult_all(app: &AppState, rules: &RuleBook, player: PlayerName, commands: &[&Command]) -> Vec<Ruling> {
+pub async fn consult_all(
+    server: &GameServer,
+    rules: &RuleBook,
+    player: PlayerName,
+    commands: &[&Command],
+) -> Vec<Ruling> {
     let Some(guard) = commands.first().and_then(|first| rules.mechanics.logic.guard(first)) else {
         return vec![Ruling::default(); commands.len()];
     };
     let questions: Vec<Question> = commands.iter().map(|command| Question::new(player, command, None, rules)).collect();
-    ask(app, guard, player, &questions).await
+    ask(server, guard, player, &questions).await
 }
 
-async fn consult(app: &AppState, rules: &RuleBook, player: &Player, command: &Command) -> Result<Ruling, Error> {
+async fn consult(server: &GameServer, rules: &RuleBook, player: &Player, command: &Command) -> Result<Ruling, Error> {
     let Some(guard) = rules.mechanics.logic.guard(command) else { return Ok(Ruling::default()) };
 
     // An offer never changes, so the verdict on what is read here holds for what is accepted.
@@ -130,16 +134,16 @@ async fn consult(app: &AppState, rules: &RuleBook, player: &Player, command: &Co
     }
 
     let question = Question::new(player.name(), command, trade.as_ref(), rules);
-    Ok(ask(app, guard, player.name(), &[question]).await.pop().unwrap_or_default())
+    Ok(ask(server, guard, player.name(), &[question]).await.pop().unwrap_or_default())
 }
 
 /// Returns one ruling for each question.
-async fn ask(app: &AppState, guard: &Guard, player: PlayerName, questions: &[Question]) -> Vec<Ruling> {
+async fn ask(server: &GameServer, guard: &Guard, player: PlayerName, questions: &[Question]) -> Vec<Ruling> {
     let id = || fastrand::u128(..);
     if !guard.is_batched {
         let asked: Vec<_> = questions
             .iter()
-            .map(|question| app.game_server.ask(RequestKind::Guard, player, id(), question, Answer::check))
+            .map(|question| server.ask(RequestKind::Guard, player, id(), question, Answer::check))
             .collect();
         return join_all(asked).await.into_iter().map(|answer| answer.unwrap_or_else(|_| Ruling::silent())).collect();
     }
@@ -154,7 +158,7 @@ async fn ask(app: &AppState, guard: &Guard, player: PlayerName, questions: &[Que
             .map(|verdict| parse(verdict.get().as_bytes()).and_then(Answer::check).unwrap_or_else(|_| Ruling::silent()))
             .collect())
     };
-    let answer = app.game_server.ask(RequestKind::Guard, player, id(), &Questions { commands: questions }, check).await;
+    let answer = server.ask(RequestKind::Guard, player, id(), &Questions { commands: questions }, check).await;
     answer.unwrap_or_else(|_| vec![Ruling::silent(); questions.len()])
 }
 

@@ -3,12 +3,14 @@
 //! These steps are not layers of the router, which clones and boxes each of its layers for every request. A command on one field, the
 //! most frequent request, skips the router altogether.
 
-use super::api::FieldCommand;
+use super::api::{CommandState, FieldCommand};
 use super::health::Readiness;
-use crate::access::admission::{Arrival, RequestPermit};
+use crate::access::admission::{Admission, Arrival, RequestPermit};
+use crate::access::known_services::KnownServices;
+use crate::access::limits::Limits;
+use crate::access::tokens::Authenticator;
 use crate::protocol::problem::Problem;
 use crate::server::http::{ClientAddr, Handler, close_after, is_long_poll};
-use crate::state::AppState;
 use axum::Router;
 use axum::extract::Request;
 use axum::http::Method;
@@ -21,7 +23,12 @@ use tower::{Layer, Service, service_fn};
 use tower_http::cors::CorsLayer;
 
 pub struct Dispatcher {
-    pub app: Arc<AppState>,
+    pub auth: Arc<Authenticator>,
+    pub limits: Arc<Limits>,
+    pub known_services: Arc<KnownServices>,
+    pub admission: Arc<Admission>,
+    pub requests: metrics::Counter,
+    pub commands: Arc<CommandState>,
     pub router: Router,
     pub readiness: Arc<dyn Readiness>,
     pub cors: Option<CorsLayer>,
@@ -53,9 +60,9 @@ impl Dispatcher {
             return self.router.respond(request, peer);
         }
 
-        let caller = ClientAddr(self.app.limits.caller(peer.0, request.headers()));
+        let caller = ClientAddr(self.limits.rates.caller(peer.0, request.headers()));
         let command = FieldCommand::of(&request);
-        let is_service = command.is_none() && self.app.known_services.recognizes(&self.app.auth, request.headers());
+        let is_service = command.is_none() && self.known_services.recognizes(&self.auth, request.headers());
         let permit = match self.admit(&request, (!is_service).then_some(caller)) {
             Ok(permit) => permit,
             Err(problem) => return Box::pin(ready(problem.into_response())),
@@ -63,26 +70,26 @@ impl Dispatcher {
 
         let release = |_: &Response| drop(permit);
         match command {
-            Some(command) => Box::pin(command.respond(&self.app, request).inspect(release)),
+            Some(command) => Box::pin(command.respond(&self.commands, request).inspect(release)),
             None => Box::pin(self.router.respond(request, caller).inspect(release)),
         }
     }
 
     /// A long poll gets no permit, because it is no load while it waits.
     fn admit(&self, request: &Request, charged: Option<ClientAddr>) -> Result<Option<Permits<'_>>, Problem> {
-        self.app.meters.requests.increment(1);
-        charged.map_or(Ok(()), |caller| self.app.charge(caller, 1))?;
+        self.requests.increment(1);
+        charged.map_or(Ok(()), |caller| self.limits.charge(caller, 1))?;
         let arrival = arrival(request);
         if let Some(arrival) = arrival {
-            self.app.admission.admit(arrival)?;
+            self.admission.admit(arrival)?;
         }
         if is_long_poll(request.uri()) {
             return Ok(None);
         }
 
         let reader = charged.filter(|_| arrival.is_some() && request.method().is_safe());
-        let read = reader.map(|reader| self.app.begin_read(CallerId::at(reader.0))).transpose()?;
-        Ok(Some(Permits { _request: self.app.admission.begin_request(), _read: read }))
+        let read = reader.map(|reader| self.limits.begin_read(CallerId::at(reader.0))).transpose()?;
+        Ok(Some(Permits { _request: self.admission.begin_request(), _read: read }))
     }
 }
 

@@ -1,4 +1,4 @@
-//! All HTTP routes. They depend on the shared [`AppState`]; nothing but `startup` depends on them.
+//! All HTTP routes. Nothing but `startup` depends on them.
 //!
 //! | module | contents |
 //! |---|---|
@@ -20,8 +20,8 @@ mod page_cache;
 mod pages;
 pub mod socket;
 
+use crate::access::known_services::KnownServices;
 use crate::server::http::{Service, at_capacity_routes, timed_out_routes, with_fallbacks};
-use crate::state::AppState;
 use axum::middleware::from_fn_with_state;
 use axum::{Extension, Router};
 use dispatch::Dispatcher;
@@ -39,34 +39,54 @@ pub enum Listener {
     Admin,
 }
 
-/// All routes, with their middleware.
-pub fn service(
-    app: &Arc<AppState>,
-    readiness: Arc<dyn Readiness>,
-    source: Arc<dyn MetricsSource>,
-    listener: Listener,
-    has_peers: bool,
-) -> Service {
-    let api = api::routes(app.clone()).merge(socket::routes(app.clone()));
-    let monitoring = metrics::routes(source)
-        .layer(from_fn_with_state(app.clone(), operator_auth::require))
-        .merge(health::routes(readiness.clone()).layer(from_fn_with_state(app.clone(), operator_auth::mark_untrusted)));
-    let pages = pages::routes(has_peers)
-        .layer(middleware::compression(middleware::DENSE_COMPRESSION))
-        .layer(from_fn_with_state(page_cache::new(), page_cache::serve));
+/// What the routes of both listeners are made of.
+pub struct Routes {
+    pub api: api::ApiParts,
+    pub sockets: Arc<socket::SocketState>,
+    pub known_services: Arc<KnownServices>,
+    pub readiness: Arc<dyn Readiness>,
+    pub metrics: Arc<dyn MetricsSource>,
+    /// Whether pages may connect to other gateways.
+    pub has_peers: bool,
+}
 
-    let router =
-        with_fallbacks(monitoring.merge(pages).merge(api)).layer(middleware::compression(middleware::FAST_COMPRESSION));
+impl Routes {
+    /// All routes, with their middleware.
+    pub fn service(&self, listener: Listener) -> Service {
+        let operators = &self.api.operators;
+        let api = api::routes(self.api.clone()).merge(socket::routes(self.sockets.clone()));
+        let health = health::routes(self.readiness.clone())
+            .layer(from_fn_with_state(operators.clone(), operator_auth::mark_untrusted));
+        let monitoring = metrics::routes(self.metrics.clone())
+            .layer(from_fn_with_state(operators.clone(), operator_auth::require))
+            .merge(health);
+        let pages = pages::routes(self.has_peers)
+            .layer(middleware::compression(middleware::DENSE_COMPRESSION))
+            .layer(from_fn_with_state(page_cache::new(), page_cache::serve));
 
-    let (router, cors) = match listener {
-        Listener::Public(cors) => (router, Some(*cors)),
-        Listener::Admin => (router.layer(Extension(operator_auth::AdminListener)), None),
-    };
-    Service {
-        routes: Arc::new(Dispatcher { app: app.clone(), router, readiness, cors: cors.clone() }),
-        at_capacity: at_capacity_routes().layer(option_layer(cors.clone())),
-        timed_out: timed_out_routes().layer(option_layer(cors)),
-        slow_log: app.slow_log.clone(),
+        let router = with_fallbacks(monitoring.merge(pages).merge(api))
+            .layer(middleware::compression(middleware::FAST_COMPRESSION));
+
+        let (router, cors) = match listener {
+            Listener::Public(cors) => (router, Some(*cors)),
+            Listener::Admin => (router.layer(Extension(operator_auth::AdminListener)), None),
+        };
+        Service {
+            routes: Arc::new(Dispatcher {
+                auth: self.api.auth.clone(),
+                limits: self.api.limits.clone(),
+                known_services: self.known_services.clone(),
+                admission: self.sockets.admission.clone(),
+                requests: self.sockets.meters.requests.clone(),
+                commands: self.api.commands.clone(),
+                router,
+                readiness: self.readiness.clone(),
+                cors: cors.clone(),
+            }),
+            at_capacity: at_capacity_routes().layer(option_layer(cors.clone())),
+            timed_out: timed_out_routes().layer(option_layer(cors)),
+            slow_log: self.sockets.slow_log.clone(),
+        }
     }
 }
 

@@ -1,8 +1,9 @@
 //! Authorizes operators. Changes always need an operator's token. With `operators_only`, so do reads that reveal addresses, paths or
 //! processes.
 
+use crate::access::tokens::Authenticator;
+use crate::cluster::link::Link;
 use crate::protocol::problem::{Kind, Problem};
-use crate::state::AppState;
 use actions::MAX_REASON;
 use auth::Subject;
 use axum::extract::{Request, State};
@@ -11,7 +12,9 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use client::Client;
 use percent_encoding::percent_decode;
+use settings::ReloadableSettings;
 use std::sync::Arc;
+use tokio::sync::watch;
 
 /// For the audit log: why an operator changes the cluster. It is percent-encoded UTF-8.
 pub static REASON: HeaderName = HeaderName::from_static("icefarm-reason");
@@ -24,44 +27,56 @@ pub struct AdminListener;
 #[derive(Clone, Copy, Debug)]
 pub struct Untrusted;
 
+pub struct Operators {
+    auth: Arc<Authenticator>,
+    link: Link,
+    settings: watch::Receiver<ReloadableSettings>,
+}
+
+impl Operators {
+    pub fn new(auth: Arc<Authenticator>, link: Link, settings: watch::Receiver<ReloadableSettings>) -> Self {
+        Self { auth, link, settings }
+    }
+
+    fn admit(&self, request: &Request) -> Result<(), Problem> {
+        if !self.settings.borrow().operators_only || request.extensions().get::<AdminListener>().is_some() {
+            return Ok(());
+        }
+        match self.auth.signed_token(request.headers())?.map(|(token, _)| token.subject) {
+            Some(Subject::LocalOperator | Subject::Observer | Subject::Archiver) => Ok(()),
+            Some(Subject::Player(_) | Subject::Gateway(_) | Subject::Service(_)) => {
+                Err(Problem::new(Kind::NotAllowed, format!("this is for the cluster's operators: {READ_HINT}")))
+            }
+            None => Err(Problem::new(Kind::OperatorsOnly, READ_HINT)),
+        }
+    }
+
+    /// Connects a client with the request's operator token, so that the cluster itself authorizes the change.
+    pub async fn client(&self, headers: &HeaderMap) -> Result<Client, Problem> {
+        match self.auth.signed_token(headers)? {
+            Some((verified, token)) if verified.subject == Subject::LocalOperator => {
+                self.link.client_with(token, reason(headers)?).await
+            }
+            Some(_) => Err(Problem::new(Kind::NotAllowed, format!("only an operator may change this: {WRITE_HINT}"))),
+            None => Err(Problem::new(Kind::OperatorsOnly, WRITE_HINT)),
+        }
+    }
+}
+
 /// Middleware that refuses everybody but operators if `operators_only` is set.
-pub async fn require(State(app): State<Arc<AppState>>, request: Request, next: Next) -> Response {
-    match admit(&app, &request) {
+pub async fn require(State(operators): State<Arc<Operators>>, request: Request, next: Next) -> Response {
+    match operators.admit(&request) {
         Ok(()) => next.run(request).await,
         Err(problem) => problem.into_response(),
     }
 }
 
 /// Middleware that marks the requests that [`require`] would refuse as [`Untrusted`].
-pub async fn mark_untrusted(State(app): State<Arc<AppState>>, mut request: Request, next: Next) -> Response {
-    if admit(&app, &request).is_err() {
+pub async fn mark_untrusted(State(operators): State<Arc<Operators>>, mut request: Request, next: Next) -> Response {
+    if operators.admit(&request).is_err() {
         request.extensions_mut().insert(Untrusted);
     }
     next.run(request).await
-}
-
-fn admit(app: &AppState, request: &Request) -> Result<(), Problem> {
-    if !app.settings.borrow().operators_only || request.extensions().get::<AdminListener>().is_some() {
-        return Ok(());
-    }
-    match app.auth.signed_token(request.headers())?.map(|(token, _)| token.subject) {
-        Some(Subject::LocalOperator | Subject::Observer | Subject::Archiver) => Ok(()),
-        Some(Subject::Player(_) | Subject::Gateway(_) | Subject::Service(_)) => {
-            Err(Problem::new(Kind::NotAllowed, format!("this is for the cluster's operators: {READ_HINT}")))
-        }
-        None => Err(Problem::new(Kind::OperatorsOnly, READ_HINT)),
-    }
-}
-
-/// Connects a client with the request's operator token, so that the cluster itself authorizes the change.
-pub async fn client(app: &AppState, headers: &HeaderMap) -> Result<Client, Problem> {
-    match app.auth.signed_token(headers)? {
-        Some((verified, token)) if verified.subject == Subject::LocalOperator => {
-            app.link.client_with(token, reason(headers)?).await
-        }
-        Some(_) => Err(Problem::new(Kind::NotAllowed, format!("only an operator may change this: {WRITE_HINT}"))),
-        None => Err(Problem::new(Kind::OperatorsOnly, WRITE_HINT)),
-    }
 }
 
 /// The text of the header [`REASON`].

@@ -4,9 +4,9 @@
 
 use super::extract::{Body, PathParam};
 use super::responses::{AdminReadErrors, AdminWriteErrors, CommonErrors, no_store};
+use crate::cluster::Cluster;
 use crate::protocol::problem::{Details, Problem};
-use crate::routes::operator_auth;
-use crate::state::AppState;
+use crate::routes::operator_auth::Operators;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
@@ -124,8 +124,8 @@ const CHANGED: Acknowledged = Acknowledged { outcome: "changed" };
         CommonErrors,
     )
 )]
-pub async fn list(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
-    let DirectoryAnswer::Jobs(jobs) = app.client()?.directory(DirectoryAsk::Jobs).await? else {
+pub async fn list(State(cluster): State<Arc<Cluster>>) -> Result<Response, Problem> {
+    let DirectoryAnswer::Jobs(jobs) = cluster.client()?.directory(DirectoryAsk::Jobs).await? else {
         return Err(Problem::unexpected_answer());
     };
     Ok(no_store(StatusCode::OK, &api_json::Jobs::from(&jobs[..])))
@@ -143,12 +143,12 @@ pub async fn list(State(app): State<Arc<AppState>>) -> Result<Response, Problem>
     )
 )]
 pub async fn begin(
-    State(app): State<Arc<AppState>>,
+    State(operators): State<Arc<Operators>>,
     headers: HeaderMap,
     Body(job): Body<NewJob>,
 ) -> Result<Response, Problem> {
     let request = job.to_request()?;
-    let operator = operator_auth::client(&app, &headers).await?;
+    let operator = operators.client(&headers).await?;
     let begun = start_job(&operator, request).await;
     operator.close().await;
     Ok(no_store(StatusCode::ACCEPTED, &begun?))
@@ -166,11 +166,11 @@ pub async fn begin(
     )
 )]
 pub async fn pause(
-    State(app): State<Arc<AppState>>,
+    State(operators): State<Arc<Operators>>,
     headers: HeaderMap,
     PathParam(job): PathParam,
 ) -> Result<Response, Problem> {
-    execute(&app, &headers, DirectoryAsk::Pause(number("job", &job).map(JobId)?, true)).await
+    execute(&operators, &headers, DirectoryAsk::Pause(number("job", &job).map(JobId)?, true)).await
 }
 
 /// Let a paused job go on.
@@ -185,11 +185,11 @@ pub async fn pause(
     )
 )]
 pub async fn resume(
-    State(app): State<Arc<AppState>>,
+    State(operators): State<Arc<Operators>>,
     headers: HeaderMap,
     PathParam(job): PathParam,
 ) -> Result<Response, Problem> {
-    execute(&app, &headers, DirectoryAsk::Pause(number("job", &job).map(JobId)?, false)).await
+    execute(&operators, &headers, DirectoryAsk::Pause(number("job", &job).map(JobId)?, false)).await
 }
 
 /// Let a drained node hold and lead shards again.
@@ -204,11 +204,11 @@ pub async fn resume(
     )
 )]
 pub async fn undrain(
-    State(app): State<Arc<AppState>>,
+    State(operators): State<Arc<Operators>>,
     headers: HeaderMap,
     PathParam(node): PathParam,
 ) -> Result<Response, Problem> {
-    execute(&app, &headers, DirectoryAsk::Undrain(parse("node", &node)?)).await
+    execute(&operators, &headers, DirectoryAsk::Undrain(parse("node", &node)?)).await
 }
 
 /// What the job `rebalance` would move, and what that leads to.
@@ -221,8 +221,8 @@ pub async fn undrain(
         CommonErrors,
     )
 )]
-pub async fn plan(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
-    let DirectoryAnswer::Plan(plan) = app.client()?.directory(DirectoryAsk::Plan).await? else {
+pub async fn plan(State(cluster): State<Arc<Cluster>>) -> Result<Response, Problem> {
+    let DirectoryAnswer::Plan(plan) = cluster.client()?.directory(DirectoryAsk::Plan).await? else {
         return Err(Problem::unexpected_answer());
     };
     Ok(no_store(StatusCode::OK, &api_json::PlanAnswer::from(&plan)))
@@ -239,9 +239,9 @@ pub async fn plan(State(app): State<Arc<AppState>>) -> Result<Response, Problem>
         CommonErrors,
     )
 )]
-pub async fn why(State(app): State<Arc<AppState>>, PathParam(shard): PathParam) -> Result<Response, Problem> {
+pub async fn why(State(cluster): State<Arc<Cluster>>, PathParam(shard): PathParam) -> Result<Response, Problem> {
     let shard = ShardId(number("shard", &shard)?);
-    let DirectoryAnswer::Why(why) = app.client()?.directory(DirectoryAsk::Why(shard)).await? else {
+    let DirectoryAnswer::Why(why) = cluster.client()?.directory(DirectoryAsk::Why(shard)).await? else {
         return Err(Problem::unexpected_answer());
     };
     Ok(no_store(StatusCode::OK, &api_json::WhyAnswer::new(shard, &why)))
@@ -260,13 +260,13 @@ pub async fn why(State(app): State<Arc<AppState>>, PathParam(shard): PathParam) 
     )
 )]
 pub async fn lead(
-    State(app): State<Arc<AppState>>,
+    State(operators): State<Arc<Operators>>,
     headers: HeaderMap,
     PathParam(shard): PathParam,
     Body(leader): Body<NewLeader>,
 ) -> Result<Response, Problem> {
     let (shard, node) = (ShardId(number("shard", &shard)?), parse("node", &leader.node)?);
-    let operator = operator_auth::client(&app, &headers).await?;
+    let operator = operators.client(&headers).await?;
     let changed = operator.change(shard, Change::Lead(node)).await;
     operator.close().await;
     changed?;
@@ -286,13 +286,13 @@ pub async fn lead(
     )
 )]
 pub async fn place(
-    State(app): State<Arc<AppState>>,
+    State(operators): State<Arc<Operators>>,
     headers: HeaderMap,
     PathParam(shard): PathParam,
     Body(body): Body<MoveRequest>,
 ) -> Result<Response, Problem> {
     let (from, to) = (parse("from", &body.from)?, parse("to", &body.to)?);
-    execute(&app, &headers, DirectoryAsk::Move(ShardId(number("shard", &shard)?), from, to)).await
+    execute(&operators, &headers, DirectoryAsk::Move(ShardId(number("shard", &shard)?), from, to)).await
 }
 
 /// Starts a job, and returns its first report.
@@ -307,8 +307,8 @@ async fn start_job(operator: &Client, request: DirectoryAsk) -> Result<api_json:
 }
 
 /// Makes a change that needs no job.
-async fn execute(app: &AppState, headers: &HeaderMap, request: DirectoryAsk) -> Result<Response, Problem> {
-    let operator = operator_auth::client(app, headers).await?;
+async fn execute(operators: &Operators, headers: &HeaderMap, request: DirectoryAsk) -> Result<Response, Problem> {
+    let operator = operators.client(headers).await?;
     let done = operator.directory(request).await;
     operator.close().await;
     done?;
@@ -333,8 +333,8 @@ fn parse<T: FromStr<Err: std::fmt::Display>>(what: &str, text: &str) -> Result<T
         CommonErrors,
     )
 )]
-pub async fn regions(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
-    let DirectoryAnswer::Regions(regions) = app.client()?.directory(DirectoryAsk::Regions).await? else {
+pub async fn regions(State(cluster): State<Arc<Cluster>>) -> Result<Response, Problem> {
+    let DirectoryAnswer::Regions(regions) = cluster.client()?.directory(DirectoryAsk::Regions).await? else {
         return Err(Problem::unexpected_answer());
     };
     Ok(no_store(StatusCode::OK, &api_json::Regions::from(&regions[..])))
@@ -349,8 +349,8 @@ pub async fn regions(State(app): State<Arc<AppState>>) -> Result<Response, Probl
         CommonErrors,
     )
 )]
-pub async fn consistency(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
-    let reports = app.fan_out_client(None)?.audit_reports().await?;
+pub async fn consistency(State(cluster): State<Arc<Cluster>>) -> Result<Response, Problem> {
+    let reports = cluster.fan_out_client(None)?.audit_reports().await?;
     Ok(no_store(StatusCode::OK, &api_json::Consistency::new(&reports)))
 }
 
@@ -363,8 +363,8 @@ pub async fn consistency(State(app): State<Arc<AppState>>) -> Result<Response, P
         CommonErrors,
     )
 )]
-pub async fn vitals(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
-    let nodes = app.fan_out_client(None)?.vitals(VitalsAsk::Read).await?;
+pub async fn vitals(State(cluster): State<Arc<Cluster>>) -> Result<Response, Problem> {
+    let nodes = cluster.fan_out_client(None)?.vitals(VitalsAsk::Read).await?;
     Ok(no_store(StatusCode::OK, &api_json::Vitals::new(&nodes)))
 }
 
@@ -377,7 +377,7 @@ pub async fn vitals(State(app): State<Arc<AppState>>) -> Result<Response, Proble
         CommonErrors,
     )
 )]
-pub async fn gateways(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
-    let reports = app.fan_out_client(None)?.gateways().await?;
+pub async fn gateways(State(cluster): State<Arc<Cluster>>) -> Result<Response, Problem> {
+    let reports = cluster.fan_out_client(None)?.gateways().await?;
     Ok(no_store(StatusCode::OK, &api_json::Gateways::from(reports)))
 }

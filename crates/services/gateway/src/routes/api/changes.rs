@@ -6,10 +6,13 @@ use super::players::parse_name;
 use super::responses::{CommonErrors, KeyedErrors, PlayerErrors, ServiceErrors, no_store, refused, rejected};
 use super::service_auth::Caller;
 use super::session::ClientSession;
+use crate::access::limits::Limits;
+use crate::access::tokens::Authenticator;
+use crate::cluster::Cluster;
 use crate::game_logic::calls::{self, Call};
 use crate::game_logic::guards::Decided;
+use crate::game_logic::submitter::Submitter;
 use crate::protocol::problem::{Details, Kind, Problem};
-use crate::state::AppState;
 use api_json::{ChangeAnswer, DocumentEdit, FieldEdit, JsonValue, OtherEdit, Refusal, SharedEdit, escapes};
 use auth::Permission;
 use axum::extract::State;
@@ -59,13 +62,13 @@ pub struct KeyedChange {
     responses((status = 200, description = "Done, now or earlier.", body = ChangeAnswer), KeyedErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn change(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     (caller, session): (Caller, ClientSession),
     PathParam(name): PathParam,
     Body(KeyedChange { key, reason, charge, grant, documents, field, shared, other }): Body<KeyedChange>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Write)?;
-    let client = app.client()?;
+    let client = cluster.client()?;
     let mut change = Change::try_from(api_json::Change { charge, grant, documents, field, shared, other })
         .map_err(Problem::bad_request)?;
     escapes::fit_documents(&mut change, &client.rules());
@@ -99,27 +102,30 @@ pub async fn change(
     )
 )]
 pub async fn call(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(limits): State<Arc<Limits>>,
+    State(submitter): State<Arc<Submitter>>,
     (PathParam(name), headers): (PathParam, HeaderMap),
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     RawBody(body): RawBody,
 ) -> Result<Response, Problem> {
-    let player = app.require_player(&headers).await?;
+    let player = auth.require_player(&headers).await?;
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
     if name.len() > MAX_CALL_NAME || !name.bytes().all(is_allowed) {
         return Err(Problem::bad_request(format!("a call's name has 1 to {MAX_CALL_NAME} letters, digits and -_.")));
     }
-    app.charge_payload(player, body.len())?;
+    limits.charge_payload(player, body.len())?;
 
     let call = Call { name: &name, player, arguments: JsonValue(arguments(&body)?) };
-    let Decided { result, message } = calls::make(&app, &call, key.as_deref()).await?;
+    let Decided { result, message } = calls::make(&submitter, &call, key.as_deref()).await?;
     match result.and_then(ChangeReply::try_from) {
         Ok(reply) => {
             let answer = ChangeAnswer::called(&reply).ok_or_else(Problem::unexpected_answer)?;
             Ok(session.attach(no_store(StatusCode::OK, &answer), &reply.receipts))
         }
         Err(error) => {
-            let rules = app.client()?.rules();
+            let rules = cluster.client()?.rules();
             Ok(refused(error, |error| Refusal::of(error, &rules).explained(message.as_deref())))
         }
     }

@@ -3,9 +3,11 @@
 use super::extract::{Field, QueryParams};
 use super::responses::{CommonErrors, no_store};
 use super::view::rect;
+use crate::access::limits::Limits;
+use crate::access::tokens::Authenticator;
+use crate::cluster::Cluster;
 use crate::protocol::problem::{Details, Problem};
 use crate::server::http::ClientAddr;
-use crate::state::AppState;
 use axum::Extension;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
@@ -34,13 +36,15 @@ use utoipa::IntoParams;
     security(("token" = []))
 )]
 pub async fn cheer(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(limits): State<Arc<Limits>>,
     Field(field): Field,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    let client = app.client()?;
-    let player = app.require_player(&headers).await?;
-    app.charge_commands(player, 1)?;
+    let client = cluster.client()?;
+    let player = auth.require_player(&headers).await?;
+    limits.charge_commands(player, 1)?;
     let cheered = client.player(player.as_str())?.cheer(field).await?;
     Ok(no_store(StatusCode::OK, &api_json::Cheered::new(field, &cheered)))
 }
@@ -76,12 +80,13 @@ pub struct Rectangle {
     )
 )]
 pub async fn cheers(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(limits): State<Arc<Limits>>,
     Extension(peer): Extension<ClientAddr>,
     QueryParams(Rectangle { x, y, w, h }): QueryParams<Rectangle>,
 ) -> Result<Response, Problem> {
     let rect = rect(&x, &y, w.as_deref(), h.as_deref())?;
-    app.charge_area(peer, rect)?;
-    let (counts, receipts) = app.client()?.cheers(rect, ReadOptions::eventual()).await?;
+    limits.charge_area(peer, rect)?;
+    let (counts, receipts) = cluster.client()?.cheers(rect, ReadOptions::eventual()).await?;
     Ok(no_store(StatusCode::OK, &api_json::CheersAnswer::new(&counts, &receipts)))
 }

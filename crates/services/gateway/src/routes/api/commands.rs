@@ -3,10 +3,13 @@
 use super::extract::{Body, Field, IdempotencyKey, RawBody, invalid_body};
 use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
 use super::session::ClientSession;
-use crate::cluster::{commands, idempotency};
-use crate::game_logic::guards::{self, Decided};
+use super::state::ApiState;
+use crate::access::limits::Limits;
+use crate::access::tokens::Authenticator;
+use crate::cluster::{Cluster, commands};
+use crate::game_logic::guards::Decided;
+use crate::game_logic::submitter::Submitter;
 use crate::protocol::problem::{Details, Problem};
-use crate::state::AppState;
 use api_json::{Argument, Arguments};
 use axum::Router;
 use axum::extract::{Request, State};
@@ -20,16 +23,24 @@ use utoipa::Modify;
 use utoipa::openapi::request_body::{RequestBody, RequestBodyBuilder};
 use utoipa::openapi::schema::{ArrayBuilder, Object, ObjectBuilder, SchemaType, Type};
 use utoipa::openapi::{Content, OpenApi, Ref, RefOr, Required};
-use world::{Command, FieldId, PlayerName, Verb};
+use world::{FieldId, Verb};
 
 /// Stands for the verb in the OpenAPI document until [`Verbs`] expands it.
 const VERB_PLACEHOLDER: &str = "{verb}";
 
+/// What the routes of commands can reach.
+pub struct CommandState {
+    pub cluster: Arc<Cluster>,
+    pub auth: Arc<Authenticator>,
+    pub limits: Arc<Limits>,
+    pub submitter: Arc<Submitter>,
+}
+
 /// A route for each verb.
-pub fn routes(router: Router<Arc<AppState>>) -> Router<Arc<AppState>> {
+pub fn routes(router: Router<ApiState>) -> Router<ApiState> {
     Verb::ALL.iter().fold(router, |router, &verb| {
-        let one = move |State(app): State<Arc<AppState>>, Field(field), request| async move {
-            FieldCommand { verb, field }.respond(&app, request).await
+        let one = move |State(state): State<Arc<CommandState>>, Field(field), request| async move {
+            FieldCommand { verb, field }.respond(&state, request).await
         };
         let many = move |state, headers, key, body| submit_each(verb, state, headers, key, body);
         router.route(&path(verb.word()), post(one)).route(&path_of_many(verb.word()), post(many))
@@ -54,9 +65,9 @@ impl FieldCommand {
         Some(Self { verb: verb.parse().ok()?, field: FieldId::new(number(x)?, number(y)?).ok()? })
     }
 
-    pub fn respond(self, app: &AppState, request: Request) -> impl Future<Output = Response> {
+    pub fn respond(self, state: &CommandState, request: Request) -> impl Future<Output = Response> {
         let (head, body) = request.into_parts();
-        submit(app, self, head.headers, body).map(IntoResponse::into_response)
+        submit(state, self, head.headers, body).map(IntoResponse::into_response)
     }
 }
 
@@ -85,7 +96,7 @@ fn path_of_many(verb: &str) -> String {
     security(("token" = []))
 )]
 async fn submit(
-    app: &AppState,
+    state: &CommandState,
     target: FieldCommand,
     headers: HeaderMap,
     body: axum::body::Body,
@@ -94,16 +105,16 @@ async fn submit(
     let IdempotencyKey(key) = IdempotencyKey::of(&headers)?;
     let session = ClientSession::of(&headers)?;
     let Body(body) = RawBody::read(body).await?.parse()?;
-    let rules = app.client()?.rules();
-    let player = app.require_player(&headers).await?;
+    let rules = state.cluster.client()?.rules();
+    let player = state.auth.require_player(&headers).await?;
     // They are cheaper to free while they are in the CPU's cache.
     drop(headers);
 
     let takes_version = verb.arguments().contains(&Arguments::VERSION);
     let command = commands::parse(verb, field, &arguments(verb, body, takes_version)?, &rules)?;
-    app.charge_commands(player, 1)?;
+    state.limits.charge_commands(player, 1)?;
 
-    let Decided { result, message } = submit_once(app, player, key.as_deref(), command).await?;
+    let Decided { result, message } = state.submitter.submit_once(player, key.as_deref(), command).await?;
     let response = match &result {
         Ok(reply) => no_store(StatusCode::OK, &api_json::Done::new(reply, &rules)?),
         Err(error) => {
@@ -111,38 +122,6 @@ async fn submit(
         }
     };
     Ok(session.attach(response, commands::receipts(&result)))
-}
-
-/// Binds an `Idempotency-Key` to the command as it was `requested`, and returns the key's request number.
-pub(super) async fn claim_key(
-    app: &AppState,
-    client: &client::Client,
-    player: PlayerName,
-    key: Option<&str>,
-    requested: &Command,
-) -> Result<Option<(wire::RequestNo, client::Given)>, Problem> {
-    let Some(key) = key else { return Ok(None) };
-    let fingerprint = idempotency::fingerprint(requested);
-    app.idempotency_keys.claim(client, player, key, &fingerprint).await?;
-    Ok(Some(idempotency::for_key(player, key, &fingerprint)))
-}
-
-/// Submits a command, which takes effect once for its `Idempotency-Key`. Fails if the key came with another command before.
-pub(super) async fn submit_once(
-    app: &AppState,
-    player: PlayerName,
-    key: Option<&str>,
-    command: Command,
-) -> Result<Decided, Problem> {
-    let client = app.client()?;
-    let numbered = claim_key(app, &client, player, key, &command).await?;
-
-    // An operator can issue a token for a name that is not registered, and a trade needs a wallet.
-    let submission = match command {
-        Command::Trade(_) if numbered.is_none() => command.into(),
-        _ => commands::submission(command, numbered),
-    };
-    Ok(guards::submit(app, &client.rules(), &client.player(player.as_str())?, submission).await)
 }
 
 #[utoipa::path(
@@ -163,25 +142,21 @@ pub(super) async fn submit_once(
 )]
 async fn submit_each(
     verb: Verb,
-    State(app): State<Arc<AppState>>,
+    State(state): State<Arc<CommandState>>,
     headers: HeaderMap,
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     Body(mut body): Body<Map<String, Value>>,
 ) -> Result<Response, Problem> {
-    let client = app.client()?;
-    let player = app.require_player(&headers).await?;
+    let client = state.cluster.client()?;
+    let player = state.auth.require_player(&headers).await?;
     let rules = client.rules();
     let fields = fields(body.remove(FIELDS))?;
     let arguments = arguments(verb, body, false)?;
     let commands = fields.into_iter().map(|field| commands::parse(verb, field, &arguments, &rules));
     let commands = commands.collect::<Result<Vec<_>, _>>()?;
-    app.charge_commands(player, commands.len())?;
-    if let Some(key) = &key {
-        app.idempotency_keys.claim(&client, player, key, &idempotency::fingerprint_all(&commands)).await?;
-    }
+    state.limits.charge_commands(player, commands.len())?;
+    let decided = state.submitter.submit_each(player, commands, key.as_deref()).await?;
 
-    let submissions = commands::submissions(player, commands, key.as_deref());
-    let decided = guards::submit_all(&app, &rules, &client.player(player.as_str())?, submissions).await;
     let receipts: Vec<_> = decided.iter().flat_map(|it| commands::receipts(&it.result)).copied().collect();
     let answer = api_json::Each::new(decided.iter().map(|it| (&it.result, it.message.as_deref())), &rules);
     Ok(session.attach(no_store(StatusCode::OK, &answer), &receipts))

@@ -2,21 +2,25 @@
 //! holder.
 
 use super::changes::{check, rejected_change};
-use super::commands::claim_key;
+use super::commands::CommandState;
 use super::extract::{self, Body, IdempotencyKey, PathParam, QueryParams, ReadParams};
 use super::players::parse_name;
 use super::preconditions::{self, Preconditions, tagged};
 use super::responses::{CommonErrors, DocumentErrors, no_store};
 use super::service_auth::Caller;
 use super::session::ClientSession;
+use super::state::ApiState;
+use crate::access::limits::Limits;
+use crate::access::tokens::Authenticator;
+use crate::cluster::Cluster;
 use crate::cluster::commands::submission;
 use crate::game_logic::collections::known_collection;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
-use crate::state::AppState;
 use api_json::{DocumentAnswer, DocumentEdit, DocumentList, escapes};
 use auth::{Permission, Subject};
 use axum::Extension;
+use axum::extract::FromRef;
 use axum::extract::{FromRequestParts, Path, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
@@ -46,12 +50,14 @@ pub struct Target {
     collection: CollectionName,
 }
 
-impl FromRequestParts<Arc<AppState>> for Target {
+impl FromRequestParts<ApiState> for Target {
     type Rejection = Problem;
 
-    async fn from_request_parts(parts: &mut Parts, app: &Arc<AppState>) -> Result<Self, Problem> {
-        let path = Path::<HashMap<String, String>>::from_request_parts(parts, app).await;
-        let (Path(path), client) = (path.map_err(Problem::bad_request)?, app.client()?);
+    async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> Result<Self, Problem> {
+        let path = Path::<HashMap<String, String>>::from_request_parts(parts, state).await;
+        let Path(path) = path.map_err(Problem::bad_request)?;
+        let client = Arc::<Cluster>::from_ref(state).client()?;
+
         let part = |name| path.get(name).map_or("", String::as_str);
         let holder: Holder = match path.get("name").cloned().map(PathParam::decode) {
             Some(PathParam(name)) => names::resolve(&client, parse_name(&name)?).await?.into(),
@@ -120,16 +126,17 @@ pub struct Expected {
     )
 )]
 pub async fn read(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(auth): State<Arc<Authenticator>>,
     Target { holder, collection }: Target,
     (headers, session): (HeaderMap, ClientSession),
     conditions: Preconditions,
     QueryParams(read): QueryParams<ReadParams>,
 ) -> Result<Response, Problem> {
-    let (client, reader) = (app.client()?, reader(&app, &headers).await?);
+    let (client, reader) = (cluster.client()?, reader(&auth, &headers).await?);
     let query = client::Read::Record(RecordQuery::Documents(Selection::One(holder, collection), reader));
     let ask = |asked| client.document(holder, collection, reader, asked);
-    let read = match session.read_with(&app, &client, query, read.consistency()?, ask).await {
+    let read = match session.read_with(&cluster.slas, &client, query, read.consistency()?, ask).await {
         Ok(read) => read,
         Err(error) => return rejected_change(error, &client.rules()),
     };
@@ -158,7 +165,7 @@ pub async fn read(
     )
 )]
 pub async fn write(
-    State(app): State<Arc<AppState>>,
+    State(state): State<Arc<CommandState>>,
     (target, caller): (Target, Caller),
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     conditions: Preconditions,
@@ -168,7 +175,7 @@ pub async fn write(
         return Err(Problem::bad_request("the body: `value` is missing"));
     }
     let edit = body.into_edit(target.collection).map_err(Problem::bad_request)?;
-    submit(&app, &caller, target.holder, edit, &conditions, key, session).await
+    submit(&state, &caller, target.holder, edit, &conditions, key, session).await
 }
 
 /// Remove a document, as its owner or as a service.
@@ -184,7 +191,7 @@ pub async fn write(
     )
 )]
 pub async fn remove(
-    State(app): State<Arc<AppState>>,
+    State(state): State<Arc<CommandState>>,
     (target, caller): (Target, Caller),
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     conditions: Preconditions,
@@ -192,7 +199,7 @@ pub async fn remove(
     Body(in_body): Body<DocumentEdit>,
 ) -> Result<Response, Problem> {
     let edit = Edit::remove(target.collection).expecting(in_query.version.or(in_body.version));
-    submit(&app, &caller, target.holder, edit, &conditions, key, session).await
+    submit(&state, &caller, target.holder, edit, &conditions, key, session).await
 }
 
 /// A page of a collection on keys, for a service that may `read`.
@@ -202,27 +209,28 @@ pub async fn remove(
     responses((status = 200, description = "The page.", body = DocumentList), DocumentErrors, CommonErrors)
 )]
 pub async fn list(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(limits): State<Arc<Limits>>,
     Extension(peer): Extension<ClientAddr>,
     caller: Caller,
     PathParam(collection): PathParam,
     QueryParams(ListParams { after, limit }): QueryParams<ListParams>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Read)?;
-    let client = app.fan_out_client(None)?;
+    let client = cluster.fan_out_client(None)?;
     let collection = known_collection(&client.rules(), HolderKind::Key, &collection)?;
     let after =
         after.filter(|text| !text.is_empty()).map(|text| text.parse()).transpose().map_err(Problem::bad_request)?;
 
-    app.land_scans.admit(CallerId::at(peer.0), client.founding_shards()).await?;
+    limits.land_scans.admit(CallerId::at(peer.0), client.founding_shards()).await?;
     let page = client.list_documents(collection, after, limit.unwrap_or(DEFAULT_LISTED)).await?;
     Ok(no_store(StatusCode::OK, &DocumentList::from(&page)))
 }
 
 /// The rights of the request's token.
-async fn reader(app: &AppState, headers: &HeaderMap) -> Result<Reader, Problem> {
-    let Some((token, _)) = app.auth.signed_token(headers)? else { return Ok(Reader::Public) };
-    app.check_birth(&token).await?;
+async fn reader(auth: &Authenticator, headers: &HeaderMap) -> Result<Reader, Problem> {
+    let Some((token, _)) = auth.signed_token(headers)? else { return Ok(Reader::Public) };
+    auth.check_birth(&token).await?;
     Ok(match token.subject {
         Subject::Player(player) => Reader::Player(player),
         _ if token.require(Permission::Read).is_ok() => Reader::Service,
@@ -232,7 +240,7 @@ async fn reader(app: &AppState, headers: &HeaderMap) -> Result<Reader, Problem> 
 
 /// An owner's edit is a command, and anybody else's is a keyed change.
 async fn submit(
-    app: &AppState,
+    state: &CommandState,
     caller: &Caller,
     holder: Holder,
     edit: Edit,
@@ -240,7 +248,7 @@ async fn submit(
     key: Option<String>,
     session: ClientSession,
 ) -> Result<Response, Problem> {
-    let client = app.client()?;
+    let client = state.cluster.client()?;
     let collection = edit.collection;
     let current = async {
         let read = client.document(holder, collection, Reader::Service, ReadOptions::strong()).await;
@@ -260,9 +268,10 @@ async fn submit(
     let player = holder.player();
     let result = match caller.verified.subject {
         Subject::Player(own) if holder.key().is_none() && player.is_none_or(|player| player == own) => {
-            app.charge_payload(own, requested.bytes())?;
+            state.limits.charge_payload(own, requested.bytes())?;
             // The key must not depend on a version that was read here: a retry reads another, and the caller may not know it.
-            let numbered = claim_key(app, &client, own, key.as_deref(), &Command::Edit(Box::new(requested))).await?;
+            let numbered =
+                state.submitter.claim_key(&client, own, key.as_deref(), &Command::Edit(Box::new(requested))).await?;
             let command = Command::Edit(Box::new(conditional.await?));
             client.player(own.as_str())?.submit(submission(command, numbered)).await.and_then(ChangeReply::try_from)
         }

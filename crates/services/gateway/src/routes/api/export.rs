@@ -6,12 +6,14 @@ use super::moderation::own_or_permitted;
 use super::players::no_such_player;
 use super::responses::{CommonErrors, ServiceErrors, no_store};
 use super::service_auth::Caller;
+use crate::access::limits::Limits;
+use crate::access::tokens::Authenticator;
 use crate::accounts::notes;
-use crate::history_queries::history;
+use crate::cluster::Cluster;
+use crate::history_queries::HistoryQueries;
 use crate::protocol::problem::{Details, Problem};
 use crate::routes::operator_auth;
 use crate::server::http::ClientAddr;
-use crate::state::AppState;
 use auth::Permission;
 use axum::Extension;
 use axum::extract::State;
@@ -36,14 +38,17 @@ const EXPORT_COST: u32 = 100;
     )
 )]
 pub async fn export(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(limits): State<Arc<Limits>>,
+    State(queries): State<Arc<HistoryQueries>>,
     (Extension(from), headers): (Extension<ClientAddr>, HeaderMap),
     caller: Caller,
     PathParam(name): PathParam,
 ) -> Result<Response, Problem> {
-    let player = own_or_permitted(&app, &caller, Permission::Export, &name).await?;
+    let player = own_or_permitted(&cluster, &caller, Permission::Export, &name).await?;
     let reason = operator_auth::reason(&headers)?.unwrap_or_default();
-    app.charge(from, EXPORT_COST)?;
+    limits.charge(from, EXPORT_COST)?;
 
     // Only a trusted caller finds the events of a player who is deleted.
     let (audience, reader) = if caller.is(player) {
@@ -51,14 +56,14 @@ pub async fn export(
     } else {
         (Audience::Trusted, Reader::Service)
     };
-    let (client, history) = (app.fan_out_client(None)?, history(&app, audience, false)?);
+    let (client, history) = (cluster.fan_out_client(None)?, queries.history(audience, false)?);
     let mut export =
         client.service().export_unaudited(player, reader, &history).await?.ok_or_else(|| no_such_player(&name))?;
 
-    app.redaction().export(&mut export);
+    auth.redaction().export(&mut export);
 
     if !caller.is(player) {
-        notes::record(&app, &caller.verified, ("export", player), &reason).await?;
+        notes::record(&cluster, &caller.verified, ("export", player), &reason).await?;
     }
     Ok(no_store(StatusCode::OK, &api_json::PlayerExport::new(&export, &client.rules())))
 }

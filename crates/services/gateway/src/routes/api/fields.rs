@@ -3,8 +3,8 @@
 use super::extract::{Field, QueryParams, ReadParams};
 use super::responses::{CommonErrors, no_store};
 use super::session::ClientSession;
+use crate::cluster::Cluster;
 use crate::protocol::problem::{Details, Problem};
-use crate::state::AppState;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -25,14 +25,16 @@ use std::sync::Arc;
     )
 )]
 pub async fn field(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     Field(field): Field,
     session: ClientSession,
     QueryParams(read): QueryParams<ReadParams>,
 ) -> Result<Response, Problem> {
-    let client = app.client()?;
+    let client = cluster.client()?;
     let query = client::Read::Field(field);
-    let read = session.read_with(&app, &client, query, read.consistency()?, |asked| client.field(field, asked)).await?;
+    let read = session
+        .read_with(&cluster.slas, &client, query, read.consistency()?, |asked| client.field(field, asked))
+        .await?;
     let answer = no_store(StatusCode::OK, &api_json::FieldAnswer::new(&read, &client.rules()));
     Ok(session.attach(answer, &[read.receipt]))
 }

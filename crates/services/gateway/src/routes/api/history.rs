@@ -4,11 +4,12 @@ use super::extract::{PathParam, QueryParams};
 use super::keyed::PlayerPath;
 use super::responses::{CommonErrors, HistoryErrors, no_store};
 use super::view::rect;
-use crate::access::tokens::bearer;
+use crate::access::limits::Limits;
+use crate::access::tokens::{Authenticator, bearer};
 use crate::history_queries as history;
+use crate::history_queries::HistoryQueries;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
-use crate::state::AppState;
 use auth::Verified;
 use axum::Extension;
 use axum::extract::State;
@@ -133,7 +134,9 @@ pub struct RankingParams {
     responses((status = 200, description = "A page of events.", body = api_json::EventsAnswer), HistoryErrors, CommonErrors)
 )]
 pub async fn events(
-    State(app): State<Arc<AppState>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(limits): State<Arc<Limits>>,
+    State(queries): State<Arc<HistoryQueries>>,
     (Extension(from), headers): (Extension<ClientAddr>, HeaderMap),
     QueryParams(given): QueryParams<EventsParams>,
 ) -> Result<Response, Problem> {
@@ -142,10 +145,10 @@ pub async fn events(
         (None, None) if given.w.is_none() && given.h.is_none() => None,
         _ => return Err(Problem::bad_request("an area needs both `x` and `y`")),
     };
-    let (token, player) = (token(&app, &headers).await?, history::player(&app, given.player.as_deref()).await?);
+    let (token, player) = (token(&auth, &headers).await?, queries.player(given.player.as_deref()).await?);
     let filter = EventFilter::default().player(player).kinds(kinds(given.r#type.as_deref())?).area(area);
     let query = history::query(filter, history::after(given.after.as_deref())?, given.limit, given.wait_ms)?;
-    page(&app, (from, token), query, given.sync).await
+    page(&limits, &queries, (from, token), query, given.sync).await
 }
 
 /// What other players and services have done to a player, the latest first.
@@ -154,13 +157,15 @@ pub async fn events(
     responses((status = 200, description = "A page of events.", body = api_json::EventsAnswer), HistoryErrors, CommonErrors)
 )]
 pub async fn inbox(
-    State(app): State<Arc<AppState>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(limits): State<Arc<Limits>>,
+    State(queries): State<Arc<HistoryQueries>>,
     (Extension(from), headers): (Extension<ClientAddr>, HeaderMap),
     PathParam(name): PathParam,
     QueryParams(given): QueryParams<InboxParams>,
 ) -> Result<Response, Problem> {
-    let token = token(&app, &headers).await?;
-    let player = match (history::audience(token.as_ref())?, history::player(&app, Some(&name)).await?) {
+    let token = token(&auth, &headers).await?;
+    let player = match (history::audience(token.as_ref())?, queries.player(Some(&name)).await?) {
         (Audience::Public, _) => return Err(Problem::new(Kind::NoToken, "send `Authorization: Bearer TOKEN`")),
         (Audience::Player(own), Some(player)) if own == player => player,
         (Audience::Trusted, Some(player)) => player,
@@ -172,7 +177,7 @@ pub async fn inbox(
         given.limit,
         None,
     )?;
-    page(&app, (from, token), query, given.sync).await
+    page(&limits, &queries, (from, token), query, given.sync).await
 }
 
 /// What has happened in a rectangle, the latest first.
@@ -181,14 +186,16 @@ pub async fn inbox(
     responses((status = 200, description = "A page of events.", body = api_json::EventsAnswer), HistoryErrors, CommonErrors)
 )]
 pub async fn area(
-    State(app): State<Arc<AppState>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(limits): State<Arc<Limits>>,
+    State(queries): State<Arc<HistoryQueries>>,
     (Extension(from), headers): (Extension<ClientAddr>, HeaderMap),
     QueryParams(given): QueryParams<AreaParams>,
 ) -> Result<Response, Problem> {
     let area = rect(&given.x, &given.y, given.w.as_deref(), given.h.as_deref())?;
     let filter = EventFilter::default().area(area).kinds(kinds(given.r#type.as_deref())?);
     let query = history::query(filter, history::before(given.before.as_deref())?, given.limit, None)?;
-    page(&app, (from, token(&app, &headers).await?), query, given.sync).await
+    page(&limits, &queries, (from, token(&auth, &headers).await?), query, given.sync).await
 }
 
 /// The best players, or those around one player.
@@ -202,7 +209,8 @@ pub async fn area(
     )
 )]
 pub async fn ranking(
-    State(app): State<Arc<AppState>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(queries): State<Arc<HistoryQueries>>,
     PathParam(board): PathParam,
     QueryParams(given): QueryParams<RankingParams>,
 ) -> Result<Response, Problem> {
@@ -212,33 +220,31 @@ pub async fn ranking(
         board: board.parse().map_err(Problem::bad_request)?,
         period,
         limit: history::within("limit", given.limit.unwrap_or(DEFAULT_ENTRIES), 1, MAX_ENTRIES)?,
-        around: history::player(&app, given.around.as_deref()).await?,
+        around: queries.player(given.around.as_deref()).await?,
     };
 
-    let mut ranking = history::history(&app, Audience::Public, given.sync == Some(true))?.ranking(query).await?;
-    app.redaction().ranking(&mut ranking);
+    let mut ranking = queries.history(Audience::Public, given.sync == Some(true))?.ranking(query).await?;
+    auth.redaction().ranking(&mut ranking);
     Ok(no_store(StatusCode::OK, &api_json::RankingAnswer::new(&query, &ranking)))
 }
 
 async fn page(
-    app: &AppState,
+    limits: &Limits,
+    queries: &HistoryQueries,
     (from, token): (ClientAddr, Option<Verified>),
     query: EventQuery,
     sync: Option<bool>,
 ) -> Result<Response, Problem> {
     if history::audience(token.as_ref())? != Audience::Trusted {
-        app.charge(from, query.limit / EVENTS_PER_REQUEST)?;
-        query.filter.area.map(|area| app.charge_area(from, area)).transpose()?;
+        limits.charge(from, query.limit / EVENTS_PER_REQUEST)?;
+        query.filter.area.map(|area| limits.charge_area(from, area)).transpose()?;
     }
-    Ok(no_store(
-        StatusCode::OK,
-        &history::page(app, CallerId::at(from.0), token.as_ref(), query, sync == Some(true)).await?,
-    ))
+    Ok(no_store(StatusCode::OK, &queries.page(CallerId::at(from.0), token.as_ref(), query, sync == Some(true)).await?))
 }
 
-async fn token(app: &AppState, headers: &HeaderMap) -> Result<Option<Verified>, Problem> {
+async fn token(auth: &Authenticator, headers: &HeaderMap) -> Result<Option<Verified>, Problem> {
     let Some(token) = bearer(headers)? else { return Ok(None) };
-    app.verify(token).await.map(Some)
+    auth.verify(token).await.map(Some)
 }
 
 fn kinds(list: Option<&str>) -> Result<Vec<EventKind>, Problem> {

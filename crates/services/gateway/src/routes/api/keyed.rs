@@ -4,8 +4,8 @@ use super::extract::{Body, Field, PathParam};
 use super::players::parse_name;
 use super::responses::{CommonErrors, KeyedErrors, ServiceErrors, no_store, rejected};
 use super::service_auth::Caller;
+use crate::cluster::Cluster;
 use crate::protocol::problem::Problem;
-use crate::state::AppState;
 use actions::KeyedCommand;
 use auth::Permission;
 use axum::extract::State;
@@ -80,7 +80,7 @@ pub struct FieldPath {
     responses((status = 200, description = "Done, now or earlier.", body = api_json::Keyed), KeyedErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn grant(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     caller: Caller,
     PathParam(name): PathParam,
     Body(body): Body<WalletChange>,
@@ -89,8 +89,8 @@ pub async fn grant(
     if body.up_to {
         return Err(Problem::bad_request("only `charge` takes `up_to`"));
     }
-    let command = KeyedCommand::Grant(player(&app, &name).await?, Acorns(body.acorns));
-    submit(&app, &caller, command, &body.key, &body.reason).await
+    let command = KeyedCommand::Grant(player(&cluster, &name).await?, Acorns(body.acorns));
+    submit(&cluster, &caller, command, &body.key, &body.reason).await
 }
 
 /// Remove acorns from a wallet that has them, or with `up_to` as many as it has.
@@ -101,15 +101,15 @@ pub async fn grant(
     responses((status = 200, description = "Done, now or earlier.", body = api_json::Keyed), KeyedErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn charge(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     caller: Caller,
     PathParam(name): PathParam,
     Body(body): Body<WalletChange>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Charge)?;
     let charge = if body.up_to { KeyedCommand::ChargeUpTo } else { KeyedCommand::Charge };
-    let command = charge(player(&app, &name).await?, Acorns(body.acorns));
-    submit(&app, &caller, command, &body.key, &body.reason).await
+    let command = charge(player(&cluster, &name).await?, Acorns(body.acorns));
+    submit(&cluster, &caller, command, &body.key, &body.reason).await
 }
 
 /// Free a field, with all that is on it.
@@ -120,13 +120,13 @@ pub async fn charge(
     responses((status = 200, description = "Done, now or earlier.", body = api_json::Keyed), KeyedErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn take(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     caller: Caller,
     Field(field): Field,
     Body(body): Body<FieldChange>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Take)?;
-    submit(&app, &caller, KeyedCommand::Take(field, body.version), &body.key, &body.reason).await
+    submit(&cluster, &caller, KeyedCommand::Take(field, body.version), &body.key, &body.reason).await
 }
 
 /// Destroy the crop on a field.
@@ -135,27 +135,27 @@ pub async fn take(
     responses((status = 200, description = "Done, now or earlier.", body = api_json::Keyed), KeyedErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn spoil(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     caller: Caller,
     Field(field): Field,
     Body(body): Body<FieldChange>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Spoil)?;
-    submit(&app, &caller, KeyedCommand::Spoil(field, body.version), &body.key, &body.reason).await
+    submit(&cluster, &caller, KeyedCommand::Spoil(field, body.version), &body.key, &body.reason).await
 }
 
-async fn player(app: &AppState, name: &str) -> Result<PlayerName, Problem> {
-    Ok(names::resolve(&app.client()?, parse_name(name)?).await?)
+async fn player(cluster: &Cluster, name: &str) -> Result<PlayerName, Problem> {
+    Ok(names::resolve(&cluster.client()?, parse_name(name)?).await?)
 }
 
 async fn submit(
-    app: &AppState,
+    cluster: &Cluster,
     caller: &Caller,
     command: KeyedCommand,
     key: &str,
     reason: &str,
 ) -> Result<Response, Problem> {
-    let client = app.client()?;
+    let client = cluster.client()?;
     match caller.service(&client, reason).keyed(command, key).await {
         Ok(keyed) => Ok(no_store(StatusCode::OK, &api_json::Keyed::new(command, &keyed, &client.rules()))),
         Err(error) => rejected(error),

@@ -4,19 +4,19 @@ use super::extract::{Body, IdempotencyKey, PathParam};
 use super::keyed::PlayerPath;
 use super::players::parse_name;
 use super::responses::{CommonErrors, ServiceErrors, no_store};
-use crate::access::tokens::{bearer, now};
+use crate::access::limits::Limits;
+use crate::access::tokens::{Authenticator, bearer, now};
 use crate::accounts::credentials::{self, Unlink};
 use crate::accounts::logins::Proof;
-use crate::accounts::{local_names, logins};
+use crate::accounts::{Accounts, local_names, logins};
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
-use crate::state::AppState;
 use auth::{Subject, Verified};
 use axum::Extension;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use oidc::CodeGrant;
+use oidc::{CodeGrant, RelyingParty};
 use serde::Deserialize;
 use settings::Provider;
 use std::sync::Arc;
@@ -86,8 +86,8 @@ pub struct SignOut {
     get, path = "/v1/logins", operation_id = "loginOptions", tag = "players",
     responses((status = 200, description = "The settings of this node.", body = api_json::LoginOptions), CommonErrors)
 )]
-pub async fn options(State(app): State<Arc<AppState>>) -> Response {
-    let accounts = &app.settings.borrow().accounts;
+pub async fn options(State(accounts): State<Arc<Accounts>>) -> Response {
+    let accounts = &accounts.settings().accounts;
     // Pages show a button for each.
     let startable = accounts.providers.iter().filter(|provider| !provider.is_id_token_only);
     let providers = startable.map(|provider| provider.name.clone()).collect();
@@ -112,8 +112,12 @@ pub async fn options(State(app): State<Arc<AppState>>) -> Response {
         CommonErrors,
     )
 )]
-pub async fn start(State(app): State<Arc<AppState>>, Body(body): Body<NewLogin>) -> Result<Response, Problem> {
-    Ok(no_store(StatusCode::OK, &app.oidc.start(&provider(&app, &body.provider)?, &body.redirect_uri).await?))
+pub async fn start(
+    State(accounts): State<Arc<Accounts>>,
+    State(oidc): State<Arc<RelyingParty>>,
+    Body(body): Body<NewLogin>,
+) -> Result<Response, Problem> {
+    Ok(no_store(StatusCode::OK, &oidc.start(&provider(&accounts, &body.provider)?, &body.redirect_uri).await?))
 }
 
 /// Enter by an external identity, and get the player's token.
@@ -131,7 +135,10 @@ pub async fn start(State(app): State<Arc<AppState>>, Body(body): Body<NewLogin>)
     )
 )]
 pub async fn enter(
-    State(app): State<Arc<AppState>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(limits): State<Arc<Limits>>,
+    State(accounts): State<Arc<Accounts>>,
+    State(oidc): State<Arc<RelyingParty>>,
     Extension(from): Extension<ClientAddr>,
     headers: HeaderMap,
     Body(body): Body<Login>,
@@ -149,7 +156,8 @@ pub async fn enter(
         link,
         recovery_code,
     } = body;
-    let wallet_region = wallet_region.or_else(|| local_names::default_region(&app).filter(|_| external_id.is_none()));
+    let wallet_region =
+        wallet_region.or_else(|| local_names::default_region(&accounts).filter(|_| external_id.is_none()));
     let register = |name| match wallet_region {
         Some(region) => FirstLogin::RegisterIn { name, region },
         None => FirstLogin::Register(name),
@@ -165,19 +173,19 @@ pub async fn enter(
     {
         (Some(external_id), None, None, (None, None, None)) => {
             let hint = "send the token of a service: `icefarm cluster token --service NAME --may login` makes one";
-            let caller = app.verify(bearer(&headers)?.ok_or_else(|| Problem::new(Kind::OperatorsOnly, hint))?).await?;
-            return respond(logins::for_service(&app, &caller, &external_id, first).await?);
+            let caller = auth.verify(bearer(&headers)?.ok_or_else(|| Problem::new(Kind::OperatorsOnly, hint))?).await?;
+            return respond(logins::for_service(&accounts, &caller, &external_id, first).await?);
         }
         (None, Some(name), Some(id_token), (None, None, None)) => {
-            let provider = provider(&app, &name)?;
-            let verified = app.oidc.verify(&provider, &id_token, nonce.as_deref()).await?;
+            let provider = provider(&accounts, &name)?;
+            let verified = oidc.verify(&provider, &id_token, nonce.as_deref()).await?;
             (provider, (verified, id_token))
         }
         (None, Some(name), None, (Some(code), Some(verifier), Some(redirect_uri))) => {
-            app.charge(from, PROVIDER_COST)?;
-            let provider = provider(&app, &name)?;
+            limits.charge(from, PROVIDER_COST)?;
+            let provider = provider(&accounts, &name)?;
             let grant = CodeGrant { code, verifier, redirect_uri };
-            let redeemed = app.oidc.redeem(&provider, &grant, nonce.as_deref()).await?;
+            let redeemed = oidc.redeem(&provider, &grant, nonce.as_deref()).await?;
             (provider, redeemed)
         }
         _ => {
@@ -188,7 +196,7 @@ pub async fn enter(
     let identity = logins::identity(&provider.name, &verified.issuer, &verified.subject);
     // A code works only once, so the next attempt needs the ID token.
     let proof = Proof::IdToken { issued_s: has_token.then_some(verified.issued_s), from };
-    let entered = logins::enter(&app, &identity, first, proof).await;
+    let entered = logins::enter(&accounts, &identity, first, proof).await;
     entered.and_then(|(answer, _)| respond(answer)).map_err(|problem| problem.with("id_token", id_token.into()))
 }
 
@@ -206,27 +214,29 @@ pub async fn enter(
     )
 )]
 pub async fn sign_out(
-    State(app): State<Arc<AppState>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(accounts): State<Arc<Accounts>>,
     headers: HeaderMap,
     (PathParam(name), IdempotencyKey(key)): (PathParam, IdempotencyKey),
     Body(body): Body<SignOut>,
 ) -> Result<Response, Problem> {
     let token = bearer(&headers)?.ok_or_else(|| Problem::new(Kind::NoToken, "send `Authorization: Bearer TOKEN`"))?;
-    let (player, caller) = (parse_name(&name)?, app.auth.authenticate(token)?);
-    sign_out_as(&app, (player, &caller), key, body.recovery_code.as_deref(), Unlink::Nothing).await
+    let (player, caller) = (parse_name(&name)?, auth.authenticate(token)?);
+    sign_out_as(&auth, &accounts, (player, &caller), key, body.recovery_code.as_deref(), Unlink::Nothing).await
 }
 
 /// Signs `player` out for the holder of a token of which only the signature is checked so far.
 pub(super) async fn sign_out_as(
-    app: &AppState,
+    auth: &Authenticator,
+    accounts: &Accounts,
     (player, token): (PlayerName, &Verified),
     key: Option<String>,
     recovery_code: Option<&str>,
     unlink: Unlink<'_>,
 ) -> Result<Response, Problem> {
     // A retry comes with a token that its first attempt has revoked. The access list's shard tells it from any other use of that token.
-    app.auth.gate.check_any_generation(token, now())?;
-    app.check_birth(token).await?;
+    auth.gate.check_any_generation(token, now())?;
+    auth.check_birth(token).await?;
     if token.subject != Subject::Player(player) {
         return Err(Problem::new(Kind::NotAllowed, format!("this is not the token of {player}")));
     }
@@ -235,12 +245,13 @@ pub(super) async fn sign_out_as(
     let key =
         key.map_or_else(|| getrandom::u64().map(|random| random.to_string()), Ok).map_err(Problem::at_capacity)?;
     let issued =
-        credentials::sign_out(app, player, credentials::SignOut { token, key: &key, recovery_code, unlink }).await?;
+        credentials::sign_out(accounts, player, credentials::SignOut { token, key: &key, recovery_code, unlink })
+            .await?;
     Ok(no_store(StatusCode::OK, &api_json::Registered::from(issued)))
 }
 
-fn provider(app: &AppState, name: &str) -> Result<Provider, Problem> {
-    let found = app.settings.borrow().accounts.providers.iter().find(|provider| provider.name == name).cloned();
+fn provider(accounts: &Accounts, name: &str) -> Result<Provider, Problem> {
+    let found = accounts.settings().accounts.providers.iter().find(|provider| provider.name == name).cloned();
     found.ok_or_else(|| Problem::bad_request(format!("there is no provider {name:?}: `GET /v1/logins` lists them")))
 }
 

@@ -5,8 +5,9 @@ use super::keyed::PlayerPath;
 use super::players::{no_such_player, parse_name};
 use super::responses::{CommonErrors, OwnErrors, no_store};
 use super::session::ClientSession;
+use crate::access::tokens::Authenticator;
+use crate::cluster::Cluster;
 use crate::protocol::problem::{Details, Problem};
-use crate::state::AppState;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
@@ -18,11 +19,15 @@ use std::sync::Arc;
     get, path = "/v1/me", tag = "players", security(("token" = [])),
     responses((status = 200, description = "The caller's state.", body = api_json::Me), OwnErrors, CommonErrors)
 )]
-pub async fn me(State(app): State<Arc<AppState>>, headers: HeaderMap) -> Result<Response, Problem> {
-    let (name, client) = (app.require_player(&headers).await?, app.client()?);
+pub async fn me(
+    State(cluster): State<Arc<Cluster>>,
+    State(auth): State<Arc<Authenticator>>,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
+    let (name, client) = (auth.require_player(&headers).await?, cluster.client()?);
     let mut report = client.player(name.as_str())?.state(ReadOptions::strong()).await?;
 
-    app.redaction().player(&mut report);
+    auth.redaction().player(&mut report);
     Ok(no_store(StatusCode::OK, &api_json::Me::new(name, &report, &client.rules()).ok_or_else(no_index)?))
 }
 
@@ -37,11 +42,11 @@ pub async fn me(State(app): State<Arc<AppState>>, headers: HeaderMap) -> Result<
     )
 )]
 pub async fn chunks(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     PathParam(typed): PathParam,
     session: ClientSession,
 ) -> Result<Response, Problem> {
-    let client = app.client()?;
+    let client = cluster.client()?;
     let name = names::resolve(&client, parse_name(&typed)?).await?;
     let report = client.player(name.as_str())?.state(ReadOptions::strong()).await?;
 

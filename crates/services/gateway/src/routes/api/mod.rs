@@ -20,6 +20,7 @@
 //! | `world` | the rule book and the cluster's status |
 //! | `admin` | jobs, plans, regions, the consistency audit, and moving leaders and replicas |
 //! | `session` | the `Icefarm-Session` header |
+//! | `state` | the parts of the gateway that a handler can ask for |
 //! | `extract`, `responses` | request extractors and shared responses |
 //! | `openapi` | the OpenAPI document |
 
@@ -44,6 +45,7 @@ mod responses;
 mod service_auth;
 mod session;
 mod sites;
+mod state;
 mod support;
 mod tiles;
 mod trades;
@@ -51,18 +53,17 @@ mod view;
 mod world;
 
 use super::operator_auth;
-use crate::state::AppState;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
 use axum::routing::{get, post};
-use std::sync::Arc;
 
-pub use commands::FieldCommand;
+pub use commands::{CommandState, FieldCommand};
 pub use openapi::document;
 pub use session::SESSION;
+pub use state::ApiParts;
 
 /// All routes of the API.
-pub fn routes(app: Arc<AppState>) -> Router {
+pub fn routes(parts: ApiParts) -> Router {
     let admin_reads = Router::new()
         .route("/v1/cluster", get(world::cluster))
         .route("/v1/cluster/jobs", get(admin::list))
@@ -72,7 +73,7 @@ pub fn routes(app: Arc<AppState>) -> Router {
         .route("/v1/cluster/consistency", get(admin::consistency))
         .route("/v1/cluster/vitals", get(admin::vitals))
         .route("/v1/cluster/gateways", get(admin::gateways))
-        .route_layer(from_fn_with_state(app.clone(), operator_auth::require));
+        .route_layer(from_fn_with_state(parts.operators.clone(), operator_auth::require));
     let document = get(documents::read).put(documents::write).delete(documents::remove);
     commands::routes(admin_reads)
         .route(documents::OF_PLAYER, document.clone())
@@ -131,5 +132,5 @@ pub fn routes(app: Arc<AppState>) -> Router {
         .route("/v1/cluster/shards/{shard}/lead", post(admin::lead))
         .route("/v1/cluster/shards/{shard}/move", post(admin::place))
         .route("/openapi.json", get(openapi::serve))
-        .with_state(app)
+        .with_state(state::ApiState::new(parts))
 }

@@ -5,9 +5,9 @@ use super::keyed::PlayerPath;
 use super::players::{no_such_player, parse_name};
 use super::responses::{CommonErrors, ModerationErrors, ServiceErrors, no_store, rejected};
 use super::service_auth::Caller;
-use crate::accounts::credentials;
+use crate::accounts::{Accounts, credentials};
+use crate::cluster::Cluster;
 use crate::protocol::problem::{Details, Problem};
-use crate::state::AppState;
 use actions::{AccessChange, MAX_TERM_DAYS};
 use auth::{Permission, SignedToken};
 use axum::extract::State;
@@ -99,12 +99,13 @@ pub struct AuditParams {
     )
 )]
 pub async fn account(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     caller: Caller,
     PathParam(name): PathParam,
 ) -> Result<Response, Problem> {
-    let player = own_or_permitted(&app, &caller, Permission::Show, &name).await?;
-    let account = app.fan_out_client(None)?.service().account(player).await?.ok_or_else(|| no_such_player(&name))?;
+    let player = own_or_permitted(&cluster, &caller, Permission::Show, &name).await?;
+    let account =
+        cluster.fan_out_client(None)?.service().account(player).await?.ok_or_else(|| no_such_player(&name))?;
     Ok(no_store(StatusCode::OK, &api_json::AccountAnswer::from(&account)))
 }
 
@@ -117,7 +118,7 @@ pub async fn account(
     responses((status = 200, description = "Done.", body = api_json::Moderated), ModerationErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn ban(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     caller: Caller,
     PathParam(name): PathParam,
     IdempotencyKey(key): IdempotencyKey,
@@ -129,7 +130,7 @@ pub async fn ban(
     }
 
     let ban = |player| AccessChange::ban(player, body.for_s.map(Duration::from_secs));
-    moderate(&app, &caller, (&ban, "banned"), &name, &body.reason, key.as_deref()).await
+    moderate(&cluster, &caller, (&ban, "banned"), &name, &body.reason, key.as_deref()).await
 }
 
 /// Lift a ban.
@@ -139,14 +140,14 @@ pub async fn ban(
     responses((status = 200, description = "Done.", body = api_json::Moderated), ModerationErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn unban(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     caller: Caller,
     PathParam(name): PathParam,
     IdempotencyKey(key): IdempotencyKey,
     Body(body): Body<Reason>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Unban)?;
-    moderate(&app, &caller, (&AccessChange::Unban, "unbanned"), &name, &body.reason, key.as_deref()).await
+    moderate(&cluster, &caller, (&AccessChange::Unban, "unbanned"), &name, &body.reason, key.as_deref()).await
 }
 
 /// Revoke all of a player's tokens, and the recovery code.
@@ -156,14 +157,14 @@ pub async fn unban(
     responses((status = 200, description = "Done.", body = api_json::Moderated), ModerationErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn revoke(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     caller: Caller,
     PathParam(name): PathParam,
     IdempotencyKey(key): IdempotencyKey,
     Body(body): Body<Reason>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Revoke)?;
-    moderate(&app, &caller, (&AccessChange::Revoke, "revoked"), &name, &body.reason, key.as_deref()).await
+    moderate(&cluster, &caller, (&AccessChange::Revoke, "revoked"), &name, &body.reason, key.as_deref()).await
 }
 
 /// Delete an account, which cannot be undone. The cluster frees the land and burns the wallet by itself.
@@ -178,7 +179,8 @@ pub async fn revoke(
     )
 )]
 pub async fn delete(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(accounts): State<Arc<Accounts>>,
     caller: Caller,
     PathParam(name): PathParam,
     IdempotencyKey(key): IdempotencyKey,
@@ -187,12 +189,13 @@ pub async fn delete(
     let player = parse_name(&name)?;
     if !caller.is(player) {
         caller.require(Permission::Delete)?;
-        return moderate(&app, &caller, (&AccessChange::Delete, "deleting"), &name, &body.reason, key.as_deref()).await;
+        return moderate(&cluster, &caller, (&AccessChange::Delete, "deleting"), &name, &body.reason, key.as_deref())
+            .await;
     }
-    credentials::require_owner(&app, player, &caller.verified, body.recovery_code.as_deref()).await?;
+    credentials::require_owner(&accounts, player, &caller.verified, body.recovery_code.as_deref()).await?;
 
-    let change = AccessChange::delete(player, app.settings.borrow().accounts.deletion_wait);
-    let service = app.client()?.service().naming(caller.verified.actor()).because(&body.reason);
+    let change = AccessChange::delete(player, accounts.settings().accounts.deletion_wait);
+    let service = cluster.client()?.service().naming(caller.verified.actor()).because(&body.reason);
     match service.change_access(change).await {
         Ok(standing) => {
             let outcome = if standing.status.is_deleted() { "deleting" } else { "scheduled" };
@@ -209,14 +212,14 @@ pub async fn delete(
     responses((status = 200, description = "Done.", body = api_json::Moderated), ModerationErrors, ServiceErrors, CommonErrors)
 )]
 pub async fn cancel_deletion(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     caller: Caller,
     PathParam(name): PathParam,
     IdempotencyKey(key): IdempotencyKey,
     Body(body): Body<Reason>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Delete)?;
-    moderate(&app, &caller, (&AccessChange::CancelDeletion, "cancelled"), &name, &body.reason, key.as_deref()).await
+    moderate(&cluster, &caller, (&AccessChange::CancelDeletion, "cancelled"), &name, &body.reason, key.as_deref()).await
 }
 
 /// Revoke one token of any kind. Only an operator may.
@@ -229,13 +232,13 @@ pub async fn cancel_deletion(
     )
 )]
 pub async fn revoke_token(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     caller: Caller,
     Body(body): Body<Revocation>,
 ) -> Result<Response, Problem> {
     let token =
         SignedToken::parse_id(&body.token).map_err(|error| Problem::bad_request(format!("`token`: {error}")))?;
-    let service = caller.service(&app.client()?, &body.reason);
+    let service = caller.service(&cluster.client()?, &body.reason);
     match SignedToken::parse_text(&body.token) {
         Some(signed) => service.revoke_signed_token(&signed).await?,
         None => service.revoke_token(token).await?,
@@ -249,12 +252,12 @@ pub async fn revoke_token(
     responses((status = 200, description = "A page of the audit log.", body = api_json::AuditLog), ServiceErrors, CommonErrors)
 )]
 pub async fn audit(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     caller: Caller,
     QueryParams(page): QueryParams<AuditParams>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Audit)?;
-    let client = app.fan_out_client(None)?;
+    let client = cluster.fan_out_client(None)?;
     let before = page
         .before
         .map(|before| before.parse())
@@ -271,7 +274,7 @@ pub async fn audit(
 
 /// The player called `name`, if that is the caller or the caller has the permission.
 pub async fn own_or_permitted(
-    app: &AppState,
+    cluster: &Cluster,
     caller: &Caller,
     permission: Permission,
     name: &str,
@@ -281,18 +284,18 @@ pub async fn own_or_permitted(
         return Ok(player);
     }
     caller.require(permission)?;
-    Ok(names::resolve(&app.client()?, player).await?)
+    Ok(names::resolve(&cluster.client()?, player).await?)
 }
 
 async fn moderate(
-    app: &AppState,
+    cluster: &Cluster,
     caller: &Caller,
     (change, outcome): (&(dyn Fn(PlayerName) -> AccessChange + Sync), &'static str),
     name: &str,
     reason: &str,
     key: Option<&str>,
 ) -> Result<Response, Problem> {
-    let client = app.client()?;
+    let client = cluster.client()?;
     let player = names::find_account(&client, parse_name(name)?).await?.ok_or_else(|| no_such_player(name))?;
     match caller.change_access(&client, change(player), reason, key).await {
         Ok(standing) => Ok(no_store(StatusCode::OK, &api_json::Moderated::new(outcome, player, &standing))),

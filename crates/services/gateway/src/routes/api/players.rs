@@ -3,12 +3,14 @@
 use super::extract::{Body, IdempotencyKey, PathParam, QueryParams, ReadParams, level};
 use super::responses::{CommonErrors, no_store, refused};
 use super::session::ClientSession;
+use crate::access::limits::Limits;
 use crate::access::tokens;
+use crate::access::tokens::Authenticator;
 use crate::accounts::registration::{NameTaken, Registration};
-use crate::accounts::{credentials, local_names, notes};
+use crate::accounts::{Accounts, credentials, local_names, notes};
+use crate::cluster::Cluster;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
-use crate::state::AppState;
 use auth::{Subject, Verified};
 use axum::Extension;
 use axum::extract::State;
@@ -82,22 +84,24 @@ pub struct PageParams {
     )
 )]
 pub async fn enter(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(accounts): State<Arc<Accounts>>,
     Extension(from): Extension<ClientAddr>,
     headers: HeaderMap,
     IdempotencyKey(key): IdempotencyKey,
     Body(body): Body<NewPlayer>,
 ) -> Result<Response, Problem> {
     let caller = match tokens::bearer(&headers)? {
-        Some(token) => Some(app.verify(token).await?),
+        Some(token) => Some(auth.verify(token).await?),
         None => None,
     };
-    let issued = if let Some(issued) = existing_player(&app, caller.as_ref(), &body).await? {
+    let issued = if let Some(issued) = existing_player(&cluster, &auth, &accounts, caller.as_ref(), &body).await? {
         Ok(issued)
     } else {
         let name = match names::validate(&body.name) {
             // This answer makes the page ask a returning player for the recovery code.
-            Err(names::InvalidName::Slash(name)) if names::find(&app.client()?, name.as_str()).await?.is_some() => {
+            Err(names::InvalidName::Slash(name)) if names::find(&cluster.client()?, name.as_str()).await?.is_some() => {
                 return Ok(no_store(StatusCode::CONFLICT, &api_json::Refusal::name_taken(name.as_str(), None)));
             }
             validated => validated.map_err(Problem::bad_request)?,
@@ -107,12 +111,12 @@ pub async fn enter(
             name,
             wallet_region: body
                 .wallet_region
-                .or_else(|| local_names::default_region(&app).filter(|_| operator.is_none())),
+                .or_else(|| local_names::default_region(&accounts).filter(|_| operator.is_none())),
             key: key.as_deref(),
             from: operator.is_none().then_some(from),
             limit: operator.and_then(|operator| operator.expires),
         };
-        registration.carry_out(&app).await?.map_err(|taken| (name, taken))
+        registration.carry_out(&accounts).await?.map_err(|taken| (name, taken))
     };
     Ok(match issued {
         Ok(issued) => no_store(StatusCode::CREATED, &api_json::Registered::from(issued)),
@@ -124,49 +128,51 @@ pub async fn enter(
 
 /// Credentials for the existing player named in `body`, if the request proves the right to act as that player.
 async fn existing_player(
-    app: &AppState,
+    cluster: &Cluster,
+    auth: &Authenticator,
+    accounts: &Accounts,
     caller: Option<&Verified>,
     body: &NewPlayer,
 ) -> Result<Option<Issued>, Problem> {
-    let client = app.client()?;
+    let client = cluster.client()?;
     let find = async || names::find(&client, &body.name).await;
     if let Some(code) = &body.recovery_code {
         let Some(player) = find().await? else {
             names::validate(&body.name).map_err(Problem::bad_request)?;
             return Err(Problem::new(
                 Kind::WrongRecoveryCode,
-                if local_names::default_region(app).is_some() {
+                if local_names::default_region(accounts).is_some() {
                     "nobody has this name here: give the whole name, with its digits"
                 } else {
                     "nobody has this name here: enter without a recovery code"
                 },
             ));
         };
-        let Some(holder) = credentials::holder(app, player).await?.filter(|holder| app.auth.recovers(*holder, code))
+        let Some(holder) = credentials::holder(accounts, player).await?.filter(|holder| auth.recovers(*holder, code))
         else {
             let hint = "find it under \"Play on another device\" where this player usually plays, or ask an operator";
             return Err(Problem::new(Kind::WrongRecoveryCode, hint));
         };
-        return credentials::issue(app, holder, false, None).await.map(Some);
+        return credentials::issue(accounts, holder, false, None).await.map(Some);
     }
     let Some(caller) = caller else { return Ok(None) };
 
     // A program may have kept the name that it asked for. With the token, that name must not lead to a second account.
-    let would_tag = body.wallet_region.is_some() || local_names::default_region(app).is_some();
+    let would_tag = body.wallet_region.is_some() || local_names::default_region(accounts).is_some();
     let is_called = |player: PlayerName| {
         body.name.trim() == player.as_str() || would_tag && names::lacks_only_tag(&body.name, player)
     };
     match caller.subject {
         Subject::Player(player) if is_called(player) || find().await? == Some(player) => {
-            credentials::renew(app, player, caller).await.map(Some)
+            credentials::renew(accounts, player, caller).await.map(Some)
         }
         Subject::Player(_) => Ok(None),
         Subject::LocalOperator if body.wallet_region.is_some() => Ok(None),
         Subject::LocalOperator => {
             let Some(player) = find().await? else { return Ok(None) };
-            let Some(holder) = credentials::holder(app, player).await? else { return Ok(None) };
-            notes::record(app, caller, ("token", player), "").await?;
-            credentials::issue(app, holder, false, caller.expires).await.map(Some)
+            let Some(holder) = credentials::holder(accounts, player).await? else { return Ok(None) };
+            notes::record(cluster, caller, ("token", player), "").await?;
+            credentials::issue(accounts, holder, false, caller.expires).await.map(Some)
         }
         Subject::Observer | Subject::Archiver | Subject::Gateway(_) | Subject::Service(_) => {
             Err(Problem::new(Kind::NotAllowed, "this is neither a player's token nor an operator's"))
@@ -186,7 +192,8 @@ async fn existing_player(
     )
 )]
 pub async fn player(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(limits): State<Arc<Limits>>,
     Extension(peer): Extension<ClientAddr>,
     PathParam(name): PathParam,
     session: ClientSession,
@@ -194,14 +201,16 @@ pub async fn player(
 ) -> Result<Response, Problem> {
     let consistency = read.consistency()?;
     let level = if let Consistency::Options(options) = consistency { options.level } else { None };
-    let client = app.fan_out_client(level)?;
-    app.charge(peer, FAN_OUT_COST)?;
+    let client = cluster.fan_out_client(level)?;
+    limits.charge(peer, FAN_OUT_COST)?;
     let read_as = async |player: PlayerName| {
         let summary = |asked| client.player_summary(player.as_str(), asked);
         // It usually asks each node once, and each shard only if that fails.
-        app.summary_scans.admit(CallerId::at(peer.0), 1).await?;
-        let read = session.read_with(&app, &client, client::Read::Player(player), consistency.clone(), summary).await;
-        app.summary_scans
+        limits.summary_scans.admit(CallerId::at(peer.0), 1).await?;
+        let read =
+            session.read_with(&cluster.slas, &client, client::Read::Player(player), consistency.clone(), summary).await;
+        limits
+            .summary_scans
             .charge(read.as_ref().map_or(0, |read| read.receipts.len()) + client.founding_shards() / SHARDS_PER_SUM);
         read.map_err(Problem::from)
     };
@@ -230,7 +239,8 @@ pub async fn player(
     )
 )]
 pub async fn land(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(limits): State<Arc<Limits>>,
     Extension(peer): Extension<ClientAddr>,
     PathParam(name): PathParam,
     session: ClientSession,
@@ -239,21 +249,21 @@ pub async fn land(
     let after = page.after.as_deref().map(str::parse::<u32>).transpose();
     let after = after.map_err(|_| Problem::bad_request("`after` must be the `next` from an earlier answer"))?;
     let options = level(page.read.as_deref())?;
-    let client = app.fan_out_client(options.level)?;
-    app.charge(peer, FAN_OUT_COST)?;
+    let client = cluster.fan_out_client(options.level)?;
+    limits.charge(peer, FAN_OUT_COST)?;
     let read_as = async |player: PlayerName| {
         session
             .read(&client, client::Read::Estate(player), options, |options| client.estate(player.as_str(), options))
             .await
     };
     let typed = parse_name(&name)?;
-    app.land_scans.admit(CallerId::at(peer.0), client.founding_shards()).await?;
+    limits.land_scans.admit(CallerId::at(peer.0), client.founding_shards()).await?;
     let mut read = read_as(typed).await;
     if read.as_ref().is_ok_and(|read| read.chunks.is_empty())
         && let Ok(Some(player)) = names::find(&client, &name).await
         && player != typed
     {
-        app.land_scans.admit(CallerId::at(peer.0), client.founding_shards()).await?;
+        limits.land_scans.admit(CallerId::at(peer.0), client.founding_shards()).await?;
         read = read_as(player).await;
     }
     match read {

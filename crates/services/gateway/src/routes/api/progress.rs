@@ -4,8 +4,10 @@ use super::extract::PathParam;
 use super::keyed::PlayerPath;
 use super::players::parse_name;
 use super::responses::{CommonErrors, OwnErrors, no_store, rejected};
+use crate::access::limits::Limits;
+use crate::access::tokens::Authenticator;
+use crate::cluster::Cluster;
 use crate::protocol::problem::Problem;
-use crate::state::AppState;
 use actions::ActionRejection;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
@@ -19,9 +21,13 @@ use world::PlayerName;
     get, path = "/v1/progress", tag = "progress", security(("token" = [])),
     responses((status = 200, description = "The caller's progress.", body = api_json::ProgressAnswer), OwnErrors, CommonErrors)
 )]
-pub async fn progress(State(app): State<Arc<AppState>>, headers: HeaderMap) -> Result<Response, Problem> {
-    let player = app.client()?.player(app.require_player(&headers).await?.as_str())?;
-    respond(&app, player.progress().await)
+pub async fn progress(
+    State(cluster): State<Arc<Cluster>>,
+    State(auth): State<Arc<Authenticator>>,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
+    let player = cluster.client()?.player(auth.require_player(&headers).await?.as_str())?;
+    respond(&cluster, &auth, player.progress().await)
 }
 
 /// Collect the pay for a finished order.
@@ -31,13 +37,15 @@ pub async fn progress(State(app): State<Arc<AppState>>, headers: HeaderMap) -> R
     responses((status = 200, description = "The caller's progress afterwards.", body = api_json::ProgressAnswer), OwnErrors, CommonErrors)
 )]
 pub async fn deliver(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(limits): State<Arc<Limits>>,
     headers: HeaderMap,
     PathParam(id): PathParam,
 ) -> Result<Response, Problem> {
-    let player = charged_player(&app, &headers).await?;
+    let player = charged_player(&cluster, &auth, &limits, &headers).await?;
     let id = id.parse().map_err(|_| Problem::bad_request("this is not an order's `id`: see `GET /v1/progress`"))?;
-    respond(&app, player.deliver(id).await)
+    respond(&cluster, &auth, player.deliver(id).await)
 }
 
 /// Decline a player's offers, and refuse further ones.
@@ -46,13 +54,15 @@ pub async fn deliver(
     responses((status = 200, description = "The caller's progress afterwards.", body = api_json::ProgressAnswer), OwnErrors, CommonErrors)
 )]
 pub async fn block(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(limits): State<Arc<Limits>>,
     headers: HeaderMap,
     PathParam(name): PathParam,
 ) -> Result<Response, Problem> {
-    let player = charged_player(&app, &headers).await?;
-    let other = names::resolve(&app.client()?, parse_name(&name)?).await?;
-    respond(&app, block_with_room(&app, &player, other).await)
+    let player = charged_player(&cluster, &auth, &limits, &headers).await?;
+    let other = names::resolve(&cluster.client()?, parse_name(&name)?).await?;
+    respond(&cluster, &auth, block_with_room(&auth, &player, other).await)
 }
 
 /// Take a player's offers again.
@@ -61,39 +71,50 @@ pub async fn block(
     responses((status = 200, description = "The caller's progress afterwards.", body = api_json::ProgressAnswer), OwnErrors, CommonErrors)
 )]
 pub async fn unblock(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(limits): State<Arc<Limits>>,
     headers: HeaderMap,
     PathParam(name): PathParam,
 ) -> Result<Response, Problem> {
-    let player = charged_player(&app, &headers).await?;
-    respond(&app, player.unblock(names::resolve(&app.client()?, parse_name(&name)?).await?).await)
+    let player = charged_player(&cluster, &auth, &limits, &headers).await?;
+    respond(&cluster, &auth, player.unblock(names::resolve(&cluster.client()?, parse_name(&name)?).await?).await)
 }
 
 /// A full list gives up a deleted player's entry, which its owner can no longer see and remove.
-async fn block_with_room(app: &AppState, player: &Player, other: PlayerName) -> Result<ProgressReport, Error> {
+async fn block_with_room(auth: &Authenticator, player: &Player, other: PlayerName) -> Result<ProgressReport, Error> {
     let result = player.block(other).await;
     if !matches!(result, Err(Error::ActionRejected(ActionRejection::TooManyBlocked, _))) {
         return result;
     }
 
     let blocked = player.progress().await?.blocked;
-    let Some(deleted) = blocked.into_iter().find(|name| app.redaction().hides(*name)) else { return result };
+    let Some(deleted) = blocked.into_iter().find(|name| auth.redaction().hides(*name)) else { return result };
     player.unblock(deleted).await?;
     player.block(other).await
 }
 
 /// The caller, who is charged for one command.
-async fn charged_player(app: &AppState, headers: &HeaderMap) -> Result<Player, Problem> {
-    let name = app.require_player(headers).await?;
-    app.charge_commands(name, 1)?;
-    Ok(app.client()?.player(name.as_str())?)
+async fn charged_player(
+    cluster: &Cluster,
+    auth: &Authenticator,
+    limits: &Limits,
+    headers: &HeaderMap,
+) -> Result<Player, Problem> {
+    let name = auth.require_player(headers).await?;
+    limits.charge_commands(name, 1)?;
+    Ok(cluster.client()?.player(name.as_str())?)
 }
 
-fn respond(app: &AppState, result: Result<ProgressReport, Error>) -> Result<Response, Problem> {
+fn respond(
+    cluster: &Cluster,
+    auth: &Authenticator,
+    result: Result<ProgressReport, Error>,
+) -> Result<Response, Problem> {
     match result {
         Ok(mut report) => {
-            app.redaction().progress(&mut report);
-            Ok(no_store(StatusCode::OK, &api_json::ProgressAnswer::new(&report, &app.client()?.rules())))
+            auth.redaction().progress(&mut report);
+            Ok(no_store(StatusCode::OK, &api_json::ProgressAnswer::new(&report, &cluster.client()?.rules())))
         }
         Err(error) => rejected(error),
     }

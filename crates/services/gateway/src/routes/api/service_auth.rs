@@ -1,9 +1,11 @@
 //! The caller of a route for operators and services.
 
+use super::state::ApiState;
+use crate::access::tokens::Authenticator;
 use crate::protocol::problem::{Kind, Problem};
-use crate::state::AppState;
 use actions::AccessChange;
 use auth::{Permission, SignedToken, Subject, Verified};
+use axum::extract::FromRef;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
@@ -19,14 +21,15 @@ pub struct Caller {
     token: SignedToken,
 }
 
-impl FromRequestParts<Arc<AppState>> for Caller {
+impl FromRequestParts<ApiState> for Caller {
     type Rejection = Problem;
 
-    async fn from_request_parts(parts: &mut Parts, app: &Arc<AppState>) -> Result<Self, Problem> {
+    async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> Result<Self, Problem> {
+        let auth = Arc::<Authenticator>::from_ref(state);
         let hint = "send `Authorization: Bearer TOKEN`; `icefarm cluster token --service NAME --may VERB` makes a service's token";
         let (verified, token) =
-            app.auth.signed_token(&parts.headers)?.ok_or_else(|| Problem::new(Kind::OperatorsOnly, hint))?;
-        app.check_birth(&verified).await?;
+            auth.signed_token(&parts.headers)?.ok_or_else(|| Problem::new(Kind::OperatorsOnly, hint))?;
+        auth.check_birth(&verified).await?;
         Ok(Self { verified, token })
     }
 }

@@ -2,8 +2,8 @@
 //! tries the nearest replica, and falls back to a strong read if that replica is behind.
 
 use crate::cluster::reads::{CallerRead, HasReceipts};
+use crate::meters::SlaMeters;
 use crate::protocol::problem::Problem;
-use crate::state::AppState;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
@@ -42,7 +42,7 @@ impl ClientSession {
     /// Like [`ClientSession::read`], for a read that may be under its own SLA or its shard's.
     pub async fn read_with<T: HasReceipts, F: Future<Output = Result<T, Error>>>(
         &self,
-        app: &AppState,
+        slas: &SlaMeters,
         client: &Client,
         query: client::Read,
         consistency: Consistency,
@@ -52,11 +52,7 @@ impl ClientSession {
             Consistency::Options(options) if options.level.is_some() => {
                 self.read(client, query, options, |options| read(options.into())).await
             }
-            _ => {
-                CallerRead { client, meters: &app.meters.slas, session: self.0.as_ref(), query }
-                    .run(consistency, read)
-                    .await
-            }
+            _ => CallerRead { client, meters: slas, session: self.0.as_ref(), query }.run(consistency, read).await,
         }
     }
 

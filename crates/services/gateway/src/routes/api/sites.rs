@@ -2,9 +2,10 @@
 
 use super::extract::{Field, QueryParams};
 use super::responses::{CommonErrors, no_store};
+use crate::access::limits::Limits;
+use crate::cluster::Cluster;
 use crate::protocol::problem::{Details, Problem};
 use crate::server::http::ClientAddr;
-use crate::state::AppState;
 use axum::Extension;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -38,7 +39,8 @@ pub struct SitesParams {
     )
 )]
 pub async fn sites(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(limits): State<Arc<Limits>>,
     Extension(peer): Extension<ClientAddr>,
     QueryParams(params): QueryParams<SitesParams>,
 ) -> Result<Response, Problem> {
@@ -46,12 +48,12 @@ pub async fn sites(
     let mut query = SiteQuery::default();
     query.terrain = terrain.map(api_json::site_terrain).transpose().map_err(Problem::bad_request)?;
     query.near = near.map(str::parse).transpose().map_err(|error| Problem::bad_request(format!("`near`: {error}")))?;
-    query.region = Some(app.region.clone());
+    query.region = Some(cluster.region.clone());
 
     if query.near.is_some() {
-        app.charge(peer, NEAR_COST)?;
+        limits.charge(peer, NEAR_COST)?;
     }
-    let sites = app.client()?.sites(&query).await?;
+    let sites = cluster.client()?.sites(&query).await?;
     Ok(no_store(StatusCode::OK, &api_json::SitesAnswer::from(sites)))
 }
 
@@ -65,7 +67,7 @@ pub async fn sites(
         CommonErrors,
     )
 )]
-pub async fn home(State(app): State<Arc<AppState>>, Field(field): Field) -> Result<Response, Problem> {
-    let home = app.client()?.home(field.chunk()).await?;
+pub async fn home(State(cluster): State<Arc<Cluster>>, Field(field): Field) -> Result<Response, Problem> {
+    let home = cluster.client()?.home(field.chunk()).await?;
     Ok(no_store(StatusCode::OK, &api_json::HomeAnswer::from(home)))
 }

@@ -7,11 +7,11 @@ use super::moderation::own_or_permitted;
 use super::players::{no_such_player, parse_name};
 use super::responses::{CommonErrors, ModerationErrors, ServiceErrors, no_store, rejected};
 use super::service_auth::Caller;
-use crate::access::tokens::bearer;
+use crate::access::tokens::{Authenticator, bearer};
 use crate::accounts::credentials::Unlink;
-use crate::accounts::notes;
+use crate::accounts::{Accounts, notes};
+use crate::cluster::Cluster;
 use crate::protocol::problem::{Details, Kind, Problem};
-use crate::state::AppState;
 use actions::AccessChange;
 use auth::identity::STUDIO;
 use auth::{Permission, Subject};
@@ -76,12 +76,13 @@ enum Unlinked {
     )
 )]
 pub async fn find(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(accounts): State<Arc<Accounts>>,
     caller: Caller,
     Body(Search { name, external_id, provider, subject, reason }): Body<Search>,
 ) -> Result<Response, Problem> {
     caller.require(Permission::Show)?;
-    let client = app.fan_out_client(None)?;
+    let client = cluster.fan_out_client(None)?;
     let service = client.service();
     let unknown = || Problem::new(Kind::NotLinked, "no account has this identity");
 
@@ -89,18 +90,18 @@ pub async fn find(
         (Some(name), None, None, None) => names::resolve(&client, parse_name(&name)?).await?,
         (None, Some(id), None, None) => service.holder_of(STUDIO, &id).await?.ok_or_else(unknown)?,
         (None, None, Some(provider), Some(subject)) => {
-            service.holder_of(&issuer(&app, provider), &subject).await?.ok_or_else(unknown)?
+            service.holder_of(&issuer(&accounts, provider), &subject).await?.ok_or_else(unknown)?
         }
         _ => return Err(Problem::bad_request("give `name`; or `external_id`; or `provider` and `subject`")),
     };
 
     let account = service.account(player).await?.ok_or_else(|| no_such_player(player.as_str()))?;
-    notes::record(&app, &caller.verified, ("find", player), &reason).await?;
+    notes::record(&cluster, &caller.verified, ("find", player), &reason).await?;
     Ok(no_store(StatusCode::OK, &api_json::AccountAnswer::from(&account)))
 }
 
-fn issuer(app: &AppState, provider: String) -> String {
-    let providers = &app.settings.borrow().accounts.providers;
+fn issuer(accounts: &Accounts, provider: String) -> String {
+    let providers = &accounts.settings().accounts.providers;
     providers.iter().find(|known| known.name == provider).map_or(provider, |known| known.issuer.clone())
 }
 
@@ -110,12 +111,12 @@ fn issuer(app: &AppState, provider: String) -> String {
     responses((status = 200, description = "The logins; none if nobody has this name.", body = api_json::LoginList), ServiceErrors, CommonErrors)
 )]
 pub async fn logins(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
     caller: Caller,
     PathParam(name): PathParam,
 ) -> Result<Response, Problem> {
-    let player = own_or_permitted(&app, &caller, Permission::Show, &name).await?;
-    let logins = app.client()?.service().logins(player).await?;
+    let player = own_or_permitted(&cluster, &caller, Permission::Show, &name).await?;
+    let logins = cluster.client()?.service().logins(player).await?;
     Ok(no_store(StatusCode::OK, &api_json::LoginList::from(&logins[..])))
 }
 
@@ -131,20 +132,22 @@ pub async fn logins(
     )
 )]
 pub async fn unlink(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(auth): State<Arc<Authenticator>>,
+    State(accounts): State<Arc<Accounts>>,
     (headers, caller): (HeaderMap, Result<Caller, Problem>),
     (PathParam(name), IdempotencyKey(key)): (PathParam, IdempotencyKey),
     Body(body): Body<Unlinking>,
 ) -> Result<Response, Problem> {
     let typed = parse_name(&name)?;
-    if let Some(token) = bearer(&headers)?.map(|token| app.auth.authenticate(token)).transpose()?
+    if let Some(token) = bearer(&headers)?.map(|token| auth.authenticate(token)).transpose()?
         && token.subject == Subject::Player(typed)
     {
         let unlink = body.login.as_deref().map_or(Unlink::All, Unlink::One);
-        return sign_out_as(&app, (typed, &token), key, body.recovery_code.as_deref(), unlink).await;
+        return sign_out_as(&auth, &accounts, (typed, &token), key, body.recovery_code.as_deref(), unlink).await;
     }
 
-    let (caller, client) = (caller?, app.client()?);
+    let (caller, client) = (caller?, cluster.client()?);
     caller.require(Permission::Unlink)?;
     let player = names::find_account(&client, typed).await?.ok_or_else(|| no_such_player(&name))?;
     let login = match &body.login {

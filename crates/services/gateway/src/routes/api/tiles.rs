@@ -1,14 +1,15 @@
 //! The zoomed-out map, in a form that HTTP caches can share.
 
 use super::responses::CommonErrors;
+use crate::access::limits::Limits;
 use crate::protocol::problem::{Details, Problem};
 use crate::server::http::ClientAddr;
-use crate::state::AppState;
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, State};
 use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
+use live_views::Hub;
 use std::sync::Arc;
 use world::{Block, Zoom};
 
@@ -30,7 +31,8 @@ const COST: u32 = 4;
     )
 )]
 pub async fn tiles(
-    State(app): State<Arc<AppState>>,
+    State(limits): State<Arc<Limits>>,
+    State(hub): State<Hub>,
     Extension(peer): Extension<ClientAddr>,
     path: Result<Path<(u8, u32, u32)>, PathRejection>,
 ) -> Result<Response, Problem> {
@@ -40,9 +42,9 @@ pub async fn tiles(
     if block.zoom() == Zoom::FIELDS {
         return Err(Problem::bad_request("level 0 has fields, not tiles: see `GET /v1/view`"));
     }
-    app.charge(peer, COST)?;
+    limits.charge(peer, COST)?;
 
-    let tiles = app.hub.tiles(block).await.map_err(Problem::at_capacity)?;
+    let tiles = hub.tiles(block).await.map_err(Problem::at_capacity)?;
     let tiles = tiles.ok_or_else(|| Problem::at_capacity("a shard has not counted this block in time"))?;
     Ok(([(CACHE_CONTROL, "public, max-age=5")], Json(tiles)).into_response())
 }

@@ -1,13 +1,14 @@
 //! `/v1/trades`: offers, accepts, declines and lists trades between players.
 
-use super::commands::submit_once;
+use super::commands::CommandState;
 use super::extract::{Body, IdempotencyKey, PathParam};
 use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
 use super::session::ClientSession;
+use crate::access::tokens::Authenticator;
+use crate::cluster::Cluster;
 use crate::cluster::commands::receipts;
 use crate::game_logic::guards::Decided;
 use crate::protocol::problem::{Details, Problem};
-use crate::state::AppState;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
@@ -55,20 +56,20 @@ pub struct NewTrade {
     security(("token" = []))
 )]
 pub async fn offer(
-    State(app): State<Arc<AppState>>,
+    State(state): State<Arc<CommandState>>,
     headers: HeaderMap,
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     Body(body): Body<NewTrade>,
 ) -> Result<Response, Problem> {
-    let player = app.require_player(&headers).await?;
+    let player = state.auth.require_player(&headers).await?;
     let with = names::parse(body.with.trim()).map_err(|error| Problem::bad_request(format!("`with`: {error}")))?;
     let for_ms = body.for_ms.unwrap_or(DEFAULT_LIFETIME_MS);
     if for_ms > LONGEST_MS {
         return Err(Problem::bad_request("`for_ms`: an offer stands for at most 7 days"));
     }
-    let with = names::resolve(&app.client()?, with).await?;
+    let with = names::resolve(&state.cluster.client()?, with).await?;
     let offer = Bargain::Offer { with, gives: body.give.to_world(), wants: body.want.to_world(), for_ms };
-    bargain(&app, player, key.as_deref(), session, offer).await
+    bargain(&state, player, key.as_deref(), session, offer).await
 }
 
 /// Accept an offer: everything in it changes hands, or nothing.
@@ -87,13 +88,14 @@ pub async fn offer(
     security(("token" = []))
 )]
 pub async fn accept(
-    State(app): State<Arc<AppState>>,
+    State(state): State<Arc<CommandState>>,
     headers: HeaderMap,
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     PathParam(trade): PathParam,
 ) -> Result<Response, Problem> {
-    let player = app.require_player(&headers).await?;
-    bargain(&app, player, key.as_deref(), session, Bargain::Accept(trade.parse().map_err(Problem::bad_request)?)).await
+    let player = state.auth.require_player(&headers).await?;
+    bargain(&state, player, key.as_deref(), session, Bargain::Accept(trade.parse().map_err(Problem::bad_request)?))
+        .await
 }
 
 /// Decline an offer, or take one's own back.
@@ -112,13 +114,14 @@ pub async fn accept(
     security(("token" = []))
 )]
 pub async fn decline(
-    State(app): State<Arc<AppState>>,
+    State(state): State<Arc<CommandState>>,
     headers: HeaderMap,
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     PathParam(trade): PathParam,
 ) -> Result<Response, Problem> {
-    let player = app.require_player(&headers).await?;
-    bargain(&app, player, key.as_deref(), session, Bargain::Decline(trade.parse().map_err(Problem::bad_request)?)).await
+    let player = state.auth.require_player(&headers).await?;
+    bargain(&state, player, key.as_deref(), session, Bargain::Decline(trade.parse().map_err(Problem::bad_request)?))
+        .await
 }
 
 /// The caller's trades: offers by and to the player, and the last ones that have ended.
@@ -134,36 +137,37 @@ pub async fn decline(
     security(("token" = []))
 )]
 pub async fn list(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(auth): State<Arc<Authenticator>>,
     headers: HeaderMap,
     session: ClientSession,
 ) -> Result<Response, Problem> {
-    let client = app.client()?;
-    let player = app.require_player(&headers).await?;
+    let client = cluster.client()?;
+    let player = auth.require_player(&headers).await?;
     let (mut trades, receipt) = client.player(player.as_str())?.trades().await?;
 
-    app.redaction().trades(&mut trades);
+    auth.redaction().trades(&mut trades);
     Ok(session.attach(no_store(StatusCode::OK, &api_json::TradesAnswer::new(&trades, &receipt)), &[receipt]))
 }
 
 async fn bargain(
-    app: &AppState,
+    state: &CommandState,
     player: PlayerName,
     key: Option<&str>,
     session: ClientSession,
     wanted: Bargain,
 ) -> Result<Response, Problem> {
-    let client = app.client()?;
+    let client = state.cluster.client()?;
     if wanted.is_too_much() {
         // A node would refuse to decode a request of this size.
         let refusal = api_json::Refusal::rejected(&Rejection::OddTrade(Odd::TooMuch), None, &client.rules());
         return Ok(no_store(StatusCode::CONFLICT, &refusal));
     }
-    app.charge_commands(player, TRADE_COST)?;
+    state.limits.charge_commands(player, TRADE_COST)?;
 
-    let Decided { mut result, message } = submit_once(app, player, key, wanted.clone().into()).await?;
+    let Decided { mut result, message } = state.submitter.submit_once(player, key, wanted.clone().into()).await?;
     if let Ok(reply) = &mut result {
-        app.redaction().outcome(&mut reply.outcome);
+        state.auth.redaction().outcome(&mut reply.outcome);
     }
 
     let status = if matches!(wanted, Bargain::Offer { .. }) { StatusCode::CREATED } else { StatusCode::OK };

@@ -3,10 +3,10 @@
 use super::extract::{QueryParams, field, level};
 use super::responses::{CommonErrors, no_store};
 use super::session::ClientSession;
-use crate::cluster::reads;
+use crate::access::limits::Limits;
+use crate::cluster::{Cluster, reads};
 use crate::protocol::problem::{Details, Problem};
 use crate::server::http::ClientAddr;
-use crate::state::AppState;
 use axum::Extension;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -53,18 +53,19 @@ pub struct View {
     )
 )]
 pub async fn view(
-    State(app): State<Arc<AppState>>,
+    State(cluster): State<Arc<Cluster>>,
+    State(limits): State<Arc<Limits>>,
     Extension(peer): Extension<ClientAddr>,
     session: ClientSession,
     QueryParams(params): QueryParams<View>,
 ) -> Result<Response, Problem> {
-    let client = app.client()?;
+    let client = cluster.client()?;
     let View { x, y, w, h, read, sla } = params;
     let rect = rect(&x, &y, w.as_deref(), h.as_deref())?;
     let consistency = reads::consistency(level(read.as_deref())?, sla.as_deref())?;
-    app.charge_area(peer, rect)?;
+    limits.charge_area(peer, rect)?;
     let read = session
-        .read_with(&app, &client, client::Read::View(rect), consistency, |asked| client.view(rect, asked))
+        .read_with(&cluster.slas, &client, client::Read::View(rect), consistency, |asked| client.view(rect, asked))
         .await?;
     let answer = no_store(StatusCode::OK, &api_json::ViewAnswer::new(rect, &read, &client.rules()));
     Ok(session.attach(answer, &read.receipts))

@@ -1,8 +1,8 @@
 //! `GET /v1/rules` and `GET /v1/cluster`: the rule book, and the status of nodes and shards.
 
 use super::responses::{AdminReadErrors, CommonErrors, no_store};
+use crate::cluster::Cluster;
 use crate::protocol::problem::Problem;
-use crate::state::AppState;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -16,8 +16,8 @@ use std::sync::Arc;
         CommonErrors,
     )
 )]
-pub async fn rules(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
-    let client = app.client()?;
+pub async fn rules(State(cluster): State<Arc<Cluster>>) -> Result<Response, Problem> {
+    let client = cluster.client()?;
     Ok(no_store(StatusCode::OK, &api_json::RulesAnswer::new(&client.rules())))
 }
 
@@ -30,7 +30,7 @@ pub async fn rules(State(app): State<Arc<AppState>>) -> Result<Response, Problem
         CommonErrors,
     )
 )]
-pub async fn cluster(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
-    let cluster = app.cluster().await?;
-    Ok(no_store(StatusCode::OK, cluster.as_ref()))
+pub async fn cluster(State(cluster): State<Arc<Cluster>>) -> Result<Response, Problem> {
+    let status = cluster.status().await?;
+    Ok(no_store(StatusCode::OK, status.as_ref()))
 }

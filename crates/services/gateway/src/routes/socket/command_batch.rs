@@ -1,12 +1,13 @@
 //! Submits the commands of one WebSocket message, and passes their answers back to the session.
 
 use super::events::{Completion, Events};
-use crate::cluster::{commands, idempotency};
+use crate::cluster::commands;
+use crate::cluster::idempotency::{self, ReuseDetector};
 use crate::game_logic::guards::{self, Decided, Ruling};
+use crate::game_server::GameServer;
 use crate::protocol::messages::{FromGateway, Outcome};
 use crate::server::log_context::LogContext;
-use crate::server::timing::{Label, Timing};
-use crate::state::AppState;
+use crate::server::timing::{Label, SlowLog, Timing};
 use client::{Error, Given, Player, Submission};
 use futures_util::FutureExt;
 use std::pin::pin;
@@ -16,10 +17,18 @@ use tokio::task::JoinSet;
 use wire::{ClientId, RequestNo};
 use world::{Command, RuleBook, Verb};
 
+/// What the batches of all sessions share.
+pub struct BatchContext {
+    pub game_server: Arc<GameServer>,
+    /// The numbers of commands are so many that they would evict the idempotency keys from a shared table.
+    pub request_numbers: ReuseDetector,
+    pub slow_log: Arc<SlowLog>,
+}
+
 /// What all commands of a message have in common.
 #[derive(Clone)]
 pub struct CommandBatch {
-    pub app: Arc<AppState>,
+    pub context: Arc<BatchContext>,
     pub rules: Arc<RuleBook>,
     pub player: Player,
     /// The client that has numbered the commands, and its lowest number without an answer.
@@ -70,7 +79,7 @@ impl CommandBatch {
         mut answers: Vec<Option<oneshot::Sender<Completion>>>,
     ) {
         let batched: Vec<&Command> = all.iter().map(|(_, command)| command).filter(|it| self.is_batched(it)).collect();
-        let rulings = guards::consult_all(&self.app, &self.rules, self.player.name(), &batched).await;
+        let rulings = guards::consult_all(&self.context.game_server, &self.rules, self.player.name(), &batched).await;
 
         let (numbers, mut commands): (Vec<_>, Vec<_>) =
             all.into_iter().map(|(number, command)| (number, command.into())).unzip();
@@ -97,7 +106,9 @@ impl CommandBatch {
             return ruling.submit(&self.player, self.submission(number, command.clone())).await;
         }
 
-        let submit = |command| guards::submit(&self.app, &self.rules, &self.player, self.submission(number, command));
+        let submit = |command| {
+            guards::submit(&self.context.game_server, &self.rules, &self.player, self.submission(number, command))
+        };
         let unconditional = idempotency::unconditional(command);
         match submit(command.clone()).await {
             Decided { result: Err(Error::Invalid { .. }), .. } if unconditional != *command => {
@@ -130,13 +141,13 @@ impl CommandBatch {
             id: format_args!("{}/{}", self.player.name(), number.0),
             request: format_args!("ws {}", command.verb().map_or("", Verb::word)),
         };
-        self.app.slow_log.record(label, &timing);
+        self.context.slow_log.record(label, &timing);
 
         let seen = commands::receipts(&answer).to_vec();
         let answered = |result| FromGateway::Answer { id, number: Some(number.0), result };
         let answer = match answer {
             result if idempotency::answers_other_command(command, &result) => {
-                self.app.request_numbers.forget_number(self.player.name(), self.client, number);
+                self.context.request_numbers.forget_number(self.player.name(), self.client, number);
                 let problem = idempotency::number_reused(number).details();
                 if self.is_single {
                     FromGateway::Problem { id: Some(id), problem }

@@ -2,13 +2,14 @@
 
 use super::events::{Event, Events};
 use super::follows;
+use crate::cluster::link::Link;
 use crate::game_logic::collections::known_collection;
 use crate::protocol::problem::{Kind, Problem};
-use crate::state::AppState;
 use futures_util::stream::{AbortHandle, StreamExt, abortable};
-use shares::{CallerId, RateLimit};
+use shares::{CallerId, Pool, RateLimit};
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
+use std::sync::Arc;
 use tokio::sync::oneshot;
 use world::document::Reader;
 use world::rules::logic::HolderKind;
@@ -45,7 +46,8 @@ impl FollowedDocuments {
     /// Follows these collections and keys, and no others. A refusal changes nothing.
     pub fn replace(
         &mut self,
-        app: &AppState,
+        link: &Link,
+        pool: &Arc<Pool>,
         caller: CallerId,
         named: &[(String, String)],
         events: &Events,
@@ -53,7 +55,7 @@ impl FollowedDocuments {
         if named.len() > MAX_FOLLOWED {
             return Err(Problem::new(Kind::TooLarge, format!("a connection follows at most {MAX_FOLLOWED} documents")));
         }
-        let client = app.watch_link.try_client().ok_or_else(Problem::starting)?;
+        let client = link.try_client().ok_or_else(Problem::starting)?;
         let parse = |(collection, key): &(String, String)| {
             Ok((
                 known_collection(&client.rules(), HolderKind::Key, collection)?,
@@ -72,7 +74,7 @@ impl FollowedDocuments {
         let mut begun = BTreeMap::new();
         for (collection, key) in new {
             let full = || Problem::at_capacity("this node follows as many documents as it may: use another node");
-            let mut permit = app.followed_documents.take(caller).ok_or_else(full)?;
+            let mut permit = pool.take(caller).ok_or_else(full)?;
             let followed = client.follow_document(key, collection, reader)?;
 
             let (stream, messages) = abortable(follows::document(collection, key, followed));

@@ -11,6 +11,7 @@ mod hello;
 mod requests;
 mod seen_slots;
 mod session;
+mod state;
 mod viewport;
 mod wake_flag;
 
@@ -18,7 +19,6 @@ pub use crate::cluster::commands::MAX_FIELDS as MAX_EACH;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
 use crate::server::log_context::LogContext;
-use crate::state::AppState;
 use axum::Extension;
 use axum::Router;
 use axum::body::Body;
@@ -26,39 +26,42 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, header};
 use axum::response::Response;
 use axum::routing::get;
+pub use command_batch::BatchContext;
+pub use credential::TokenChecks;
+pub use state::SocketState;
 use std::sync::Arc;
 use tungstenite::handshake::server::create_response_with_body;
 pub use viewport::{MAX_BLOCKS, MAX_SIDE};
 
-pub(crate) fn routes(app: Arc<AppState>) -> Router {
-    Router::new().route("/v1/ws", get(open)).with_state(app)
+pub(crate) fn routes(shared: Arc<SocketState>) -> Router {
+    Router::new().route("/v1/ws", get(open)).with_state(shared)
 }
 
 async fn open(
-    State(app): State<Arc<AppState>>,
+    State(shared): State<Arc<SocketState>>,
     Extension(from): Extension<ClientAddr>,
     mut request: Request,
 ) -> Result<Response, Problem> {
     let response = create_response_with_body(&request, Body::empty)
         .map_err(|error| Problem::bad_request(format!("this is a WebSocket: {error}")))?;
-    if !is_origin_allowed(&app, request.headers()) {
+    if !is_origin_allowed(shared.origins.as_deref(), request.headers()) {
         return Err(Problem::new(
             Kind::NotAllowed,
             "pages of this origin may not connect: see `allow_origins` in node.toml",
         ));
     }
-    if app.handover.borrow().is_some() {
+    if shared.handover.borrow().is_some() {
         return Err(Problem::stopping());
     }
 
-    let (counted, greeting) = app.admission.open_socket(from.0)?;
-    tokio::spawn(LogContext::inherit(session::run(hyper::upgrade::on(&mut request), app, counted, greeting)));
+    let (counted, greeting) = shared.admission.open_socket(from.0)?;
+    tokio::spawn(LogContext::inherit(session::run(hyper::upgrade::on(&mut request), shared, counted, greeting)));
     Ok(response)
 }
 
 /// Whether the request's origin may connect. This binds only browsers: other programs can claim any origin.
-fn is_origin_allowed(app: &AppState, headers: &HeaderMap) -> bool {
-    let (Some(allowed), Some(origin)) = (&app.origins, headers.get(header::ORIGIN)) else { return true };
+fn is_origin_allowed(origins: Option<&[String]>, headers: &HeaderMap) -> bool {
+    let (Some(allowed), Some(origin)) = (origins, headers.get(header::ORIGIN)) else { return true };
     let own = headers.get(header::HOST).and_then(|host| host.to_str().ok());
     let origin = origin.to_str().unwrap_or_default();
     let is_own = own.is_some_and(|host| origin.split_once("://").is_some_and(|(_, of)| of == host));

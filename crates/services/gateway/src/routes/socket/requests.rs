@@ -2,12 +2,14 @@
 
 use super::events::Completion;
 use super::viewport;
+use crate::access::tokens::Authenticator;
+use crate::cluster::Cluster;
 use crate::cluster::reads::{self, CallerRead};
 use crate::history_queries as history;
+use crate::history_queries::HistoryQueries;
 use crate::protocol::messages::{FromGateway, Outcome, ReadEvents, ReadField};
 use crate::protocol::problem::Problem;
-use crate::server::timing::{Label, Timing};
-use crate::state::AppState;
+use crate::server::timing::{Label, SlowLog, Timing};
 use auth::Verified;
 use client::{Client, Player, ReadOptions, Unmet};
 use shares::CallerId;
@@ -23,7 +25,8 @@ const MAX_UNTRUSTED_EVENTS: u32 = 100;
 
 /// Reads a field. The SDK's session covers only this gateway, so the answer must also show what the client had `seen` elsewhere.
 pub fn field(
-    app: Arc<AppState>,
+    cluster: Arc<Cluster>,
+    slow_log: Arc<SlowLog>,
     client: Client,
     seen: Arc<Session>,
     request: &ReadField,
@@ -34,12 +37,12 @@ pub fn field(
     Ok(async move {
         let caller = CallerRead {
             client: &client,
-            meters: &app.meters.slas,
+            meters: &cluster.slas,
             session: Some(&seen),
             query: client::Read::Field(field),
         };
         let (read, timing) = Timing::of(pin!(caller.run(consistency, |asked| client.field(field, asked)))).await;
-        app.slow_log.record(Label { id: format_args!("{id}"), request: format_args!("ws field {field}") }, &timing);
+        slow_log.record(Label { id: format_args!("{id}"), request: format_args!("ws field {field}") }, &timing);
 
         let seen = read.iter().map(|read| read.receipt).collect();
         let result = match read {
@@ -82,7 +85,8 @@ pub fn cheers(
 
 /// Reads a page of events, with the message's token or else the connection's.
 pub fn events(
-    app: Arc<AppState>,
+    auth: Arc<Authenticator>,
+    queries: Arc<HistoryQueries>,
     caller: CallerId,
     (token, permit): (Option<Verified>, OwnedSemaphorePermit),
     request: ReadEvents,
@@ -95,17 +99,17 @@ pub fn events(
         let filter = EventFilter::default()
             .area(area.transpose()?)
             .kinds(history::kinds(request.types.iter().map(String::as_str))?);
-        let filter = filter.player(history::player(&app, request.player.as_deref()).await?);
+        let filter = filter.player(queries.player(request.player.as_deref()).await?);
         let mut query =
             history::query(filter, history::after(request.after.as_deref())?, request.limit, request.wait_ms)?;
         let token = match &request.token {
-            Some(given) => Some(app.verify(given).await?),
+            Some(given) => Some(auth.verify(given).await?),
             None => token,
         };
         if history::audience(token.as_ref())? != Audience::Trusted {
             query.limit = query.limit.min(MAX_UNTRUSTED_EVENTS);
         }
-        Ok(FromGateway::Events { id, result: history::page(&app, caller, token.as_ref(), query, false).await? })
+        Ok(FromGateway::Events { id, result: queries.page(caller, token.as_ref(), query, false).await? })
     };
     async move { completion(id, read.await) }
 }

@@ -11,15 +11,16 @@ use super::followed_documents::FollowedDocuments;
 use super::framing::{Received, Socket, decode};
 use super::hello;
 use super::seen_slots::SeenSlots;
+use super::state::SocketState;
 use super::{follows, requests, viewport};
 use crate::access::admission::Arrival;
+use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::{commands, idempotency};
 use crate::handover::Handover;
 use crate::protocol::messages::{
     Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Look, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
 };
 use crate::protocol::problem::{Kind, Problem};
-use crate::state::AppState;
 use client::{Client, Player};
 use futures_util::FutureExt;
 use hyper::upgrade::OnUpgrade;
@@ -55,32 +56,32 @@ const PINGS_PER_IDLE_TIMEOUT: u32 = 4;
 /// Serves one client until the client leaves, breaks the protocol, or the gateway stops.
 ///
 /// The steps that a session takes rarely are boxed, because its task is as large as its largest step.
-pub async fn run(upgrade: OnUpgrade, app: Arc<AppState>, _counted: OwnedSemaphorePermit, greeting: Permit) {
+pub async fn run(upgrade: OnUpgrade, shared: Arc<SocketState>, _counted: OwnedSemaphorePermit, greeting: Permit) {
     let Ok(upgraded) = upgrade.await else { return };
-    let (mut socket, viewer) = (Box::pin(Socket::new(upgraded)).await, ViewerId(app.next_viewer()));
+    let (mut socket, viewer) = (Box::pin(Socket::new(upgraded)).await, shared.next_viewer());
 
-    let end = match Box::pin(handshake(&mut socket, &app, viewer, greeting)).await {
+    let end = match Box::pin(handshake(&mut socket, &shared, viewer, greeting)).await {
         Ok((mut session, mut permit)) => {
             let player = session.credential.as_ref().map(Credential::player);
-            let _presence = player.map(|player| app.online.enter(player, &app.meters.players_online));
+            let _presence = player.map(|player| shared.online.enter(player, &shared.meters.players_online));
 
             let end = tokio::select! {
                 biased;
                 () = permit.revoked() => Close::displaced("sockets"),
                 Err(end) = session.serve(&mut socket) => end,
             };
-            app.hub.leave(viewer).await;
+            shared.hub.leave(viewer).await;
             end
         }
         Err(end) => end,
     };
-    Box::pin(close(&mut socket, &app, end)).await;
+    Box::pin(close(&mut socket, &shared.peers, end)).await;
 }
 
-async fn close(socket: &mut Socket, app: &AppState, end: Close) {
+async fn close(socket: &mut Socket, peers: &PeerGateways, end: Close) {
     let reason = end.problem.as_ref().map_or_else(String::new, |problem| problem.details().sentence());
     if let Some(problem) = end.problem {
-        let nodes = if problem.status().is_server_error() { app.peers.sample() } else { Vec::new() };
+        let nodes = if problem.status().is_server_error() { peers.sample() } else { Vec::new() };
         socket.queue(&FromGateway::Bye { problem: problem.details(), nodes });
     }
     let _ = timeout(CLOSE_TIMEOUT, socket.close(end.code, &reason)).await;
@@ -96,7 +97,7 @@ enum Step {
 }
 
 struct Session {
-    app: Arc<AppState>,
+    shared: Arc<SocketState>,
     client: Client,
     /// The player, and the client id under which its commands are numbered. `None` without a token.
     player: Option<(Player, ClientId)>,
@@ -125,7 +126,7 @@ struct Session {
 /// Reads `hello`, and answers with `welcome`.
 async fn handshake(
     socket: &mut Socket,
-    app: &Arc<AppState>,
+    shared: &Arc<SocketState>,
     viewer: ViewerId,
     mut greeting: Permit,
 ) -> Result<(Box<Session>, Permit), Close> {
@@ -135,32 +136,36 @@ async fn handshake(
     };
     // Released clients do not send `resumes`.
     let arrival = if resumes || !seen.is_empty() { Arrival::Resuming } else { Arrival::Newcomer };
-    app.admission.admit(arrival).map_err(Close::unavailable)?;
+    shared.admission.admit(arrival).map_err(Close::unavailable)?;
     // Until then, the cluster's feature level and its recoveries are not known either.
-    app.auth.require_current_gate().map_err(Close::unavailable)?;
+    shared.auth.require_current_gate().map_err(Close::unavailable)?;
 
-    let mut recoveries = app.births.recoveries().clone();
+    let mut recoveries = shared.auth.births.recoveries().clone();
     // Clients drop what they hold when this name changes.
     let cluster = match *recoveries.borrow_and_update() {
-        0 => app.cluster.clone(),
-        count => format!("{}+{count}", app.cluster),
+        0 => shared.cluster.id.to_string(),
+        count => format!("{}+{count}", shared.cluster.id),
     };
-    let mut events = interruptions(viewer, app.handover.clone(), recoveries);
+    let mut events = interruptions(viewer, shared.handover.clone(), recoveries);
     let credential = match &token {
-        Some(token) => Some(Credential::verify(app, token, renews, &mut events).await.map_err(Close::unauthenticated)?),
+        Some(token) => Some(
+            Credential::verify(&shared.token_checks, token, renews, &mut events)
+                .await
+                .map_err(Close::unauthenticated)?,
+        ),
         None => None,
     };
     let player = credential.as_ref().map(Credential::player);
     let caller = player.map_or(greeting.caller(), CallerId::Player);
-    let permit = app.admission.settle_socket(greeting, caller).map_err(Close::unavailable)?;
+    let permit = shared.admission.settle_socket(greeting, caller).map_err(Close::unavailable)?;
 
-    let client = app.client().map_err(Close::unavailable)?;
+    let client = shared.cluster.client().map_err(Close::unavailable)?;
     let rules = client.rules();
     let welcome = Welcome {
         protocol: PROTOCOL,
         cluster,
-        node: app.name.clone(),
-        region: app.region.clone(),
+        node: shared.cluster.gateway_name.clone(),
+        region: shared.cluster.region.clone(),
         seed: client.seed().0,
         time_ms: client.time().0,
         player: player.map(|player| player.to_string()),
@@ -168,9 +173,9 @@ async fn handshake(
         each: u32::try_from(commands::MAX_FIELDS).expect("a few hundred"),
         features: FEATURES
             .into_iter()
-            .chain((*app.level.borrow() >= FeatureLevel::FOURTH).then_some(FOLLOWS))
+            .chain((shared.cluster.level() >= FeatureLevel::FOURTH).then_some(FOLLOWS))
             .collect(),
-        nodes: app.peers.sample(),
+        nodes: shared.peers.sample(),
     };
     socket.queue(&FromGateway::Welcome(Box::new(welcome)));
 
@@ -182,11 +187,11 @@ async fn handshake(
     seen.truncate(MAX_SEEN);
     for (shard, slot) in seen {
         seen_at_hello.saw(ShardId(shard), Slot(slot));
-        seen_slots.add(&app.hub, ShardId(shard), Slot(slot)).await;
+        seen_slots.add(&shared.hub, ShardId(shard), Slot(slot)).await;
     }
 
     let mut session = Session {
-        app: app.clone(),
+        shared: shared.clone(),
         client,
         player,
         caller,
@@ -233,17 +238,17 @@ impl Session {
         let is_followed = |word: &str| words.iter().any(|given| given == word);
         let follows =
             Follows { cheers: is_followed("cheers"), documents: is_followed("documents"), is_quiet: self.is_quiet };
-        self.app.hub.join(self.viewer, self.caller, self.mailbox.clone(), follows).await;
+        self.shared.hub.join(self.viewer, self.caller, self.mailbox.clone(), follows).await;
 
         let Some(name) = self.player.as_ref().map(|(player, _)| player.name()) else { return };
         if is_followed("news") {
-            self.events.follow(follows::news(self.app.inboxes.open(&name)));
+            self.events.follow(follows::news(self.shared.inboxes.open(&name)));
         }
         if is_followed("me")
-            && let Some(client) = self.app.watch_link.client().await
+            && let Some(client) = self.shared.cluster.watch_link.client().await
             && let Ok(player) = client.player(name.as_str())
         {
-            self.events.follow(follows::me(client, self.app.auth.gate.clone(), &player, self.new_rules.clone()));
+            self.events.follow(follows::me(client, self.shared.auth.gate.clone(), &player, self.new_rules.clone()));
         }
     }
 
@@ -283,12 +288,12 @@ impl Session {
 
     /// Pings if nothing else was sent for a while. One timer serves this and the client's time-out, and traffic does not reset it.
     fn keep_alive(&self, socket: &mut Socket) {
-        let interval = self.app.socket_idle / PINGS_PER_IDLE_TIMEOUT;
+        let interval = self.shared.idle_timeout / PINGS_PER_IDLE_TIMEOUT;
         if socket.last_sent().elapsed() >= interval {
             socket.queue_ping();
         }
 
-        let next = (socket.last_sent() + interval).min(self.last_received + self.app.socket_idle);
+        let next = (socket.last_sent() + interval).min(self.last_received + self.shared.idle_timeout);
         self.events.add(sleep_until(next).map(|()| Event::IdleCheck));
     }
 
@@ -324,7 +329,7 @@ impl Session {
         match event {
             Event::Completed(Some(completion)) => {
                 for Receipt { shard, slot, .. } in &completion.seen {
-                    self.seen.add(&self.app.hub, *shard, *slot).await;
+                    self.seen.add(&self.shared.hub, *shard, *slot).await;
                 }
                 socket.queue(&completion.answer);
             }
@@ -334,8 +339,8 @@ impl Session {
             }
             Event::Completed(None) | Event::Pushed(None, _) | Event::Nothing => {}
             Event::Displaced(resource) => return Err(Close::displaced(resource)),
-            Event::IdleCheck if self.last_received.elapsed() >= self.app.socket_idle => {
-                let silent = format!("silent for {} s: clients must ping", self.app.socket_idle.as_secs());
+            Event::IdleCheck if self.last_received.elapsed() >= self.shared.idle_timeout => {
+                let silent = format!("silent for {} s: clients must ping", self.shared.idle_timeout.as_secs());
                 return Err(Close::refused(Problem::new(Kind::Late, silent)));
             }
             Event::IdleCheck => self.keep_alive(socket),
@@ -366,10 +371,10 @@ impl Session {
         }
 
         let bytes = socket.queue_with(|message| write_message(message, &frames));
-        self.app.meters.views.sent(bytes, delivery.since.map(|since| since.elapsed()));
+        self.shared.meters.views.sent(bytes, delivery.since.map(|since| since.elapsed()));
         if delivery.behind {
             socket.flush().await?;
-            self.app.hub.drained(self.viewer).await;
+            self.shared.hub.drained(self.viewer).await;
         }
         Ok(())
     }
@@ -379,7 +384,7 @@ impl Session {
         match decoded {
             ToGateway::Ping { id } => {
                 if self.is_quiet {
-                    self.app.hub.report_freshness(self.viewer).await;
+                    self.shared.hub.report_freshness(self.viewer).await;
                 }
                 Some(FromGateway::Pong { id, time_ms: self.client.time().0 })
             }
@@ -392,15 +397,30 @@ impl Session {
             ToGateway::Each(each) => refused(each.id, self.each(&each)),
             ToGateway::Follow(follow) => {
                 let documents = self.documents.get_or_insert_default();
-                refused(follow.id, documents.replace(&self.app, self.caller, &follow.documents, &self.events))
+                refused(
+                    follow.id,
+                    documents.replace(
+                        &self.shared.cluster.watch_link,
+                        &self.shared.followed_documents,
+                        self.caller,
+                        &follow.documents,
+                        &self.events,
+                    ),
+                )
             }
             ToGateway::Field(field) => {
-                let work = requests::field(self.app.clone(), self.client.clone(), self.seen_at_hello.clone(), &field);
+                let work = requests::field(
+                    self.shared.cluster.clone(),
+                    self.shared.slow_log.clone(),
+                    self.client.clone(),
+                    self.seen_at_hello.clone(),
+                    &field,
+                );
                 refused(field.id, self.spawn(work))
             }
             ToGateway::Cheer { id, x, y } => {
                 let work = self.require_player().and_then(|(player, _)| {
-                    self.app.charge_commands(player.name(), 1)?;
+                    self.shared.limits.charge_commands(player.name(), 1)?;
                     requests::cheer(player, id, (x, y))
                 });
                 refused(id, self.spawn(work))
@@ -409,8 +429,15 @@ impl Session {
                 let (id, (rate, waiting)) = (request.id, &mut self.event_reads);
                 let permit = rate.take(1).and_then(|()| waiting.clone().try_acquire_owned().map_err(|_| 1_000));
                 let token = self.credential.as_ref().map(|credential| credential.token().clone());
-                let work =
-                    permit.map(|permit| requests::events(self.app.clone(), self.caller, (token, permit), request));
+                let work = permit.map(|permit| {
+                    requests::events(
+                        self.shared.auth.clone(),
+                        self.shared.queries.clone(),
+                        self.caller,
+                        (token, permit),
+                        request,
+                    )
+                });
                 let work = work.map_err(|wait_ms| Problem::too_many("this connection", wait_ms));
                 // Long polls have a pool of their own.
                 refused(id, work.and_then(|work| self.events.check_room(1).map(|()| self.events.spawn(work))))
@@ -424,15 +451,15 @@ impl Session {
     }
 
     async fn look(&mut self, look: &Look) -> FromGateway {
-        self.seen.report(&self.app.hub).await;
-        let (app, viewer) = (&self.app, self.viewer);
+        self.seen.report(&self.shared.hub).await;
+        let (shared, viewer) = (&self.shared, self.viewer);
         let seen = async {
             let (blocks, consistency) = (viewport::blocks(look)?, viewport::consistency(look.read.as_deref())?);
             let count = u32::try_from(blocks.len()).expect("a view has few blocks");
-            let looked = app.hub.look(viewer, consistency, blocks).await;
+            let looked = shared.hub.look(viewer, consistency, blocks).await;
             looked.map(|()| count).map_err(|error| match error {
                 ViewError::TooFast { retry_after_ms } => {
-                    app.meters.limited.increment(1);
+                    shared.meters.limited.increment(1);
                     Problem::too_many("this viewer", retry_after_ms)
                 }
                 ViewError::TooMuch => Problem::at_capacity(error),
@@ -475,11 +502,11 @@ impl Session {
         if each.words.version.is_some() && verb.arguments().contains(&api_json::Arguments::VERSION) && all.len() > 1 {
             return Err(Problem::bad_request("`version` belongs to one field: send a `command` for each"));
         }
-        self.app.charge_commands(player.name(), all.len())?;
-        self.app.request_numbers.record_numbers(player.name(), client, &all)?;
+        self.shared.limits.charge_commands(player.name(), all.len())?;
+        self.shared.batches.request_numbers.record_numbers(player.name(), client, &all)?;
         self.events.check_room(all.len())?;
         let batch = CommandBatch {
-            app: self.app.clone(),
+            context: self.shared.batches.clone(),
             rules,
             player,
             client,
@@ -502,7 +529,7 @@ impl Session {
     ) -> Result<(), Problem> {
         let work = work?;
         self.events.check_room(1)?;
-        let permit = self.app.begin_read(self.caller)?;
+        let permit = self.shared.limits.begin_read(self.caller)?;
         self.events.spawn(work.inspect(|_| drop(permit)));
         Ok(())
     }

@@ -1,0 +1,52 @@
+//! The parts of the gateway that a handler can ask for. A handler names each as a `State` argument, so its signature shows what it touches.
+
+use super::commands::CommandState;
+use crate::access::limits::Limits;
+use crate::access::tokens::Authenticator;
+use crate::accounts::Accounts;
+use crate::cluster::Cluster;
+use crate::game_logic::submitter::Submitter;
+use crate::history_queries::HistoryQueries;
+use crate::routes::operator_auth::Operators;
+use axum::extract::FromRef;
+use live_views::Hub;
+use oidc::RelyingParty;
+use std::sync::Arc;
+
+/// The router's state, which axum clones for each request. It yields nothing but single parts.
+#[derive(Clone)]
+pub struct ApiState(Arc<ApiParts>);
+
+impl ApiState {
+    pub fn new(parts: ApiParts) -> Self {
+        Self(Arc::new(parts))
+    }
+}
+
+macro_rules! parts {
+    ($($field:ident: $part:ty,)*) => {
+        #[derive(Clone)]
+        pub struct ApiParts {
+            $(pub $field: $part,)*
+        }
+
+        $(impl FromRef<ApiState> for $part {
+            fn from_ref(state: &ApiState) -> Self {
+                state.0.$field.clone()
+            }
+        })*
+    };
+}
+
+parts! {
+    cluster: Arc<Cluster>,
+    auth: Arc<Authenticator>,
+    limits: Arc<Limits>,
+    accounts: Arc<Accounts>,
+    oidc: Arc<RelyingParty>,
+    submitter: Arc<Submitter>,
+    queries: Arc<HistoryQueries>,
+    operators: Arc<Operators>,
+    hub: Hub,
+    commands: Arc<CommandState>,
+}

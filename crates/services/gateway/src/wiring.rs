@@ -1,0 +1,153 @@
+//! Creates the gateway's parts, hands each the parts that it needs, and starts their tasks.
+
+use crate::access::admission::Admission;
+use crate::access::limits::Limits;
+use crate::access::tokens::Authenticator;
+use crate::accounts::{Accounts, cleanup, node_calls, notes};
+use crate::cluster::Cluster;
+use crate::cluster::birth_checks::BirthChecks;
+use crate::cluster::idempotency::{IdempotencyKeys, ReuseDetector};
+use crate::cluster::peer_gateways::PeerGateways;
+use crate::cluster::tap::Tap;
+use crate::config::Settings;
+use crate::game_logic::submitter::Submitter;
+use crate::game_server::GameServer;
+use crate::handover::Handover;
+use crate::history_queries::HistoryQueries;
+use crate::meters::Meters;
+use crate::routes::Routes;
+use crate::routes::api::{ApiParts, CommandState};
+use crate::routes::health::{OnceConnected, Readiness};
+use crate::routes::metrics::MetricsSource;
+use crate::routes::operator_auth::Operators;
+use crate::routes::socket::{BatchContext, SocketState, TokenChecks};
+use crate::server::timing::SlowLog;
+use live_views::{Hub, Inboxes, SceneShares};
+use oidc::RelyingParty;
+use shares::{MAX_FOLLOWED_DOCUMENTS, Pool, Resource};
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use tokio::sync::watch;
+use wire::history::Audience;
+
+/// What a gateway gets from its node, or from a standalone gateway's driver.
+pub struct LocalNode {
+    /// The node's readiness.
+    pub readiness: Arc<dyn Readiness>,
+    /// The node's metrics.
+    pub metrics: Arc<dyn MetricsSource>,
+    /// The channels from the node's driver.
+    pub tap: Tap,
+    /// The gateway's own metrics, which the node publishes.
+    pub meters: Meters,
+}
+
+/// What a gateway shares with its driver.
+#[derive(Clone, Debug)]
+pub struct Controls {
+    pub stop: watch::Sender<bool>,
+    pub handover: watch::Sender<Option<Handover>>,
+    pub admission: Arc<Admission>,
+    pub is_connected: watch::Sender<bool>,
+}
+
+/// Must be called on the gateway's runtime.
+pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: bool) -> Routes {
+    let LocalNode { readiness, metrics, tap, meters } = node;
+    let live = &settings.live;
+
+    // Nearly every request needs these three.
+    let cluster = Arc::new(Cluster::connect(settings, tap.level, meters.slas.clone()));
+    let births = BirthChecks::new(cluster.link.clone(), tap.recoveries.clone());
+    let auth = Arc::new(Authenticator::new(settings.gate.clone(), tap.gate_expiry, settings.secrets.clone(), births));
+    let limits = Arc::new(Limits::new(live.borrow().clone(), tap.scarcity.clone(), meters.limited.clone()));
+    tokio::spawn(tap.auditor.run(tap.samples, cluster.slow_link.clone(), meters.audit.clone()));
+
+    let accounts = Arc::new(Accounts::spawn(cluster.clone(), auth.clone(), limits.clone(), live.clone()));
+    let oidc = Arc::<RelyingParty>::default();
+    tokio::spawn(node_calls::serve(accounts.clone(), tap.calls));
+    tokio::spawn(cleanup::run(accounts.clone(), tap.leads_directory));
+    tokio::spawn(notes::record_all(cluster.clone(), tap.notes));
+    tokio::spawn(oidc.clone().review_providers(live.clone()));
+
+    let game_server = Arc::new(GameServer::new(live.clone(), meters.clone(), tap.game_server));
+    let keys = IdempotencyKeys::new(tap.key_places);
+    let submitter = Arc::new(Submitter::new(cluster.clone(), limits.clone(), game_server.clone(), keys));
+
+    let stopping = controls.stop.subscribe();
+    let queries = Arc::new(HistoryQueries::new(cluster.clone(), auth.clone(), tap.scarcity.clone(), stopping));
+    let inboxes = Inboxes::default();
+    tokio::spawn(follow_news(cluster.clone(), inboxes.clone()));
+
+    let shares = SceneShares::new(live.borrow().memory_limit, tap.scarcity.clone());
+    let hub = Hub::spawn(
+        settings.name.clone(),
+        cluster.watch_link.pending(),
+        cluster.slow_link.pending(),
+        tap.recoveries,
+        shares,
+        meters.views.clone(),
+    );
+
+    let slow_log = Arc::<SlowLog>::default();
+    let allows_any_origin = settings.allow_origins.iter().any(|origin| origin == "*");
+    let sockets = SocketState {
+        origins: if allows_any_origin { None } else { Some(settings.allow_origins.clone()) },
+        admission: controls.admission.clone(),
+        idle_timeout: settings.timeouts.socket_idle,
+        handover: controls.handover.subscribe(),
+        peers: peers(settings, &cluster, has_tls),
+        token_checks: Arc::new(TokenChecks {
+            auth: auth.clone(),
+            accounts: accounts.clone(),
+            gate_version: tap.gate_version,
+            access_watchers: tap.access_watchers,
+            count: meters.token_checks.clone(),
+        }),
+        cluster: cluster.clone(),
+        auth: auth.clone(),
+        limits: limits.clone(),
+        batches: Arc::new(BatchContext {
+            game_server,
+            request_numbers: ReuseDetector::default(),
+            slow_log: slow_log.clone(),
+        }),
+        queries: queries.clone(),
+        hub: hub.clone(),
+        next_viewer_id: AtomicU64::new(0),
+        inboxes,
+        followed_documents: Pool::new(Resource::FOLLOWED_DOCUMENTS, MAX_FOLLOWED_DOCUMENTS, tap.scarcity),
+        online: tap.online,
+        meters,
+        slow_log,
+    };
+
+    let operators = Arc::new(Operators::new(auth.clone(), cluster.link.clone(), live.clone()));
+    let commands = Arc::new(CommandState {
+        cluster: cluster.clone(),
+        auth: auth.clone(),
+        limits: limits.clone(),
+        submitter: submitter.clone(),
+    });
+    Routes {
+        api: ApiParts { cluster, auth, limits, accounts, oidc, submitter, queries, operators, hub, commands },
+        sockets: Arc::new(sockets),
+        known_services: Arc::default(),
+        readiness: Arc::new(OnceConnected { node: readiness, is_connected: controls.is_connected.subscribe() }),
+        metrics,
+        has_peers: settings.tell_nodes,
+    }
+}
+
+fn peers(settings: &Settings, cluster: &Cluster, has_tls: bool) -> PeerGateways {
+    if !settings.tell_nodes {
+        return PeerGateways::none();
+    }
+    let scheme = if has_tls || settings.behind_https { "https" } else { "http" };
+    PeerGateways::spawn(scheme, settings, cluster.link.clone())
+}
+
+async fn follow_news(cluster: Arc<Cluster>, inboxes: Inboxes) {
+    let Some(client) = cluster.watch_link.client().await else { return };
+    inboxes.follow(client.history().on_behalf_of(Audience::Trusted, cluster.nearby_node(&client))).await;
+}
