@@ -32,8 +32,6 @@ mod context;
 mod cross_shard;
 mod effect;
 mod exactly_once;
-#[cfg(test)]
-mod formats;
 pub mod game;
 mod log;
 mod reads;
@@ -49,6 +47,7 @@ pub use clock::{MS, Micros, Mono, SECOND};
 pub use context::{EstateRounds, StepContext};
 pub use cross_shard::{Destination, ESTATE_INTERVAL, Outgoing, ShardMessage};
 pub use effect::{ConnId, Effect, Origin, ReplicaAddress};
+pub use exactly_once::ClientRecord;
 pub use log::log_clock::LogClock;
 pub use log::{Batch, Genesis, Item};
 pub use replica::Replica;

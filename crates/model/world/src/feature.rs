@@ -2,7 +2,7 @@
 //!
 //! Every format that is stored or sent has a *gate*, a function `since` that names the level it came with. Each gate
 //! names every variant, so a new variant does not compile until it has a level. The players' commands have their levels
-//! in the table of verbs (`command/verbs.rs`). The tests in `shard/src/formats.rs` compare the formats with those that
+//! in the table of verbs (`command/verbs.rs`). The tests in `tools/formats` compare the formats with those that
 //! earlier levels wrote.
 
 use crate::rules::logic::HolderKind;

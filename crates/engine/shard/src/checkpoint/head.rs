@@ -15,18 +15,18 @@ pub(super) const SECOND_FORMAT: u32 = 4;
 
 /// The fields after `since` are omitted while they have their defaults, so that the first release can read the head.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Head {
-    pub version: u32,
-    pub log_time: Millis,
-    pub genesis: Option<Box<Genesis>>,
-    pub configuration: Option<Box<Configuration>>,
-    pub since: Slot,
+pub struct Head {
+    pub(crate) version: u32,
+    pub(crate) log_time: Millis,
+    pub(crate) genesis: Option<Box<Genesis>>,
+    pub(crate) configuration: Option<Box<Configuration>>,
+    pub(crate) since: Slot,
     #[serde(default, skip_serializing_if = "is_default")]
-    pub level: FeatureLevel,
+    pub(crate) level: FeatureLevel,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub checksum: Option<u64>,
+    pub(crate) checksum: Option<u64>,
     #[serde(rename = "past", default, skip_serializing_if = "is_default")]
-    pub history: RangeHistory,
+    pub(crate) history: RangeHistory,
 }
 
 /// The splits and merges of a shard's range.
@@ -47,11 +47,11 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 impl Head {
     /// The format of a head whose log is at `level`.
-    pub fn format(level: FeatureLevel) -> u32 {
+    pub(crate) fn format(level: FeatureLevel) -> u32 {
         if level == FeatureLevel::FIRST { FIRST_FORMAT } else { SECOND_FORMAT }
     }
 
-    pub fn decode(bytes: &[u8]) -> Result<Self, RestoreError> {
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, RestoreError> {
         let head: Self = codec::decode("checkpoint's head", bytes)?;
         if ![FIRST_FORMAT, SECOND_FORMAT].contains(&head.version) {
             return Err(RestoreError::Version { found: head.version });

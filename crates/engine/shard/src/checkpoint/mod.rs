@@ -13,7 +13,8 @@ mod key;
 mod page_buffer;
 
 pub use division::Division;
-pub(crate) use head::{Head, RangeHistory};
+pub use head::Head;
+pub(crate) use head::RangeHistory;
 pub use head::{stored_genesis, stored_level};
 pub use key::DIRECTORY_TAG;
 pub(crate) use key::{CAUSES_TAG, EngineKey, EnginePages};

@@ -71,7 +71,7 @@ pub enum Verdict {
 /// One client's page of the table.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename = "Answers")]
-pub(crate) struct ClientRecord {
+pub struct ClientRecord {
     floor: RequestNo,
     active: Millis,
     outcomes: Outcomes,

@@ -9,7 +9,7 @@ const ALLOWED: [&str; 7] = [
     "tests/releases/",
     "icefarm-client/src/api.rs",
     "icefarm-client/src/lib.rs",
-    "shard/src/formats.rs",
+    "formats/tests/formats.rs",
     "codec/packed/tests.rs",
 ];
 

@@ -6,7 +6,7 @@ const ENGINE: [&str; 2] = ["crates/engine/shard/src/", "crates/engine/host/src/"
 const GAME: [&str; 4] = ["world::", "actions::", "intershard::", "land::"];
 const INTERFACE: &str = "crates/engine/shard/src/game/";
 /// The paths of test files contain one of these.
-const TESTS: [&str; 3] = ["/tests/", "/tests.rs", "/formats.rs"];
+const TESTS: [&str; 2] = ["/tests/", "/tests.rs"];
 
 pub fn check(tree: &Tree) -> Vec<Finding> {
     let is_engine = |path: &str| {
@@ -37,10 +37,10 @@ pub fn verbs(tree: &Tree) -> Vec<Finding> {
     const CARRIERS: [&str; 3] = ["/host/src/", "/node/src/", "/client-proto/src/"];
     const VERBS: [&str; 7] =
         ["Command::", "Verb::", "Deed::", "Bargain::", "KeyedCommand::", "OwnAction::", "Rejection::"];
-    let is_in = |path: &str, parts: [&str; 3]| parts.iter().any(|part| path.contains(part));
+    let is_in = |path: &str, parts: &[&str]| parts.iter().any(|part| path.contains(part));
 
     let mut findings = Vec::new();
-    for file in tree.files.iter().filter(|file| is_in(&file.path, CARRIERS) && !is_in(&file.path, TESTS)) {
+    for file in tree.files.iter().filter(|file| is_in(&file.path, &CARRIERS) && !is_in(&file.path, &TESTS)) {
         for line in file.lines().take_while(|line| line.code != "mod tests {") {
             if VERBS.iter().any(|verb| line.code.contains(verb)) {
                 findings.push(Finding::error(

@@ -4,11 +4,13 @@
 //! variants by name, so a changed or missing line means unreadable data, or a message that an older program drops. A new line belongs
 //! in the list of the newest level (the test prints it), and its `since` must name that level, so that no node writes it too early. The
 //! list of a released level never changes.
+//!
+//! The lists are in `engine/shard`. This test is not, because it compiles a second decoder for every type, which is slow where a crate is
+//! optimized.
 
-use crate::checkpoint::Head;
-use crate::exactly_once::ClientRecord;
-use crate::log::{Batch, Item};
 use serde_reflection::{ContainerFormat, Format, Named, Samples, Tracer, TracerConfig, VariantFormat};
+use shard::checkpoint::Head;
+use shard::{Batch, ClientRecord, Item};
 use std::collections::BTreeSet;
 use wire::{accounts, history};
 use world::rules::logic;
@@ -78,12 +80,12 @@ const EXTENDED: &[(&str, usize)] = &[
 
 /// What each feature level added.
 const LEVELS: [(FeatureLevel, &str); 6] = [
-    (FeatureLevel::FIRST, include_str!("../formats/1.txt")),
-    (FeatureLevel::SECOND, include_str!("../formats/2.txt")),
-    (FeatureLevel::THIRD, include_str!("../formats/3.txt")),
-    (FeatureLevel::FOURTH, include_str!("../formats/4.txt")),
-    (FeatureLevel::FIFTH, include_str!("../formats/5.txt")),
-    (FeatureLevel::SIXTH, include_str!("../formats/6.txt")),
+    (FeatureLevel::FIRST, include_str!("../../../engine/shard/formats/1.txt")),
+    (FeatureLevel::SECOND, include_str!("../../../engine/shard/formats/2.txt")),
+    (FeatureLevel::THIRD, include_str!("../../../engine/shard/formats/3.txt")),
+    (FeatureLevel::FOURTH, include_str!("../../../engine/shard/formats/4.txt")),
+    (FeatureLevel::FIFTH, include_str!("../../../engine/shard/formats/5.txt")),
+    (FeatureLevel::SIXTH, include_str!("../../../engine/shard/formats/6.txt")),
 ];
 
 #[test]
@@ -97,7 +99,7 @@ fn formats_of_earlier_levels_are_still_read_and_new_formats_have_a_level() {
     assert!(gone.is_empty(), "these formats were changed or removed, which breaks compatibility:\n{gone}");
     assert!(
         new.is_empty(),
-        "unlisted formats; if their `since` is level {newest}, add to formats/{newest}.txt:\n{new}"
+        "unlisted formats; if their `since` is level {newest}, add to engine/shard/formats/{newest}.txt:\n{new}"
     );
 }
 
