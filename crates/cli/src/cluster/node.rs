@@ -107,7 +107,7 @@ fn serve(args: &NodeArgs, to_failure: ToFailure<'_>) -> Result<(), Failure> {
                     () = permitted => is_permitted = true,
                 }
             };
-            match Box::pin(node.run(until)).await {
+            match node.run(Box::pin(until)).await {
                 Ok(()) if is_permitted => {}
                 Err(error @ NodeError::RolledBack { .. }) => tracing::error!("{error}"),
                 // Normal for a node that joins an existing cluster.

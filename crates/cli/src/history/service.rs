@@ -68,7 +68,7 @@ pub async fn run(session: &Session<'_>, args: &ServiceArgs) -> Result<(), Failur
         threads: args.threads.and_then(|count| NonZeroUsize::new(count.into())),
         retention: RetentionChoice::new(args.keep, args.keep_events),
     };
-    history_server::run(&session.client, config, stop).await.map_err(|error| failure(&error))
+    history_server::run(&session.client, config, Box::pin(stop)).await.map_err(|error| failure(&error))
 }
 
 fn failure(error: &ServiceError) -> Failure {

@@ -7,6 +7,7 @@ use crate::shared::{SharedFeed, blocking};
 use crate::{ServiceError, database, queries, webhook_file, webhooks};
 use archive_io::Heartbeat;
 use client::Client;
+use futures_util::future::LocalBoxFuture;
 use history::RetentionChoice;
 use history_postgres::DatabaseUrl;
 use memory_guard::{MemoryGuard, MemoryLimit};
@@ -45,7 +46,17 @@ pub struct Config {
 }
 
 /// Runs the service until `stop` completes.
-pub async fn run(client: &Client, config: Config, stop: impl Future<Output = ()>) -> Result<(), ServiceError> {
+///
+/// The future is boxed so that it is compiled in this crate. Its caller is optimized for size.
+pub fn run<'a>(
+    client: &'a Client,
+    config: Config,
+    stop: LocalBoxFuture<'a, ()>,
+) -> LocalBoxFuture<'a, Result<(), ServiceError>> {
+    Box::pin(run_until(client, config, stop))
+}
+
+async fn run_until(client: &Client, config: Config, stop: impl Future<Output = ()>) -> Result<(), ServiceError> {
     let directory = Directory::create(&config.data, config.webhooks.as_deref(), config.cluster)?;
     webhook_file::read(&directory.webhooks_file())?;
 

@@ -31,6 +31,7 @@ use crate::readiness::{DataInfo, NodeReadiness};
 use crate::services::Services;
 use crate::telemetry::{Disk, Scrape, Telemetry};
 use auth::Gate;
+use futures_util::future::LocalBoxFuture;
 use gateway::NodeTap;
 use host::{Host, Mono};
 use memory_guard::MemoryGuard;
@@ -152,7 +153,13 @@ impl Node {
     }
 
     /// Runs until `stop` completes, or until an error that the node must not survive.
-    pub async fn run(mut self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
+    ///
+    /// The future is boxed so that it is compiled in this crate. Its caller is optimized for size.
+    pub fn run(self, stop: LocalBoxFuture<'_, ()>) -> LocalBoxFuture<'_, Result<(), NodeError>> {
+        Box::pin(self.run_until(stop))
+    }
+
+    async fn run_until(mut self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
         self.follow_recoveries();
         // The recovery may have taken long. Only now does the gateway begin to answer probes.
         self.ready.watchdog.reset();

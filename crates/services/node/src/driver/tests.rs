@@ -282,7 +282,7 @@ async fn a_node_fails_both_probes_while_its_thread_is_blocked_and_not_while_it_w
         probe(" 200 ").await.expect("the turns go on, and the disk has still finished nothing");
     };
     tokio::select! {
-        ended = Box::pin(node.run(pending())) => panic!("{ended:?}"),
+        ended = node.run(Box::pin(pending())) => panic!("{ended:?}"),
         () = probes => {}
     }
 }

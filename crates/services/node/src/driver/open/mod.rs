@@ -24,6 +24,7 @@ use crate::services::Services;
 use crate::telemetry::Telemetry;
 use crate::{clock, gateway_setup, open_file_limit, telemetry};
 use auth::Gate;
+use futures_util::future::LocalBoxFuture;
 use gateway::{Listeners, LocalNode};
 use host::{Host, Mono, RecoveredRetention};
 use memory_guard::MemoryGuard;
@@ -44,10 +45,16 @@ const DEFAULT_HANDOVER: Duration = Duration::from_secs(2);
 
 impl Node {
     /// Opens the stores, binds the ports, and recovers. It must be called inside a tokio runtime. The gateway follows `live`.
-    pub async fn open(
+    ///
+    /// The future is boxed so that the threads and tasks that it starts are compiled in this crate. Its caller is optimized for size.
+    pub fn open(
         config: NodeConfig,
         live: watch::Receiver<settings::ReloadableSettings>,
-    ) -> Result<Self, NodeError> {
+    ) -> LocalBoxFuture<'static, Result<Self, NodeError>> {
+        Box::pin(Self::start(config, live))
+    }
+
+    async fn start(config: NodeConfig, live: watch::Receiver<settings::ReloadableSettings>) -> Result<Self, NodeError> {
         let files = open_file_limit::raise();
         let world = config.world()?;
         let seed = world.seed;
