@@ -28,7 +28,7 @@ pub fn built(name: &str) -> PathBuf {
 /// Cargo builds only a package's own programs for its tests, so `cargo test -p cluster-tests` would find old ones.
 fn build() -> ExitStatus {
     let folder = profile_folder();
-    let profile = folder.file_name().filter(|name| *name != "debug").unwrap_or("dev".as_ref());
+    let profile = folder.file_name().filter(|name| *name != "debug").unwrap_or("test".as_ref());
 
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(env!("CARGO_MANIFEST_DIR"));

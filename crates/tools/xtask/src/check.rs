@@ -14,7 +14,7 @@ use std::{collections::BTreeSet, ops::Range, process::Command, time::Instant};
 /// The seeds that the simulator plays.
 const SEEDS: Range<u64> = 0..100;
 /// Files and folders outside the crates that any crate may depend on. (Crates embed the files in `maps`.)
-const SHARED: [&str; 5] = ["Cargo.toml", "Cargo.lock", ".cargo/config.toml", "clippy.toml", "maps/"];
+const SHARED: [&str; 5] = ["Cargo.toml", "Cargo.lock", ".cargo/", "clippy.toml", "maps/"];
 /// The crates that define the types of the generated files.
 const GENERATING: [&str; 6] = ["primitives", "world", "actions", "api-json", "live-views", "gateway"];
 

@@ -30,7 +30,7 @@ pub fn run() -> Result<(), Failure> {
 
 /// Builds the generator.
 pub fn build(workspace: &Workspace) -> Result<(), Failure> {
-    succeed(&mut workspace.cargo_for_all("build", &[TARGET]))
+    succeed(&mut workspace.build_for_tests(&[TARGET]))
 }
 
 /// Fails unless the files in the repository are what the built generator prints, and the tables of figures those of the reports.

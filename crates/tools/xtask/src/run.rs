@@ -36,7 +36,7 @@ pub fn up(arguments: &[String]) -> Result<(), Failure> {
     let (program, profile) = if is_release {
         (workspace.program("icefarm"), "release")
     } else {
-        (workspace.tested_program("icefarm"), "dev")
+        (workspace.tested_program("icefarm"), "test")
     };
     eprintln!("[2/2] Building icefarm in the profile `{profile}`.");
     succeed(&mut workspace.cargo_for_all("build", &["--profile", profile, "--bin=icefarm"]))?;
@@ -55,7 +55,7 @@ pub fn sim(arguments: &[String]) -> Result<(), Failure> {
 
 /// Builds the simulator.
 pub fn build_simulator(workspace: &Workspace) -> Result<(), Failure> {
-    succeed(&mut workspace.cargo_for_all("build", &["--bin=sim"]))
+    succeed(&mut workspace.build_for_tests(&["--bin=sim"]))
 }
 
 /// Has the built simulator play these seeds.
@@ -70,7 +70,7 @@ pub fn drill(arguments: &[String]) -> Result<(), Failure> {
     setup::drill_programs()?;
     postgres::provide()?;
     let workspace = Workspace::find()?;
-    succeed(&mut workspace.cargo_for_all("build", DRILL_TARGETS))?;
+    succeed(&mut workspace.build_for_tests(DRILL_TARGETS))?;
 
     let mut drill = workspace.example("drill");
     for argument in arguments {
@@ -102,7 +102,7 @@ pub fn test_drill(workspace: &Workspace, extended: bool) -> Result<(), Failure> 
 /// `fuzz ARGS`: the tests' build, in which an arithmetic overflow panics.
 pub fn fuzz(arguments: &[String]) -> Result<(), Failure> {
     let workspace = Workspace::find()?;
-    succeed(&mut workspace.cargo_for_all("build", &["--bin=fuzz"]))?;
+    succeed(&mut workspace.build_for_tests(&["--bin=fuzz"]))?;
     let source = Command::new(workspace.tested_program("fuzz")).args(arguments).exec();
     Err(Failure::Start { program: "fuzz".to_owned(), source })
 }

@@ -28,7 +28,7 @@ const SKIP_EXTENDED: [&str; 2] = ["--skip", "extended::"];
 /// The harness limits the clusters that run at once. A test that waits to run alone holds a thread meanwhile, so there must be spare ones.
 const CLUSTER_THREADS: &str = "24";
 /// `RUST_TEST_THREADS` in `.cargo/config.toml`. Any other value is the user's, and is kept.
-const DEFAULT_THREADS: &str = "8";
+const DEFAULT_THREADS: &str = "12";
 
 /// When a step runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -272,7 +272,7 @@ fn build(run: &mut Run) -> Result<(), Failure> {
 
     thread::scope(|scope| {
         let installing = options.steps.is_empty().then(|| scope.spawn(install));
-        *executables = executables::build(&mut workspace.cargo_for_all("build", &options.targets()))?;
+        *executables = executables::build(&mut workspace.build_for_tests(&options.targets()))?;
         installing.map_or(Ok(()), |thread| thread.join().expect("it does not panic"))
     })
 }

@@ -67,6 +67,13 @@ impl Workspace {
         command
     }
 
+    /// The command that builds `targets` as `cargo test` does.
+    pub fn build_for_tests(&self, targets: &[&str]) -> Command {
+        let mut command = self.cargo_for_all("build", &["--profile=test"]);
+        command.args(targets);
+        command
+    }
+
     /// The command `cargo VERB` for some packages, with the same features as for all. The caller must select targets (`--lib`,
     /// `--test=NAME`), or the [`FEATURE_ANCHORS`] are built too.
     pub fn cargo_for(&self, verb: &str, packages: &[&str]) -> Command {

@@ -1,4 +1,4 @@
-//! Checks the build settings that tests rely on: assertions are on, and `cargo run`, `cargo test` and `check` share one build.
+//! Checks the build settings that tests rely on: assertions are on, and `cargo run`, `cargo test` and `check` share their dependencies.
 
 use super::{Finding, tree::Tree};
 use crate::{
