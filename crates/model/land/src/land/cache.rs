@@ -2,7 +2,7 @@
 
 use super::Land;
 use super::Parts;
-use crate::page::{LazyPage, PageError};
+use crate::page::{LazyPage, PageError, PageKey};
 use actions::Action;
 use intershard::{Errand, Report, Site};
 use world::ChunkId;
@@ -18,6 +18,22 @@ pub enum Readiness {
     Ready,
     /// The chunk is in the store: load it first.
     Stored,
+}
+
+impl LazyPage {
+    /// The page with this key, if it is lazy.
+    pub fn of(key: PageKey) -> Option<Self> {
+        match key {
+            PageKey::Chunk(chunk) => Some(Self::Chunk(chunk)),
+            PageKey::JournalSegment(id) => Some(Self::Journal(id)),
+            _ => Parts::lazy_row(key),
+        }
+    }
+
+    /// The length of the prefix of a lazy page that a restore needs; `None` for any other page.
+    pub fn needed(key: &[u8], page: &[u8]) -> Option<usize> {
+        Parts::needed_of_row(*key.first()?, page).or_else(|| PageKey::needed(key, page))
+    }
 }
 
 impl Land {
@@ -45,10 +61,7 @@ impl Land {
                 self.parts.chunks.is_stored(chunk)
             }
             LazyPage::Journal(id) => self.parts.journal.segments().is_stored(id),
-            LazyPage::Activity(player) => self.parts.activities.lacks(&player),
-            LazyPage::History(bucket, player) => self.parts.histories.rows().lacks(&(bucket, player)),
-            LazyPage::Documents(player) => self.parts.documents.lacks(&player),
-            LazyPage::Shared(id) => self.parts.shared_documents.rows().lacks(&id),
+            row => self.parts.lacks_row(row),
         }
     }
 
@@ -63,10 +76,7 @@ impl Land {
                 .segments_mut()
                 .load(id, page.unwrap_or_default())
                 .map_err(|fault| fault.at(wanted.key())),
-            (LazyPage::Activity(player), page) => self.parts.activities.load(player, page),
-            (LazyPage::History(bucket, player), page) => self.parts.histories.rows_mut().load((bucket, player), page),
-            (LazyPage::Documents(player), page) => self.parts.documents.load(player, page),
-            (LazyPage::Shared(id), page) => self.parts.shared_documents.rows_mut().load(id, page),
+            (row, page) => self.parts.load_row(row, page),
         }
     }
 
@@ -88,26 +98,13 @@ impl Land {
 
         // All other kinds give up the same fraction.
         let excess = self.loaded_bytes().saturating_sub(target);
-        let total = (self.chunk_bytes() + self.row_bytes()).max(1);
+        let total = (self.chunk_bytes() + self.parts.row_bytes(self.level)).max(1);
         let share = |loaded: usize| {
             usize::try_from((loaded as u128 * excess as u128).div_ceil(total as u128)).unwrap_or(loaded)
         };
-        let Parts { chunks, activities, histories, documents, shared_documents, .. } = &mut self.parts;
-        let histories = histories.rows_mut();
-        let shared = shared_documents.rows_mut();
-        evicted += shared.evict_cold(share(shared.loaded_bytes(self.level)), self.level);
-        evicted += histories.evict_cold(share(histories.loaded_bytes(self.level)), self.level);
-        evicted += activities.evict_cold(share(activities.loaded_bytes(self.level)), self.level);
-        evicted += documents.evict_cold(share(documents.loaded_bytes(self.level)), self.level);
+        evicted += self.parts.evict_rows(share, self.level);
+        let chunks = &mut self.parts.chunks;
         evicted + chunks.evict_down_to(chunks.resident_bytes().saturating_sub(share(chunks.resident_bytes())))
-    }
-
-    fn row_bytes(&self) -> usize {
-        let Parts { activities, histories, documents, shared_documents, .. } = &self.parts;
-        activities.loaded_bytes(self.level)
-            + histories.rows().loaded_bytes(self.level)
-            + documents.loaded_bytes(self.level)
-            + shared_documents.rows().loaded_bytes(self.level)
     }
 
     /// The size of the chunks in memory, in bytes; a chunk that has changed since the last checkpoint counts as it was then.
@@ -117,15 +114,12 @@ impl Land {
 
     /// The size of the [lazy pages](LazyPage) that eviction can free, in bytes.
     pub fn loaded_bytes(&self) -> usize {
-        self.chunk_bytes() + self.parts.journal.segments().loaded_bytes() + self.row_bytes()
+        self.chunk_bytes() + self.parts.journal.segments().loaded_bytes() + self.parts.row_bytes(self.level)
     }
 
     /// How many they are.
     pub fn loaded_pages(&self) -> usize {
-        let Parts { chunks, journal, activities, histories, documents, shared_documents, .. } = &self.parts;
-        let rows =
-            activities.loaded() + histories.rows().loaded() + documents.loaded() + shared_documents.rows().loaded();
-        chunks.resident().len() + journal.segments().loaded() + rows
+        self.parts.chunks.resident().len() + self.parts.journal.segments().loaded() + self.parts.loaded_rows()
     }
 
     /// The chunks in memory.

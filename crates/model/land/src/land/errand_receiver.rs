@@ -2,6 +2,7 @@
 
 use super::Land;
 use crate::parts::histories::intents::Intent;
+use crate::parts::paged_table::Paged;
 use intershard::{Chore, Errand, Report, Run};
 use world::play::{Context, Played};
 use world::{

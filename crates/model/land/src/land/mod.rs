@@ -10,7 +10,7 @@
 //! | `actions`, `access`, `accounts` | keyed commands; bans and revocations; registration, logins, progress and deletion |
 //! | `documents`, `shared_documents`, `changes` | a studio's own data; its atomic changes |
 //! | `notices` | what has changed, and the events for the history service |
-//! | `persistence`, `cache` | checkpoints, splits and merges; loading and evicting pages |
+//! | `persistence`, `cache`, `paged_parts` | checkpoints, splits and merges; loading and evicting pages |
 //! | `audit`, `reconcile` | checks of a whole world; its repair after a shard has lost the end of its log |
 
 mod access;
@@ -26,6 +26,7 @@ mod errand_sender;
 mod estates;
 mod fields;
 mod notices;
+mod paged_parts;
 mod payments;
 mod persistence;
 pub mod reconcile;
@@ -34,7 +35,7 @@ mod tenures;
 pub mod trades;
 mod views;
 
-use crate::page::PageKey;
+use crate::page::{LazyPage, PageError, PageKey};
 use crate::parts::access::AccessRecords;
 use crate::parts::activities::Activities;
 use crate::parts::bindings::Bindings;
@@ -46,12 +47,15 @@ use crate::parts::histories::Histories;
 use crate::parts::journal::Journal;
 use crate::parts::ledger::Ledger;
 use crate::parts::ownership::Ownership;
+use crate::parts::paged_table::{Paged, PagedRow};
 use crate::parts::profiles::Profiles;
 use crate::parts::request_keys::RequestKeys;
 use crate::parts::shared_documents::SharedDocuments;
+use crate::parts::table::Row;
 use crate::parts::tenures::Tenures;
 use intershard::Asker;
 use notices::Notices;
+use paged_parts::paged_parts;
 use persistence::StoredHead;
 use primitives::part::Part;
 use world::play::Context;
@@ -60,10 +64,10 @@ use world::{
     Acorns, Command, EventKind, FeatureLevel, Millis, Outcome, PlayerName, RuleBook, TerrainMap, WorldEvent, WorldSeed,
 };
 
-primitives::parts! {
+paged_parts! {
     /// The replicated state of a land.
     #[derive(Clone, Debug, Default)]
-    struct Parts: Part<PageKey> {
+    struct Parts {
         chunks: Chunks,
         ledger: Ledger,
         ownership: Ownership,
@@ -71,10 +75,10 @@ primitives::parts! {
         estate_reports: EstateReports,
         estate_index: EstateIndex,
         profiles: Profiles,
-        documents: PlayerDocuments,
-        shared_documents: SharedDocuments,
-        activities: Activities,
-        histories: Histories,
+        documents: PlayerDocuments => Documents(player),
+        shared_documents: SharedDocuments => Shared(id),
+        activities: Activities => Activity(player),
+        histories: Histories => History(bucket, player),
         journal: Journal,
         bindings: Bindings,
         request_keys: RequestKeys,

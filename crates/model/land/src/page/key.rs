@@ -94,19 +94,6 @@ pub enum LazyPage {
 }
 
 impl LazyPage {
-    /// The page with this key, if it is lazy.
-    pub fn of(key: PageKey) -> Option<Self> {
-        match key {
-            PageKey::Chunk(chunk) => Some(Self::Chunk(chunk)),
-            PageKey::JournalSegment(id) => Some(Self::Journal(id)),
-            PageKey::Affairs(player) => Some(Self::Activity(player)),
-            PageKey::Ran(bucket, player) => Some(Self::History(bucket, player)),
-            PageKey::Documents(player) => Some(Self::Documents(player)),
-            PageKey::Shared(id) => Some(Self::Shared(id)),
-            _ => None,
-        }
-    }
-
     /// The page that has a document.
     pub fn of_document(holder: Holder, collection: CollectionName) -> Self {
         match holder {

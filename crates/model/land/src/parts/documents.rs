@@ -4,7 +4,7 @@
 
 use super::paged_table::{PagedRow, PagedTable};
 use super::table::Row;
-use crate::page::{PageFault, PageKey};
+use crate::page::{LazyPage, PageFault, PageKey};
 use serde::{Deserialize, Serialize};
 use world::rules::logic::{Collection, GameLogic};
 use world::{ChunkId, CollectionName, Document, FieldId, Holder, PlayerName};
@@ -86,7 +86,18 @@ impl Row for DocumentSet {
 }
 
 impl PagedRow for DocumentSet {
+    const TAG: u8 = PageKey::DOCUMENTS_TAG;
+
+    fn lazy_page(player: Self::Key) -> LazyPage {
+        LazyPage::Documents(player)
+    }
+
     fn is_idle(&self) -> bool {
         true
+    }
+
+    /// Every row is idle, so a restore need not decode it.
+    fn needed_len(_: &[u8]) -> usize {
+        0
     }
 }

@@ -37,9 +37,7 @@ pub mod shared_documents;
 pub mod table;
 pub mod tenures;
 
-use crate::page::LazyPage;
 use crate::page::PageKey;
-use paged_table::PagedRow;
 use std::collections::BTreeMap;
 
 /// The most pages of one kind that one eviction looks at.
@@ -61,19 +59,6 @@ impl PageKey {
             Self::CHUNK_TAG => Some(chunks::encoding::owner_prefix(page).len()),
             Self::SEGMENT_TAG => Some(journal::needed_len(page)),
             _ => None,
-        }
-    }
-}
-
-impl LazyPage {
-    /// The length of the prefix of a lazy page that a restore needs; `None` for any other page.
-    pub fn needed(key: &[u8], page: &[u8]) -> Option<usize> {
-        match *key.first()? {
-            PageKey::ACTIVITY_TAG => Some(activities::PlayerActivity::needed_len(page)),
-            PageKey::HISTORY_TAG => Some(histories::ErrandHistory::needed_len(page)),
-            PageKey::DOCUMENTS_TAG => Some(0),
-            PageKey::SHARED_TAG => Some(shared_documents::SharedRow::needed_len(page)),
-            _ => PageKey::needed(key, page),
         }
     }
 }

@@ -7,7 +7,7 @@ use super::clock_hand::ClockHand;
 use super::dirty_set::DirtySet;
 use super::key_filter::KeyFilter;
 use super::table::{Index, Row};
-use crate::page::{self, Checkpoint, PageError, PageKey};
+use crate::page::{self, Checkpoint, LazyPage, PageError, PageKey};
 use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -20,7 +20,36 @@ pub const ROWS_EVICTED_SINCE: FeatureLevel = FeatureLevel::FIFTH;
 /// A prefix of a row's page has nothing of the row up to this length.
 pub const FORMAT_BYTES: usize = 1;
 
+/// A part that is a [`PagedTable`], or has one.
+pub trait Paged {
+    type Row: PagedRow;
+
+    fn rows(&self) -> &PagedTable<Self::Row>;
+
+    /// Only for loading and evicting rows: a change must go through the part.
+    fn rows_mut(&mut self) -> &mut PagedTable<Self::Row>;
+}
+
+impl<R: PagedRow> Paged for PagedTable<R> {
+    type Row = R;
+
+    fn rows(&self) -> &PagedTable<R> {
+        self
+    }
+
+    fn rows_mut(&mut self) -> &mut PagedTable<R> {
+        self
+    }
+}
+
+/// The declaration of a [`PagedTable`].
 pub trait PagedRow: Row + Default {
+    /// The first byte of the keys of the rows' pages.
+    const TAG: u8;
+
+    /// The name under which an input or a query asks for the row.
+    fn lazy_page(key: Self::Key) -> LazyPage;
+
     /// Whether only an input or a query that names the row can need it. The index ignores such a row.
     fn is_idle(&self) -> bool;
 

@@ -1,8 +1,8 @@
 //! The documents under keys. Each has a page of its own, and only the hashes of those that exist stay in memory, for lists.
 
-use super::paged_table::{FORMAT_BYTES, PagedRow, PagedTable};
+use super::paged_table::{FORMAT_BYTES, Paged, PagedRow, PagedTable};
 use super::table::Row;
-use crate::page::{self, Checkpoint, PageError, PageFault, PageKey};
+use crate::page::{self, Checkpoint, LazyPage, PageError, PageFault, PageKey};
 use primitives::part::{Cut, PageWriter, Part, Size, btree_bytes};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,6 +43,12 @@ impl Row for SharedRow {
 }
 
 impl PagedRow for SharedRow {
+    const TAG: u8 = PageKey::SHARED_TAG;
+
+    fn lazy_page(id: Self::Key) -> LazyPage {
+        LazyPage::Shared(id)
+    }
+
     fn is_idle(&self) -> bool {
         true
     }
@@ -61,15 +67,6 @@ pub struct SharedDocuments {
 }
 
 impl SharedDocuments {
-    /// The rows, for the cache.
-    pub fn rows(&self) -> &PagedTable<SharedRow> {
-        &self.rows
-    }
-
-    pub fn rows_mut(&mut self) -> &mut PagedTable<SharedRow> {
-        &mut self.rows
-    }
-
     pub fn get(&self, id: SharedId) -> &[Document] {
         self.rows.get(&id).map_or(&[], |row| &row.0)
     }
@@ -95,6 +92,18 @@ impl SharedDocuments {
     pub fn ids_from(&self, first: SharedId) -> impl Iterator<Item = SharedId> {
         let hashes = self.listed.get(&first.collection).into_iter().flat_map(move |listed| listed.range(first.hash..));
         hashes.map(move |&hash| SharedId { hash, ..first })
+    }
+}
+
+impl Paged for SharedDocuments {
+    type Row = SharedRow;
+
+    fn rows(&self) -> &PagedTable<SharedRow> {
+        &self.rows
+    }
+
+    fn rows_mut(&mut self) -> &mut PagedTable<SharedRow> {
+        &mut self.rows
     }
 }
 

@@ -31,6 +31,7 @@ pub use trades::{chunks_in_trades, rows_in_trades};
 use super::Land;
 use super::audit::held_and_created;
 use crate::parts::histories::ErrandHistory;
+use crate::parts::paged_table::Paged;
 use intershard::{Asker, Concluded, Mark, Site};
 use std::collections::{BTreeMap, BTreeSet};
 use world::{Acorns, Bucket, ErrandId, Outcome, PlayerName};

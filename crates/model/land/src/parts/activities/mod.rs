@@ -13,7 +13,7 @@ mod trades;
 use super::paged_table::{PagedRow, PagedTable};
 use super::remove_and_shrink;
 use super::table::{Index, Row};
-use crate::page::{PageFault, PageKey};
+use crate::page::{LazyPage, PageFault, PageKey};
 use actions::ActionRequest;
 use intershard::{Asker, Chore, Errand};
 use primitives::part::small_btree_bytes;
@@ -188,6 +188,12 @@ impl Row for PlayerActivity {
 }
 
 impl PagedRow for PlayerActivity {
+    const TAG: u8 = PageKey::ACTIVITY_TAG;
+
+    fn lazy_page(player: Self::Key) -> LazyPage {
+        LazyPage::Activity(player)
+    }
+
     fn is_idle(&self) -> bool {
         self.floor() > self.last && !self.book.is_trading()
     }

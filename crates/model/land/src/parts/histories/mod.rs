@@ -2,10 +2,10 @@
 
 pub mod intents;
 
-use super::paged_table::{PagedRow, PagedTable};
+use super::paged_table::{Paged, PagedRow, PagedTable};
 use super::remove_and_shrink;
 use super::table::Row;
-use crate::page::{Checkpoint, PageError, PageKey};
+use crate::page::{Checkpoint, LazyPage, PageError, PageKey};
 use intents::{Intent, IntentIndex};
 use intershard::{Report, Versions};
 use primitives::part::{Cut, PageWriter, Part, Size, small_btree_bytes};
@@ -29,16 +29,6 @@ impl Histories {
 
     pub fn resident(&self) -> impl Iterator<Item = (&HistoryKey, &ErrandHistory)> {
         self.table.resident()
-    }
-
-    /// The rows, for the cache.
-    pub fn rows(&self) -> &PagedTable<ErrandHistory> {
-        &self.table
-    }
-
-    /// The same, for loading and evicting them.
-    pub fn rows_mut(&mut self) -> &mut PagedTable<ErrandHistory> {
-        &mut self.table
     }
 
     pub fn intents(&self) -> &IntentIndex {
@@ -89,6 +79,18 @@ impl Histories {
     /// See [`IntentIndex::expose`].
     pub fn expose(&mut self, one: &PlayerName, other: &PlayerName) {
         self.intents.expose(one, other);
+    }
+}
+
+impl Paged for Histories {
+    type Row = ErrandHistory;
+
+    fn rows(&self) -> &PagedTable<ErrandHistory> {
+        &self.table
+    }
+
+    fn rows_mut(&mut self) -> &mut PagedTable<ErrandHistory> {
+        &mut self.table
     }
 }
 
@@ -216,6 +218,12 @@ impl Row for ErrandHistory {
 }
 
 impl PagedRow for ErrandHistory {
+    const TAG: u8 = PageKey::HISTORY_TAG;
+
+    fn lazy_page((bucket, player): Self::Key) -> LazyPage {
+        LazyPage::History(bucket, player)
+    }
+
     fn is_idle(&self) -> bool {
         self.intents.is_empty()
     }

@@ -1,6 +1,7 @@
 //! What feature level 5 adds to changes: keys, other players, boosts, and documents as goods.
 
 use super::*;
+use crate::parts::paged_table::Paged;
 use intershard::Transfer;
 use world::{Boost, DocumentKey, KeyHash, SharedId};
 
