@@ -2,12 +2,12 @@
 
 use crate::clock::Mono;
 use crate::game::LazyPage;
-use crate::game::SharedId;
 use paxos::{Message, NodeId, Record, Slot, Token};
 use placement::{JobId, ShardId};
-use primitives::{Cheer, FieldId, PlayerName};
+use primitives::{Cheer, FieldId};
 use std::collections::VecDeque;
 use wire::cheers::CheerDecision;
+use wire::stream::Topic;
 use wire::{Answer, AnswerBody, CheerCounts, Order, Refusal};
 
 /// The replica of a shard on a node.
@@ -97,10 +97,8 @@ pub enum Effect {
     CheerDecided(NodeId, Cheer, CheerDecision),
     /// A field may have gained a cheer, or its documents have changed. Its subscribers must get them.
     Annotated(FieldId),
-    /// The state of these players may have changed.
-    PlayersChanged(Vec<PlayerName>),
-    /// This shared document has changed.
-    SharedChanged(SharedId),
+    /// These [records](wire::stream::TopicKind::Record) may have changed.
+    RecordsChanged(Vec<Topic>),
     /// Read a page, for [`crate::Replica::handle_page`].
     LoadPage(LazyPage),
 }

@@ -3,6 +3,7 @@
 //! Both directions are numbered, and a gap ends the stream. The client then subscribes again, at any replica, from the slots that it has
 //! seen. `docs/internals/push.md` explains the protocol.
 
+use crate::accounts::RecordQuery;
 use crate::client::weight_of;
 use crate::{CheerCounts, Receipt, Reply};
 use paxos::Slot;
@@ -31,7 +32,29 @@ pub enum Topic {
     Shared(SharedId),
 }
 
+/// How a node serves a [`Topic`].
+#[derive(Debug)]
+pub enum TopicKind {
+    /// It pushes the fields that have changed.
+    Chunk(ChunkId),
+    /// It pushes the reply to this query whenever the shard reports a change of the topic.
+    Record(RecordQuery),
+    /// It pushes the counts that have changed.
+    Tiles(Block),
+}
+
 impl Topic {
+    /// How a node serves the topic.
+    #[inline]
+    pub fn kind(self) -> TopicKind {
+        match self {
+            Self::Chunk(chunk) => TopicKind::Chunk(chunk),
+            Self::Player(player) => TopicKind::Record(RecordQuery::Player(player)),
+            Self::Shared(id) => TopicKind::Record(RecordQuery::Shared(id)),
+            Self::Tiles(block) => TopicKind::Tiles(block),
+        }
+    }
+
     /// The bucket whose shard serves the topic; `None` if it spans shards.
     pub fn bucket(&self, seed: WorldSeed) -> Option<Bucket> {
         match self {

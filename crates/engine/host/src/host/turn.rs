@@ -191,8 +191,7 @@ impl Host {
                     cheers::send(outbox, to, CheerMessage::Decided(cheer, decision));
                 }
                 shard::Effect::Annotated(field) => clients.streams_mut().note_annotation(shard, field),
-                shard::Effect::PlayersChanged(players) => clients.streams_mut().note_players(shard, &players),
-                shard::Effect::SharedChanged(id) => clients.streams_mut().note_shared(shard, id),
+                shard::Effect::RecordsChanged(records) => clients.streams_mut().note_records(shard, &records),
                 shard::Effect::LoadPage(page) => disk.load(shard, page),
                 shard::Effect::ReadLog { to, after, through } => {
                     outbox.emit(Effect::ReadLog(LogRead { shard, to: Reader::Peer(to), after, through }));

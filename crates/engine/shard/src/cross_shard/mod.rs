@@ -195,11 +195,7 @@ impl CrossShard {
         for event in events {
             match event {
                 Event::FieldChanged(FieldChange { field, shift: Some(_) }) => self.estates.note_changed(field.chunk()),
-                Event::FieldChanged(_)
-                | Event::Cheered(_)
-                | Event::DocumentsChanged(_)
-                | Event::SharedChanged(_)
-                | Event::PlayerChanged(_) => {}
+                Event::FieldChanged(_) | Event::Cheered(_) | Event::DocumentsChanged(_) | Event::RecordChanged(_) => {}
                 Event::PaymentDue(channel) => {
                     self.payments.mark_due(*channel);
                     if self.payments.is_acknowledged(*channel) {

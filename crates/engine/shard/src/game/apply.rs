@@ -6,9 +6,10 @@ use intershard::{Asker, Concluded, Mark, Payment, Run};
 use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, Cheer, FieldId, Millis, PlayerName};
+use wire::stream::Topic;
 use wire::{ClientId, Envelope, RequestNo, Ticket};
 use world::rules::logic::Verdict;
-use world::{Command, Deed, ErrandId, Outcome, SharedId, Shift};
+use world::{Command, Deed, ErrandId, Outcome, Shift};
 
 /// The reply to the sender of an input.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,10 +40,8 @@ pub enum Event {
     Cheered(FieldId),
     /// A field's documents have changed. Its version is the same, too.
     DocumentsChanged(FieldId),
-    /// A shared document has changed.
-    SharedChanged(SharedId),
-    /// A player's wallet, progress, trades, estate or documents may have changed.
-    PlayerChanged(PlayerName),
+    /// A [record](wire::stream::TopicKind::Record) may have changed, such as a player's state or a shared document.
+    RecordChanged(Topic),
     /// A payment may be due from this bucket to this player.
     PaymentDue(Channel),
     /// This errand has begun, and so may later ones of the same player.
@@ -98,9 +97,9 @@ impl Game {
 
     /// Appends the events that are reported once for each slot.
     pub(crate) fn end_slot(&mut self, events: &mut Vec<Event>) {
-        events.extend(self.0.take_changed_players().into_iter().map(Event::PlayerChanged));
+        events.extend(self.0.take_changed_players().into_iter().map(Topic::Player).map(Event::RecordChanged));
         events.extend(self.0.take_changed_documents().into_iter().map(Event::DocumentsChanged));
-        events.extend(self.0.take_changed_shared().into_iter().map(Event::SharedChanged));
+        events.extend(self.0.take_changed_shared().into_iter().map(Topic::Shared).map(Event::RecordChanged));
         let fields = self.0.take_changed_fields().into_iter();
         events.extend(fields.map(|field| Event::FieldChanged(FieldChange { field, shift: None })));
     }
@@ -131,7 +130,7 @@ impl Game {
             }
             Input::Estate(_) | Input::Estates(_) => {
                 let changed = input.estate_reports().iter().filter(|report| land.index_estate(report));
-                events.extend(changed.map(|report| Event::PlayerChanged(report.player)));
+                events.extend(changed.map(|report| Event::RecordChanged(Topic::Player(report.player))));
                 Output::Indexed
             }
             Input::EstateAcks(ids) => {

@@ -37,7 +37,7 @@ pub use intershard::{Errand, Report};
 pub use intershard::{EstateReport, EstateReportId, Payment};
 pub use land::{LazyPage, PageError};
 pub use world::rules::version::check as check_rules_version;
-pub use world::{Block, Census, ErrandId, Outcome, RuleBook, SharedId, Shift, Zoom};
+pub use world::{Block, Census, ErrandId, Outcome, RuleBook, Shift, Zoom};
 
 use actions::{AccessChange, Action, ActionRequest, Actor, PruneStep};
 use land::Land;

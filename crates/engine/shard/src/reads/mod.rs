@@ -201,8 +201,7 @@ impl Reads {
                 }
                 Event::Cheered(field) => self.views.changed(*field),
                 Event::DocumentsChanged(_)
-                | Event::SharedChanged(_)
-                | Event::PlayerChanged(_)
+                | Event::RecordChanged(_)
                 | Event::PaymentDue(_)
                 | Event::ErrandsBegun(_)
                 | Event::CommandEnded(_) => {}

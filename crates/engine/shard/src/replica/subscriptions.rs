@@ -46,17 +46,16 @@ impl Replica {
 
     /// Reports the changes that [`Replica::changes_after`] does not keep.
     pub(super) fn notify_subscribers(&mut self, events: &[Event]) {
-        let mut players = Vec::new();
+        let mut records = Vec::new();
         for event in events {
             match event {
                 Event::Cheered(field) | Event::DocumentsChanged(field) => self.effects.push(Effect::Annotated(*field)),
-                Event::PlayerChanged(player) => players.push(*player),
-                Event::SharedChanged(id) => self.effects.push(Effect::SharedChanged(*id)),
+                Event::RecordChanged(record) => records.push(*record),
                 Event::FieldChanged(_) | Event::PaymentDue(_) | Event::ErrandsBegun(_) | Event::CommandEnded(_) => {}
             }
         }
-        if !players.is_empty() {
-            self.effects.push(Effect::PlayersChanged(players));
+        if !records.is_empty() {
+            self.effects.push(Effect::RecordsChanged(records));
         }
     }
 }

@@ -157,8 +157,7 @@ impl Oracle {
                 | Event::ErrandsBegun(_)
                 | Event::Cheered(_)
                 | Event::DocumentsChanged(_)
-                | Event::SharedChanged(_)
-                | Event::PlayerChanged(_) => {}
+                | Event::RecordChanged(_) => {}
             }
         }
         let due = shadow.take_due();

@@ -23,13 +23,13 @@ use crate::replicas::Replicas;
 use overview::Overview;
 use paxos::Slot;
 use placement::ShardId;
-use primitives::{FeatureLevel, FieldId, PlayerName};
-use shard::game::{Block, FieldChange, SharedId, Zoom};
+use primitives::{FeatureLevel, FieldId};
+use shard::game::{Block, FieldChange, Zoom};
 use shard::{ConnId, Replica};
 use std::collections::{BTreeMap, BTreeSet};
 use stream::Stream;
 use subscription::Change;
-use wire::stream::{Push, StreamAsk, Topic};
+use wire::stream::{Push, StreamAsk, Topic, TopicKind};
 
 const EXPIRY_INTERVAL: Micros = Micros::from_secs(1);
 /// A packet costs more than the updates in it. So each busy stream beyond this many adds a millisecond between the pushes of all, up to a
@@ -42,7 +42,7 @@ const MAX_GAP: Micros = Micros::from_ms(120);
 pub struct StreamStatus {
     /// The topics that have a subscriber.
     pub topics: usize,
-    /// The subscriptions to chunks, players and shared documents since the start.
+    /// The subscriptions to chunks and records since the start.
     pub subscribed: u64,
     /// How often a replica has counted a zoomed-out block.
     pub overview_counts: u64,
@@ -105,9 +105,9 @@ impl Streams {
 
             self.by_conn.get_mut(&conn)?.subscribe(topic, subscribe);
             self.subscribers.entry(topic).or_default().insert(conn);
-            match topic {
-                Topic::Tiles(block) => self.overview.watch(block),
-                Topic::Chunk(_) | Topic::Player(_) | Topic::Shared(_) => self.subscribed += 1,
+            match topic.kind() {
+                TopicKind::Tiles(block) => self.overview.watch(block),
+                TopicKind::Chunk(_) | TopicKind::Record(_) => self.subscribed += 1,
             }
         }
         self.active.insert(conn);
@@ -155,14 +155,10 @@ impl Streams {
         self.mark(Topic::Chunk(field.chunk()), shard, Change::Cell(field.offset()));
     }
 
-    pub fn note_players(&mut self, shard: ShardId, players: &[PlayerName]) {
-        for player in players {
-            self.mark(Topic::Player(*player), shard, Change::State);
+    pub fn note_records(&mut self, shard: ShardId, records: &[Topic]) {
+        for record in records {
+            self.mark(*record, shard, Change::State);
         }
-    }
-
-    pub fn note_shared(&mut self, shard: ShardId, id: SharedId) {
-        self.mark(Topic::Shared(id), shard, Change::State);
     }
 
     pub fn note_step(&mut self, shard: ShardId, replica: &Replica) {

@@ -10,7 +10,7 @@ use paxos::Slot;
 use placement::ShardId;
 use primitives::Bucket;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::stream::{Heartbeat, LAGGING_MS, Push, StreamAsk, Subscribe, Topic, Update, WINDOW};
+use wire::stream::{Heartbeat, LAGGING_MS, Push, StreamAsk, Subscribe, Topic, TopicKind, Update, WINDOW};
 
 /// A push ends with the update that exceeds this weight.
 const PUSH_WEIGHT: usize = 4_096;
@@ -155,14 +155,14 @@ impl Stream {
         }
     }
 
-    /// Every player and every shared document in `shard` may have changed after slot `before`.
+    /// Every record in `shard` may have changed after slot `before`.
     pub fn mark_records(&mut self, shard: ShardId, before: Slot) {
         let records = self
             .by_shard
             .get(&Some(shard))
             .into_iter()
             .flatten()
-            .filter(|it| matches!(it, Topic::Player(_) | Topic::Shared(_)));
+            .filter(|it| matches!(it.kind(), TopicKind::Record(_)));
         for topic in records.copied().collect::<Vec<_>>() {
             self.mark(topic, (shard, before), Change::State);
         }
@@ -271,9 +271,9 @@ impl Stream {
         let mut stalled = BTreeSet::new();
         let mut blocks = Vec::new();
         for (topic, subscription) in self.subscriptions.iter().filter(|(_, it)| it.is_behind()).take(self.behind) {
-            match topic {
-                Topic::Tiles(block) => blocks.push(*block),
-                Topic::Chunk(_) | Topic::Player(_) | Topic::Shared(_) => stalled.extend(subscription.shard()),
+            match topic.kind() {
+                TopicKind::Tiles(block) => blocks.push(block),
+                TopicKind::Chunk(_) | TopicKind::Record(_) => stalled.extend(subscription.shard()),
             }
         }
         if blocks.is_empty() {

@@ -6,8 +6,7 @@ use paxos::Slot;
 use placement::ShardId;
 use primitives::{ChunkId, Rect};
 use std::collections::BTreeSet;
-use wire::accounts::RecordQuery;
-use wire::stream::{Resume, Subscribe, Topic, Update};
+use wire::stream::{Resume, Subscribe, Topic, TopicKind, Update};
 use wire::{CheerCounts, Query, Reply};
 
 /// What has changed in a topic.
@@ -83,18 +82,16 @@ impl Subscription {
             return None;
         }
 
-        let (reply, cheers) = match topic {
-            Topic::Chunk(chunk) => self.read_chunk(chunk, resume, sources)?,
-            Topic::Player(player) => sources.peek(shard, &Query::Record(Box::new(RecordQuery::Player(player))))?,
-            Topic::Shared(id) => sources.peek(shard, &Query::Record(Box::new(RecordQuery::Shared(id))))?,
-            Topic::Tiles(_) => return Some(Update::Moved),
-        };
-        let documents = match topic {
-            // Reading the chunk has brought it into memory.
-            Topic::Chunk(chunk) => {
-                sources.replicas().get(shard)?.state().game()?.public_documents(chunk, self.cells.as_ref())
+        let mut documents = Vec::new();
+        let (reply, cheers) = match topic.kind() {
+            TopicKind::Chunk(chunk) => {
+                let fields = self.read_chunk(chunk, resume, sources)?;
+                // Reading the chunk has brought it into memory.
+                documents = sources.replicas().get(shard)?.state().game()?.public_documents(chunk, self.cells.as_ref());
+                fields
             }
-            Topic::Player(_) | Topic::Shared(_) | Topic::Tiles(_) => Vec::new(),
+            TopicKind::Record(query) => sources.peek(shard, &Query::Record(Box::new(query)))?,
+            TopicKind::Tiles(_) => return Some(Update::Moved),
         };
         let receipt = sources.receipt(shard)?;
 
