@@ -7,6 +7,8 @@ mod envelope;
 mod handshake;
 mod query;
 mod report;
+#[cfg(test)]
+mod tests;
 
 pub use envelope::{ClientId, Envelope, RequestNo, Ticket};
 pub use handshake::{Greeting, Hello, Welcome};

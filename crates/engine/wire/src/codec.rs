@@ -6,9 +6,9 @@ pub mod packed;
 
 use bytes::Bytes;
 use primitives::FeatureLevel;
-use primitives::compact::{self, DecodeError};
-use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
-use serde::{Deserialize, Deserializer, Serialize};
+use primitives::compact::{self, DecodeError, any_form};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 /// The largest frame between nodes, in bytes.
 pub const MAX_PEER_FRAME: usize = 16 << 20;
@@ -103,27 +103,13 @@ pub fn decode<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T
     if rest.is_empty() { Ok(value) } else { Err(CodecError::Trailing { what, extra: rest.len() }) }
 }
 
-/// Decodes any MessagePack form of a value, such as that of [`encode_named`]. This compiles several times the code of [`decode`], so it is
-/// only for greetings and for what other people's programs send.
+/// Decodes any MessagePack form of a value, such as that of [`encode_named`]. This is slower than [`decode`], and compiles a second
+/// decoder of `T`, so it is only for greetings and for what other people's programs send.
 pub(crate) fn decode_any_form<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T, CodecError> {
-    let malformed = |error| CodecError::Malformed { what, bytes: bytes.len(), source: DecodeError::custom(error) };
-    let mut reader = Reader::from_read_ref(bytes);
-    let value = T::deserialize(&mut reader).map_err(malformed)?;
-    if is_at_end(&mut reader) { Ok(value) } else { Err(CodecError::Trailing { what, extra: trailing(bytes) }) }
-}
-
-type Reader<'a> = rmp_serde::Deserializer<rmp_serde::decode::ReadRefReader<'a, [u8]>>;
-
-/// The reader does not expose its position, but only at the end does it fail to read a marker.
-fn is_at_end(reader: &mut Reader<'_>) -> bool {
-    matches!(reader.deserialize_u8(IgnoredAny), Err(rmp_serde::decode::Error::InvalidMarkerRead(_)))
-}
-
-/// The number of bytes after the first value.
-fn trailing(mut bytes: &[u8]) -> usize {
-    // If the value cannot be skipped, the count starts where skipping stopped.
-    let _ = IgnoredAny::deserialize(&mut rmp_serde::Deserializer::new(&mut bytes));
-    bytes.len()
+    let mut rest = bytes;
+    let value =
+        any_form::decode(&mut rest).map_err(|source| CodecError::Malformed { what, bytes: bytes.len(), source })?;
+    if rest.is_empty() { Ok(value) } else { Err(CodecError::Trailing { what, extra: rest.len() }) }
 }
 
 #[cfg(test)]

@@ -5,7 +5,10 @@
 //! self-describing types, such as untagged enums. With `rmp-serde`'s decoder, the paths `request` and `answer` of `icefarm-load paths`
 //! take 34 % and 42 % more instructions.
 //!
-//! Invariant: if this decoder returns a value, `rmp-serde` returns the same value for the same bytes.
+//! Invariant: if this decoder returns a value, `rmp-serde` returns the same value for the same bytes. [`any_form`] reads the other
+//! forms.
+
+pub mod any_form;
 
 use serde::de::{self, DeserializeOwned, DeserializeSeed, Visitor};
 use std::fmt::Display;
@@ -196,6 +199,7 @@ macro_rules! methods {
         }
     )*};
 }
+use methods;
 
 type Name = &'static str;
 type Names = &'static [Name];
@@ -340,11 +344,11 @@ mod tests {
     }
 
     #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-    struct Wrapped(u16);
+    pub(super) struct Wrapped(u16);
 
     /// Every form that the decoder reads.
     #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-    enum Shape {
+    pub(super) enum Shape {
         Unit,
         Newtype(Option<Wrapped>),
         Tuple(u8, u32, Vec<u64>, Vec<i64>, char, bool),
@@ -357,7 +361,7 @@ mod tests {
         },
     }
 
-    fn shapes(long: usize) -> Vec<Shape> {
+    pub(super) fn shapes(long: usize) -> Vec<Shape> {
         let numbers = (0..64).step_by(4).flat_map(|bit| [(1 << bit) - 1, 1 << bit]).collect();
         let signed = vec![i64::MIN, -70_000, -300, -33, -32, -1, 0, 200, i64::MAX];
         let map = BTreeMap::from([("é".repeat(long / 2), Bytes::from(vec![7; long])), (String::new(), Bytes::new())]);
@@ -365,6 +369,16 @@ mod tests {
         let others = [Shape::Unit, Shape::Newtype(None), Shape::Newtype(Some(Wrapped(300)))];
         let records = [record(Vec::new()), record(vec![(200, Some(true)); long])];
         [Shape::Tuple(255, 70_000, numbers, signed, 'é', false)].into_iter().chain(others).chain(records).collect()
+    }
+
+    /// Every result of replacing, inserting or removing one byte, or of cutting off the end.
+    pub(super) fn damaged(intact: &[u8]) -> impl Iterator<Item = Vec<u8>> {
+        (0..intact.len()).flat_map(|at| {
+            let (before, after) = intact.split_at(at);
+            let replaced = (0..=u8::MAX).map(move |byte| [before, &[byte], &after[1..]].concat());
+            let inserted = (0..=u8::MAX).map(move |byte| [before, &[byte], after].concat());
+            replaced.chain(inserted).chain([before.to_vec(), [before, &after[1..]].concat()])
+        })
     }
 
     #[test]
@@ -387,15 +401,10 @@ mod tests {
     fn whatever_it_accepts_of_damaged_bytes_the_library_reads_alike() {
         let intact = encode(&shapes(4));
         let mut accepted = 0;
-        for at in 0..intact.len() {
-            let (before, after) = intact.split_at(at);
-            let replaced = (0..=u8::MAX).map(|byte| [before, &[byte], &after[1..]].concat());
-            let inserted = (0..=u8::MAX).map(|byte| [before, &[byte], after].concat());
-            for bytes in replaced.chain(inserted).chain([before.to_vec(), [before, &after[1..]].concat()]) {
-                if let Ok(value) = decode::<Vec<Shape>>(&bytes) {
-                    assert_eq!(rmp_serde::from_slice(&bytes).ok(), Some(value), "{bytes:02x?}");
-                    accepted += 1;
-                }
+        for bytes in damaged(&intact) {
+            if let Ok(value) = decode::<Vec<Shape>>(&bytes) {
+                assert_eq!(rmp_serde::from_slice(&bytes).ok(), Some(value), "{bytes:02x?}");
+                accepted += 1;
             }
         }
         assert!(accepted > 10_000, "{accepted}");
