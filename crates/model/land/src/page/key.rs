@@ -121,7 +121,7 @@ impl PageKey {
     pub fn stem(key: &[u8]) -> Option<&[u8]> {
         let [Self::SEGMENT_TAG, id @ ..] = key else { return None };
         let SegmentId { buckets, .. } = decode_exact(id).ok()?;
-        key.strip_suffix(&rmp_serde::to_vec(&buckets).ok()?[..])
+        key.strip_suffix(&super::to_vec(&buckets)[..])
     }
 
     /// The first bytes of the keys of lazy pages.
@@ -227,7 +227,7 @@ impl PageKey {
 
 fn write_compound(into: &mut Vec<u8>, tag: u8, id: &impl Serialize) {
     into.push(tag);
-    rmp_serde::encode::write(into, id).expect("writing to memory, of types that have a length");
+    super::append(into, id);
 }
 
 /// A name exactly as it was written: no key of ours holds a name that is not in normal form.

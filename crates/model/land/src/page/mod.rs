@@ -32,7 +32,19 @@ pub const FORMAT_PLAIN: u8 = 1;
 /// Appends a page to `into`.
 pub fn encode<T: Serialize>(into: &mut Vec<u8>, value: &T) {
     into.push(FORMAT_PLAIN);
+    append(into, value);
+}
+
+/// Appends a value to `into`. All encoding goes through here, because each type of writer compiles the encoders again.
+pub fn append<T: Serialize + ?Sized>(into: &mut Vec<u8>, value: &T) {
     rmp_serde::encode::write(into, value).expect("writing to memory, of types that have a length");
+}
+
+/// Encodes a value without a format byte.
+pub fn to_vec(value: &impl Serialize) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(128);
+    append(&mut bytes, value);
+    bytes
 }
 
 /// Writes the page of `value`; `None` deletes the page.

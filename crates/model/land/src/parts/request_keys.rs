@@ -1,6 +1,6 @@
 //! The bindings of idempotency keys, from feature level 4 on. A shard may get hundreds a second, so they are packed into segments.
 
-use crate::page::{Checkpoint, PageError, PageFault, PageKey, of_kind};
+use crate::page::{self, Checkpoint, PageError, PageFault, PageKey, of_kind};
 use actions::Binding;
 use primitives::part::{Cut, PageWriter, Part, Size};
 use primitives::{ExpiringMap, compact};
@@ -25,7 +25,7 @@ impl RequestKeys {
 
     pub fn insert(&mut self, now: Millis, key: u128, binding: Binding) {
         let mut value = Vec::with_capacity(size_of::<Binding>());
-        rmp_serde::encode::write(&mut value, &binding).expect("writing to memory, of types that have a length");
+        page::append(&mut value, &binding);
         self.0.insert(now, key, &value);
         self.0.truncate(MAX_KEYS);
     }

@@ -1,5 +1,6 @@
 use super::*;
 use crate::{Landscape, Terrain, WorldSeed};
+use primitives::compact;
 
 /// A valid world file in 30 lines; tests spoil it line by line.
 pub(crate) const SMALL: &str = include_str!("../../tests/small.toml");
@@ -148,7 +149,7 @@ fn effects_add_up_in_whole_percent() {
 fn a_rule_book_survives_its_travel() {
     let rules = World::ice_age().without_mechanics().rules;
     let bytes = rmp_serde::to_vec(&rules).unwrap();
-    assert_eq!(rmp_serde::from_slice::<RuleBook>(&bytes).unwrap(), rules);
+    assert_eq!(compact::decode::<RuleBook>(&mut &bytes[..]).unwrap(), rules);
 }
 
 const COMMONS: &str = include_str!("../../../../../maps/worlds/commons.toml");
@@ -212,7 +213,8 @@ fn mechanics_survive_rendering_and_encoding() {
         COMMONS.replace("title = \"Ice Age Commons\"", theme).replace("yields = 2500", "yields = 2500\nretired = true");
     for world in [World::ice_age(), World::parse("own", &own).unwrap(), World::parse("thaw", THAW).unwrap()] {
         assert_eq!(World::parse("rendered", &world.to_string()).as_ref(), Ok(&world));
-        assert_eq!(rmp_serde::from_slice::<RuleBook>(&rmp_serde::to_vec(&world.rules).unwrap()).unwrap(), world.rules);
+        let bytes = rmp_serde::to_vec(&world.rules).unwrap();
+        assert_eq!(compact::decode::<RuleBook>(&mut &bytes[..]).unwrap(), world.rules);
     }
 }
 

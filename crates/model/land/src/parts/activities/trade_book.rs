@@ -281,6 +281,6 @@ impl TradeBook {
 
 #[test]
 fn phases_are_stored_under_their_released_names() {
-    let stored = rmp_serde::to_vec(&[Phase::Preparing(Votes::new()), Phase::Committing, Phase::Aborting]).unwrap();
+    let stored = crate::page::to_vec(&[Phase::Preparing(Votes::new()), Phase::Committing, Phase::Aborting]);
     assert_eq!(stored, b"\x93\x81\xa7Holding\x80\xa8Settling\xa8GivingUp");
 }

@@ -81,8 +81,8 @@ mod tests {
         trades.remove(offer(4, 0).id);
         assert_eq!(trades.field_bytes, 2 * (1 + 8) * size_of::<FieldId>());
 
-        let stored = rmp_serde::to_vec(&trades).unwrap();
-        assert_eq!(stored, rmp_serde::to_vec(&trades.by_id).unwrap());
-        assert_eq!(rmp_serde::from_slice::<Trades>(&stored).unwrap(), trades);
+        let stored = crate::page::to_vec(&trades);
+        assert_eq!(stored, crate::page::to_vec(&trades.by_id));
+        assert_eq!(crate::page::decode_exact::<Trades>(&stored).unwrap(), trades);
     }
 }

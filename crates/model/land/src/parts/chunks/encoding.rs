@@ -39,17 +39,25 @@ pub fn encode_with_owners(
 ) {
     let begin = into.len();
     into.extend_from_slice(&[0; OWNERS_OFFSET]);
-    rmp_serde::encode::write(into, owners).expect("writing to memory, of types that have a length");
+    page::append(into, owners);
     let length = u32::try_from(into.len() - begin - OWNERS_OFFSET).expect("a chunk has at most 4,096 owners");
     into[begin + 1..begin + OWNERS_OFFSET].copy_from_slice(&length.to_be_bytes());
 
-    let (format, written) = match (cheers, documents) {
-        (_, Some(documents)) => (FORMAT_WITH_DOCUMENTS, rmp_serde::encode::write(into, &(plots, cheers, documents))),
-        (Some(cheers), None) => (FORMAT_WITH_CHEERS, rmp_serde::encode::write(into, &(plots, cheers))),
-        (None, None) => (FORMAT_WITH_OWNERS, rmp_serde::encode::write(into, plots)),
+    let format = match (cheers, documents) {
+        (_, Some(documents)) => {
+            page::append(into, &(plots, cheers, documents));
+            FORMAT_WITH_DOCUMENTS
+        }
+        (Some(cheers), None) => {
+            page::append(into, &(plots, cheers));
+            FORMAT_WITH_CHEERS
+        }
+        (None, None) => {
+            page::append(into, plots);
+            FORMAT_WITH_OWNERS
+        }
     };
     into[begin] = format;
-    written.expect("writing to memory, of types that have a length");
 }
 
 /// The prefix of a chunk's page up to the end of its owners; only the format byte if it lists none.

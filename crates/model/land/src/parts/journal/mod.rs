@@ -71,7 +71,7 @@ fn scoped_key(request: &ActionRequest) -> u128 {
 }
 
 fn hash(value: &impl Serialize) -> u128 {
-    xxh3_128(&rmp_serde::to_vec(value).expect("writing to memory, of types that have a length"))
+    xxh3_128(&page::to_vec(value))
 }
 
 impl Journal {

@@ -5,7 +5,7 @@
 
 use super::key_index::Fingerprint;
 use super::scoped_key;
-use crate::page::{PageFault, SegmentId, decode_exact};
+use crate::page::{self, PageFault, SegmentId, decode_exact};
 use actions::journal::{EntryId, JournalEntry};
 use primitives::compact;
 use serde::{Deserialize, Serialize};
@@ -171,7 +171,7 @@ impl Body {
     /// Appends an entry, and returns its fingerprint; `None` if the page would become too large.
     pub fn push(&mut self, entry: &JournalEntry) -> Option<Fingerprint> {
         let begin = self.encoded.len();
-        rmp_serde::encode::write(&mut self.encoded, entry).expect("writing to memory, of types that have a length");
+        page::append(&mut self.encoded, entry);
         if begin > 0 && self.encoded.len() + self.rows.len() * SUMMARY_BYTES_PER_ENTRY > MAX_PAGE_BYTES {
             self.encoded.truncate(begin);
             return None;
@@ -205,8 +205,7 @@ impl Body {
 
     pub fn encode(&self, outline: &Outline, is_open: bool) -> Vec<u8> {
         let keys = self.rows.iter().map(|row| (row.key.bucket, row.key.hash)).collect();
-        let summary = rmp_serde::to_vec(&Summary { outline: outline.clone(), keys });
-        let summary = summary.expect("writing to memory, of types that have a length");
+        let summary = page::to_vec(&Summary { outline: outline.clone(), keys });
         let length = u32::try_from(summary.len()).expect("a segment has a few hundred entries");
         let format = if is_open { FORMAT_OPEN } else { FORMAT_CLOSED };
         [&[format][..], &length.to_be_bytes(), &summary, &self.encoded].concat()

@@ -57,7 +57,7 @@ fn more_harvests_than_a_count_holds_wait_behind_a_payment_and_survive_a_restart(
 fn feature_level_3_gets_progress_and_rules_in_its_own_encoding() {
     type Released = (u64, u16, Vec<PlayerName>, u32, [u16; 3], [bool; 3]);
     let is_readable =
-        |progress: &Progress| rmp_serde::from_slice::<Released>(&rmp_serde::to_vec(progress).unwrap()).is_ok();
+        |progress: &Progress| crate::page::decode_exact::<Released>(&crate::page::to_vec(progress)).is_ok();
     let (mut valley, field) = valley();
     valley.grow("sid", field, MOSS);
     let progress = valley.progress("sid");
