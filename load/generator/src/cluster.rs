@@ -1,6 +1,5 @@
 //! The harness's cluster for benchmarks: it is founded from a [`Shape`], stops cleanly when dropped, and reports its resource usage.
 
-use crate::common::fresh_land::FreshLand;
 use crate::{Failure, NoAnswer, Usage};
 use client::{Client, NodeState, Profile};
 use harness::{Signal, Size, TempDir, procfs};
@@ -81,6 +80,11 @@ impl Default for Shape {
 }
 
 impl Shape {
+    /// The default, in a world whose lichen ripens in one second.
+    pub fn fast_crops() -> Self {
+        Self { world_edit: Some(("ripens_after = \"20s\"", "ripens_after = \"1s\"".to_owned())), ..Self::default() }
+    }
+
     /// Keeps each shard in the region that leads it first, if there is one node in each.
     #[must_use]
     pub fn with_fixed_homes(self, regions: &Regions) -> Self {
@@ -220,6 +224,11 @@ impl Cluster {
         Ok(gateways)
     }
 
+    /// The gateways that players use: the standalone ones if there are any.
+    pub async fn public_gateways(&self, client: &Client) -> Result<Vec<Gateway>, Failure> {
+        if self.gateways.is_empty() { self.node_gateways(client).await } else { Ok(self.gateways.clone()) }
+    }
+
     fn await_gateways(&self, count: usize) -> Result<Vec<Gateway>, harness::Error> {
         #[derive(Deserialize)]
         struct Listed {
@@ -233,14 +242,6 @@ impl Cluster {
         })
     }
 
-    /// Like [`Cluster::start`], and connects a client. Also returns a generator of the cluster's unclaimed fields.
-    pub async fn launch(data: Option<PathBuf>, shape: Shape) -> Result<(Self, Client, FreshLand), Failure> {
-        let cluster = Self::start(data, shape)?;
-        let client = cluster.connect().await?;
-        let land = FreshLand::new(client.terrain(), 0);
-        Ok((cluster, client, land))
-    }
-
     /// Starts a stopped or killed cluster; returns how long it took until it was ready.
     pub fn up(&mut self) -> Result<Duration, Failure> {
         Ok(self.inner.up(&self.arguments).inspect_err(|_| self.folder.keep())?)
@@ -249,12 +250,6 @@ impl Cluster {
     /// Connects a client to the cluster.
     pub async fn connect(&self) -> Result<Client, Failure> {
         Ok(Client::connect(Profile::load(&self.profile_file())?, client::Options::default()).await?)
-    }
-
-    /// Closes the client, and then stops the cluster.
-    pub async fn finish(mut self, client: Client) -> Result<(), Failure> {
-        client.close().await;
-        Ok(self.shut_down()?)
     }
 
     /// Has the nodes and gateways reload their limits. A player who registers before they have done so is within the default burst, or retries.
@@ -292,10 +287,8 @@ impl Cluster {
             .try_for_each(|home| fs::write(home.join("live.toml"), text))
     }
 
-    /// Like [`Cluster::finish`], but kills the servers: draining the gateways and writing checkpoints takes longer than a short run.
-    pub async fn discard(mut self, client: Client) -> Result<(), Failure> {
-        client.close().await;
-
+    /// Kills the servers: draining the gateways and writing checkpoints takes longer than a short run.
+    pub fn discard(mut self) -> Result<(), Failure> {
         // A stopped supervisor neither restarts nor reaps its children, so their list stays true.
         let supervisor = self.supervisor()?.pid();
         harness::signal(supervisor, Signal::STOP)?;

@@ -13,8 +13,8 @@
 //! | `run` | drives either kind of players through warm-up, measurement and audit |
 //! | `run_command` | `run`, from reading the profile to writing the report |
 //! | `progress`, `report` | the display during a run, and the reports after it |
-//! | `packed` | histograms inside a report |
-//! | `cluster`, `closed_loop`, `wait` | a local cluster, a closed loop of arbitrary jobs, and polling |
+//! | `packed`, `table` | histograms inside a report; tables for the terminal |
+//! | `cluster`, `closed_loop`, `wait` | a local cluster, a loop of arbitrary jobs, and polling |
 //! | `common` | code that is shared with `race` |
 
 #![deny(clippy::print_stdout, reason = "`say!` does not panic on a closed pipe")]
@@ -39,6 +39,7 @@ pub mod protocol;
 pub mod report;
 pub mod run;
 pub mod run_command;
+pub mod table;
 pub mod verify;
 pub mod wait;
 

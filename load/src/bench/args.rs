@@ -1,11 +1,14 @@
 //! The arguments of the benchmarks that have only a few.
 
-use super::claims::PLAYERS;
+use super::drive::PLAYERS;
 use super::regions::PlayersArgs;
+use super::report::Figures;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use generator::profile::MAX_PLAYERS;
+use generator::{Failure, say};
 use hot_paths::Path;
+use std::fmt;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
@@ -18,6 +21,26 @@ pub struct Common {
     /// Where the cluster's data goes; must not exist [default: a directory that is deleted afterwards]
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
+}
+
+impl Common {
+    /// Where the data of one of several clusters is kept, if anywhere.
+    pub fn data_of(&self, run: &str) -> Option<PathBuf> {
+        self.data.as_ref().map(|data| data.join(run))
+    }
+
+    pub fn print(&self, report: &Figures) -> Result<(), Failure> {
+        report.print(self.json)
+    }
+
+    /// For a report of which people get only a `summary`.
+    pub fn print_summary(&self, report: &Figures, summary: &dyn fmt::Display) -> Result<(), Failure> {
+        if self.json {
+            return self.print(report);
+        }
+        say!("{}", summary.to_string().trim_end());
+        Ok(())
+    }
 }
 
 #[derive(Debug, Args)]

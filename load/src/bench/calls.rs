@@ -3,18 +3,18 @@
 //! One client takes turns at four requests, so that they meet the same noise: the server alone, its change as a service sends it, and the
 //! call without and with an `Idempotency-Key`.
 
-use crate::bench::args::Common;
-use crate::bench::game_server::GameServer;
+use super::args::Common;
+use super::game_server::GameServer;
+use super::report::figures;
+use super::testbed::Testbed;
 use clap::{Args, value_parser};
 use client::Profile;
-use generator::cluster::{Cluster, Shape};
+use generator::Failure;
+use generator::cluster::Shape;
 use generator::common::stats::percentile;
 use generator::protocol::http::{Connection, Request};
 use generator::protocol::player::token_in;
 use generator::wait::wait_until;
-use generator::{Failure, say};
-use serde::Serialize;
-use std::fmt;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -40,15 +40,15 @@ pub struct CallsArgs {
 pub async fn bench(args: &CallsArgs) -> Result<(), Failure> {
     let shape =
         Shape { shards: args.shards, world_edit: Some(("[rules]\n", COLLECTION.to_owned())), ..Shape::default() };
-    let (cluster, client, _) = Cluster::launch(args.common.data.clone(), shape).await?;
+    let bed = Testbed::start(args.common.data.clone(), shape).await?;
     let server = GameServer::start(DOCUMENTS).await?;
-    cluster.reload(&server.table())?;
+    bed.cluster.reload(&server.table())?;
 
-    let gateway = cluster.node_gateways(&client).await?.swap_remove(0).http;
+    let gateway = bed.node_gateways().await?.swap_remove(0).http;
     let mut connections = [Connection::open(&server.address().to_string()).await?, Connection::open(&gateway).await?];
     let registered = connections[1].send(&Request::register("scrat".parse()?)).await?;
     let player = token_in(&registered.body).ok_or("a registration has no token")?;
-    let operator = Profile::load(&cluster.profile_file())?.token.to_hex();
+    let operator = Profile::load(&bed.cluster.profile_file())?.token.to_hex();
 
     let call = Request { path: "/v1/calls/buy".into(), token: &player, body: Some("{}".into()), ..Request::default() };
     let is_ready = async || Ok(connections[1].send(&call).await?.status == 200);
@@ -69,39 +69,12 @@ pub async fn bench(args: &CallsArgs) -> Result<(), Failure> {
             }
         }
     }
-    cluster.discard(client).await?;
+    bed.discard().await?;
 
-    let report = Report::new(&times);
-    say!("{}", if args.common.json { serde_json::to_string(&report)? } else { report.to_string() });
-    Ok(())
-}
-
-/// Each pair is the median and the 99th percentile, in milliseconds.
-#[derive(Debug, Serialize)]
-struct Report {
-    server: [f64; 2],
-    change: [f64; 2],
-    call: [f64; 2],
-    keyed_call: [f64; 2],
-}
-
-impl Report {
-    fn new(times: &[Vec<f64>; 4]) -> Self {
-        let [server, change, call, keyed_call] =
-            times.each_ref().map(|times| [50, 99].map(|percent| percentile(times.iter().copied(), percent)));
-        Self { server, change, call, keyed_call }
-    }
-}
-
-impl fmt::Display for Report {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "| request | p50, ms | p99, ms | added to the first two, p50 |\n|---|---|---|---|")?;
-        for (name, [p50, p99]) in [("the server alone", self.server), ("the change alone", self.change)] {
-            writeln!(f, "| {name} | {p50:.2} | {p99:.2} | |")?;
-        }
-        for (name, [p50, p99]) in [("a call", self.call), ("a call with an Idempotency-Key", self.keyed_call)] {
-            writeln!(f, "| {name} | {p50:.2} | {p99:.2} | {:.2} |", p50 - self.server[0] - self.change[0])?;
-        }
-        Ok(())
-    }
+    let [server, change, call, keyed_call] =
+        times.map(|times| [50, 99].map(|percent| percentile(times.iter().copied(), percent)));
+    let report = figures!(server, change, call, keyed_call);
+    let [added, keyed] = [call, keyed_call].map(|[p50, _]| p50 - server[0] - change[0]);
+    let summary = format!("p50 / p99 in ms\n{report}a call adds {added:.2} ms to the first two, with a key {keyed:.2}");
+    args.common.print_summary(&report, &summary)
 }

@@ -1,142 +1,25 @@
-//! `bench-claims`: durable claims per second in a closed loop. The other benchmarks use the same loop to fill a world.
+//! `bench claims` and `bench scale`: durable claims in a closed loop, with more in flight or in a larger system.
 
-use crate::bench::args::BenchArgs;
-use crate::bench::claims_report::{ClaimsReport, Run};
-use crate::bench::floors;
+use super::args::{BenchArgs, ScaleArgs};
+use super::drive::{Claimants, Claims, PLAYERS, Until};
+use super::floors;
+use super::report::{Figures, figures};
+use super::testbed::Testbed;
 use bytes::Bytes;
-use client::{Client, Job, Success};
-use generator::cluster::{Cluster, Resources, Shape};
-use generator::common::fresh_land::FreshLand;
-use generator::common::stats::Distribution;
-use generator::population::names::Names;
-use generator::{Failure, WrongAnswer, closed_loop, say};
+use generator::Failure;
+use generator::cluster::{Resources, Shape};
+use generator::common::stats::figure;
 use harness::procfs;
 use placement::ShardId;
+use serde::Serialize;
+use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use wire::{ClientId, Envelope, Request, RequestBody, RequestNo, Ticket};
-use world::{CharacterId, Command, Deed, FieldId, Millis, Outcome, PlayerName};
-
-/// As many players as the game expects claim land, unless the command line says otherwise.
-pub const PLAYERS: u32 = 1_000_000;
-
-/// The players that claim, each in turn. Their names have the maximum length, so that a claim has its full size.
-#[derive(Debug)]
-pub struct Claimants {
-    names: Vec<PlayerName>,
-    /// How many claims in a row a player makes.
-    each: usize,
-    /// How many claims were made before.
-    made: usize,
-}
-
-impl Claimants {
-    /// At least one player; they claim a field each in turn.
-    pub fn new(players: u32) -> Self {
-        Self::with_farms(players, 1)
-    }
-
-    /// At least one player; they claim this many fields each in turn: the fields lie side by side.
-    pub fn with_farms(players: u32, each: usize) -> Self {
-        let names = Names::new(0, world::name::MAX_NAME);
-        Self { names: (0..players.max(1)).map(|nth| names.of(nth)).collect(), each: each.max(1), made: 0 }
-    }
-
-    /// Advances past this many claims.
-    pub fn skip(&mut self, claims: usize) {
-        self.made += claims;
-    }
-
-    /// The player who makes this claim.
-    pub fn nth(&self, nth: usize) -> PlayerName {
-        self.names[(self.made + nth) / self.each % self.names.len()]
-    }
-}
-
-/// How long measuring waits while connections and batches reach their final size.
-const WARM_UP: Duration = Duration::from_secs(1);
-
-/// When a loop ends.
-#[derive(Clone, Copy, Debug)]
-pub enum Until {
-    /// After the warm-up and this much measured time.
-    Time(Duration),
-    /// After this many claims, with no warm-up.
-    Count(u64),
-}
-
-/// The results of a loop, without the warm-up.
-#[derive(Debug)]
-pub struct Outcomes {
-    /// Claims that were acknowledged, including the warm-up.
-    pub all_claims: u64,
-    /// The time that was measured.
-    pub time: Duration,
-    /// From submission to answer, for each claim that was acknowledged in that time.
-    pub latency: Distribution,
-}
-
-impl Outcomes {
-    /// Claims per second.
-    pub fn per_s(&self) -> f64 {
-        self.latency.histogram().len() as f64 / self.time.as_secs_f64()
-    }
-}
-
-/// The job that claims `field` for `player`.
-pub fn claim(player: PlayerName, field: FieldId) -> Job {
-    Job::Do(player, Command::Claim { field, character: CharacterId(0) })
-}
-
-/// Checks the answer to a claim of a field that was free.
-pub fn check_claimed(player: PlayerName, field: FieldId, success: &Success) -> Result<(), Failure> {
-    match success {
-        Success::Command { outcome: Outcome::Done { deed: Deed::Claimed, field: view }, .. }
-            if view.field == field && view.owner == Some(player) =>
-        {
-            Ok(())
-        }
-        other => Err(WrongAnswer(format!("{player} claimed the free {field}: {other:?}")).into()),
-    }
-}
-
-/// Claims fresh fields for all players in turn, with `depth` in flight. Any answer but a successful claim ends the run.
-pub async fn claim_fresh_land(
-    client: &Client,
-    land: &mut FreshLand,
-    claimants: &Claimants,
-    per_chunk: u32,
-    depth: usize,
-    until: Until,
-) -> Result<Outcomes, Failure> {
-    // A new round starts in chunks of its own.
-    land.leave_chunk();
-    let begun = Instant::now();
-    let (warm, end, count) = match until {
-        Until::Time(time) => (begun + WARM_UP, Some(begun + WARM_UP + time), usize::MAX),
-        Until::Count(count) => (begun, None, usize::try_from(count)?),
-    };
-    let claims = (0..).map(|nth| {
-        let (field, player) = (land.next(per_chunk), claimants.nth(nth));
-        (claim(player, field), (field, player))
-    });
-    let open = |_: &_| end.is_none_or(|end| Instant::now() < end);
-    let (mut latency, mut all) = (Distribution::of_times(), 0_u64);
-    closed_loop::run(client, depth, claims.take(count).take_while(open), |(field, player), success, took| {
-        check_claimed(player, field, success)?;
-        all += 1;
-        if took.ended >= warm && end.is_none_or(|end| took.ended < end) {
-            latency.note(took.time());
-        }
-        Ok(())
-    })
-    .await?;
-    let time = end.map_or(begun.elapsed(), |end| end - warm);
-    Ok(Outcomes { all_claims: all, time, latency })
-}
+use world::{CharacterId, Command, FieldId, Millis};
 
 /// The size of one such claim in a request frame.
-pub fn wire_bytes() -> usize {
+fn wire_bytes() -> usize {
     let envelope = Envelope::Command(
         Ticket {
             client: ClientId(u128::MAX),
@@ -155,46 +38,150 @@ pub fn wire_bytes() -> usize {
     encoded.len()
 }
 
+/// One run of the closed loop.
+#[derive(Debug, Serialize)]
+struct Run {
+    #[serde(skip)]
+    all_claims: u64,
+    in_flight: usize,
+    per_chunk: u32,
+    claims_per_s: f64,
+    p50_ms: f64,
+    p99_ms: f64,
+    p999_ms: f64,
+    cpu_s_per_1000: Cpu,
+    syncs_per_claim: f64,
+    log_bytes_per_claim: f64,
+    resident_mb: Vec<f64>,
+}
+
+#[derive(Debug, Serialize)]
+struct Cpu {
+    servers: f64,
+    client: f64,
+}
+
+/// If other programs use more of the CPU than this, waiting for the scheduler distorts what is measured.
+const QUIET: f64 = 0.1;
+
+async fn measure(claims: &Claims, seconds: u64) -> Result<Run, Failure> {
+    let before = Resources::of(&claims.client).await?;
+    let outcome = claims.run(Until::Time(Duration::from_secs(seconds))).await?;
+    let after = Resources::of(&claims.client).await?;
+
+    // The counters cover the warm-up too, so they are divided by all claims.
+    let each = |of: fn(&Resources) -> f64| (of(&after) - of(&before)).max(0.0) / figure(outcome.all_claims.max(1));
+    Ok(Run {
+        all_claims: outcome.all_claims,
+        in_flight: claims.in_flight,
+        per_chunk: claims.per_chunk,
+        claims_per_s: outcome.per_s(),
+        p50_ms: outcome.latency.ms(0.5),
+        p99_ms: outcome.latency.ms(0.99),
+        p999_ms: outcome.latency.ms(0.999),
+        cpu_s_per_1000: Cpu { servers: 1e3 * each(Resources::server_cpu), client: 1e3 * each(|used| used.client_cpu) },
+        syncs_per_claim: each(|used| figure(used.syncs)),
+        log_bytes_per_claim: each(|used| figure(used.log_bytes)) / after.nodes.len().max(1) as f64,
+        resident_mb: after.nodes.iter().map(|(_, bytes, _)| figure(*bytes) / 1e6).collect(),
+    })
+}
+
 /// Runs closed loops at every depth, and measures the floors.
 pub async fn bench(args: &BenchArgs) -> Result<(), Failure> {
-    let (cluster, client, mut land) = Cluster::launch(args.common.data.clone(), Shape::default()).await?;
-    let first = Resources::of(&client).await?;
+    let bed = Testbed::start(args.common.data.clone(), Shape::default()).await?;
+    let first = Resources::of(&bed.client).await?;
     let (first_busy, first_total) = procfs::machine_cpu_seconds()?;
+
     let mut runs = Vec::new();
+    let mut alone_ms = None;
     for &players in &args.players {
-        let claimants = Claimants::new(players);
-        for (&per_chunk, &depth) in
-            args.per_chunk.iter().flat_map(|per_chunk| args.in_flight.iter().map(move |depth| (per_chunk, depth)))
-        {
-            eprintln!("claims: {players} players, {depth} in flight, {per_chunk} a chunk");
-            let before = Resources::of(&client).await?;
-            let time = Until::Time(Duration::from_secs(args.seconds));
-            let outcome = claim_fresh_land(&client, &mut land, &claimants, per_chunk, depth.max(1), time).await?;
-            let after = Resources::of(&client).await?;
-            runs.push(Run::new(players, depth, per_chunk, &outcome, &before, &after));
+        let mut claims = bed.claims(Claimants::new(players));
+        for &per_chunk in &args.per_chunk {
+            for &in_flight in &args.in_flight {
+                eprintln!("claims: {players} players, {in_flight} in flight, {per_chunk} a chunk");
+                claims = Claims { per_chunk, in_flight: in_flight.max(1), ..claims };
+                let run = Run { in_flight, ..measure(&claims, args.seconds).await? };
+                if in_flight == 1 {
+                    alone_ms.get_or_insert(run.p50_ms);
+                }
+                runs.push(figures!(players).and(Figures::of(&run)));
+            }
         }
     }
+    let last = Resources::of(&bed.client).await?;
+    bed.finish().await?;
 
-    let last = Resources::of(&client).await?;
-    cluster.finish(client).await?;
     // The log is measured on the disk that the cluster used.
     let disk = args.common.data.as_deref().and_then(Path::parent).map_or_else(std::env::temp_dir, Path::to_owned);
     eprintln!("floors: echo, append and sync");
-    let mut echoes = Vec::new();
-    let mut syncs = Vec::new();
+    let mut echo = Vec::new();
+    let mut append_sync = Vec::new();
     for &depth in &args.in_flight {
-        echoes.push(floors::echo(depth.max(1)).await?);
-        syncs.push(floors::append_sync(&disk, depth.max(1))?);
+        echo.push(floors::echo(depth.max(1)).await?);
+        append_sync.push(floors::append_sync(&disk, depth.max(1))?);
     }
+    let floor_ms = echo.iter().position(|it| it.depth == 1).map(|nth| echo[nth].p50_ms + append_sync[nth].p50_ms);
+
     let (busy, total) = procfs::machine_cpu_seconds()?;
     let own_cpu = procfs::cpu_seconds(std::process::id())? - first.client_cpu;
     let others = busy - first_busy - own_cpu - (last.server_cpu() - first.server_cpu());
-    let others = (others / (total - first_total).max(f64::MIN_POSITIVE)).clamp(0.0, 1.0);
-    let report = ClaimsReport::new(runs, echoes, syncs, others);
-    if args.common.json {
-        say!("{}", serde_json::to_string(&report)?);
-    } else {
-        say!("{}", report.to_string().trim_end());
+    let others_cpu = (others / (total - first_total).max(f64::MIN_POSITIVE)).clamp(0.0, 1.0);
+    if others_cpu > QUIET {
+        eprintln!("other programs used {:.0} % of the CPU: measure again when it is quiet", others_cpu * 1e2);
     }
-    Ok(())
+
+    args.common.print(&figures!(
+        claims = runs,
+        echo,
+        append_sync,
+        request_bytes = wire_bytes(),
+        // The median latency of one claim at a time, relative to the medians of one echo and one sync.
+        one_at_a_time_over_floor = alone_ms.zip(floor_ms).map(|(claim, floor)| claim / floor),
+        others_cpu,
+    ))
+}
+
+/// Grows the shards, the voters and the owned land. Each size has a new cluster: what one has claimed must not slow down the next.
+pub async fn scale(args: &ScaleArgs) -> Result<(), Failure> {
+    let mut rows = Vec::new();
+    let mut first_cpu = BTreeMap::new();
+    let mut add_row = async |grows: &'static str, size: u64, data, shape| {
+        eprintln!("{size} {grows}");
+        let bed = Testbed::start(data, shape).await?;
+        let claims = Claims { per_chunk: args.per_chunk, ..bed.claims(Claimants::new(PLAYERS)) };
+        // After the warm-up the logs have their full length, and land is checkpointed as fast as it is claimed.
+        let owned_before = if grows == "fields" { size } else { args.warm_up };
+        claims.run(Until::Count(owned_before)).await?;
+        let run = measure(&Claims { in_flight: args.in_flight as usize, ..claims }, args.seconds).await?;
+
+        let Cpu { servers, client } = run.cpu_s_per_1000;
+        rows.push(figures!(
+            grows,
+            size,
+            owned_before,
+            owned_after = owned_before + run.all_claims,
+            claims_per_s = run.claims_per_s,
+            p99_ms = run.p99_ms,
+            servers_cpu = servers,
+            client_cpu = client,
+            // The total CPU per claim, relative to the first row of its kind.
+            to_first = (servers + client) / *first_cpu.entry(grows).or_insert(servers + client),
+            syncs_per_claim = run.syncs_per_claim,
+            resident_mb = run.resident_mb.into_iter().fold(0.0, f64::max),
+        ));
+        bed.finish().await
+    };
+
+    for &shards in &args.shards {
+        add_row("shards", shards.into(), None, Shape { shards, ..Shape::default() }).await?;
+    }
+    for &voters in &args.voters {
+        add_row("voters", voters.into(), None, Shape { nodes: voters, voters, ..Shape::default() }).await?;
+    }
+    let mut sizes = args.fields.clone();
+    sizes.sort_unstable();
+    for (nth, fields) in (1..).zip(sizes) {
+        add_row("fields", fields, args.common.data_of(&format!("{nth}-{fields}-fields")), Shape::default()).await?;
+    }
+    args.common.print(&figures!(in_flight = args.in_flight, per_chunk = args.per_chunk, rows))
 }

@@ -1,10 +1,10 @@
 //! Nine nodes for players in the regions of `maps/regions/three.toml`.
 
-use super::wait_until;
-use client::Client;
+use super::testbed::Testbed;
 use generator::Failure;
 use generator::cluster::{Cluster, Gateway, Shape};
 use generator::protocol::network::Network;
+use generator::wait::wait_until;
 use harness::TempDir;
 use placement::Regions;
 use serde::{Deserialize, Serialize};
@@ -17,7 +17,8 @@ const REGIONS: &str = include_str!("../../../maps/regions/three.toml");
 const NODES: u32 = 9;
 const POLICY_TIMEOUT: Duration = Duration::from_mins(3);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, clap::ValueEnum, strum::Display, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 #[serde(rename_all = "snake_case")]
 pub enum Variant {
     /// Three nodes in each region, with homes and survive = "zone"
@@ -30,21 +31,8 @@ pub enum Variant {
     Virginia,
 }
 
-impl Variant {
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Zone => "zone",
-            Self::Region => "region",
-            Self::Baseline => "baseline",
-            Self::Virginia => "virginia",
-        }
-    }
-}
-
 pub struct Deployment {
-    pub cluster: Cluster,
-    /// It is in no region, so nothing delays it or cuts it off.
-    pub client: Client,
+    pub bed: Testbed,
     /// The nodes' gateways. They take turns in the regions as the players do, unless all are in Virginia.
     pub gateways: Vec<Gateway>,
     pub network: Arc<Network>,
@@ -57,15 +45,15 @@ pub fn regions() -> Result<Regions, Failure> {
 impl Deployment {
     /// Starts the nodes, and waits until the variant's policy is met.
     pub async fn start(variant: Variant, data: Option<PathBuf>, shape: Shape) -> Result<Self, Failure> {
-        eprintln!("{}: starting {NODES} nodes with {} shards", variant.name(), shape.shards);
+        eprintln!("{variant}: starting {NODES} nodes with {} shards", shape.shards);
         let folder = TempDir::new("deployment")?;
         let file = (variant != Variant::Virginia).then(|| folder.write("three.toml", REGIONS)).transpose()?;
-        let (cluster, client, _) = Cluster::launch(data, Shape { nodes: NODES, regions: file, ..shape }).await?;
-        cluster.raise_rate_limits()?;
+        let bed = Testbed::start(data, Shape { nodes: NODES, regions: file, ..shape }).await?;
+        bed.cluster.raise_rate_limits()?;
 
-        let mut gateways = cluster.node_gateways(&client).await?;
+        let mut gateways = bed.node_gateways().await?;
         match variant {
-            Variant::Zone | Variant::Region => share_homes(&cluster, &gateways, variant.name()).await?,
+            Variant::Zone | Variant::Region => share_homes(&bed.cluster, &gateways, variant.into()).await?,
             Variant::Virginia => gateways.iter_mut().for_each(|gateway| "VA".clone_into(&mut gateway.region)),
             Variant::Baseline => {}
         }
@@ -73,7 +61,7 @@ impl Deployment {
         let regions = regions()?;
         let places = regions.iter().map(|(name, _)| name.clone()).collect();
         let network = Arc::new(Network::new(&regions, places, &gateways).await?);
-        Ok(Self { cluster, client, gateways, network })
+        Ok(Self { bed, gateways, network })
     }
 
     /// The region of a node.
@@ -84,11 +72,7 @@ impl Deployment {
 
     /// The region in which a field's shard is led now.
     pub async fn leading_region(&self, field: world::FieldId) -> Result<&str, Failure> {
-        self.region_of(self.client.field(field, client::ReadOptions::strong()).await?.receipt.node)
-    }
-
-    pub async fn discard(self) -> Result<(), Failure> {
-        self.cluster.discard(self.client).await
+        self.region_of(self.bed.client.field(field, client::ReadOptions::strong()).await?.receipt.node)
     }
 }
 

@@ -1,11 +1,13 @@
-//! Kills a node that leads many shards, and measures when each of them serves claims again.
+//! `bench failover` and `bench restart`: how soon claims are served again after one node has ended, or all.
 
-use crate::bench::args::FailoverArgs;
-use crate::bench::claims::{check_claimed, claim};
-use crate::bench::wait_until;
+use super::args::{FailoverArgs, RestartArgs};
+use super::drive::{check_claimed, claim};
+use super::report::figures;
+use super::testbed::Testbed;
 use client::Client;
-use generator::cluster::{Cluster, Shape};
-use generator::{Failure, closed_loop, say};
+use generator::cluster::Shape;
+use generator::wait::wait_until;
+use generator::{Failure, closed_loop};
 use hdrhistogram::Histogram;
 use paxos::NodeId;
 use placement::{ShardId, ShardMap};
@@ -15,42 +17,54 @@ use world::grid::CHUNKS;
 use world::{Bucket, ChunkId, FieldId, PlayerName};
 
 const BALANCE_TIMEOUT: Duration = Duration::from_mins(5);
+/// The claims after the clean stop, so that there is something to replay after the kill.
+const REPLAYED_CLAIMS: u64 = 100_000;
+
+/// Fills a world, stops it cleanly, starts it, claims more, kills all nodes, and starts them again.
+pub async fn restart(args: &RestartArgs) -> Result<(), Failure> {
+    let mut bed = Testbed::start(args.common.data.clone(), Shape::default()).await?;
+    bed.fill(args.fields).await?;
+    bed.client.close().await;
+    bed.cluster.shut_down()?;
+    let clean_s = bed.cluster.up()?.as_secs_f64();
+
+    bed.client = bed.cluster.connect().await?;
+    bed.fill(REPLAYED_CLAIMS).await?;
+    bed.cluster.kill_all();
+    bed.client.close().await;
+    let killed_s = bed.cluster.up()?.as_secs_f64();
+
+    bed.cluster.shut_down()?;
+    args.common.print(&figures!(fields = args.fields, clean_s, killed_s))
+}
 
 /// Kills the node that leads the most shards, and sends each of its shards a claim at that moment.
 pub async fn bench(args: &FailoverArgs) -> Result<(), Failure> {
     let shape = Shape { shards: args.shards, ..Shape::default() };
-    let (cluster, client, _) = Cluster::launch(args.common.data.clone(), shape).await?;
+    let bed = Testbed::start(args.common.data.clone(), shape).await?;
 
     // A slow sync during the founding makes a node resign, and its shards stay with another node until the next rebalancing.
-    let share = (args.shards as usize).div_ceil(cluster.nodes().count());
+    let share = (args.shards as usize).div_ceil(bed.cluster.nodes().count());
     let tolerated = share + (share / 5).max(2);
-    let is_balanced = async || Ok(busiest_leader(&client).await?.1.len() <= tolerated);
+    let is_balanced = async || Ok(busiest_leader(&bed.client).await?.1.len() <= tolerated);
     wait_until("the leaders are balanced", BALANCE_TIMEOUT, is_balanced).await?;
 
-    let (victim, shards) = busiest_leader(&client).await?;
-    let fields = one_field_each(&client, args.shards, &shards)?;
+    let (victim, shards) = busiest_leader(&bed.client).await?;
+    let fields = one_field_each(&bed.client, args.shards, &shards)?;
     let player: PlayerName = "scrat".parse()?;
     eprintln!("{victim} leads {} shards and is killed", shards.len());
-    cluster.signal(victim, harness::Signal::KILL)?;
+    bed.cluster.signal(victim, harness::Signal::KILL)?;
     let killed = Instant::now();
     let mut latency = Histogram::<u64>::new(3)?;
     let jobs = fields.iter().map(|field| (claim(player, *field), *field));
-    closed_loop::run(&client, fields.len(), jobs, |field, success, _| {
+    closed_loop::run(&bed.client, fields.len(), jobs, |field, success, _| {
         latency.record(u64::try_from(killed.elapsed().as_millis())?.max(1))?;
         check_claimed(player, field, success)
     })
     .await?;
-    cluster.finish(client).await?;
+    bed.finish().await?;
     let at = |quantile| latency.value_at_quantile(quantile);
-    let (p50, p99, max) = (at(0.5), at(0.99), latency.max());
-    if args.common.json {
-        let shards = shards.len();
-        say!("{}", serde_json::json!({ "shards": shards, "p50_ms": p50, "p99_ms": p99, "max_ms": max }));
-    } else {
-        say!("{} shards lost their leader at once; each served a claim again", shards.len());
-        say!("  after (over the shards): p50 {p50} ms, p99 {p99} ms, the last {max} ms");
-    }
-    Ok(())
+    args.common.print(&figures!(shards = shards.len(), p50_ms = at(0.5), p99_ms = at(0.99), max_ms = latency.max()))
 }
 
 /// The node that leads the most shards, and those shards.

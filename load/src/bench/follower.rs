@@ -1,9 +1,10 @@
 //! A process that follows a cluster's logs: the history service or the archiver.
 
-use super::wait_until;
+use super::testbed::Testbed;
 use client::Client;
 use generator::Failure;
-use generator::cluster::Cluster;
+use generator::cluster::{Cluster, icefarm};
+use generator::wait::wait_until;
 use harness::Process;
 use std::path::Path;
 use std::process::Command;
@@ -24,6 +25,14 @@ pub fn history_command(program: &Path, cluster: &Cluster, data: &Path) -> Comman
     // A benchmark must not write to the user's database.
     harness::Postgres::hide_variables(command.env_remove("ICEFARM_DATABASE"));
     command
+}
+
+/// Starts this build's history service with further `arguments`, and waits until it has caught up.
+pub async fn start_history(bed: &Testbed, arguments: &[String]) -> Result<Process, Failure> {
+    let mut command = history_command(&icefarm()?, &bed.cluster, &bed.cluster.data().join("history"));
+    let mut service = Process::spawn("the history service", command.args(arguments))?;
+    await_feed(&bed.client, &mut service).await?;
+    Ok(service)
 }
 
 /// Waits until the process has printed `text` to either stream.

@@ -1,22 +1,22 @@
 //! `bench-growth`: what players notice while all nodes are replaced. Three nodes join, and the founders leave.
 
-use crate::bench::args::GrowthArgs;
-use crate::bench::claims::{self, Claimants, PLAYERS, Until};
-use crate::bench::open_loop::OpenLoop;
-use crate::bench::wait_until;
+use super::args::GrowthArgs;
+use super::drive::{Claimants, Claims, OpenLoop, PLAYERS, Step, Until};
+use super::report::figures;
+use super::testbed::Testbed;
 use client::{Client, Event, Player, ReadOptions};
-use generator::cluster::{Cluster, Shape, total};
-use generator::common::stats::figure;
-use generator::{Failure, NoAnswer, WrongAnswer, say};
+use futures_util::FutureExt;
+use generator::cluster::Shape;
+use generator::wait::wait_until;
+use generator::{Failure, WrongAnswer};
 use paxos::NodeId;
 use placement::directory::Task;
-use serde::Serialize;
 use std::cell::Cell;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
-use tokio::task::{JoinSet, LocalSet};
+use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
-use wire::{DirectoryAnswer, DirectoryAsk, JobState, Level};
+use wire::{DirectoryAnswer, DirectoryAsk, Level};
 use world::{CharacterId, Command, FieldId, Rect};
 
 /// The nodes at the beginning. As many join, and then these leave.
@@ -31,45 +31,6 @@ const DEPTH: usize = 16_384;
 const CHANGE_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a change may take to reach its watcher.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// What one step took, and what players noticed of it.
-#[derive(Debug, Serialize)]
-struct Step {
-    what: String,
-    seconds: f64,
-    /// Bytes of checkpoints that went from node to node, in millions.
-    moved_mb: f64,
-    claims: u64,
-    p99_ms: f64,
-    max_ms: f64,
-}
-
-impl Step {
-    fn line(&self) -> String {
-        let Self { what, seconds, moved_mb, claims, p99_ms, max_ms } = self;
-        let speed = moved_mb / seconds;
-        format!("{what:<22} {seconds:>8.1} {moved_mb:>9.0} {speed:>7.0} {claims:>9} {p99_ms:>9.1} {max_ms:>9.1}")
-    }
-}
-
-/// Runs one step under the load, and measures it.
-async fn step(
-    client: &Client,
-    load: &OpenLoop<'_>,
-    what: &str,
-    work: impl Future<Output = Result<(), Failure>>,
-) -> Result<Step, Failure> {
-    load.take_latency();
-    let (begun, before) = (Instant::now(), total(client, |node| node.snapshot_bytes).await?);
-    work.await?;
-    let seconds = begun.elapsed().as_secs_f64();
-    let moved_mb = figure(total(client, |node| node.snapshot_bytes).await?.saturating_sub(before)) / 1e6;
-    let latency = load.take_latency();
-    let (claims, p99_ms, max_ms) = (latency.histogram().len(), latency.ms(0.99), latency.ms(1.0));
-    let step = Step { what: what.to_owned(), seconds, moved_mb, claims, p99_ms, max_ms };
-    eprintln!("{}", step.line());
-    Ok(step)
-}
 
 /// A player who claims and abandons one field again and again, and watches it meanwhile.
 struct Watcher {
@@ -110,106 +71,66 @@ impl Watcher {
     }
 }
 
-/// Starts an admin job, and waits until it is done.
-pub(super) async fn job(client: &Client, task: Task) -> Result<(), Failure> {
-    let DirectoryAnswer::Done(Some(id)) = client.directory(DirectoryAsk::Begin(task)).await? else {
-        return Err(NoAnswer(format!("{task:?} is no job")).into());
-    };
-    wait_until(&format!("{task:?} is done"), STEP_TIMEOUT, async || {
-        // The directory's shard moves too, and may be without a controller for a moment.
-        let Ok(DirectoryAnswer::Jobs(jobs)) = client.directory(DirectoryAsk::Jobs).await else { return Ok(false) };
-        let report = jobs.iter().find(|report| report.id == id);
-        match report.map(|report| report.state) {
-            Some(JobState::Failed) => Err(NoAnswer(format!("{task:?}: {report:?}")).into()),
-            state => Ok(state == Some(JobState::Done)),
-        }
-    })
-    .await
-}
-
 /// Grows a cluster from three nodes to six, lets the first three leave, and counts everybody's fields at the end.
 pub async fn bench(args: &GrowthArgs) -> Result<(), Failure> {
-    LocalSet::new().run_until(Box::pin(grow(args))).await
-}
-
-async fn grow(args: &GrowthArgs) -> Result<(), Failure> {
     let shape = Shape { nodes: FOUNDERS, shards: args.shards, ..Shape::default() };
-    let (mut cluster, client, mut land) = Cluster::launch(args.common.data.clone(), shape).await?;
-    let claimants = Claimants::new(PLAYERS);
-    eprintln!("claiming {} fields", args.fields);
-    let mut owned = claims::claim_fresh_land(&client, &mut land, &claimants, 32, 4_096, Until::Count(args.fields))
-        .await?
-        .all_claims;
-    let highest = claims::claim_fresh_land(&client, &mut land, &claimants, 32, 4_096, Until::Time(TIME)).await?;
-    owned += highest.all_claims;
+    let mut bed = Testbed::start(args.common.data.clone(), shape).await?;
+    bed.fill(args.fields).await?;
+    let claims = bed.claims(Claimants::new(PLAYERS));
+    let highest = claims.run(Until::Time(TIME)).await?;
     let rate = args.rate.unwrap_or(highest.per_s() / 2.0);
-    land.leave_chunk();
-    let watching = cluster.connect().await?;
+
+    bed.land.borrow_mut().leave_chunk();
+    let watching = bed.cluster.connect().await?;
     let stopping = Rc::new(Cell::new(false));
     let mut watchers = JoinSet::new();
     for nth in 0..args.watchers {
-        let watcher = Watcher { player: watching.player(&format!("watcher{nth}"))?, field: land.next(1) };
+        let field = bed.land.borrow_mut().next(1);
+        let watcher = Watcher { player: watching.player(&format!("watcher{nth}"))?, field };
         watchers.spawn_local(watcher.run(watching.clone(), Rc::clone(&stopping)));
     }
-    land.leave_chunk();
-    let load = OpenLoop::new(&client, rate, DEPTH);
-    let steps = load.during(&mut land, 32, &claimants, Box::pin(change_all(&mut cluster, &client, &load))).await?;
+
+    let claims = Claims { in_flight: DEPTH, ..claims };
+    let load = claims.at(rate);
+    let steps = load.during(change_all(&mut bed, &load)).await?;
     stopping.set(true);
-    owned += load.answered();
     let mut seen = Vec::new();
     while let Some(times) = watchers.join_next().await {
         seen.extend(times??);
     }
-    seen.sort_unstable();
-    let latest = seen.last().copied().unwrap_or_default().as_secs_f64() * 1e3;
-    let shards = client.shards().await?.shards;
-    let counted: u64 = shards.iter().map(|shard| shard.fields).sum();
-    if counted != owned {
-        return Err(WrongAnswer(format!("{owned} fields were claimed, and {counted} have an owner")).into());
+
+    let fields = args.fields + highest.all_claims + load.answered();
+    let counted: u64 = bed.client.shards().await?.shards.iter().map(|shard| shard.fields).sum();
+    if counted != fields {
+        return Err(WrongAnswer(format!("{fields} fields were claimed, and {counted} have an owner")).into());
     }
-    cluster.finish(client).await?;
-    if args.common.json {
-        let watched = serde_json::json!({ "watchers": args.watchers, "changes": seen.len(), "latest_ms": latest });
-        let report = serde_json::json!({
-            "shards": args.shards, "fields": owned, "rate": rate, "watched": watched, "steps": steps
-        });
-        say!("{report}");
-        return Ok(());
-    }
-    say!("{} shards, {rate:.0} claims a second; all {owned} fields have their owners at the end", args.shards);
-    let changes = seen.len();
-    say!("{} watchers saw each of {changes} changes once, at the latest after {latest:.0} ms", args.watchers);
-    say!("{:<22} {:>8} {:>9} {:>7} {:>9} {:>9} {:>9}", "", "seconds", "MB moved", "MB/s", "claims", "p99 ms", "max ms");
-    for step in &steps {
-        say!("{}", step.line());
-    }
-    Ok(())
+    bed.finish().await?;
+
+    let latest_ms = seen.iter().max().map_or(0.0, |time| time.as_secs_f64() * 1e3);
+    let watched = figures!(watchers = args.watchers, changes = seen.len(), latest_ms);
+    args.common.print(&figures!(shards = args.shards, fields, rate, watched, steps))
 }
 
 /// All steps, one after the other.
-async fn change_all(cluster: &mut Cluster, client: &Client, load: &OpenLoop<'_>) -> Result<Vec<Step>, Failure> {
-    let idle = async || {
-        sleep(TIME).await;
-        Ok(())
-    };
+async fn change_all(bed: &mut Testbed, load: &OpenLoop<'_>) -> Result<Vec<Step>, Failure> {
     let join = async {
         for _ in 0..FOUNDERS {
-            let node = cluster.add_node()?;
-            let command = cluster.node_command(node);
-            cluster.start_node(node, command)?;
+            let node = bed.cluster.add_node()?;
+            let command = bed.cluster.node_command(node);
+            bed.cluster.start_node(node, command)?;
         }
         wait_until("the directory lists the new nodes", STEP_TIMEOUT, async || {
-            let plan = client.directory(DirectoryAsk::Plan).await;
+            let plan = bed.client.directory(DirectoryAsk::Plan).await;
             Ok(matches!(plan, Ok(DirectoryAnswer::Plan(plan)) if plan.effects.len() == 2 * FOUNDERS as usize))
         })
         .await
     };
-    let mut steps = vec![step(client, load, "before", idle()).await?];
-    steps.push(step(client, load, "three nodes join", join).await?);
-    steps.push(step(client, load, "and get their share", job(client, Task::Rebalance)).await?);
+    let mut steps = vec![load.step("before", sleep(TIME).map(Ok)).await?];
+    steps.push(load.step("three nodes join", join).await?);
+    steps.push(load.step("and get their share", bed.job(Task::Rebalance)).await?);
     for node in (1..=FOUNDERS).map(NodeId) {
-        steps.push(step(client, load, &format!("{node} leaves"), job(client, Task::Remove(node))).await?);
+        steps.push(load.step(&format!("{node} leaves"), bed.job(Task::Remove(node))).await?);
     }
-    steps.push(step(client, load, "afterwards", idle()).await?);
+    steps.push(load.step("afterwards", sleep(TIME).map(Ok)).await?);
     Ok(steps)
 }

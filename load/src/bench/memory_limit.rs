@@ -2,14 +2,15 @@
 //! it refuses them.
 
 use super::args::Common;
-use super::table::Table;
+use super::report::figures;
+use super::testbed::Testbed;
 use clap::{Args, value_parser};
-use client::{Client, Job, ReadOptions};
+use client::{Job, ReadOptions};
 use futures_util::future::try_join_all;
 use generator::cluster::{Cluster, Shape};
 use generator::population::rng::Rng;
-use generator::protocol::http::{Request, fetch};
-use generator::{Failure, Missed, WrongAnswer, closed_loop, say};
+use generator::run::servers;
+use generator::{Failure, Missed, WrongAnswer, closed_loop};
 use harness::procfs;
 use paxos::NodeId;
 use serde::Serialize;
@@ -28,7 +29,6 @@ const DOCUMENTS_IN_FLIGHT: usize = 128;
 /// The registrations between two looks at the metrics.
 const WAVE: u32 = 10_000;
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
-const MIB: f64 = 1_048_576.0;
 
 #[derive(Debug, Args)]
 pub struct MemoryLimitArgs {
@@ -57,8 +57,7 @@ struct Phase {
 }
 
 struct Node {
-    cluster: Cluster,
-    client: Client,
+    bed: Testbed,
     http: String,
 }
 
@@ -76,9 +75,9 @@ pub async fn bench(args: &MemoryLimitArgs) -> Result<(), Failure> {
     phases.push(node.measure(node.register_without_end(owners)).await?);
     node = node.crash().await?;
     phases.push(node.measure(node.read_documents(owners / 10)).await?);
-    node.cluster.discard(node.client).await?;
+    node.bed.discard().await?;
 
-    report(&phases, args.common.json)?;
+    args.common.print(&figures!(phases))?;
     match phases.iter().find(|phase| phase.peak >> 20 >= args.limit.into()) {
         Some(phase) => Err(Missed(format!("the node was above its limit: {}", phase.what)).into()),
         None => Ok(()),
@@ -87,21 +86,20 @@ pub async fn bench(args: &MemoryLimitArgs) -> Result<(), Failure> {
 
 impl Node {
     async fn connect(cluster: Cluster) -> Result<Self, Failure> {
-        let client = cluster.connect().await?;
-        let http = cluster.node_gateways(&client).await?.swap_remove(0).http;
-        Ok(Self { cluster, client, http })
+        let bed = Testbed::connect(cluster).await?;
+        Ok(Self { http: bed.node_gateways().await?.swap_remove(0).http, bed })
     }
 
     async fn crash(mut self) -> Result<Self, Failure> {
-        self.client.close().await;
-        self.cluster.kill_all();
-        eprintln!("memory-limit: restarted after a kill in {:.1?}", self.cluster.up()?);
-        Self::connect(self.cluster).await
+        self.bed.client.close().await;
+        self.bed.cluster.kill_all();
+        eprintln!("memory-limit: restarted after a kill in {:.1?}", self.bed.cluster.up()?);
+        Self::connect(self.bed.cluster).await
     }
 
     /// Samples the memory during `work`, which returns what it has done. Fails if the process ends.
     async fn measure(&self, work: impl Future<Output = Result<String, Failure>>) -> Result<Phase, Failure> {
-        let (pid, begun) = (self.cluster.pid(NODE)?, Instant::now());
+        let (pid, begun) = (self.bed.cluster.pid(NODE)?, Instant::now());
         let used = || procfs::memory_bytes(pid, "RssAnon").map_err(|_| Missed("the node has died".to_owned()));
         let (mut work, mut peak) = (Box::pin(work), used()?);
         let mut samples = tokio::time::interval(SAMPLE_INTERVAL);
@@ -112,31 +110,28 @@ impl Node {
             }
         };
 
-        eprintln!("memory-limit: {what}");
         let kinds = self.metric("icefarm_memory_bytes").await?;
+        // Those buffers are allocated, but hardly resident.
+        let resident = kinds.values().sum::<f64>() - kinds.get("quic_buffers").unwrap_or(&0.0);
+        eprintln!("memory-limit: {what}; the kinds explain {:.0} % of the memory", 100.0 * resident / used()? as f64);
         Ok(Phase { what, seconds: begun.elapsed().as_secs_f64(), peak, used: used()?, kinds })
     }
 
     /// The values of a metric that has one label.
     async fn metric(&self, name: &str) -> Result<BTreeMap<String, f64>, Failure> {
-        let page = fetch(&self.http, &Request::get("/metrics".to_owned())).await?;
-        let parse = |line: &str| {
-            let (label, value) = line.strip_prefix(name)?.split_once("=\"")?.1.split_once("\"} ")?;
-            Some((label.to_owned(), value.parse().ok()?))
-        };
-        Ok(String::from_utf8_lossy(&page.body).lines().filter_map(parse).collect())
+        Ok(servers::by_label(&self.http, name).await?.into_iter().collect())
     }
 
     async fn register(&self, numbers: Range<u32>) -> Result<(), Failure> {
         let jobs = numbers.map(|nth| (Job::Do(name(nth), Command::Register), nth));
-        closed_loop::run(&self.client, 1_024, jobs, |_, _, _| Ok(())).await
+        closed_loop::run(&self.bed.client, 1_024, jobs, |_, _, _| Ok(())).await
     }
 
     async fn write_documents(&self, owners: u32) -> Result<String, Failure> {
         self.register(0..owners).await?;
         for_each_owner(owners, async |nth| {
             let change = Change::on(name(nth), Edit::write("pack".parse()?, Json::parse(&text(nth))?));
-            self.client.player(name(nth).as_str())?.edit(change).await?;
+            self.bed.client.player(name(nth).as_str())?.edit(change).await?;
             Ok(())
         })
         .await?;
@@ -145,7 +140,8 @@ impl Node {
 
     async fn read_documents(&self, owners: u32) -> Result<String, Failure> {
         for_each_owner(owners, async |nth| {
-            let read = self.client.document(name(nth), "pack".parse()?, Reader::Service, ReadOptions::strong()).await?;
+            let read =
+                self.bed.client.document(name(nth), "pack".parse()?, Reader::Service, ReadOptions::strong()).await?;
             if read.document.and_then(|it| it.value).is_none_or(|value| value.as_str() != text(nth)) {
                 return Err(WrongAnswer(format!("{} has lost its document", name(nth))).into());
             }
@@ -197,21 +193,4 @@ fn text(nth: u32) -> String {
     let bytes = (0..DOCUMENT_BYTES / 8).flat_map(|_| rng.next_u64().to_le_bytes());
     let characters = bytes.map(|byte| b'#' + byte % 92).map(|byte| if byte == b'\\' { '!' } else { char::from(byte) });
     format!("\"{}\"", characters.collect::<String>())
-}
-
-fn report(phases: &[Phase], is_json: bool) -> Result<(), Failure> {
-    if is_json {
-        say!("{}", serde_json::to_string(&serde_json::json!({ "phases": phases }))?);
-        return Ok(());
-    }
-
-    let mut table = Table::new(["", "seconds", "peak, MiB", "at the end, MiB", "explained, %"]);
-    for Phase { what, seconds, peak, used, kinds } in phases {
-        // Those buffers are allocated, but hardly resident.
-        let resident = kinds.values().sum::<f64>() - kinds.get("quic_buffers").unwrap_or(&0.0);
-        let explained = 100.0 * resident / *used as f64;
-        table.row(what, [*seconds, *peak as f64 / MIB, *used as f64 / MIB, explained].map(|it| format!("{it:.0}")));
-    }
-    say!("{table}");
-    Ok(())
 }

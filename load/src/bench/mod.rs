@@ -1,9 +1,10 @@
 //! The benchmarks. Each measures one thing, where possible beside a baseline such as an echo or a sync.
 //!
+//! A benchmark starts a `Testbed`, drives `Claims` or a crowd on it, reads a `Meter`, and prints its `figures!`.
+//!
 //! | module | what it measures |
 //! |---|---|
-//! | `claims` | durable claims in a closed loop |
-//! | `scale` | claims with more shards, more voters and more owned land |
+//! | `claims` | durable claims in a closed loop; the same with more shards, voters and owned land |
 //! | `reads` | reads with and without a lease |
 //! | `trades` | purchases and trades, beside claims |
 //! | `calls` | what a call adds to the game server and its change |
@@ -18,66 +19,64 @@
 //! | `growth` | what players notice while all nodes are exchanged |
 //! | `regions` | claims and reads from regions that are far apart |
 //! | `sites` | how newcomers settle at suggested sites |
-//! | `failover`, `restart`, `rebuild`, `slow_disk` | what a fault costs, and how soon the cluster recovers |
+//! | `failover`, `rebuild`, `slow_disk` | what a fault costs, and how soon the cluster recovers |
 //! | `backup` | the cost of a continuous backup; time and memory of a restore |
 //! | `events` | the delay of events, and the cost of the history service and its queries |
 //! | `rounds` | the rounds of the history service and the archiver in five regions, with few and many shards |
-//! | `soak`, `memory` | whether disk and memory level off, and where |
+//! | `memory` | whether disk and memory level off, and where |
 //! | `memory_limit` | a node with less memory than documents, and with registrations without end |
 //! | `partitions` | three ways to distribute chunks over shards (no cluster is started) |
 //! | `workers` | one node in this process, with one worker and with several |
 //! | `paths` | the hot pure paths alone: nanoseconds, and instructions for CI |
 //! | `floors` | baselines that no system can beat on this machine |
-//! | `open_loop` | (claims at a fixed rate, as background load) |
+//! | `testbed` | (a cluster with its client and its free land) |
+//! | `drive` | (claims in a closed loop, or at a fixed rate during a disturbance) |
+//! | `meter` | (the CPU and memory of processes) |
+//! | `report` | (figures as JSON and as tables) |
 //! | `game_server` | (a game server with one answer) |
 //! | `deployment` | (nine nodes for players in three regions) |
 //! | `packets` | (the traffic at a cluster's ports) |
 //! | `follower` | (a process of the history service or the archiver) |
 //! | `program` | (a build of `icefarm`, which may have to be unpacked) |
-//! | `verbs`, `args`, `table` | (the list of benchmarks, their arguments, and their tables) |
-//! | `claims_report` | (the report of `claims`) |
+//! | `verbs`, `args` | (the list of benchmarks, and their arguments) |
 
 mod args;
-pub mod backup;
-pub mod calls;
-pub mod claims;
-mod claims_report;
-pub mod crowd;
+mod backup;
+mod calls;
+mod claims;
+mod crowd;
 mod deployment;
-pub mod events;
-pub mod failover;
-pub mod fanout;
-pub mod floors;
+mod drive;
+mod events;
+mod failover;
+mod fanout;
+mod floors;
 mod follower;
 mod game_server;
-pub mod gateway;
-pub mod growth;
-pub mod memory;
-pub mod memory_limit;
-mod open_loop;
+mod gateway;
+mod growth;
+mod memory;
+mod memory_limit;
+mod meter;
 mod packets;
-pub mod partitions;
-pub mod paths;
+mod partitions;
+mod paths;
 mod program;
-pub mod reads;
-pub mod rebuild;
-pub mod regions;
-pub mod restart;
-pub mod rounds;
-pub mod scale;
-pub mod sites;
-pub mod sizing;
-pub mod slice;
-pub mod slow_disk;
-pub mod soak;
-pub mod sockets;
-pub mod split;
-mod table;
-pub mod trades;
+mod reads;
+mod rebuild;
+mod regions;
+mod report;
+mod rounds;
+mod sites;
+mod sizing;
+mod slice;
+mod slow_disk;
+mod sockets;
+mod split;
+mod testbed;
+mod trades;
 mod verbs;
-pub mod viewers;
-pub mod workers;
+mod viewers;
+mod workers;
 
-use generator::protocol::dialer::raise_open_file_limit;
-use generator::wait::wait_until;
 pub use verbs::Benchmark;

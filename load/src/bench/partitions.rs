@@ -3,12 +3,13 @@
 //! The goals conflict: a hot city should spread over all shards, a view of the surroundings should involve few of them, and a node that
 //! joins should get its share in few moves. No cluster is started: the seed decides where each player lives.
 
-use crate::bench::args::PartitionsArgs;
+use super::args::PartitionsArgs;
+use super::report::{Figures, figures};
 use generator::common::stats::{figure, median, percentile};
 use generator::population::home::Map;
 use generator::profile::{Changes, Profile};
 use generator::report::plots::{Series, by_rank};
-use generator::{Failure, Usage, say};
+use generator::{Failure, Usage};
 use paxos::NodeId;
 use placement::partition::fan_out;
 use placement::{Partitioner, ShardMap};
@@ -22,29 +23,6 @@ use world::{ChunkId, FieldId, Rect, TerrainMap, WorldSeed};
 const VIEWS: u32 = 10_000;
 /// A node that joins has its share when it has this fraction of it.
 const ENOUGH: f64 = 0.95;
-
-/// The results of one partitioner.
-#[derive(Debug, Serialize)]
-struct Row {
-    partitioner: Partitioner,
-    /// The fullest shard's load, relative to the mean.
-    shards_max_to_mean: f64,
-    /// The fullest node's load, relative to the mean.
-    nodes_max_to_mean: f64,
-    /// The number of shards, and of nodes, that a view involves.
-    shards_in_view: FanOut,
-    nodes_in_view: FanOut,
-    joining: Joining,
-    /// The load of each shard relative to the mean, fullest first.
-    #[serde(skip)]
-    ranked: Vec<f64>,
-}
-
-#[derive(Clone, Copy, Debug, Serialize)]
-struct FanOut {
-    median: f64,
-    p99: f64,
-}
 
 /// What it takes until a node that joins has its share.
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -65,27 +43,21 @@ pub fn run(args: &PartitionsArgs) -> Result<(), Failure> {
     let nodes: Vec<NodeId> = (1..=args.nodes).map(NodeId).collect();
     let map = ShardMap::initial(args.shards, &nodes, 1).map_err(|error| Usage(error.to_string()))?;
     let demand = Demand::new(&profile, world.seed, args)?;
-    let rows: Vec<Row> = Partitioner::ALL.into_iter().map(|partitioner| demand.row(partitioner, &map)).collect();
-    let series = rows.iter().map(|row| (row.partitioner.to_string(), &row.ranked));
-    let series: Vec<(String, &Vec<f64>)> = series.collect();
-    let series: Vec<Series<'_>> = series
-        .iter()
-        .map(|(name, ranked)| Series { name, points: (1..).map(figure).zip((*ranked).clone()).collect() })
-        .collect();
+
+    let names = Partitioner::ALL.map(|partitioner| partitioner.to_string());
+    let mut partitioners = Vec::new();
+    let mut series = Vec::new();
+    for (partitioner, name) in Partitioner::ALL.into_iter().zip(&names) {
+        let (row, ranked) = demand.row(partitioner, &map);
+        partitioners.push(row);
+        series.push(Series { name, points: (1..).map(figure).zip(ranked).collect() });
+    }
+
     let svg = by_rank("shards, fullest first", "load, to the mean", &series)?;
     let out = args.out.display();
     fs::write(&args.out, svg).map_err(|error| Usage(format!("no picture can be written to {out}: {error}")))?;
-    if args.json {
-        say!(
-            "{}",
-            serde_json::json!({ "players": args.players, "shards": args.shards, "nodes": args.nodes,
-            "partitioners": serde_json::to_value(&rows)?, "picture": args.out })
-        );
-        return Ok(());
-    }
-    print(args, &rows);
-    say!("picture: {out}");
-    Ok(())
+    figures!(players = args.players, shards = args.shards, nodes = args.nodes, partitioners, picture = out.to_string())
+        .print(args.json)
 }
 
 /// Where the players live, and what they look at.
@@ -109,7 +81,8 @@ impl Demand {
         Ok(Self { seed, load, views })
     }
 
-    fn row(&self, partitioner: Partitioner, map: &ShardMap) -> Row {
+    /// The results of one partitioner, and the load of each shard relative to the mean, fullest first.
+    fn row(&self, partitioner: Partitioner, map: &ShardMap) -> (Figures, Vec<f64>) {
         let mut shards = vec![0_u64; map.shards().len()];
         for (chunk, load) in &self.load {
             let shard = partitioner.shard(self.seed, *chunk, map);
@@ -123,28 +96,27 @@ impl Demand {
         let mean = figure(shards.iter().sum()) / figure(shards.len() as u64);
         let mut ranked: Vec<f64> = shards.iter().map(|load| figure(*load) / mean).collect();
         ranked.sort_by(|a, b| b.total_cmp(a));
-        let fan = |count: &dyn Fn(Rect) -> usize| FanOut::of(self.views.iter().map(|look| figure(count(*look) as u64)));
+        let fan = |count: &dyn Fn(Rect) -> usize| spread(self.views.iter().map(|look| figure(count(*look) as u64)));
         let nodes_of = |look: Rect| {
             let shards = look.chunks().map(|chunk| partitioner.shard(self.seed, chunk, map));
             shards.map(|shard| leader(shard.0 as usize - 1)).collect::<BTreeSet<_>>().len()
         };
-        Row {
+
+        let row = figures!(
             partitioner,
-            shards_max_to_mean: ranked[0],
-            nodes_max_to_mean: max_to_mean(nodes.values()),
-            shards_in_view: fan(&|look| fan_out(partitioner, self.seed, map, look)),
-            nodes_in_view: fan(&nodes_of),
-            joining: join(nodes.into_values().collect()),
-            ranked,
-        }
+            shards_max_to_mean = ranked[0],
+            nodes_max_to_mean = max_to_mean(nodes.values()),
+            shards_in_view = fan(&|look| fan_out(partitioner, self.seed, map, look)),
+            nodes_in_view = fan(&nodes_of),
+            joining = join(nodes.into_values().collect()),
+        );
+        (row, ranked)
     }
 }
 
-impl FanOut {
-    fn of(counts: impl Iterator<Item = f64>) -> Self {
-        let counts: Vec<f64> = counts.collect();
-        Self { p99: percentile(counts.iter().copied(), 99), median: median(counts.into_iter()) }
-    }
+fn spread(counts: impl Iterator<Item = f64>) -> Figures {
+    let counts: Vec<f64> = counts.collect();
+    figures!(median = median(counts.iter().copied()), p99 = percentile(counts.into_iter(), 99))
 }
 
 /// A screen around a field, shifted where necessary to fit the grid.
@@ -183,44 +155,6 @@ fn join(mut nodes: Vec<Vec<u64>>) -> Joining {
     let shards_moved = taken.len();
     nodes.push(taken);
     Joining { shards_moved, load_moved: figure(new) / figure(all.max(1)), nodes_max_to_mean: max_to_mean(nodes.iter()) }
-}
-
-fn print(args: &PartitionsArgs, rows: &[Row]) {
-    let (w, h) = args.view;
-    say!("{} players in cities, {} shards, {} nodes, a view of {w}x{h}", args.players, args.shards, args.nodes);
-    say!(
-        "{:<12} {:>22} {:>10} {:>17} {:>17} {:>26} {:>12}",
-        "",
-        "fullest shard to mean",
-        "node",
-        "shards in view",
-        "nodes in view",
-        "a node joins: shards moved",
-        "node, then"
-    );
-    say!(
-        "{:<12} {:>22} {:>10} {:>17} {:>17} {:>26} {:>12}",
-        "",
-        "",
-        "",
-        "median / p99",
-        "median / p99",
-        "and load",
-        ""
-    );
-    for row in rows {
-        let fan = |fan: FanOut| format!("{:.0} / {:.0}", fan.median, fan.p99);
-        let Joining { shards_moved, load_moved, nodes_max_to_mean } = row.joining;
-        say!(
-            "{:<12} {:>22.2} {:>10.2} {:>17} {:>17} {:>26} {nodes_max_to_mean:>12.2}",
-            row.partitioner,
-            row.shards_max_to_mean,
-            row.nodes_max_to_mean,
-            fan(row.shards_in_view),
-            fan(row.nodes_in_view),
-            format!("{shards_moved}, {:.1} %", load_moved * 1e2),
-        );
-    }
 }
 
 #[cfg(test)]

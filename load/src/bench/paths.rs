@@ -5,7 +5,8 @@
 //! operations alone. A path fails if it takes more than [`TOLERANCE`] more than the committed figure. It also fails if it takes that much
 //! less, so that the committed figures stay accurate.
 
-use crate::bench::args::PathsArgs;
+use super::args::PathsArgs;
+use super::report::figures;
 use generator::common::stats::{figure, median};
 use generator::{Failure, Missed, Usage, say};
 use hot_paths::{Path, Scene};
@@ -66,15 +67,7 @@ fn time(paths: &[Path], json: bool) -> Result<(), Failure> {
         }
         figures.insert(path.name(), median(pieces.into_iter()));
     }
-    if json {
-        say!("{}", serde_json::json!({ "ns": figures }));
-        return Ok(());
-    }
-    say!("{:<12} {:>12}", "path", "ns");
-    for (word, ns) in figures {
-        say!("{word:<12} {ns:>12.1}");
-    }
-    Ok(())
+    figures!(ns = figures).print(json)
 }
 
 /// The instructions of one operation.

@@ -1,5 +1,6 @@
 //! A build of `icefarm` that the command line names. Releases are kept as `.xz` files, which are unpacked for the run.
 
+use generator::cluster::icefarm;
 use generator::{Failure, Usage};
 use harness::TempDir;
 use std::fs::OpenOptions;
@@ -35,6 +36,11 @@ impl Program {
             return Err(Usage(format!("`xz` cannot unpack {} ({status})", file.display())).into());
         }
         Ok(Self { path, _folder: Some(folder) })
+    }
+
+    /// The `file`, or else the `icefarm` beside this program.
+    pub fn tested(file: Option<&Path>) -> Result<Self, Failure> {
+        file.map_or_else(|| Self::open(&icefarm()?), Self::open)
     }
 
     /// The path to execute.

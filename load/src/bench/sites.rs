@@ -1,27 +1,27 @@
 //! `bench-sites`: newcomers arrive at the commons over HTTP. Each registers, and tries suggested sites until it has a camp.
 
+use super::args::Common;
 use super::deployment::{Deployment, Variant};
-use crate::bench::args::Common;
-use bytes::Bytes;
+use super::report::Figures;
+use super::testbed::Testbed;
 use clap::{Args, value_parser};
 use futures_util::future::join_all;
-use generator::cluster::{Cluster, Shape, World};
+use generator::cluster::{Shape, World};
 use generator::common::stats::percentile;
 use generator::population::names::Names;
-use generator::protocol::http::{Connection, Request};
+use generator::protocol::dialer::Dialer;
+use generator::protocol::http::{Request, Session};
 use generator::protocol::player::{Answer, FieldCommand, Player, token_in};
 use generator::protocol::sites;
-use generator::{Failure, Missed, say};
+use generator::{Failure, Missed};
 use serde::Serialize;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
-use world::Verb;
-use world::{ChunkId, FieldId};
+use world::{ChunkId, FieldId, Verb};
 
 /// A newcomer gives up after this time.
 const PATIENCE: Duration = Duration::from_mins(2);
@@ -51,15 +51,14 @@ pub struct SitesArgs {
 
 /// Lets the newcomers arrive, and prints where they have settled.
 pub async fn bench(args: &SitesArgs) -> Result<(), Failure> {
-    super::raise_open_file_limit();
     let (data, shape) =
         (args.common.data.clone(), Shape { world: World::Commons, shards: args.shards, ..Shape::default() });
     let deployment = if args.three_regions {
         Deployment::start(Variant::Zone, data, shape).await?
     } else {
-        let (cluster, client, _) = Cluster::launch(data, shape).await?;
-        cluster.raise_rate_limits()?;
-        Deployment { gateways: cluster.node_gateways(&client).await?, cluster, client, network: Arc::default() }
+        let bed = Testbed::start(data, shape).await?;
+        bed.cluster.raise_rate_limits()?;
+        Deployment { gateways: bed.node_gateways().await?, bed, network: Arc::default() }
     };
 
     let (begun, network) = (Instant::now(), &deployment.network);
@@ -84,10 +83,10 @@ pub async fn bench(args: &SitesArgs) -> Result<(), Failure> {
             Err(error) => *errors.entry(error.to_string()).or_default() += 1,
         }
     }
-    deployment.discard().await?;
+    deployment.bed.discard().await?;
 
     let report = Report::new(args.newcomers, &camps, errors, time);
-    say!("{}", if args.common.json { serde_json::to_string(&report)? } else { report.to_string() });
+    args.common.print(&Figures::of(&report))?;
     if report.within_three_tries_with_neighbour < REQUIRED_SHARE {
         return Err(Missed("less than 99% have settled within three tries, beside a neighbour".to_owned()).into());
     }
@@ -103,21 +102,23 @@ struct Camp {
 
 /// Each request for sites is a try, even if it gets none.
 async fn settle(host: &str, number: u32, decide: Duration) -> Result<Camp, Failure> {
-    let (begun, mut connection) = (Instant::now(), Connection::open(host).await?);
+    let begun = Instant::now();
+    let dialer = Dialer::default();
+    let mut http = Session::new(&dialer, host);
     let key = Some(format!("newcomer-{number:020}").into());
     let register = Request { key, ..Request::register(Names::new(0, 0).of(number)) };
-    let registered = send(&mut connection, &register).await?;
+    let registered = http.send_patiently(&register).await?.body;
     let mut player = Player::new(Some(token_in(&registered).ok_or("a registration has no token")?));
 
     for tries in 1..=sites::MAX_TRIES {
-        let suggested = send(&mut connection, &Request { path: sites::PATH.into(), ..Request::default() }).await?;
+        let suggested = http.send_patiently(&Request { path: sites::PATH.into(), ..Request::default() }).await?.body;
         sleep(decide).await;
         let Some(field) = sites::best(&suggested) else { continue };
 
         player.advance();
         let build =
             player.request(FieldCommand { verb: Verb::Build, field, arguments: &json!({ "building": "camp" }) });
-        let Answer { outcome, reason, .. } = serde_json::from_slice(&send(&mut connection, &build).await?)?;
+        let Answer { outcome, reason, .. } = serde_json::from_slice(&http.send_patiently(&build).await?.body)?;
         if outcome == "built" {
             return Ok(Camp { field, tries, took: begun.elapsed(), is_at_home: false });
         }
@@ -127,20 +128,6 @@ async fn settle(host: &str, number: u32, decide: Duration) -> Result<Camp, Failu
         }
     }
     Err("every site was taken".into())
-}
-
-/// Repeats a request for as long as the gateway asks for that.
-async fn send(connection: &mut Connection, request: &Request<'_>) -> Result<Bytes, Failure> {
-    loop {
-        if !connection.is_open() {
-            *connection = Connection::open(connection.host()).await?;
-        }
-        let response = connection.send(request).await?;
-        match response.retry_after {
-            Some(pause) => sleep(pause).await,
-            None => return Ok(response.body),
-        }
-    }
 }
 
 /// Shares are of all newcomers, settled or not.
@@ -187,21 +174,6 @@ impl Report {
             p99_ms: took(99),
             errors,
         }
-    }
-}
-
-impl fmt::Display for Report {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let percent = |share: f64| format!("{:.2}%", 100.0 * share);
-        writeln!(f, "| newcomers | {} |\n|---|---|", self.newcomers)?;
-        writeln!(f, "| settled | {} in {:.0} s |", self.settled, self.seconds)?;
-        writeln!(f, "| within 1 / 2 / 3 tries | {} |", self.within_tries.map(percent).join(" / "))?;
-        writeln!(f, "| with a neighbour in their chunk | {} |", percent(self.with_neighbour))?;
-        writeln!(f, "| within 3 tries, and with a neighbour | {} |", percent(self.within_three_tries_with_neighbour))?;
-        writeln!(f, "| at home in their region | {} |", percent(self.at_home))?;
-        writeln!(f, "| towns | {} |", self.towns)?;
-        writeln!(f, "| arrival to camp, p50 / p99 | {:.0} / {:.0} ms |", self.p50_ms, self.p99_ms)?;
-        write!(f, "| errors | {} |", super::crowd::list(&self.errors))
     }
 }
 

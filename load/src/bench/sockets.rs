@@ -3,13 +3,15 @@
 
 use super::args::Common;
 use super::follower::await_output;
-use super::table::Table;
-use super::wait_until;
+use super::meter::{Meter, private_bytes};
+use super::report::figures;
+use super::testbed::Testbed;
 use clap::{Args, value_parser};
 use generator::cluster::{Cluster, Shape, World};
 use generator::common::stats::Distribution;
 use generator::report::Report;
-use generator::{Failure, Missed, NoAnswer, WrongAnswer, say};
+use generator::wait::wait_until;
+use generator::{Failure, Missed, NoAnswer, WrongAnswer};
 use harness::{Process, Signal, TempDir, procfs};
 use paxos::NodeId;
 use serde::Serialize;
@@ -98,61 +100,46 @@ impl Phase {
     }
 }
 
-#[derive(Debug, Serialize)]
-struct Figures {
-    players: u32,
-    /// The gateways, and as many generators.
-    processes: u32,
-    fewest_online: u32,
-    outside: Phase,
-    failover: Phase,
-    errors: BTreeMap<String, u64>,
-    /// The fields whose versions match the acknowledged commands.
-    audited_fields: usize,
-    /// The share of the machine's CPU that was in use before the kill.
-    busy: f64,
-    gateway_bytes: u64,
-}
-
 pub async fn bench(args: &SocketsArgs) -> Result<(), Failure> {
     let shape = Shape { gateways: args.processes(), world: World::Commons, history: true, ..Shape::default() };
     let mut cluster = Cluster::start(args.common.data.clone(), shape)?;
     cluster.restart_with(&format!("[http]\n{CONNECTIONS}"))?;
     cluster.reload(&format!("{CONNECTIONS}{LAG_LIMIT}"))?;
-    let client = cluster.connect().await?;
+    let mut bed = Testbed::connect(cluster).await?;
     let folder = TempDir::new("sockets")?;
     folder.write("sockets.toml", args.profile())?;
 
     eprintln!("sockets: preparing {} players", args.players);
     let begun = Instant::now();
-    finish(generators(args, &cluster, &folder, "--prepare-only")?).await?;
+    finish(generators(args, &bed.cluster, &folder, "--prepare-only")?).await?;
 
     // The generators fetch their players' tokens again, which takes less time than making them.
     let start = (SystemTime::now().duration_since(UNIX_EPOCH)? + begun.elapsed() * 3 / 4).as_secs() + 5;
     let at = |second| UNIX_EPOCH + Duration::from_secs(start + second);
     let until = |second| sleep(at(second).duration_since(SystemTime::now()).unwrap_or_default());
-    let mut running = generators(args, &cluster, &folder, &format!("--start-at={}", humantime::format_rfc3339(at(0))))?;
+    let mut running =
+        generators(args, &bed.cluster, &folder, &format!("--start-at={}", humantime::format_rfc3339(at(0))))?;
     for generator in &mut running {
         await_output(generator, "(warm-up)").await?;
     }
 
     eprintln!("sockets: the players arrive within {} s, and play for {} s", args.warm_up_s(), args.seconds);
     until(args.warm_up_s()).await;
-    let before = procfs::machine_cpu_seconds()?;
+    let before = Meter::default().read()?;
     until(args.kill_s()).await;
-    let after = procfs::machine_cpu_seconds()?;
-    let memory = cluster.gateways().iter().map(|it| procfs::memory_bytes(it.pid, "RssAnon")).sum::<Result<_, _>>()?;
+    let busy = before.used_since()?.machine_busy;
+    let memory = private_bytes(&bed.meter()?.gateways)?;
 
     eprintln!("sockets: killing {VICTIM}");
-    cluster.signal(VICTIM, Signal::KILL)?;
+    bed.cluster.signal(VICTIM, Signal::KILL)?;
     until(args.kill_s() + args.seconds / 4).await;
-    let command = cluster.node_command(VICTIM);
-    cluster.start_node(VICTIM, command)?;
+    let command = bed.cluster.node_command(VICTIM);
+    bed.cluster.start_node(VICTIM, command)?;
     until(args.warm_up_s() + args.seconds).await;
 
     let parts = finish(running).await?.iter().map(|json| serde_json::from_str(json)).collect::<Result<Vec<_>, _>>()?;
-    cluster.discard(client).await?;
-    Figures::new(args, &parts, (after.0 - before.0) / (after.1 - before.1), memory)?.report(args.common.json)
+    bed.discard().await?;
+    report(args, &parts, busy, memory)
 }
 
 fn generators(args: &SocketsArgs, cluster: &Cluster, folder: &TempDir, flag: &str) -> Result<Vec<Process>, Failure> {
@@ -181,68 +168,44 @@ async fn finish(generators: Vec<Process>) -> Result<Vec<String>, Failure> {
     Ok(outputs)
 }
 
-impl Figures {
-    fn new(args: &SocketsArgs, parts: &[Report], busy: f64, gateway_bytes: u64) -> Result<Self, Failure> {
-        if let Some(wrong) = parts.iter().flat_map(|part| &part.wrong).next() {
-            return Err(WrongAnswer(wrong.clone()).into());
-        }
-        if let Some(why) = parts.iter().find_map(|part| part.unchecked.clone()) {
-            return Err(NoAnswer(why).into());
-        }
-
-        let mut errors = BTreeMap::<String, u64>::new();
-        for (what, count) in parts.iter().flat_map(|part| &part.errors) {
-            *errors.entry(what.clone()).or_default() += count;
-        }
-        let measured = args.warm_up_s()..args.warm_up_s() + args.seconds;
-        let failover = args.kill_s()..args.kill_s() + FAILOVER_S;
-        let online = |nth| parts.iter().filter_map(|part| part.seconds.get(usize::try_from(nth).ok()?)?.online).sum();
-        let outside = Phase::of(parts, |nth| nth >= measured.start && !failover.contains(&nth));
-        let failover = Phase::of(parts, |nth| failover.contains(&nth));
-
-        // A request that is unanswered at the end belongs to no second.
-        let failed = errors.values().sum::<u64>().saturating_sub(failover.failed);
-        Ok(Self {
-            players: args.players,
-            processes: args.processes(),
-            fewest_online: measured.clone().map(online).min().unwrap_or(0),
-            outside: Phase { failed, ..outside },
-            failover,
-            errors,
-            audited_fields: parts.iter().map(|part| part.checked.fields).sum(),
-            busy,
-            gateway_bytes,
-        })
+/// `busy` is the share of the machine's CPU that was in use before the kill.
+fn report(args: &SocketsArgs, parts: &[Report], busy: f64, gateway_bytes: u64) -> Result<(), Failure> {
+    if let Some(wrong) = parts.iter().flat_map(|part| &part.wrong).next() {
+        return Err(WrongAnswer(wrong.clone()).into());
+    }
+    if let Some(why) = parts.iter().find_map(|part| part.unchecked.clone()) {
+        return Err(NoAnswer(why).into());
     }
 
-    fn report(&self, is_json: bool) -> Result<(), Failure> {
-        let Self { players, processes, fewest_online, outside, failover, errors, audited_fields, .. } = self;
-        if is_json {
-            say!("{}", serde_json::to_string(self)?);
-        } else {
-            say!(
-                "{players} players, never fewer than {fewest_online} online, through {processes} gateways and generators"
-            );
-            let mut table = Table::new(["", "answered", "failed", "p50, ms", "p99, ms", "longest, ms"]);
-            for (name, it) in [("outside the failover", outside), ("the failover", failover)] {
-                let cells = [it.answered as f64, it.failed as f64, it.p50_ms, it.p99_ms, it.max_ms];
-                table.row(name, cells.map(|cell| format!("{cell:.0}")));
-            }
-            say!("{table}errors: {errors:?}");
-            say!("no command is lost or doubled in {audited_fields} fields");
-            say!(
-                "the machine was {:.0} % busy, and the gateways took {} MB",
-                100.0 * self.busy,
-                self.gateway_bytes / 1_000_000
-            );
-        }
-
-        if outside.p99_ms >= MAX_P99_MS || outside.failed as f64 >= MAX_ERROR_SHARE * outside.answered as f64 {
-            return Err(Missed(
-                "outside the failover, p99 must be under a second, and under 0.1 % may fail".to_owned(),
-            )
-            .into());
-        }
-        Ok(())
+    let mut errors = BTreeMap::<String, u64>::new();
+    for (what, count) in parts.iter().flat_map(|part| &part.errors) {
+        *errors.entry(what.clone()).or_default() += count;
     }
+    let measured = args.warm_up_s()..args.warm_up_s() + args.seconds;
+    let failover = args.kill_s()..args.kill_s() + FAILOVER_S;
+    let online =
+        |nth| parts.iter().filter_map(|part| part.seconds.get(usize::try_from(nth).ok()?)?.online).sum::<u32>();
+    let outside = Phase::of(parts, |nth| nth >= measured.start && !failover.contains(&nth));
+    let failover = Phase::of(parts, |nth| failover.contains(&nth));
+
+    // A request that is unanswered at the end belongs to no second.
+    let failed = errors.values().sum::<u64>().saturating_sub(failover.failed);
+    args.common.print(&figures!(
+        players = args.players,
+        // The gateways, and as many generators.
+        processes = args.processes(),
+        fewest_online = measured.clone().map(online).min().unwrap_or(0),
+        outside = Phase { failed, ..outside },
+        failover,
+        errors,
+        // The fields whose versions match the acknowledged commands.
+        audited_fields = parts.iter().map(|part| part.checked.fields).sum::<usize>(),
+        busy,
+        gateway_bytes,
+    ))?;
+
+    if outside.p99_ms >= MAX_P99_MS || failed as f64 >= MAX_ERROR_SHARE * outside.answered as f64 {
+        return Err(Missed("outside the failover, p99 must be under a second, and under 0.1 % may fail".into()).into());
+    }
+    Ok(())
 }

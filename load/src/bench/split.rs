@@ -1,20 +1,19 @@
 //! `bench split`: how long the split of a large shard delays claims, in that shard and in another one on the same nodes.
 
 use super::args::Common;
-use super::claims::{Claimants, check_claimed, claim};
-use super::growth::job;
+use super::drive::{Claimants, PER_CHUNK, check_claimed, claim_all, submit_all};
 use super::program::Program;
-use super::table::Table;
-use super::wait_until;
+use super::report::{Figures, figures};
+use super::testbed::Testbed;
 use clap::{Args, value_parser};
 use client::{Client, Job};
 use futures_util::future::try_join_all;
-use generator::cluster::{Cluster, Shape};
+use generator::cluster::Shape;
 use generator::common::fresh_land::FreshLand;
-use generator::{Failure, WrongAnswer, closed_loop, say};
+use generator::wait::wait_until;
+use generator::{Failure, WrongAnswer};
 use placement::ShardId;
 use placement::directory::Task;
-use serde::Serialize;
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -26,8 +25,6 @@ const SHARD: ShardId = ShardId(1);
 const MIDDLE: Bucket = Bucket(16_384);
 const OTHER: Bucket = Bucket(32_768);
 
-const IN_FLIGHT: usize = 4_096;
-const PER_CHUNK: u32 = 32;
 /// The players who get the journal's grants.
 const GRANTEES: usize = 2_048;
 const CLAIM_PAUSE: Duration = Duration::from_millis(5);
@@ -58,14 +55,6 @@ pub struct SplitArgs {
     against: Option<PathBuf>,
 }
 
-/// The longest wait of a claim, in milliseconds.
-#[derive(Debug, Serialize)]
-struct Delays {
-    parent: f64,
-    child: f64,
-    other: f64,
-}
-
 pub async fn bench(args: &SplitArgs) -> Result<(), Failure> {
     let against = args.against.as_deref().map(Program::open).transpose()?;
     let mut runs = vec![("tested", run(args, "tested", None).await?)];
@@ -73,20 +62,11 @@ pub async fn bench(args: &SplitArgs) -> Result<(), Failure> {
         runs.push(("baseline", run(args, "baseline", Some(program.path())).await?));
     }
 
-    if args.common.json {
-        let longest: std::collections::BTreeMap<_, _> = runs.into_iter().collect();
-        say!("{}", serde_json::json!({ "fields": args.fields, "journal": args.journal, "longest_ms": longest }));
-        return Ok(());
-    }
-    let mut table = Table::new(["the longest wait of a claim, ms", "parent", "child", "another shard"]);
-    for (name, Delays { parent, child, other }) in runs {
-        table.row(name, [parent, child, other].map(|ms| format!("{ms:.0}")));
-    }
-    say!("{table}");
-    Ok(())
+    args.common.print(&figures!(fields = args.fields, journal = args.journal, longest_ms = Figures::record(runs)))
 }
 
-async fn run(args: &SplitArgs, name: &str, program: Option<&Path>) -> Result<Delays, Failure> {
+/// The longest wait of a claim in each shard, in milliseconds.
+async fn run(args: &SplitArgs, name: &str, program: Option<&Path>) -> Result<Figures, Failure> {
     eprintln!("split, {name}: {} fields and {} entries", args.fields, args.journal);
     let shape = Shape {
         nodes: args.nodes,
@@ -95,10 +75,12 @@ async fn run(args: &SplitArgs, name: &str, program: Option<&Path>) -> Result<Del
         program: program.map(Path::to_owned),
         ..Shape::default()
     };
-    let cluster = Cluster::start(args.common.data.as_ref().map(|data| data.join(name)), shape)?;
+    let bed = Testbed::start(args.common.data_of(name), shape).await?;
     let mut options = client::Options::default();
     options.requests.request_timeout = Duration::from_secs(100);
-    let client = Client::connect(client::Profile::load(&cluster.profile_file())?, options).await?;
+    let client = Client::connect(client::Profile::load(&bed.cluster.profile_file())?, options).await?;
+    bed.client.close().await;
+    let bed = Testbed { client: client.clone(), ..bed };
 
     fill_land(&client, args).await?;
     fill_journal(&client, args.journal).await?;
@@ -107,7 +89,7 @@ async fn run(args: &SplitArgs, name: &str, program: Option<&Path>) -> Result<Del
     eprintln!("split, {name}: splitting");
     let (is_over, claimed) = (Cell::new(false), Cell::new(u64::from(args.fields)));
     let splitting = async {
-        job(&client, Task::Split { shard: SHARD, at: MIDDLE }).await?;
+        bed.job(Task::Split { shard: SHARD, at: MIDDLE }).await?;
         sleep(Duration::from_secs(args.seconds)).await;
         is_over.set(true);
         Ok(())
@@ -120,8 +102,8 @@ async fn run(args: &SplitArgs, name: &str, program: Option<&Path>) -> Result<Del
     wait_until("each claimed field has an owner", SETTLING_TIME, owned)
         .await
         .map_err(|why| WrongAnswer(why.to_string()))?;
-    cluster.discard(client).await?;
-    Ok(Delays { parent, child, other })
+    bed.discard().await?;
+    Ok(figures!(parent, child, other))
 }
 
 /// Free fields in these `buckets`, from one of two disjoint parts of the world.
@@ -143,14 +125,11 @@ async fn fill_land(client: &Client, args: &SplitArgs) -> Result<(), Failure> {
     register(client, &players).await?;
 
     let owners = players.iter().flat_map(|player| std::iter::repeat_n(*player, args.farm as usize));
-    let claims = owners.zip(fields_in(client, 0, Bucket(0)..OTHER)).take(args.fields as usize);
-    let jobs = claims.map(|(player, field)| (claim(player, field), (player, field)));
-    closed_loop::run(client, IN_FLIGHT, jobs, |(player, field), success, _| check_claimed(player, field, success)).await
+    claim_all(client, &mut owners.zip(fields_in(client, 0, Bucket(0)..OTHER)).take(args.fields as usize)).await
 }
 
 async fn register(client: &Client, players: &[PlayerName]) -> Result<(), Failure> {
-    let jobs = players.iter().map(|player| (Job::Do(*player, Command::Register), *player));
-    closed_loop::run(client, IN_FLIGHT, jobs, |_, _, _| Ok(())).await
+    submit_all(client, &mut players.iter().map(|player| Job::Do(*player, Command::Register))).await
 }
 
 async fn fill_journal(client: &Client, entries: u32) -> Result<(), Failure> {

@@ -2,16 +2,17 @@
 //!
 //! A trade is a transaction over several shards. Three concurrent claims in different shards are its baseline.
 
-use crate::bench::args::TradesArgs;
+use super::args::TradesArgs;
+use super::report::{Figures, figures};
+use super::testbed::Testbed;
 use client::{Client, Error, Player, ReadOptions};
 use futures_util::future::try_join_all;
-use generator::cluster::{Cluster, Shape};
+use generator::cluster::Shape;
 use generator::common::fresh_land::FreshLand;
 use generator::common::stats::{Distribution, Summary, ratio};
 use generator::population::rng::Rng;
 use generator::verify::check_wallets;
-use generator::{Failure, Usage, WrongAnswer, say};
-use serde::Serialize;
+use generator::{Failure, Usage, WrongAnswer};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
@@ -31,36 +32,10 @@ const BIDDERS: u32 = 4;
 /// How often a bidder polls its offers.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-#[derive(Debug, Serialize)]
-struct Row {
-    pairs: usize,
-    claims: Summary,
-    /// Three claims at once, each in another chunk, until all are answered.
-    together: Summary,
-    purchases: Summary,
-    trades: Summary,
-    /// The p50 of these, relative to the p50 of claims.
-    together_to_claim: f64,
-    purchase_to_claim: f64,
-    trade_to_claim: f64,
-    /// The rate of trades, relative to the rate of claims.
-    trades_to_claims: f64,
-}
-
-/// The results of many bidders who compete for a few fields.
-#[derive(Debug, Serialize)]
-struct Contention {
-    players: usize,
-    fields: usize,
-    trades: u64,
-    /// The most and the fewest trades of a player.
-    most: u64,
-    fewest: u64,
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+pub enum Kind {
     Claim,
+    /// Three claims at once, each in another chunk, until all are answered.
     Together,
     Purchase,
     Trade,
@@ -150,43 +125,39 @@ fn apart(land: &Land) -> [FieldId; 3] {
     })
 }
 
-async fn measure(pairs: &mut Vec<Pair>, kind: Kind, land: &Land, time: Duration) -> Result<Summary, Failure> {
-    let mut loops = JoinSet::new();
-    for pair in pairs.drain(..) {
-        loops.spawn(pair.repeat(kind, land.clone(), time));
-    }
-    let mut all = Distribution::of_times();
-    while let Some(ended) = loops.join_next().await {
-        let (pair, took) = ended??;
-        all.add(took.histogram());
-        pairs.push(pair);
-    }
-    Ok(Summary::new(&all, time))
-}
-
-/// Pairs of players who buy a field from each other, for other benchmarks.
+/// Pairs of players who deal with each other.
 #[derive(Debug)]
-pub struct Buyers {
+pub struct Traders {
     pairs: Vec<Pair>,
     land: Land,
 }
 
-impl Buyers {
+impl Traders {
     /// Registers this many pairs, and claims their fields.
-    pub async fn enter(client: &Client, land: FreshLand, pairs: usize) -> Result<Self, Failure> {
-        let land = Arc::new(Mutex::new(land));
+    pub async fn enter(client: &Client, pairs: usize) -> Result<Self, Failure> {
+        let land = Arc::new(Mutex::new(FreshLand::new(client.terrain(), 0)));
         let pairs = try_join_all((0..pairs).map(|nth| Pair::enter(client.clone(), nth, land.clone()))).await?;
         Ok(Self { pairs, land })
     }
 
-    /// Offers and buys for [`WARM_UP`], and then for the measured `time`.
-    pub async fn purchase(&mut self, time: Duration) -> Result<Summary, Failure> {
-        measure(&mut self.pairs, Kind::Purchase, &self.land, time).await
+    /// All pairs repeat one kind of deal for [`WARM_UP`], and then for the measured `time`.
+    pub async fn measure(&mut self, kind: Kind, time: Duration) -> Result<Summary, Failure> {
+        let mut loops: JoinSet<_> = self.pairs.drain(..).map(|it| it.repeat(kind, self.land.clone(), time)).collect();
+        let mut all = Distribution::of_times();
+        while let Some(ended) = loops.join_next().await {
+            let (pair, took) = ended??;
+            all.add(took.histogram());
+            self.pairs.push(pair);
+        }
+        Ok(Summary::new(&all, time))
     }
 
-    /// Fails if acorns were created or lost.
-    pub async fn check_wallets(&self, client: &Client) -> Result<(), Failure> {
-        conserved(client, &self.pairs).await.map(drop)
+    /// Checks that the traders have together what they began with, and returns that. They have harvested nothing and built nothing.
+    pub async fn check_wallets(&self, client: &Client) -> Result<u64, Failure> {
+        let began = client.rules().starting_acorns.0 * self.pairs.len() as u64 * 2;
+        let names: Vec<_> = self.pairs.iter().flat_map(|pair| &pair.players).map(Player::name).collect();
+        check_wallets(client, &names, began).await?.map_err(|wrong| WrongAnswer(wrong.0))?;
+        Ok(began)
     }
 }
 
@@ -235,7 +206,7 @@ fn bidder(nth: u32) -> String {
     format!("bidder-{nth}")
 }
 
-async fn crowd(client: &Client, players: u32, land: &Land, time: Duration) -> Result<Contention, Failure> {
+async fn crowd(client: &Client, players: u32, land: &Land, time: Duration) -> Result<Figures, Failure> {
     let mut bidders = JoinSet::new();
     for nth in 0..players {
         client.player(&bidder(nth))?.submit(Command::Register).await?;
@@ -259,15 +230,7 @@ async fn crowd(client: &Client, players: u32, land: &Land, time: Duration) -> Re
         each.push(ended??);
     }
     let (most, fewest) = (each.iter().max().copied().unwrap_or(0), each.iter().min().copied().unwrap_or(0));
-    Ok(Contention { players: each.len(), fields: CONTESTED_FIELDS, trades: each.iter().sum(), most, fewest })
-}
-
-/// Checks that the traders have together what they began with: they have harvested nothing and built nothing.
-async fn conserved(client: &Client, pairs: &[Pair]) -> Result<u64, Failure> {
-    let began = client.rules().starting_acorns.0 * pairs.len() as u64 * 2;
-    let names: Vec<_> = pairs.iter().flat_map(|pair| &pair.players).map(Player::name).collect();
-    check_wallets(client, &names, began).await?.map_err(|wrong| WrongAnswer(wrong.0))?;
-    Ok(began)
+    Ok(figures!(players = each.len(), fields = CONTESTED_FIELDS, trades = each.iter().sum::<u64>(), most, fewest))
 }
 
 /// Runs the rounds and prints the result.
@@ -275,71 +238,41 @@ pub async fn bench(args: &TradesArgs) -> Result<(), Failure> {
     if !args.pairs.is_sorted() {
         return Err(Usage("--pairs: name smaller numbers first".to_owned()).into());
     }
-    let (cluster, client, land) =
-        Cluster::launch(args.common.data.clone(), Shape { shards: args.shards, ..Shape::default() }).await?;
-    let land: Land = Arc::new(Mutex::new(land));
+    let bed = Testbed::start(args.common.data.clone(), Shape { shards: args.shards, ..Shape::default() }).await?;
+    let mut traders = Traders::enter(&bed.client, 0).await?;
     let time = Duration::from_secs(args.seconds);
-    let (mut pairs, mut rows, mut acorns) = (Vec::new(), Vec::new(), 0);
+    let mut rows = Vec::new();
+    let mut acorns = 0;
+
     for &count in &args.pairs {
-        for nth in pairs.len()..count {
-            pairs.push(Pair::enter(client.clone(), nth, land.clone()).await?);
+        for nth in traders.pairs.len()..count {
+            traders.pairs.push(Pair::enter(bed.client.clone(), nth, traders.land.clone()).await?);
         }
         let (mut claims, mut together, mut purchases, mut trades) = (vec![], vec![], vec![], vec![]);
         for round in 1..=args.rounds {
             eprintln!("trades: {count} pairs, round {round} of {}", args.rounds);
-            claims.push(measure(&mut pairs, Kind::Claim, &land, time).await?);
-            together.push(measure(&mut pairs, Kind::Together, &land, time).await?);
-            purchases.push(measure(&mut pairs, Kind::Purchase, &land, time).await?);
-            trades.push(measure(&mut pairs, Kind::Trade, &land, time).await?);
+            claims.push(traders.measure(Kind::Claim, time).await?);
+            together.push(traders.measure(Kind::Together, time).await?);
+            purchases.push(traders.measure(Kind::Purchase, time).await?);
+            trades.push(traders.measure(Kind::Trade, time).await?);
         }
-        rows.push(Row {
-            pairs: count,
-            together_to_claim: ratio(&together, &claims, |figures| figures.p50_ms),
-            purchase_to_claim: ratio(&purchases, &claims, |figures| figures.p50_ms),
-            trade_to_claim: ratio(&trades, &claims, |figures| figures.p50_ms),
-            trades_to_claims: ratio(&trades, &claims, |figures| figures.per_s),
-            claims: Summary::median(&claims),
-            together: Summary::median(&together),
-            purchases: Summary::median(&purchases),
-            trades: Summary::median(&trades),
-        });
-        acorns = conserved(&client, &pairs).await?;
+        rows.push(figures!(
+            pairs = count,
+            together_to_claim = ratio(&together, &claims, |figures| figures.p50_ms),
+            purchase_to_claim = ratio(&purchases, &claims, |figures| figures.p50_ms),
+            trade_to_claim = ratio(&trades, &claims, |figures| figures.p50_ms),
+            trades_to_claims = ratio(&trades, &claims, |figures| figures.per_s),
+            claims = Summary::median(&claims),
+            together = Summary::median(&together),
+            purchases = Summary::median(&purchases),
+            trades = Summary::median(&trades),
+        ));
+        acorns = traders.check_wallets(&bed.client).await?;
     }
     let contention = match args.crowd {
         0 => None,
-        players => Some(crowd(&client, players, &land, Duration::from_secs(args.crowd_seconds)).await?),
+        players => Some(crowd(&bed.client, players, &traders.land, Duration::from_secs(args.crowd_seconds)).await?),
     };
-    cluster.finish(client).await?;
-    if args.common.json {
-        say!("{}", serde_json::json!({ "rounds": args.rounds, "trades": rows, "acorns": acorns, "crowd": contention }));
-    } else {
-        print(&rows, acorns, contention.as_ref());
-    }
-    Ok(())
-}
-
-fn print(rows: &[Row], acorns: u64, contention: Option<&Contention>) {
-    say!("each pair does one thing at a time; medians");
-    say!("{:>6} {:>10} {:>10} {:>9} {:>9}", "pairs", "", "a second", "p50 ms", "p99 ms");
-    for row in rows {
-        let rows =
-            [("claims", row.claims), ("3 at once", row.together), ("purchases", row.purchases), ("trades", row.trades)];
-        for (kind, figures) in rows {
-            let Summary { per_s, p50_ms, p99_ms } = figures;
-            say!("{:>6} {kind:>10} {per_s:>10.0} {p50_ms:>9.3} {p99_ms:>9.3}", row.pairs);
-        }
-        say!(
-            "{:>6} p50: a purchase takes {:.2} times as long as a claim, a trade {:.2} times, three claims at once {:.2} times; \
-             {:.2} times as many trades as claims",
-            row.pairs,
-            row.purchase_to_claim,
-            row.trade_to_claim,
-            row.together_to_claim,
-            row.trades_to_claims
-        );
-    }
-    say!("the traders have the {acorns} acorns that they began with");
-    if let Some(Contention { players, fields, trades, most, fewest }) = contention {
-        say!("{players} players who want {fields} fields: {trades} trades, {fewest} to {most} a player");
-    }
+    bed.finish().await?;
+    args.common.print(&figures!(rounds = args.rounds, trades = rows, acorns, crowd = contention))
 }

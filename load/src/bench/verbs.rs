@@ -2,8 +2,7 @@
 
 use super::{
     args, backup, calls, claims, crowd, events, failover, fanout, gateway, growth, memory, memory_limit, partitions,
-    paths, reads, rebuild, regions, restart, rounds, scale, sites, sizing, slice, slow_disk, soak, sockets, split,
-    trades, viewers, workers,
+    paths, reads, rebuild, regions, rounds, sites, sizing, slice, slow_disk, sockets, split, trades, viewers, workers,
 };
 use generator::Failure;
 use generator::crowd::visit;
@@ -81,33 +80,39 @@ impl Benchmark {
     }
 
     pub async fn run(self) -> Result<(), Failure> {
+        // Players and viewers have a socket each, and are tasks that share this thread.
+        generator::protocol::dialer::raise_open_file_limit();
+        tokio::task::LocalSet::new().run_until(Box::pin(self.dispatch())).await
+    }
+
+    async fn dispatch(self) -> Result<(), Failure> {
         match self {
             Self::Claims(args) => claims::bench(&args).await,
-            Self::Scale(args) => scale::bench(&args).await,
+            Self::Scale(args) => claims::scale(&args).await,
             Self::SlowDisk(args) => slow_disk::bench(&args).await,
             Self::Reads(args) => reads::bench(&args).await,
             Self::Trades(args) => trades::bench(&args).await,
-            Self::Gateway(args) => Box::pin(gateway::bench(&args)).await,
-            Self::Crowd(args) => Box::pin(crowd::bench(&args)).await,
+            Self::Gateway(args) => gateway::bench(&args).await,
+            Self::Crowd(args) => crowd::bench(&args).await,
             Self::Sizing(args) => sizing::run(&args),
-            Self::Visit(args) => Box::pin(visit::run(&args)).await,
+            Self::Visit(args) => visit::run(&args).await,
             Self::Viewers(args) => viewers::bench(&args).await,
             Self::Fanout(args) => fanout::bench(&args).await,
             Self::Failover(args) => failover::bench(&args).await,
-            Self::Restart(args) => restart::bench(&args).await,
+            Self::Restart(args) => failover::restart(&args).await,
             Self::Backup(args) => backup::bench(&args).await,
-            Self::Events(args) => Box::pin(events::bench(&args)).await,
-            Self::Rounds(args) => Box::pin(rounds::bench(&args)).await,
+            Self::Events(args) => events::bench(&args).await,
+            Self::Rounds(args) => rounds::bench(&args).await,
             Self::Rebuild(args) => rebuild::bench(&args).await,
             Self::Growth(args) => growth::bench(&args).await,
-            Self::Split(args) => Box::pin(split::bench(&args)).await,
-            Self::Sockets(args) => Box::pin(sockets::bench(&args)).await,
-            Self::MemoryLimit(args) => Box::pin(memory_limit::bench(&args)).await,
-            Self::Slice(args) => Box::pin(slice::bench(&args)).await,
+            Self::Split(args) => split::bench(&args).await,
+            Self::Sockets(args) => sockets::bench(&args).await,
+            Self::MemoryLimit(args) => memory_limit::bench(&args).await,
+            Self::Slice(args) => slice::bench(&args).await,
             Self::Regions(args) => regions::bench(&args).await,
-            Self::Calls(args) => Box::pin(calls::bench(&args)).await,
-            Self::Sites(args) => Box::pin(sites::bench(&args)).await,
-            Self::Soak(args) => soak::run(&args).await,
+            Self::Calls(args) => calls::bench(&args).await,
+            Self::Sites(args) => sites::bench(&args).await,
+            Self::Soak(args) => memory::soak(&args).await,
             Self::Fill(args) => memory::fill(&args).await,
             Self::Idle(args) => memory::idle(&args).await,
             Self::Workers(args) => workers::bench(&args),

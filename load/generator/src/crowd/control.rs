@@ -2,9 +2,8 @@
 
 use crate::Failure;
 use crate::protocol::dialer::Dialer;
-use crate::protocol::player::{Answer, Hello, Player};
-use crate::protocol::socket::{self, Peer, connect, encoded};
-use futures_util::{SinkExt, StreamExt};
+use crate::protocol::player::{Answer, Player};
+use crate::protocol::socket::{self, Peer};
 use serde::Deserialize;
 
 /// What a `welcome` says about the world.
@@ -41,10 +40,8 @@ pub struct Camps {
 impl Welcome {
     /// Connects without a token, only to be welcomed. No shard is asked for that.
     pub async fn fetch(dialer: &Dialer, host: &str) -> Result<Self, Failure> {
-        let mut socket = connect(dialer, host).await?;
-        socket.send(encoded(&Player::new(None).hello(Hello::default()))).await?;
-        let greeting = socket.next().await.ok_or("the gateway closed the WebSocket")??;
-        Ok(rmp_serde::from_slice(&greeting.into_data())?)
+        let (_, welcome) = socket::greet(dialer, host, &Player::new(None)).await?;
+        Ok(rmp_serde::from_slice(&welcome)?)
     }
 }
 

@@ -7,7 +7,7 @@ use super::farm::Farm;
 use super::fetch::{Identity, RETRY_PAUSE};
 use super::ledger::VersionAudit;
 use super::{Crowd, TIMEOUT};
-use crate::protocol::http::{Connection, Request};
+use crate::protocol::http::{Connection, Request, reuse_or_dial};
 use crate::protocol::player::{Answer, Player, token_in};
 use crate::protocol::sites;
 use crate::{Failure, NoAnswer, Usage};
@@ -161,13 +161,8 @@ impl Requester<'_> {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let host = &options.gateways[self.gateway % options.gateways.len()];
-            let attempt = async {
-                let connection = match self.connection.take().filter(Connection::is_open) {
-                    Some(open) => open,
-                    None => Connection::dial(&options.dialer, host).await?,
-                };
-                self.connection.insert(connection).send(request).await
-            };
+            let attempt =
+                async { reuse_or_dial(&mut self.connection, &options.dialer, host).await?.send(request).await };
 
             let (why, pause) = match timeout(TIMEOUT, attempt).await.unwrap_or_else(|late| Err(late.into())) {
                 Ok(response) if matches!(response.status, 200 | 201 | 409) => return Ok(response.body),

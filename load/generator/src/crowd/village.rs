@@ -21,7 +21,8 @@ const PLOT_RADIUS: u32 = 3;
 const REMEMBERED: usize = 32;
 
 /// How the players find their land.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, clap::ValueEnum, strum::Display)]
+#[strum(serialize_all = "lowercase")]
 #[serde(rename_all = "snake_case")]
 pub enum Layout {
     /// Where their gateway suggests
@@ -29,15 +30,6 @@ pub enum Layout {
     Sites,
     /// Eleven to a chunk, out of sight of the next village
     Fixed,
-}
-
-impl Layout {
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Sites => "sites",
-            Self::Fixed => "fixed",
-        }
-    }
 }
 
 /// A command that the neighbours should see.

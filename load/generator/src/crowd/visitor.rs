@@ -300,5 +300,5 @@ impl Visitor {
 }
 
 fn kind_of(verb: Verb) -> ActionKind {
-    ActionKind::ALL.into_iter().find(|kind| kind.word() == verb.word()).expect("the crowd uses no other verb")
+    ActionKind::ALL.iter().copied().find(|kind| kind.word() == verb.word()).expect("the crowd uses no other verb")
 }

@@ -73,17 +73,13 @@ impl Agent {
         self.player.advance();
         let mut backoff = FIRST_BACKOFF;
         loop {
-            let wait = match timeout_at(end, self.attempt(through, gateways, name, job.clone())).await {
+            let failure = match timeout_at(end, self.attempt(through, gateways, name, job.clone())).await {
                 Ok(Ok(answer)) => return answer,
-                Ok(Err(Retry::After(wait))) => wait,
-                Ok(Err(Retry::Broken)) => self.fail_over(&mut backoff),
-                Err(_) => {
-                    // Treat a node that is silent for this long as failed.
-                    self.fail_over(&mut backoff);
-                    break;
-                }
+                Ok(Err(retry)) => retry,
+                // Treat a node that is silent for this long as failed.
+                Err(_) => Retry::Broken,
             };
-            if timeout_at(end, sleep(wait)).await.is_err() {
+            if !self.back_off(failure, &mut backoff, end).await {
                 break;
             }
         }
@@ -112,26 +108,25 @@ impl Agent {
                     Through::Websocket => self.socket(gateways).await.map(|_| ()),
                 }
             });
-            let wait = match connected.await {
-                Ok(Ok(())) => return Reconnect::Back,
-                Ok(Err(Retry::After(wait))) => wait,
-                Ok(Err(Retry::Broken)) => self.fail_over(&mut backoff),
-                Err(_) => {
-                    self.fail_over(&mut backoff);
-                    return Reconnect::GaveUp;
-                }
-            };
-            if timeout_at(end, sleep(wait)).await.is_err() {
+            let Err(failure) = connected.await.unwrap_or(Err(Retry::Broken)) else { return Reconnect::Back };
+            if !self.back_off(failure, &mut backoff, end).await {
                 return Reconnect::GaveUp;
             }
         }
     }
 
-    /// Moves on to the next node, and returns the backoff before the next attempt.
-    fn fail_over(&mut self, backoff: &mut Duration) -> Duration {
-        (self.http, self.socket) = (None, None);
-        self.node += 1;
-        std::mem::replace(backoff, (*backoff * 2).min(MAX_BACKOFF))
+    /// Waits for the next attempt, which goes to the next node if the connection broke. Returns false if `end` comes first.
+    async fn back_off(&mut self, failure: Retry, backoff: &mut Duration, end: Instant) -> bool {
+        let wait = match failure {
+            Retry::After(wait) => wait,
+            Retry::Broken => {
+                self.http = None;
+                self.socket = None;
+                self.node += 1;
+                std::mem::replace(backoff, (*backoff * 2).min(MAX_BACKOFF))
+            }
+        };
+        Instant::now() < end && timeout_at(end, sleep(wait)).await.is_ok()
     }
 
     async fn attempt(&mut self, through: Through, gateways: &Gateways, name: PlayerName, job: Job) -> Attempt {
@@ -233,15 +228,11 @@ impl Agent {
 
     /// The connection for requests, made first if there is none.
     async fn http(&mut self, gateways: &Gateways) -> Result<&mut http::Connection, Retry> {
-        let is_cut = self.disconnects.borrow_and_update().has_changed();
-        let open = self.http.take().filter(|open| !is_cut && open.is_open());
-        let open = match open {
-            Some(open) => open,
-            None => {
-                http::Connection::dial(&gateways.dialer, self.gateway(gateways)).await.map_err(|_| Retry::Broken)?
-            }
-        };
-        Ok(self.http.insert(open))
+        if self.disconnects.borrow_and_update().has_changed() {
+            self.http = None;
+        }
+        let host = self.gateway(gateways);
+        http::reuse_or_dial(&mut self.http, &gateways.dialer, host).await.map_err(|_| Retry::Broken)
     }
 
     /// The WebSocket, made first if there is none.

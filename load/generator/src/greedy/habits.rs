@@ -4,7 +4,7 @@ use crate::Failure;
 use crate::population::rng::mix;
 use crate::profile::GreedyProfile;
 use crate::protocol::dialer::Dialer;
-use crate::protocol::http::{Connection, Request, Response};
+use crate::protocol::http::{Request, Response, Session};
 use crate::protocol::player::{FieldCommand, Player, credentials_in};
 use crate::protocol::socket::{self, Message};
 use client::{Client, Options, Profile};
@@ -95,7 +95,7 @@ impl Clients {
     /// Runs one client, until it has to begin again.
     async fn run(&self, kind: Kind, host: &str, profile: GreedyProfile) -> Result<(), Failure> {
         let dialer = &Dialer::new(&[[127, 0, 1, kind as u8].into()], None)?;
-        let mut http = Http { dialer, host, connection: None };
+        let mut http = Session::new(dialer, host);
         match kind {
             Kind::Sockets => self.hoard(kind, profile.room, || open_socket(dialer, host, None)).await,
             Kind::Viewers => self.hoard(kind, profile.viewers, || open_socket(dialer, host, Some(self.next()))).await,
@@ -137,7 +137,7 @@ impl Clients {
         }
     }
 
-    async fn buy(&self, mut http: Http<'_>) -> Result<(), Failure> {
+    async fn buy(&self, mut http: Session<'_>) -> Result<(), Failure> {
         let (name, token) = self.register(&mut http).await?;
         let client = self.connect(&token).await?;
         let player = client.player(name.as_str())?;
@@ -151,7 +151,7 @@ impl Clients {
         try_join_all((0..PURCHASES_IN_FLIGHT).map(keep_buying)).await.map(drop)
     }
 
-    async fn send_keys(&self, mut http: Http<'_>) -> Result<(), Failure> {
+    async fn send_keys(&self, mut http: Session<'_>) -> Result<(), Failure> {
         let mut player = Player::new(Some(self.register(&mut http).await?.1));
         // One field, so that all keys crowd the request table of one shard.
         let command = FieldCommand { verb: Verb::Harvest, field: FieldId::new(0, 0)?, arguments: &json!({}) };
@@ -161,7 +161,7 @@ impl Clients {
         }
     }
 
-    async fn register_and_sign_out(&self, mut http: Http<'_>) -> Result<(), Failure> {
+    async fn register_and_sign_out(&self, mut http: Session<'_>) -> Result<(), Failure> {
         loop {
             let (name, token) = self.register(&mut http).await?;
             let player = Player::new(Some(token));
@@ -171,7 +171,7 @@ impl Clients {
     }
 
     /// Returns a new player, and its token.
-    async fn register(&self, http: &mut Http<'_>) -> Result<(PlayerName, String), Failure> {
+    async fn register(&self, http: &mut Session<'_>) -> Result<(PlayerName, String), Failure> {
         let name = format!("greedy{}", self.next()).parse()?;
         let response = served(http.send(&Request::register(name)).await?)?;
         Ok(credentials_in(&response.body).ok_or_else(|| response.to_string())?)
@@ -207,23 +207,6 @@ impl Clients {
     fn any_field(&self) -> Result<FieldId, Failure> {
         let coordinate = || u32::try_from(mix(self.next().into()) % u64::from(GRID));
         Ok(FieldId::new(coordinate()?, coordinate()?)?)
-    }
-}
-
-/// An HTTP connection that is opened again when a full gateway has closed it.
-struct Http<'a> {
-    dialer: &'a Dialer,
-    host: &'a str,
-    connection: Option<Connection>,
-}
-
-impl Http<'_> {
-    async fn send(&mut self, request: &Request<'_>) -> std::io::Result<Response> {
-        let connection = match self.connection.take().filter(Connection::is_open) {
-            Some(open) => open,
-            None => Connection::dial(self.dialer, self.host).await?,
-        };
-        self.connection.insert(connection).send(request).await
     }
 }
 

@@ -38,10 +38,7 @@ pub struct Greedy {
 
 impl Greedy {
     pub async fn start(profile: GreedyProfile, cluster: &Cluster, client: &client::Client) -> Result<Self, Failure> {
-        let gateways = match cluster.gateways() {
-            [] => cluster.node_gateways(client).await?,
-            standalone => standalone.to_vec(),
-        };
+        let gateways = cluster.public_gateways(client).await?;
         let hosts = gateways.into_iter().map(|gateway| gateway.http).collect();
         let clients = Clients::new(hosts, client::Profile::load(&cluster.profile_file())?);
         let runtime = Builder::new_current_thread().enable_all().build()?;

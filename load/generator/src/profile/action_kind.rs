@@ -1,7 +1,8 @@
 //! The kinds of actions that reports count and time separately.
 
 /// A player's current action, as reports name it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantArray)]
+#[strum(serialize_all = "lowercase")]
 pub enum ActionKind {
     /// Entering the world.
     Enter,
@@ -41,25 +42,7 @@ pub enum ActionKind {
 
 impl ActionKind {
     /// All actions.
-    pub const ALL: [Self; 17] = [
-        Self::Enter,
-        Self::Claim,
-        Self::Plant,
-        Self::Tend,
-        Self::Harvest,
-        Self::Build,
-        Self::Abandon,
-        Self::Look,
-        Self::Visit,
-        Self::Watch,
-        Self::Offer,
-        Self::Buy,
-        Self::Zoom,
-        Self::Cheer,
-        Self::Trade,
-        Self::Accept,
-        Self::Document,
-    ];
+    pub const ALL: &[Self] = <Self as strum::VariantArray>::VARIANTS;
 
     /// Its index in [`Self::ALL`].
     pub fn index(self) -> usize {
@@ -73,24 +56,6 @@ impl ActionKind {
 
     /// The word that reports use.
     pub fn word(self) -> &'static str {
-        match self {
-            Self::Enter => "enter",
-            Self::Claim => "claim",
-            Self::Plant => "plant",
-            Self::Tend => "tend",
-            Self::Harvest => "harvest",
-            Self::Build => "build",
-            Self::Abandon => "abandon",
-            Self::Look => "look",
-            Self::Visit => "visit",
-            Self::Watch => "watch",
-            Self::Offer => "offer",
-            Self::Buy => "buy",
-            Self::Zoom => "zoom",
-            Self::Cheer => "cheer",
-            Self::Trade => "trade",
-            Self::Accept => "accept",
-            Self::Document => "document",
-        }
+        self.into()
     }
 }

@@ -233,7 +233,8 @@ pub struct Fault {
 }
 
 /// What can happen to a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, strum::Display)]
+#[strum(serialize_all = "lowercase")]
 #[serde(rename_all = "lowercase")]
 pub enum FaultKind {
     /// The node is killed (SIGKILL).
@@ -244,18 +245,6 @@ pub enum FaultKind {
     Pause,
     /// The node continues (SIGCONT).
     Resume,
-}
-
-impl FaultKind {
-    /// The word that profiles and reports use.
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Kill => "kill",
-            Self::Restart => "restart",
-            Self::Pause => "pause",
-            Self::Resume => "resume",
-        }
-    }
 }
 
 /// The results that a run must reach. A result without a limit here may have any value.

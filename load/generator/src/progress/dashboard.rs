@@ -5,6 +5,7 @@ use super::Snapshot;
 use crate::Failure;
 use crate::common::grouped;
 use crate::profile::ActionKind;
+use crate::run::results::Second;
 use crate::run::servers::Metrics;
 use ratatui::Terminal;
 use ratatui::backend::CrosstermBackend;
@@ -14,7 +15,6 @@ use ratatui::style::{Color, Style, Stylize};
 use ratatui::symbols::Marker;
 use ratatui::text::Line;
 use ratatui::widgets::{Axis, Block, Chart, Dataset, Gauge, GraphType, List, Paragraph, Row, Sparkline, Table};
-use std::collections::VecDeque;
 use std::io::{self, Stderr};
 
 /// The number of seconds that fit the plots.
@@ -28,14 +28,10 @@ pub struct Dashboard {
     terminal: Terminal<CrosstermBackend<Stderr>>,
     title: String,
     seconds: u32,
-    rates: VecDeque<u64>,
-    p50: VecDeque<(f64, f64)>,
-    p99: VecDeque<(f64, f64)>,
-    events: VecDeque<String>,
     /// What each node reported last, and how busy it was then.
     last: Vec<(Option<Metrics>, f64)>,
     /// All events, to be printed again when the dashboard has closed.
-    all_events: Vec<String>,
+    events: Vec<String>,
 }
 
 impl Dashboard {
@@ -43,45 +39,16 @@ impl Dashboard {
     pub fn new(title: &str, seconds: u32) -> Result<Self, Failure> {
         execute!(io::stderr(), terminal::EnterAlternateScreen, cursor::Hide)?;
         let terminal = Terminal::new(CrosstermBackend::new(io::stderr()))?;
-        Ok(Self {
-            terminal,
-            title: title.to_owned(),
-            seconds,
-            rates: VecDeque::new(),
-            p50: VecDeque::new(),
-            p99: VecDeque::new(),
-            events: VecDeque::new(),
-            last: Vec::new(),
-            all_events: Vec::new(),
-        })
+        Ok(Self { terminal, title: title.to_owned(), seconds, last: Vec::new(), events: Vec::new() })
     }
 
     /// Adds an event.
     pub fn event(&mut self, what: &str) {
-        self.events.push_back(what.to_owned());
-        if self.events.len() > EVENTS {
-            self.events.pop_front();
-        }
-        self.all_events.push(what.to_owned());
+        self.events.push(what.to_owned());
     }
 
     /// Adds a second, and redraws the dashboard.
     pub fn second(&mut self, snapshot: &Snapshot<'_>) {
-        let second = snapshot.second;
-        let at = f64::from(second.nth);
-        self.rates.push_back(second.done);
-        if second.done > 0 {
-            self.p50.push_back((at, second.p50_ms.max(0.001).log10()));
-            self.p99.push_back((at, second.p99_ms.max(0.001).log10()));
-        }
-        for plot in [&mut self.p50, &mut self.p99] {
-            while plot.front().is_some_and(|(first, _)| at - first > f64::from(HISTORY)) {
-                plot.pop_front();
-            }
-        }
-        if self.rates.len() > HISTORY as usize {
-            self.rates.pop_front();
-        }
         self.last.resize(snapshot.metrics.len(), (None, 0.0));
         for ((last, busy), metrics) in self.last.iter_mut().zip(snapshot.metrics) {
             match (&last, metrics) {
@@ -94,36 +61,33 @@ impl Dashboard {
             *last = *metrics;
         }
         let used: Vec<f64> = self.last.iter().map(|(_, busy)| *busy).collect();
-        let Self { terminal, title, seconds, rates, p50, p99, events, .. } = self;
-        let screen = Screen { snapshot, title, seconds: *seconds, rates, p50, p99, events, used: &used };
+        let recent = last(&snapshot.results.seconds, HISTORY as usize);
+        let events = last(&self.events, EVENTS);
+        let screen = Screen { snapshot, title: &self.title, seconds: self.seconds, recent, events, used: &used };
         // The run continues even if the terminal has gone away.
-        let _ = terminal.draw(|frame| screen.draw(frame));
-    }
-
-    /// Restores the terminal, and prints the events again.
-    pub fn close(mut self) {
-        let events = std::mem::take(&mut self.all_events);
-        drop(self);
-        for event in events {
-            eprintln!("     {event}");
-        }
+        let _ = self.terminal.draw(|frame| screen.draw(frame));
     }
 }
 
 impl Drop for Dashboard {
     fn drop(&mut self) {
         let _ = execute!(io::stderr(), terminal::LeaveAlternateScreen, cursor::Show);
+        for event in &self.events {
+            eprintln!("     {event}");
+        }
     }
+}
+
+fn last<T>(all: &[T], count: usize) -> &[T] {
+    &all[all.len().saturating_sub(count)..]
 }
 
 struct Screen<'a> {
     snapshot: &'a Snapshot<'a>,
     title: &'a str,
     seconds: u32,
-    rates: &'a VecDeque<u64>,
-    p50: &'a VecDeque<(f64, f64)>,
-    p99: &'a VecDeque<(f64, f64)>,
-    events: &'a VecDeque<String>,
+    recent: &'a [Second],
+    events: &'a [String],
     used: &'a [f64],
 }
 
@@ -142,7 +106,7 @@ impl Screen<'_> {
         self.progress(frame, head);
         let second = self.snapshot.second;
         let words = format!(" {} actions/s · {} in flight ", grouped(second.done), grouped(second.in_flight as u64));
-        let rates: Vec<u64> = self.rates.iter().copied().collect();
+        let rates: Vec<u64> = self.recent.iter().map(|second| second.done).collect();
         let spark = Sparkline::default().data(&rates).style(Style::new().fg(Color::Cyan));
         frame.render_widget(spark.block(Block::bordered().title(words)), rate);
         self.latency(frame, latency);
@@ -171,7 +135,11 @@ impl Screen<'_> {
         let second = self.snapshot.second;
         let words =
             format!(" latency: p50 {:.2} · p99 {:.2} · p99.9 {:.2} ms ", second.p50_ms, second.p99_ms, second.p999_ms);
-        let (p50, p99): (Vec<_>, Vec<_>) = (self.p50.iter().copied().collect(), self.p99.iter().copied().collect());
+        let answered = || self.recent.iter().filter(|second| second.done > 0);
+        let point = |second: &Second, ms: f64| (f64::from(second.nth), ms.max(0.001).log10());
+        let p50: Vec<_> = answered().map(|second| point(second, second.p50_ms)).collect();
+        let p99: Vec<_> = answered().map(|second| point(second, second.p99_ms)).collect();
+
         let line = |data, color, name| {
             Dataset::default().data(data).marker(Marker::Braille).graph_type(GraphType::Line).style(color).name(name)
         };

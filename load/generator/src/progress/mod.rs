@@ -7,7 +7,6 @@ use crate::profile::ActionKind;
 use crate::run::results::{Results, Second};
 use crate::run::servers::{Metrics, Server};
 use dashboard::Dashboard;
-
 use std::io::IsTerminal;
 
 /// What there is to show each second.
@@ -49,11 +48,6 @@ impl Progress {
         Ok(Self::Dashboard(Box::new(Dashboard::new(title, seconds)?)))
     }
 
-    /// Shows nothing from now on.
-    pub fn quiet(&mut self) {
-        *self = Self::Nowhere;
-    }
-
     /// Shows a second.
     pub fn second(&mut self, snapshot: &Snapshot<'_>) {
         match self {
@@ -69,13 +63,6 @@ impl Progress {
             Self::Nowhere => {}
             Self::Lines => eprintln!("     {what}"),
             Self::Dashboard(dashboard) => dashboard.event(what),
-        }
-    }
-
-    /// Restores the terminal.
-    pub fn close(self) {
-        if let Self::Dashboard(dashboard) = self {
-            dashboard.close();
         }
     }
 }

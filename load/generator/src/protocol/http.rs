@@ -151,9 +151,44 @@ impl Connection {
     }
 }
 
-/// Sends one request on a connection of its own.
-pub async fn fetch(host: &str, request: &Request<'_>) -> io::Result<Response> {
-    Connection::open(host).await?.send(request).await
+/// Requests to one gateway. It connects at the first one, and again whenever the connection has ended.
+#[derive(Debug)]
+pub struct Session<'a> {
+    dialer: &'a Dialer,
+    host: &'a str,
+    connection: Option<Connection>,
+}
+
+impl<'a> Session<'a> {
+    pub fn new(dialer: &'a Dialer, host: &'a str) -> Self {
+        Self { dialer, host, connection: None }
+    }
+
+    pub async fn send(&mut self, request: &Request<'_>) -> io::Result<Response> {
+        reuse_or_dial(&mut self.connection, self.dialer, self.host).await?.send(request).await
+    }
+
+    /// Repeats a request for as long as the gateway asks for that.
+    pub async fn send_patiently(&mut self, request: &Request<'_>) -> io::Result<Response> {
+        loop {
+            let response = self.send(request).await?;
+            let Some(pause) = response.retry_after else { return Ok(response) };
+            tokio::time::sleep(pause).await;
+        }
+    }
+}
+
+/// The `kept` connection if it takes another request, or else a new one in its place.
+pub async fn reuse_or_dial<'a>(
+    kept: &'a mut Option<Connection>,
+    dialer: &Dialer,
+    host: &str,
+) -> io::Result<&'a mut Connection> {
+    let connection = match kept.take().filter(Connection::is_open) {
+        Some(open) => open,
+        None => Connection::dial(dialer, host).await?,
+    };
+    Ok(kept.insert(connection))
 }
 
 /// The delay that a status and its `Retry-After` header ask for.

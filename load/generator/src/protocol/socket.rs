@@ -177,11 +177,17 @@ pub async fn connect_to(dialer: &Dialer, host: &str, path: &str) -> Result<Socke
 
 /// Connects as `player`, and waits for the welcome.
 pub async fn sign_in(dialer: &Dialer, host: &str, player: &Player) -> Result<Socket, Error> {
+    Ok(greet(dialer, host, player).await?.0)
+}
+
+/// The same, and returns the welcome too.
+pub async fn greet(dialer: &Dialer, host: &str, player: &Player) -> Result<(Socket, Bytes), Error> {
     let mut socket = connect(dialer, host).await?;
     socket.send(encoded(&player.hello(Hello::default()))).await?;
 
-    match rmp_serde::from_slice::<Control<'_, IgnoredAny>>(&receive(&mut socket).await?)? {
-        Control { r#type: "welcome", .. } => Ok(socket),
+    let reply = receive(&mut socket).await?;
+    match rmp_serde::from_slice::<Control<'_, IgnoredAny>>(&reply)? {
+        Control { r#type: "welcome", .. } => Ok((socket, reply.clone())),
         Control { problem, .. } => Err(Error::Refused(problem.unwrap_or_default().into())),
     }
 }

@@ -16,7 +16,11 @@ pub fn page(report: &Report) -> Result<String, Failure> {
 
     verdict(&mut page, report);
     page.add("div.tiles", tiles(report));
-    latencies(&mut page, report);
+    page.add("h2", "Latency").add("p.dim", "Milliseconds from when a player was due to act.");
+    page.add("table", report.latencies().html());
+    if !report.groups.is_empty() {
+        page.add("h2", "Groups").add("table", report.group_latencies().html());
+    }
     charts(&mut page, report)?;
     page.add("h2", "Other counts").add("table", counts(report));
     page.add("h2", "Machine and command").add("p", machine(report)).add("code", &report.command);
@@ -74,26 +78,6 @@ fn tiles(report: &Report) -> Html {
         tile("CPU s per 1,000, servers", format!("{servers:.4}"));
     }
     tiles
-}
-
-fn latencies(page: &mut Html, report: &Report) {
-    let ms = |ms: f64| format!("{ms:.2}");
-    let mut table = Html::headings(&["", "count", "p50", "p99", "p99.9", "max"]);
-    let neighbour = report.crowd.iter().map(|crowd| ("on a neighbour's screen", &crowd.neighbour_ms));
-    for (word, times) in report.latency_ms.iter().map(|(word, times)| (word.as_str(), times)).chain(neighbour) {
-        table.row([word.to_owned(), grouped(times.count), ms(times.p50), ms(times.p99), ms(times.p999), ms(times.max)]);
-    }
-    page.add("h2", "Latency").add("p.dim", "Milliseconds from when a player was due to act.").add("table", table);
-
-    if !report.groups.is_empty() {
-        let mut table = Html::headings(&["", "players", "answered a second", "p50", "p99", "p99.9", "unanswered"]);
-        for group in &report.groups {
-            let (players, rate) = (grouped(group.players.into()), grouped_rate(group.throughput_per_s));
-            let [p50, p99, p999] = [group.latency_ms.p50, group.latency_ms.p99, group.latency_ms.p999].map(ms);
-            table.row([group.name.clone(), players, rate, p50, p99, p999, grouped(group.errors)]);
-        }
-        page.add("h2", "Groups").add("table", table);
-    }
 }
 
 fn charts(page: &mut Html, report: &Report) -> Result<(), Failure> {

@@ -15,7 +15,7 @@ use crate::packed::Packed;
 use crate::profile::{ActionKind, Profile};
 use crate::progress::share;
 use crate::run::Plan;
-use crate::run::results::{Results, RunOutcome, Second};
+use crate::run::results::{Checked, FaultMark, Results, RunOutcome, Second};
 use crate::run::servers::Server;
 use crate::run::sla_ranks::SlaRanks;
 use crate::{Failure, Missed, NoAnswer, WrongAnswer};
@@ -23,7 +23,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
-use std::time::UNIX_EPOCH;
 
 /// The names of the files.
 const JSON: &str = "report.json";
@@ -199,27 +198,6 @@ pub struct Cpu {
     pub client: f64,
 }
 
-/// What was checked again at the end.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct Checked {
-    /// The number of claimed fields that were read once more.
-    pub fields: usize,
-    /// The number of operations on contested fields that were checked for a consistent order.
-    pub contested_operations: usize,
-    /// The number of players who had together the acorns that they should have.
-    #[serde(default)]
-    pub wallets: usize,
-}
-
-/// An injected fault.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct FaultMark {
-    /// When it happened, in seconds from the end of the warm-up.
-    pub at_s: f64,
-    /// The fault and the node, such as `kill n2`.
-    pub what: String,
-}
-
 /// The results of a group of players.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct GroupRow {
@@ -286,11 +264,7 @@ impl Report {
                 .servers
                 .filter(|_| results.writes > 0)
                 .map(|usage| usage.syncs / results.writes as f64),
-            checked: Checked {
-                fields: outcome.verified,
-                contested_operations: outcome.ordered,
-                wallets: outcome.wallets,
-            },
+            checked: outcome.checked,
             unchecked: outcome.unchecked.clone(),
             generator_late_p99_ms: results.late.ms(0.99),
             held_up_p99_ms: results.held_up.ms(0.99),
@@ -302,15 +276,9 @@ impl Report {
             }),
             saturated: outcome.saturated,
             interrupted: outcome.interrupted.is_some(),
-            began_ms: outcome
-                .began
-                .duration_since(UNIX_EPOCH)
-                .ok()
-                .and_then(|since| u64::try_from(since.as_millis()).ok()),
+            began_ms: outcome.began_ms,
             bytes_per_player: outcome.bytes_per_player,
-            faults: (outcome.faults.iter())
-                .map(|(at, kind, node)| FaultMark { at_s: at.as_secs_f64(), what: format!("{} {node}", kind.word()) })
-                .collect(),
+            faults: outcome.faults.clone(),
             seconds: results.seconds.clone(),
             groups: (results.groups.iter())
                 .map(|group| GroupRow {
@@ -454,7 +422,7 @@ fn put(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
 
 /// The latencies of each kind of action that took place.
 fn kinds(outcome: &RunOutcome) -> impl Iterator<Item = (ActionKind, &Distribution)> {
-    let kinds = ActionKind::ALL.into_iter().zip(&outcome.results.kinds);
+    let kinds = ActionKind::ALL.iter().copied().zip(&outcome.results.kinds);
     kinds.filter(|(_, kind)| !kind.histogram().is_empty())
 }
 
@@ -505,7 +473,7 @@ mod tests {
         let text = "about = ''\n[players]\ncount = 1\n[mix]\nclaim = 1\n[arrival]\nrate = 1";
         let profile = Profile::parse("test", text).unwrap();
         let plan = Plan::new(profile, 7);
-        let outcome = RunOutcome { time: Duration::from_secs(1), ..RunOutcome::new(UNIX_EPOCH) };
+        let outcome = RunOutcome { time: Duration::from_secs(1), ..RunOutcome::default() };
         for is_local in [true, false] {
             // This process is not a node, as if another had taken the id of one that has ended.
             let (node, pid) = (paxos::NodeId(1), std::process::id());

@@ -2,7 +2,7 @@
 
 use super::{Checked, GroupRow, Latency, PerPlayer, Report, Staleness, StormRow};
 use crate::common::{grouped, grouped_rate};
-use std::collections::BTreeMap;
+use crate::table::{Table, list};
 
 impl Report {
     /// A summary of a few lines for the terminal.
@@ -18,25 +18,9 @@ impl Report {
             let active = active * 1e2;
             lines.push(format!("{active:.1} % of the players did something: {mean:.1} actions on average, {p50} the median, {max} the most"));
         }
-        lines.push(format!(
-            "{:>10} {:>11} {:>9} {:>9} {:>9} {:>9}",
-            "", "count", "p50 ms", "p99 ms", "p99.9 ms", "max ms"
-        ));
-        for (word, latency) in &self.latency_ms {
-            let Latency { count, p50, p99, p999, max } = latency;
-            let count = grouped(*count);
-            lines.push(format!("{word:>10} {count:>11} {p50:>9.2} {p99:>9.2} {p999:>9.2} {max:>9.2}"));
-        }
+        lines.push(self.latencies().to_string());
         if !self.groups.is_empty() {
-            lines.push(format!(
-                "{:>16} {:>11} {:>9} {:>9} {:>9} {:>11}",
-                "", "players", "a second", "p50 ms", "p99 ms", "unanswered"
-            ));
-        }
-        for GroupRow { name, players, throughput_per_s, latency_ms, errors } in &self.groups {
-            let (players, errors) = (grouped((*players).into()), grouped(*errors));
-            let (p50, p99) = (latency_ms.p50, latency_ms.p99);
-            lines.push(format!("{name:>16} {players:>11} {throughput_per_s:>9.0} {p50:>9.2} {p99:>9.2} {errors:>11}"));
+            lines.push(self.group_latencies().to_string());
         }
         for StormRow { at_s, players, back_ms: Latency { count, p50, p99, max, .. } } in &self.storms {
             let [players, back] = [u64::from(*players), *count].map(grouped);
@@ -51,18 +35,9 @@ impl Report {
         lines.extend(self.sla.iter().map(|sla| format!("ranks of the SLA: {}", sla.describe())));
         let servers = self.cpu_s_per_1000.servers.map_or("?".to_owned(), |servers| format!("{servers:.4}"));
         lines.push(format!("CPU s per 1,000: servers {servers}, generator {:.4}", self.cpu_s_per_1000.client));
-        let list = |map: &BTreeMap<String, u64>| {
-            let words: Vec<String> = map.iter().map(|(word, count)| format!("{word} {count}")).collect();
-            if words.is_empty() { "none".to_owned() } else { words.join(", ") }
-        };
         lines.push(format!("unanswered: {}; retried: {}", list(&self.errors), self.retries));
         if let Some(crowd) = &self.crowd {
-            let Latency { count, p50, p99, .. } = crowd.neighbour_ms;
             lines.push(format!("failed attempts: {}", list(&crowd.failed_attempts)));
-            lines.push(format!(
-                "a command on a neighbour's screen: p50 {p50:.1} ms, p99 {p99:.1} ms ({} seen)",
-                grouped(count)
-            ));
         }
         if !self.rejected.is_empty() {
             lines.push(format!("rejected by the rules: {}", list(&self.rejected)));
@@ -88,5 +63,24 @@ impl Report {
         }
         lines.extend(self.missed.iter().map(|missed| format!("MISSED: {missed}")));
         lines.join("\n")
+    }
+
+    pub(super) fn latencies(&self) -> Table {
+        let mut table = Table::new(["", "count", "p50 ms", "p99 ms", "p99.9 ms", "max ms"]);
+        let neighbour = self.crowd.iter().map(|crowd| ("on a neighbour's screen", &crowd.neighbour_ms));
+        for (word, times) in self.latency_ms.iter().map(|(word, times)| (word.as_str(), times)).chain(neighbour) {
+            let [p50, p99, p999, max] = [times.p50, times.p99, times.p999, times.max].map(|ms| format!("{ms:.2}"));
+            table.row(word, [grouped(times.count), p50, p99, p999, max]);
+        }
+        table
+    }
+
+    pub(super) fn group_latencies(&self) -> Table {
+        let mut table = Table::new(["", "players", "answered a second", "p50 ms", "p99 ms", "p99.9 ms", "unanswered"]);
+        for &GroupRow { ref name, players, throughput_per_s, latency_ms, errors } in &self.groups {
+            let [p50, p99, p999] = [latency_ms.p50, latency_ms.p99, latency_ms.p999].map(|ms| format!("{ms:.2}"));
+            table.row(name, [grouped(players.into()), grouped_rate(throughput_per_s), p50, p99, p999, grouped(errors)]);
+        }
+        table
     }
 }

@@ -15,7 +15,6 @@ use crate::progress::Progress;
 use crate::protocol::dialer::raise_open_file_limit;
 use crate::{Failure, Interrupted, Usage};
 use harness::procfs;
-use std::convert::Infallible;
 use std::ops::Range;
 use std::pin::pin;
 use std::rc::Rc;
@@ -107,7 +106,7 @@ pub(super) async fn play(
             signal = &mut stop => outcome.interrupted = Some(signal),
             audit = crowd.audit() => match audit {
                 Ok(audit) => {
-                    outcome.verified = audit.fields as usize;
+                    outcome.checked.fields = audit.fields as usize;
                     if let Some(first) = audit.first_mismatch {
                         players.recorder.wrong(format!("{} commands are lost, and {} doubled: {first}", audit.lost, audit.doubled));
                     }
@@ -232,8 +231,6 @@ impl<'a> CrowdRun<'a> {
 }
 
 impl Players for CrowdRun<'_> {
-    type Answers = Infallible;
-
     fn begin(&mut self, at: Instant) {
         self.begin = at;
         self.crowd.begin_play();
@@ -258,14 +255,6 @@ impl Players for CrowdRun<'_> {
             self.set_online((self.habits.online_at(now, self.timing) * self.numbers.len() as f64).round() as usize);
         }
         Ok(Some(self.next_tick))
-    }
-
-    async fn answers(&mut self) -> Infallible {
-        std::future::pending().await
-    }
-
-    async fn handle(&mut self, _: Option<Infallible>) -> Result<(), Failure> {
-        Ok(())
     }
 
     fn is_behind(&self, now: Duration, limit: Duration) -> bool {

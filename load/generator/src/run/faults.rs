@@ -81,9 +81,8 @@ impl Faults {
 
     fn inject(&mut self, kind: FaultKind, node: NodeId) -> Result<(), Failure> {
         let Some(victim) = self.victims.get_mut(&node) else { return Ok(()) };
-        let signal = |signal| {
-            harness::signal(victim.pid, signal).map_err(|error| format!("cannot {} {node}: {error}", kind.word()))
-        };
+        let signal =
+            |signal| harness::signal(victim.pid, signal).map_err(|error| format!("cannot {kind} {node}: {error}"));
         match kind {
             FaultKind::Kill => {
                 signal(Signal::KILL)?;

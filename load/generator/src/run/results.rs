@@ -6,17 +6,16 @@ use crate::Interrupted;
 use crate::common::stats::Distribution;
 use crate::crowd::tally::Tally;
 use crate::packed::Packed;
-use crate::profile::{ActionKind, FaultKind};
-use paxos::NodeId;
+use crate::profile::ActionKind;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 /// Counts by word: a reason, or an action.
 pub type Counts = BTreeMap<String, u64>;
 
 /// The results of a run, and what it took.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct RunOutcome {
     /// The counts and latencies of the players' actions.
     pub results: Results,
@@ -32,17 +31,12 @@ pub struct RunOutcome {
     /// Which ranks the reads have met; `None` if the profile has no SLA.
     pub sla: Option<SlaRanks>,
     /// The faults that were injected, and when, from the end of the warm-up.
-    pub faults: Vec<(Duration, FaultKind, NodeId)>,
-    /// The number of fields that were read again at the end.
-    pub verified: usize,
-    /// Why they could not be read, if the cluster did not answer any more.
+    pub faults: Vec<FaultMark>,
+    pub checked: Checked,
+    /// Why nothing could be checked, if the cluster did not answer any more.
     pub unchecked: Option<String>,
-    /// The number of operations on contested fields that were checked for a consistent order.
-    pub ordered: usize,
-    /// The number of players whose acorns were counted.
-    pub wallets: usize,
-    /// When the players began, by this machine's clock.
-    pub began: SystemTime,
+    /// When the players began, in Unix milliseconds by this machine's clock.
+    pub began_ms: Option<u64>,
     /// The signal that ended the run early, if any.
     pub interrupted: Option<Interrupted>,
     /// Whether the generator could not keep up.
@@ -55,29 +49,25 @@ pub struct RunOutcome {
     pub crowd: Option<Tally>,
 }
 
-impl RunOutcome {
-    /// A run in which nothing has happened yet.
-    pub fn new(began: SystemTime) -> Self {
-        Self {
-            results: Results::default(),
-            time: Duration::ZERO,
-            servers: None,
-            client_cpu_s: 0.0,
-            retries: 0,
-            sla: None,
-            faults: Vec::new(),
-            verified: 0,
-            unchecked: None,
-            ordered: 0,
-            wallets: 0,
-            began,
-            interrupted: None,
-            saturated: false,
-            steps: Distribution::counting(std::iter::empty()),
-            bytes_per_player: 0,
-            crowd: None,
-        }
-    }
+/// What was checked again at the end.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct Checked {
+    /// The number of claimed fields that were read once more.
+    pub fields: usize,
+    /// The number of operations on contested fields that were checked for a consistent order.
+    pub contested_operations: usize,
+    /// The number of players who had together the acorns that they should have.
+    #[serde(default)]
+    pub wallets: usize,
+}
+
+/// An injected fault.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct FaultMark {
+    /// When it happened, in seconds from the end of the warm-up.
+    pub at_s: f64,
+    /// The fault and the node, such as `kill n2`.
+    pub what: String,
 }
 
 /// The counts and latencies of the players' actions.

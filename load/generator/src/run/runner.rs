@@ -1,7 +1,7 @@
 //! The event loop of warm-up and measurement, for either kind of players. It injects the faults, scrapes the nodes and shows progress.
 
 use super::faults::Faults;
-use super::results::{Results, RunOutcome};
+use super::results::{FaultMark, Results, RunOutcome};
 use super::scraper::{BoundaryScrapes, Scraper};
 use super::servers::Server;
 use super::sla_ranks::SlaRanks;
@@ -10,7 +10,7 @@ use super::{Plan, SECOND};
 use crate::profile::ActionKind;
 use crate::progress::{Progress, Snapshot};
 use crate::{Failure, Interrupted, Usage};
-use client::Client;
+use client::{Client, Completion};
 use harness::procfs;
 use std::pin::Pin;
 use std::time::{Duration, Instant, SystemTime};
@@ -24,18 +24,20 @@ const MAX_BEHIND_SHARE: f64 = 0.1;
 
 /// Players whom a [`Runner`] drives. Times count from [`Players::begin`].
 pub(super) trait Players {
-    type Answers;
-
     fn begin(&mut self, at: Instant);
 
     /// Begins what is due, and returns when something is due next.
     async fn step(&mut self, now: Duration) -> Result<Option<Duration>, Failure>;
 
-    /// Waits for answers. It must be cancel safe.
-    async fn answers(&mut self) -> Self::Answers;
+    /// Waits for answers, unless the players are tasks that handle their own. It must be cancel safe.
+    async fn answers(&mut self) -> Option<Vec<Completion>> {
+        std::future::pending().await
+    }
 
     /// Handles these answers, and all others that have arrived.
-    async fn handle(&mut self, answers: Option<Self::Answers>) -> Result<(), Failure>;
+    async fn handle(&mut self, _answers: Option<Vec<Completion>>) -> Result<(), Failure> {
+        Ok(())
+    }
 
     /// Whether something that was due more than `limit` ago has not begun, by the generator's own fault.
     fn is_behind(&self, now: Duration, limit: Duration) -> bool;
@@ -95,7 +97,8 @@ impl Runner<'_> {
 
         let warm_up = self.plan.profile.run.warm_up.0;
         let end = warm_up + self.plan.profile.run.duration.0;
-        let mut outcome = RunOutcome::new(SystemTime::now());
+        let began_ms = u64::try_from(SystemTime::UNIX_EPOCH.elapsed()?.as_millis()).ok();
+        let mut outcome = RunOutcome { began_ms, ..RunOutcome::default() };
         let mut boundaries = BoundaryScrapes::default();
         let mut before = None;
         let mut seconds_behind = 0_u32;
@@ -120,8 +123,9 @@ impl Runner<'_> {
             }
             if let Some(since) = now.checked_sub(warm_up) {
                 for (kind, node) in faults.due(since)? {
-                    progress.event(&format!("{} {node}", kind.word()));
-                    outcome.faults.push((since, kind, node));
+                    let what = format!("{kind} {node}");
+                    progress.event(&what);
+                    outcome.faults.push(FaultMark { at_s: since.as_secs_f64(), what });
                 }
             }
 
@@ -131,7 +135,7 @@ impl Runner<'_> {
             let mut answers = None;
             tokio::select! {
                 biased;
-                first = players.answers() => answers = Some(first),
+                first = players.answers() => answers = first,
                 () = scraper.scraped() => {}
                 signal = &mut stop => outcome.interrupted = Some(signal),
                 fired = timer.after(wake.saturating_sub(begin.elapsed())) => fired?,

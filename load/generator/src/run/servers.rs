@@ -1,6 +1,6 @@
 //! Lists a cluster's nodes and their processes, and fetches their figures: from `/metrics`, or else over QUIC.
 
-use crate::protocol::http::{Request, fetch};
+use crate::protocol::http::{Connection, Request};
 use crate::{Failure, NoAnswer};
 use client::{Client, NodeState};
 use futures_util::future::join_all;
@@ -130,9 +130,18 @@ async fn scrape(server: &Server) -> Option<Metrics> {
     })
 }
 
+/// The values of a metric that has one label, in the order of the page.
+pub async fn by_label(http: &str, name: &str) -> Result<Vec<(String, f64)>, Failure> {
+    let parse = |line: &str| {
+        let (label, value) = line.strip_prefix(name)?.split_once("=\"")?.1.split_once("\"} ")?;
+        Some((label.to_owned(), value.parse().ok()?))
+    };
+    Ok(page(http).await?.lines().filter_map(parse).collect())
+}
+
 /// A node's page of metrics.
-pub async fn page(http: &str) -> Result<String, Failure> {
-    let response = fetch(http, &Request { path: "/metrics".into(), ..Request::default() }).await?;
+async fn page(http: &str) -> Result<String, Failure> {
+    let response = Connection::open(http).await?.send(&Request::get("/metrics".to_owned())).await?;
     if response.status != 200 {
         return Err(NoAnswer(format!("{http}/metrics: {response}")).into());
     }

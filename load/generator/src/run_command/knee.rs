@@ -79,9 +79,7 @@ pub async fn search(
                 present = servers::after_faults(&clients[0]) => present?,
             };
         }
-        let mut progress = Progress::new("knee", 0, true)?;
-        progress.quiet();
-        let outcome = run::play(plan, clients, &servers, &mut progress, signals.next()).await?;
+        let outcome = run::play(plan, clients, &servers, &mut Progress::Nowhere, signals.next()).await?;
         // Only the first step waits for that moment.
         plan.start_at = None;
         let report = Report::new("knee", plan, &outcome, &servers, command(args, plan.seed));

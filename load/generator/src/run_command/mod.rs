@@ -179,7 +179,5 @@ async fn once(
     let timing = plan.profile.run;
     let whole = u32::try_from((timing.warm_up.0 + timing.duration.0).as_secs())?;
     let mut progress = Progress::new(name, whole, args.plain || args.json)?;
-    let outcome = run::play(plan, clients, servers, &mut progress, signals.next()).await;
-    progress.close();
-    outcome
+    run::play(plan, clients, servers, &mut progress, signals.next()).await
 }

@@ -2,7 +2,6 @@
 
 use crate::bench::args::Common;
 use crate::bench::program::Program;
-use crate::bench::soak::FAST_CROPS;
 use clap::{ArgGroup, Args, value_parser};
 use generator::cluster::{Shape, World};
 use generator::crowd::Layout;
@@ -114,14 +113,9 @@ impl CrowdArgs {
             world: self.world,
             history: plays,
             // Otherwise a short run would end before the first harvest, and miss the payments between shards.
-            world_edit: plays.then(|| (FAST_CROPS.0, FAST_CROPS.1.to_owned())),
+            world_edit: Shape::fast_crops().world_edit.filter(|_| plays),
             regions: self.regions.clone(),
             program: Some(program.path().to_owned()),
         }
-    }
-
-    /// Where the data of the run with this name is kept, if anywhere.
-    pub fn data(&self, run: &str) -> Option<PathBuf> {
-        self.common.data.as_ref().map(|data| data.join(run))
     }
 }

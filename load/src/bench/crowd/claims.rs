@@ -1,14 +1,16 @@
 //! `bench-crowd --claims`: claims a second through the SDK, counted until the estate index lists all of them.
 
 use super::args::CrowdArgs;
-use crate::bench::claims::{Claimants, Until, claim_fresh_land};
-use crate::bench::wait_until;
-use generator::cluster::{Cluster, Shape};
+use crate::bench::drive::{Claimants, Claims, Until};
+use crate::bench::report::{Figures, figures};
+use crate::bench::testbed::{ROLES, Testbed, alternate};
+use generator::Failure;
+use generator::cluster::Shape;
 use generator::common::grouped_rate;
-use generator::common::stats::{median, ratio};
+use generator::common::stats::ratio;
 use generator::run::servers;
 use generator::run::servers::Server;
-use generator::{Failure, say};
+use generator::wait::wait_until;
 use serde::Serialize;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -33,68 +35,38 @@ struct Run {
     index_lag_s: Option<f64>,
 }
 
-#[derive(Debug, Serialize)]
-struct Row {
-    #[serde(flatten)]
-    work: Work,
-    tested: Vec<Run>,
-    baseline: Vec<Run>,
-    /// The median of the rounds' ratios, tested to baseline.
-    ratio: Option<f64>,
-}
-
 /// Measures both sizes of farm, and prints the result.
 pub async fn bench(args: &CrowdArgs, tested: &Shape, baseline: Option<&Shape>) -> Result<(), Failure> {
     let large = Work { fields_per_farm: PER_CHUNK, claims: args.fields };
     let small = Work { fields_per_farm: 1, claims: args.fields / 4 };
     let rows = [rounds(args, large, tested, baseline).await?, rounds(args, small, tested, baseline).await?];
-    if args.common.json {
-        say!("{}", serde_json::json!({ "farms": serde_json::to_value(&rows)? }));
-        return Ok(());
-    }
-
-    say!("| fields of a farm | claims/s | index complete after | baseline | ratio |\n|---|---|---|---|---|");
-    let rate = |runs: &[Run]| grouped_rate(median(runs.iter().map(|run| run.claims_per_s)));
-    for Row { work, tested, baseline, ratio } in rows {
-        let lags: Option<Vec<f64>> = tested.iter().map(|run| run.index_lag_s).collect();
-        let lag = lags.map_or_else(|| "no index".to_owned(), |lags| format!("{:.2} s", median(lags.into_iter())));
-        let compared = ratio.map_or_else(|| "- | -".to_owned(), |ratio| format!("{} | {ratio:.3}", rate(&baseline)));
-        say!("| {} | {} | {lag} | {compared} |", work.fields_per_farm, rate(&tested));
-    }
-    Ok(())
+    args.common.print(&figures!(farms = rows))
 }
 
-async fn rounds(args: &CrowdArgs, work: Work, tested: &Shape, baseline: Option<&Shape>) -> Result<Row, Failure> {
-    let mut row = Row { work, tested: Vec::new(), baseline: Vec::new(), ratio: None };
-    for round in 1..=args.rounds {
-        let mut order = vec![("tested", tested, &mut row.tested)];
-        order.extend(baseline.map(|shape| ("baseline", shape, &mut row.baseline)));
-        // Neither cluster always runs on a disk that is still busy with the other's files.
-        if round.is_multiple_of(2) {
-            order.reverse();
-        }
-
-        for (role, shape, runs) in order {
-            let farm = work.fields_per_farm;
-            let run = Box::pin(run(work, shape.clone(), args.data(&format!("{farm}-{round}-{role}")))).await?;
-            eprintln!("farms of {farm}, round {round}, {role}: {} claims/s", grouped_rate(run.claims_per_s));
-            runs.push(run);
-        }
+async fn rounds(args: &CrowdArgs, work: Work, tested: &Shape, baseline: Option<&Shape>) -> Result<Figures, Failure> {
+    let shapes: Vec<_> = [tested].into_iter().chain(baseline).collect();
+    let mut runs = [Vec::new(), Vec::new()];
+    for (round, nth) in alternate(args.rounds, shapes.len()) {
+        let name = format!("{}-{round}-{}", work.fields_per_farm, ROLES[nth]);
+        let run = run(work, shapes[nth].clone(), args.common.data_of(&name)).await?;
+        eprintln!("farms of {name}: {} claims/s", grouped_rate(run.claims_per_s));
+        runs[nth].push(run);
     }
-    row.ratio = baseline.map(|_| ratio(&row.tested, &row.baseline, |run| run.claims_per_s));
-    Ok(row)
+
+    let ratio = baseline.map(|_| ratio(&runs[0], &runs[1], |run| run.claims_per_s));
+    Ok(Figures::of(&work).and(figures!(tested = runs[0], baseline = runs[1], ratio)))
 }
 
 async fn run(Work { fields_per_farm, claims }: Work, shape: Shape, data: Option<PathBuf>) -> Result<Run, Failure> {
     let claimants = Claimants::with_farms(claims.div_ceil(fields_per_farm), fields_per_farm as usize);
-    let (cluster, client, mut land) = Cluster::launch(data, shape).await?;
-    let servers = servers::servers(&client).await?;
+    let bed = Testbed::start(data, shape).await?;
+    let servers = servers::servers(&bed.client).await?;
 
-    let until = Until::Count(claims.into());
-    let claimed = claim_fresh_land(&client, &mut land, &claimants, PER_CHUNK, IN_FLIGHT, until).await?;
+    let load = Claims { per_chunk: PER_CHUNK, in_flight: IN_FLIGHT, ..bed.claims(claimants) };
+    let claimed = load.run(Until::Count(claims.into())).await?;
     let lag = index_lag(&servers).await?;
 
-    cluster.discard(client).await?;
+    bed.discard().await?;
     let time = claimed.time + lag.unwrap_or_default();
     Ok(Run { claims_per_s: f64::from(claims) / time.as_secs_f64(), index_lag_s: lag.map(|lag| lag.as_secs_f64()) })
 }

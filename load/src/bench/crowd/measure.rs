@@ -1,17 +1,18 @@
 //! One run of the crowd: a new cluster, its cost while it is empty, the players' arrival, the measurement, and a disturbance.
 
 use super::args::CrowdArgs;
-use super::meter::{Load, Meter};
-use super::report::{Measured, Run};
+use super::report::{Load, Run};
 use super::survey::Survey;
 use super::{outage, surge};
 use crate::bench::deployment::share_homes;
-use crate::bench::wait_until;
+use crate::bench::meter::Meter;
+use crate::bench::testbed::Testbed;
 use client::Client;
-use generator::cluster::{Cluster, Gateway, Shape};
+use generator::cluster::{Gateway, Shape};
 use generator::crowd::{Crowd, Layout, Options};
 use generator::profile::CrowdProfile;
 use generator::protocol::network::Network;
+use generator::wait::wait_until;
 use generator::{Failure, NoAnswer, Usage};
 use placement::Regions;
 use std::time::{Duration, Instant};
@@ -26,61 +27,51 @@ const EMPTY_WINDOWS: u32 = 5;
 pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layout: Layout) -> Result<Run, Failure> {
     let (nodes, shards, time) = (shape.nodes, shape.shards, Duration::from_secs(args.seconds));
     eprintln!("crowd, {role}: starting {nodes} nodes with {shards} shards");
-    let (mut cluster, client, _) = Cluster::launch(args.data(role), shape).await?;
-    cluster.raise_rate_limits()?;
+    let mut bed = Testbed::start(args.common.data_of(role), shape.clone()).await?;
+    bed.cluster.raise_rate_limits()?;
     if let Some(survive) = &args.survive {
-        share_homes(&cluster, &cluster.node_gateways(&client).await?, survive).await?;
+        share_homes(&bed.cluster, &bed.node_gateways().await?, survive).await?;
     }
 
-    let gateways = gateways(&cluster, &client, args.players_in.as_deref()).await?;
+    let gateways = gateways(&bed, args.players_in.as_deref()).await?;
     let hosts = gateways.iter().map(|gateway| gateway.http.clone()).collect();
-    let network = network(args, &cluster, &client, &gateways).await?.into();
+    let network = network(args, &bed, &gateways).await?.into();
     let options = Options { gateways: hosts, players, polls: args.poll, layout, network, ..Options::default() };
     let crowd = Crowd::new(options.clone()).await?;
-    history_catches_up(&client).await?;
-    let meter = Meter::new(&cluster)?;
+    history_catches_up(&bed.client).await?;
+    let meter = Meter { service: Some(bed.cluster.history_pid()?), ..bed.meter()? };
     let empty = at_rest(&meter, time / 4).await?;
-    let survey = if args.footprint { Some(Survey::begin(&cluster, &client, &empty, time / 4).await?) } else { None };
+    let survey = if args.footprint { Some(Survey::begin(&bed, &empty, time / 4).await?) } else { None };
 
     eprintln!("crowd, {role}: {players} players arrive");
     let begun = Instant::now();
     let mut tasks = crowd.spawn(args.idle);
-    let arriving = meter.during(all_arrive(&crowd, players)).await?;
+    let reading = meter.read()?;
+    all_arrive(&crowd, players).await?;
+    let arriving = Load::new(&meter, reading.used_since()?)?;
     let arrival = begun.elapsed();
 
     // The backlog of the arrivals is not the cost of playing.
-    history_catches_up(&client).await?;
+    history_catches_up(&bed.client).await?;
     crowd.begin_play();
     sleep(CrowdProfile::default().command_every.0.min(time / 2)).await;
 
     eprintln!("crowd, {role}: measuring for {} s", args.seconds);
     let before = crowd.take_tally();
-    let loaded = meter.over(time).await?;
+    let loaded = Load::new(&meter, meter.over(time).await?)?;
     let tally = crowd.finish().await;
     let survey = match survey {
-        Some(survey) => Some(survey.with_players(&client, &loaded, time).await?.with_arrival(&arriving, arrival)),
+        Some(survey) => Some(survey.with_players(&bed.client, &loaded, time).await?.with_arrival(&arriving, arrival)),
         None => None,
     };
 
-    let (standalone, polls) = (cluster.gateways().len(), crowd.polls());
-    let mut run = Run::new(Measured {
-        players,
-        nodes,
-        gateways: standalone,
-        shards,
-        polls,
-        layout: crowd.layout(),
-        arrival,
-        time,
-        empty,
-        loaded,
-        before,
-        tally,
-    });
+    let polls = crowd.polls();
+    let layout = crowd.layout();
+    let mut run = Run { players, shape, polls, layout, arrival, time, empty, loaded, before, tally, ..Run::default() };
 
     if let Some((signal, gateway)) = args.disturbance.signal().zip(gateways.first()) {
         eprintln!("crowd, {role}: ending {}", gateway.name);
-        run.outage = Some(outage::run(&crowd, &client, gateway, signal).await?);
+        run.outage = Some(outage::run(&crowd, &bed.client, gateway, signal).await?);
     }
     if let Some(newcomers) = args.disturbance.surge {
         eprintln!("crowd, {role}: before, during and after a surge of {newcomers}");
@@ -90,22 +81,18 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layou
     tasks.shutdown().await;
     match survey {
         Some(survey) => {
-            client.close().await;
-            let viewers = run.viewers_per_change.unwrap_or_default();
-            run.footprint = Some(survey.finish(&mut cluster, players, viewers, args.survive.clone())?);
+            bed.client.close().await;
+            let viewers = run.viewers_per_change().unwrap_or_default();
+            run.footprint = Some(survey.finish(&mut bed.cluster, players, viewers, args.survive.clone())?);
         }
-        None => cluster.discard(client).await?,
+        None => bed.discard().await?,
     }
     Ok(run)
 }
 
 /// The gateways in this region, or else all: the standalone ones if the cluster has any.
-async fn gateways(cluster: &Cluster, client: &Client, region: Option<&str>) -> Result<Vec<Gateway>, Failure> {
-    let mut gateways = cluster.gateways().to_vec();
-    if gateways.is_empty() {
-        gateways = cluster.node_gateways(client).await?;
-    }
-
+async fn gateways(bed: &Testbed, region: Option<&str>) -> Result<Vec<Gateway>, Failure> {
+    let mut gateways = bed.cluster.public_gateways(&bed.client).await?;
     gateways.retain(|gateway| region.is_none_or(|region| gateway.region == region));
     if gateways.is_empty() {
         return Err(Usage(format!("--players-in: no gateway is in {}", region.unwrap_or_default())).into());
@@ -114,11 +101,11 @@ async fn gateways(cluster: &Cluster, client: &Client, region: Option<&str>) -> R
 }
 
 /// Each player is in the region of its first gateway, which is one of `used`, and may fail over to any other.
-async fn network(args: &CrowdArgs, cluster: &Cluster, client: &Client, used: &[Gateway]) -> Result<Network, Failure> {
+async fn network(args: &CrowdArgs, bed: &Testbed, used: &[Gateway]) -> Result<Network, Failure> {
     let Some(file) = &args.regions else { return Ok(Network::default()) };
     let regions = Regions::parse(&file.display().to_string(), &std::fs::read_to_string(file)?)?;
     let places = used.iter().map(|gateway| gateway.region.parse()).collect::<Result<_, _>>()?;
-    Network::new(&regions, places, &[cluster.gateways(), &cluster.node_gateways(client).await?].concat()).await
+    Network::new(&regions, places, &[bed.cluster.gateways(), &bed.node_gateways().await?].concat()).await
 }
 
 pub async fn all_arrive(crowd: &Crowd, players: u32) -> Result<(), Failure> {
@@ -136,9 +123,9 @@ async fn history_catches_up(client: &Client) -> Result<(), Failure> {
 
 /// Measures the empty cluster until its cost stops falling. Subtracting the work of its start would make the players look cheap.
 async fn at_rest(meter: &Meter, window: Duration) -> Result<Load, Failure> {
-    let mut lowest = meter.over(window).await?;
+    let mut lowest = Load::new(meter, meter.over(window).await?)?;
     for _ in 1..EMPTY_WINDOWS {
-        let next = meter.over(window).await?;
+        let next = Load::new(meter, meter.over(window).await?)?;
         let has_settled =
             next.server_cores >= 0.9 * lowest.server_cores && 50 * next.server_bytes >= 49 * lowest.server_bytes;
         // The allocator returns the memory of the start only after a while, so the latest figure counts.

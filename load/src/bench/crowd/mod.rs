@@ -6,40 +6,33 @@
 //! |---|---|
 //! | `args` | the command line |
 //! | `measure` | one run of the crowd on a new cluster |
-//! | `meter` | the CPU time and the memory of the servers |
 //! | `footprint` | `--footprint`: what each kind of server uses, its disk and its traffic |
 //! | `survey` | how that is measured |
-//! | `report` | the figures of a run, and their table |
+//! | `report` | the figures of a run |
 //! | `outage` | `--kill-gateway` and `--stop-gateway` |
 //! | `surge`, `newcomers` | `--surge`, and those who come with it |
-//! | `service` | what settled players notice of these disturbances |
 //! | `claims` | `--claims`: claims through the SDK, until the estate index is complete |
 
 mod args;
 mod claims;
 pub(super) mod footprint;
 pub(super) mod measure;
-mod meter;
 mod newcomers;
 mod outage;
 mod report;
-mod service;
 mod surge;
 mod survey;
 
 pub use args::CrowdArgs;
-pub(super) use report::list;
 
 use super::program::Program;
-use generator::cluster::{Shape, icefarm};
-use generator::{Failure, say};
-use report::Report;
-use tokio::task::LocalSet;
+use crate::bench::report::figures;
+use generator::Failure;
+use generator::cluster::Shape;
 
 /// Measures the tested cluster and the baseline, and prints the result.
 pub async fn bench(args: &CrowdArgs) -> Result<(), Failure> {
-    super::raise_open_file_limit();
-    let program = Program::open(&args.program.clone().map_or_else(icefarm, Ok)?)?;
+    let program = Program::tested(args.program.as_deref())?;
     let against = args.against.as_deref().map(Program::open).transpose()?;
     let tested = args.shape(&program);
     let baseline = (against.is_some() || args.against_shards.is_some()).then(|| Shape {
@@ -50,23 +43,19 @@ pub async fn bench(args: &CrowdArgs) -> Result<(), Failure> {
         return claims::bench(args, &tested, baseline.as_ref()).await;
     }
 
-    let run = async |role, shape, players, layout| {
-        LocalSet::new().run_until(Box::pin(measure::run(args, role, shape, players, layout))).await
-    };
     // The baseline comes first, because the tested crowd must settle as that one could.
     let baseline = match baseline {
-        Some(shape) => Some(run("baseline", shape, args.against_players.unwrap_or(args.players), args.layout).await?),
+        Some(shape) => Some(
+            measure::run(args, "baseline", shape, args.against_players.unwrap_or(args.players), args.layout).await?,
+        ),
         None => None,
     };
     let layout = baseline.as_ref().map_or(args.layout, |baseline| baseline.layout);
-    let tested = run("tested", tested, args.players, layout).await?;
+    let tested = measure::run(args, "tested", tested, args.players, layout).await?;
 
-    let verdict = tested.verdict();
-    let report = Report::new(tested, baseline);
-    if args.common.json {
-        say!("{}", serde_json::to_string(&report)?);
-    } else {
-        say!("{}", report.to_string().trim_end());
-    }
-    verdict
+    let cpu_ratio = baseline.as_ref().and_then(|baseline| tested.cpu_ratio(baseline));
+    let report = figures!(tested = tested.figures(), baseline = baseline.map(|run| run.figures()), cpu_ratio);
+    let footprint = tested.footprint.as_ref().map(ToString::to_string).unwrap_or_default();
+    args.common.print_summary(&report, &format!("{report}{footprint}"))?;
+    tested.verdict()
 }

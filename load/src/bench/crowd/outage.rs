@@ -1,8 +1,7 @@
 //! `--kill-gateway` and `--stop-gateway`: how soon a gateway's players play again, where, and whether each command took effect once.
 
-use super::report::list;
-use super::service::Service;
-use crate::bench::wait_until;
+use super::report::service;
+use crate::bench::report::Figures;
 use client::{Client, ReadOptions};
 use futures_util::{StreamExt, stream};
 use generator::cluster::Gateway;
@@ -10,11 +9,11 @@ use generator::crowd::Crowd;
 use generator::crowd::ledger::{Ledger, VersionAudit};
 use generator::crowd::roster::Move;
 use generator::profile::CrowdProfile;
+use generator::wait::wait_until;
 use generator::{Failure, Missed, WrongAnswer};
 use harness::Signal;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use std::fmt;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use world::Rect;
@@ -43,7 +42,7 @@ pub struct Outage {
     shares: BTreeMap<String, f64>,
     resent_commands: u64,
     /// Of the whole crowd.
-    service: Service,
+    service: Figures,
     audit: VersionAudit,
 }
 
@@ -90,7 +89,7 @@ pub async fn run(crowd: &Crowd, client: &Client, gateway: &Gateway, signal: Sign
         handed_over_by_second: by_second(moves, signalled)?,
         shares: shares(moves),
         resent_commands: tally.resent_commands,
-        service: Service::new(tally, time),
+        service: service(&tally, time),
         audit,
     })
 }
@@ -133,24 +132,5 @@ impl Outage {
             return Err(Missed(format!("{stranded} players are stranded, and {unanswered} commands unanswered")).into());
         }
         Ok(())
-    }
-}
-
-impl fmt::Display for Outage {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let VersionAudit { fields, acknowledged, unanswered, lost, doubled, .. } = self.audit;
-        let all_playing = self.all_playing_s.map_or_else(|| "never".to_owned(), |after| format!("after {after:.2} s"));
-        let shares = self.shares.iter().map(|(name, share)| (name, format!("{:.0}%", share * 100.0)));
-
-        writeln!(f, "| | {} to {} |\n|---|---|", self.signal, self.gateway)?;
-        writeln!(f, "| its players | {}: {} moved, {} stranded |", self.players, self.moved, self.stranded)?;
-        writeln!(f, "| all play again | {all_playing} |")?;
-        writeln!(f, "| longest interruption | {:.2} s |", self.longest_interruption_s)?;
-        writeln!(f, "| handed over in each second | {:?} |", self.handed_over_by_second)?;
-        writeln!(f, "| their new gateways | {} |", list(shares))?;
-        writeln!(f, "| commands sent again | {} |", self.resent_commands)?;
-        writeln!(f, "| audited | {acknowledged} commands on {fields} fields |")?;
-        writeln!(f, "| lost / doubled / unanswered | {lost} / {doubled} / {unanswered} |")?;
-        Service::write_rows(f, &[&self.service])
     }
 }

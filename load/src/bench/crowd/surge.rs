@@ -1,15 +1,15 @@
 //! `--surge`: what settled players and newcomers notice before, during and after a wave of arrivals.
 
 use super::args::CrowdArgs;
-use super::newcomers::{Admissions, PROBES, Wave, probe};
-use super::report::list;
-use super::service::Service;
+use super::newcomers::{PROBES, Wave, probe};
+use super::report::service;
+use crate::bench::meter::Meter;
+use crate::bench::report::{Figures, figures};
 use generator::cluster::Gateway;
 use generator::crowd::{Crowd, Options, VILLAGERS};
 use generator::{Failure, Missed};
 use harness::procfs;
 use serde::Serialize;
-use std::fmt;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -17,26 +17,11 @@ const MEMORY_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Serialize)]
 pub struct Surge {
-    before: Phase,
-    during: Phase,
-    after: Phase,
+    before: Figures,
+    during: Figures,
+    after: Figures,
     /// From the wave's departure until a newcomer came who got in at the first try; `None` if none did.
     recovered_s: Option<f64>,
-}
-
-#[derive(Debug, Serialize)]
-struct Phase {
-    #[serde(flatten)]
-    observed: Observed,
-    newcomers: Admissions,
-}
-
-#[derive(Debug, Serialize)]
-struct Observed {
-    settled: Service,
-    /// The most anonymous resident memory that any one gateway has had.
-    gateway_peak_bytes: u64,
-    gateway_cores: f64,
 }
 
 /// Lets so many `newcomers` join the playing `crowd`, which has these `options`.
@@ -54,7 +39,7 @@ pub async fn run(
     let probes = Crowd::new(Options { players: first, ..options.clone() }).await?;
     let calm = async |first| {
         let (observed, (newcomers, open_after)) = tokio::join!(observe(crowd, gateways, time), probe(&probes, first));
-        observed.map(|observed| (Phase { observed, newcomers }, open_after))
+        observed.map(|observed| (observed.and(figures!(newcomers)), open_after))
     };
 
     // Laying out the villages has held up this thread's players.
@@ -62,15 +47,17 @@ pub async fn run(
     let (before, _) = calm(first_probe).await?;
 
     let wave = Wave::start(Options { players: first + newcomers, ..options }, first..first + newcomers, within)?;
-    let during = Phase { observed: observe(crowd, gateways, within + time).await?, newcomers: wave.leave().await? };
+    let during = observe(crowd, gateways, within + time).await?.and(figures!(newcomers = wave.leave().await?));
 
     let (after, recovered) = calm(first_probe + PROBES).await?;
     Ok(Surge { before, during, after, recovered_s: recovered.map(|after| after.as_secs_f64()) })
 }
 
-async fn observe(crowd: &Crowd, gateways: &[Gateway], time: Duration) -> Result<Observed, Failure> {
-    let cpu = || gateways.iter().map(|gateway| procfs::cpu_seconds(gateway.pid)).sum::<Result<f64, _>>();
-    let (begun, cpu_before, mut gateway_peak_bytes) = (Instant::now(), cpu()?, 0);
+async fn observe(crowd: &Crowd, gateways: &[Gateway], time: Duration) -> Result<Figures, Failure> {
+    let before = Meter { gateways: gateways.iter().map(|gateway| gateway.pid).collect(), ..Meter::default() }.read()?;
+    let begun = Instant::now();
+    // The most anonymous resident memory that any one gateway has had.
+    let mut gateway_peak_bytes = 0;
     while begun.elapsed() < time {
         sleep(MEMORY_INTERVAL).await;
         for gateway in gateways {
@@ -78,8 +65,8 @@ async fn observe(crowd: &Crowd, gateways: &[Gateway], time: Duration) -> Result<
         }
     }
 
-    let gateway_cores = (cpu()? - cpu_before) / begun.elapsed().as_secs_f64();
-    Ok(Observed { settled: Service::new(crowd.finish().await, time), gateway_peak_bytes, gateway_cores })
+    let gateway_cores = before.used_since()?.cores.gateways;
+    Ok(figures!(settled = service(&crowd.finish().await, time), gateway_peak_bytes, gateway_cores))
 }
 
 impl Surge {
@@ -87,24 +74,5 @@ impl Surge {
     pub fn verdict(&self) -> Result<(), Failure> {
         let failure = || Missed("after the surge, no newcomer got in at the first try".to_owned()).into();
         self.recovered_s.map(drop).ok_or_else(failure)
-    }
-}
-
-impl fmt::Display for Surge {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let phases = [&self.before, &self.during, &self.after];
-        writeln!(f, "| surge | before | during | after |\n|---|---|---|---|")?;
-        Service::write_rows(f, &phases.map(|phase| &phase.observed.settled))?;
-
-        let mut row =
-            |name: &str, cell: fn(&Phase) -> String| writeln!(f, "| {name} | {} |", phases.map(cell).join(" | "));
-        row("newcomers admitted", |phase| format!("{} of {}", phase.newcomers.admitted, phase.newcomers.came))?;
-        row("turned away at least once", |phase| phase.newcomers.turned_away.to_string())?;
-        row("newcomers' errors", |phase| list(&phase.newcomers.errors))?;
-        row("peak memory of a gateway", |phase| format!("{:.1} MB", phase.observed.gateway_peak_bytes as f64 / 1e6))?;
-        row("gateways' cores", |phase| format!("{:.3}", phase.observed.gateway_cores))?;
-
-        self.recovered_s
-            .map_or(Ok(()), |after| writeln!(f, "\na newcomer got in at the first try {after:.2} s after the surge"))
     }
 }

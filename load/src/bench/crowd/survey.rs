@@ -1,8 +1,9 @@
 //! Measures a [`Footprint`]. Disks and traffic have a time of their own, because counting packets adds to the servers' CPU.
 
 use super::footprint::{Footprint, Measure, Measures};
-use super::meter::{CONSENSUS, GATEWAYS, HISTORY, Load};
+use super::report::{CONSENSUS, GATEWAYS, HISTORY, Load};
 use crate::bench::packets::{Capture, Flow, Route};
+use crate::bench::testbed::Testbed;
 use client::Client;
 use generator::cluster::{Cluster, Gateway, Resources};
 use generator::common::hardware::hardware;
@@ -40,7 +41,8 @@ pub struct Survey {
 
 impl Survey {
     /// Measures the empty cluster for this long.
-    pub async fn begin(cluster: &Cluster, client: &Client, load: &Load, time: Duration) -> Result<Self, Failure> {
+    pub async fn begin(bed: &Testbed, load: &Load, time: Duration) -> Result<Self, Failure> {
+        let Testbed { cluster, client, .. } = bed;
         if cluster.gateways().is_empty() {
             return Err(Usage("--footprint needs at least one standalone gateway".to_owned()).into());
         }

@@ -1,12 +1,12 @@
 //! Times each kind of query.
 
 use super::store::Store;
-use crate::bench::claims::Claimants;
+use crate::bench::drive::Claimants;
+use crate::bench::report::{Figures, figures};
 use client::Client;
 use generator::common::stats::{Distribution, figure};
 use generator::{Failure, WrongAnswer};
 use harness::{Process, procfs};
-use serde::Serialize;
 use std::time::Instant;
 use wire::history::{Board, EventFilter, PageStart, Period};
 use world::Rect;
@@ -14,24 +14,8 @@ use world::Rect;
 /// How often each query is timed.
 const QUERIES: usize = 300;
 
-/// The median round trips through a node, in milliseconds, and the size of the service.
-#[derive(Debug, Serialize)]
-pub struct Queries {
-    pub players: u64,
-    pub top_ms: f64,
-    pub around_ms: f64,
-    pub player_ms: f64,
-    pub inbox_ms: f64,
-    pub area_ms: f64,
-    /// The highest p99 of the five kinds.
-    pub p99_ms: f64,
-    pub resident_mb: f64,
-    /// The feed's file, or its tables.
-    pub file_mb: f64,
-}
-
-/// Each of `players` has claimed one field.
-pub async fn measure(client: &Client, store: &Store, service: &Process, players: u32) -> Result<Queries, Failure> {
+/// The median round trips through a node, and the size of the service. Each of `players` has claimed one field.
+pub async fn measure(client: &Client, store: &Store, service: &Process, players: u32) -> Result<Figures, Failure> {
     let (history, claimants) = (client.history(), Claimants::new(players));
     // The players have claimed in this order, so the sample covers the feed evenly.
     let player = |nth: usize| claimants.nth(nth * players as usize / QUERIES);
@@ -57,17 +41,17 @@ pub async fn measure(client: &Client, store: &Store, service: &Process, players:
     ];
     let [top_ms, around_ms, player_ms, inbox_ms, area_ms] = times.each_ref().map(|times| times.ms(0.5));
 
-    Ok(Queries {
+    Ok(figures!(
         resident_mb,
-        file_mb: figure(store.feed_bytes()?) / 1e6,
-        players: history.top(Board::Land, Period::AllTime, 1).await?.players,
+        file_mb = figure(store.feed_bytes()?) / 1e6,
+        players = history.top(Board::Land, Period::AllTime, 1).await?.players,
         top_ms,
         around_ms,
         player_ms,
         inbox_ms,
         area_ms,
-        p99_ms: times.iter().map(|times| times.ms(0.99)).fold(0.0, f64::max),
-    })
+        p99_ms = times.iter().map(|times| times.ms(0.99)).fold(0.0, f64::max),
+    ))
 }
 
 async fn time<T, E: Into<Failure>>(query: impl AsyncFn(usize) -> Result<T, E>) -> Result<Distribution, Failure> {

@@ -1,39 +1,23 @@
 //! Where the service keeps the history: in its directory, or in a private PostgreSQL server.
 
 use crate::bench::follower::history_command;
+use crate::bench::meter::Meter;
+use crate::bench::report::{Figures, figures};
 use generator::Failure;
 use generator::cluster::{Cluster, icefarm};
 use generator::common::stats::figure;
-use harness::{Postgres, Process, procfs};
-use serde::Serialize;
+use harness::{Postgres, Process};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// The service logs this before it loads its state from the database.
 pub const HOLDING: &str = "holding the lease";
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum Kind {
     File,
     Postgres,
-}
-
-impl Kind {
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::File => "file",
-            Self::Postgres => "postgres",
-        }
-    }
-}
-
-/// Allocated disk space, without PostgreSQL's write-ahead log.
-#[derive(Debug, Serialize)]
-pub struct BytesPerEvent {
-    /// The events, their indexes and the rankings.
-    pub feed: f64,
-    /// The replay's copy of the world.
-    pub checkpoints: f64,
 }
 
 pub struct Store {
@@ -67,9 +51,9 @@ impl Store {
         Ok(Process::spawn("the history service", &mut command)?)
     }
 
-    /// The CPU seconds of all processes of the database, including those that have exited.
-    pub fn cpu_seconds(&self) -> Result<f64, Failure> {
-        Ok(self.database().map_or(Ok(0.0), |database| procfs::tree_cpu_seconds(&[database.pid()]))?)
+    /// A meter of the database.
+    pub fn meter(&self) -> Meter {
+        Meter { database: self.database().map(Postgres::pid), ..Meter::default() }
     }
 
     /// The length of the feed's file, or the size of its tables.
@@ -80,14 +64,15 @@ impl Store {
         }
     }
 
-    pub fn bytes_per_event(&self, events: u64) -> Result<BytesPerEvent, Failure> {
+    /// Allocated disk space, without PostgreSQL's write-ahead log: of the feed with its indexes and rankings, and of the copy of the world.
+    pub fn bytes_per_event(&self, events: u64) -> Result<Figures, Failure> {
         // redb grows its files in large steps, and leaves the new part sparse.
         let allocated = |name| self.directory.join(name).metadata().map(|file| file.blocks() * 512);
         let (feed, checkpoints) = match self.database() {
             Some(database) => (table_bytes(database, false)?, table_bytes(database, true)?),
             None => (allocated("events.redb")?, allocated("world.redb")?),
         };
-        Ok(BytesPerEvent { feed: figure(feed) / figure(events), checkpoints: figure(checkpoints) / figure(events) })
+        Ok(figures!(feed = figure(feed) / figure(events), checkpoints = figure(checkpoints) / figure(events)))
     }
 }
 

@@ -2,30 +2,20 @@
 
 use super::store::HOLDING;
 use crate::bench::follower::{FOLLOWING, LOADED, TIMEOUT, await_output};
+use crate::bench::report::{Figures, figures};
 use client::Client;
 use generator::wait::wait_until;
 use generator::{Failure, WrongAnswer};
 use harness::{Postgres, Process};
-use serde::Serialize;
 use std::time::Instant;
 
-/// Seconds since the kill.
-#[derive(Debug, Serialize)]
-#[allow(clippy::struct_field_names, reason = "JSON keys name their unit")]
-pub struct Takeover {
-    pub lease_s: f64,
-    /// Until a client sees the standby's first events.
-    pub publishes_s: f64,
-    /// Until the standby has completed a round.
-    pub first_round_s: f64,
-}
-
+/// The seconds from the kill until the standby has the lease, until a client sees its events, and until it has completed a round.
 pub async fn measure(
     client: &Client,
     database: &Postgres,
     holder: &mut Process,
     mut standby: Process,
-) -> Result<Takeover, Failure> {
+) -> Result<Figures, Failure> {
     await_output(&mut standby, "standing by").await?;
     let killed = Instant::now();
     holder.kill();
@@ -46,5 +36,5 @@ pub async fn measure(
     if standby.stderr().contains(LOADED) {
         return Err(WrongAnswer(format!("the takeover has left a gap:\n{}", standby.stderr())).into());
     }
-    Ok(Takeover { lease_s, publishes_s, first_round_s: killed.elapsed().as_secs_f64() })
+    Ok(figures!(lease_s, publishes_s, first_round_s = killed.elapsed().as_secs_f64()))
 }

@@ -35,20 +35,13 @@ pub struct FanoutArgs {
     pub program: Option<PathBuf>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, ValueEnum)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, ValueEnum, strum::Display, strum::IntoStaticStr,
+)]
+#[strum(serialize_all = "lowercase")]
 #[serde(rename_all = "lowercase")]
 pub enum Contestant {
     Icefarm,
     Nats,
     Nchan,
-}
-
-impl Contestant {
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Icefarm => "icefarm",
-            Self::Nats => "nats",
-            Self::Nchan => "nchan",
-        }
-    }
 }

@@ -8,17 +8,17 @@ use futures_util::{SinkExt, StreamExt, stream};
 use generator::common::stats::Distribution;
 use generator::protocol::dialer::Dialer;
 use generator::protocol::frames::{Frame, Land};
+use generator::protocol::player::Player;
 use generator::protocol::socket::{
-    Control, Message as ToGateway, Socket, connect, connect_to, encoded, is_control, receive,
+    Error, Message as ToGateway, Socket, connect_to, encoded, greet, is_control, receive,
 };
 use generator::{Failure, NoAnswer};
-use serde::de::IgnoredAny;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
-use tokio_tungstenite::tungstenite::{Error as Refused, Message};
+use tokio_tungstenite::tungstenite::Message;
 
 /// The number of viewers that connect at a time.
 const CONNECTING: usize = 64;
@@ -116,7 +116,7 @@ impl Viewer {
     ) -> Result<Self, Failure> {
         let (Seating { server, host, .. }, view) = (seating, View::of(nth, seating.size));
         let socket = match server {
-            Contestant::Icefarm => look(host, nth, view, &received).await?,
+            Contestant::Icefarm => look(host, view, &received).await?,
             Contestant::Nats => {
                 let mut socket = connect_to(&Dialer::default(), host, "/").await?;
                 socket.send(Message::binary(nats::connect(view.groups()))).await?;
@@ -196,28 +196,18 @@ impl Viewer {
 }
 
 /// Asks a gateway for a view, as soon as it admits the viewer.
-async fn look(
-    host: &str,
-    nth: u32,
-    View { x, y, w, h }: View,
-    received: &RefCell<Received>,
-) -> Result<Socket, Failure> {
-    let client = format!("viewer-{nth:012}");
-    let hello = ToGateway::Hello { protocol: 1, client, token: None, follows: &[], resumes: false, quiet: false };
+async fn look(host: &str, View { x, y, w, h }: View, received: &RefCell<Received>) -> Result<Socket, Failure> {
     let look = ToGateway::Look { id: 1, level: 0, x, y, w, h, read: None, have: Vec::new() };
     loop {
-        match connect(&Dialer::default(), host).await {
-            Ok(mut socket) => {
-                socket.send(encoded(&hello)).await?;
-                let reply = receive(&mut socket).await?;
-                if rmp_serde::from_slice::<Control<'_, IgnoredAny>>(&reply)?.r#type == "welcome" {
-                    received.borrow_mut().bytes += reply.len() as u64;
-                    socket.send(encoded(&look)).await?;
-                    return Ok(socket);
-                }
+        match greet(&Dialer::default(), host, &Player::new(None)).await {
+            Ok((mut socket, welcome)) => {
+                received.borrow_mut().bytes += welcome.len() as u64;
+                socket.send(encoded(&look)).await?;
+                return Ok(socket);
             }
+            Err(Error::Refused(_)) => {}
             // All viewers share one address, and a gateway limits how often it accepts a connection from one address.
-            Err(Refused::Http(answer)) if matches!(answer.status().as_u16(), 429 | 503) => {}
+            Err(error) if error.retry_after().is_some() => {}
             Err(error) => return Err(error.into()),
         }
         sleep(RETRY_INTERVAL).await;

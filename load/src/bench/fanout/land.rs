@@ -2,9 +2,9 @@
 //!
 //! A change gives a field a new price. The price is the moment at which the change was due, so a viewer knows how late it is.
 
-use crate::bench::claims::{check_claimed, claim};
+use crate::bench::drive::claim_all;
 use client::Client;
-use generator::{Failure, closed_loop};
+use generator::Failure;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use tokio::time::interval;
@@ -136,8 +136,7 @@ impl Painter {
             fields.push(owned);
         }
 
-        let claims = fields.iter().flatten().map(|field| (claim(player, *field), *field));
-        closed_loop::run(client, 256, claims, |field, success, _| check_claimed(player, field, success)).await?;
+        claim_all(client, &mut fields.iter().flatten().map(|field| (player, *field))).await?;
         Ok(Self { client: client.clone(), fields })
     }
 

@@ -4,8 +4,10 @@ use super::audience::{Audience, Received, Seating};
 use super::land::{GROUPS, Painter, Schedule, View};
 use super::peers::Peer;
 use super::{Contestant, FanoutArgs};
+use crate::bench::meter::{Meter, Used};
 use crate::bench::program::Program;
-use generator::cluster::{Cluster, Shape, icefarm};
+use crate::bench::testbed::Testbed;
+use generator::cluster::Shape;
 use generator::{Failure, NoAnswer};
 use harness::procfs;
 use std::time::{Duration, Instant};
@@ -25,50 +27,40 @@ pub struct Run {
     /// The changes, counted once for each socket of their group.
     pub expected: u64,
     pub received: Received,
-    pub idle: Spent,
-    pub busy: Spent,
+    pub idle: Used,
+    pub busy: Used,
     /// The server's memory before the viewers came, and after the changes.
     pub empty_bytes: u64,
     pub loaded_bytes: u64,
 }
 
-/// Elapsed time and CPU times, in seconds.
-#[derive(Clone, Copy, Debug)]
-pub struct Spent {
-    pub elapsed: f64,
-    pub server: f64,
-    pub nodes: f64,
-    pub generator: f64,
-}
-
 struct Server {
     contestant: Contestant,
     host: String,
-    pids: Vec<u32>,
-    /// The processes behind our gateway.
-    nodes: Vec<u32>,
+    /// The contestant's processes are its `gateways`, and the nodes behind ours its `servers`.
+    meter: Meter,
 }
 
 pub async fn run(args: &FanoutArgs, contestant: Contestant, round: u32) -> Result<Run, Failure> {
     if contestant != Contestant::Icefarm {
         let mut peer = Peer::start(contestant, args.sockets).await?;
-        let server = Server { contestant, host: peer.host().to_owned(), pids: peer.pids()?, nodes: Vec::new() };
+        let meter = Meter { gateways: peer.pids()?, ..Meter::default() };
+        let server = Server { contestant, host: peer.host().to_owned(), meter };
         return server.measure(args, async |schedule| peer.publish(schedule).await).await;
     }
 
-    let program = Program::open(&args.program.clone().map_or_else(icefarm, Ok)?)?;
+    let program = Program::tested(args.program.as_deref())?;
     let shape = Shape { gateways: 1, program: Some(program.path().to_owned()), ..Shape::default() };
-    let data = args.common.data.as_ref().map(|data| data.join(round.to_string()));
-    let (cluster, client, _) = Cluster::launch(data, shape).await?;
-    cluster.raise_rate_limits()?;
-    let painter = Painter::claim(&client).await?;
+    let data = args.common.data_of(&round.to_string());
+    let bed = Testbed::start(data, shape).await?;
+    bed.cluster.raise_rate_limits()?;
+    let painter = Painter::claim(&bed.client).await?;
 
-    let gateway = cluster.gateways().first().ok_or("the cluster has no gateway")?;
-    let nodes = cluster.nodes().map(|node| cluster.pid(node)).collect::<Result<_, _>>()?;
-    let server = Server { contestant, host: gateway.http.clone(), pids: vec![gateway.pid], nodes };
+    let gateway = bed.cluster.gateways().first().ok_or("the cluster has no gateway")?;
+    let server = Server { contestant, host: gateway.http.clone(), meter: bed.meter()? };
     let run = server.measure(args, async |schedule| painter.publish(schedule).await).await?;
 
-    cluster.discard(client).await?;
+    bed.discard().await?;
     Ok(run)
 }
 
@@ -95,36 +87,23 @@ impl Server {
             audience.take().map(|received| (expected, received))
         };
         deliver(WARM_UP_SECONDS).await?;
-        let (idle, ()) = self.spent_on(sleep(Duration::from_secs(args.seconds) / 2)).await?;
-        let (busy, delivered) = self.spent_on(deliver(args.seconds)).await?;
-        let ((expected, received), loaded_bytes) = (delivered?, self.memory()?);
+        let idle = self.meter.over(Duration::from_secs(args.seconds) / 2).await?;
+        let before = self.meter.read()?;
+        let (expected, received) = deliver(args.seconds).await?;
+        let busy = before.used_since()?;
+        let loaded_bytes = self.memory()?;
 
         audience.leave().await;
         if received.changes == 0 {
-            return Err(NoAnswer(format!("{} has delivered none of {expected} changes", self.contestant.name())).into());
+            return Err(NoAnswer(format!("{} has delivered none of {expected} changes", self.contestant)).into());
         }
         Ok(Run { sockets, expected, received, idle, busy, empty_bytes, loaded_bytes })
-    }
-
-    async fn spent_on<T>(&self, work: impl Future<Output = T>) -> Result<(Spent, T), Failure> {
-        let cpu = |pids: &[u32]| pids.iter().try_fold(0.0, |sum, pid| procfs::cpu_seconds(*pid).map(|used| sum + used));
-        let own = [std::process::id()];
-        let (begun, server, nodes, generator) = (Instant::now(), cpu(&self.pids)?, cpu(&self.nodes)?, cpu(&own)?);
-
-        let output = work.await;
-        let spent = Spent {
-            elapsed: begun.elapsed().as_secs_f64(),
-            server: cpu(&self.pids)? - server,
-            nodes: cpu(&self.nodes)? - nodes,
-            generator: cpu(&own)? - generator,
-        };
-        Ok((spent, output))
     }
 
     /// Resident memory, without the program's file. The memory that nginx's workers share counts once.
     fn memory(&self) -> Result<u64, Failure> {
         let (mut private, mut shared) = (0, 0);
-        for pid in &self.pids {
+        for pid in &self.meter.gateways {
             private += procfs::memory_bytes(*pid, "RssAnon")?;
             shared = procfs::memory_bytes(*pid, "RssShmem")?.max(shared);
         }

@@ -8,7 +8,7 @@
 //! | `audience` | the viewers' sockets, and what they receive; `bench-viewers` uses it too |
 //! | `land` | the watched land and its changes; `bench-viewers` uses it too |
 //! | `nats` | the NATS client protocol |
-//! | `report` | medians, ratios and their table |
+//! | `report` | medians and ratios |
 
 mod args;
 pub(super) mod audience;
@@ -20,14 +20,11 @@ mod report;
 
 pub use args::{Contestant, FanoutArgs};
 
-use generator::{Failure, say};
-use report::Report;
+use generator::Failure;
 use std::collections::BTreeMap;
-use tokio::task::LocalSet;
 
 /// Measures the contestants in turn, and prints the result.
 pub async fn bench(args: &FanoutArgs) -> Result<(), Failure> {
-    super::raise_open_file_limit();
     let mut order = args.only.clone();
     order.sort_unstable();
     order.dedup();
@@ -35,18 +32,12 @@ pub async fn bench(args: &FanoutArgs) -> Result<(), Failure> {
     let mut runs = BTreeMap::<_, Vec<_>>::new();
     for round in 1..=args.rounds {
         for contestant in &order {
-            eprintln!("fanout, round {round}: {}", contestant.name());
-            let run = LocalSet::new().run_until(Box::pin(measure::run(args, *contestant, round))).await?;
+            eprintln!("fanout, round {round}: {contestant}");
+            let run = measure::run(args, *contestant, round).await?;
             runs.entry(*contestant).or_default().push(run);
         }
         order.rotate_left(1);
     }
 
-    let report = Report::new(args, runs);
-    if args.common.json {
-        say!("{}", serde_json::to_string(&report)?);
-    } else {
-        say!("{}", report.to_string().trim_end());
-    }
-    Ok(())
+    report::print(args, runs)
 }

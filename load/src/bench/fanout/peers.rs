@@ -1,15 +1,14 @@
 //! Debian's nats-server and nginx with Nchan. Like the gateway, they use every core, and neither compress nor log their messages.
 
-use super::Contestant;
 use super::land::{Change, GROUPS, Schedule};
-use super::nats;
-use crate::bench::wait_until;
+use super::{Contestant, nats};
 use futures_util::stream::SplitSink;
 use futures_util::{SinkExt, StreamExt};
 use generator::Failure;
 use generator::cluster::children;
 use generator::protocol::dialer::Dialer;
 use generator::protocol::socket::{Socket, connect_to};
+use generator::wait::wait_until;
 use harness::{Ports, Process, Signal, TempDir};
 use std::net::SocketAddr;
 use std::process::Command;
@@ -37,7 +36,7 @@ pub struct Peer {
 impl Peer {
     /// Starts a peer with room for so many subscribers, and connects its publishers.
     pub async fn start(contestant: Contestant, sockets: u32) -> Result<Self, Failure> {
-        let (folder, ports) = (TempDir::new(contestant.name())?, Ports::lease()?);
+        let (folder, ports) = (TempDir::new(contestant.into())?, Ports::lease()?);
         let (address, is_nats) = (ports.spare()?, contestant == Contestant::Nats);
         let process = if is_nats {
             let config = folder.write("nats.conf", nats_config(address, ports.spare()?))?;

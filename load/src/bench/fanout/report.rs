@@ -1,108 +1,65 @@
-//! The figures of the race, as JSON and as a Markdown table.
+//! The figures of the race: those of each run, their medians, and our ratios to the peers.
 
 use super::land::GROUPS;
 use super::measure::Run;
 use super::{Contestant, FanoutArgs};
-use crate::bench::table::Table;
+use crate::bench::report::figures;
+use generator::Failure;
 use generator::common::stats::{figure, median};
-use serde::Serialize;
+use indexmap::IndexMap;
 use std::collections::BTreeMap;
-use std::fmt;
 
-struct Row {
-    /// The name in JSON, and the one in the table.
-    key: &'static str,
-    title: &'static str,
-    decimals: usize,
-    of: fn(&Run) -> f64,
+/// The first figures of a run are costs: less is better, and we are compared with the peers.
+const COSTS: usize = 7;
+
+type Values = IndexMap<&'static str, f64>;
+
+fn values(Run { sockets, expected, received, idle, busy, empty_bytes, loaded_bytes }: &Run) -> Values {
+    let changes = figure(received.changes);
+    let cpu_us = busy.cores.gateways * busy.seconds * 1e6;
+    let costs: [_; COSTS] = [
+        ("cpu_us_per_change", cpu_us / changes),
+        ("cpu_us_per_message", cpu_us / figure(received.change_messages)),
+        ("idle_cores", idle.cores.gateways),
+        ("bytes_per_socket", (figure(*loaded_bytes) - figure(*empty_bytes)) / f64::from(*sockets)),
+        ("memory_mb", figure(*loaded_bytes) / 1e6),
+        ("p50_ms", received.delay.ms(0.5)),
+        ("p99_ms", received.delay.ms(0.99)),
+    ];
+
+    let context = [
+        ("delivered_share", changes / figure(*expected)),
+        ("changes", changes),
+        ("change_messages", figure(received.change_messages)),
+        ("messages", figure(received.messages)),
+        ("bytes_per_change", figure(received.change_bytes) / changes),
+        ("busy_cores", busy.cores.gateways),
+        ("nodes_idle_cores", idle.cores.servers),
+        ("nodes_busy_cores", busy.cores.servers),
+        ("generator_cores", busy.cores.generator),
+    ];
+    costs.into_iter().chain(context).collect()
 }
 
-const fn row(key: &'static str, title: &'static str, decimals: usize, of: fn(&Run) -> f64) -> Row {
-    Row { key, title, decimals, of }
-}
-
-/// Less is better, and we are compared with the peers.
-const COSTS: &[Row] = &[
-    row("cpu_us_per_change", "CPU for a delivered change, µs", 2, |run| per_change(run, run.busy.server * 1e6)),
-    row("cpu_us_per_message", "CPU for a WebSocket message with changes, µs", 2, |run| {
-        run.busy.server * 1e6 / figure(run.received.change_messages)
-    }),
-    row("idle_cores", "cores at rest", 3, |run| run.idle.server / run.idle.elapsed),
-    row("bytes_per_socket", "memory for a socket, bytes", 0, |run| {
-        (figure(run.loaded_bytes) - figure(run.empty_bytes)) / f64::from(run.sockets)
-    }),
-    row("memory_mb", "memory in all, MB", 1, |run| figure(run.loaded_bytes) / 1e6),
-    row("p50_ms", "delay p50, ms", 1, |run| run.received.delay.ms(0.5)),
-    row("p99_ms", "delay p99, ms", 1, |run| run.received.delay.ms(0.99)),
-];
-
-const CONTEXT: &[Row] = &[
-    row("delivered_share", "delivered share", 4, |run| figure(run.received.changes) / figure(run.expected)),
-    row("changes", "delivered changes", 0, |run| figure(run.received.changes)),
-    row("change_messages", "WebSocket messages with changes", 0, |run| figure(run.received.change_messages)),
-    row("messages", "all WebSocket messages", 0, |run| figure(run.received.messages)),
-    row("bytes_per_change", "bytes for a change", 1, |run| per_change(run, figure(run.received.change_bytes))),
-    row("busy_cores", "cores with changes", 3, |run| run.busy.server / run.busy.elapsed),
-    row("nodes_idle_cores", "nodes' cores at rest", 3, |run| run.idle.nodes / run.idle.elapsed),
-    row("nodes_busy_cores", "nodes' cores with changes", 3, |run| run.busy.nodes / run.busy.elapsed),
-    row("generator_cores", "generator's cores", 3, |run| run.busy.generator / run.busy.elapsed),
-];
-
-fn per_change(run: &Run, total: f64) -> f64 {
-    total / figure(run.received.changes)
-}
-
-/// A value for the key of each row.
-type Figures = BTreeMap<&'static str, f64>;
-
-#[derive(Debug, Serialize)]
-struct Results {
-    median: Figures,
-    rounds: Vec<Figures>,
-}
-
-#[derive(Debug, Serialize)]
-pub struct Report {
-    sockets: u32,
-    view: (u32, u32),
-    groups: u32,
-    rate: u32,
-    contestants: BTreeMap<Contestant, Results>,
-    /// Our median of each cost to the lowest of the peers; missing if that is too small to measure.
-    ratios: Figures,
-}
-
-impl Report {
-    pub fn new(args: &FanoutArgs, runs: BTreeMap<Contestant, Vec<Run>>) -> Self {
-        let rows = || COSTS.iter().chain(CONTEXT);
-        let results = |runs: &[Run]| Results {
-            median: rows().map(|row| (row.key, median(runs.iter().map(row.of)))).collect(),
-            rounds: runs.iter().map(|run| rows().map(|row| (row.key, (row.of)(run))).collect()).collect(),
-        };
-        let contestants: BTreeMap<_, _> = runs.into_iter().map(|(who, runs)| (who, results(&runs))).collect();
-
-        let ratio = |row: &Row| {
-            let peers = contestants.iter().filter(|(who, _)| **who != Contestant::Icefarm);
-            let best = peers.map(|(_, results)| results.median[row.key]).reduce(f64::min).filter(|best| *best > 0.0)?;
-            Some((row.key, contestants.get(&Contestant::Icefarm)?.median[row.key] / best))
-        };
-        let (view, ratios) = ((args.width, args.height), COSTS.iter().filter_map(ratio).collect());
-        Self { sockets: args.sockets, view, groups: GROUPS, rate: args.rate, contestants, ratios }
+pub fn print(args: &FanoutArgs, runs: BTreeMap<Contestant, Vec<Run>>) -> Result<(), Failure> {
+    let mut contestants = BTreeMap::new();
+    let mut medians = BTreeMap::<_, Values>::new();
+    for (who, runs) in runs {
+        let rounds: Vec<_> = runs.iter().map(values).collect();
+        medians.insert(who, rounds[0].keys().map(|key| (*key, median(rounds.iter().map(|it| it[key])))).collect());
+        contestants.insert(who, figures!(median = medians[&who], rounds));
     }
-}
 
-impl fmt::Display for Report {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { sockets, view: (w, h), groups, rate, contestants, ratios } = self;
-        let names: Vec<_> = contestants.keys().map(|who| who.name()).collect();
-        writeln!(f, "{sockets} sockets with views of {w} x {h} fields, {groups} groups, {rate} changes a second\n")?;
-
-        let mut table = Table::new([&[""], &names[..], &["to the better peer"]].concat());
-        for Row { key, title, decimals, .. } in COSTS.iter().chain(CONTEXT) {
-            let cells: Vec<_> = contestants.values().map(|of| format!("{:.decimals$}", of.median[key])).collect();
-            let ratio = ratios.get(key).map_or_else(|| "-".to_owned(), |ratio| format!("{ratio:.2}"));
-            table.row(title, cells.into_iter().chain([ratio]));
+    // Our median of each cost to the lowest of the peers; missing if that is too small to measure.
+    let mut ratios = Values::new();
+    for (key, ours) in medians.get(&Contestant::Icefarm).into_iter().flatten().take(COSTS) {
+        let peers = medians.iter().filter(|(who, _)| **who != Contestant::Icefarm).map(|(_, peer)| peer[key]);
+        if let Some(best) = peers.reduce(f64::min).filter(|best| *best > 0.0) {
+            ratios.insert(key, ours / best);
         }
-        table.fmt(f)
     }
+
+    let load = figures!(sockets = args.sockets, view = [args.width, args.height], groups = GROUPS, rate = args.rate);
+    let summary = load.clone().and(figures!(medians, to_the_better_peer = ratios));
+    args.common.print_summary(&load.and(figures!(contestants, ratios)), &summary)
 }

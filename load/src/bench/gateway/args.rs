@@ -1,8 +1,9 @@
 //! The command line of `bench-gateway`.
 
 use super::connection::Headers;
-use super::workload::{Length, Workload};
+use super::workload::Workload;
 use crate::bench::args::Common;
+use crate::bench::drive::Until;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use generator::profile::Period;
@@ -73,8 +74,8 @@ impl GatewayArgs {
     }
 
     /// The length of a measurement that has `default` operations unless the command line says otherwise.
-    pub fn length(&self, default: u64) -> Length {
-        self.time().map_or(Length::Count(self.operations.unwrap_or(default)), Length::Time)
+    pub fn length(&self, default: u64) -> Until {
+        self.time().map_or(Until::Count(self.operations.unwrap_or(default)), Until::Time)
     }
 }
 

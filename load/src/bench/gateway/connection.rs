@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
-use world::{Command, FieldId, PlayerName, RuleBook, Verb};
+use world::{Command, FieldId, PlayerName, RuleBook};
 
 /// The pause before a registration that was refused because of load is sent again.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -53,7 +53,7 @@ impl Arguments {
             Action::Plant => &self.plant,
             Action::Harvest | Action::Read => &self.none,
         };
-        Some(FieldCommand { verb: action.verb()?, field, arguments })
+        Some(FieldCommand { verb: action.command(field)?.verb()?, field, arguments })
     }
 }
 
@@ -81,14 +81,9 @@ impl Connection {
                 Self::Sdk(Box::new((client.clone(), player)))
             }
             Path::Socket => {
-                let registered = OverHttp::register(host, name, arguments, headers).await?;
-                let socket = socket::sign_in(&Dialer::default(), host, &registered.player).await?;
-                Self::Socket(Box::new(OverSocket {
-                    socket,
-                    player: registered.player,
-                    arguments: registered.arguments,
-                    id: 0,
-                }))
+                let OverHttp { player, arguments, .. } = OverHttp::register(host, name, arguments, headers).await?;
+                let socket = socket::sign_in(&Dialer::default(), host, &player).await?;
+                Self::Socket(Box::new(OverSocket { socket, player, arguments, id: 0 }))
             }
             Path::Http => Self::Http(Box::new(OverHttp::register(host, name, arguments, headers).await?)),
         })
@@ -193,14 +188,16 @@ impl OverSocket {
     async fn perform(&mut self, action: Action, field: FieldId) -> Result<Answer, Failure> {
         self.id += 1;
         self.player.advance();
-        let message = match self.arguments.command(action, field) {
+        let command = self.arguments.command(action, field);
+        let success = command.map_or("ok", |command| command.verb.done());
+        let message = match command {
             Some(command) => self.player.message(self.id, command),
             None => Message::Field { id: self.id, x: field.x(), y: field.y(), read: "strong" },
         };
         self.socket.send(encoded(&message)).await?;
 
         loop {
-            if let Some(answer) = parse(&socket::receive(&mut self.socket).await?, self.id, action)? {
+            if let Some(answer) = parse(&socket::receive(&mut self.socket).await?, self.id, success)? {
                 return Ok(answer);
             }
         }
@@ -214,12 +211,11 @@ struct Outcome<'a> {
 }
 
 /// The answer to the request `id`; `None` if the message is something else.
-fn parse(message: &[u8], id: u32, action: Action) -> Result<Option<Answer>, Failure> {
+fn parse(message: &[u8], id: u32, success: &str) -> Result<Option<Answer>, Failure> {
     if !is_control(message) {
         return Ok(None);
     }
     let control: Control<'_, Outcome<'_>> = rmp_serde::from_slice(message)?;
-    let success = action.verb().map_or("ok", Verb::done);
     Ok(match control {
         Control { id: Some(other), .. } if other != id => None,
         Control { problem: Some(problem), .. } => Some(Err(problem.to_string())),
@@ -237,7 +233,7 @@ mod tests {
 
     /// What this message means to a player whose claim has the id 7.
     fn answer(message: &Value) -> Option<Answer> {
-        parse(&rmp_serde::to_vec_named(message).unwrap(), 7, Action::Claim).unwrap()
+        parse(&rmp_serde::to_vec_named(message).unwrap(), 7, "claimed").unwrap()
     }
 
     #[test]

@@ -27,50 +27,33 @@ mod workload;
 pub use args::GatewayArgs;
 
 use super::program::Program;
-use generator::{Failure, say};
+use crate::bench::report::{Figures, figures};
+use crate::bench::testbed::{ROLES, alternate};
+use generator::Failure;
 use report::Row;
-use tokio::task::LocalSet;
 
 /// Runs the rounds of each workload and prints the result.
 pub async fn bench(args: &GatewayArgs) -> Result<(), Failure> {
-    super::raise_open_file_limit();
-    let tested = Program::open(&args.program.clone().map_or_else(generator::cluster::icefarm, Ok)?)?;
+    let tested = Program::tested(args.program.as_deref())?;
     if let Some(time) = args.sustain {
-        return LocalSet::new().run_until(Box::pin(sustain::bench(args, tested.path(), time.0))).await;
+        return sustain::bench(args, tested.path(), time.0).await;
     }
 
     let baseline = args.against.as_deref().map(Program::open).transpose()?;
-    let (rounds, mut rows) = (args.rounds(), Vec::new());
+    let programs: Vec<_> = [&tested].into_iter().chain(&baseline).collect();
+    let rounds = args.rounds();
+    let mut workloads = Vec::new();
     for workload in args.workloads() {
-        let (mut tested_runs, mut baseline_runs) = (Vec::new(), Vec::new());
-        for round in 1..=rounds {
-            let mut order = vec![("tested", &tested, &mut tested_runs)];
-            if let Some(baseline) = &baseline {
-                order.push(("baseline", baseline, &mut baseline_runs));
-            }
-            // Neither build always runs on a disk that is still busy with the other's files.
-            if round.is_multiple_of(2) {
-                order.reverse();
-            }
-            for (role, program, runs) in order {
-                let data = args.common.data.as_ref().map(|data| data.join(format!("{workload}-{round}-{role}")));
-                let run = Box::pin(measure::run(args, workload, program.path(), data));
-                let run = LocalSet::new().run_until(run).await?;
-                eprintln!("gateway: {workload}, round {round} of {rounds}, {role}: {run}");
-                runs.push(run);
-            }
+        let mut runs = [Vec::new(), Vec::new()];
+        for (round, nth) in alternate(rounds, programs.len()) {
+            let name = format!("{workload}-{round}-{}", ROLES[nth]);
+            let run = measure::run(args, workload, programs[nth].path(), args.common.data_of(&name)).await?;
+            // A later run may fail, so each is printed as soon as it is complete.
+            eprintln!("gateway: {name}: {}", Figures::of(&run).line());
+            runs[nth].push(run);
         }
-        let row = Row::new(workload, tested_runs, baseline_runs);
-        // A later workload may fail, so print each table as soon as it is complete.
-        if !args.common.json {
-            say!("{row}");
-        }
-        rows.push(row);
+        let [tested, baseline] = runs;
+        workloads.push(Row::new(workload, tested, baseline));
     }
-    if args.common.json {
-        say!("{}", serde_json::json!({ "rounds": rounds, "workloads": serde_json::to_value(&rows)? }));
-    } else if rows.len() > 1 {
-        say!("{}", report::Overview(&rows).to_string().trim_end());
-    }
-    Ok(())
+    args.common.print_summary(&figures!(rounds, workloads), &report::table(&workloads))
 }

@@ -3,12 +3,11 @@
 use super::connection::{Answer, Arguments, Connection, Headers};
 use super::retries::Sample;
 use super::script::Script;
-use super::workload::{Length, Operation, Path};
-use crate::bench::claims::Claimants;
-use client::Client;
+use super::workload::{Operation, Path};
+use crate::bench::drive::{Claimants, Until};
+use crate::bench::testbed::Testbed;
 use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use generator::common::fresh_land::FreshLand;
 use generator::common::stats::{Distribution, Summary};
 use generator::{Failure, Missed, NoAnswer};
 use std::cell::RefCell;
@@ -44,13 +43,14 @@ pub struct Played {
 impl Players {
     /// Registers the players, spread over all gateways, connects them, and prepares their land.
     pub async fn enter(
-        client: &Client,
-        land: FreshLand,
+        bed: &Testbed,
         count: u32,
         path: Path,
         operation: Operation,
         headers: Headers,
     ) -> Result<Self, Failure> {
+        bed.cluster.raise_rate_limits()?;
+        let client = &bed.client;
         let (nodes, players) = (client.known_nodes(), Claimants::new(count));
         let arguments = Rc::new(Arguments::new(&client.rules())?);
         let open = (0..count as usize)
@@ -58,21 +58,21 @@ impl Players {
             .map(|(nth, node)| Connection::open(client, &node.http, players.nth(nth), path, &arguments, headers));
         let connections = stream::iter(open).buffered(CONNECT_BATCH).try_collect::<Vec<_>>();
         let connections = timeout(STALL_TIMEOUT, connections).await.map_err(|_| stalled())??;
-        let scripts = Script::prepare(client, land, count, operation).await?;
+        let scripts = Script::prepare(bed, count, operation).await?;
         Ok(Self(
             connections.into_iter().zip(scripts).map(|(connection, script)| Player { connection, script }).collect(),
         ))
     }
 
     /// Plays one phase, until every operation is answered. Must run in a `LocalSet`.
-    pub async fn play(&mut self, length: Length) -> Result<Played, Failure> {
+    pub async fn play(&mut self, length: Until) -> Result<Played, Failure> {
         let played = self.play_at(None, length).await?;
         played.check_refusals()?;
         Ok(played)
     }
 
     /// Like [`Self::play`], with at most `rate` operations a second. Refusals are left to the caller.
-    pub async fn play_at(&mut self, rate: Option<u32>, length: Length) -> Result<Played, Failure> {
+    pub async fn play_at(&mut self, rate: Option<u32>, length: Until) -> Result<Played, Failure> {
         let (played, begin) = (Rc::new(RefCell::new(Played { rate, ..Played::default() })), Instant::now());
         let mut playing = JoinSet::new();
         for player in self.0.drain(..) {
@@ -135,10 +135,10 @@ impl Played {
     }
 
     /// Counts one more operation as begun, unless the phase is over.
-    fn admit(&mut self, begin: Instant, length: Length) -> bool {
+    fn admit(&mut self, begin: Instant, length: Until) -> bool {
         let open = match length {
-            Length::Count(count) => self.begun < count,
-            Length::Time(time) => begin.elapsed() < time && self.due().is_none_or(|due| due < time),
+            Until::Count(count) => self.begun < count,
+            Until::Time(time) => begin.elapsed() < time && self.due().is_none_or(|due| due < time),
         };
         self.begun += u64::from(open);
         open
@@ -176,7 +176,7 @@ struct Player {
 }
 
 impl Player {
-    async fn play(mut self, played: Rc<RefCell<Played>>, begin: Instant, length: Length) -> Result<Self, Failure> {
+    async fn play(mut self, played: Rc<RefCell<Played>>, begin: Instant, length: Until) -> Result<Self, Failure> {
         while played.borrow_mut().admit(begin, length) {
             let due = played.borrow().due();
             if let Some(due) = due {
@@ -199,7 +199,7 @@ mod tests {
     /// A phase of 2,000 operations, of which the first `refused` are refused.
     fn phase(refused: u64) -> Played {
         let mut played = Played::default();
-        while played.admit(Instant::now(), Length::Count(2_000)) {
+        while played.admit(Instant::now(), Until::Count(2_000)) {
             let answer = if played.begun <= refused { Err(format!("reason {}", played.begun)) } else { Ok(()) };
             played.note(answer, Duration::from_millis(1));
         }

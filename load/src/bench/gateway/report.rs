@@ -1,9 +1,9 @@
 //! The report of `bench-gateway`: medians of the runs, ratios of the pairs, and their Markdown tables.
 
 use super::workload::Workload;
-use crate::bench::table::Table;
 use generator::common::grouped_rate;
 use generator::common::stats::{Summary, median};
+use generator::table::Table;
 use serde::Serialize;
 use std::fmt;
 
@@ -18,14 +18,6 @@ pub struct Run {
     pub client_cpu_us: f64,
     /// The operations that were refused; of several runs, the sum.
     pub refused: u64,
-}
-
-impl fmt::Display for Run {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { server_cpu_us, client_cpu_us, .. } = self;
-        let rate = grouped_rate(self.summary.per_s);
-        write!(f, "{rate} a second, servers {server_cpu_us:.1} µs, client {client_cpu_us:.1} µs")
-    }
 }
 
 /// The runs of one program.
@@ -109,38 +101,18 @@ fn cells(run: Run) -> impl Iterator<Item = String> {
     [grouped_rate(per_s)].into_iter().chain(figures).chain([refused.to_string()])
 }
 
-impl fmt::Display for Row {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let title = format!("{}, median of {}", self.workload, self.tested.runs.len());
-        let mut table = Table::new([title.as_str()].into_iter().chain(HEADINGS));
-        table.row("tested", cells(self.tested.median));
-        if let Some(Comparison { baseline, rate_ratio, server_cpu_ratio }) = &self.comparison {
-            table.row("baseline", cells(baseline.median));
-            table.row(
-                "tested / baseline",
-                [rate_ratio.to_string(), String::new(), String::new(), server_cpu_ratio.to_string()],
-            );
+/// The medians of each workload, and below them those of its baseline.
+pub fn table(rows: &[Row]) -> Table {
+    let mut table = Table::new(["workload"].into_iter().chain(HEADINGS));
+    for row in rows {
+        table.row(&row.workload, cells(row.tested.median));
+        if let Some(Comparison { baseline, rate_ratio, server_cpu_ratio }) = &row.comparison {
+            let ratios = [rate_ratio.to_string(), String::new(), String::new(), server_cpu_ratio.to_string()];
+            table.row("  baseline", cells(baseline.median));
+            table.row("  tested / baseline", ratios);
         }
-        table.fmt(f)
     }
-}
-
-/// One table of the tested program, with a line for each workload.
-#[derive(Debug)]
-pub struct Overview<'a>(pub &'a [Row]);
-
-impl fmt::Display for Overview<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let compares = self.0.iter().any(|row| row.comparison.is_some());
-        let ratios = ["rate / baseline", "servers' CPU / baseline"].into_iter().filter(|_| compares);
-        let mut table = Table::new(["workload"].into_iter().chain(HEADINGS).chain(ratios));
-        for row in self.0 {
-            let ratios =
-                row.comparison.iter().flat_map(|it| [it.rate_ratio.to_string(), it.server_cpu_ratio.to_string()]);
-            table.row(row.workload.clone(), cells(row.tested.median).chain(ratios));
-        }
-        table.fmt(f)
-    }
+    table
 }
 
 #[cfg(test)]
@@ -166,11 +138,11 @@ mod tests {
 
     #[test]
     fn ratios_are_medians_over_the_pairs() {
-        let table = compared().to_string();
+        let table = table(&[compared()]).to_string();
         assert_eq!(
             table.lines().skip(2).map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect::<Vec<_>>(),
             [
-                "| tested | 3,000 | 1.0 | 2.0 | 20.0 | 3.0 | 3 |",
+                "| purchases | 3,000 | 1.0 | 2.0 | 20.0 | 3.0 | 3 |",
                 "| baseline | 1,000 | 1.0 | 2.0 | 40.0 | 3.0 | 3 |",
                 "| tested / baseline | 2.00 (2.00 to 6.00) | | | 0.25 (0.25 to 1.00) | | |",
             ]
@@ -179,12 +151,9 @@ mod tests {
 
     #[test]
     fn all_lines_of_a_table_have_the_same_columns() {
-        for row in [compared(), Row::new(Workload::SdkMillion, runs(&[(1.0, 1.0)]), Vec::new())] {
-            for table in [row.to_string(), Overview(std::slice::from_ref(&row)).to_string()] {
-                let bars: Vec<usize> = table.lines().map(|line| line.matches('|').count()).collect();
-                assert!(bars.iter().all(|count| *count == bars[0]), "{table}");
-            }
-        }
+        let table = table(&[compared(), Row::new(Workload::SdkMillion, runs(&[(1.0, 1.0)]), Vec::new())]).to_string();
+        let bars: Vec<usize> = table.lines().map(|line| line.matches('|').count()).collect();
+        assert!(bars.iter().all(|count| *count == bars[0]), "{table}");
     }
 
     #[test]

@@ -1,13 +1,14 @@
 //! Checks the guarantees of idempotency keys on a sample of commands, at another gateway than the one that answered first.
 
 use bytes::Bytes;
-use generator::protocol::http::{Request, Response, fetch};
+use generator::protocol::dialer::Dialer;
+use generator::protocol::http::{Request, Response, Session};
 use generator::{Failure, NoAnswer, WrongAnswer};
 use serde::Serialize;
 use serde_json::{Map, Value};
 use std::time::Duration;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 use world::FieldId;
 
 /// The age of the oldest key that is retried.
@@ -95,11 +96,8 @@ impl Sample {
     async fn send(&self, host: &str, path: &str, body: &str) -> Result<Response, NoAnswer> {
         let (key, body) = (Some(self.key.as_str().into()), Some(body.into()));
         let request = Request { path: path.into(), token: &self.token, key, body, ..Request::default() };
-        loop {
-            let response = fetch(host, &request).await.map_err(|error| NoAnswer(format!("{host}: {error}")))?;
-            let Some(delay) = response.retry_after else { return Ok(response) };
-            sleep(delay).await;
-        }
+        let response = Session::new(&Dialer::default(), host).send_patiently(&request).await;
+        response.map_err(|error| NoAnswer(format!("{host}: {error}")))
     }
 }
 

@@ -1,24 +1,22 @@
 //! What a player does next. A script does not depend on the path or on the answers, so all paths get the same work.
 
 use super::workload::Operation;
-use crate::bench::claims::{Claimants, check_claimed, claim};
-use client::{Client, Job, Success};
+use crate::bench::drive::{Claimants, claim_all, do_all};
+use crate::bench::testbed::Testbed;
+use generator::Failure;
 use generator::common::fresh_land::FreshLand;
-use generator::{Failure, WrongAnswer, closed_loop};
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
-use world::{CharacterId, Command, CropId, FieldId, Outcome, PlayerName, Verb};
+use world::{CharacterId, Command, CropId, Deed, FieldId};
 
 /// The fields of a player who farms. With fewer, a fast cluster would wait for the crops.
 const FARMED_FIELDS: usize = 128;
 /// The fields of a player who reads.
 const READ_FIELDS: usize = 4;
-/// The ripening time of `FAST_CROPS`, and a margin.
+/// The ripening time of `Shape::fast_crops`, and a margin.
 const RIPENING_TIME: Duration = Duration::from_millis(1_100);
-/// The commands in flight while land is prepared.
-const SET_UP_DEPTH: usize = 4_096;
 /// Every player uses the rule book's first character and its first crop.
 pub const CHARACTER: CharacterId = CharacterId(0);
 pub const CROP: CropId = CropId(0);
@@ -33,16 +31,6 @@ pub enum Action {
 }
 
 impl Action {
-    /// The verb; a read has none.
-    pub fn verb(self) -> Option<Verb> {
-        match self {
-            Self::Claim => Some(Verb::Claim),
-            Self::Plant => Some(Verb::Plant),
-            Self::Harvest => Some(Verb::Harvest),
-            Self::Read => None,
-        }
-    }
-
     /// The command; a read has none.
     pub fn command(self, field: FieldId) -> Option<Command> {
         match self {
@@ -67,31 +55,23 @@ pub enum Script {
 
 impl Script {
     /// A script for each of the first `players` of [`Claimants`]. Claims and plants the land that they need.
-    pub async fn prepare(
-        client: &Client,
-        mut land: FreshLand,
-        players: u32,
-        operation: Operation,
-    ) -> Result<Vec<Self>, Failure> {
+    pub async fn prepare(bed: &Testbed, players: u32, operation: Operation) -> Result<Vec<Self>, Failure> {
         let each = match operation {
-            Operation::Claim => {
-                let land = Rc::new(RefCell::new(land));
-                return Ok((0..players).map(|_| Self::Claim(land.clone())).collect());
-            }
+            Operation::Claim => return Ok((0..players).map(|_| Self::Claim(bed.land.clone())).collect()),
             Operation::Farm => FARMED_FIELDS,
             Operation::Read => READ_FIELDS,
         };
-        let (fields, owners) = (land.take(players as usize * each), Claimants::with_farms(players, each));
-        let owned: Vec<(PlayerName, FieldId)> =
-            fields.iter().enumerate().map(|(nth, field)| (owners.nth(nth), *field)).collect();
-        let claims = owned.iter().map(|&(player, field)| (claim(player, field), (player, field)));
-        closed_loop::run(client, SET_UP_DEPTH, claims, |(player, field), done, _| check_claimed(player, field, done))
-            .await?;
+        let fields = bed.land.borrow_mut().take(players as usize * each);
+        let owners = Claimants::with_farms(players, each);
+        let owned = || fields.iter().enumerate().map(|(nth, field)| (owners.nth(nth), *field));
+        claim_all(&bed.client, &mut owned()).await?;
+
         let farms = fields.chunks(each);
         if operation == Operation::Read {
             return Ok(farms.map(|fields| Self::Read { fields: fields.to_vec(), step: 0 }).collect());
         }
-        plant(client, &owned).await?;
+        let mut plantings = owned().map(|(player, field)| (player, Command::Plant { field, crop: CROP }));
+        do_all(&bed.client, Deed::Planted, &mut plantings).await?;
         let ripe = Instant::now() + RIPENING_TIME;
         let farm =
             |fields: &[FieldId]| Self::Farm { fields: fields.iter().map(|field| (*field, ripe)).collect(), step: 0 };
@@ -124,15 +104,6 @@ impl Script {
             }
         }
     }
-}
-
-async fn plant(client: &Client, owned: &[(PlayerName, FieldId)]) -> Result<(), Failure> {
-    let jobs = owned.iter().map(|&(player, field)| (Job::Do(player, Command::Plant { field, crop: CROP }), field));
-    closed_loop::run(client, SET_UP_DEPTH, jobs, |field, answer, _| match answer {
-        Success::Command { outcome: Outcome::Done { .. }, .. } => Ok(()),
-        other => Err(WrongAnswer(format!("the owner planted the empty {field}: {other:?}")).into()),
-    })
-    .await
 }
 
 #[cfg(test)]

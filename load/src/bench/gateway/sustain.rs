@@ -7,14 +7,15 @@ use super::connection::Headers;
 use super::measure::shape;
 use super::players::{OPERATIONS_PER_REFUSAL, Played, Players};
 use super::retries::{Checked, Retries};
-use super::workload::{Length, Operation, Path, Workload};
+use super::workload::{Operation, Path, Workload};
+use crate::bench::drive::Until;
+use crate::bench::report::Figures;
+use crate::bench::testbed::Testbed;
 use generator::cluster::Cluster;
-use generator::common::grouped_rate;
 use generator::common::stats::{Summary, figure};
-use generator::{Failure, Missed, say};
+use generator::{Failure, Missed};
 use harness::procfs;
 use serde::Serialize;
-use std::fmt;
 use std::time::{Duration, Instant};
 
 /// For how many seconds the cluster must remember a key.
@@ -23,45 +24,43 @@ const KEY_LIFETIME_S: f64 = 600.0;
 const SAMPLES: usize = 32;
 /// The rate holds if no interval falls below this share of the first one's.
 const MIN_RATE_KEPT: f64 = 0.9;
-const HEADINGS: &str = "| until s | commands/s | refused | p99 ms | nodes' resident MB |\n|---|---|---|---|---|";
 
 /// Plays whole intervals for at least `time`, and prints each one.
 pub async fn bench(args: &GatewayArgs, program: &std::path::Path, time: Duration) -> Result<(), Failure> {
-    let print = |line: &dyn fmt::Display| if args.common.json { eprintln!("{line}") } else { say!("{line}") };
+    let print = |interval: &Interval| eprintln!("{}", Figures::of(interval).line());
     let (headers, step) = (args.headers(), Duration::from_secs(args.interval));
     let shape = shape(Workload::Players(Path::Http, Operation::Farm), program);
     let replicas = shape.voters;
-    let (cluster, client, land) = Cluster::launch(args.common.data.clone(), shape).await?;
-    cluster.raise_rate_limits()?;
+    let bed = Testbed::start(args.common.data.clone(), shape).await?;
 
     // Buffers and caches grow during a warm-up without keys, so that they are not charged to the keys.
     let keyless = Headers { idempotency_key: false, ..headers };
-    let mut players = Players::enter(&client, land, args.players, Path::Http, Operation::Farm, keyless).await?;
-    let played = players.play_at(Some(args.rate), Length::Time(step)).await?;
-    let warm_up = Interval::new(Duration::ZERO, &played, &cluster)?;
-    print(&format!("{HEADINGS}\n{warm_up}"));
+    let mut players = Players::enter(&bed, args.players, Path::Http, Operation::Farm, keyless).await?;
+    let played = players.play_at(Some(args.rate), Until::Time(step)).await?;
+    let warm_up = Interval::new(Duration::ZERO, &played, &bed.cluster)?;
+    print(&warm_up);
     players.set_headers(headers);
 
-    let mut retries = Retries::new(client.known_nodes().iter().map(|node| node.http.clone()).collect());
+    let mut retries = Retries::new(bed.client.known_nodes().iter().map(|node| node.http.clone()).collect());
     let (begin, mut left, mut intervals) = (Instant::now(), time.max(step), Vec::new());
     while !left.is_zero() {
         if headers.idempotency_key {
             retries.schedule(players.sample(SAMPLES).await?, left)?;
         }
         let played = tokio::select! {
-            played = players.play_at(Some(args.rate), Length::Time(step)) => played?,
+            played = players.play_at(Some(args.rate), Until::Time(step)) => played?,
             Err(failure) = retries.finish() => return Err(failure),
         };
 
-        let interval = Interval::new(begin.elapsed(), &played, &cluster)?;
+        let interval = Interval::new(begin.elapsed(), &played, &bed.cluster)?;
         print(&interval);
         intervals.push(interval);
         left = left.saturating_sub(step);
     }
 
     let report = Report::new(warm_up, intervals, replicas, retries.finish().await?);
-    cluster.discard(client).await?;
-    say!("{}", if args.common.json { serde_json::to_string(&report)? } else { format!("\n{report}") });
+    bed.discard().await?;
+    args.common.print(&Figures::of(&report))?;
     if headers.idempotency_key && report.retried.keys == 0 {
         return Err(Missed("no key was checked, because all sampled commands were refused".to_owned()).into());
     }
@@ -92,13 +91,6 @@ impl Interval {
             first_refusal: played.first_refusal().map(str::to_owned),
             resident_mb: cluster.nodes().map(resident).collect::<Result<_, Failure>>()?,
         })
-    }
-}
-
-impl fmt::Display for Interval {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { until_s, summary: Summary { per_s, p99_ms, .. }, refused, resident_mb, .. } = self;
-        write!(f, "| {until_s:.0} | {} | {refused} | {p99_ms:.1} | {resident_mb:.0?} |", grouped_rate(*per_s))
     }
 }
 
@@ -146,16 +138,6 @@ impl Report {
             return Err(Missed(format!("the rate fell to {:.2} of the first interval's", self.rate_kept)));
         }
         Ok(())
-    }
-}
-
-impl fmt::Display for Report {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (remembered, bytes) = (grouped_rate(self.remembered_keys), self.bytes_per_key_and_replica);
-        let Checked { keys, oldest_s } = self.retried;
-        writeln!(f, "slowest interval: {:.2} of the first one's rate", self.rate_kept)?;
-        writeln!(f, "{remembered} commands within a key's lifetime: {bytes:.0} bytes for each one and replica")?;
-        write!(f, "{keys} keys up to {oldest_s:.0} s old: a retry got the first answer, and other commands 422")
     }
 }
 

@@ -1,7 +1,6 @@
 //! The workloads of `bench-gateway`, their names and their sizes.
 
 use std::fmt;
-use std::time::Duration;
 
 /// How players reach the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,13 +70,4 @@ impl fmt::Display for Workload {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(Self::ALL.iter().find(|(_, workload)| workload == self).map_or("", |(name, _)| *name))
     }
-}
-
-/// When a phase of a run ends.
-#[derive(Clone, Copy, Debug)]
-pub enum Length {
-    /// After this many operations.
-    Count(u64),
-    /// After this time.
-    Time(Duration),
 }

@@ -4,11 +4,12 @@ use super::topology::Topology;
 use super::{connect_from, connect_with};
 use crate::bench::args::RegionsArgs;
 use crate::bench::failover::one_field_each;
-use crate::bench::wait_until;
+use crate::bench::report::figures;
 use client::{Client, Error, Options, ReadOptions};
 use futures_util::future::try_join_all;
 use generator::cluster::Cluster;
-use generator::{Failure, NoAnswer, WrongAnswer, say};
+use generator::wait::wait_until;
+use generator::{Failure, NoAnswer, WrongAnswer};
 use placement::{RegionName, Regions, ShardId};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -24,7 +25,12 @@ const CONVERGENCE_TIMEOUT: Duration = Duration::from_mins(1);
 const SHORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Cuts the region off and heals it.
-pub async fn bench(args: &RegionsArgs, regions: &Regions, cluster: Cluster, lost: &RegionName) -> Result<(), Failure> {
+pub async fn bench(
+    args: &RegionsArgs,
+    regions: &Regions,
+    mut cluster: Cluster,
+    lost: &RegionName,
+) -> Result<(), Failure> {
     let other = regions.iter().map(|(name, _)| name).find(|name| *name != lost).ok_or("there is only one region")?;
     let (inside, outside) = (connect_from(&cluster, lost).await?, connect_from(&cluster, other).await?);
     // By itself, a client goes on trying for as long as its time-out allows.
@@ -74,28 +80,18 @@ pub async fn bench(args: &RegionsArgs, regions: &Regions, cluster: Cluster, lost
     let agreed = healed.elapsed();
     inside.close().await;
     fail_fast.close().await;
-    cluster.finish(outside).await?;
+    outside.close().await;
+    cluster.shut_down()?;
+
     let ms = |time: Duration| time.as_secs_f64() * 1e3;
-    if args.common.json {
-        say!(
-            "{}",
-            serde_json::json!({
-                "lost": lost, "near_ms": ms(near), "served_ms": ms(served), "refused_ms": ms(refused), "bounds_ms": [early, late], "agreed_ms": ms(agreed)
-            })
-        );
-        return Ok(());
-    }
-    say!(
-        "{lost} had a replica of every shard {:.1} s after people there began to look, and was cut off",
-        near.as_secs_f64()
-    );
-    say!("  elsewhere the last shard took a claim again after {:.0} ms", ms(served));
-    say!(
-        "  there a claim was refused after {:.0} ms, and land was shown as at most {early} ms old, then {late}",
-        ms(refused)
-    );
-    say!("  once it was healed, it knew everything after {:.0} ms", ms(agreed));
-    Ok(())
+    args.common.print(&figures!(
+        lost,
+        near_ms = ms(near),
+        served_ms = ms(served),
+        refused_ms = ms(refused),
+        bounds_ms = [early, late],
+        agreed_ms = ms(agreed)
+    ))
 }
 
 /// Looks at all shards from the region until it has a replica of each; returns how long that took.

@@ -18,14 +18,15 @@ mod topology;
 pub use players::PlayersArgs;
 
 use crate::bench::args::RegionsArgs;
+use crate::bench::report::{Figures, figures};
+use crate::bench::testbed::Testbed;
 use client::{Client, FieldRead, Options, Player, Profile, ReadOptions, WanSite};
 use futures_util::future::try_join_all;
 use generator::cluster::{Cluster, Shape};
 use generator::common::fresh_land::FreshLand;
 use generator::common::stats::percentile;
-use generator::{Failure, WrongAnswer, say};
+use generator::{Failure, WrongAnswer};
 use placement::{RegionName, Regions};
-use serde::Serialize;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -45,37 +46,18 @@ const READS: [(&str, Level); 4] = [
 type Took = (Duration, Duration);
 
 /// One region's latencies of one operation.
-#[derive(Debug, Serialize)]
-struct Row {
-    region: String,
-    what: &'static str,
-    p50_ms: f64,
-    p99_ms: f64,
-    /// The median of what the distances allow.
-    least_ms: f64,
-    /// For claims: what they would allow with the best leader and voters.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    best_ms: Option<f64>,
-    /// The median of how many times as long it took.
-    times: f64,
-    /// The median of how much longer it took.
-    more_ms: f64,
-}
-
-impl Row {
-    fn new(region: &RegionName, what: &'static str, took: &[Took], best: Option<Duration>) -> Self {
-        let at = |of: fn(&Took) -> f64, percent| percentile(took.iter().map(of), percent);
-        Self {
-            region: region.to_string(),
-            what,
-            p50_ms: at(|took| took.0.as_secs_f64() * 1e3, 50),
-            p99_ms: at(|took| took.0.as_secs_f64() * 1e3, 99),
-            least_ms: at(|took| took.1.as_secs_f64() * 1e3, 50),
-            best_ms: best.map(|best| best.as_secs_f64() * 1e3),
-            times: at(|took| took.0.as_secs_f64() / took.1.as_secs_f64().max(1e-4), 50),
-            more_ms: at(|took| (took.0.as_secs_f64() - took.1.as_secs_f64()) * 1e3, 50),
-        }
-    }
+fn row(region: &RegionName, what: &str, took: &[Took]) -> Figures {
+    let at = |of: fn(&Took) -> f64, percent| percentile(took.iter().map(of), percent);
+    figures!(
+        region,
+        what,
+        p50_ms = at(|took| took.0.as_secs_f64() * 1e3, 50),
+        p99_ms = at(|took| took.0.as_secs_f64() * 1e3, 99),
+        // The medians of what the distances allow, of how many times as long it took, and of how much longer.
+        least_ms = at(|took| took.1.as_secs_f64() * 1e3, 50),
+        times = at(|took| took.0.as_secs_f64() / took.1.as_secs_f64().max(1e-4), 50),
+        more_ms = at(|took| (took.0.as_secs_f64() - took.1.as_secs_f64()) * 1e3, 50),
+    )
 }
 
 /// A player in a region.
@@ -121,12 +103,12 @@ async fn connect_with(cluster: &Cluster, region: &RegionName, options: Options) 
 }
 
 /// Connects a player in each region.
-async fn visitors(cluster: &Cluster, regions: &Regions, near: &Client) -> Result<Vec<Visitor>, Failure> {
+async fn visitors(bed: &Testbed, regions: &Regions) -> Result<Vec<Visitor>, Failure> {
     let count = u32::try_from(regions.count())?;
     let join = async |(nth, region): (u32, &RegionName)| {
-        let client = connect_from(cluster, region).await?;
+        let client = connect_from(&bed.cluster, region).await?;
         let player = client.player(&format!("visitor-{region}"))?;
-        let land = FreshLand::new(near.terrain(), 0).share(nth, count);
+        let land = FreshLand::new(client.terrain(), 0).share(nth, count);
         Ok::<_, Failure>(Visitor { region: region.clone(), client, player, land })
     };
     try_join_all((0..).zip(regions.iter()).map(|(nth, (region, _))| join((nth, region)))).await
@@ -160,11 +142,11 @@ async fn measure(args: &RegionsArgs, file: PathBuf) -> Result<(), Failure> {
     if let Some(region) = &args.lose {
         return loss::bench(args, &regions, cluster, &region.parse()?).await;
     }
-    let near = cluster.connect().await?;
-    let mut visitors = visitors(&cluster, &regions, &near).await?;
+    let bed = Testbed::connect(cluster).await?;
+    let mut visitors = visitors(&bed, &regions).await?;
     let mut times: BTreeMap<(&str, RegionName), Vec<Took>> = BTreeMap::new();
     for nth in 0..=args.rounds {
-        let map = Topology::of(&near, &regions).await?;
+        let map = Topology::of(&bed.client, &regions).await?;
         let round = try_join_all(visitors.iter_mut().map(|visitor| visitor.round(&map))).await?;
         // The first round is a warm-up.
         for (visitor, took) in visitors.iter().zip(round).filter(|_| nth > 0) {
@@ -175,38 +157,19 @@ async fn measure(args: &RegionsArgs, file: PathBuf) -> Result<(), Failure> {
     }
     let all = std::iter::once("claim").chain(READS.map(|(what, _)| what));
     let rows = all.flat_map(|what| regions.iter().map(move |(region, _)| (what, region.clone())));
-    let (map, voters) = (Topology::of(&near, &regions).await?, usize::try_from(args.voters)?);
+    let (map, voters) = (Topology::of(&bed.client, &regions).await?, usize::try_from(args.voters)?);
     let rows = rows.filter_map(|key| Some((times.get(&key)?, key)));
     let rows = rows.map(|(took, (what, region))| {
-        let best = (what == "claim").then(|| map.best(&region, voters)).transpose()?;
-        Ok(Row::new(&region, what, took, best))
+        let row = row(&region, what, took);
+        if what != "claim" {
+            return Ok(row);
+        }
+        Ok(row.and(figures!(best_ms = map.best(&region, voters)?.as_secs_f64() * 1e3)))
     });
-    let rows = rows.collect::<Result<Vec<Row>, Failure>>()?;
+    let rows = rows.collect::<Result<Vec<_>, Failure>>()?;
     for visitor in visitors {
         visitor.client.close().await;
     }
-    cluster.finish(near).await?;
-    if args.common.json {
-        say!(
-            "{}",
-            serde_json::json!({ "rounds": args.rounds, "voters": args.voters, "shards": args.shards, "rows": rows })
-        );
-        return Ok(());
-    }
-    say!(
-        "{:<12} {:<6} {:>8} {:>8} {:>10} {:>7} {:>8} {:>8}",
-        "",
-        "from",
-        "p50 ms",
-        "p99 ms",
-        "at least",
-        "times",
-        "more ms",
-        "at best"
-    );
-    for Row { region, what, p50_ms, p99_ms, least_ms, best_ms, times, more_ms } in &rows {
-        let best = best_ms.map(|best| format!("{best:>8.1}")).unwrap_or_default();
-        say!("{what:<12} {region:<6} {p50_ms:>8.1} {p99_ms:>8.1} {least_ms:>10.1} {times:>7.2} {more_ms:>8.1} {best}");
-    }
-    Ok(())
+    bed.finish().await?;
+    args.common.print(&figures!(rounds = args.rounds, voters = args.voters, shards = args.shards, rows))
 }

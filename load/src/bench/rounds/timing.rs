@@ -22,23 +22,17 @@ const SYNC_INTERVAL: Duration = Duration::from_millis(200);
 /// More than are sent before the first one times out.
 const MAX_SYNCED_QUERIES: usize = 64;
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, strum::Display, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum Service {
     History,
     Archiver,
 }
 
 impl Service {
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::History => "history",
-            Self::Archiver => "archiver",
-        }
-    }
-
     /// Starts the service, and waits until it has loaded the world.
     pub async fn load(self, program: &Path, cluster: &Cluster) -> Result<Process, Failure> {
-        let data = cluster.data().join(self.name());
+        let data = cluster.data().join(self.to_string());
         let (mut command, loaded) = match self {
             Self::History => (history_command(program, cluster, &data), LOADED),
             Self::Archiver => {
@@ -49,7 +43,7 @@ impl Service {
             }
         };
 
-        let mut process = Process::spawn(self.name(), command.args(["--region", REGION]))?;
+        let mut process = Process::spawn(self.into(), command.args(["--region", REGION]))?;
         await_output(&mut process, loaded).await?;
         Ok(process)
     }

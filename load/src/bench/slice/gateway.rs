@@ -3,28 +3,26 @@
 
 use super::habits::count;
 use super::sample::{MAX_P99_MS, Sample, Size, beside};
-use super::villages::{self, Villages};
+use super::villages::Villages;
 use crate::bench::crowd::measure::all_arrive;
-use crate::bench::follower::{await_feed, history_command};
+use crate::bench::follower::start_history;
+use crate::bench::testbed::Testbed;
 use generator::Failure;
-use generator::cluster::{Cluster, Shape, icefarm};
+use generator::cluster::Shape;
 use generator::crowd::{Crowd, Layout, Options, lay_out};
-use harness::Process;
 use std::time::Duration;
 
 pub async fn run(size: Size, share: f64, time: Duration) -> Result<Sample, Failure> {
     let players = count(share * f64::from(size.players) / f64::from(size.gateways));
-    let shape = Shape { nodes: 1, voters: 1, shards: 4, gateways: 1, ..villages::shape() };
-    let (cluster, client, _) = Cluster::launch(None, shape).await?;
-    cluster.raise_rate_limits()?;
-    let gateway = cluster.gateways().first().ok_or("the cluster lists no gateway")?.clone();
+    let shape = Shape { nodes: 1, voters: 1, shards: 4, gateways: 1, ..Shape::fast_crops() };
+    let bed = Testbed::start(None, shape).await?;
+    bed.cluster.raise_rate_limits()?;
+    let gateway = bed.cluster.gateways().first().ok_or("the cluster lists no gateway")?.clone();
 
-    let homes = lay_out(client.terrain(), players * size.gateways, 1)?;
+    let homes = lay_out(bed.client.terrain(), players * size.gateways, 1)?;
     let groups = || homes.chunks(size.gateways as usize);
-    let villages = Villages::settle(&client, groups().flat_map(|group| &group[1..]).copied().collect()).await?;
-    let mut command = history_command(&icefarm()?, &cluster, &cluster.data().join("history"));
-    let mut service = Process::spawn("the history service", &mut command)?;
-    await_feed(&client, &mut service).await?;
+    let villages = Villages::settle(&bed.client, groups().flat_map(|group| &group[1..]).copied().collect()).await?;
+    let service = start_history(&bed, &[]).await?;
 
     let (gateways, homes) = ([gateway.http].into(), Some(groups().map(|group| group[0]).collect()));
     // With another seed, the pages do not take the other farmers for their own kind.
@@ -48,10 +46,10 @@ pub async fn run(size: Size, share: f64, time: Duration) -> Result<Sample, Failu
         }
         Ok(Sample { players, p99_ms, is_held, ..sample })
     };
-    let sample = beside(villages.farm(std::slice::from_ref(&client)), measuring).await?;
+    let sample = beside(villages.farm(std::slice::from_ref(&bed.client)), measuring).await?;
 
     pages.shutdown().await;
     drop(service);
-    cluster.discard(client).await?;
+    bed.discard().await?;
     Ok(sample)
 }

@@ -3,14 +3,15 @@
 use super::habits::{FEED_READS, PLAYERS_PER_FARMER, Pace, count};
 use super::model::shards_for;
 use super::sample::{MIN_DONE, Sample, Size, beside};
-use super::villages::{self, Villages};
-use crate::bench::follower::{await_feed, history_command};
+use super::villages::Villages;
+use crate::bench::follower::start_history;
+use crate::bench::testbed::Testbed;
 use client::Client;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use generator::Failure;
-use generator::cluster::{Cluster, Shape, icefarm};
+use generator::cluster::Shape;
 use generator::crowd::lay_out;
-use harness::{Postgres, Process};
+use harness::Postgres;
 use std::cell::Cell;
 use std::time::Duration;
 use wire::history::{EventFilter, PageStart};
@@ -24,34 +25,31 @@ pub async fn run(size: Size, share: f64, time: Duration) -> Result<Sample, Failu
     let players = count(share * f64::from(size.players));
     let shards = count(share * f64::from(shards_for(size.nodes))).next_power_of_two();
     let database = Postgres::start()?;
-    let (cluster, client, _) =
-        Cluster::launch(None, Shape { nodes: 1, voters: 1, shards, ..villages::shape() }).await?;
-    let villages = Villages::settle(&client, lay_out(client.terrain(), players, 1)?).await?;
-    villages.add_dormant(&client).await?;
+    let bed = Testbed::start(None, Shape { nodes: 1, voters: 1, shards, ..Shape::fast_crops() }).await?;
+    let villages = Villages::settle(&bed.client, lay_out(bed.client.terrain(), players, 1)?).await?;
+    villages.add_dormant(&bed.client).await?;
 
     // The feed reaches its limit after ten seconds.
-    let mut command = history_command(&icefarm()?, &cluster, &cluster.data().join("history"));
-    command.args([format!("--database={}", database.url()), format!("--keep-events={}", (players * 2 / 5).max(1_000))]);
-    let mut service = Process::spawn("the history service", &mut command)?;
-    await_feed(&client, &mut service).await?;
+    let limit = format!("--keep-events={}", (players * 2 / 5).max(1_000));
+    let service = start_history(&bed, &[format!("--database={}", database.url()), limit]).await?;
 
     let measuring = async {
         // A chunk is loaded at its first change, and then stored every 30 s.
         Sample::warm_up(time).await;
         let take = || Sample::take(service.pid(), Some(database.pid()), &villages, time);
         let (alone, reads) = (take().await?, Cell::new(0));
-        let read = beside(read_feed(&client, &villages, &reads), take()).await?;
+        let read = beside(read_feed(&bed.client, &villages, &reads), take()).await?;
 
         let is_current =
-            tokio::time::timeout(MAX_LAG, client.history().synced().end()).await.is_ok_and(|it| it.is_ok());
+            tokio::time::timeout(MAX_LAG, bed.client.history().synced().end()).await.is_ok_and(|it| it.is_ok());
         let has_read = f64::from(reads.get()) >= MIN_DONE * FEED_READS * f64::from(players) * time.as_secs_f64();
         let is_held = alone.is_held && read.is_held && is_current && has_read;
         Ok(Sample { players, is_held, cores: alone.cores, cores_with_reads: read.cores.clone(), ..read })
     };
-    let sample = beside(villages.farm(std::slice::from_ref(&client)), measuring).await?;
+    let sample = beside(villages.farm(std::slice::from_ref(&bed.client)), measuring).await?;
 
     drop(service);
-    cluster.discard(client).await?;
+    bed.discard().await?;
     Ok(sample)
 }
 

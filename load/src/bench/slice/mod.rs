@@ -125,15 +125,13 @@ async fn series(args: &SliceArgs, server: Server, first: f64) -> Result<Series, 
 async fn run(args: &SliceArgs, server: Server, share: f64) -> Result<Sample, Failure> {
     let (size, time) = (args.size, Duration::from_secs(args.seconds));
     eprintln!("slice: {server:?} at {:.1} % of its share", 100.0 * share);
-    let running = async {
-        match server {
-            Server::Node => Box::pin(node::run(size, share, time)).await,
-            Server::Gateway => Box::pin(gateway::run(size, share, time)).await,
-            Server::History => Box::pin(history::run(size, share, time)).await,
-        }
+    let sample = match server {
+        Server::Node => node::run(size, share, time).await?,
+        Server::Gateway => gateway::run(size, share, time).await?,
+        Server::History => history::run(size, share, time).await?,
     };
 
-    let sample = Sample { share, ..tokio::task::LocalSet::new().run_until(running).await? };
+    let sample = Sample { share, ..sample };
     let verdict = if sample.is_held { "" } else { "; the machine does not hold this" };
     eprintln!("       {:.2?}, p99 {:.0} ms, machine {:.2}{verdict}", sample.cores, sample.p99_ms, sample.machine_busy);
     Ok(sample)

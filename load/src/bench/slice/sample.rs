@@ -2,6 +2,7 @@
 
 use super::habits::LINGER;
 use super::villages::Villages;
+use crate::bench::meter::Meter;
 use clap::{Args, value_parser};
 use generator::Failure;
 use generator::common::hardware::{Hardware, hardware};
@@ -9,7 +10,7 @@ use harness::procfs;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::time::sleep;
 
 /// Keys of [`Sample::cores`]. The others are names of threads.
@@ -101,44 +102,24 @@ impl Sample {
     /// Measures the process `pid` and its `database` while the `villages` farm.
     pub async fn take(pid: u32, database: Option<u32>, villages: &Villages, time: Duration) -> Result<Self, Failure> {
         villages.take_service(time);
-        let (begun, before) = (Instant::now(), procfs::machine_cpu_seconds()?);
-        let cores = cores_over(pid, database, time).await?;
-        let (service, after) = (villages.take_service(begun.elapsed()), procfs::machine_cpu_seconds()?);
+        let used = Meter { servers: vec![pid], database, ..Meter::default() }.over(time).await?;
+        let service = villages.take_service(Duration::from_secs_f64(used.seconds));
 
+        let mut cores = used.cores.threads;
+        cores.extend([(ALL.to_owned(), used.cores.servers), (POSTGRES.to_owned(), used.cores.database)]);
+        cores.retain(|_, used| *used > 0.0);
         let memory_bytes = procfs::memory_bytes(pid, "RssAnon")?;
         Ok(Self {
             cores,
             memory_bytes,
             p99_ms: service.p99_ms,
             is_held: service.done >= MIN_DONE && service.p99_ms < MAX_P99_MS,
-            machine_busy: (after.0 - before.0) / (after.1 - before.1),
+            machine_busy: used.machine_busy,
             // The other processes of a run take about three times as much.
             leaves_memory: 8 * memory_bytes < hardware().memory_bytes,
             ..Self::default()
         })
     }
-}
-
-pub async fn cores_over(pid: u32, database: Option<u32>, time: Duration) -> Result<Cores, Failure> {
-    let read = || {
-        let mut seconds = Cores::from([(ALL.to_owned(), procfs::cpu_seconds(pid)?)]);
-        for (name, used) in procfs::thread_cpu_seconds(pid)? {
-            *seconds.entry(name).or_default() += used;
-        }
-        if let Some(database) = database {
-            seconds.insert(POSTGRES.to_owned(), procfs::tree_cpu_seconds(&[database])?);
-        }
-        Ok::<_, Failure>((Instant::now(), seconds))
-    };
-
-    let (begun, before) = read()?;
-    sleep(time).await;
-    let (ended, mut cores) = read()?;
-    cores.retain(|name, used| {
-        *used = (*used - before.get(name).unwrap_or(&0.0)) / (ended - begun).as_secs_f64();
-        *used > 0.0
-    });
-    Ok(cores)
 }
 
 /// Runs `work` beside a `load` that ends only with a failure.

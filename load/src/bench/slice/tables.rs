@@ -4,9 +4,9 @@ use super::habits::COMMANDS;
 use super::model::{BUSY, MACHINE_CORES, Plan, of, shards_for};
 use super::sample::{ALL, MAIN, Measurements, Sample, Size, WRITER};
 use crate::bench::crowd::footprint::{quantity, rough};
-use crate::bench::table::Table;
 use generator::common::grouped;
 use generator::common::hardware::Hardware;
+use generator::table::Table;
 
 /// Without numbers of `players`, it plans for some around the measured one.
 pub fn render(measured: &Measurements, players: &[u32]) -> String {

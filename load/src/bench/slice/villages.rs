@@ -1,15 +1,13 @@
 //! The farmers of the rest of the world. They give the crowd's mix of commands through the SDK, which costs far less than a page does.
 
 use super::habits::{ACCOUNTS, COMMANDS, PLAYERS_PER_FARMER, Pace};
-use crate::bench::claims::{Claimants, claim};
-use crate::bench::soak::FAST_CROPS;
+use crate::bench::drive::{Claimants, IN_FLIGHT, claim, submit_all};
 use client::{Client, Job, Success};
 use futures_util::future::try_join_all;
-use generator::cluster::Shape;
+use generator::Failure;
 use generator::common::fresh_land::FreshLand;
 use generator::common::stats::Distribution;
 use generator::crowd::{VILLAGERS, plot};
-use generator::{Failure, closed_loop};
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
 use world::{Acorns, Command, CropId, FieldId, Outcome, PlayerName};
@@ -19,14 +17,8 @@ const CYCLE: usize = 20;
 /// The fields with which a farmer begins. A watcher has one.
 const FARM: usize = 12;
 const PRICE: Acorns = Acorns(1);
-const IN_FLIGHT: usize = 4_096;
 const BATCH_TIME: Duration = Duration::from_millis(20);
 const RIPENING: Duration = Duration::from_millis(1_500);
-
-/// A cluster whose crops ripen between two commands.
-pub fn shape() -> Shape {
-    Shape { world_edit: Some((FAST_CROPS.0, FAST_CROPS.1.to_owned())), ..Shape::default() }
-}
 
 pub struct Villages {
     names: Claimants,
@@ -53,15 +45,17 @@ impl Villages {
             let (name, size) = (this.name(player), if player.is_multiple_of(PLAYERS_PER_FARMER) { FARM } else { 1 });
             plot(this.homes[player]).take(size).map(move |field| claim(name, field))
         };
-        submit(client, (0..this.players()).map(|player| Job::Do(this.name(player), Command::Register))).await?;
-        submit(client, (0..this.players()).flat_map(claims)).await?;
+        submit_all(client, &mut (0..this.players()).map(|player| Job::Do(this.name(player), Command::Register)))
+            .await?;
+        submit_all(client, &mut (0..this.players()).flat_map(claims)).await?;
 
         // A harvest earns what a purchase costs.
         for step in [0, 1] {
-            submit(client, (0..this.farmers()).map(|farmer| this.command(farmer, step))).await?;
+            submit_all(client, &mut (0..this.farmers()).map(|farmer| this.command(farmer, step))).await?;
             tokio::time::sleep(RIPENING).await;
         }
-        submit(client, (1..this.farmers()).step_by(2).map(|farmer| this.command(farmer, farmer % CYCLE - 1))).await?;
+        submit_all(client, &mut (1..this.farmers()).step_by(2).map(|farmer| this.command(farmer, farmer % CYCLE - 1)))
+            .await?;
         Ok(this)
     }
 
@@ -69,8 +63,11 @@ impl Villages {
     pub async fn add_dormant(&self, client: &Client) -> Result<(), Failure> {
         let mut land = FreshLand::new(client.terrain(), 0);
         let names = (self.players()..self.players() * ACCOUNTS).map(|player| self.name(player));
-        submit(client, names.flat_map(|name| [Job::Do(name, Command::Register), claim(name, land.next(VILLAGERS))]))
-            .await
+        submit_all(
+            client,
+            &mut names.flat_map(|name| [Job::Do(name, Command::Register), claim(name, land.next(VILLAGERS))]),
+        )
+        .await
     }
 
     pub fn players(&self) -> usize {
@@ -154,8 +151,4 @@ fn is_done(success: &Success) -> bool {
         success,
         Success::Command { outcome: Outcome::Done { .. }, .. } | Success::Settled { outcome: Outcome::Done { .. }, .. }
     )
-}
-
-async fn submit(client: &Client, jobs: impl Iterator<Item = Job>) -> Result<(), Failure> {
-    closed_loop::run(client, IN_FLIGHT, jobs.map(|job| (job, "settling")), |_, _, _| Ok(())).await
 }

@@ -3,13 +3,15 @@
 mod lone_node;
 
 use crate::bench::args::WorkersArgs;
+use crate::bench::drive::PER_CHUNK;
+use crate::bench::report::figures;
+use crate::bench::testbed::alternate;
 use generator::common::fresh_land::FreshLand;
 use generator::common::stats::{figure, median, ratio};
 use generator::population::names::Names;
-use generator::{Failure, WrongAnswer, say};
+use generator::{Failure, WrongAnswer};
 use host::Micros;
 use lone_node::LoneNode;
-use serde::Serialize;
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
 use wire::{Answer, AnswerBody, ClientId, Envelope, Request, RequestBody, RequestNo, Ticket};
@@ -18,7 +20,6 @@ use world::{Bucket, CharacterId, Command, Outcome, TerrainMap, World};
 
 const SHARDS: u32 = 64;
 const PLAYERS: u64 = 1_000_000;
-const PER_CHUNK: u32 = 32;
 /// The simulated time between two turns.
 const TURN: Micros = Micros::from_ms(5);
 
@@ -29,15 +30,6 @@ struct Rates {
     applying: f64,
     /// Counting also admission and proposals, which only a leader has.
     whole: f64,
-}
-
-#[derive(Debug, Serialize)]
-struct Row {
-    workers: NonZeroUsize,
-    applying_per_s: f64,
-    applying_speed_up: f64,
-    whole_per_s: f64,
-    whole_speed_up: f64,
 }
 
 /// Makes `claims` claims on a new node, `per_turn` at a time.
@@ -85,36 +77,22 @@ fn measure(workers: NonZeroUsize, claims: u64, per_turn: u64) -> Result<Rates, F
 /// Runs the rounds and prints the result.
 pub fn bench(args: &WorkersArgs) -> Result<(), Failure> {
     let mut runs = vec![Vec::new(); args.workers.len()];
-    for round in 1..=args.rounds {
-        eprintln!("workers: round {round} of {}", args.rounds);
-        let mut order: Vec<_> = args.workers.iter().zip(&mut runs).collect();
-        if round.is_multiple_of(2) {
-            order.reverse();
-        }
-        for (workers, runs) in order {
-            runs.push(measure(*workers, args.claims, args.per_turn)?);
-        }
+    for (round, nth) in alternate(args.rounds, runs.len()) {
+        eprintln!("workers: {}, round {round} of {}", args.workers[nth], args.rounds);
+        runs[nth].push(measure(args.workers[nth], args.claims, args.per_turn)?);
     }
-    let row = |(&workers, these): (&NonZeroUsize, &Vec<Rates>)| Row {
-        workers,
-        applying_per_s: median(these.iter().map(|rates| rates.applying)),
-        applying_speed_up: ratio(these, &runs[0], |rates| rates.applying),
-        whole_per_s: median(these.iter().map(|rates| rates.whole)),
-        whole_speed_up: ratio(these, &runs[0], |rates| rates.whole),
+
+    let row = |(&workers, these): (&NonZeroUsize, &Vec<Rates>)| {
+        figures!(
+            workers,
+            applying_per_s = median(these.iter().map(|rates| rates.applying)),
+            applying_speed_up = ratio(these, &runs[0], |rates| rates.applying),
+            whole_per_s = median(these.iter().map(|rates| rates.whole)),
+            whole_speed_up = ratio(these, &runs[0], |rates| rates.whole),
+        )
     };
-    let rows: Vec<Row> = args.workers.iter().zip(&runs).map(row).collect();
-    if args.json {
-        say!("{}", serde_json::json!({ "rounds": args.rounds, "per_turn": args.per_turn, "workers": rows }));
-        return Ok(());
-    }
-    say!(
-        "| workers | claims/s, applying alone | to the first row | claims/s, with admission and proposals | to the first row |"
-    );
-    say!("|---|---|---|---|---|");
-    for Row { workers, applying_per_s, applying_speed_up, whole_per_s, whole_speed_up } in rows {
-        say!("| {workers} | {applying_per_s:.0} | {applying_speed_up:.2} | {whole_per_s:.0} | {whole_speed_up:.2} |");
-    }
-    Ok(())
+    let rows: Vec<_> = args.workers.iter().zip(&runs).map(row).collect();
+    figures!(rounds = args.rounds, per_turn = args.per_turn, workers = rows).print(args.json)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use crate::Failure;
 use crate::gateway_players::GatewayGroup;
 use crate::population::arrivals::{Arrivals, Turn};
 use crate::population::{Action, Population, Request, Target, Verdict, Violation};
-use crate::profile::ActionKind;
+use crate::profile::{ActionKind, Profile};
 use crate::run::recorder::Recorder;
 use crate::run::results::{GroupResults, Results};
 use crate::verify::{Histories, Invocation, Receipts};
@@ -58,23 +58,27 @@ pub struct InFlight {
 }
 
 impl InFlight {
-    /// Creates an empty set with `room` for this many actions in flight.
+    /// Creates an empty set, which measures the actions that are due between the profile's warm-up and its end.
     pub fn new(
+        profile: &Profile,
         population: Population,
         arrivals: Vec<Arrivals>,
-        receipts: Receipts,
-        histories: Histories,
         submitters: Vec<Submitter>,
-        room: usize,
-        groups: Vec<GroupResults>,
+        gateway_groups: Vec<Option<GatewayGroup>>,
     ) -> Self {
+        let room = super::room(profile).min(population.count() as usize);
+        let names = profile.groups.iter().filter(|group| !group.name.is_empty()).map(|group| &group.name);
+        let sizes = population.groups().iter().map(|group| group.players.end - group.players.start);
+        let groups = names.zip(sizes).map(|(name, size)| GroupResults::new(name, size)).collect();
+
         Self {
+            histories: Histories::new(population.contested()),
             population,
-            gateway_groups: arrivals.iter().map(|_| None).collect(),
+            gateway_groups,
             arrivals,
             last: 0,
-            receipts,
-            histories,
+            // One more for the players who come through gateways.
+            receipts: Receipts::new(submitters.len() + 1),
             recorder: Recorder::new(groups),
             batches: submitters.iter().map(|_| Vec::new()).collect(),
             sla_reads: Vec::new(),
@@ -82,24 +86,10 @@ impl InFlight {
             under_way: std::iter::repeat_with(|| None).take(room).collect(),
             free: (0..room as u64).rev().collect(),
             room_since: Duration::ZERO,
-            from: Duration::ZERO,
-            to: Duration::MAX,
-            timeout: Duration::ZERO,
+            from: profile.run.warm_up.0,
+            to: profile.run.warm_up.0 + profile.run.duration.0,
+            timeout: profile.run.timeout.0,
         }
-    }
-
-    /// Sets the groups whose players connect through gateways.
-    #[must_use]
-    pub fn through(mut self, gateway_groups: Vec<Option<GatewayGroup>>) -> Self {
-        self.gateway_groups = gateway_groups;
-        self
-    }
-
-    /// Measures the actions that are due between these two moments. Players wait `timeout` for each answer.
-    #[must_use]
-    pub fn measuring(mut self, from: Duration, to: Duration, timeout: Duration) -> Self {
-        (self.from, self.to, self.timeout) = (from, to, timeout);
-        self
     }
 
     /// Ends the measured time now, if it has not ended yet.

@@ -8,7 +8,7 @@ mod in_flight;
 mod setup;
 
 use super::faults::Faults;
-use super::results::{GroupResults, RunOutcome};
+use super::results::RunOutcome;
 use super::runner::{Activity, Players, Runner, undo_faults};
 use super::servers::Server;
 use super::{Plan, SECOND};
@@ -20,7 +20,6 @@ use crate::population::rng::Purpose;
 use crate::population::{Behaviour, Population};
 use crate::profile::{Group, Profile};
 use crate::progress::Progress;
-use crate::verify::{Histories, Receipts};
 use crate::{Failure, Interrupted, Usage, WrongAnswer};
 use client::{Client, Completion};
 use harness::procfs;
@@ -66,14 +65,14 @@ pub(super) async fn play(
             biased;
             signal = stop.as_mut() => outcome.interrupted = Some(signal),
             checked = check(&mut run, &clients[0], progress) => match checked {
-                Ok(checked) => (outcome.verified, outcome.wallets) = checked,
+                Ok(checked) => (outcome.checked.fields, outcome.checked.wallets) = checked,
                 Err(failure) if failure.is::<WrongAnswer>() => return Err(failure),
                 // What was measured is worth a report all the same.
                 Err(failure) => outcome.unchecked = Some(failure.to_string()),
             },
         }
     }
-    outcome.ordered = run.actions.check_order();
+    outcome.checked.contested_operations = run.actions.check_order();
 
     let (population, results) = run.actions.finish().await;
     outcome.steps = Distribution::counting(population.measured_steps());
@@ -177,9 +176,7 @@ impl Run {
     ) -> Self {
         let profile = &plan.profile;
         let room = room(profile).min(population.count() as usize);
-        let histories = Histories::new(population.contested());
         let warm_up = profile.run.warm_up.0;
-        let end = warm_up + profile.run.duration.0;
         let (done, completions) = mpsc::channel(BATCHES);
         let mut forwarders = JoinSet::new();
         let mut submitters = Vec::new();
@@ -197,11 +194,6 @@ impl Run {
                 }
             });
         }
-        let names = profile.groups.iter().filter(|group| !group.name.is_empty()).map(|group| &group.name);
-        let sizes = population.groups().iter().map(|Behaviour { players, .. }| players.end - players.start);
-        let groups = names.zip(sizes).map(|(name, size)| GroupResults::new(name, size)).collect();
-        // One more for the players who come through gateways.
-        let receipts = Receipts::new(clients.len() + 1);
         let web = |(group, behaviour): (&Group, &Behaviour)| {
             Some(GatewayGroup::new(
                 group.through?,
@@ -213,9 +205,7 @@ impl Run {
             ))
         };
         let gateway_groups = profile.groups.iter().zip(population.groups()).map(web).collect();
-        let actions = InFlight::new(population, arrivals, receipts, histories, submitters, room, groups)
-            .through(gateway_groups)
-            .measuring(warm_up, end, profile.run.timeout.0);
+        let actions = InFlight::new(profile, population, arrivals, submitters, gateway_groups);
         Self { actions, completions, forwarders, begin: Instant::now() }
     }
 
@@ -259,8 +249,6 @@ impl Run {
 }
 
 impl Players for Run {
-    type Answers = Option<Vec<Completion>>;
-
     fn begin(&mut self, at: Instant) {
         self.begin = at;
     }
@@ -270,14 +258,12 @@ impl Players for Run {
         Ok(self.actions.wake())
     }
 
-    async fn answers(&mut self) -> Self::Answers {
+    async fn answers(&mut self) -> Option<Vec<Completion>> {
         self.completions.recv().await
     }
 
-    async fn handle(&mut self, answers: Option<Self::Answers>) -> Result<(), Failure> {
-        if let Some(batch) = answers {
-            self.on_completions(batch).await?;
-        }
+    async fn handle(&mut self, answers: Option<Vec<Completion>>) -> Result<(), Failure> {
+        self.on_completions(answers).await?;
         while let Ok(batch) = self.completions.try_recv() {
             self.on_completions(Some(batch)).await?;
         }
@@ -313,19 +299,17 @@ mod tests {
 
     const PAGES: &str = "about = ''
 players = {}
+        run = { warm_up = '0s', duration = '4s', timeout = '1ms' }
 groups = [{ name = 'pages', players = 10, through = 'websocket', storms = ['3s'], arrival = { rate = 1000 }, mix = { claim = 1 } }]";
 
     /// Ten players who ask for a thousand pages a second until `end`.
-    fn actions(profile: &Profile, world: &World, end: Duration) -> InFlight {
+    fn actions(profile: &Profile, world: &World, end: Duration, web: Option<GatewayGroup>) -> InFlight {
         let terrain = TerrainMap::new(world.seed);
         let population = Population::new(profile, 7, Part { nth: 0, of: 1 }, &terrain, &world.rules).unwrap();
         let arrivals = vec![Arrivals::open(profile.groups[0].curve().unwrap(), 0..10, None, 7, Duration::ZERO)];
-        let (receipts, histories) = (Receipts::new(1), Histories::new(&[]));
-        InFlight::new(population, arrivals, receipts, histories, Vec::new(), 10, Vec::new()).measuring(
-            Duration::ZERO,
-            end,
-            Duration::ZERO,
-        )
+        let mut actions = InFlight::new(profile, population, arrivals, Vec::new(), vec![web]);
+        actions.ends(end);
+        actions
     }
 
     #[tokio::test]
@@ -333,7 +317,7 @@ groups = [{ name = 'pages', players = 10, through = 'websocket', storms = ['3s']
         let rising = "rate = 1000, ramps = [{ at = '0s', to = 3000, over = '2s' }]";
         for (arrival, due) in [("rate = 1000", 2_000_u64), (rising, 4_000)] {
             let profile = Profile::parse("test", &PAGES.replace("rate = 1000", arrival)).unwrap();
-            let mut actions = actions(&profile, &World::ice_age().without_mechanics(), 2 * SECOND);
+            let mut actions = actions(&profile, &World::ice_age().without_mechanics(), 2 * SECOND, None);
             actions.write_off(5 * SECOND);
             let (_, results) = actions.finish().await;
             let missing = results.errors["not_begun"];
@@ -350,8 +334,7 @@ groups = [{ name = 'pages', players = 10, through = 'websocket', storms = ['3s']
         let still = TcpListener::bind("127.0.0.1:0").unwrap();
         let (world, profile) = (World::ice_age().without_mechanics(), Profile::parse("test", PAGES).unwrap());
         let (terrain, group, end) = (TerrainMap::new(world.seed), &profile.groups[0], 2 * SECOND);
-        let actions = actions(&profile, &world, end);
-        let (nodes, rules) = (vec![still.local_addr().unwrap().to_string()], Arc::new(world.rules));
+        let (nodes, rules) = (vec![still.local_addr().unwrap().to_string()], Arc::new(world.rules.clone()));
         let gateways = Gateways {
             nodes,
             dialer: Arc::default(),
@@ -362,7 +345,7 @@ groups = [{ name = 'pages', players = 10, through = 'websocket', storms = ['3s']
         };
         let (done, completions) = mpsc::channel(BATCHES);
         let web = GatewayGroup::new(Through::Websocket, group, 0..10, Arc::new(gateways), done, Duration::ZERO);
-        let actions = actions.through(vec![Some(web)]);
+        let actions = actions(&profile, &world, end, Some(web));
         // The signal came after two seconds, when all players were due, and now a storm would be due as well.
         let begin = Instant::now().checked_sub(5 * SECOND).unwrap();
         let mut run = Run { actions, completions, forwarders: JoinSet::new(), begin };

@@ -5,16 +5,17 @@ use super::stage::{REGIONS, Stage};
 use super::traffic::{self, Traffic};
 use crate::bench::args::RegionsArgs;
 use crate::bench::deployment::{Variant, regions};
+use crate::bench::meter::Meter;
 use crate::bench::program::Program;
+use crate::bench::report::Figures;
 use clap::ValueEnum;
 use futures_util::TryFutureExt;
 use futures_util::future::try_join_all;
+use generator::Failure;
 use generator::crowd::StepError;
 use generator::crowd::onlooker::Onlooker;
 use generator::crowd::settler::{Round, Settler};
 use generator::crowd::tally::{Tally, Wait};
-use generator::{Failure, say};
-use harness::procfs::machine_cpu_seconds;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -38,18 +39,18 @@ pub async fn bench(args: &RegionsArgs) -> Result<(), Failure> {
     for variant in Variant::value_variants().iter().copied().filter(is_wanted) {
         let stage = Stage::start(args, variant, against.as_ref()).await?;
         runs.push(measure(&stage, variant, Duration::from_secs(args.players.seconds)).await?);
-        stage.deployment.discard().await?;
+        stage.deployment.bed.discard().await?;
     }
 
     let report = Report::new(runs, &regions()?);
-    say!("{}", if args.common.json { serde_json::to_string(&report)? } else { report.to_string() }.trim_end());
+    args.common.print_summary(&Figures::of(&report), &report)?;
     report.verdict()
 }
 
 async fn measure(stage: &Stage, variant: Variant, time: Duration) -> Result<Run, Failure> {
     let empty = traffic::at_rest(&stage.deployment).await?;
 
-    eprintln!("{}: {} players settle and farm", variant.name(), stage.players);
+    eprintln!("{variant}: {} players settle and farm", stage.players);
     let mut settlers = stage.settle().await?;
     let homes = settlers.iter().flat_map(|settler| FieldId::new(settler.who().home.0, settler.who().home.1));
     let towns: Vec<_> = homes.map(|home| (home.chunk(), home)).collect::<BTreeMap<_, _>>().into_values().collect();
@@ -58,12 +59,12 @@ async fn measure(stage: &Stage, variant: Variant, time: Duration) -> Result<Run,
     let observe = async {
         sleep(time / 4).await;
         stage.crowd.take_tally();
-        let (busy_before, total_before) = machine_cpu_seconds()?;
+        let before = Meter::default().read()?;
         let loaded = traffic::over(&stage.deployment, time).await?;
-        let (busy, total) = machine_cpu_seconds()?;
+        let machine_busy = before.used_since()?.machine_busy;
         let mut tally = stage.crowd.finish().await;
 
-        eprintln!("{}: every region watches {} towns", variant.name(), towns.len());
+        eprintln!("{variant}: every region watches {} towns", towns.len());
         look_around(stage, &towns, time, &mut tally).await?;
         is_farming.set(false);
         Ok::<_, Failure>(Run {
@@ -75,7 +76,7 @@ async fn measure(stage: &Stage, variant: Variant, time: Duration) -> Result<Run,
             polls: stage.crowd.polls(),
             waits: tally.waits.iter().map(|((what, region), times)| Waited::new(*what, region, times)).collect(),
             traffic: Traffic::new(empty, loaded, stage.players),
-            machine_busy: (busy - busy_before) / (total - total_before),
+            machine_busy,
             errors: tally.errors,
         })
     };
@@ -83,7 +84,7 @@ async fn measure(stage: &Stage, variant: Variant, time: Duration) -> Result<Run,
     let (mut run, _) = tokio::try_join!(observe, farming.err_into())?;
 
     // A page is not read while its player waits for the neighbour, so this phase has no valid times of pushes.
-    eprintln!("{}: neighbours buy and trade", variant.name());
+    eprintln!("{variant}: neighbours buy and trade");
     stage.deal(&mut settlers).await?;
     let waits = stage.crowd.take_tally().waits;
     let dealings = waits.iter().filter(|((what, _), _)| DEALINGS.contains(what));

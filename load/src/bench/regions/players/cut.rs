@@ -52,13 +52,13 @@ pub async fn bench(args: &RegionsArgs, region: &str) -> Result<(), Failure> {
     let against = args.players.against.as_deref().map(Program::open).transpose()?;
     let stage = Stage::start(args, variant, against.as_ref()).await?;
     let played = play(args, &stage, region).await;
-    stage.deployment.discard().await?;
+    stage.deployment.bed.discard().await?;
     played
 }
 
 async fn play(args: &RegionsArgs, stage: &Stage, region: &str) -> Result<(), Failure> {
     let tell = |line: String| if args.common.json { eprintln!("{line}") } else { say!("{line}") };
-    let (cluster, players) = (&stage.deployment.cluster, args.players.players);
+    let (cluster, players) = (&stage.deployment.bed.cluster, args.players.players);
     let total = |settlers: &[Settler]| settlers.iter().map(Settler::balance).sum::<u64>();
     let mut settlers = stage.settle().await?;
     let (abroad, before) = (wallets(stage, &settlers, region).await?.abroad, total(&settlers));
@@ -107,7 +107,7 @@ async fn play(args: &RegionsArgs, stage: &Stage, region: &str) -> Result<(), Fai
     let shown = try_join_all(settlers.iter_mut().map(Settler::see_balance)).await;
     let arrived_s = healed.elapsed().as_secs_f64();
     for settler in &settlers {
-        check_wallets(&stage.deployment.client, &[settler.who().name], settler.balance())
+        check_wallets(&stage.deployment.bed.client, &[settler.who().name], settler.balance())
             .await?
             .map_err(|wrong| WrongAnswer(wrong.0))?;
     }
@@ -170,7 +170,7 @@ async fn all_play(
 async fn wallets(stage: &Stage, settlers: &[Settler], region: &str) -> Result<Wallets, Failure> {
     let mut wallets = Wallets::default();
     for settler in settlers {
-        let player = stage.deployment.client.player(settler.who().name.as_str())?;
+        let player = stage.deployment.bed.client.player(settler.who().name.as_str())?;
         let (wallet, receipt) = player.wallet(ReadOptions::strong()).await?;
         wallets.abroad += u32::from(settler.region() == region && stage.deployment.region_of(receipt.node)? != region);
         wallets.outstanding += settler.balance().saturating_sub(wallet.map_or(0, |wallet| wallet.acorns.0));

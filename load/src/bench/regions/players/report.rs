@@ -1,13 +1,12 @@
 //! The variants side by side, and their latencies beside the thresholds.
 
 use super::traffic::Traffic;
-use crate::bench::crowd::list;
 use crate::bench::deployment::Variant;
-use crate::bench::table::Table;
 use generator::common::grouped_rate;
 use generator::common::stats::Distribution;
 use generator::crowd::Layout;
 use generator::crowd::tally::Wait;
+use generator::table::{Table, list};
 use generator::{Failure, Missed};
 use placement::Regions;
 use serde::Serialize;
@@ -73,7 +72,7 @@ struct Threshold {
 impl Threshold {
     fn describe(&self) -> String {
         let measured = self.p99_ms.or(self.p50_ms).map_or("no samples".to_owned(), |ms| format!("{ms:.0} ms"));
-        let (variant, what) = (self.variant.name(), title(self.what));
+        let (variant, what) = (self.variant, title(self.what));
         format!("{what} in {} ({variant}) has {measured}, and may take {:.0} ms", self.region, self.must.ms)
     }
 }
@@ -150,7 +149,7 @@ impl Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let variants = self.runs.iter().map(|run| run.variant.name());
+        let variants = self.runs.iter().map(|run| run.variant.into());
         let mut table = Table::new(["p50 / p99 in ms (samples)", "from"].into_iter().chain(variants));
         let mut row = |name: &str, region: &str, cell: &dyn Fn(&Run) -> String| {
             table.row(name, [region.to_owned()].into_iter().chain(self.runs.iter().map(cell)));
@@ -173,7 +172,7 @@ impl fmt::Display for Report {
         row("net of the empty cluster", "", &|run| bytes(run.traffic.net));
         row("B/s of the empty cluster", "", &|run| bytes(run.traffic.empty.quic));
         row("players", "", &|run| format!("{} ({})", run.players, if run.polls { "poll" } else { "push" }));
-        row("towns", "", &|run| format!("{} ({})", run.towns, run.layout.name()));
+        row("towns", "", &|run| format!("{} ({})", run.towns, run.layout));
         row("this machine's CPU in use", "", &|run| format!("{:.0}%", 100.0 * run.machine_busy));
         row("errors", "", &|run| list(&run.errors));
         write!(f, "{table}")?;
@@ -182,7 +181,7 @@ impl fmt::Display for Report {
         for Threshold { variant, what, region, p50_ms, p99_ms, must, aim } in &self.thresholds {
             let what = format!("{}, {}", title(*what), if PUSHES.contains(what) { "p99" } else { "p50" });
             let measured = p99_ms.or(*p50_ms).map_or_else(|| "-".to_owned(), |ms| format!("{ms:.1}"));
-            table.row(variant.name(), [what, region.clone(), measured, must.to_string(), aim.to_string()]);
+            table.row(variant, [what, region.clone(), measured, must.to_string(), aim.to_string()]);
         }
         if self.thresholds.is_empty() { Ok(()) } else { write!(f, "\n{table}") }
     }

@@ -4,7 +4,6 @@ use crate::bench::args::RegionsArgs;
 use crate::bench::deployment::{Deployment, Variant};
 use crate::bench::game_server::GameServer;
 use crate::bench::program::Program;
-use crate::bench::soak::FAST_CROPS;
 use futures_util::future::try_join_all;
 use generator::Failure;
 use generator::cluster::{Gateway, Shape};
@@ -39,17 +38,15 @@ pub struct Stage {
 impl Stage {
     /// Starts an empty cluster.
     pub async fn start(args: &RegionsArgs, variant: Variant, against: Option<&Program>) -> Result<Self, Failure> {
-        crate::bench::raise_open_file_limit();
         let tested = args.players.program.as_deref().map(Program::open).transpose()?;
         let program = if variant == Variant::Baseline { against } else { tested.as_ref() };
         let shape = Shape {
             shards: args.shards,
             history: true,
-            world_edit: Some((FAST_CROPS.0, FAST_CROPS.1.to_owned())),
             program: program.map(|program| program.path().to_owned()),
-            ..Shape::default()
+            ..Shape::fast_crops()
         };
-        let data = args.common.data.as_ref().map(|data| data.join(variant.name()));
+        let data = args.common.data_of(variant.into());
         let deployment = Deployment::start(variant, data, shape).await?;
 
         let has_local_wallets = program.is_none() && variant != Variant::Baseline && !args.players.far_wallets;
@@ -96,7 +93,7 @@ impl Stage {
 /// Starts the game server. No gateway is delayed on its way there, as if each region had one.
 async fn configure(deployment: &Deployment, has_local_wallets: bool) -> Result<GameServer, Failure> {
     let server = GameServer::start(&format!(r#""charge":{CALL_PRICE}"#)).await?;
-    deployment.cluster.reload(&format!("{}[accounts]\nlocal_wallets = {has_local_wallets}\n", server.table()))?;
+    deployment.bed.cluster.reload(&format!("{}[accounts]\nlocal_wallets = {has_local_wallets}\n", server.table()))?;
 
     for gateway in deployment.gateways.iter().filter(|_| has_local_wallets) {
         let mut connection = Connection::open(&gateway.http).await?;

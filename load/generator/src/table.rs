@@ -1,5 +1,6 @@
 //! A table for the terminal, which is also valid Markdown.
 
+use crate::common::html::Html;
 use std::fmt;
 
 #[derive(Debug)]
@@ -18,6 +19,21 @@ impl Table {
         let mut row: Vec<_> = std::iter::once(name.to_string()).chain(cells).collect();
         row.resize(self.rows[0].len(), String::new());
         self.rows.push(row);
+    }
+
+    /// The rows of the same table on a web page.
+    pub fn html(&self) -> Html {
+        let mut html = Html::default();
+        html.add("tr", Html::each("th", &self.rows[0]));
+        self.rows[1..].iter().for_each(|row| html.row(row));
+        html
+    }
+
+    /// Exchanges rows and columns.
+    #[must_use]
+    pub fn transposed(&self) -> Self {
+        let column = |nth: usize| self.rows.iter().map(|row| row[nth].clone()).collect();
+        Self { rows: (0..self.rows[0].len()).map(column).collect() }
     }
 }
 
@@ -39,6 +55,12 @@ impl fmt::Display for Table {
         }
         Ok(())
     }
+}
+
+/// Names and their values in one cell.
+pub fn list(entries: impl IntoIterator<Item = (impl fmt::Display, impl fmt::Display)>) -> String {
+    let entries: Vec<_> = entries.into_iter().map(|(name, value)| format!("{name} {value}")).collect();
+    if entries.is_empty() { "none".to_owned() } else { entries.join(", ") }
 }
 
 #[test]
