@@ -38,7 +38,7 @@ pub async fn fill(args: &FillArgs) -> Result<(), Failure> {
     let nodes = after.nodes.iter().map(|(node, bytes, _)| figures!(node, resident_mb = figure(*bytes) / 1e6));
     args.common.print(&figures!(
         what,
-        nodes = Vec::from_iter(nodes),
+        nodes = nodes.collect::<Vec<_>>(),
         bytes_per_field = grown / figure(further.max(1))
     ))?;
     bed.finish().await
@@ -60,7 +60,7 @@ pub async fn idle(args: &IdleArgs) -> Result<(), Failure> {
     let nodes = after.nodes.iter().zip(&before.nodes).map(|((node, bytes, cpu), (_, _, earlier))| {
         figures!(node, resident_mb = figure(*bytes) / 1e6, cpu_s = cpu - earlier)
     });
-    args.common.print(&figures!(what, nodes = Vec::from_iter(nodes)))?;
+    args.common.print(&figures!(what, nodes = nodes.collect::<Vec<_>>()))?;
     bed.finish().await
 }
 

@@ -10,8 +10,8 @@ use std::fmt;
 
 /// A record with at most this many values, such as a rate with its p50 and p99, fits in one cell.
 const VALUES_PER_CELL: usize = 3;
-/// Records with more figures than this get a column each, instead of a row.
-const MAX_COLUMNS: usize = 12;
+/// Records whose labels together are longer than this get a column each, instead of a row.
+const MAX_HEADING_BYTES: usize = 100;
 
 /// A record of figures. `figures!(rounds, p50_ms = latency.ms(0.5))` has the JSON keys `rounds` and `p50_ms`.
 macro_rules! figures {
@@ -110,7 +110,7 @@ impl Section<'_> {
         for FlatRecord { name, cells, .. } in &records {
             table.row(name, labels.iter().map(|label| cells.get(*label).cloned().unwrap_or_default()));
         }
-        if records.len() <= 2 || labels.len() > MAX_COLUMNS {
+        if records.len() <= 2 || labels.iter().map(|label| label.len()).sum::<usize>() > MAX_HEADING_BYTES {
             table = table.transposed();
         }
         if !labels.is_empty() {
