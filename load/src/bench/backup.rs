@@ -39,7 +39,8 @@ async fn follow(rounds: u32) -> Result<Figures, Failure> {
 
         rates[nth].push(bed.claims(Claimants::new(PLAYERS)).run(ROUND).await?.per_s());
         let points = archiver.as_ref().map(points).unwrap_or_default();
-        oldest_ms = points.windows(2).map(|pair| pair[1].1 - pair[0].0).fold(oldest_ms, u64::max);
+        // A round without a change repeats the previous end, which may precede its beginning.
+        oldest_ms = points.windows(2).map(|pair| pair[1].1.saturating_sub(pair[0].0)).fold(oldest_ms, u64::max);
         drop(archiver);
         bed.finish().await?;
     }
