@@ -14,6 +14,7 @@ use crate::nodes::{Nodes, retry};
 use crate::replay::Replay;
 use crate::store::Store;
 use crate::survey::{self, ClusterSurvey};
+use futures_util::future::LocalBoxFuture;
 use futures_util::future::{Either, select};
 use paxos::{Slot, Value};
 use placement::{ClusterId, ShardId};
@@ -178,14 +179,18 @@ impl<'a> Archiver<'a> {
     }
 
     /// Stores a base and one complete point.
-    pub async fn back_up(mut self) -> Result<Point, Error> {
-        let (nodes, patience) = (self.nodes, self.schedule.patience);
-        let mut result = self.attempt().await;
-        if matches!(result, Err(Error::Unavailable(_))) {
-            result = retry(nodes, patience, async || self.attempt().await).await;
-        }
-        self.hold(Vec::new(), 0).await;
-        result
+    ///
+    /// This future and that of [`Self::follow`] are boxed so that they are compiled in this crate. Their caller is optimized for size.
+    pub fn back_up(mut self) -> LocalBoxFuture<'a, Result<Point, Error>> {
+        Box::pin(async move {
+            let (nodes, patience) = (self.nodes, self.schedule.patience);
+            let mut result = self.attempt().await;
+            if matches!(result, Err(Error::Unavailable(_))) {
+                result = retry(nodes, patience, async || self.attempt().await).await;
+            }
+            self.hold(Vec::new(), 0).await;
+            result
+        })
     }
 
     async fn attempt(&mut self) -> Result<Point, Error> {
@@ -206,18 +211,20 @@ impl<'a> Archiver<'a> {
     }
 
     /// Stores a point in every round, until an error occurs that no retry can cure.
-    pub async fn follow(mut self) -> Error {
-        loop {
-            let result = match self.follow_step().await {
-                Err(error @ (Error::Damaged { .. } | Error::Fenced)) => self.reopen(&error).await,
-                result => result,
-            };
-            if let Err(error) = result {
-                self.hold(Vec::new(), 0).await;
-                return error;
+    pub fn follow(mut self) -> LocalBoxFuture<'a, Error> {
+        Box::pin(async move {
+            loop {
+                let result = match self.follow_step().await {
+                    Err(error @ (Error::Damaged { .. } | Error::Fenced)) => self.reopen(&error).await,
+                    result => result,
+                };
+                if let Err(error) = result {
+                    self.hold(Vec::new(), 0).await;
+                    return error;
+                }
+                self.nodes.sleep(self.until_next_step()).await;
             }
-            self.nodes.sleep(self.until_next_step()).await;
-        }
+        })
     }
 
     /// Continues after whatever the archive holds now, unless another archiver follows the cluster into it.

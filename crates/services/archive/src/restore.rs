@@ -11,6 +11,7 @@ use crate::packs::PackReader;
 use crate::replay::{Replay, inconsistent};
 use crate::store::Store;
 use futures_util::TryStreamExt;
+use futures_util::future::LocalBoxFuture;
 use std::collections::BTreeSet;
 use std::pin::pin;
 use wire::peer::SnapshotPart;
@@ -19,9 +20,13 @@ use world::Millis;
 /// Pages are handed to the scratch store in parts of about this size.
 const PART_BYTES: usize = 1 << 20;
 
-/// Fills the empty `world` with the state at `point`.
-pub async fn restore(store: &dyn Store, point: &Point, world: &mut Replay) -> Result<(), Error> {
-    restore_with_boots(store, point, world).await.map(drop)
+/// Fills the empty `world` with the state at `point`. The future is boxed so that it is compiled in this crate.
+pub fn restore<'a>(
+    store: &'a dyn Store,
+    point: &'a Point,
+    world: &'a mut Replay,
+) -> LocalBoxFuture<'a, Result<(), Error>> {
+    Box::pin(async { restore_with_boots(store, point, world).await.map(drop) })
 }
 
 pub(crate) async fn restore_with_boots(
