@@ -100,8 +100,17 @@ impl<'a> Scope<'a> {
     fn of(files: &BTreeSet<String>, members: &'a [Member]) -> Self {
         let touches = |prefix: &str| files.iter().any(|file| file.starts_with(prefix));
         let shared = SHARED.into_iter().any(touches);
-        let crates: Vec<_> =
+        let mut crates: Vec<_> =
             members.iter().filter(|member| shared || touches(&format!("{}/", member.folder))).collect();
+
+        // This crate is nothing but a test of other crates' types.
+        if let Some(formats) = members.iter().find(|member| member.name == "formats")
+            && crates.iter().any(|changed| formats.siblings.contains(&changed.name))
+            && crates.iter().all(|changed| changed.name != formats.name)
+        {
+            crates.push(formats);
+        }
+
         let simulator = members.iter().find(|member| member.name == "sim");
         let simulated = simulator.is_some_and(|sim| {
             crates.iter().any(|changed| changed.name == sim.name || sim.reaches.contains(&changed.name))

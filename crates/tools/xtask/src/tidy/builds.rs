@@ -8,7 +8,7 @@ use crate::{
 use std::collections::BTreeSet;
 
 const MANIFEST: &str = "Cargo.toml";
-/// The profiles in which the simulator runs. (`test` inherits `dev`.)
+/// The simulator runs in `test`, which inherits `dev`, and in `mutants`.
 const SIMULATED: [&str; 2] = ["dev", "mutants"];
 const CHECKS: [&str; 2] = ["debug-assertions", "overflow-checks"];
 
