@@ -52,6 +52,7 @@ pub use pending::PendingClient;
 pub use pipeline::{Completion, Completions, Job, Submitter};
 pub use player::{Following, Player, PlayerReport, ProgressReport, Reply, Submission};
 pub use profile::{NodeEntry, Profile, ProfileError};
+#[doc(hidden)]
 pub use redaction::{Deletions, Redaction};
 pub use service::{AccountInfo, AuditEntry, AuditQuery, Export, Keyed, Login, Omission, PlayerHistory, Score, Service};
 pub use shared_documents::{FollowedDocument, MAX_LISTED_DOCUMENTS};

@@ -31,13 +31,6 @@ impl Html {
         Self(markup)
     }
 
-    /// A table's first row.
-    pub fn headings(headings: &[&str]) -> Self {
-        let mut table = Self::default();
-        table.add("tr", Self::each("th", headings));
-        table
-    }
-
     /// An element for each item.
     pub fn each(tag: &'static str, items: impl IntoIterator<Item: Into<Self>>) -> Self {
         let mut all = Self::default();

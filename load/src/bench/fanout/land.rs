@@ -136,7 +136,10 @@ impl Painter {
             fields.push(owned);
         }
 
-        claim_all(client, &mut fields.iter().flatten().map(|field| (player, *field))).await?;
+        // A larger burst would leave free memory in the nodes, which hides what the viewers take.
+        for batch in fields.concat().chunks(256) {
+            claim_all(client, &mut batch.iter().map(|field| (player, *field))).await?;
+        }
         Ok(Self { client: client.clone(), fields })
     }
 

@@ -1,4 +1,4 @@
-//! All HTTP routes. Nothing but `startup` depends on them.
+//! All HTTP routes. Only `wiring` and `startup` depend on them.
 //!
 //! | module | contents |
 //! |---|---|
