@@ -10,7 +10,8 @@
 //! 4. The driver calls [`Host::handle_tick`] at [`Host::next_tick`] or later.
 //! 5. A failed write ends the node: nothing may be handed in after it.
 //!
-//! Timers run on a monotonic clock that need not agree with any other node's. The wall clock only timestamps log entries.
+//! Timers run on a monotonic clock that need not agree with any other node's. The wall clock timestamps log entries, and aligns the
+//! nodes' periods.
 //!
 //! # Parts
 //!

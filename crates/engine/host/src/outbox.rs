@@ -88,9 +88,9 @@ impl Outbox {
         queue.urgency = Urgency::Urgent;
     }
 
-    /// Queues an Accept that needs no frame before [`Outbox::release_deferred`].
-    pub fn defer(&mut self, to: NodeId, accept: PeerMessage) {
-        self.queues.entry(to).or_default().push(accept, Urgency::Deferred);
+    /// Queues a message that needs no frame before [`Outbox::release_deferred`].
+    pub fn defer(&mut self, to: NodeId, message: PeerMessage) {
+        self.queues.entry(to).or_default().push(message, Urgency::Deferred);
     }
 
     /// Whether an Accept of `shard` for `to` stays beyond this turn.

@@ -5,25 +5,19 @@
 //! it is chosen. A flush also sends the commit watermarks that no Accept has carried. Messages are only delayed, so safety does not
 //! depend on this module.
 
-use crate::clock::{Micros, Mono, Now};
+use crate::clock::{Micros, Mono};
 use crate::outbox::Outbox;
-use crate::period;
+use crate::period::{Period, QUIET_AFTER};
 use crate::replicas::Replicas;
 use paxos::{Message, NodeId, Slot, Value};
 use placement::ShardId;
 use shard::Replica;
 use std::collections::{BTreeSet, VecDeque};
 
-/// A slot that is not chosen within this time goes to the spare voters too.
-const HEDGE_DELAY: Micros = Micros::from_ms(4);
 /// One slot in this many goes to all voters at once, so that the fastest become the quorum. That also bounds a spare voter's lag.
 const RACE_INTERVAL: u64 = 16;
 /// A larger slot is worth its own frame and sync.
 const MAX_DEFERRED_BYTES: usize = 4 << 10;
-/// A quiet node flushes after this time.
-const QUIET_FLUSH_DELAY: Micros = Micros::from_ms(5);
-/// A busy node flushes this long before the end of a period, when the followers push to their subscribers.
-const FLUSH_LEAD_MS: u64 = 4;
 
 /// A deferred Accept, which leaves `at` this time unless its slot is chosen by then.
 #[derive(Debug)]
@@ -60,7 +54,7 @@ impl Replication {
             && !leader.is_handing_over();
 
         if is_deferred {
-            self.hedges.push_back(Hedge { at: now.plus(HEDGE_DELAY), shard, slot: *slot, to });
+            self.hedges.push_back(Hedge { at: now.plus(Micros::from_ms(pacing::HEDGE_MS)), shard, slot: *slot, to });
         }
         is_deferred
     }
@@ -89,20 +83,33 @@ impl Replication {
         replicas: &mut Replicas,
         outbox: &mut Outbox,
     ) {
-        if self.next_flush.take_if(|at| *at <= now).is_some() {
+        if self.next_flush.is_some_and(|at| at <= now) {
+            self.flush(now, is_reachable, replicas, outbox);
+        }
+    }
+
+    /// Sends what waits for a flush, if any is scheduled.
+    pub fn flush(
+        &mut self,
+        now: Mono,
+        is_reachable: &dyn Fn(NodeId) -> bool,
+        replicas: &mut Replicas,
+        outbox: &mut Outbox,
+    ) {
+        if self.next_flush.take().is_some() {
             self.send_watermarks(is_reachable, replicas);
             self.unflushed.clear();
             outbox.release_deferred(|_| true);
-            self.busy_until = now.plus(period::QUIET_AFTER);
+            self.busy_until = now.plus(QUIET_AFTER);
         }
     }
 
     /// Releases the Accepts whose hedges are due, and schedules the next flush.
-    pub fn finish_turn(&mut self, now: Now, replicas: &Replicas, outbox: &mut Outbox) {
+    pub fn finish_turn(&mut self, now: Mono, period: &Period, replicas: &Replicas, outbox: &mut Outbox) {
         while let Some(hedge) = self.hedges.front() {
             let is_open = replicas.get(hedge.shard).is_some_and(|leader| leader.paxos().chosen() < hedge.slot);
             if is_open && outbox.defers(hedge.to, hedge.shard) {
-                if now.mono < hedge.at {
+                if now < hedge.at {
                     break;
                 }
                 outbox.release_deferred(|node| node == hedge.to);
@@ -112,10 +119,10 @@ impl Replication {
 
         if self.unflushed.is_empty() && !outbox.has_deferred() {
             self.next_flush = None;
-        } else if now.mono < self.busy_until {
-            self.next_flush.get_or_insert(period::next_end(now, FLUSH_LEAD_MS));
+        } else if now < self.busy_until {
+            self.next_flush.get_or_insert(period.background_round());
         } else {
-            self.next_flush.get_or_insert(now.mono.plus(QUIET_FLUSH_DELAY));
+            self.next_flush.get_or_insert(now.plus(Micros::from_ms(pacing::QUIET_FLUSH_MS)));
         }
     }
 

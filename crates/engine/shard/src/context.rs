@@ -10,6 +10,8 @@ use primitives::{AccessList, FeatureLevel};
 pub struct StepContext<'a> {
     /// The time. All earlier input arrived before it.
     pub now: Mono,
+    /// When all shards of the node next propose their deferred items.
+    pub background_round: Mono,
     /// The end of the replica's lease, if it leads.
     pub lease: Option<Mono>,
     /// For an applied slot, the latest time such that the slot includes every write acknowledged before that time.
@@ -40,6 +42,7 @@ impl StepContext<'_> {
     pub fn at(now: Mono) -> Self {
         Self {
             now,
+            background_round: now.plus(Micros::from_ms(pacing::PERIOD_MS)),
             lease: None,
             proven: &|_| None,
             cluster: FeatureLevel::FIRST,

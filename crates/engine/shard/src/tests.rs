@@ -1,7 +1,6 @@
 //! Test fixtures: a single-voter shard and a two-voter shard.
 
 use crate::effect::{ConnId, Effect, Origin};
-use crate::log::proposals::AWAITED_DEFERRAL;
 use crate::{Genesis, Mono, Replica, ShardMessage, StepContext};
 use paxos::{Message, NodeId, QuorumSystem, Recovered, Slot};
 use placement::{ShardId, ShardInfo};
@@ -121,7 +120,7 @@ impl Solo {
     /// The same, and again after deferred items have become due.
     pub(crate) fn run(&mut self) {
         self.run_now();
-        self.now = self.now.plus(AWAITED_DEFERRAL);
+        self.now = StepContext::at(self.now).background_round;
         self.run_now();
     }
 

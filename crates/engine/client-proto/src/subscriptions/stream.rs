@@ -11,7 +11,7 @@ const MAX_TOPICS_PER_ASK: usize = 1_024;
 /// New subscriptions cause this many asks in a row, and then one in each interval. A gateway whose players zoom out would otherwise wake
 /// most nodes for each of them.
 const ASK_BURST: u64 = 8;
-const ASK_INTERVAL_MICROS: u64 = 125_000;
+const ASK_INTERVAL_MICROS: u64 = pacing::ASK_INTERVAL_MS * 1_000;
 
 /// The shards that one node counts for the tiles.
 pub(super) type Share = Vec<(ShardId, Bucket)>;

@@ -12,8 +12,6 @@ use wire::peer::PeerMessage;
 
 /// With this many writes in flight the disk is behind, and nothing is proposed until it has caught up.
 const MAX_WRITES: usize = 64;
-/// How long the records of slots that are durable on a quorum already may wait to share a sync.
-const MAX_DELAY: Micros = Micros::from_ms(50);
 
 /// Each replica's last token in a write.
 type Tokens = BTreeMap<ShardId, Token>;
@@ -94,7 +92,8 @@ impl Writes {
 
     /// Ends the turn and returns the write that is due. Without records, the held messages wait for the last write in flight, if any.
     pub fn close(&mut self, now: Mono, outbox: &mut Outbox) -> Option<Write> {
-        if !self.records.is_empty() && now < *self.deadline.get_or_insert(now.plus(MAX_DELAY)) {
+        let latest = now.plus(Micros::from_ms(pacing::LAZY_WRITE_MS));
+        if !self.records.is_empty() && now < *self.deadline.get_or_insert(latest) {
             return None;
         }
 

@@ -2,6 +2,7 @@
 
 use super::Host;
 use crate::clock::Mono;
+use crate::outbox::Outbox;
 use paxos::NodeId;
 use placement::ShardId;
 use primitives::Bucket;
@@ -19,8 +20,9 @@ impl Host {
             if matches!(message, ShardMessage::Payment { .. } | ShardMessage::Errand { .. }) {
                 self.cluster.expect_answer(now, node);
             }
+            let queue = if message.is_urgent() { Outbox::send } else { Outbox::defer };
             let message = message.into_peer_message(self.cluster.me(), shard);
-            message.adapt(self.cluster.upgrade().reads(node), |message| self.outbox.send(node, message));
+            message.adapt(self.cluster.upgrade().reads(node), |message| queue(&mut self.outbox, node, message));
         }
     }
 

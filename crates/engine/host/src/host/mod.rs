@@ -44,6 +44,7 @@ use crate::installer::Installer;
 use crate::leadership::{Elector, Leadership};
 use crate::membership::{self, Membership};
 use crate::outbox::Outbox;
+use crate::period::Period;
 use crate::replicas::Replicas;
 use crate::replicas::schedule::Schedule;
 use crate::replication::Replication;
@@ -63,6 +64,7 @@ pub struct Host {
     outbox: Outbox,
     replicas: Replicas,
     schedule: Schedule,
+    period: Period,
     replication: Replication,
     routing: RoutingTable,
     disk: Disk,
@@ -101,6 +103,7 @@ impl Host {
             expectations: wire::processes::Expectations::default(),
             outbox: Outbox::default(),
             schedule: Schedule::new(config.probe_interval, config.turn_fields),
+            period: Period::default(),
             replication: Replication::default(),
             disk: Disk::new(&config),
             snapshots: Snapshots::new(staged, config.snapshot_rate, config.snapshot_retention, config.whole_part_bytes),

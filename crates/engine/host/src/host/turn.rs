@@ -28,6 +28,7 @@ impl Host {
     /// Steps every replica that has new input. Returns what the driver must do, in order.
     pub fn finish_turn(&mut self, now: Now) -> Vec<Effect> {
         self.clients.begin_turn();
+        self.period.begin_turn(now);
         if self.clock.has_diverged(now) {
             self.leadership.distrust_clock(now.mono);
             self.cluster.compare_clocks();
@@ -47,12 +48,10 @@ impl Host {
             self.step(now, time, shard, &mut budget);
         }
         self.step_touched(now, time, &mut budget);
-        for shard in self.schedule.take_piggybacking(now.mono) {
-            if let Some(replica) = self.replicas.touch(shard) {
-                replica.end_deferral();
-            }
+        if self.period.try_early_round(now.mono) {
+            self.begin_background_round(now.mono);
+            self.step_touched(now, time, &mut budget);
         }
-        self.step_touched(now, time, &mut budget);
         self.finish_cheers(now.mono);
         self.push_updates(now);
         let directory = self.replicas.get(self.routing.directory_shard()).and_then(|replica| replica.state().game());
@@ -64,10 +63,21 @@ impl Host {
         self.disk.finish_turn(now.mono, &mut self.replicas, &mut self.outbox);
         self.cluster.set_memory(self.disk.memory().state(self.is_disk_full()));
         self.cluster.finish_turn(&mut self.outbox);
-        self.replication.finish_turn(now, &self.replicas, &mut self.outbox);
+        self.replication.finish_turn(now.mono, &self.period, &self.replicas, &mut self.outbox);
         self.outbox.emit(Effect::SendAnswers);
         self.emit_frames();
         self.outbox.take_effects()
+    }
+
+    fn begin_background_round(&mut self, now: Mono) {
+        let is_reachable = |node| self.cluster.is_reachable(now, node);
+        self.replication.flush(now, &is_reachable, &mut self.replicas, &mut self.outbox);
+
+        while let Some(shard) = self.schedule.poll_deferred(self.period.flush()) {
+            if let Some(replica) = self.replicas.touch(shard) {
+                replica.end_deferral();
+            }
+        }
     }
 
     /// A message to another shard on this node touches that shard, so this repeats until none is left.
@@ -88,6 +98,7 @@ impl Host {
         let Some(replica) = replicas.get_mut(shard) else { return };
         let context = StepContext {
             now: now.mono,
+            background_round: self.period.background_round(),
             lease: leadership.lease_until(shard, replica),
             proven: &|applied| leadership.freshness().proven(shard, applied),
             cluster: cluster.upgrade().cluster(),
@@ -197,7 +208,7 @@ impl Host {
                     outbox.emit(Effect::ReadLog(LogRead { shard, to: Reader::Peer(to), after, through }));
                 }
                 shard::Effect::Proposed { items } => {
-                    self.schedule.note_proposal(now);
+                    self.period.note_proposal();
                     outbox.emit(Effect::Proposed(items));
                 }
                 shard::Effect::Unreadable { slot, why } => {

@@ -9,10 +9,6 @@ use placement::ShardId;
 use shard::Replica;
 use std::collections::BTreeSet;
 
-/// In a turn with a proposal, the deferrals that would end within this time end at once, so that their slots share its sync and frames.
-const PIGGYBACK_HORIZON: Micros = Micros::from_ms(250);
-/// The least time between two such turns. A busy node proposes in every turn, and would otherwise defer nothing.
-const PIGGYBACK_INTERVAL: Micros = Micros::from_ms(25);
 /// How often the reads that wait for a proof of freshness are checked again.
 const PROOF_RETRY_INTERVAL: Micros = Micros::from_ms(10);
 
@@ -62,8 +58,6 @@ pub(crate) struct Schedule {
     deadlines: Timers,
     /// The deadlines of deferred items alone.
     deferrals: Timers,
-    last_proposal: Option<Mono>,
-    next_piggyback: Mono,
     /// Shards with commands that wait for the disk to catch up.
     stalled: BTreeSet<ShardId>,
     /// Shards whose reads exceeded the last turn's budget. The next turn serves them round-robin from `next_read`.
@@ -90,21 +84,9 @@ impl Schedule {
         self.retries.set(shard, needs_retry || replica.wants_retry(is_reachable), now.plus(self.retry_every / 2));
     }
 
-    pub fn note_proposal(&mut self, now: Mono) {
-        self.last_proposal = Some(now);
-    }
-
-    /// Takes the shards whose deferred items should join the proposals of the turn at `now`.
-    pub fn take_piggybacking(&mut self, now: Mono) -> Vec<ShardId> {
-        if self.last_proposal != Some(now) || now < self.next_piggyback {
-            return Vec::new();
-        }
-
-        let shards: Vec<_> = std::iter::from_fn(|| self.deferrals.poll_due(now.plus(PIGGYBACK_HORIZON))).collect();
-        if !shards.is_empty() {
-            self.next_piggyback = now.plus(PIGGYBACK_INTERVAL);
-        }
-        shards
+    /// Takes a shard whose deferral ends by this time.
+    pub fn poll_deferred(&mut self, until: Mono) -> Option<ShardId> {
+        self.deferrals.poll_due(until)
     }
 
     /// About how many fields reads may return in one turn.

@@ -7,19 +7,15 @@ use crate::clock::{Micros, Mono};
 use crate::effect::ReplicaAddress;
 use crate::game::{EstateReport, EstateReportId, Game, Input};
 use crate::log::Item;
-use crate::log::proposals::{AWAITED_DEFERRAL, UNAWAITED_DEFERRAL, Waiter};
+use crate::log::proposals::{Deferral, Waiter};
 use placement::ShardMap;
 use primitives::{Bucket, ChunkId, FeatureLevel};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The usual time between two rounds of reports to the estate index.
-pub const ESTATE_INTERVAL: Micros = Micros::from_ms(200);
+pub const ESTATE_INTERVAL: Micros = Micros::from_ms(pacing::CROSS_SHARD_ROUND_MS);
 /// A report without an acknowledgement is sent again after at most this time, if the round has room.
 const RETRY_AFTER: Micros = Micros::from_secs(1);
-/// How long received reports wait to share a slot.
-const REPORT_DEFERRAL: Micros = Micros::from_ms(100);
-/// This many reports are worth a slot of their own.
-const REPORTS_WORTH_A_SLOT: usize = 64;
 /// This many acknowledgements are worth a slot of their own.
 const ACKS_WORTH_A_SLOT: usize = 16;
 /// The most reports of recent changes in a round.
@@ -40,57 +36,18 @@ struct Sent {
     version: u64,
 }
 
-/// Skips rounds while a steady stream of claims is spread over many shards. A message costs as much as several reports.
-#[derive(Debug, Default)]
-struct Batching {
-    /// The number of shards to which the last round has sent reports, unless its messages were large.
-    destinations: usize,
-    /// The changes of owners since then.
-    changes: usize,
-    /// Their number when a round was last skipped.
-    changes_at_skip: usize,
-    intervals: usize,
-}
-
-impl Batching {
-    const MIN_DESTINATIONS: usize = 16;
-    const REPORTS_WORTH_A_MESSAGE: usize = 4;
-    const MAX_SKIPPED: usize = 4;
-
-    fn note_round(&mut self, destinations: usize) {
-        // If one interval half fills the messages, a smaller round is the end of the stream, and should not wait.
-        let is_dense = self.intervals == 1 && 2 * self.changes >= destinations * Self::REPORTS_WORTH_A_MESSAGE;
-        *self = Self { destinations: if is_dense { 0 } else { destinations }, ..Self::default() };
-    }
-
-    fn try_skip(&mut self) -> bool {
-        let is_growing = self.changes >= self.changes_at_skip + Self::MIN_DESTINATIONS;
-        let is_sparse = self.destinations >= Self::MIN_DESTINATIONS
-            && self.changes < self.destinations * Self::REPORTS_WORTH_A_MESSAGE;
-
-        self.changes_at_skip = self.changes;
-        self.intervals += 1;
-        is_growing && is_sparse && self.intervals <= Self::MAX_SKIPPED
-    }
-}
-
 #[derive(Debug, Default)]
 pub(super) struct Estates {
     next_round: Option<Mono>,
-    batching: Batching,
     /// The chunks whose owners have changed since the last round. They do not wait behind the retries for a shard that is down.
     changed: BTreeSet<ChunkId>,
     /// The next round's retries continue after this chunk.
     cursor: Option<ChunkId>,
     sent: BTreeMap<ChunkId, Sent>,
-    /// About how many of these reports await their acknowledgement. It is too high after a loss, which only delays a slot.
-    unanswered: usize,
     /// The acknowledgements that wait for the next round.
     held_acks: Vec<EstateReport>,
     /// Those that are queued or proposed, ascending.
     queued_acks: Vec<EstateReportId>,
-    /// Until then, a few acknowledgements are the rest of a burst, and wait no longer than the others did.
-    burst_until: Mono,
     /// The received reports that are queued or proposed. Without this, every retry would add to the log of a shard that is already slow.
     received: BTreeSet<EstateReportId>,
     /// The same for chunks to backfill.
@@ -110,7 +67,6 @@ impl Estates {
 
     pub fn note_changed(&mut self, chunk: ChunkId) {
         self.changed.insert(chunk);
-        self.batching.changes += 1;
     }
 
     /// The shard sends no reports at present.
@@ -120,18 +76,9 @@ impl Estates {
     }
 
     pub fn handle_acks(&mut self, reports: Vec<EstateReport>) {
-        self.unanswered = self.unanswered.saturating_sub(reports.len());
         // Without a round, no report is pending.
         if self.next_round.is_some() {
             self.held_acks.extend(reports);
-        }
-    }
-
-    /// Logs the acknowledgements of a burst as soon as the last one has arrived.
-    pub fn finish_burst(&mut self, now: Mono, cx: &mut Context<'_>) {
-        let is_burst = self.held_acks.len() >= ACKS_WORTH_A_SLOT || now < self.burst_until;
-        if is_burst && self.unanswered == 0 && !self.held_acks.is_empty() {
-            self.queue_acks(now, cx);
         }
     }
 
@@ -139,13 +86,7 @@ impl Estates {
         self.next_round = None;
         let Some(game) = cx.machine.game() else { return };
         self.sent.retain(|_, sent| now.since(sent.since) < RETRY_AFTER);
-        if self.sent.is_empty() {
-            self.unanswered = 0;
-        }
-        self.queue_acks(now, cx);
-        if self.batching.try_skip() {
-            return;
-        }
+        self.queue_acks(cx);
 
         let mut round = Vec::new();
         while round.len() < MAX_NEW
@@ -168,17 +109,15 @@ impl Estates {
 
         for chunk in game.chunks_to_backfill().take(room / OWNERS_PER_CHUNK) {
             if cx.proposals.has_background_room() && self.backfilling.insert(chunk) {
-                cx.proposals.queue_background(Item::Backfill(chunk), Waiter::Nobody, AWAITED_DEFERRAL);
+                cx.proposals.queue_background(Item::Backfill(chunk), Waiter::Nobody, Deferral::Awaited);
             }
         }
 
-        self.unanswered += round.len();
         let mut by_shard = BTreeMap::<Bucket, Vec<EstateReport>>::new();
         for report in round {
             let home = map.shard_of(Bucket::of_player(cx.machine.seed(), &report.player));
             by_shard.entry(home.first).or_default().push(report);
         }
-        self.batching.note_round(by_shard.len());
         for (bucket, mut reports) in by_shard {
             while reports.len() > MAX_BATCH {
                 outbox.report_estates(bucket, reports.split_off(reports.len() - MAX_BATCH));
@@ -199,13 +138,10 @@ impl Estates {
     }
 
     /// An acknowledgement for which the queue has no room is dropped, and comes again after a retry.
-    fn queue_acks(&mut self, now: Mono, cx: &mut Context<'_>) {
+    fn queue_acks(&mut self, cx: &mut Context<'_>) {
         let mut held = std::mem::take(&mut self.held_acks);
         held.retain(|report| self.queued_acks.binary_search(&report.id()).is_err());
-        if held.len() >= ACKS_WORTH_A_SLOT {
-            self.burst_until = now.plus(UNAWAITED_DEFERRAL);
-        }
-        let deferral = if now < self.burst_until { AWAITED_DEFERRAL } else { UNAWAITED_DEFERRAL };
+        let deferral = if held.len() >= ACKS_WORTH_A_SLOT { Deferral::Awaited } else { Deferral::Unawaited };
 
         for batch in held.chunks(MAX_BATCH) {
             if !cx.proposals.has_background_room() {
@@ -246,8 +182,7 @@ impl Estates {
         }
         reports.retain(|report| self.received.insert(report.id()));
 
-        let deferral = if self.received.len() < REPORTS_WORTH_A_SLOT { REPORT_DEFERRAL } else { Micros::ZERO };
-        let mut queue = |item| cx.proposals.queue_background(item, Waiter::Shard(sender), deferral);
+        let mut queue = |item| cx.proposals.queue_background(item, Waiter::Shard(sender), Deferral::Awaited);
         if level < FeatureLevel::FIFTH {
             reports.into_iter().map(Item::Estate).for_each(queue);
         } else if !reports.is_empty() {
@@ -275,28 +210,5 @@ impl Estates {
             | Input::Report(..)
             | Input::Abort(_) => {}
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// How many rounds are skipped after one for so many shards, if so many owners change in each interval.
-    fn skipped(destinations: usize, changes: &[usize]) -> usize {
-        let mut batching = Batching { destinations, ..Batching::default() };
-        let skips = |count: &&usize| {
-            batching.changes += **count;
-            batching.try_skip()
-        };
-        changes.iter().take_while(skips).count()
-    }
-
-    #[test]
-    fn rounds_are_skipped_until_messages_are_full_the_stream_ends_or_a_second_has_passed() {
-        assert_eq!(skipped(64, &[100; 9]), 2);
-        assert_eq!(skipped(64, &[100, 3, 100]), 1);
-        assert_eq!(skipped(64, &[20; 9]), 4);
-        assert_eq!(skipped(10, &[20; 9]), 0, "a few players claim their farms");
     }
 }

@@ -34,7 +34,7 @@ use crate::game::{
     Errand, ErrandId, Event, FieldChange, Game, Input, LazyPage, Outcome, Output, Payment, Report, ShardSlot,
 };
 use crate::log::Item;
-use crate::log::proposals::{AWAITED_DEFERRAL, Proposals, UNAWAITED_DEFERRAL, Waiter};
+use crate::log::proposals::{Deferral, Proposals, Waiter};
 use crate::state::State;
 use crate::state::machine::StateMachine;
 use blocked::Blocked;
@@ -104,7 +104,7 @@ impl CrossShard {
         if cx.machine.game().is_some_and(|game| game.has_received(&payment)) {
             self.outbox.acknowledge(sender, payment);
         } else if cx.paxos.is_leader() && cx.proposals.has_room() && self.payments.accept(&payment) {
-            cx.proposals.defer(Item::Receive(payment), Waiter::Shard(sender), AWAITED_DEFERRAL);
+            cx.proposals.defer(Item::Receive(payment), Waiter::Shard(sender), Deferral::Awaited);
         }
     }
 
@@ -166,7 +166,7 @@ impl CrossShard {
         } else if is_urgent {
             cx.proposals.queue(item, Waiter::Nobody);
         } else {
-            cx.proposals.defer(item, Waiter::Nobody, AWAITED_DEFERRAL);
+            cx.proposals.defer(item, Waiter::Nobody, Deferral::Awaited);
         }
     }
 }
@@ -199,7 +199,7 @@ impl CrossShard {
                 Event::PaymentDue(channel) => {
                     self.payments.mark_due(*channel);
                     if self.payments.is_acknowledged(*channel) {
-                        cx.proposals.limit_deferral(AWAITED_DEFERRAL);
+                        cx.proposals.limit_deferral(Deferral::Awaited);
                     }
                 }
                 Event::ErrandsBegun(first) => self.errands.mark_due(*first),
@@ -268,7 +268,7 @@ impl CrossShard {
     pub fn queue_acks(&mut self, now: Mono, cx: &mut Context<'_>) {
         for (channel @ (bucket, player), seq) in self.payments.take_acks(now, cx.proposals.room()) {
             let is_awaited = cx.machine.game().is_some_and(|game| game.is_accruing(channel));
-            let deferral = if is_awaited { AWAITED_DEFERRAL } else { UNAWAITED_DEFERRAL };
+            let deferral = if is_awaited { Deferral::Awaited } else { Deferral::Unawaited };
             cx.proposals.defer(Item::PaymentAck { bucket, player, seq }, Waiter::Nobody, deferral);
         }
     }
@@ -328,7 +328,6 @@ impl CrossShard {
         if self.estates.next_round().is_some_and(|at| at <= now) {
             self.estates.run_round(now, rounds.map, &mut self.outbox, cx);
         }
-        self.estates.finish_burst(now, cx);
         if state.game().is_some_and(Game::owes_estate_reports) {
             self.estates.schedule(now, rounds.interval);
         }

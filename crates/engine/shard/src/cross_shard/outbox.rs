@@ -80,6 +80,11 @@ impl ShardMessage {
         }
     }
 
+    /// Whether the answer to a command may be waiting for the message.
+    pub fn is_urgent(&self) -> bool {
+        matches!(self, Self::Errand { .. } | Self::Report { .. })
+    }
+
     /// The message as it travels from node `me` to shard `to` on another node.
     pub fn into_peer_message(self, me: NodeId, to: ShardId) -> PeerMessage {
         match self {

@@ -12,7 +12,7 @@ const RETRY_WINDOW: usize = 1_024;
 ///
 /// Until a payment's acknowledgement is applied, further earnings accrue, and they
 /// then travel as one payment. A busy shard so saves log entries in two shards, and a quiet one delays nothing.
-const ACK_INTERVAL: Micros = Micros::from_ms(200);
+const ACK_INTERVAL: Micros = Micros::from_ms(pacing::CROSS_SHARD_ROUND_MS);
 
 #[derive(Debug, Default)]
 pub(super) struct Payments {

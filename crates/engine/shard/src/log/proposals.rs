@@ -2,6 +2,7 @@
 
 use super::{Batch, Item};
 use crate::clock::{Micros, Mono};
+use crate::context::StepContext;
 use crate::effect::{Effects, Origin, ReplicaAddress};
 use crate::game::Input;
 use bytes::Bytes;
@@ -20,10 +21,27 @@ const MAX_BATCH_ITEMS: usize = 1_024;
 const MAX_BATCH_BYTES: usize = 256 << 10;
 /// The most bytes of documents and lists in the queue.
 const MAX_QUEUED_PAYLOAD: usize = 4 << 20;
-/// How long a deferred item waits to share a batch. With many shards most batches are small, and cost about as much as large ones.
-pub(crate) const AWAITED_DEFERRAL: Micros = Micros::from_ms(30);
-/// The same for an item whose effect no player waits for.
-pub(crate) const UNAWAITED_DEFERRAL: Micros = Micros::from_secs(1);
+
+/// How long an item may wait to share a batch, shortest first. With many shards most batches are small, and cost about as much as large
+/// ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Deferral {
+    None,
+    /// Until the node's next background round.
+    Awaited,
+    /// Until a much later round: no player waits for the item's effect.
+    Unawaited,
+}
+
+impl Deferral {
+    fn end(self, context: &StepContext<'_>) -> Mono {
+        match self {
+            Self::None => context.now,
+            Self::Awaited => context.background_round,
+            Self::Unawaited => context.background_round.plus(Micros::from_ms(pacing::UNAWAITED_MS)),
+        }
+    }
+}
 
 /// The recipient of an item's result.
 #[derive(Clone, Copy, Debug)]
@@ -69,7 +87,7 @@ pub(crate) struct Proposals {
     deferred: usize,
     deferred_until: Option<Mono>,
     /// The shortest deferral that was asked for since the last step, which starts it.
-    new_deferral: Option<Micros>,
+    new_deferral: Option<Deferral>,
     /// The sequence numbers of the last queued item and of the last proposed item.
     queued_seq: u64,
     proposed_seq: u64,
@@ -145,7 +163,7 @@ impl Proposals {
     }
 
     /// Queues an announced item that may wait for others to share its batch.
-    pub fn defer(&mut self, item: Item, waiter: Waiter, deferral: Micros) {
+    pub fn defer(&mut self, item: Item, waiter: Waiter, deferral: Deferral) {
         self.queue_background(item, waiter, deferral);
         self.announced_seq = self.queued_seq;
     }
@@ -156,14 +174,14 @@ impl Proposals {
     }
 
     /// Defers an item that no client waits for.
-    pub fn queue_background(&mut self, item: Item, waiter: Waiter, deferral: Micros) {
+    pub fn queue_background(&mut self, item: Item, waiter: Waiter, deferral: Deferral) {
         self.queue(item, waiter);
         self.deferred += 1;
         self.limit_deferral(deferral);
     }
 
     /// Lets the deferred items wait for at most this much longer.
-    pub fn limit_deferral(&mut self, deferral: Micros) {
+    pub fn limit_deferral(&mut self, deferral: Deferral) {
         if self.deferred > 0 {
             self.new_deferral = Some(self.new_deferral.map_or(deferral, |other| other.min(deferral)));
         }
@@ -176,7 +194,7 @@ impl Proposals {
 
     /// Ends the deferral. Returns the sequence number of the last announced item, unless that item is `applied`.
     pub fn expedite(&mut self, applied: Slot) -> Option<u64> {
-        self.limit_deferral(Micros::ZERO);
+        self.limit_deferral(Deferral::None);
         (self.announced_seq > self.proposed_seq || self.announced_slot > applied).then_some(self.announced_seq)
     }
 
@@ -215,7 +233,11 @@ impl Proposals {
     }
 
     /// Takes the next batch and its waiters from the queue, if one may be proposed now.
-    pub fn next_batch(&mut self, now: Mono, paxos: &paxos::Replica) -> Option<(Vec<Item>, Vec<Waiter>)> {
+    pub fn next_batch(
+        &mut self,
+        context: &StepContext<'_>,
+        paxos: &paxos::Replica,
+    ) -> Option<(Vec<Item>, Vec<Waiter>)> {
         // Slots count until they are applied, so a missing chunk also applies backpressure to proposals.
         if self.queue.is_empty()
             || !paxos.accepts_proposals()
@@ -225,9 +247,9 @@ impl Proposals {
             return None;
         }
 
-        let new_end = self.new_deferral.take().map(|deferral| now.plus(deferral));
+        let new_end = self.new_deferral.take().map(|deferral| deferral.end(context));
         self.deferred_until = self.deferred_until.into_iter().chain(new_end).min();
-        if !self.has_undeferred() && self.next_due(now).is_some() {
+        if !self.has_undeferred() && self.next_due(context.now).is_some() {
             return None;
         }
 

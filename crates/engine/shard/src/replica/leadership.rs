@@ -2,6 +2,7 @@
 
 use super::Replica;
 use crate::clock::{MS, Micros, Mono};
+use crate::context::StepContext;
 use crate::effect::Effect;
 use crate::game::{Game, RuleBook};
 use crate::log::log_clock::LogClock;
@@ -272,9 +273,10 @@ impl Replica {
         Some(next.max(now.plus(DUE_ACTIONS_INTERVAL)))
     }
 
-    pub(super) fn propose(&mut self, now: Mono, wall: Millis, cluster: FeatureLevel) {
-        let readable = cluster.max(self.state().level());
-        while let Some((mut items, waiters)) = self.proposals.next_batch(now, &self.paxos) {
+    pub(super) fn propose(&mut self, wall: Millis, context: &StepContext<'_>) {
+        let now = context.now;
+        let readable = context.cluster.max(self.state().level());
+        while let Some((mut items, waiters)) = self.proposals.next_batch(context, &self.paxos) {
             let newest = items.iter().map(Item::since).max().unwrap_or_default();
             assert!(newest <= readable, "an item of level {newest} while some program reads only level {readable}");
             let (time, count) = (self.log_clock.timestamp(now, wall.max(self.machine.state().log_time())), items.len());

@@ -22,14 +22,14 @@ mod split_merge;
 mod status;
 mod subscriptions;
 
-use crate::clock::{Micros, Mono};
+use crate::clock::Mono;
 use crate::context::StepContext;
 use crate::cross_shard::{self, CrossShard, Outgoing, ShardMessage};
 use crate::effect::{Effect, Effects};
 use crate::exactly_once::Quotas;
 use crate::log::Genesis;
 use crate::log::log_clock::LogClock;
-use crate::log::proposals::Proposals;
+use crate::log::proposals::{Deferral, Proposals};
 use crate::reads::Reads;
 use crate::state::Restored;
 use crate::state::machine::StateMachine;
@@ -139,7 +139,7 @@ impl Replica {
                 self.adopt(context.rules);
                 self.tick(now, wall);
             }
-            self.propose(now, wall, context.cluster);
+            self.propose(wall, context);
         }
         self.reads.note_proposed(self.proposals.proposed());
         self.collect_paxos_effects();
@@ -152,7 +152,7 @@ impl Replica {
         }
         // Applying has made room in the proposal window.
         if may_propose && self.has_queued() {
-            self.propose(now, wall, context.cluster);
+            self.propose(wall, context);
         }
         self.log_clock.observe(now, self.state().log_time());
         self.reads.wake(now, &self.paxos, &self.machine, &mut self.effects);
@@ -170,7 +170,7 @@ impl Replica {
 
     /// Lets the next step propose the deferred items.
     pub fn end_deferral(&mut self) {
-        self.proposals.limit_deferral(Micros::ZERO);
+        self.proposals.limit_deferral(Deferral::None);
     }
 
     /// The next effect to carry out.

@@ -4,7 +4,7 @@ use super::reconfiguration::Incarnations;
 use super::*;
 use crate::game::LazyPage;
 use crate::game::{EstateReport, PageError};
-use crate::log::proposals::{MAX_QUEUED, UNAWAITED_DEFERRAL};
+use crate::log::proposals::MAX_QUEUED;
 use crate::log::{Batch, Item};
 use crate::refusals::OVERLOADED;
 use crate::state::machine::MAX_LOADS;
@@ -66,7 +66,7 @@ fn a_duplicate_ack_is_proposed_once() {
     solo.replica.handle_shard_message(ack(pay));
     solo.replica.handle_shard_message(ack(pay));
     solo.run();
-    solo.wait(UNAWAITED_DEFERRAL);
+    solo.wait(crate::Micros::from_ms(pacing::UNAWAITED_MS));
     let proposed = solo.effects.iter().rfind(|effect| matches!(effect, Effect::Proposed { .. }));
     assert!(matches!(proposed, Some(Effect::Proposed { items: 1 })), "{proposed:?}");
     assert_eq!(solo.chosen(), before.next());

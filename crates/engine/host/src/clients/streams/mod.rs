@@ -35,7 +35,7 @@ const EXPIRY_INTERVAL: Micros = Micros::from_secs(1);
 /// A packet costs more than the updates in it. So each busy stream beyond this many adds a millisecond between the pushes of all, up to a
 /// limit.
 const UNPACED_STREAMS: usize = 32;
-const MAX_GAP: Micros = Micros::from_ms(120);
+const MAX_GAP: Micros = Micros::from_ms(pacing::MAX_PUSH_GAP_MS);
 
 /// A node's subscriptions, for its metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -249,7 +249,7 @@ impl Streams {
     /// The pushes that are due. Counting and pushing may each read about `budget` fields. All replicas must have been stepped.
     pub fn take_pushes(&mut self, now: Now, sources: &mut Sources<'_>, budget: usize) -> Vec<(ConnId, Push)> {
         if now.mono >= self.period_end {
-            self.period_end = period::next_end(now, 0);
+            self.period_end = period::next_moment(now, pacing::PUSHES);
         }
         let now = now.mono;
 

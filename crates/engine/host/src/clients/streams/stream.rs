@@ -92,7 +92,14 @@ impl Stream {
             return false;
         }
 
-        (self.asks, self.heard, self.next_push) = (ask.seq, now, Some(now));
+        // A viewer waits for the first update of tiles, and the client times a heartbeat. Other topics have just been read.
+        let wants_tiles = ask.topics.iter().any(|change| matches!(change, (Topic::Tiles(_), Some(_))));
+        if wants_tiles || ask.heartbeat.is_some() {
+            self.next_push = Some(now);
+        }
+
+        self.asks = ask.seq;
+        self.heard = now;
         self.consumed = ask.consumed.min(self.pushed);
         self.heartbeat = ask.heartbeat.or(self.heartbeat);
         if self.heartbeat.is_some() {

@@ -2,6 +2,7 @@
 
 use super::Sources;
 use super::overview::BlockCount;
+use super::sources::Gap;
 use paxos::Slot;
 use placement::ShardId;
 use primitives::{ChunkId, Rect};
@@ -82,6 +83,18 @@ impl Subscription {
             return None;
         }
 
+        // Subscribers who were up to date lack the same change.
+        let gap = Gap { topic, shard, seen, cells: self.cells.clone() };
+        let update = sources.read_once(gap, |sources| self.read(topic, resume, sources))?;
+        if let Update::State { receipt, .. } = &update {
+            self.resume = Some(Resume { shard, seen: (shard, receipt.slot) });
+            self.note_sent();
+        }
+        Some(update)
+    }
+
+    fn read(&self, topic: Topic, resume: Resume, sources: &mut Sources<'_>) -> Option<Update> {
+        let shard = resume.shard;
         let mut documents = Vec::new();
         let (reply, cheers) = match topic.kind() {
             TopicKind::Chunk(chunk) => {
@@ -94,9 +107,6 @@ impl Subscription {
             TopicKind::Tiles(_) => return Some(Update::Moved),
         };
         let receipt = sources.receipt(shard)?;
-
-        self.resume = Some(Resume { shard, seen: (shard, receipt.slot) });
-        self.note_sent();
         Some(Update::State { reply, cheers, documents, receipt })
     }
 

@@ -44,6 +44,22 @@ fn a_busy_leader_flushes_shortly_before_the_end_of_a_period() {
 }
 
 #[test]
+fn a_command_shortly_before_the_flush_takes_it_along() {
+    let (mut nodes, [leader, followers @ ..]) = with_spare();
+    nodes.write(leader, SHARD);
+    nodes.advance((80 - nodes.now().wall.0 % 40) * MS);
+    nodes.write(leader, SHARD);
+    let slot = nodes.replica(leader).applied();
+
+    nodes.advance(30 * MS);
+    nodes.write(leader, SHARD);
+    assert_eq!(followers.map(|node| nodes.replica(node).applied()), [slot; 2]);
+
+    let next_flush = nodes.host(leader).replication.next_tick().unwrap();
+    assert_eq!(next_flush.since(nodes.now().mono).ceil_ms(), 46, "this period needs no other");
+}
+
+#[test]
 fn a_stalled_voter_delays_one_slot_until_its_hedge_and_becomes_the_spare() {
     let (mut nodes, [leader, voter, spare]) = with_spare();
     nodes.stuck = [voter].into();

@@ -52,6 +52,21 @@ fn a_change_between_the_read_and_the_subscription_is_pushed_and_other_chunks_are
 }
 
 #[test]
+fn a_new_subscription_waits_for_a_busy_streams_period_and_a_heartbeat_does_not() {
+    let (mut nodes, leader, _) = elected();
+    let fields = nodes.claim(leader, 2);
+    ask(&mut nodes, leader, watch(fields[0], Slot::ZERO));
+
+    let mut is_pushed_at_once = |ask| {
+        nodes.ask(leader, RequestBody::Stream(Box::new(ask)));
+        nodes.run_until_idle();
+        !nodes.answers.is_empty()
+    };
+    assert!(!is_pushed_at_once(StreamAsk { seq: 2, ..watch(fields[1], Slot::ZERO) }));
+    assert!(is_pushed_at_once(StreamAsk { seq: 3, heartbeat: Some(3), ..StreamAsk::default() }));
+}
+
+#[test]
 fn a_replica_behind_the_subscriber_waits_until_it_has_caught_up() {
     let (mut nodes, leader, follower) = elected();
     nodes.partitioned = [follower].into();

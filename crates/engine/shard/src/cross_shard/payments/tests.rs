@@ -3,7 +3,7 @@
 use super::*;
 use crate::ShardMessage;
 use crate::clock::Mono;
-use crate::log::proposals::{MAX_QUEUED, UNAWAITED_DEFERRAL};
+use crate::log::proposals::MAX_QUEUED;
 use crate::tests::{N2, Pair, Solo, ack, claimable, envelope, named, origin};
 use paxos::Slot;
 use placement::ShardId;
@@ -135,7 +135,7 @@ fn an_ack_is_held_while_the_queue_is_full() {
     solo.run();
     assert!(solo.replica.wants_retry(&|_| true), "there was no room for the acknowledgement");
     solo.wait(ACK_INTERVAL);
-    solo.wait(UNAWAITED_DEFERRAL);
+    solo.wait(Micros::from_ms(pacing::UNAWAITED_MS));
     assert!(!solo.replica.wants_retry(&|_| true));
 }
 
