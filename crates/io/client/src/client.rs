@@ -96,6 +96,8 @@ impl Drop for Registration<'_> {
 #[derive(Clone, Debug)]
 pub struct Client {
     inner: Arc<Inner>,
+    /// Whether this handle's requests may wait for a batch.
+    is_batched: bool,
 }
 
 #[derive(Debug)]
@@ -212,7 +214,19 @@ impl Client {
                 registered: Mutex::default(),
                 site_finder: OnceLock::new(),
             }),
+            is_batched: false,
         })
+    }
+
+    /// For a gateway: a handle whose writes and direct requests wait for the next batch, while such handles make many.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn batched(self) -> Self {
+        Self { is_batched: true, ..self }
+    }
+
+    fn paced(&self, call: Call) -> Call {
+        if self.is_batched { call.batched() } else { call }
     }
 
     /// For a gateway: opens the client's one stream of land.
@@ -386,7 +400,7 @@ impl Client {
     /// Starts an operation unless that would have to wait.
     pub(crate) fn try_ask(&self, operation: Operation) -> Option<impl Future<Output = Outcome> + use<>> {
         let (caller, receiver) = oneshot::channel();
-        self.inner.calls.try_send(Call::Start(operation, Waiter::One(caller))).ok()?;
+        self.inner.calls.try_send(self.paced(Call::Start(operation, Waiter::One(caller)))).ok()?;
         Some(outcome(receiver))
     }
 
@@ -406,7 +420,7 @@ impl Client {
     fn start(&self, operation: Operation) -> impl Future<Output = oneshot::Receiver<Outcome>> {
         let (caller, receiver) = oneshot::channel();
         // If the driver has ended, the dropped caller says so.
-        let blocked = match self.inner.calls.try_send(Call::Start(operation, Waiter::One(caller))) {
+        let blocked = match self.inner.calls.try_send(self.paced(Call::Start(operation, Waiter::One(caller)))) {
             Err(TrySendError::Full(call)) => Some(Box::pin(self.inner.calls.send(call))),
             Ok(()) | Err(TrySendError::Closed(_)) => None,
         };

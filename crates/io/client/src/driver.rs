@@ -4,6 +4,7 @@
 //! frame per node. So frames grow with the load by themselves. The only place where the task waits for work is one
 //! `select!`. All queues are bounded: while the protocol is full, callers wait in theirs.
 
+use crate::batched_calls::BatchedCalls;
 use crate::connection::{self, Dialer, LinkEvent};
 use crate::direct::{Caller, DirectRequests, Unanswered};
 use crate::error::{ConnectError, Error, Tried, WhyNot};
@@ -21,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem::take;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -57,6 +58,8 @@ pub(crate) enum Call {
     StartAll(Vec<(Operation, u64)>, Arc<PipelineQueue>),
     /// Sends a request to one node, once.
     Direct(NodeId, Box<RequestBody>, Caller),
+    /// Makes the call with the next batch.
+    Batched(Box<Self>),
     /// Asks for what has been seen and written so far.
     Session(oneshot::Sender<Session>),
     /// Asks how many reads have met each rank of their SLAs.
@@ -65,6 +68,21 @@ pub(crate) enum Call {
     Resume(Box<Session>),
     /// Finishes what is under way, then ends the driver.
     Close(oneshot::Sender<()>),
+}
+
+impl Call {
+    /// Lets a write or a direct request wait for the next batch. A read does not wait: it precedes or follows a write, as that of a
+    /// purchased field's cheers does, and the command would wait twice.
+    pub fn batched(self) -> Self {
+        let may_wait = matches!(self, Self::Start(Operation::Write(..), _) | Self::Direct(..));
+        if may_wait { Self::Batched(Box::new(self)) } else { self }
+    }
+
+    /// The client on whose behalf a gateway starts this write.
+    fn author(&self) -> Option<wire::ClientId> {
+        let Self::Start(Operation::Write(_, Some((_, given))), _) = self else { return None };
+        Some(given.client)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -139,6 +157,7 @@ pub(crate) struct Driver {
     /// Where the outcomes go, by the operations' slots.
     waiter: Vec<Option<Waiter>>,
     batch: Batch,
+    batched: BatchedCalls<Call>,
     direct: DirectRequests,
     subscribers: Arc<Subscribers>,
     /// Why the nodes refuse this client's token, if one has said so since the last welcome.
@@ -181,6 +200,7 @@ impl Driver {
             buffer: Vec::new(),
             waiter: Vec::new(),
             batch: Batch::default(),
+            batched: BatchedCalls::new(),
             direct: DirectRequests::default(),
             subscribers: Arc::new(Subscribers::new(stopwatch.origin().into_std())),
             stopwatch,
@@ -258,7 +278,7 @@ impl Driver {
         let mut events = Vec::new();
         let mut timer = std::pin::pin!(sleep_until(Instant::now()));
         while !(self.draining && self.proto.in_flight() == 0 && self.backlog.is_empty()) {
-            let next = self.proto.next_timeout();
+            let next = self.proto.next_timeout().into_iter().chain(self.batched.deadline()).min();
             let wake = next.map(|next| self.stopwatch.origin() + Duration::from_micros(next.0));
             // Most deadlines are cancelled by an answer. Waking once in vain costs less than moving the timer for each.
             if let Some(wake) = wake.filter(|wake| timer.is_elapsed() || *wake < timer.deadline()) {
@@ -448,23 +468,47 @@ impl Driver {
     }
 
     fn begin_all(&mut self, now: Now, calls: &mut Vec<Call>) {
-        for ask in calls.drain(..) {
-            match ask {
-                Call::Start(operation, waiter) => self.start(now, operation, waiter),
-                Call::StartAll(all, queue) => {
-                    for (operation, tag) in all {
-                        self.start(now, operation, Waiter::PipelineQueue { queue: queue.clone(), tag });
-                    }
+        for call in calls.drain(..) {
+            // A caller's second command must not overtake its first.
+            if let Some(author) = call.author()
+                && self.batched.calls().iter().any(|held| held.author() == Some(author))
+            {
+                self.begin_batch(now);
+            }
+            self.begin(now, call);
+        }
+        if self.batched.deadline().is_some_and(|deadline| deadline <= now || self.draining) {
+            self.begin_batch(now);
+        }
+    }
+
+    fn begin_batch(&mut self, now: Now) {
+        for call in self.batched.take() {
+            self.begin(now, call);
+        }
+    }
+
+    fn begin(&mut self, now: Now, call: Call) {
+        match call {
+            Call::Start(operation, waiter) => self.start(now, operation, waiter),
+            Call::StartAll(all, queue) => {
+                for (operation, tag) in all {
+                    self.start(now, operation, Waiter::PipelineQueue { queue: queue.clone(), tag });
                 }
-                Call::Direct(node, body, caller) => self.send_direct(node, *body, caller),
-                // If the caller has gone, it no longer needs the answer.
-                Call::Session(caller) => _ = caller.send(self.proto.session().clone()),
-                Call::SlaCounts(caller) => _ = caller.send(self.proto.sla_counts().clone()),
-                Call::Resume(session) => self.proto.resume(&session),
-                Call::Close(done) => {
-                    self.calls.close();
-                    self.closing.push(done);
-                }
+            }
+            Call::Direct(node, body, caller) => self.send_direct(node, *body, caller),
+            Call::Batched(call) => {
+                // A gateway sends its direct requests to one node at a time, and not through the client for commands.
+                let links = if matches!(*call, Call::Direct(..)) { 1 } else { self.senders.iter().flatten().count() };
+                self.batched.push(*call, now, SystemTime::now(), links);
+            }
+            // If the caller has gone, it no longer needs the answer.
+            Call::Session(caller) => _ = caller.send(self.proto.session().clone()),
+            Call::SlaCounts(caller) => _ = caller.send(self.proto.sla_counts().clone()),
+            Call::Resume(session) => self.proto.resume(&session),
+            Call::Close(done) => {
+                self.calls.close();
+                self.closing.push(done);
             }
         }
     }
@@ -660,4 +704,15 @@ impl Driver {
             let _ = done.send(());
         }
     }
+}
+
+#[test]
+fn a_purchase_waits_for_a_batch_and_the_read_after_it_does_not() {
+    let field = world::FieldId::new(1, 2).unwrap();
+    let buy = world::Command::Buy { field, at_most: world::Acorns(1), version: None };
+    let write = Operation::Write(Envelope::unnumbered("sid".parse().unwrap(), buy), None);
+    let read = Operation::Read { read: Read::Field(field), level: None, from: None };
+
+    let calls = [write, read].map(|operation| Call::Start(operation, Waiter::One(oneshot::channel().0)).batched());
+    assert!(matches!(calls, [Call::Batched(_), Call::Start(..)]));
 }

@@ -11,6 +11,7 @@
 //!
 //! The protocol itself is in the pure crate `client_proto`; this crate adds only time and the network.
 
+mod batched_calls;
 mod client;
 mod connection;
 mod direct;

@@ -29,6 +29,13 @@ impl Player {
         Self { client, name }
     }
 
+    /// See [`Client::batched`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn batched(self) -> Self {
+        Self::new(self.client.batched(), self.name)
+    }
+
     /// The player's name.
     pub fn name(&self) -> PlayerName {
         self.name

@@ -191,7 +191,7 @@ impl Client {
         let _wait = Wait::begin();
         let (caller, answer) = oneshot::channel();
         let asked = async {
-            self.inner.calls.send(Call::Direct(node, Box::new(body), caller)).await.ok()?;
+            self.inner.calls.send(self.paced(Call::Direct(node, Box::new(body), caller))).await.ok()?;
             answer.await.ok()
         };
         let why = match tokio::time::timeout(timeout, asked).await {
