@@ -75,7 +75,12 @@ pub async fn sweep(
 /// Reports the kernel's share of the connections for the account of memory.
 pub async fn sample_socket_memory(scarcity: Arc<Scarcity>, listener: SocketAddr) {
     let mut has_warned = false;
+    let mut schedule = socket_memory::DumpSchedule::default();
     loop {
+        while !schedule.is_due(Instant::now().into_std(), socket_memory::machine_pages()) {
+            sleep(SOCKET_MEMORY_INTERVAL).await;
+        }
+
         // It is timed on its own thread, so that the lag of an overload does not make it rarer.
         let measure = move || {
             let began = Instant::now();

@@ -5,13 +5,16 @@
 use socket2::{Domain, Protocol, Socket, Type};
 use std::io::{self, ErrorKind, Read};
 use std::net::{IpAddr, SocketAddr};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// A socket's own structures: the TCP state, the file, the inode and the entry in epoll.
 const STRUCTURE_BYTES: usize = 4 << 10;
 /// The kernel sends a dump in datagrams of at most this size.
 const DATAGRAM_BYTES: usize = 32 << 10;
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// A dump is repeated when the machine's TCP sockets have grown or shrunk by this many pages of memory, and after this time.
+const NOTABLE_PAGES: usize = 1_024;
+const MAX_DUMP_AGE: Duration = Duration::from_secs(15);
 
 // From `linux/netlink.h`, `linux/sock_diag.h` and `linux/inet_diag.h`.
 const AF_NETLINK: i32 = 16;
@@ -31,6 +34,36 @@ const ATTRIBUTE_HEADER_BYTES: usize = 4;
 const SOURCE_OFFSET: usize = 8;
 /// `SK_MEMINFO_RMEM_ALLOC`, `SK_MEMINFO_FWD_ALLOC` and `SK_MEMINFO_WMEM_QUEUED`, whose sum a control group is charged.
 const CHARGED_COUNTERS: [usize; 3] = [0, 4, 5];
+
+/// Spares most dumps while the connections are steady. One for 8,000 sockets takes as long as a dozen commands, and delays others.
+#[derive(Debug, Default)]
+pub struct DumpSchedule {
+    /// The time of the last dump, and [`machine_pages`] before it.
+    last: Option<(Instant, usize)>,
+}
+
+impl DumpSchedule {
+    /// Whether a dump is due; if so, it counts as made.
+    pub fn is_due(&mut self, now: Instant, pages: Option<usize>) -> bool {
+        if let Some(((at, before), pages)) = self.last.zip(pages)
+            && now - at < MAX_DUMP_AGE
+            && pages.abs_diff(before) < NOTABLE_PAGES
+        {
+            return false;
+        }
+        self.last = pages.map(|pages| (now, pages));
+        true
+    }
+}
+
+/// The buffers of all TCP sockets of the machine, and one page for each socket. The kernel keeps both as counters.
+pub fn machine_pages() -> Option<usize> {
+    let text = std::fs::read_to_string("/proc/net/sockstat").ok()?;
+    let words = text.lines().find_map(|line| line.strip_prefix("TCP:"))?.split_whitespace();
+    let counter = |name| words.clone().skip_while(|word| *word != name).nth(1)?.parse::<usize>().ok();
+    // Some sandboxes report only zeros, although the listener is a socket.
+    Some(counter("alloc")? + counter("mem")?).filter(|pages| *pages > 0)
+}
 
 /// Blocks for a time that grows with the machine's connections.
 pub fn measure(listener: SocketAddr) -> io::Result<usize> {
@@ -114,6 +147,16 @@ mod tests {
     use super::*;
     use std::io::Write;
     use std::net::{TcpListener, TcpStream};
+
+    #[test]
+    fn a_dump_is_due_after_growth_or_time_and_whenever_the_counters_are_unknown() {
+        let start = Instant::now();
+        let mut schedule = DumpSchedule::default();
+        let readings =
+            [(0, Some(10)), (1, Some(900)), (2, Some(1_100)), (16, Some(1_100)), (17, Some(1_100)), (18, None)];
+        let due = readings.map(|(second, pages)| schedule.is_due(start + Duration::from_secs(second), pages));
+        assert_eq!(due, [true, false, true, false, true, true]);
+    }
 
     #[test]
     fn unsent_data_counts_for_its_own_listener_also_after_a_close() {

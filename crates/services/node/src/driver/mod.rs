@@ -32,6 +32,7 @@ use crate::services::Services;
 use crate::telemetry::{Disk, Scrape, Telemetry};
 use auth::Gate;
 use futures_util::future::LocalBoxFuture;
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use gateway::NodeTap;
 use host::{Host, Mono};
 use memory_guard::MemoryGuard;
@@ -174,7 +175,8 @@ impl Node {
                 handover.await;
             }
         };
-        let mut stop = std::pin::pin!(stop);
+        // The set polls its future only after a wake-up, which spares each turn a poll of all signal handlers.
+        let mut stop = std::pin::pin!(FuturesUnordered::from_iter([stop]).collect::<()>());
         let mut events = Vec::with_capacity(MAX_EVENTS_PER_TURN);
         let mut result = loop {
             match self.turn(&mut events, stop.as_mut()).await {
