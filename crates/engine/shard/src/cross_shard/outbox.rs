@@ -80,9 +80,9 @@ impl ShardMessage {
         }
     }
 
-    /// Whether the answer to a command may be waiting for the message.
+    /// Whether a player may be waiting for the message. If it left with a flush, it would just miss its receiver's background round.
     pub fn is_urgent(&self) -> bool {
-        matches!(self, Self::Errand { .. } | Self::Report { .. })
+        matches!(self, Self::Errand { .. } | Self::Report { .. } | Self::Payment { .. })
     }
 
     /// The message as it travels from node `me` to shard `to` on another node.

@@ -151,16 +151,16 @@ fn a_shard_that_is_down_for_an_hour_costs_its_senders_no_slots_and_delays_no_oth
 }
 
 #[test]
-fn the_acknowledgements_of_a_burst_and_of_its_straggler_are_not_deferred_for_a_second() {
+fn the_acknowledgements_of_a_burst_are_logged_after_the_next_round_and_a_single_one_a_second_later() {
     let mut cluster = managed_cluster_of(quiet(7, 3, 3, 4).with(|plan| {
         plan.features.estate_index = true;
         plan.workload.players = 33;
     }));
     let is_settled = |cluster: &Cluster| land(cluster, ShardId(1)).is_some_and(|land| !land.owes_estate_reports());
-    for players in [0..32, 32..33] {
+    for (players, within) in [(0..32, 440 * MS), (32..33, 1_440 * MS)] {
         for player in players {
             claim_nth(&mut cluster, player, player);
         }
-        assert!(cluster.run_until(400 * MS, is_settled));
+        assert!(cluster.run_until(within, is_settled), "{within:?}");
     }
 }

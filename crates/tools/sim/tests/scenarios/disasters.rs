@@ -93,6 +93,9 @@ fn a_payment_whose_harvest_is_lost_is_reported_and_its_number_is_not_used_again(
         cluster.transfer(shard, lost[0]);
         cluster.run_for(200 * MS);
     }
+    // A payment to the survivor would share a frame with the slots that the survivor must miss.
+    let payee = voters(&cluster, wallet).into_iter().find(|node| *node != survivor).unwrap();
+    crate::trades::lead(&mut cluster, wallet, payee);
     cluster.interceptor().frames(move |_, to, frame| drop_if(to == survivor && frame.messages.iter().any(is_of_shard)));
     must_do(&mut cluster, 0, Operation::Command(Command::Harvest { field }));
     cluster.run_for(500 * MS);

@@ -223,7 +223,11 @@ fn a_trade_commits_when_its_shards_split_or_merge_at_any_moment() {
             takes[kind] = cluster.now().since(ordered);
         } else {
             let at = ordered.plus(takes[kind] + moment / 2 * MS - 20 * MS);
-            cluster.run_for(at.since(cluster.now()));
+            // The first orders may have taken longer than the later ones.
+            if cluster.run_until(at.since(cluster.now()), is_resharded) {
+                takes[kind] = cluster.now().since(ordered);
+                cluster.run_for(at.since(cluster.now()));
+            }
         }
         let still = !is_resharded(cluster);
         let op = market.accept(1 - from, trade, a, b);
