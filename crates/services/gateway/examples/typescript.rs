@@ -2,7 +2,9 @@
 //! and `cargo xtask test generated` fails if that file differs.
 
 use api_json::Argument;
-use gateway::messages::{Follow, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, ToGateway};
+use gateway::messages::{
+    ApiRequest, ApiResponse, Follow, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, ToGateway,
+};
 use gateway::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
 use live_views::rows::{ALL_SHARDS, CheerRows, DocumentRows, Frame};
 use std::collections::BTreeMap;
@@ -57,6 +59,8 @@ fn main() {
     declarations.visit::<CheerRows>();
     declarations.visit::<DocumentRows>();
     declarations.visit::<Follow>();
+    declarations.visit::<ApiRequest>();
+    declarations.visit::<ApiResponse>();
     declarations.visit::<api_json::DocumentList>();
     declarations.visit::<api_json::DocumentAnswer>();
     declarations.visit::<api_json::ChangeAnswer>();

@@ -39,6 +39,8 @@ impl HistoryQueries {
     /// The history as `audience` may read it.
     pub fn history(&self, audience: Audience, sync: bool) -> Result<History, Problem> {
         let client = self.cluster.fan_out_client(None)?;
+        // Each round of the feed makes many players read their news at once, and each read is relayed by a node.
+        let client = if matches!(audience, Audience::Player(_)) { client.batched() } else { client };
         let history = client.history().on_behalf_of(audience, self.cluster.nearby_node(&client));
         Ok(if sync { history.synced() } else { history })
     }
@@ -73,9 +75,14 @@ impl HistoryQueries {
         Ok(api_json::EventsAnswer::new(&page, &self.cluster.client()?.rules()))
     }
 
-    /// The player that a typed name means.
-    pub async fn player(&self, name: Option<&str>) -> Result<Option<PlayerName>, Problem> {
+    /// The player that a typed name means. The name in the caller's `token` needs no lookup.
+    pub async fn player(&self, name: Option<&str>, token: Option<&Verified>) -> Result<Option<PlayerName>, Problem> {
         let Some(name) = name else { return Ok(None) };
+        if let Some(Subject::Player(own)) = token.map(|token| &token.subject)
+            && own.as_str() == name
+        {
+            return Ok(Some(*own));
+        }
         Ok(Some(names::resolve(&self.cluster.client()?, names::parse(name).map_err(Problem::bad_request)?).await?))
     }
 }

@@ -15,12 +15,12 @@ use crate::game_server::GameServer;
 use crate::handover::Handover;
 use crate::history_queries::HistoryQueries;
 use crate::meters::Meters;
-use crate::routes::Routes;
 use crate::routes::api::{ApiParts, CommandState};
 use crate::routes::health::{OnceConnected, Readiness};
 use crate::routes::metrics::MetricsSource;
 use crate::routes::operator_auth::Operators;
-use crate::routes::socket::{BatchContext, SocketState, TokenChecks};
+use crate::routes::socket::{BatchContext, SocketState, TokenChecks, Tunnel};
+use crate::routes::{Dispatcher, Routes};
 use crate::server::timing::SlowLog;
 use live_views::{Hub, Inboxes, SceneShares};
 use oidc::RelyingParty;
@@ -89,6 +89,17 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
         meters.views.clone(),
     );
 
+    let operators = Arc::new(Operators::new(auth.clone(), cluster.link.clone(), live.clone()));
+    let commands = Arc::new(CommandState {
+        cluster: cluster.clone(),
+        auth: auth.clone(),
+        limits: limits.clone(),
+        submitter: submitter.clone(),
+    });
+    let api = ApiParts { cluster, auth, limits, accounts, oidc, submitter, queries, operators, hub, commands };
+    let readiness = Arc::new(OnceConnected { node: readiness, is_connected: controls.is_connected.subscribe() });
+    let dispatcher = Dispatcher::for_sockets(&api, controls.admission.clone(), readiness, meters.requests.clone());
+
     let slow_log = Arc::<SlowLog>::default();
     let allows_any_origin = settings.allow_origins.iter().any(|origin| origin == "*");
     let sockets = SocketState {
@@ -96,24 +107,29 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
         admission: controls.admission.clone(),
         idle_timeout: settings.timeouts.socket_idle,
         handover: controls.handover.subscribe(),
-        peers: peers(settings, &cluster, has_tls),
+        peers: peers(settings, &api.cluster, has_tls),
         token_checks: Arc::new(TokenChecks {
-            auth: auth.clone(),
-            accounts: accounts.clone(),
+            auth: api.auth.clone(),
+            accounts: api.accounts.clone(),
             gate_version: tap.gate_version,
             access_watchers: tap.access_watchers,
             count: meters.token_checks.clone(),
         }),
-        cluster: cluster.clone(),
-        auth: auth.clone(),
-        limits: limits.clone(),
+        cluster: api.cluster.clone(),
+        auth: api.auth.clone(),
+        limits: api.limits.clone(),
         batches: Arc::new(BatchContext {
             game_server,
             request_numbers: ReuseDetector::default(),
             slow_log: slow_log.clone(),
         }),
-        queries: queries.clone(),
-        hub: hub.clone(),
+        queries: api.queries.clone(),
+        tunnel: Arc::new(Tunnel {
+            routes: Box::new(dispatcher.clone()),
+            timeout: settings.timeouts.response,
+            slow_log: slow_log.clone(),
+        }),
+        hub: api.hub.clone(),
         next_viewer_id: AtomicU64::new(0),
         inboxes,
         followed_documents: Pool::new(Resource::FOLLOWED_DOCUMENTS, MAX_FOLLOWED_DOCUMENTS, tap.scarcity),
@@ -122,21 +138,7 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
         slow_log,
     };
 
-    let operators = Arc::new(Operators::new(auth.clone(), cluster.link.clone(), live.clone()));
-    let commands = Arc::new(CommandState {
-        cluster: cluster.clone(),
-        auth: auth.clone(),
-        limits: limits.clone(),
-        submitter: submitter.clone(),
-    });
-    Routes {
-        api: ApiParts { cluster, auth, limits, accounts, oidc, submitter, queries, operators, hub, commands },
-        sockets: Arc::new(sockets),
-        known_services: Arc::default(),
-        readiness: Arc::new(OnceConnected { node: readiness, is_connected: controls.is_connected.subscribe() }),
-        metrics,
-        has_peers: settings.tell_nodes,
-    }
+    Routes { api, sockets: Arc::new(sockets), dispatcher, metrics, has_peers: settings.tell_nodes }
 }
 
 fn peers(settings: &Settings, cluster: &Cluster, has_tls: bool) -> PeerGateways {

@@ -88,5 +88,9 @@ pub fn write_message(message: &mut Vec<u8>, frames: &[Bytes]) {
 }
 
 fn encoded(frame: &impl serde::Serialize) -> Bytes {
-    Bytes::from(rmp_serde::to_vec(frame).expect("encoding into memory cannot fail"))
+    /// The change of one field fits, so the buffer need not grow.
+    const USUAL_BYTES: usize = 96;
+    let mut bytes = Vec::with_capacity(USUAL_BYTES);
+    rmp_serde::encode::write(&mut bytes, frame).expect("encoding into memory cannot fail");
+    bytes.into()
 }

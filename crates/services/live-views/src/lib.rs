@@ -33,7 +33,7 @@ pub mod rows;
 mod tile_cache;
 
 pub use frames::{new_rules, write_message};
-pub use hub::{Consistency, Follows, Hub, SceneShares, ViewError};
+pub use hub::{Consistency, Follows, Hub, SceneShares, Screen, View, ViewError};
 pub use ids::ViewerId;
 pub use inboxes::{Inbox, Inboxes};
 pub use mailbox::{Delivery, Mailbox};

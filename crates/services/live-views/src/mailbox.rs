@@ -7,6 +7,8 @@ use std::time::Instant;
 
 /// A single frame may be larger, and is then queued alone.
 const MAX_BYTES: usize = 128 << 10;
+/// Held frames of this size are worth a message.
+const MAX_HELD_BYTES: usize = 4 << 10;
 
 /// The hub puts frames in, and the viewer's session takes them out.
 #[derive(Debug, Default)]
@@ -18,13 +20,22 @@ pub struct Mailbox {
 struct Inner {
     frames: Vec<Bytes>,
     bytes: usize,
-    /// Whether a frame was held back.
+    /// Whether the frames need a message. Until then they are *held*.
+    is_due: bool,
+    /// Whether a frame has found no room.
     behind: bool,
     /// When the oldest change in these frames reached the gateway.
     since: Option<Instant>,
     closed: bool,
     is_displaced: bool,
     waker: Option<Waker>,
+}
+
+impl Inner {
+    fn release(&mut self, wakers: &mut Vec<Waker>) {
+        self.is_due = true;
+        wakers.extend(self.waker.take());
+    }
 }
 
 /// The frames of one message to a viewer.
@@ -44,6 +55,7 @@ impl Mailbox {
     /// The session's waker goes to `wakers`. The hub wakes it after the last frame, so that all leave in one message.
     pub(super) fn put(&self, frame: &Bytes, since: Option<Instant>, wakers: &mut Vec<Waker>) -> bool {
         let mut state = self.lock();
+        state.release(wakers);
         if state.bytes > 0 && state.bytes + frame.len() > MAX_BYTES {
             state.behind = true;
             return false;
@@ -51,8 +63,28 @@ impl Mailbox {
         state.bytes += frame.len();
         state.frames.push(frame.clone());
         state.since = [state.since, since].into_iter().flatten().min();
-        wakers.extend(state.waker.take());
         true
+    }
+
+    /// Adds a frame that leaves with the next message, and returns how many were there before it. `None` if it is too large to be held.
+    pub(super) fn hold(&self, frame: &Bytes) -> Option<usize> {
+        let mut state = self.lock();
+        if state.bytes + frame.len() > MAX_HELD_BYTES {
+            return None;
+        }
+        state.bytes += frame.len();
+        state.frames.push(frame.clone());
+        Some(state.frames.len() - 1)
+    }
+
+    /// Lets the held frames leave. Returns whether there are any.
+    pub(super) fn release(&self, wakers: &mut Vec<Waker>) -> bool {
+        let mut state = self.lock();
+        let has_frames = !state.frames.is_empty();
+        if has_frames {
+            state.release(wakers);
+        }
+        has_frames
     }
 
     /// The mailbox will be closed because its viewer must give way to others.
@@ -73,12 +105,13 @@ impl Mailbox {
         }
     }
 
-    /// Takes all frames; `None` once the mailbox is closed and empty.
-    pub fn poll_take(&self, cx: &mut Context<'_>) -> Poll<Option<Delivery>> {
+    /// Takes all frames, if they are due or the session `is_writing` anyway; `None` once the mailbox is closed.
+    pub fn poll_take(&self, cx: &mut Context<'_>, is_writing: bool) -> Poll<Option<Delivery>> {
         let mut state = self.lock();
-        if !state.frames.is_empty() {
+        if !state.frames.is_empty() && (state.is_due || is_writing) {
             let (frames, behind) = (std::mem::take(&mut state.frames), std::mem::take(&mut state.behind));
             state.bytes = 0;
+            state.is_due = false;
             return Poll::Ready(Some(Delivery { frames, behind, since: state.since.take() }));
         }
         if state.closed {
@@ -91,7 +124,7 @@ impl Mailbox {
 
     #[cfg(test)]
     pub(crate) async fn take(&self) -> Option<Delivery> {
-        std::future::poll_fn(|cx| self.poll_take(cx)).await
+        std::future::poll_fn(|cx| self.poll_take(cx, false)).await
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {

@@ -121,6 +121,56 @@ bound_ms: number,
 staleness_ms: number, };
 
 /**
+ * A request to one of the HTTP API's routes for playing.
+ */
+export type ApiRequest = { 
+/**
+ * Repeated in the answer.
+ */
+id: number, 
+/**
+ * `GET` by default.
+ */
+method?: string, 
+/**
+ * The path and the query, like `/v1/view?x=1&y=2`.
+ */
+path: string, 
+/**
+ * The bearer token. The connection's token is not implied.
+ */
+token?: string, 
+/**
+ * The `Idempotency-Key`.
+ */
+key?: string, 
+/**
+ * JSON text.
+ */
+body?: string, };
+
+/**
+ * What the route has answered.
+ */
+export type ApiResponse = { 
+/**
+ * The `id` of the request.
+ */
+id: number, 
+/**
+ * The HTTP status.
+ */
+status: number, 
+/**
+ * Names the request in the gateway's log.
+ */
+request_id: string, 
+/**
+ * JSON text.
+ */
+body: string, };
+
+/**
  * One action of an operator or a service.
  */
 export type AuditEntry = { id: string, time_ms: number, 
@@ -1048,7 +1098,11 @@ resumes?: boolean,
 /**
  * Whether `fresh` shall come only with pongs and changes, and while a bound is poor.
  */
-quiet?: boolean, };
+quiet?: boolean, 
+/**
+ * Whether changes outside the rectangle of the last `look` shall be held back until the next message, for at most ten seconds.
+ */
+screen?: boolean, };
 
 /**
  * A player with land in a chunk may `tend` another player's crop there.
@@ -2354,8 +2408,8 @@ rules: Rules,
  */
 each?: number, 
 /**
- * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `shared`, `follows`.
- * Early gateways leave it out.
+ * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `shared`, `follows`,
+ * `screen`, `requests`. Early gateways leave it out.
  */
 features?: Array<string>, 
 /**

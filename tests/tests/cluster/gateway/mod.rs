@@ -7,11 +7,13 @@
 //! | `trades` | trades between players |
 //! | `views` | viewers see changes, whichever node they are connected to |
 //! | `follows` | a player's own state, cheers and news are pushed |
+//! | `screen` | changes outside a screen are held back |
 //! | `slow_viewers` | viewers that read nothing, or send too much |
 //! | `proxy` | nodes behind nginx: a restart, names in paths, a password prompt, quiet sockets |
 //! | `outgoing_proxy` | which requests `http_proxy` takes |
 //! | `path_names` | names that a path cannot hold |
 //! | `socket_commands` | commands over a WebSocket |
+//! | `socket_requests` | the HTTP API over a WebSocket |
 //! | `idempotency_keys` | keys through a split, a merge and restarts |
 //! | `standalone` | gateways without a node: heartbeats, bans, rotations, overload and the handover |
 //! | `slow_requests` | request ids, `Server-Timing` and the log of slow requests |
@@ -27,9 +29,11 @@ mod operations;
 mod outgoing_proxy;
 mod path_names;
 mod proxy;
+mod screen;
 mod slow_requests;
 mod slow_viewers;
 mod socket_commands;
+mod socket_requests;
 mod standalone;
 mod trades;
 mod views;

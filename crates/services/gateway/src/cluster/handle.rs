@@ -7,6 +7,7 @@ use crate::protocol::problem::Problem;
 use client::{Client, NodeEntry};
 use paxos::NodeId;
 use placement::ClusterId;
+use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{Mutex, watch};
@@ -30,6 +31,8 @@ pub struct Cluster {
     pub slas: SlaMeters,
     /// `None` in a standalone gateway.
     node: Option<NodeId>,
+    /// Differs between gateways, so that they choose different nodes.
+    lots: RandomState,
     level: watch::Receiver<FeatureLevel>,
     status_cache: Mutex<Option<(Instant, Arc<api_json::Cluster>)>>,
 }
@@ -57,6 +60,7 @@ impl Cluster {
             link,
             slas,
             node: settings.node,
+            lots: RandomState::new(),
             level,
             status_cache: Mutex::default(),
         }
@@ -87,8 +91,10 @@ impl Cluster {
     }
 
     /// The node for a request that any node can answer: the gateway's own, or else a random one, of its region if there is any.
+    /// The choice lasts for a second, so that such requests can share packets.
     pub fn nearby_node(&self, client: &Client) -> Option<NodeId> {
-        let rank = |node: &NodeEntry| (node.region == self.region, fastrand::u32(..));
+        let second = client.time().0 / 1_000;
+        let rank = |node: &NodeEntry| (node.region == self.region, self.lots.hash_one((second, node.id)));
         self.node.or_else(|| client.known_nodes().into_iter().max_by_key(rank).map(|node| node.id))
     }
 

@@ -14,7 +14,8 @@ pub const MAX_MESSAGE: usize = 16 << 10;
 /// The most shards for which `hello` says what the client has seen.
 pub const MAX_SEEN: usize = 128;
 /// The additions to the protocol that this gateway supports.
-pub const FEATURES: [&str; 7] = ["cheers", "slas", "events", "sites", "documents", "quiet", "shared"];
+pub const FEATURES: [&str; 9] =
+    ["cheers", "slas", "events", "sites", "documents", "quiet", "shared", "screen", "requests"];
 /// The addition that needs feature level 4: [`Hello::follows`].
 pub const FOLLOWS: &str = "follows";
 
@@ -59,6 +60,9 @@ pub enum ToGateway {
     /// Replaces the shared documents that the client follows. Released programs switch over the TypeScript union, so it lacks this.
     #[ts(skip)]
     Follow(Follow),
+    /// A request of the HTTP API. Like `follow`, it is not in the TypeScript union.
+    #[ts(skip)]
+    Request(ApiRequest),
     /// A keep-alive.
     Ping {
         /// Repeated in the answer.
@@ -98,6 +102,10 @@ pub struct Hello {
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub quiet: bool,
+    /// Whether changes outside the rectangle of the last `look` shall be held back until the next message, for at most ten seconds.
+    #[serde(default)]
+    #[ts(optional, as = "Option<bool>")]
+    pub screen: bool,
 }
 
 /// The rectangle that the client subscribes to, in cells of a zoom level.
@@ -191,6 +199,44 @@ pub struct Follow {
     pub documents: Vec<(String, String)>,
 }
 
+/// A request to one of the HTTP API's routes for playing.
+#[derive(Clone, Debug, PartialEq, Deserialize, TS)]
+pub struct ApiRequest {
+    /// Repeated in the answer.
+    pub id: u32,
+    /// `GET` by default.
+    #[serde(default)]
+    #[ts(optional)]
+    pub method: Option<String>,
+    /// The path and the query, like `/v1/view?x=1&y=2`.
+    pub path: String,
+    /// The bearer token. The connection's token is not implied.
+    #[serde(default)]
+    #[ts(optional)]
+    pub token: Option<String>,
+    /// The `Idempotency-Key`.
+    #[serde(default)]
+    #[ts(optional)]
+    pub key: Option<String>,
+    /// JSON text.
+    #[serde(default)]
+    #[ts(optional)]
+    pub body: Option<String>,
+}
+
+/// What the route has answered.
+#[derive(Clone, Debug, PartialEq, Serialize, TS)]
+pub struct ApiResponse {
+    /// The `id` of the request.
+    pub id: u32,
+    /// The HTTP status.
+    pub status: u16,
+    /// Names the request in the gateway's log.
+    pub request_id: String,
+    /// JSON text.
+    pub body: String,
+}
+
 /// A request for a page of events. The client sends the next request when it has handled the page, which is the flow control.
 #[derive(Clone, Debug, PartialEq, Deserialize, TS)]
 pub struct ReadEvents {
@@ -280,6 +326,9 @@ pub enum FromGateway {
         /// The page.
         result: api_json::EventsAnswer,
     },
+    /// The answer to `request`. Like that, it is not in the TypeScript union.
+    #[ts(skip)]
+    Response(ApiResponse),
     /// The answer to `ping`.
     Pong {
         /// The `id` of the `ping`.
@@ -347,8 +396,8 @@ pub struct Welcome {
     /// How many fields an `each` may name. Gateways that know no such message leave it out.
     #[ts(optional, as = "Option<u32>")]
     pub each: u32,
-    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `shared`, `follows`.
-    /// Early gateways leave it out.
+    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `shared`, `follows`,
+    /// `screen`, `requests`. Early gateways leave it out.
     #[ts(optional, as = "Option<Vec<String>>")]
     pub features: Vec<&'static str>,
     /// A random sample of the other gateways, those of this region first. It has some of every region.

@@ -3,13 +3,13 @@
 //! These steps are not layers of the router, which clones and boxes each of its layers for every request. A command on one field, the
 //! most frequent request, skips the router altogether.
 
-use super::api::{CommandState, FieldCommand};
+use super::api::{ApiParts, CommandState, FieldCommand, play_routes};
 use super::health::Readiness;
 use crate::access::admission::{Admission, Arrival, RequestPermit};
 use crate::access::known_services::KnownServices;
 use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::{ClientAddr, Handler, close_after, is_long_poll};
 use axum::Router;
 use axum::extract::Request;
@@ -22,6 +22,7 @@ use std::sync::Arc;
 use tower::{Layer, Service, service_fn};
 use tower_http::cors::CorsLayer;
 
+#[derive(Clone)]
 pub struct Dispatcher {
     pub auth: Arc<Authenticator>,
     pub limits: Arc<Limits>,
@@ -53,6 +54,27 @@ impl Handler for Dispatcher {
 }
 
 impl Dispatcher {
+    /// Dispatches the requests that arrive on WebSockets.
+    pub fn for_sockets(
+        api: &ApiParts,
+        admission: Arc<Admission>,
+        readiness: Arc<dyn Readiness>,
+        requests: metrics::Counter,
+    ) -> Self {
+        let elsewhere = async || Problem::new(Kind::NoSuchPath, "a WebSocket serves no such route: use HTTP");
+        Self {
+            auth: api.auth.clone(),
+            limits: api.limits.clone(),
+            known_services: Arc::default(),
+            admission,
+            requests,
+            commands: api.commands.clone(),
+            router: play_routes(api.clone()).fallback(elsewhere).method_not_allowed_fallback(elsewhere),
+            readiness,
+            cors: None,
+        }
+    }
+
     fn dispatch(&self, request: Request, peer: ClientAddr) -> BoxFuture<'_, Response> {
         // Monitoring must answer when the node is busy, and pages come from a cache.
         let path = request.uri().path();

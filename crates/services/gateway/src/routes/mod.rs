@@ -20,11 +20,10 @@ mod page_cache;
 mod pages;
 pub mod socket;
 
-use crate::access::known_services::KnownServices;
 use crate::server::http::{Service, at_capacity_routes, timed_out_routes, with_fallbacks};
 use axum::middleware::from_fn_with_state;
 use axum::{Extension, Router};
-use dispatch::Dispatcher;
+pub use dispatch::Dispatcher;
 use health::Readiness;
 use metrics::MetricsSource;
 use std::sync::Arc;
@@ -43,8 +42,8 @@ pub enum Listener {
 pub struct Routes {
     pub api: api::ApiParts,
     pub sockets: Arc<socket::SocketState>,
-    pub known_services: Arc<KnownServices>,
-    pub readiness: Arc<dyn Readiness>,
+    /// That of the sockets' requests. A listener's differs in its routes and in CORS.
+    pub dispatcher: Dispatcher,
     pub metrics: Arc<dyn MetricsSource>,
     /// Whether pages may connect to other gateways.
     pub has_peers: bool,
@@ -55,7 +54,7 @@ impl Routes {
     pub fn service(&self, listener: Listener) -> Service {
         let operators = &self.api.operators;
         let api = api::routes(self.api.clone()).merge(socket::routes(self.sockets.clone()));
-        let health = health::routes(self.readiness.clone())
+        let health = health::routes(self.dispatcher.readiness.clone())
             .layer(from_fn_with_state(operators.clone(), operator_auth::mark_untrusted));
         let monitoring = metrics::routes(self.metrics.clone())
             .layer(from_fn_with_state(operators.clone(), operator_auth::require))
@@ -72,17 +71,7 @@ impl Routes {
             Listener::Admin => (router.layer(Extension(operator_auth::AdminListener)), None),
         };
         Service {
-            routes: Arc::new(Dispatcher {
-                auth: self.api.auth.clone(),
-                limits: self.api.limits.clone(),
-                known_services: self.known_services.clone(),
-                admission: self.sockets.admission.clone(),
-                requests: self.sockets.meters.requests.clone(),
-                commands: self.api.commands.clone(),
-                router,
-                readiness: self.readiness.clone(),
-                cors: cors.clone(),
-            }),
+            routes: Arc::new(Dispatcher { router, cors: cors.clone(), ..self.dispatcher.clone() }),
             at_capacity: at_capacity_routes().layer(option_layer(cors.clone())),
             timed_out: timed_out_routes().layer(option_layer(cors)),
             slow_log: self.sockets.slow_log.clone(),

@@ -2,13 +2,16 @@
 
 use super::freshness::Reporting;
 use super::scene::{Cache, Scene, Source};
+use super::screen::Changes;
 use super::{
-    Consistency, Cursor, HubMessage, HubState, NEW_BLOCKS_PER_S, SceneKey, StreamChange, ViewError, Viewer, ViewerId,
+    Consistency, Cursor, HubMessage, HubState, NEW_BLOCKS_PER_S, SceneKey, StreamChange, View, ViewError, Viewer,
+    ViewerId,
 };
 use crate::fetcher::Query;
 use crate::rows::Have;
 use crate::{chunk_cache, tile_cache};
 use api_json::TilesAnswer;
+use bytes::Bytes;
 use paxos::Slot;
 use placement::ShardId;
 use shares::{CallerId, RateLimit};
@@ -27,6 +30,8 @@ impl HubState {
                     looks: RateLimit::new(NEW_BLOCKS_PER_S),
                     consistency: Consistency::Session,
                     view: BTreeMap::new(),
+                    screen: None,
+                    held_since: None,
                     cheers: follows.cheers.then(BTreeMap::new),
                     documents: follows.documents.then(BTreeMap::new),
                     full: false,
@@ -36,9 +41,9 @@ impl HubState {
                 };
                 self.viewers.insert(id, viewer);
             }
-            HubMessage::Look { viewer, consistency, blocks, done } => {
+            HubMessage::Look { viewer, view, done } => {
                 // A viewer that has gone in the meantime does not wait for the answer.
-                let _ = done.send(self.look(viewer, consistency, blocks));
+                let _ = done.send(self.look(viewer, view));
             }
             HubMessage::Tiles(block, done) => _ = done.send(self.tiles(block)),
             HubMessage::ReportFreshness(id, done) => {
@@ -71,25 +76,25 @@ impl HubState {
         }
     }
 
-    pub(super) fn look(
-        &mut self,
-        id: ViewerId,
-        consistency: Consistency,
-        blocks: Vec<(Block, Option<Have>)>,
-    ) -> Result<(), ViewError> {
-        let Some(viewer) = self.viewers.get(&id) else { return Ok(()) };
+    pub(super) fn look(&mut self, id: ViewerId, View { consistency, blocks, screen }: View) -> Result<(), ViewError> {
+        let Some(viewer) = self.viewers.get_mut(&id) else { return Ok(()) };
+        // The screen has moved, even if the view is refused.
+        viewer.screen = None;
+
         let same = viewer.consistency.level() == consistency.level();
         let is_new = |block: &Block| !same || !viewer.view.contains_key(block);
         let new = blocks.iter().filter(|(block, _)| is_new(block)).count();
         let cost = u32::try_from(1 + blocks.len() / 16 + new).unwrap_or(u32::MAX);
         viewer.looks.take(cost).map_err(|retry_after_ms| ViewError::TooFast { retry_after_ms })?;
         let keys = blocks.iter().map(|(block, _)| SceneKey { block: *block, level: consistency.level() });
-        self.make_room(&keys.collect::<Vec<_>>(), Some(viewer.caller))?;
+        let caller = viewer.caller;
+        self.make_room(&keys.collect::<Vec<_>>(), Some(caller))?;
 
         let Some(viewer) = self.viewers.get_mut(&id) else { return Ok(()) };
         let before = std::mem::take(&mut viewer.view);
         let old = viewer.consistency.level();
         viewer.consistency = consistency;
+        viewer.screen = screen.filter(|_| consistency.level().is_none());
         viewer.reporting.is_owed = true;
         let wanted: BTreeSet<Block> = blocks.iter().map(|(block, _)| *block).collect();
         viewer.behind.retain(|block| same && wanted.contains(block));
@@ -117,6 +122,7 @@ impl HubState {
         for (key, have) in resumed {
             self.resume(id, key, have);
         }
+        self.report_if_complete(id);
         Ok(())
     }
 
@@ -214,7 +220,13 @@ impl HubState {
 
     /// Sends a viewer what it lacks of a scene, as far as its mailbox has room.
     pub(super) fn deliver(&mut self, id: ViewerId, key: SceneKey) {
+        self.deliver_changes(id, key, None);
+    }
+
+    /// The same, but the frames are held if the viewer lacks only `changes`, and those can wait.
+    pub(super) fn deliver_changes(&mut self, id: ViewerId, key: SceneKey, changes: Option<&Changes>) {
         let (Some(viewer), Some(scene)) = (self.viewers.get_mut(&id), self.scenes.get_mut(&key)) else { return };
+        let is_off_screen = changes.is_some_and(|changes| changes.can_wait(key.block, viewer));
         let Some(seen) = viewer.view.get_mut(&key.block) else { return };
         if viewer.full {
             viewer.behind.insert(key.block);
@@ -244,12 +256,22 @@ impl HubState {
         };
         // Changes from before the viewer first saw the block do not count as delayed.
         let since = self.oldest_unsent.filter(|_| seen.is_some());
-        if viewer.reporting.is_due && !updates.is_empty() {
-            self.reports.expedite(id);
-        }
+        let can_wait = is_off_screen && seen.is_some() && !scene.waiting.contains(&id);
+        let mut is_woken = false;
+        let mut put = |frame: &Bytes, since| {
+            if can_wait && let Some(earlier) = viewer.mailbox.hold(frame) {
+                if earlier == 0 && viewer.held_since.replace(self.ticks) != Some(self.ticks) {
+                    self.holds.push_back((self.ticks, id));
+                }
+                return true;
+            }
+            is_woken = true;
+            viewer.mailbox.put(frame, since, &mut self.wakers)
+        };
+
         let mut has_room = true;
         for (frame, cursor) in updates {
-            has_room = has_room && viewer.mailbox.put(&frame, since, &mut self.wakers);
+            has_room = has_room && put(&frame, since);
             if has_room {
                 *seen = Some(cursor);
             }
@@ -259,7 +281,7 @@ impl HubState {
             && let Some((cheers, chunk)) = viewer.cheers.as_mut().zip(key.block.as_chunk())
             && let Some(frame) = scene.cheers.since(chunk, cheers.get(&key.block).copied().unwrap_or(0))
         {
-            has_room = viewer.mailbox.put(&frame, None, &mut self.wakers);
+            has_room = put(&frame, None);
             cheers.extend(has_room.then_some((key.block, scene.cheers.version())));
         }
 
@@ -267,10 +289,13 @@ impl HubState {
             && let Some((cursors, chunk)) = viewer.documents.as_mut().zip(key.block.as_chunk())
             && let Some((frame, next)) = scene.documents.after(chunk, cursors.get(&key.block).copied().unwrap_or(0))
         {
-            has_room = viewer.mailbox.put(&frame, None, &mut self.wakers);
+            has_room = put(&frame, None);
             cursors.extend(has_room.then_some((key.block, next)));
         }
 
+        if is_woken && viewer.reporting.is_due {
+            self.reports.expedite(id);
+        }
         if !has_room {
             viewer.full = true;
             viewer.behind.insert(key.block);

@@ -49,7 +49,7 @@ impl Reporting {
 }
 
 #[derive(Clone)]
-struct Report {
+pub(super) struct Report {
     frame: Bytes,
     is_poor: bool,
 }
@@ -138,6 +138,20 @@ impl HubState {
         }
     }
 
+    /// Lets a quiet viewer's report on a new view share the message with the land, if all of that was cached.
+    pub(super) fn report_if_complete(&mut self, id: ViewerId) {
+        let Some(viewer) = self.viewers.get(&id) else { return };
+        if viewer.reporting.is_quiet && viewer.view.values().all(Option::is_some) {
+            self.report_with_next_flush(id);
+        }
+    }
+
+    /// Whether the viewer has yet to get a block that has a bound. It may show an old copy meanwhile, which that bound does not cover.
+    fn lacks_proven_block(&self, viewer: &Viewer) -> bool {
+        let unsent = viewer.view.iter().filter(|(_, cursor)| cursor.is_none());
+        unsent.filter_map(|(block, _)| self.scenes.get(&viewer.key(*block))).any(|scene| scene.proven.is_some())
+    }
+
     /// Sends the next part of the round. No scene may have undelivered changes.
     pub(super) fn send_reports(&mut self) {
         let due = self.reports.take_part();
@@ -160,11 +174,12 @@ impl HubState {
     }
 
     /// Viewers with the same view share a frame, unless one of them waits for a part of it.
-    fn report(&self, id: ViewerId, time: Millis, shared: &mut HashMap<Corners, Report>) -> Option<Report> {
+    pub(super) fn report(&self, id: ViewerId, time: Millis, shared: &mut HashMap<Corners, Report>) -> Option<Report> {
         let viewer = self.viewers.get(&id)?;
         let corners = viewer.corners()?;
+        let may_send = |report: &Report| report.is_poor || !self.lacks_proven_block(viewer);
         if let Some(report) = shared.get(&corners) {
-            return Some(report.clone());
+            return Some(report.clone()).filter(may_send);
         }
 
         let scenes = self.scenes_of(viewer);
@@ -174,7 +189,7 @@ impl HubState {
         if scenes.iter().all(|scene| scene.waiting.is_empty()) {
             shared.insert(corners, report.clone());
         }
-        Some(report)
+        Some(report).filter(may_send)
     }
 
     /// The viewers whose mailbox is not full. The others lag more than a freshness report would say.

@@ -1,6 +1,7 @@
 //! Feeds the scenes with the results of reads, and with the updates that nodes push.
 
 use super::scene::{Cache, Poller, Scene, Source, proven};
+use super::screen::Changes;
 use super::{Cursor, HubMessage, HubState, SceneKey, StreamChange, ViewerId, worst};
 use crate::fetcher::{Fetched, Query};
 use crate::frames;
@@ -105,7 +106,7 @@ impl HubState {
         self.loss_epoch.0 += 1;
         if let Some(scene) = self.scenes.get_mut(&key) {
             scene.min_epoch = self.loss_epoch;
-            self.dirty.insert(key);
+            self.dirty.insert(key, Changes::everywhere());
         }
     }
 
@@ -166,8 +167,12 @@ impl HubState {
         }
 
         (scene.source, scene.poller) = (Source::Stream, None);
+        let documented: Vec<_> = documents.iter().filter_map(|document| document.field).collect();
         if scene.cheers.raise(&cheers) | scene.documents.merge(documents) {
-            self.dirty.insert(key);
+            let changes = self.dirty.entry(key).or_default();
+            for field in cheers.iter().map(|(field, _)| field).chain(documented) {
+                changes.add(field, None);
+            }
         }
 
         if land.is_moved_to(receipt.shard) {
@@ -228,7 +233,10 @@ impl HubState {
 
         if !fields.is_empty() {
             self.oldest_unsent.get_or_insert_with(Instant::now);
-            self.dirty.insert(key);
+            let changes = self.dirty.entry(key).or_default();
+            for view in &fields {
+                changes.add(view.field, view.owner);
+            }
         }
         land.changed(receipt, fields);
     }
@@ -240,7 +248,7 @@ impl HubState {
         let Cache::Tiles(tiles) = &mut scene.cache else { return };
 
         tiles.set(is_whole, cells, bound_ms);
-        self.dirty.insert(key);
+        self.dirty.insert(key, Changes::everywhere());
         self.wake_waiting(key);
     }
 }

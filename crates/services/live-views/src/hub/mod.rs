@@ -9,10 +9,12 @@ mod ingest;
 mod maintenance;
 mod scene;
 mod scene_shares;
+mod screen;
 #[cfg(test)]
 mod tests;
 
 pub use scene_shares::SceneShares;
+pub use screen::Screen;
 
 use super::document_cache::DocumentCursor;
 use super::fetcher::{Fetched, Fetcher};
@@ -28,6 +30,7 @@ use futures_util::FutureExt;
 use paxos::Slot;
 use placement::ShardId;
 use scene::{Cache, Scene};
+use screen::{Changes, Holds};
 use shares::{CallerId, RateLimit};
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::{Pin, pin};
@@ -45,14 +48,10 @@ const MAX_BATCH: usize = 64;
 const MAX_NOTICES: usize = 1_024;
 /// Beyond this, the fetch tasks wait.
 const MAX_QUEUED_FETCHES: usize = 1_024;
-/// After a flush, changes are combined for this long for each viewer that it has woken, up to a limit. The nodes have combined them once
-/// already, so a second wait pays only if it saves many writes.
-const WINDOW_PER_VIEWER: Duration = Duration::from_micros(250);
-/// Busy nodes push every 40 ms. Two windows must fit in between, one after the first node's push and one after the others', or every push
-/// would meet a window.
-const MAX_WINDOW: Duration = Duration::from_millis(16);
-/// A shorter window would not be worth its timer.
-const MIN_WINDOW: Duration = Duration::from_millis(8);
+/// A flush that wakes this many viewers is followed by a window. The nodes have combined the changes once already, so a second wait pays
+/// only if it saves many writes.
+const VIEWERS_WORTH_A_WINDOW: usize = 64;
+const WINDOW: Duration = Duration::from_millis(pacing::FAN_OUT_WINDOW_MS);
 const TICK: Duration = Duration::from_millis(250);
 const FRESHNESS_TICKS: u64 = 4;
 /// Ticks between two passes over all scenes.
@@ -90,6 +89,17 @@ impl Consistency {
     }
 }
 
+/// What a viewer wants to see.
+#[derive(Debug)]
+pub struct View {
+    /// How fresh it must be.
+    pub consistency: Consistency,
+    /// The blocks, each with what the viewer holds of it.
+    pub blocks: Vec<(Block, Option<Have>)>,
+    /// If set, changes of other fields are held back.
+    pub screen: Option<Screen>,
+}
+
 /// Why a view is refused. The viewer keeps the view that it had.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ViewError {
@@ -116,19 +126,9 @@ pub struct Follows {
 }
 
 enum HubMessage {
-    Join {
-        id: ViewerId,
-        caller: CallerId,
-        mailbox: Arc<Mailbox>,
-        follows: Follows,
-    },
+    Join { id: ViewerId, caller: CallerId, mailbox: Arc<Mailbox>, follows: Follows },
     Tiles(Block, oneshot::Sender<Result<Option<TilesAnswer>, ViewError>>),
-    Look {
-        viewer: ViewerId,
-        consistency: Consistency,
-        blocks: Vec<(Block, Option<Have>)>,
-        done: oneshot::Sender<Result<(), ViewError>>,
-    },
+    Look { viewer: ViewerId, view: View, done: oneshot::Sender<Result<(), ViewError>> },
     Seen(ViewerId, ShardId, Slot),
     Drained(ViewerId),
     ReportFreshness(ViewerId, oneshot::Sender<()>),
@@ -184,14 +184,9 @@ impl Hub {
     }
 
     /// Sets the viewer's blocks: it sees these from now on, and no others. Blocks that it holds from before are brought up to date.
-    pub async fn look(
-        &self,
-        viewer: ViewerId,
-        consistency: Consistency,
-        blocks: Vec<(Block, Option<Have>)>,
-    ) -> Result<(), ViewError> {
+    pub async fn look(&self, viewer: ViewerId, view: View) -> Result<(), ViewError> {
         let (done, looks) = oneshot::channel();
-        self.send(HubMessage::Look { viewer, consistency, blocks, done }).await;
+        self.send(HubMessage::Look { viewer, view, done }).await;
         // A hub that has ended shows nothing, and the closed mailbox says so.
         looks.await.unwrap_or(Ok(()))
     }
@@ -247,6 +242,9 @@ struct Viewer {
     consistency: Consistency,
     /// The blocks in view, each with its cursor.
     view: BTreeMap<Block, Option<Cursor>>,
+    screen: Option<Screen>,
+    /// The tick at which its mailbox last began to hold frames.
+    held_since: Option<u64>,
     /// The version of the cheers that it has of each block; `None` if it does not follow cheers.
     cheers: Option<BTreeMap<Block, u64>>,
     /// The same for documents.
@@ -300,7 +298,8 @@ struct HubState {
     /// The sessions that have new frames.
     wakers: Vec<Waker>,
     /// Scenes with changes that are not delivered yet.
-    dirty: BTreeSet<SceneKey>,
+    dirty: BTreeMap<SceneKey, Changes>,
+    holds: Holds,
     /// Scenes to read again at the next tick.
     retry: BTreeSet<SceneKey>,
     loss_epoch: LossEpoch,
@@ -325,7 +324,8 @@ impl HubState {
             last_round: None,
             reports: DueReports::default(),
             wakers: Vec::new(),
-            dirty: BTreeSet::new(),
+            dirty: BTreeMap::new(),
+            holds: Holds::new(),
             retry: BTreeSet::new(),
             loss_epoch: LossEpoch::default(),
             oldest_unsent: None,
@@ -391,14 +391,14 @@ impl HubState {
     }
 
     fn flush(&mut self) {
-        for key in std::mem::take(&mut self.dirty) {
+        for (key, changes) in std::mem::take(&mut self.dirty) {
             let Some(scene) = self.scenes.get_mut(&key) else { continue };
             if let Cache::Tiles(tiles) = &mut scene.cache {
                 tiles.commit_version();
             }
             let viewers = std::mem::take(&mut scene.viewers);
             for id in &viewers {
-                self.deliver(*id, key);
+                self.deliver_changes(*id, key, Some(&changes));
             }
             if let Some(scene) = self.scenes.get_mut(&key) {
                 scene.viewers = viewers;
@@ -409,14 +409,15 @@ impl HubState {
         self.send_reports();
         self.oldest_unsent = None;
 
-        let window = WINDOW_PER_VIEWER * u32::try_from(self.wakers.len()).unwrap_or(u32::MAX);
         // Without a pause between its parts, a round of reports would keep the thread.
-        let window = if self.reports.is_empty() { window } else { window.max(MIN_WINDOW) };
-        self.next_flush = Instant::now() + if window < MIN_WINDOW { Duration::ZERO } else { window.min(MAX_WINDOW) };
+        if self.wakers.len() >= VIEWERS_WORTH_A_WINDOW || !self.reports.is_empty() {
+            self.next_flush = Instant::now() + WINDOW;
+        }
     }
 
     fn tick(&mut self) {
         self.ticks += 1;
+        self.end_overdue_holds();
         for key in std::mem::take(&mut self.retry) {
             self.escalate(key);
             self.read(key);

@@ -1,5 +1,7 @@
 //! Tests the hub without a cluster: the tests supply the results of its reads.
 
+mod screen;
+
 use super::scene::Source;
 use super::*;
 use crate::fetcher::Query;
@@ -53,7 +55,7 @@ impl Harness {
 
     fn look(&mut self, viewer: u64, columns: std::ops::Range<u32>) -> Result<(), ViewError> {
         let blocks = columns.map(|column| (block(column), None)).collect();
-        self.state.look(ViewerId(viewer), Consistency::Session, blocks)
+        self.state.look(ViewerId(viewer), view(Consistency::Session, blocks))
     }
 
     /// The next request that the hub has made; it stays unanswered.
@@ -142,6 +144,10 @@ impl Harness {
 
 /// A part of a frame that does not matter here.
 type Ignored = serde::de::IgnoredAny;
+
+fn view(consistency: Consistency, blocks: Vec<(Block, Option<Have>)>) -> View {
+    View { consistency, blocks, screen: None }
+}
 
 fn block(column: u32) -> Block {
     Block::new(Zoom::FIELDS, column, 0).unwrap()
@@ -340,7 +346,7 @@ async fn land_whose_shard_was_merged_into_one_with_lower_slots_goes_on_being_sho
     hub.change_in(whole, 502, fields(1, 3));
     assert_eq!(hub.taken(0).await, [(true, 501, 5), (false, 502, 1)]);
     // So does a viewer that comes with what it was shown elsewhere before the merge.
-    hub.state.look(ViewerId(1), Consistency::Session, vec![(block(0), Some(have))]).unwrap();
+    hub.state.look(ViewerId(1), view(Consistency::Session, vec![(block(0), Some(have))])).unwrap();
     assert_eq!(hub.taken(1).await, [(true, 501, 5), (false, 502, 1)]);
 }
 
@@ -369,19 +375,19 @@ async fn an_idle_scene_is_not_polled_and_is_read_again_when_a_viewer_returns() {
     let strong = SceneKey { block: block(0), level: Some(Level::Strong) };
     let look = |blocks: Vec<u32>| blocks.into_iter().map(|column| (block(column), None)).collect::<Vec<_>>();
     let consistency = Consistency::At(Level::Strong);
-    hub.state.look(ViewerId(0), consistency, look(vec![0])).unwrap();
+    hub.state.look(ViewerId(0), view(consistency, look(vec![0]))).unwrap();
     hub.queries().await;
     hub.answered(hub.query_for(strong), receipt(10), &fields(5, 1));
     assert!(hub.scene(strong).poller.is_some());
     assert_eq!(hub.taken(0).await, [(true, 10, 5)]);
-    hub.state.look(ViewerId(0), consistency, look(vec![1])).unwrap();
+    hub.state.look(ViewerId(0), view(consistency, look(vec![1]))).unwrap();
     assert!(hub.scene(strong).poller.is_none());
     hub.queries().await;
     // A late answer does not start following the scene again.
     hub.state.scenes.get_mut(&strong).unwrap().in_flight += 1;
     hub.answered(hub.query_for(strong), receipt(11), &fields(5, 1));
     assert!(hub.scene(strong).poller.is_none());
-    hub.state.look(ViewerId(0), consistency, look(vec![0, 1])).unwrap();
+    hub.state.look(ViewerId(0), view(consistency, look(vec![0, 1]))).unwrap();
     assert_eq!(hub.query().await, strong);
     hub.answered(hub.query_for(strong), receipt(12), &fields(5, 2));
     assert!(hub.scene(strong).poller.is_some());
@@ -437,7 +443,7 @@ async fn a_viewer_above_its_rate_limit_keeps_its_old_view() {
         let mut look = (column..column + 100).collect::<Vec<_>>();
         look.push(0);
         let blocks = look.into_iter().map(|column| (block(column), None)).collect();
-        match hub.state.look(ViewerId(0), Consistency::Session, blocks) {
+        match hub.state.look(ViewerId(0), view(Consistency::Session, blocks)) {
             Ok(()) => column += 100,
             Err(ViewError::TooFast { retry_after_ms }) => break retry_after_ms,
             Err(other) => panic!("{other}"),
@@ -507,7 +513,7 @@ async fn tiles_are_subscribed_once_and_counted_only_on_older_nodes() {
     let mut hub = Harness::with(2);
     let block = Block::new(Zoom::CHUNKS, 0, 0).unwrap();
     for viewer in 0..2 {
-        hub.state.look(ViewerId(viewer), Consistency::Session, vec![(block, None)]).unwrap();
+        hub.state.look(ViewerId(viewer), view(Consistency::Session, vec![(block, None)])).unwrap();
     }
     let cells = vec![(0, Census([1; 8]))];
     hub.state.on_notice(Notice::Tiles(TilesUpdate { block, is_whole: true, cells: cells.clone(), proven: None }));

@@ -145,7 +145,8 @@ pub async fn events(
         (None, None) if given.w.is_none() && given.h.is_none() => None,
         _ => return Err(Problem::bad_request("an area needs both `x` and `y`")),
     };
-    let (token, player) = (token(&auth, &headers).await?, queries.player(given.player.as_deref()).await?);
+    let token = token(&auth, &headers).await?;
+    let player = queries.player(given.player.as_deref(), token.as_ref()).await?;
     let filter = EventFilter::default().player(player).kinds(kinds(given.r#type.as_deref())?).area(area);
     let query = history::query(filter, history::after(given.after.as_deref())?, given.limit, given.wait_ms)?;
     page(&limits, &queries, (from, token), query, given.sync).await
@@ -165,7 +166,7 @@ pub async fn inbox(
     QueryParams(given): QueryParams<InboxParams>,
 ) -> Result<Response, Problem> {
     let token = token(&auth, &headers).await?;
-    let player = match (history::audience(token.as_ref())?, queries.player(Some(&name)).await?) {
+    let player = match (history::audience(token.as_ref())?, queries.player(Some(&name), token.as_ref()).await?) {
         (Audience::Public, _) => return Err(Problem::new(Kind::NoToken, "send `Authorization: Bearer TOKEN`")),
         (Audience::Player(own), Some(player)) if own == player => player,
         (Audience::Trusted, Some(player)) => player,
@@ -220,7 +221,7 @@ pub async fn ranking(
         board: board.parse().map_err(Problem::bad_request)?,
         period,
         limit: history::within("limit", given.limit.unwrap_or(DEFAULT_ENTRIES), 1, MAX_ENTRIES)?,
-        around: queries.player(given.around.as_deref()).await?,
+        around: queries.player(given.around.as_deref(), None).await?,
     };
 
     let mut ranking = queries.history(Audience::Public, given.sync == Some(true))?.ranking(query).await?;

@@ -29,6 +29,8 @@ pub struct Completion {
 pub enum Event {
     /// A request has ended; `None` if its task was cancelled.
     Completed(Option<Box<Completion>>),
+    /// The same for a `request`, which has a limit of its own.
+    Responded(Option<Box<FromGateway>>),
     /// A message that the client follows, and the later ones.
     Pushed(Option<Pushed>, Messages),
     /// The client or the gateway may have been silent for too long.

@@ -12,6 +12,7 @@ mod requests;
 mod seen_slots;
 mod session;
 mod state;
+mod tunnel;
 mod viewport;
 mod wake_flag;
 
@@ -31,6 +32,7 @@ pub use credential::TokenChecks;
 pub use state::SocketState;
 use std::sync::Arc;
 use tungstenite::handshake::server::create_response_with_body;
+pub use tunnel::Tunnel;
 pub use viewport::{MAX_BLOCKS, MAX_SIDE};
 
 pub(crate) fn routes(shared: Arc<SocketState>) -> Router {
@@ -55,7 +57,7 @@ async fn open(
     }
 
     let (counted, greeting) = shared.admission.open_socket(from.0)?;
-    tokio::spawn(LogContext::inherit(session::run(hyper::upgrade::on(&mut request), shared, counted, greeting)));
+    tokio::spawn(LogContext::inherit(session::run(hyper::upgrade::on(&mut request), shared, from, counted, greeting)));
     Ok(response)
 }
 

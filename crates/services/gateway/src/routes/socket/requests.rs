@@ -99,7 +99,7 @@ pub fn events(
         let filter = EventFilter::default()
             .area(area.transpose()?)
             .kinds(history::kinds(request.types.iter().map(String::as_str))?);
-        let filter = filter.player(queries.player(request.player.as_deref()).await?);
+        let filter = filter.player(queries.player(request.player.as_deref(), token.as_ref()).await?);
         let mut query =
             history::query(filter, history::after(request.after.as_deref())?, request.limit, request.wait_ms)?;
         let token = match &request.token {

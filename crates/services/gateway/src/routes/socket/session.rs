@@ -12,19 +12,21 @@ use super::framing::{Received, Socket, decode};
 use super::hello;
 use super::seen_slots::SeenSlots;
 use super::state::SocketState;
-use super::{follows, requests, viewport};
+use super::{follows, requests, tunnel, viewport};
 use crate::access::admission::Arrival;
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::{commands, idempotency};
 use crate::handover::Handover;
 use crate::protocol::messages::{
-    Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Look, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
+    ApiRequest, Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Look, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
 };
 use crate::protocol::problem::{Kind, Problem};
+use crate::server::http::ClientAddr;
+use crate::server::log_context::LogContext;
 use client::{Client, Player};
 use futures_util::FutureExt;
 use hyper::upgrade::OnUpgrade;
-use live_views::{Delivery, Follows, Mailbox, ViewError, ViewerId, new_rules, write_message};
+use live_views::{Delivery, Follows, Mailbox, View, ViewError, ViewerId, new_rules, write_message};
 use paxos::Slot;
 use placement::ShardId;
 use serde::Deserialize;
@@ -56,11 +58,17 @@ const PINGS_PER_IDLE_TIMEOUT: u32 = 4;
 /// Serves one client until the client leaves, breaks the protocol, or the gateway stops.
 ///
 /// The steps that a session takes rarely are boxed, because its task is as large as its largest step.
-pub async fn run(upgrade: OnUpgrade, shared: Arc<SocketState>, _counted: OwnedSemaphorePermit, greeting: Permit) {
+pub async fn run(
+    upgrade: OnUpgrade,
+    shared: Arc<SocketState>,
+    from: ClientAddr,
+    _counted: OwnedSemaphorePermit,
+    greeting: Permit,
+) {
     let Ok(upgraded) = upgrade.await else { return };
     let (mut socket, viewer) = (Box::pin(Socket::new(upgraded)).await, shared.next_viewer());
 
-    let end = match Box::pin(handshake(&mut socket, &shared, viewer, greeting)).await {
+    let end = match Box::pin(handshake(&mut socket, &shared, viewer, from, greeting)).await {
         Ok((mut session, mut permit)) => {
             let player = session.credential.as_ref().map(Credential::player);
             let _presence = player.map(|player| shared.online.enter(player, &shared.meters.players_online));
@@ -103,6 +111,7 @@ struct Session {
     player: Option<(Player, ClientId)>,
     credential: Option<Credential>,
     caller: CallerId,
+    from: ClientAddr,
     viewer: ViewerId,
     seen: SeenSlots,
     seen_at_hello: Arc<wire::Session>,
@@ -119,6 +128,13 @@ struct Session {
     is_throttled: bool,
     /// See [`Hello::quiet`].
     is_quiet: bool,
+    /// See [`Hello::screen`].
+    has_screen: bool,
+    /// Whether a message was queued since the mailbox was last polled. The held frames follow that message.
+    has_written: bool,
+    /// The `request` messages without a response.
+    tunnelled: usize,
+    last_command: Instant,
     last_received: Instant,
     malformed: u32,
 }
@@ -128,9 +144,10 @@ async fn handshake(
     socket: &mut Socket,
     shared: &Arc<SocketState>,
     viewer: ViewerId,
+    from: ClientAddr,
     mut greeting: Permit,
 ) -> Result<(Box<Session>, Permit), Close> {
-    let Hello { client: instance, token, mut seen, renews, follows, resumes, quiet, .. } = tokio::select! {
+    let Hello { client: instance, token, mut seen, renews, follows, resumes, quiet, screen, .. } = tokio::select! {
         hello = hello::read(socket) => hello?,
         () = greeting.revoked() => return Err(Close::displaced("sockets")),
     };
@@ -195,6 +212,7 @@ async fn handshake(
         client,
         player,
         caller,
+        from,
         viewer,
         seen: seen_slots,
         seen_at_hello: Arc::new(seen_at_hello),
@@ -209,6 +227,10 @@ async fn handshake(
         event_reads: (RateLimit::new(EVENT_READS_PER_S), Arc::new(Semaphore::new(MAX_EVENT_READS))),
         is_throttled: false,
         is_quiet: quiet,
+        has_screen: screen,
+        has_written: false,
+        tunnelled: 0,
+        last_command: Instant::now(),
         last_received: Instant::now(),
         malformed: 0,
     };
@@ -269,6 +291,7 @@ impl Session {
     /// Writes only when nothing else is ready, so that one system call carries several messages. Frames come last: for a slow client they
     /// are always ready, whereas its messages have a rate limit.
     fn poll_step(&mut self, socket: &mut Socket, cx: &mut Context<'_>) -> Poll<Step> {
+        self.has_written |= socket.has_queued();
         Poll::Ready(if socket.must_flush() {
             Step::Flush
         } else if let Poll::Ready(Some(event)) = self.events.poll_next(cx) {
@@ -277,7 +300,7 @@ impl Session {
             && let Poll::Ready(received) = socket.poll_next(cx)
         {
             Step::Receive(received)
-        } else if let Poll::Ready(delivery) = self.mailbox.poll_take(cx) {
+        } else if let Poll::Ready(delivery) = self.mailbox.poll_take(cx, std::mem::take(&mut self.has_written)) {
             Step::Deliver(delivery)
         } else if socket.has_queued() {
             Step::Flush
@@ -332,6 +355,12 @@ impl Session {
                     self.seen.add(&self.shared.hub, *shard, *slot).await;
                 }
                 socket.queue(&completion.answer);
+            }
+            Event::Responded(response) => {
+                self.tunnelled -= 1;
+                if let Some(response) = response {
+                    socket.queue(&response);
+                }
             }
             Event::Pushed(Some(message), rest) => {
                 self.events.follow(rest);
@@ -395,6 +424,7 @@ impl Session {
             ToGateway::Look(look) => Some(Box::pin(self.look(&look)).await),
             ToGateway::Command(command) => refused(command.id, self.command(command)),
             ToGateway::Each(each) => refused(each.id, self.each(&each)),
+            ToGateway::Request(request) => refused(request.id, self.request(request)),
             ToGateway::Follow(follow) => {
                 let documents = self.documents.get_or_insert_default();
                 refused(
@@ -453,10 +483,11 @@ impl Session {
     async fn look(&mut self, look: &Look) -> FromGateway {
         self.seen.report(&self.shared.hub).await;
         let (shared, viewer) = (&self.shared, self.viewer);
+        let screen = viewport::screen(look).filter(|_| self.has_screen);
         let seen = async {
             let (blocks, consistency) = (viewport::blocks(look)?, viewport::consistency(look.read.as_deref())?);
             let count = u32::try_from(blocks.len()).expect("a view has few blocks");
-            let looked = shared.hub.look(viewer, consistency, blocks).await;
+            let looked = shared.hub.look(viewer, View { consistency, blocks, screen }).await;
             looked.map(|()| count).map_err(|error| match error {
                 ViewError::TooFast { retry_after_ms } => {
                     shared.meters.limited.increment(1);
@@ -469,6 +500,18 @@ impl Session {
             Ok(blocks) => FromGateway::Looking { id: look.id, blocks },
             Err(problem) => FromGateway::Problem { id: Some(look.id), problem: problem.details() },
         }
+    }
+
+    fn request(&mut self, request: ApiRequest) -> Result<(), Problem> {
+        if self.tunnelled >= tunnel::MAX_OPEN {
+            return Err(Problem::too_many("this connection", 50));
+        }
+
+        // The handler holds permits, so it must go on while this session waits for a slow client.
+        let task = tokio::spawn(LogContext::inherit(self.shared.tunnel.clone().serve(request, self.from)));
+        self.events.add(task.map(|response| Event::Responded(response.ok().map(Box::new))));
+        self.tunnelled += 1;
+        Ok(())
     }
 
     fn command(&mut self, Command { id, number, floor, r#do, x, y, words }: Command) -> Result<(), Problem> {
@@ -505,10 +548,13 @@ impl Session {
         self.shared.limits.charge_commands(player.name(), all.len())?;
         self.shared.batches.request_numbers.record_numbers(player.name(), client, &all)?;
         self.events.check_room(all.len())?;
+
+        let pause = self.last_received - std::mem::replace(&mut self.last_command, self.last_received);
+        let may_wait = pause >= Duration::from_millis(pacing::BATCH_AFTER_PAUSE_MS);
         let batch = CommandBatch {
             context: self.shared.batches.clone(),
             rules,
-            player,
+            player: if may_wait { player.batched() } else { player },
             client,
             floor: RequestNo(floor),
             is_single: all.len() == 1,

@@ -2,6 +2,7 @@
 
 use super::command_batch::BatchContext;
 use super::credential::TokenChecks;
+use super::tunnel::Tunnel;
 use crate::access::admission::Admission;
 use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
@@ -36,6 +37,7 @@ pub struct SocketState {
     pub limits: Arc<Limits>,
     pub batches: Arc<BatchContext>,
     pub queries: Arc<HistoryQueries>,
+    pub tunnel: Arc<Tunnel>,
 
     // Pushes.
     pub hub: Hub,

@@ -2,8 +2,8 @@
 
 use crate::protocol::messages::Look;
 use crate::protocol::problem::{Kind, Problem};
-use live_views::Consistency;
 use live_views::rows::Have;
+use live_views::{Consistency, Screen};
 use wire::Level;
 use world::{Block, Zoom, grid::CHUNK};
 
@@ -45,6 +45,11 @@ pub fn blocks(look: &Look) -> Result<Vec<(Block, Option<Have>)>, Problem> {
         .flat_map(|by| columns.clone().map(move |bx| (bx, by)))
         .map(|(bx, by)| (block(bx, by), have(bx, by)))
         .collect())
+}
+
+/// The fields in the rectangle; `None` for a zoomed-out view, whose blocks change at most once a second.
+pub fn screen(&Look { level, x, y, w, h, .. }: &Look) -> Option<Screen> {
+    (level == 0).then(|| Screen { columns: x..x.saturating_add(w), rows: y..y.saturating_add(h) })
 }
 
 /// The consistency of a view; `session` by default.
