@@ -12,15 +12,22 @@ namespace IceFarm
         private TaskCompletionSource<bool>? _connecting;
         private Welcome? _welcome;
 
-        private Value Hello() => Value.Sparse(
-            ("type", "hello"),
-            ("protocol", Protocol),
-            ("client", _instance),
-            ("token", _api.Token),
-            ("renews", true),
-            ("resumes", _welcome != null),
-            ("seen", _seen.ToValue()),
-            ("follows", _api.Token == null ? Value.List("documents") : Value.List("me", "documents")));
+        private Value Hello()
+        {
+            _viewport.IsScreen = WatchesScreen;
+            Value screen = WatchesScreen ? true : Value.Null;
+            return Value.Sparse(
+                ("type", "hello"),
+                ("protocol", Protocol),
+                ("client", _instance),
+                ("token", _api.Token),
+                ("renews", true),
+                ("resumes", _welcome != null),
+                ("screen", screen),
+                ("quiet", screen),
+                ("seen", _seen.ToValue()),
+                ("follows", _api.Token == null ? Value.List("documents") : Value.List("me", "documents")));
+        }
 
         /// <summary>Messages of other types are ignored, as the protocol demands.</summary>
         private void OnMessage(Value message)
@@ -39,6 +46,7 @@ namespace IceFarm
                 case "document": Shared.OnDocument(message); break;
                 case "looking": _viewport.OnLooking(); break;
                 case "answer": OnAnswer(message["id"], message["result"]); break;
+                case "response": _tunnel.OnResponse(message); break;
                 case "problem": OnProblem(message["id"], Problem.Read(message["problem"])); break;
             }
         }
@@ -54,6 +62,7 @@ namespace IceFarm
             if (previous?.Player != welcome.Player) Me = null;
             if (hasNewRules) AnnounceRules();
 
+            _tunnel.IsEnabled = TunnelsRequests && welcome.SupportsRequests;
             _viewport.OnWelcome();
             Shared.OnWelcome(welcome);
             _commands.OnWelcome();
@@ -99,7 +108,7 @@ namespace IceFarm
             if (id.IsNull) Report(problem);
             else if (id == Viewport.LookId) _viewport.OnProblem(problem);
             else if (id == SharedDocuments.FollowId) Shared.OnProblem(problem);
-            else _commands.OnProblem(id, problem);
+            else if (!_tunnel.OnProblem(id)) _commands.OnProblem(id, problem);
         }
 
         /// <summary>No gateway will answer on the socket any more.</summary>

@@ -23,6 +23,7 @@ namespace IceFarm
         private readonly Connection _connection;
         private readonly CommandQueue _commands;
         private readonly Viewport _viewport;
+        private readonly Tunnel _tunnel;
         private readonly HttpQueue _http;
         private readonly Api _api;
         private bool _isDisposed;
@@ -41,7 +42,8 @@ namespace IceFarm
             _worldClock = new WorldClock(clock);
             _connection = new Connection(transport, pool, clock, Hello);
             _commands = new CommandQueue(_connection, _thread, clock);
-            _http = new HttpQueue(transport, pool, _seen, _thread, clock);
+            _tunnel = new Tunnel(_connection);
+            _http = new HttpQueue(transport, _tunnel, pool, _seen, _thread, clock);
             _api = new Api(_http, CheckUse);
 
             Accounts = new Accounts(_api);
@@ -55,6 +57,7 @@ namespace IceFarm
             _connection.Refused += EndSession;
             _connection.FellSilent += _http.Leave;
             _connection.StatusChanged += status => _thread.Post(() => StatusChanged?.Invoke(status));
+            _viewport.TimeTold += timeMs => _worldClock.Adjust(timeMs, roundTripMs: long.MaxValue);
             _viewport.Refused += Report;
             _viewport.RulesChanged += AnnounceRules;
         }
@@ -76,6 +79,15 @@ namespace IceFarm
 
         /// <summary>The gateway has refused something that has no task, such as a view.</summary>
         public event Action<GameException>? ProblemReported;
+
+        /// <summary>
+        /// Says that <see cref="Watch"/> names what a screen shows. Changes of the other fields in its chunks then arrive up to ten seconds
+        /// late, which saves most messages. An idle client notices a frozen gateway within 22 s. Set it before connecting.
+        /// </summary>
+        public bool WatchesScreen { get; set; }
+
+        /// <summary>Sends the requests for playing over the open socket, which saves HTTP connections. Set it before connecting.</summary>
+        public bool TunnelsRequests { get; set; }
 
         /// <summary>The ways to get a token.</summary>
         public Accounts Accounts { get; }
@@ -121,7 +133,7 @@ namespace IceFarm
             _thread.RunCallbacks();
             for (var count = 0; count < MessagesPerPoll && _connection.Receive(); count++) _thread.RunCallbacks();
 
-            _connection.Tick(owesMessage: _viewport.IsWatching || _commands.Count > 0 || _http.Count > 0);
+            _connection.Tick(owesMessage: _viewport.ExpectsMessage || _commands.Count > 0 || _http.Count > 0, savesPings: WatchesScreen);
             _viewport.Tick();
             Shared.Tick();
             _commands.Tick();

@@ -91,7 +91,7 @@ namespace IceFarm
             return true;
         }
 
-        public void Tick(bool owesMessage)
+        public void Tick(bool owesMessage, bool savesPings)
         {
             var now = _clock.NowMs;
             switch (Status.State)
@@ -103,7 +103,7 @@ namespace IceFarm
                     LeaveSilentGateway();
                     break;
                 case ConnectionState.Open:
-                    var verdict = _watchdog.Check(now, owesMessage);
+                    var verdict = _watchdog.Check(now, owesMessage, savesPings);
 
                     // The pong repeats the id, and so tells its own round trip.
                     if (verdict == Watchdog.Verdict.Ping) Send(Value.Map(("type", "ping"), ("id", now & uint.MaxValue)));

@@ -42,6 +42,9 @@ namespace IceFarm
 
         public string? Json { get; set; }
 
+        /// <summary>Whether a socket does not serve it.</summary>
+        public bool NeedsHttp { get; set; }
+
         /// <summary>The reason of a problem that the caller takes for an answer.</summary>
         public string? Tolerated { get; set; }
     }

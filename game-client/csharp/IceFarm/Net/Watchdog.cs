@@ -7,14 +7,19 @@ namespace IceFarm
     internal sealed class Watchdog
     {
         private const long IdlePingMs = 20_000;
+
+        /// <summary>A gateway closes a client that is silent for three minutes, even one that receives.</summary>
+        private const long KeepAliveMs = 100_000;
+
         private const long SuspectMs = 2_000;
         private const long PongMs = 2_000;
 
         private long _quietSinceMs;
+        private long _heardAtMs;
         private long _pingedAtMs;
         private bool _awaitsPong;
 
-        public Watchdog(long nowMs) => _quietSinceMs = _pingedAtMs = nowMs;
+        public Watchdog(long nowMs) => _quietSinceMs = _heardAtMs = _pingedAtMs = nowMs;
 
         public enum Verdict
         {
@@ -23,15 +28,20 @@ namespace IceFarm
             Leave,
         }
 
-        public void OnMessage(long nowMs) => (_quietSinceMs, _awaitsPong) = (nowMs, false);
+        public void OnMessage(long nowMs)
+        {
+            _quietSinceMs = _heardAtMs = nowMs;
+            _awaitsPong = false;
+        }
 
-        /// <summary>A gateway owes a message while a request is open, and one each second for a view.</summary>
-        public Verdict Check(long nowMs, bool owesMessage)
+        /// <summary>A gateway owes a message while a request is open, and one each second for a view that is no screen.</summary>
+        public Verdict Check(long nowMs, bool owesMessage, bool savesPings)
         {
             if (_awaitsPong) return nowMs - _pingedAtMs >= PongMs ? Verdict.Leave : Verdict.Wait;
 
             if (!owesMessage) _quietSinceMs = nowMs;
-            if (nowMs - _quietSinceMs < SuspectMs && nowMs - _pingedAtMs < IdlePingMs) return Verdict.Wait;
+            var isPingDue = nowMs - _heardAtMs >= IdlePingMs || nowMs - _pingedAtMs >= (savesPings ? KeepAliveMs : IdlePingMs);
+            if (nowMs - _quietSinceMs < SuspectMs && !isPingDue) return Verdict.Wait;
 
             (_pingedAtMs, _awaitsPong) = (nowMs, true);
             return Verdict.Ping;

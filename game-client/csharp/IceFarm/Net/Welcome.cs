@@ -10,6 +10,7 @@ namespace IceFarm
             Cluster = message["cluster"].AsString();
             Player = message["player"].AsStringOrNull();
             SupportsShared = message["features"].Items.Any(feature => feature == "shared");
+            SupportsRequests = message["features"].Items.Any(feature => feature == "requests");
 
             // Fields that are kept over a reconnect refer to the same rule book.
             var sameWorld = previous?.Cluster == Cluster ? previous : null;
@@ -23,6 +24,8 @@ namespace IceFarm
         public string? Player { get; }
 
         public bool SupportsShared { get; }
+
+        public bool SupportsRequests { get; }
 
         public TerrainMap Terrain { get; }
 

@@ -41,7 +41,7 @@ namespace IceFarm
         public Task<Credentials> Enter(string path, Value body, string? key = null)
         {
             _checkUse();
-            var request = new HttpRequest(HttpMethod.Post, path) { Key = key, Json = body.ToString() };
+            var request = new HttpRequest(HttpMethod.Post, path) { Key = key, Json = body.ToString(), NeedsHttp = true };
             return _queue.Send(request, answer => new Credentials(answer["player"]["name"].AsString(), answer), Attempts.PatienceMs);
         }
 

@@ -18,6 +18,7 @@ namespace IceFarm
         private const long ReplyWithinMs = 20_000;
 
         private readonly ITransport _transport;
+        private readonly Tunnel _tunnel;
         private readonly GatewayPool _pool;
         private readonly SeenSlots _seen;
         private readonly GameThread _thread;
@@ -25,8 +26,8 @@ namespace IceFarm
         private readonly List<Entry> _open = new();
         private readonly UnsettledKeys _keys = new();
 
-        public HttpQueue(ITransport transport, GatewayPool pool, SeenSlots seen, GameThread thread, IClock clock) =>
-            (_transport, _pool, _seen, _thread, _clock) = (transport, pool, seen, thread, clock);
+        public HttpQueue(ITransport transport, Tunnel tunnel, GatewayPool pool, SeenSlots seen, GameThread thread, IClock clock) =>
+            (_transport, _tunnel, _pool, _seen, _thread, _clock) = (transport, tunnel, pool, seen, thread, clock);
 
         public int Count => _open.Count;
 
@@ -91,13 +92,21 @@ namespace IceFarm
         {
             var gateway = entry.Tried.Contains(_pool.Preferred) ? _pool.Choose(entry.Tried) : _pool.Preferred;
             entry.Attempts.Begin();
-            entry.Flight = new Flight(_transport, gateway, entry.Request, _clock.NowMs);
+            entry.Flight = new Flight(_transport, _tunnel, gateway, entry.Request, _clock.NowMs);
         }
 
         private void OnSilence(Entry entry) => OnProblem(entry, new Problem("unreachable", "the gateway does not answer", 504));
 
         private void OnReply(Entry entry, HttpReply reply)
         {
+            if (reply.Status == Tunnel.NotServed)
+            {
+                entry.EndFlight();
+                entry.Request.NeedsHttp = true;
+                entry.Attempts.Fail(entry.Attempts.LastProblem, false, _clock.NowMs);
+                return;
+            }
+
             var problem = reply.Status switch
             {
                 0 => new Problem("unreachable", $"{entry.Flight?.Gateway.Address} cannot be reached: {reply.Body}", 502),
@@ -188,11 +197,12 @@ namespace IceFarm
         {
             private readonly CancellationTokenSource _cancel = new();
 
-            public Flight(ITransport transport, Gateway gateway, HttpRequest request, long nowMs)
+            public Flight(ITransport transport, Tunnel tunnel, Gateway gateway, HttpRequest request, long nowMs)
             {
                 Gateway = gateway;
                 SentAtMs = nowMs;
-                Reply = transport.Fetch(new Uri(gateway.Address + request.Path), request, _cancel.Token);
+                Reply = tunnel.TrySend(gateway, request)
+                    ?? transport.Fetch(new Uri(gateway.Address + request.Path), request, _cancel.Token);
             }
 
             public Gateway Gateway { get; }

@@ -8,7 +8,7 @@ namespace IceFarm
         /// <summary>One <c>look</c> is under way at a time, so one id serves all. The ids of commands are lower.</summary>
         public const uint LookId = 0x8000_0000;
 
-        private const int LandFrame = 0, TilesFrame = 1, RulesFrame = 3, DocumentsFrame = 5;
+        private const int LandFrame = 0, TilesFrame = 1, FreshFrame = 2, RulesFrame = 3, DocumentsFrame = 5;
         private const long RetryMs = 1_000;
 
         private readonly Connection _connection;
@@ -25,7 +25,14 @@ namespace IceFarm
 
         public event Action? RulesChanged;
 
-        public bool IsWatching => _wanted != null;
+        /// <summary>A time that the world has reached. A screen needs it, because its pongs are rare.</summary>
+        public event Action<long>? TimeTold;
+
+        /// <summary>Whether the hello has asked the gateway to hold back changes outside the view.</summary>
+        public bool IsScreen { get; set; }
+
+        /// <summary>Whether the gateway owes an answer to a <c>look</c>, or a report each second.</summary>
+        public bool ExpectsMessage => (IsScreen ? _asked : _wanted) != null;
 
         public void Watch(View view)
         {
@@ -35,10 +42,12 @@ namespace IceFarm
 
         public void Tick()
         {
-            if (!_connection.IsOpen || _asked != null || _wanted == null || _wanted.HasSameBlocks(_shown) || _clock.NowMs < _askAt) return;
+            if (!_connection.IsOpen || _asked != null || _wanted == null || _clock.NowMs < _askAt) return;
+            if (_shown != null && _wanted.HasSameBlocks(_shown) && !(IsScreen && _wanted.IsLeaving(_shown))) return;
 
             _asked = _wanted;
-            _connection.Send(_asked.ToLook(LookId, _land.Have(block => _asked.Touches(block) && _shown?.Touches(block) != true)));
+            var told = IsScreen ? _asked.WithMargin() : _asked;
+            _connection.Send(told.ToLook(LookId, _land.Have(block => _asked.Touches(block) && _shown?.Touches(block) != true)));
         }
 
         /// <summary>The new gateway shows nothing yet.</summary>
@@ -76,6 +85,9 @@ namespace IceFarm
                     break;
                 case DocumentsFrame when InView(0, frame[1], frame[2]) is { } chunk:
                     _land.ApplyDocuments(chunk, frame);
+                    break;
+                case FreshFrame when IsScreen:
+                    TimeTold?.Invoke(UnixTime.Read(frame[1]).ToUnixTimeMilliseconds());
                     break;
                 case RulesFrame:
                     rules.Replace(frame[1]);

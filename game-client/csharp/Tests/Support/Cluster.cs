@@ -52,12 +52,15 @@ namespace IceFarm.Tests
         }
 
         /// <summary>A connected client whose own state has arrived. The player is registered at the first mention.</summary>
+        /// <remarks>Those at node 1 use the options that save messages, so that the tests cover both ways.</remarks>
         public GameClient Player(string name, int node, ITransport? transport = null)
         {
             // A node lists the others a moment after it is ready.
             Frames.Until("the node lists the other gateways", () => ListedBy(node) == 2);
 
+            // A test with a transport of its own intercepts HTTP.
             var client = Client(node, transport);
+            client.WatchesScreen = client.TunnelsRequests = node == 1 && transport == null;
             client.Await(client.ConnectAsync(_tokens.GetOrAdd(name, () => client.Await(client.Accounts.RegisterAsync(name)).Token)));
             Frames.Until("the player's state arrives", () => client.Me != null, client);
             return client;
