@@ -21,6 +21,8 @@ const FRESH = 2;
 /** Requests by kind: the type of a WebSocket message, or an HTTP method and route. */
 type Counts = Record<string, number>;
 
+type Sent = { type: string; id?: unknown; level?: number; method?: string; path?: string };
+
 interface Visit {
   readonly home: Spot;
   readonly steps: Record<string, Counts>;
@@ -48,6 +50,8 @@ class Traffic {
   readonly #fetching = new Set<unknown>();
   #asked = new Set<unknown>();
   #hasLand = false;
+  /** The kinds of request that went over HTTP although a socket was open. */
+  readonly overHttp = new Set<string>();
 
   constructor(page: Page) {
     this.#page = page;
@@ -56,15 +60,14 @@ class Traffic {
   async listen(): Promise<void> {
     const page = this.#page;
     await page.clock.install();
+    let isWelcomed = false;
 
     page.on("request", (request) => {
       const { pathname } = new URL(request.url());
       if (!pathname.startsWith("/v1/")) return;
-      const route = pathname
-        .replace(/^\/v1\/players\/[^/]+/, "/v1/players/NAME")
-        .replace(/\d+\/\d+\/home$/, "X/Y/home")
-        .replace(/(\/\d+)+$/, "");
-      this.#count(`${request.method()} ${route}`);
+      const kind = `${request.method()} ${routeOf(pathname)}`;
+      this.#count(kind);
+      if (isWelcomed) this.overHttp.add(kind);
       this.#fetching.add(request);
     });
     page.on("requestfinished", (request) => this.#fetching.delete(request));
@@ -73,14 +76,17 @@ class Traffic {
     await page.routeWebSocket(/\/v1\/ws$/, (socket) => {
       const [server, asked] = [socket.connectToServer(), new Set<unknown>()];
       this.#asked = asked;
+      isWelcomed = false;
       this.#hasLand = false;
       socket.onMessage((bytes) => {
-        const { type, id, level } = unpack(Buffer.from(bytes)) as { type: string; id?: unknown; level?: number };
-        this.#count(type === "look" && level ? "look afar" : type);
+        const { type, id, level, method = "GET", path } = unpack(Buffer.from(bytes)) as Sent;
+        if (path) this.#count(`${method} ${routeOf(path)}`);
+        else this.#count(type === "look" && level ? "look afar" : type);
         if (id !== undefined) asked.add(id);
         server.send(bytes);
       });
       server.onMessage((bytes) => {
+        isWelcomed = true;
         const message = unpack(Buffer.from(bytes)) as [number][] | { id?: unknown };
         if (!Array.isArray(message)) asked.delete(message.id);
         else if (message.some(([kind]) => kind === FRESH)) this.#hasLand = true;
@@ -116,6 +122,14 @@ class Traffic {
   #count(kind: string): void {
     this.#counts[kind] = (this.#counts[kind] ?? 0) + 1;
   }
+}
+
+function routeOf(path: string): string {
+  return path
+    .replace(/\?.*/, "")
+    .replace(/^\/v1\/players\/[^/]+/, "/v1/players/NAME")
+    .replace(/\d+\/\d+\/home$/, "X/Y/home")
+    .replace(/(\/\d+)+$/, "");
 }
 
 function sum(numbers: readonly number[]): number {
@@ -191,6 +205,8 @@ async function pageVisit(page: Page, offered: Spot): Promise<Visit["steps"]> {
   await lookAt([500_000, 500_000], 0.0001);
   await lookAt(offered);
   await endStep("zoom out");
+
+  expect([...traffic.overHttp].sort(), "only accounts need HTTP").toEqual(["GET /v1/logins", "POST /v1/players"]);
   return steps;
 }
 

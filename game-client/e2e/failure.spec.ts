@@ -2,7 +2,7 @@
 
 import { expect, test } from "@playwright/test";
 import { Cluster, gatewaysKnownAt } from "./cluster.ts";
-import { chooseMiddle, EXTENDED, follow, owner, press, sit } from "./seat.ts";
+import { chooseMiddle, EXTENDED, follow, overHttp, owner, press, sit } from "./seat.ts";
 
 test("when its node is killed a page goes on with another and has missed nothing", async ({ context }) => {
   const cluster = await Cluster.start();
@@ -50,6 +50,7 @@ test(
   "a page fails over to a node that has moved to an IPv6 address since it was loaded",
   EXTENDED,
   async ({ context }) => {
+    await overHttp(context);
     const cluster = await Cluster.start();
     try {
       const page = await sit(context, cluster, 1, "crash", "#30950,8190,40");

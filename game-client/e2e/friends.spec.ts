@@ -5,7 +5,18 @@ import { type BrowserContext, test as base, expect, type Page } from "@playwrigh
 import { Api, Documents } from "../packages/sdk/src/index.ts";
 import { Cluster, ONE_NODE } from "./cluster.ts";
 import { Farmer, link, patch, type Spot } from "./farmer.ts";
-import { chooseMiddle, EXTENDED, follow, press, register, shareOfMap, sitAs, skewableTime } from "./seat.ts";
+import {
+  chooseMiddle,
+  EXTENDED,
+  follow,
+  overHttp,
+  press,
+  register,
+  shareOfMap,
+  sitAs,
+  skewableTime,
+  withoutTunnel,
+} from "./seat.ts";
 import { FRIENDLESS, HAMLETS } from "./worlds.ts";
 
 const test = base.extend<{ phone: BrowserContext }>({
@@ -118,6 +129,7 @@ test("an invited friend settles next door and helps, and the next is told that i
 });
 
 test("two devices change one list at once, and lose nothing", async ({ context, phone }) => {
+  await overHttp(context);
   const { farmer } = await settle("Sid");
   await settle("Crash");
   await Farmer.enter(cluster, "Eddie");
@@ -197,7 +209,7 @@ test("a crop that another neighbour tended long ago needs no help", EXTENDED, as
     await early.does("tend", crops.slice(1));
     await listed(world, "Owner");
 
-    const skew = await skewableTime(context);
+    const skew = await skewableTime(context, withoutTunnel);
     const page = await sitAs(context, world, 1, late, link([500_000, 500_000], 0.01));
     await expect(page.locator("#purse")).toContainText("1 field");
     // By then, the owner's tending would explain the crop's times too.

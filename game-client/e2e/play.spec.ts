@@ -2,7 +2,7 @@
 
 import { expect, type Page, type Request, type Route, test } from "@playwright/test";
 import { Cluster } from "./cluster.ts";
-import { ALONE, chooseMiddle, drag, follow, owner, painted, press, sit } from "./seat.ts";
+import { ALONE, chooseMiddle, drag, follow, overHttp, owner, painted, press, sit } from "./seat.ts";
 
 let cluster: Cluster;
 test.beforeAll(async () => {
@@ -283,6 +283,7 @@ test("an offer is for one player, who was meant, and its sender is told what cam
 });
 
 test("an offer stays in view when an older answer comes late", async ({ context }) => {
+  await overHttp(context);
   const { x, y } = field(51);
   const headers = { authorization: `Bearer ${await cluster.player("teddy")}`, "content-type": "application/json" };
   const claimed = await fetch(`${cluster.at(1)}/v1/fields/${x}/${y}/claim`, { method: "POST", headers, body: "{}" });

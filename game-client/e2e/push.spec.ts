@@ -6,6 +6,8 @@ import { Cluster } from "./cluster.ts";
 import { Farmer, link, type Spot } from "./farmer.ts";
 import { ALONE, chooseMiddle, fact, follow, press, sit, sitAs } from "./seat.ts";
 
+type Sent = { type: string; wait_ms?: number; method?: string; path?: string };
+
 /** Lists what a page sends from now on: the paths of requests to the API, and the types of messages on new sockets. */
 function record(page: Page, sent: string[]): void {
   page.on("request", (request) => {
@@ -14,8 +16,9 @@ function record(page: Page, sent: string[]): void {
   });
   page.on("websocket", (socket) => {
     socket.on("framesent", ({ payload }) => {
-      const { type, wait_ms } = decode(payload as Buffer) as { type: string; wait_ms?: number };
-      sent.push(wait_ms ? "long poll" : type);
+      const { type, wait_ms, method = "GET", path } = decode(payload as Buffer) as Sent;
+      if (path) sent.push(`${method} ${path.split("?")[0]}`);
+      else sent.push(wait_ms ? "long poll" : type);
     });
   });
 }

@@ -5,7 +5,7 @@ import { expect, type Page, test } from "@playwright/test";
 import { Api, drawId } from "../packages/sdk/src/index.ts";
 import { Cluster, gatewaysKnownAt } from "./cluster.ts";
 import { Farmer, link, type Spot } from "./farmer.ts";
-import { chooseMiddle, follow, owner, press, register, stored } from "./seat.ts";
+import { chooseMiddle, follow, overHttp, owner, press, register, stored } from "./seat.ts";
 import { HASTIEST } from "./worlds.ts";
 
 const REGIONS = fileURLToPath(new URL("../../maps/regions/three.toml", import.meta.url));
@@ -30,6 +30,7 @@ async function chosen(page: Page): Promise<Spot> {
 }
 
 test("a newcomer moves to Tokyo, settles there, and farms on without a wallet", async ({ page }) => {
+  await overHttp(page.context());
   const homeOfChosen = async () => (await new Api(cluster.at(TOKYO)).home(...(await chosen(page)))).region;
   const warning = page.locator("#panel").getByRole("note");
   for (const node of [IRELAND, VIRGINIA]) {

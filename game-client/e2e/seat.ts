@@ -132,14 +132,31 @@ export function stored(page: Page): Promise<string> {
   return page.evaluate(() => JSON.stringify([{ ...localStorage }, { ...sessionStorage }]));
 }
 
+/** A gateway's message, but a welcome without the feature `requests`. The other bytes stay, because a seed may exceed a double. */
+export function withoutTunnel(bytes: Buffer): Buffer {
+  return bytes.includes("welcome")
+    ? Buffer.from(bytes.toString("latin1").replace("requests", "withheld"), "latin1")
+    : bytes;
+}
+
+/** Pages that are opened later send their requests over HTTP, as to an older gateway, where a test can intercept them. */
+export async function overHttp(context: BrowserContext): Promise<void> {
+  await context.routeWebSocket(/\/v1\/ws$/, (socket) =>
+    socket.connectToServer().onMessage((bytes) => socket.send(withoutTunnel(Buffer.from(bytes)))),
+  );
+}
+
 /** For pages that are opened later: returns a function that makes the world's time seem later to one of them. */
-export async function skewableTime(context: BrowserContext): Promise<(page: Page, ms: number) => Promise<void>> {
+export async function skewableTime(
+  context: BrowserContext,
+  edit = (bytes: Buffer) => bytes,
+): Promise<(page: Page, ms: number) => Promise<void>> {
   let aheadMs = 0;
   let told = () => {};
   await context.routeWebSocket(/\/v1\/ws$/, (socket) =>
     socket.connectToServer().onMessage((bytes) => {
       const message = decode(Buffer.from(bytes)) as { type?: string; time_ms: number };
-      if (message.type !== "pong") return socket.send(bytes);
+      if (message.type !== "pong") return socket.send(edit(Buffer.from(bytes)));
       socket.send(Buffer.from(encode({ ...message, time_ms: message.time_ms + aheadMs })));
       told();
     }),

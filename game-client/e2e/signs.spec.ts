@@ -5,7 +5,7 @@ import { expect, type Page, test } from "@playwright/test";
 import { Documents, Service } from "../packages/sdk/src/index.ts";
 import { Cluster, ONE_NODE } from "./cluster.ts";
 import { Farmer, link, type Spot } from "./farmer.ts";
-import { chooseMiddle, press, sitAs } from "./seat.ts";
+import { chooseMiddle, overHttp, press, sitAs } from "./seat.ts";
 import { ICE_AGE } from "./worlds.ts";
 
 let cluster: Cluster;
@@ -80,6 +80,7 @@ test("a sign is also read in a view that gets no pushes", async ({ context }) =>
 });
 
 test("the page counts bytes as the server does, and explains a refusal", async ({ context }) => {
+  await overHttp(context);
   const spot = [31_008, 8_143] as const;
   const { farmer, writes } = await owning("manny", spot);
   const page = await sitAs(context, cluster, 1, farmer, link(spot));

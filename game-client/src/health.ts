@@ -9,7 +9,7 @@ import { type Game, steadyNow } from "@icefarm/sdk";
 const STUCK_MS = 2_500;
 /** A proven age grows until there is a new proof, which is overdue after this long, in milliseconds. */
 const LATE_MS = 1_500;
-/** The same at a quiet gateway, which proves it with each pong, and otherwise speaks only when the bound worsens. */
+/** The same at a quiet gateway, which proves it with pongs and changes, and otherwise speaks only when the bound worsens. */
 const QUIET_LATE_MS = 25_000;
 /** Land that may be older than this counts as out of date, in milliseconds. */
 const OLD_MS = 3_000;

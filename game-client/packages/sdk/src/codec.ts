@@ -3,7 +3,7 @@
 import type { CheerCount } from "./cheers.ts";
 import { CELLS, cellOf } from "./grid.ts";
 import { parseJson } from "./json.ts";
-import type { Follow, FromGateway, Rules, ToGateway } from "./messages.ts";
+import type { ApiRequest, Follow, FromGateway, Rules, ToGateway } from "./messages.ts";
 import { type Bytes, pack, unpack } from "./msgpack.ts";
 import { ProtocolError, toBigInt, toNumber, withNumbers } from "./u64.ts";
 
@@ -89,7 +89,7 @@ export type Incoming =
 export type { Bytes };
 
 /** Any message to the gateway. */
-export type Outgoing = ToGateway | ({ type: "follow" } & Follow);
+export type Outgoing = ToGateway | ({ type: "follow" } & Follow) | ({ type: "request" } & ApiRequest);
 
 /** Encodes a message to the gateway. */
 export function encodeMessage(message: Outgoing): Bytes {

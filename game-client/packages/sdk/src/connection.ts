@@ -9,6 +9,7 @@ import { type AnyFrame, type Bytes, type DocumentRow, decodeMessage, encodeMessa
 import { Emitter } from "./emitter.ts";
 import { GatewayPool, MAX_LEARNED, urlOf } from "./gateway-pool.ts";
 import {
+  type ApiResponse,
   type FromGateway,
   type Hello,
   PROTOCOL,
@@ -19,6 +20,7 @@ import {
 } from "./messages.ts";
 import { RegionSelector } from "./region-selector.ts";
 import { steadyNow } from "./steady-clock.ts";
+import { Tunnel } from "./tunnel.ts";
 import { Watchdog } from "./watchdog.ts";
 import type { TimeSample } from "./world-clock.ts";
 
@@ -68,6 +70,13 @@ export interface ConnectionOptions {
    * then notices a frozen gateway within 25 s, or within 4 s of its next message. Off by default.
    */
   readonly quiet?: boolean;
+  /**
+   * Says that the view is what a screen shows. Changes of the other fields in its chunks then arrive up to ten seconds late, which saves
+   * most messages. It implies `quiet`, and the client pings only every 100 s while changes arrive. Off by default.
+   */
+  readonly screen?: boolean;
+  /** Sends the requests for playing over the open socket, which saves HTTP connections. Off by default. */
+  readonly tunnel?: boolean;
 }
 
 /** The successor of a token whose key is being rotated. Store it: the old token stops working when the rotation ends. */
@@ -84,6 +93,8 @@ interface Owner {
   /** Whether a command has no answer yet. */
   isWaiting(): boolean;
 }
+
+type Control = FromGateway | Pushed | ({ type: "document" } & SharedDocument) | ({ type: "response" } & ApiResponse);
 
 interface Events {
   renewed: Renewal;
@@ -121,6 +132,8 @@ export class Connection extends Emitter<Events> {
   readonly pool: GatewayPool;
   readonly #client: string;
   readonly #asksForQuiet: boolean;
+  readonly #hasScreen: boolean;
+  readonly #tunnels: boolean;
   #isQuiet = false;
   readonly #owner: Owner | undefined;
   readonly #open: ((url: string) => Socket) | undefined;
@@ -148,12 +161,17 @@ export class Connection extends Emitter<Events> {
   /** Counts attempts, because a listener for the status may close the connection, or start it again, while the status is being emitted. */
   #turn = 0;
 
-  constructor({ gateways, client, open, nearestRegion, quiet = false }: ConnectionOptions, owner?: Owner) {
+  constructor(
+    { gateways, client, open, nearestRegion, quiet = false, screen = false, tunnel = false }: ConnectionOptions,
+    owner?: Owner,
+  ) {
     super();
     const [first] = gateways;
     if (first === undefined) throw new RangeError("a connection needs the address of at least one gateway");
     this.#client = client;
-    this.#asksForQuiet = quiet;
+    this.#asksForQuiet = quiet || screen;
+    this.#hasScreen = screen;
+    this.#tunnels = tunnel;
     this.#owner = owner;
     this.pool = new GatewayPool(gateways);
     this.pool.current = urlOf(first);
@@ -208,9 +226,13 @@ export class Connection extends Emitter<Events> {
   /** Sends a message, if the connection is open; returns whether it was. */
   send(message: Outgoing): boolean {
     if (this.#status.state !== "open" || !this.#socket) return false;
-    this.#socket.send(encodeMessage(message));
-    this.#watchdog.sent();
+    this.#write(encodeMessage(message));
     return true;
+  }
+
+  #write(bytes: Bytes): void {
+    this.#socket?.send(bytes);
+    this.#watchdog.sent();
   }
 
   /** Tries at once if the connection is waiting, unless the gateway has asked for the wait. If it is open, pings the gateway. */
@@ -267,13 +289,14 @@ export class Connection extends Emitter<Events> {
     this.#socket = socket;
     socket.binaryType = "arraybuffer";
     this.#openedAt = steadyNow();
-    this.#watchdog = new Watchdog();
+    this.#watchdog = new Watchdog(this.#hasScreen);
     this.#pulse = setInterval(() => this.#check(), CHECK_MS);
     socket.onopen = () => {
       const hello: Hello = { protocol: PROTOCOL, client: this.#client, seen: this.#seen() ?? [] };
       if (this.#token !== undefined) Object.assign(hello, { token: this.#token, renews: true });
       if (this.pool.wasWelcomed) hello.resumes = true;
       if (this.#asksForQuiet) hello.quiet = true;
+      if (this.#hasScreen) hello.screen = true;
       if (this.#owner?.follows) hello.follows = this.#token === undefined ? ["cheers"] : ["me", "cheers", "news"];
       if (this.#followsDocuments) hello.follows = [...(hello.follows ?? []), "documents"];
       socket.send(encodeMessage({ type: "hello", ...hello }));
@@ -298,14 +321,18 @@ export class Connection extends Emitter<Events> {
       return;
     }
     if ("frames" in incoming) {
-      if (!this.#isQuiet && incoming.frames.some(({ kind }) => kind === "fresh")) this.#watchdog.heardFresh();
+      if (incoming.frames.some(({ kind }) => kind === "fresh")) this.#watchdog.heardFresh(!this.#isQuiet);
       this.emit("frames", incoming.frames);
       if (incoming.cheers) this.emit("cheers", incoming.cheers);
       if (incoming.documents) this.emit("documents", incoming.documents);
       return;
     }
 
-    const control = incoming.control as FromGateway | Pushed | ({ type: "document" } & SharedDocument);
+    const control = incoming.control as Control;
+    if (control.type === "response") {
+      this.pool.tunnel?.responded(control);
+      return;
+    }
     if (control.type === "document") {
       this.emit("shared", control);
       return;
@@ -314,6 +341,7 @@ export class Connection extends Emitter<Events> {
       this.emit("pushed", control);
       return;
     }
+    if (this.pool.tunnel?.refused(control)) return;
 
     if (control.type === "welcome") this.#welcomed(control);
     else if (control.type === "pong") this.#ponged(control.id, control.time_ms);
@@ -335,6 +363,8 @@ export class Connection extends Emitter<Events> {
   #welcomed(welcome: Welcome): void {
     this.pool.welcomed(this.gateway, welcome);
     this.#isQuiet = this.#asksForQuiet && (welcome.features ?? []).includes("quiet");
+    if (this.#tunnels && welcome.features?.includes("requests"))
+      this.pool.tunnel = new Tunnel((bytes) => this.#write(bytes));
     this.#movedFrom = undefined;
     this.#selector?.welcomed(this.gateway, welcome.region);
     this.emit("time", { timeMs: welcome.time_ms, roundTripMs: steadyNow() - this.#openedAt });
@@ -426,6 +456,8 @@ export class Connection extends Emitter<Events> {
     clearTimeout(this.#retry);
     clearInterval(this.#pulse);
     this.#pings.clear();
+    this.pool.tunnel?.close();
+    this.pool.tunnel = undefined;
     this.#bye = undefined;
     const socket = this.#socket;
     this.#socket = undefined;

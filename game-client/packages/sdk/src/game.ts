@@ -66,8 +66,10 @@ import { type NewsOptions, Notices } from "./news.ts";
 import { predict } from "./predict.ts";
 import { REQUEST_IDS, Requests } from "./requests.ts";
 import { type Site, siteOf, stateOf } from "./rules.ts";
+import { isLeaving, withMargin } from "./screen.ts";
 import { type Ranked, type ReadLevel, type ReadOptions, ranked, readKeys } from "./sla.ts";
 import { TERRAINS, TerrainMap } from "./terrain.ts";
+import { TUNNEL_IDS } from "./tunnel.ts";
 import { WorldClock } from "./world-clock.ts";
 
 /** A field as it should be shown. */
@@ -134,7 +136,7 @@ interface Events {
 
 /** The ids of views start here; those of commands are lower, and those of other requests higher. */
 const LOOK_IDS = 0x8000_0000;
-/** The id of every `follow`. Those of views end below it. */
+/** The id of every `follow`. */
 const FOLLOW_ID = REQUEST_IDS - 1;
 /** How long to wait before repeating a view that was refused for the moment, unless the gateway says when; in milliseconds. */
 const LOOK_AGAIN_MS = 1_000;
@@ -166,6 +168,7 @@ export class Game extends Emitter<Events> {
     (rect) => this.readCheers(rect),
     (counts) => this.emit("cheers", counts),
   );
+  readonly #hasScreen: boolean;
   #viewIsPushed = true;
   #followsCheers = false;
   /** The fields in view, if the view is of level 0. Unlike `#view`, it also follows moves within the same blocks. */
@@ -193,6 +196,7 @@ export class Game extends Emitter<Events> {
 
   constructor(options: ConnectionOptions) {
     super();
+    this.#hasScreen = options.screen ?? false;
     this.land = new Land((block, offsets) => {
       if (this.#news) this.#news.push({ block, offsets });
       else this.emit("land", { block, offsets });
@@ -341,7 +345,7 @@ export class Game extends Emitter<Events> {
   }
 
   /** Whether the gateway that last welcomed the client has a feature. */
-  supports(feature: Feature | "follows" | "sites" | "documents" | "quiet" | "shared"): boolean {
+  supports(feature: Feature | "follows" | "sites" | "documents" | "quiet" | "shared" | "screen" | "requests"): boolean {
     return this.#welcome?.features?.includes(feature) ?? false;
   }
 
@@ -372,12 +376,13 @@ export class Game extends Emitter<Events> {
     const last = blocks.at(-1);
     if (!first || !last) return;
     const key = `${level} ${first.bx},${first.by} ${last.bx},${last.by} ${read}`;
-    if (key === this.#viewKey) return;
+    const isScreen = this.#hasScreen && level === 0 && this.#viewIsPushed;
+    if (key === this.#viewKey && !(isScreen && this.#view && isLeaving(rect, this.#view.cells))) return;
     this.#viewKey = key;
     const before = new Set(this.#view?.read === read ? this.#view.blocks.map(blockKey) : []);
     const fresh = blocks.filter((block) => !before.has(blockKey(block)));
     const have = this.land.have(fresh);
-    this.#view = { level, cells: rect, blocks, read };
+    this.#view = { level, cells: isScreen ? withMargin(rect) : rect, blocks, read };
     if (!this.#glimpsed) this.#look(have);
   }
 
@@ -665,7 +670,7 @@ export class Game extends Emitter<Events> {
 
   /** Requests a view; returns whether there was an open connection to send it on. */
   #ask(level: number, { x, y, w, h }: Rect, read: ReadLevel, have: NonNullable<Look["have"]>): boolean {
-    this.#lookId = this.#lookId + 1 < FOLLOW_ID ? this.#lookId + 1 : LOOK_IDS;
+    this.#lookId = this.#lookId + 1 < TUNNEL_IDS ? this.#lookId + 1 : LOOK_IDS;
     return this.#connection.send({ type: "look", id: this.#lookId, level, x, y, w, h, read, have });
   }
 
@@ -735,7 +740,12 @@ export class Game extends Emitter<Events> {
     this.#news = undefined;
     for (const change of news) this.emit("land", change);
     for (const frame of frames) {
-      if (frame.kind === "fresh") this.emit("fresh", frame);
+      if (frame.kind === "fresh") {
+        // Pongs are rare while these arrive, and the world's time may jump ahead.
+        this.#clock.adjust({ timeMs: frame.timeMs, roundTripMs: Number.POSITIVE_INFINITY });
+        // The bounds of a glimpse say nothing about the view.
+        if (!this.#glimpsed) this.emit("fresh", frame);
+      }
       if (frame.kind === "rules" && this.#welcome) {
         this.#welcome = { ...this.#welcome, rules: frame.rules };
         this.#own.suspect();

@@ -2,6 +2,7 @@
 
 import type { OtherNode, Welcome } from "./messages.ts";
 import { steadyNow } from "./steady-clock.ts";
+import type { Tunnel } from "./tunnel.ts";
 
 /** Cap on the learned addresses: two full lists of a gateway. */
 export const MAX_LEARNED = 32;
@@ -37,6 +38,8 @@ export class GatewayPool {
   readonly configured: number;
   /** The gateway that the socket uses or tries, if there is a socket. */
   current: string | undefined;
+  /** Set while that socket is open, and carries requests. */
+  tunnel: Tunnel | undefined;
   /** The region that the tiers prefer. */
   region: string | undefined;
   /** By base URL. Of the learned ones, the most recently listed is last. */

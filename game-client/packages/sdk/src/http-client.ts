@@ -7,6 +7,7 @@ import { pathSegment } from "./path-segment.ts";
 import { watchGateway } from "./probe.ts";
 import { RetryWindow } from "./retry-window.ts";
 import { steadyNow } from "./steady-clock.ts";
+import type { HttpRequest } from "./tunnel.ts";
 
 /** How often a command is sent again if there is no answer, and how long to wait unless the gateway says so, in milliseconds. */
 const TRIES = 5;
@@ -183,7 +184,7 @@ export class HttpClient {
     }
   }
 
-  #request({ post, method, token, key, reason, body }: Call): RequestInit {
+  #request({ post, method, token, key, reason, body }: Call): HttpRequest {
     const headers: Record<string, string> = {};
     // A token with letters that no header can hold, such as the `…` of a shortened copy, is sent all the same: the gateway says that it is
     // wrong.
@@ -198,7 +199,7 @@ export class HttpClient {
   /** One attempt, at a gateway outside `tried`, which it adds there. */
   async #fetchJson<T>(
     path: string,
-    request: RequestInit,
+    request: HttpRequest,
     { signal, waitMs = 0, verbatim }: Call,
     tried = new Set<string>(),
   ): Promise<T> {
@@ -221,7 +222,9 @@ export class HttpClient {
     let response: Response;
     let body: unknown;
     try {
-      response = await this.#fetch(base + path, { ...request, signal: patience.signal });
+      const tunnel = gateway === pool?.current ? pool.tunnel : undefined;
+      const tunnelled = tunnel && (await tunnel.fetch(path, request, patience.signal));
+      response = tunnelled ?? (await this.#fetch(base + path, { ...request, signal: patience.signal }));
       body = await readJson(response, { verbatim }).catch((error: unknown) => {
         // The rest of the answer was lost. (Not everything that a proxy says of a problem is JSON.)
         if (response.ok) throw error;

@@ -2,8 +2,10 @@
 
 import { steadyNow } from "./steady-clock.ts";
 
-/** The time between pings while all is well, in milliseconds. */
+/** A gateway that owes nothing is pinged after this much silence, in milliseconds. */
 const PING_MS = 20_000;
+/** The longest time between pings. A gateway closes a client that is silent for three minutes, and a timer may be a minute late. */
+const KEEP_ALIVE_MS = 100_000;
 /** A gateway that owes a message is pinged after this much silence, and given up after that much; in milliseconds. */
 const SUSPECT_MS = 2_000;
 const SILENT_MS = 4_000;
@@ -21,6 +23,12 @@ export class Watchdog {
   #freshAt: number | undefined;
   #lateAt = Number.NEGATIVE_INFINITY;
   #expectsFresh = false;
+  readonly #longestGapMs: number;
+
+  /** Unless it `savesPings`, a client pings whatever arrives: its program may rely on a regular event `latency`. */
+  constructor(savesPings = false) {
+    this.#longestGapMs = savesPings ? KEEP_ALIVE_MS : PING_MS;
+  }
 
   /** A message was sent. The gateway answers every kind. */
   sent(): void {
@@ -43,12 +51,18 @@ export class Watchdog {
     this.#probedAt = undefined;
   }
 
-  /** A `fresh` frame has arrived, so the next is due in a second. */
-  heardFresh(): void {
+  /** A `fresh` frame has arrived. If it `isPeriodic`, the next is due in a second. */
+  heardFresh(isPeriodic: boolean): void {
     const now = steadyNow();
     if (now - (this.#freshAt ?? now) >= SUSPECT_MS) this.#lateAt = now;
     this.#freshAt = now;
-    this.#expectsFresh = now - this.#lateAt >= PING_MS;
+    this.#expectsFresh = isPeriodic && now - this.#lateAt >= PING_MS;
+  }
+
+  /** A message proves as much as a pong. A client with a view also pings to renew its bounds, so only `fresh` counts there. */
+  get #nextPingAt(): number {
+    const provenAt = Math.max(this.#pingedAt, this.#freshAt ?? this.#heardAt);
+    return Math.min(provenAt + PING_MS, this.#pingedAt + this.#longestGapMs);
   }
 
   /** What to do now. `isWaiting` says whether a command has no answer yet. */
@@ -58,7 +72,7 @@ export class Watchdog {
     const silence = now - owesSince;
 
     if (this.#probedAt !== undefined) return silence >= SILENT_MS && now - this.#probedAt >= PONG_MS ? "leave" : "wait";
-    if (silence < SUSPECT_MS && now - this.#pingedAt < PING_MS) return "wait";
+    if (silence < SUSPECT_MS && now < this.#nextPingAt) return "wait";
 
     // The silence so far counts towards the limit.
     this.#askedAt = owesSince;
