@@ -1,6 +1,7 @@
 //! What a page requests without the player doing anything, and when. With push, that is a ping and the events after a notice. The rest
 //! is the polling of the page of version 0.3.
 
+use super::Edition;
 use super::control::Wallet;
 use super::fetch::Fetch;
 use crate::protocol::socket::PING;
@@ -9,6 +10,8 @@ use tokio::time::Instant;
 
 /// The time between two pings with push.
 const PUSH_PING: Duration = Duration::from_secs(20);
+/// The longest time between two pings while staleness bounds arrive.
+const KEEP_ALIVE: Duration = Duration::from_secs(100);
 /// With push: the least time between two reads of events, and the time between them while no notices come.
 const EVENTS_GAP: Duration = Duration::from_millis(500);
 const EVENTS_WITHOUT_NOTICES: Duration = Duration::from_secs(75);
@@ -39,7 +42,7 @@ pub enum Chore {
 /// The timers of one connection.
 #[derive(Debug)]
 pub struct Background {
-    polls: bool,
+    edition: Edition,
     /// Has each chore at most once.
     due: Vec<(Instant, Chore)>,
     /// How far the page's clock is ahead.
@@ -48,20 +51,22 @@ pub struct Background {
     trades_read: Instant,
     progress_read: Instant,
     events_read: Instant,
+    pinged: Instant,
     has_notices: bool,
 }
 
 impl Background {
-    pub fn new(polls: bool) -> Self {
+    pub fn new(edition: Edition) -> Self {
         let now = Instant::now();
         Self {
-            polls,
+            edition,
             due: Vec::new(),
             skipped: Duration::ZERO,
             wallet: None,
             trades_read: now,
             progress_read: now,
             events_read: now,
+            pinged: now,
             has_notices: true,
         }
     }
@@ -81,7 +86,10 @@ impl Background {
         let now = self.now();
         let (_, chore) = self.due.swap_remove(self.due.iter().position(|(at, _)| *at <= now)?);
         match chore {
-            Chore::Ping => self.plan(chore, if self.polls { PING } else { PUSH_PING }),
+            Chore::Ping => {
+                self.pinged = now;
+                self.plan(chore, if self.edition == Edition::Poll { PING } else { PUSH_PING });
+            }
             Chore::Events => self.events_read = now,
             Chore::Fetch(Fetch::Trades) => self.trades_read = now,
             Chore::Fetch(Fetch::Progress) => self.progress_read = now,
@@ -101,6 +109,14 @@ impl Background {
             self.plan(Chore::Events, Duration::ZERO);
             self.plan_poll(Chore::Fetch(Fetch::Wallet), Duration::ZERO);
             self.plan_poll(Chore::Fetch(Fetch::Trades), Duration::ZERO);
+        }
+    }
+
+    /// A `fresh` frame proves as much as a pong.
+    pub fn handle_fresh(&mut self) {
+        if self.edition == Edition::Screen {
+            self.due.retain(|(_, chore)| *chore != Chore::Ping);
+            self.plan(Chore::Ping, PUSH_PING.min(KEEP_ALIVE.saturating_sub(self.now() - self.pinged)));
         }
     }
 
@@ -159,7 +175,7 @@ impl Background {
     }
 
     fn plan_poll(&mut self, chore: Chore, after: Duration) {
-        if self.polls {
+        if self.edition == Edition::Poll {
             self.plan(chore, after);
         }
     }

@@ -1,4 +1,4 @@
-//! A page's HTTP requests. They run beside its WebSocket, and reuse connections as a browser does.
+//! A page's requests to the HTTP API. Those that its WebSocket does not carry run beside it, and reuse connections as a browser does.
 
 use super::farm::Swap;
 use super::route::Route;
@@ -6,6 +6,7 @@ use super::view::View;
 use super::{Crowd, StepError, TIMEOUT};
 use crate::protocol::http::{Connection, Request, Response};
 use crate::protocol::sites;
+use crate::protocol::socket::{Message, encoded};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::LocalBoxFuture;
@@ -14,6 +15,7 @@ use serde_json::json;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
+use tokio_tungstenite::tungstenite;
 use world::grid::CHUNK;
 use world::{PlayerName, TradeId};
 
@@ -61,7 +63,30 @@ impl Fetch {
         matches!(self, Self::Swap(..) | Self::Accept(..) | Self::Document(..))
     }
 
-    fn kind(self) -> &'static str {
+    /// Whether the WebSocket can carry it.
+    pub fn is_play(self) -> bool {
+        !matches!(self, Self::Logins | Self::Register | Self::RecoveryCode)
+    }
+
+    pub fn is_answered_by(self, status: u16) -> bool {
+        matches!(status, 200 | 201) || status == 409 && self.is_command()
+    }
+
+    /// The request as a message of the WebSocket.
+    pub fn message(self, id: u32, crowd: &Crowd, who: &Identity) -> tungstenite::Message {
+        let request = self.request(crowd, who);
+        let Request { path, token, key, body, .. } = &request;
+        encoded(&Message::Request {
+            id,
+            method: request.method(),
+            path,
+            token,
+            key: key.as_deref(),
+            body: body.as_deref(),
+        })
+    }
+
+    pub fn kind(self) -> &'static str {
         match self {
             Self::Logins => "GET /v1/logins",
             Self::Sites => "GET /v1/sites",
@@ -144,7 +169,7 @@ impl Fetches {
     }
 
     pub fn begin(&mut self, crowd: &Rc<Crowd>, who: &Identity, fetch: Fetch) {
-        crowd.counter.borrow_mut().note_request(fetch.kind());
+        crowd.counter.borrow_mut().note_http_request();
         self.idle.retain(Connection::is_open);
         let (crowd, route, who, idle) = (crowd.clone(), self.route.clone(), who.clone(), self.idle.pop());
         self.running.push(Box::pin(async move {
@@ -192,9 +217,7 @@ async fn exchange(
 
     for _ in 0..TRIES {
         let (why, pause) = match attempt().await {
-            Ok((response, connection))
-                if matches!(response.status, 200 | 201) || response.status == 409 && fetch.is_command() =>
-            {
+            Ok((response, connection)) if fetch.is_answered_by(response.status) => {
                 return Ok((response.body, connection));
             }
             // The page opens without its inbox: a cluster need not have a history service.

@@ -2,7 +2,7 @@
 
 use super::control::Control;
 use super::route::Route;
-use super::{Crowd, StepError};
+use super::{Crowd, Edition, StepError};
 use crate::protocol::player::{Hello, Player};
 use crate::protocol::socket::{Message, Peer, Problem, Socket, connect, encoded, receive};
 use futures_util::SinkExt;
@@ -112,7 +112,12 @@ impl Link {
             (false, Some(_)) => &["me", "cheers", "news", "documents"],
         };
         let resumes = self.route.borrow().was_welcomed();
-        sender.hello(Hello { follows, resumes, quiet: !self.crowd.polls() })
+        sender.hello(Hello {
+            follows,
+            resumes,
+            quiet: !self.crowd.polls(),
+            screen: self.crowd.edition == Edition::Screen,
+        })
     }
 }
 

@@ -75,6 +75,8 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 const ARRIVING: usize = 256;
 /// How long after the last answer neighbours may still see a measured change.
 const LAST_SIGHTINGS: Duration = Duration::from_secs(2);
+/// How much later they may see a change outside their screens.
+const HELD_SIGHTINGS: Duration = Duration::from_secs(8);
 
 /// Who plays, and where.
 #[derive(Clone, Debug, Default)]
@@ -97,6 +99,17 @@ pub struct Options {
     pub network: Arc<Network>,
 }
 
+/// The page that the players use: the one that their cluster would serve.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Edition {
+    /// Up to version 0.3.
+    Poll,
+    /// Up to version 0.5.
+    Push,
+    /// It names its screen, sends its requests over the WebSocket, and pings only in silence.
+    Screen,
+}
+
 /// Why a step has failed. Equal texts are counted together, so they name no player and no field.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
@@ -106,6 +119,7 @@ pub struct StepError(String);
 #[derive(Debug)]
 pub struct Crowd {
     options: Options,
+    edition: Edition,
     rules: control::Rules,
     names: Names,
     /// Makes the keys of registrations unguessable: whoever knows one gets the player's token.
@@ -134,8 +148,15 @@ impl Crowd {
         let Welcome { seed, rules, features, .. } = welcome(&options.dialer, host).await?;
         check_names(&options.habits, &rules)?;
 
-        options.polls |= !features.iter().any(|feature| feature == "follows");
-        if !features.iter().any(|feature| feature == "sites") {
+        let supports = |name: &str| features.iter().any(|feature| feature == name);
+        let edition = if options.polls || !supports("follows") {
+            Edition::Poll
+        } else if supports("screen") {
+            Edition::Screen
+        } else {
+            Edition::Push
+        };
+        if !supports("sites") {
             options.layout = Layout::Fixed;
         }
 
@@ -155,6 +176,7 @@ impl Crowd {
             first_home: OnceCell::new(),
             villages: RefCell::default(),
             options,
+            edition,
             rules,
             counter: RefCell::default(),
             ledger: RefCell::default(),
@@ -208,7 +230,7 @@ impl Crowd {
 
     /// Whether the pages poll.
     pub fn polls(&self) -> bool {
-        self.options.polls
+        self.edition == Edition::Poll
     }
 
     pub fn layout(&self) -> Layout {
@@ -257,6 +279,15 @@ impl Crowd {
         }
         sleep(LAST_SIGHTINGS).await;
         self.take_tally()
+    }
+
+    /// Like [`Self::finish`], but also waits for the changes that gateways hold back.
+    pub async fn finish_with_held_changes(&self) -> Tally {
+        self.counter.borrow_mut().close();
+        if self.edition == Edition::Screen {
+            sleep(HELD_SIGHTINGS).await;
+        }
+        self.finish().await
     }
 
     fn name(&self, number: u32) -> PlayerName {

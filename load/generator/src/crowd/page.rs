@@ -8,7 +8,7 @@ use super::link::{Link, Loss, broken, timed_out};
 use super::tally::Wait;
 use super::view::View;
 use super::village::Village;
-use super::{Crowd, StepError, TIMEOUT};
+use super::{Crowd, Edition, StepError, TIMEOUT};
 use crate::protocol::frames::{Frame, Land};
 use crate::protocol::player::{Answer, Player};
 use crate::protocol::socket::{self, Message, Problem, Socket, encoded, is_control, receive};
@@ -72,6 +72,8 @@ pub struct Page {
     missing: Vec<(u32, u32)>,
     /// Whether the last `look` has no answer yet.
     is_turning: bool,
+    /// When it was sent.
+    turned: Instant,
     /// The shard and the slot up to which each chunk is known.
     held: BTreeMap<(u32, u32), (u32, u64)>,
     /// `None` until the player has land. Till then the farm learns all chunks, because any may become the player's.
@@ -100,7 +102,7 @@ impl Page {
             sender,
             offer: None,
             answered_offer: None,
-            background: Background::new(crowd.polls()),
+            background: Background::new(crowd.edition),
             fetches: Fetches::new(link.route()),
             link,
             is_restored: false,
@@ -111,6 +113,7 @@ impl Page {
             view: None,
             missing: Vec::new(),
             is_turning: false,
+            turned: Instant::now(),
             held: BTreeMap::new(),
             village: None,
             watches_since: None,
@@ -127,7 +130,7 @@ impl Page {
         self.sender.set_token(who.token.clone());
         self.socket = self.link.connect(&self.sender).await?;
         self.who = who.clone();
-        self.background = Background::new(self.crowd.polls());
+        self.background = Background::new(self.crowd.edition);
         self.begin_session().await;
 
         match self.view.take() {
@@ -194,7 +197,7 @@ impl Page {
         self.expect("the player's land", |page| page.farm.size() > 0).await
     }
 
-    /// Reads one block, unless it is in view: over HTTP if the cluster offers that, or else by looking away for a moment.
+    /// Reads one block, unless it is in view: from the API if the cluster offers that, or else by looking away for a moment.
     pub async fn glimpse(&mut self, block: View) -> Result<(), StepError> {
         if block.blocks().all(|at| self.shows(block.level, at)) {
             return Ok(());
@@ -213,18 +216,28 @@ impl Page {
         }
     }
 
-    /// Sends a request over HTTP, and waits for its body.
+    /// Sends a request to the API, and waits for its body.
     pub async fn fetch(&mut self, fetch: Fetch) -> Result<Bytes, StepError> {
         self.awaited = Some(fetch);
-        self.fetches.begin(&self.crowd, &self.who, fetch);
-        // The request's own time-out comes first, and names it.
+        self.prefetch(fetch).await;
+        // The time-out of a request over HTTP comes first.
         self.run(Instant::now() + 2 * TIMEOUT, |page| page.awaited.is_none()).await?;
-        Ok(std::mem::take(&mut self.fetched))
+        match self.awaited.take() {
+            Some(_) => Err(timed_out(fetch.kind())),
+            None => Ok(std::mem::take(&mut self.fetched)),
+        }
     }
 
-    /// Sends a request over HTTP that the player does not wait for.
-    pub fn prefetch(&mut self, fetch: Fetch) {
-        self.fetches.begin(&self.crowd, &self.who, fetch);
+    /// Sends a request to the API that the player does not wait for.
+    pub async fn prefetch(&mut self, fetch: Fetch) {
+        if self.crowd.edition == Edition::Screen && fetch.is_play() {
+            let id = self.next_id();
+            self.chores.insert(id, Chore::Fetch(fetch));
+            self.send(fetch.kind(), fetch.message(id, &self.crowd, &self.who)).await;
+        } else {
+            self.crowd.counter.borrow_mut().note_request(fetch.kind());
+            self.fetches.begin(&self.crowd, &self.who, fetch);
+        }
     }
 
     /// Sends a command, and waits for its answer. It is sent again, under its number, until the cluster has decided it.
@@ -312,7 +325,11 @@ impl Page {
     }
 
     async fn begin_session(&mut self) {
-        self.chores.clear();
+        for chore in std::mem::take(&mut self.chores).into_values() {
+            if let Chore::Fetch(fetch) = chore {
+                self.fetches.begin(&self.crowd, &self.who, fetch);
+            }
+        }
         self.background.handle_welcome(self.who.token.is_some());
         self.do_chores().await;
     }
@@ -340,7 +357,8 @@ impl Page {
     }
 
     async fn turn_to(&mut self, view: View, read: &str) {
-        let View { level, x, y, w, h } = view;
+        let View { level, x, y, w, h } = if self.crowd.edition == Edition::Screen { view.with_margin() } else { view };
+        self.turned = Instant::now();
         let (mut have, mut missing) = (Vec::new(), Vec::new());
         for block in view.blocks().filter(|block| !self.shows(level, *block)) {
             match self.held.get(&block).filter(|_| level == 0) {
@@ -365,7 +383,7 @@ impl Page {
                 (Chore::Cheers, Some(View { level: 0, x, y, w, h })) => ("cheers", Message::Cheers { id, x, y, w, h }),
                 (Chore::Cheers, _) => continue,
                 (Chore::Fetch(fetch), _) => {
-                    self.fetches.begin(&self.crowd, &self.who, fetch);
+                    self.prefetch(fetch).await;
                     continue;
                 }
             };
@@ -387,6 +405,9 @@ impl Page {
     }
 
     fn handle_message(&mut self, message: Result<Bytes, socket::Error>) -> Result<Option<Loss>, StepError> {
+        if let Ok(bytes) = &message {
+            self.crowd.counter.borrow_mut().note_message(is_control(bytes));
+        }
         match message {
             Ok(bytes) if is_control(&bytes) => {
                 let control: Control<'_> = rmp_serde::from_slice(&bytes).map_err(broken)?;
@@ -407,7 +428,7 @@ impl Page {
     }
 
     fn handle_control(&mut self, control: Control<'_>, bytes: &[u8]) -> Result<(), StepError> {
-        let Control { r#type, id, result, problem, pushed, .. } = control;
+        let Control { r#type, id, result, problem, pushed, status, body, .. } = control;
         if self.pending.as_ref().is_some_and(|pending| Some(pending.id) == id) {
             return self.handle_answer(result, problem);
         }
@@ -415,7 +436,8 @@ impl Page {
             match chore {
                 Chore::Events => self.background.handle_events(problem.is_none()),
                 Chore::Cheers => self.background.handle_cheers(),
-                Chore::Ping | Chore::Fetch(_) => {}
+                Chore::Fetch(fetch) => return self.handle_response(fetch, status, body),
+                Chore::Ping => {}
             }
             self.cursor = result.and_then(|result| result.next).or(self.cursor.take());
             // The player does not notice a failed chore, and plays on.
@@ -432,6 +454,18 @@ impl Page {
             _ => {}
         }
         problem.map_or(Ok(()), |problem| Err(StepError(problem.title)))
+    }
+
+    /// A request that the socket has not served, or that has failed, goes on over HTTP, which has the retries.
+    fn handle_response(&mut self, fetch: Fetch, status: Option<u16>, body: &str) -> Result<(), StepError> {
+        if let Some(status) = status {
+            if fetch.is_answered_by(status) {
+                return self.handle_fetched(fetch, Ok(Bytes::copy_from_slice(body.as_bytes())));
+            }
+            self.crowd.counter.borrow_mut().note_error(StepError(format!("{}: status {status}", fetch.kind())));
+        }
+        self.fetches.begin(&self.crowd, &self.who, fetch);
+        Ok(())
     }
 
     fn handle_me(&mut self, me: &Me) {
@@ -474,6 +508,10 @@ impl Page {
                     (0, land.block)
                 }
                 Frame::Tiles { level, block } => (level, block),
+                Frame::Fresh => {
+                    self.background.handle_fresh();
+                    continue;
+                }
                 Frame::Other => continue,
             };
             if self.view.is_some_and(|view| view.level == level) {
@@ -500,8 +538,11 @@ impl Page {
             village.see(self.who.number, row.field, row.version, |due| {
                 // A change from before the player looked this way was not late.
                 if self.watches_since.is_some_and(|since| since <= due) {
-                    self.crowd.counter.borrow_mut().note_sighting(due);
-                    self.crowd.note_wait(self.who.number, Wait::Neighbour, due);
+                    let is_on_screen = self.turned <= due && self.view.is_some_and(|view| view.contains(row.field));
+                    self.crowd.counter.borrow_mut().note_sighting(due, is_on_screen);
+                    if is_on_screen {
+                        self.crowd.note_wait(self.who.number, Wait::Neighbour, due);
+                    }
                 }
             });
         }

@@ -115,7 +115,7 @@ impl Routine {
                 match self.choose(player) {
                     Choice::Order(order) => {
                         if order.as_ref().is_some_and(|order| matches!(order.verb, Verb::Claim | Verb::Buy)) {
-                            player.choose_field();
+                            player.choose_field().await;
                         }
                         player.give(order, due).await?;
                     }

@@ -24,7 +24,7 @@ pub enum Wait {
     Delivery,
     /// A harvest's acorns.
     Wallet,
-    /// A neighbour's change, from its command.
+    /// A neighbour's change on the screen, from its command.
     Neighbour,
     /// Land that is led in the player's region: at a gateway that watches it, and at another one of the region.
     Look,
@@ -37,6 +37,11 @@ pub enum Wait {
 #[derive(Debug, Default)]
 pub struct Tally {
     pub requests: Counts,
+    /// Those of the requests that went over HTTP.
+    pub http_requests: u64,
+    /// The messages that sockets have received: with frames, and all others.
+    pub bulk_messages: u64,
+    pub control_messages: u64,
     pub outcomes: BTreeMap<String, u64>,
     pub errors: BTreeMap<String, u64>,
     /// Open sockets that have ended. Each is an error too.
@@ -51,8 +56,10 @@ pub struct Tally {
     pub audience: u64,
     /// From a command to its answer, or until it was given up.
     pub answer: Distribution,
-    /// From a command to the screen of each other player who watches its chunk.
+    /// From a command to the page of each other player who lives in its chunk, and watches that.
     pub neighbour: Distribution,
+    /// The same for the players who have its field on their screens.
+    pub on_screen: Distribution,
     /// By the region of the player who waits; empty without regions.
     pub waits: BTreeMap<(Wait, String), Distribution>,
 }
@@ -78,7 +85,7 @@ impl Counter {
     }
 
     pub fn close(&mut self) {
-        self.closed = Some(Instant::now());
+        self.closed.get_or_insert_with(Instant::now);
     }
 
     pub fn has_unanswered(&self) -> bool {
@@ -108,6 +115,15 @@ impl Counter {
         }
     }
 
+    pub fn note_http_request(&mut self) {
+        self.tally.http_requests += u64::from(self.closed.is_none());
+    }
+
+    pub fn note_message(&mut self, is_control: bool) {
+        let count = if is_control { &mut self.tally.control_messages } else { &mut self.tally.bulk_messages };
+        *count += u64::from(self.closed.is_none());
+    }
+
     pub fn note_error(&mut self, error: super::StepError) {
         *self.tally.errors.entry(error.0).or_default() += 1;
     }
@@ -127,9 +143,12 @@ impl Counter {
         }
     }
 
-    pub fn note_sighting(&mut self, due: Instant) {
+    pub fn note_sighting(&mut self, due: Instant, is_on_screen: bool) {
         if self.covers(due) {
             self.tally.neighbour.note(due.elapsed());
+            if is_on_screen {
+                self.tally.on_screen.note(due.elapsed());
+            }
         }
     }
 

@@ -1,11 +1,14 @@
 //! Views: what a screen of 1,280 by 720 pixels shows, and single blocks.
 
+use world::FieldId;
 use world::grid::{CHUNK, CHUNKS};
 
 /// The level at which the world is one block.
 pub const WORLD_LEVEL: u8 = 7;
 /// The level at which the page looks for settlements.
 pub const DISTRICT_LEVEL: u8 = 4;
+/// The fields around a screen of this size whose changes the page wants at once.
+const MARGIN: u32 = 4;
 
 /// A rectangle of cells of one level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,6 +52,24 @@ impl View {
     /// Whether it touches this block.
     pub fn shows(self, level: u8, block: (u32, u32)) -> bool {
         self.level == level && self.blocks().any(|shown| shown == block)
+    }
+
+    pub fn contains(self, field: FieldId) -> bool {
+        let Self { level, x, y, w, h } = self;
+        level == 0 && (x..x + w).contains(&field.x()) && (y..y + h).contains(&field.y())
+    }
+
+    /// Adds the margin to a view of fields, as far as that adds no block.
+    pub fn with_margin(self) -> Self {
+        if self.level > 0 {
+            return self;
+        }
+
+        let start = |at: u32| at - MARGIN.min(at % CHUNK);
+        let end = |at: u32| (at + MARGIN).min(at.next_multiple_of(CHUNK));
+        let x = start(self.x);
+        let y = start(self.y);
+        Self { level: 0, x, y, w: end(self.x + self.w) - x, h: end(self.y + self.h) - y }
     }
 
     fn around((x, y): (u32, u32), level: u8, w: u32, h: u32) -> Self {

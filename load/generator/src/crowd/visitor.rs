@@ -6,7 +6,7 @@ use super::page::Page;
 use super::tally::Wait;
 use super::view::{DISTRICT_LEVEL, View, WORLD_LEVEL};
 use super::village::plot;
-use super::{Crowd, Layout, StepError};
+use super::{Crowd, Edition, Layout, StepError};
 use crate::profile::ActionKind;
 use crate::protocol::player::{Answer, credentials_in};
 use crate::protocol::sites;
@@ -102,10 +102,10 @@ impl Visitor {
     }
 
     /// Chooses a field to claim or buy. The page then finds out whether it is at home far away.
-    pub fn choose_field(&mut self) {
+    pub async fn choose_field(&mut self) {
         if self.crowd.layout() == Layout::Sites && self.home_read.is_none_or(|at| self.page.now() - at > HOME_AGE) {
             self.home_read = Some(self.page.now());
-            self.page.prefetch(Fetch::Home(self.home));
+            self.page.prefetch(Fetch::Home(self.home)).await;
         }
     }
 
@@ -179,7 +179,7 @@ impl Visitor {
         Ok(())
     }
 
-    /// Sends a command that the page sends over HTTP.
+    /// Sends a command that the page sends to the HTTP API.
     pub async fn post(&mut self, kind: ActionKind, fetch: Fetch, due: Instant) -> Result<(), StepError> {
         self.crowd.steps().begin(self.number, kind, due);
         let body = self.page.fetch(fetch).await?;
@@ -241,8 +241,9 @@ impl Visitor {
         // The page searches again, because neighbours may have arrived while the player chose a name.
         let shown = View::near(self.home);
         self.find_land(who).await?;
-        self.choose_field();
-        if !shown.blocks().eq(View::near(self.home).blocks()) {
+        self.choose_field().await;
+        let wanted = View::near(self.home);
+        if !shown.blocks().eq(wanted.blocks()) || self.crowd.edition == Edition::Screen && shown != wanted {
             self.page.look(View::near(self.home)).await?;
         }
         Ok(())

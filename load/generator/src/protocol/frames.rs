@@ -64,6 +64,8 @@ pub enum Frame {
         level: u8,
         block: (u32, u32),
     },
+    /// The view's staleness bounds.
+    Fresh,
     Other,
 }
 
@@ -89,6 +91,7 @@ impl<'de> Deserialize<'de> for Frame {
                         Some(1) => {
                             Frame::Tiles { level: next(&mut parts)?, block: (next(&mut parts)?, next(&mut parts)?) }
                         }
+                        Some(2) => Frame::Fresh,
                         _ => Frame::Other,
                     };
                     while parts.next_element::<IgnoredAny>()?.is_some() {}
@@ -137,7 +140,7 @@ mod tests {
         let frames =
             ((0, 480, 124, false, receipt, ["a"], vec![row(Some(0), Some(9)), row(None, None)]), (2, 5, [receipt]));
         let frames: Vec<Frame> = rmp_serde::from_slice(&rmp_serde::to_vec(&frames).unwrap()).unwrap();
-        let [Frame::Land(land), Frame::Other] = &frames[..] else { panic!("{frames:?}") };
+        let [Frame::Land(land), Frame::Fresh] = &frames[..] else { panic!("{frames:?}") };
         assert_eq!((land.block, land.whole, land.receipt.unwrap().slot), ((480, 124), false, Slot(5)));
         let rows: Vec<_> = land.rows.iter().map(|row| (row.field, row.owner, row.price)).collect();
         let field = FieldId::new(480 * 64 + 1, 124 * 64 + 1).unwrap();

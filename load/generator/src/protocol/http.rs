@@ -40,14 +40,18 @@ impl Request<'_> {
         Self { path: "/v1/players".into(), body: Some(body.into()), ..Self::default() }
     }
 
+    pub fn method(&self) -> &'static str {
+        match self.body {
+            None => "GET",
+            Some(_) if self.is_put => "PUT",
+            Some(_) => "POST",
+        }
+    }
+
     fn encode(&self, address: &Address, out: &mut String) {
-        let method = match self.body {
-            None => "GET ",
-            Some(_) if self.is_put => "PUT ",
-            Some(_) => "POST ",
-        };
         out.extend([
-            method,
+            self.method(),
+            " ",
             address.prefix(),
             &self.path,
             " HTTP/1.1\r\nhost: ",

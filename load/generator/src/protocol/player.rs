@@ -21,6 +21,7 @@ pub struct Hello {
     pub follows: &'static [&'static str],
     pub resumes: bool,
     pub quiet: bool,
+    pub screen: bool,
 }
 
 /// The cluster recognizes a repeated command by its client and number, over any connection. So it takes effect once.
@@ -52,9 +53,9 @@ impl Player {
         self.number += 1;
     }
 
-    pub fn hello(&self, Hello { follows, resumes, quiet }: Hello) -> Message<'static> {
+    pub fn hello(&self, Hello { follows, resumes, quiet, screen }: Hello) -> Message<'static> {
         let client = format!("load-{:016x}", self.client);
-        Message::Hello { protocol: 1, client, token: self.token.clone(), follows, resumes, quiet }
+        Message::Hello { protocol: 1, client, token: self.token.clone(), follows, resumes, quiet, screen }
     }
 
     pub fn message<'a>(&self, id: u32, FieldCommand { verb, field, arguments }: FieldCommand<'a>) -> Message<'a> {

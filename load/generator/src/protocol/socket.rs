@@ -35,6 +35,8 @@ pub enum Message<'a> {
         resumes: bool,
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         quiet: bool,
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        screen: bool,
     },
     Look {
         id: u32,
@@ -84,6 +86,15 @@ pub enum Message<'a> {
         types: &'static [&'static str],
         wait_ms: u32,
     },
+    Request {
+        id: u32,
+        method: &'static str,
+        path: &'a str,
+        #[serde(skip_serializing_if = "str::is_empty")]
+        token: &'a str,
+        key: Option<&'a str>,
+        body: Option<&'a str>,
+    },
     Ping {
         id: u32,
     },
@@ -98,6 +109,10 @@ pub struct Control<'a, R> {
     pub problem: Option<Problem>,
     /// Of `news`.
     pub pushed: Option<bool>,
+    /// Of `response`.
+    pub status: Option<u16>,
+    #[serde(default)]
+    pub body: &'a str,
     /// Of `welcome`.
     #[serde(default)]
     pub node: &'a str,

@@ -305,7 +305,7 @@ impl Report {
             quantiles: quantiles(&results.all),
             staleness_quantiles: stale_quantiles(&results.staleness),
             crowd: outcome.crowd.as_ref().map(|tally| CrowdFigures {
-                neighbour_ms: latency(&tally.neighbour),
+                neighbour_ms: latency(&tally.on_screen),
                 requests: counts(&tally.requests),
                 failed_attempts: tally.errors.clone(),
             }),
@@ -434,7 +434,7 @@ fn other_histograms(outcome: &RunOutcome) -> impl Iterator<Item = (String, &Dist
     let others = [("staleness", staleness), ("bounds", bounds), (NOT_BEGUN, not_begun), ("steps", &outcome.steps)];
     let others = others
         .into_iter()
-        .chain(outcome.crowd.iter().map(|tally| ("neighbour", &tally.neighbour)))
+        .chain(outcome.crowd.iter().map(|tally| ("neighbour", &tally.on_screen)))
         .map(|(word, times)| (word.to_owned(), times));
     groups.chain(storms).chain(others)
 }

@@ -3,6 +3,7 @@
 use super::args::CrowdArgs;
 use super::report::{Load, Run};
 use super::survey::Survey;
+use super::traffic::Ports;
 use super::{outage, surge};
 use crate::bench::deployment::share_homes;
 use crate::bench::meter::Meter;
@@ -40,7 +41,12 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layou
     let crowd = Crowd::new(options.clone()).await?;
     history_catches_up(&bed.client).await?;
     let meter = Meter { service: Some(bed.cluster.history_pid()?), ..bed.meter()? };
-    let empty = at_rest(&meter, time / 4).await?;
+    let ports = Ports::of(&meter)?;
+    let measure = async |time| {
+        let (used, traffic) = tokio::try_join!(meter.over(time), ports.traffic(&bed.client, time))?;
+        Ok::<_, Failure>(Load { traffic, ..Load::new(&meter, used)? })
+    };
+    let empty = at_rest(async || measure(time / 4).await).await?;
     let survey = if args.footprint { Some(Survey::begin(&bed, &empty, time / 4).await?) } else { None };
 
     eprintln!("crowd, {role}: {players} players arrive");
@@ -58,8 +64,8 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layou
 
     eprintln!("crowd, {role}: measuring for {} s", args.seconds);
     let before = crowd.take_tally();
-    let loaded = Load::new(&meter, meter.over(time).await?)?;
-    let tally = crowd.finish().await;
+    let loaded = measure(time).await?;
+    let tally = crowd.finish_with_held_changes().await;
     let survey = match survey {
         Some(survey) => Some(survey.with_players(&bed.client, &loaded, time).await?.with_arrival(&arriving, arrival)),
         None => None,
@@ -122,10 +128,10 @@ async fn history_catches_up(client: &Client) -> Result<(), Failure> {
 }
 
 /// Measures the empty cluster until its cost stops falling. Subtracting the work of its start would make the players look cheap.
-async fn at_rest(meter: &Meter, window: Duration) -> Result<Load, Failure> {
-    let mut lowest = Load::new(meter, meter.over(window).await?)?;
+async fn at_rest(measure: impl AsyncFn() -> Result<Load, Failure>) -> Result<Load, Failure> {
+    let mut lowest = measure().await?;
     for _ in 1..EMPTY_WINDOWS {
-        let next = Load::new(meter, meter.over(window).await?)?;
+        let next = measure().await?;
         let has_settled =
             next.server_cores >= 0.9 * lowest.server_cores && 50 * next.server_bytes >= 49 * lowest.server_bytes;
         // The allocator returns the memory of the start only after a while, so the latest figure counts.

@@ -8,6 +8,7 @@
 //! | `measure` | one run of the crowd on a new cluster |
 //! | `footprint` | `--footprint`: what each kind of server uses, its disk and its traffic |
 //! | `survey` | how that is measured |
+//! | `traffic` | the servers' packets and syncs |
 //! | `report` | the figures of a run |
 //! | `outage` | `--kill-gateway` and `--stop-gateway` |
 //! | `surge`, `newcomers` | `--surge`, and those who come with it |
@@ -22,6 +23,7 @@ mod outage;
 mod report;
 mod surge;
 mod survey;
+mod traffic;
 
 pub use args::CrowdArgs;
 

@@ -3,6 +3,7 @@
 use super::footprint::Footprint;
 use super::outage::Outage;
 use super::surge::Surge;
+use super::traffic::Traffic;
 use crate::bench::meter::{Meter, Used, private_bytes};
 use crate::bench::report::{Figures, figures};
 use generator::cluster::Shape;
@@ -32,6 +33,8 @@ pub struct Load {
     /// The parts of it that belong to the standalone gateways and to the history service.
     pub gateway_bytes: u64,
     pub history_bytes: u64,
+    #[serde(flatten)]
+    pub traffic: Traffic,
 }
 
 impl Load {
@@ -51,6 +54,7 @@ impl Load {
             server_bytes: private_bytes(&meter.servers)? + gateway_bytes + history_bytes,
             gateway_bytes,
             history_bytes,
+            traffic: Traffic::default(),
         })
     }
 }
@@ -92,6 +96,9 @@ impl Run {
             bytes_per_player = (figure(loaded.server_bytes) - figure(empty.server_bytes)) / f64::from(*players),
             answer = Summary::new(&tally.answer, *time),
             neighbour = Summary::new(&tally.neighbour, *time),
+            on_screen = Summary::new(&tally.on_screen, *time),
+            messages_per_command = self.per_command(figure(tally.bulk_messages)),
+            per_command = self.costs(),
             viewers_per_change = self.viewers_per_change(),
             // The other players who live in the chunk of a change.
             neighbours_per_change = self.per_change(tally.audience),
@@ -132,6 +139,27 @@ impl Run {
         (cores > 0.0).then(|| f64::from(self.players) / cores)
     }
 
+    /// What is sent and written for each command, beyond the traffic of the empty cluster.
+    fn costs(&self) -> Figures {
+        let Self { tally, empty, loaded, .. } = self;
+        let counted = |count| self.per_command(figure(count));
+        let added = |rate: fn(&Traffic) -> Option<f64>| {
+            self.per_command((rate(&loaded.traffic)? - rate(&empty.traffic)?) * self.time.as_secs_f64())
+        };
+        figures!(
+            socket_messages = counted(tally.bulk_messages + tally.control_messages),
+            http_requests = counted(tally.http_requests),
+            pings = counted(tally.requests.get("ping").copied().unwrap_or(0)),
+            packets = added(|traffic| traffic.packets_per_s),
+            syncs = added(|traffic| Some(traffic.syncs_per_s)),
+        )
+    }
+
+    fn per_command(&self, count: f64) -> Option<f64> {
+        let commands = self.tally.answer.histogram().len();
+        (commands > 0).then(|| count / figure(commands))
+    }
+
     fn per_change(&self, count: u64) -> Option<f64> {
         (self.tally.changes > 0).then(|| figure(count) / figure(self.tally.changes))
     }
@@ -142,6 +170,7 @@ pub fn service(tally: &Tally, time: Duration) -> Figures {
     figures!(
         answer = Summary::new(&tally.answer, time),
         neighbour = Summary::new(&tally.neighbour, time),
+        on_screen = Summary::new(&tally.on_screen, time),
         lost_sockets = tally.lost_sockets,
         errors = tally.errors
     )

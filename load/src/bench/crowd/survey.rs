@@ -1,4 +1,4 @@
-//! Measures a [`Footprint`]. Disks and traffic have a time of their own, because counting packets adds to the servers' CPU.
+//! Measures a [`Footprint`]. Disks and traffic have a time of their own, because counting the players' packets adds to the servers' CPU.
 
 use super::footprint::{Footprint, Measure, Measures};
 use super::report::{CONSENSUS, GATEWAYS, HISTORY, Load};

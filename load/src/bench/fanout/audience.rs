@@ -188,7 +188,7 @@ impl Viewer {
                         self.received.borrow_mut().delay.note(self.clock.age(price, now));
                     }
                 }
-                Frame::Tiles { .. } | Frame::Other => {}
+                Frame::Tiles { .. } | Frame::Fresh | Frame::Other => {}
             }
         }
         Ok(changes)

@@ -38,7 +38,9 @@ fn evaluate(placeholder: &str, reports: &[Report]) -> Result<String, String> {
 
 /// What one step of a path leads to.
 fn select<'a>(value: &'a Value, step: &str) -> Vec<&'a Value> {
-    let Value::Array(entries) = value else { return value.get(step).into_iter().collect() };
+    let Value::Array(entries) = value else {
+        return step.split(" or ").find_map(|key| value.get(key)).into_iter().collect();
+    };
     if let Ok(position) = step.parse::<usize>() {
         return entries.get(position).into_iter().collect();
     }
