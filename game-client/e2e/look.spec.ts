@@ -172,15 +172,17 @@ test("newcomers begin where there is life, found with one request and no wait in
     const context = await browser.newContext();
     const page = await context.newPage();
     const levels: unknown[] = [];
-    page.on("request", (request) => {
-      const level = /\/v1\/tiles\/(\d)\//.exec(request.url())?.[1];
+    const noteRequest = (url: string) => {
+      const level = /\/v1\/tiles\/(\d)\//.exec(url)?.[1];
       if (level) levels.push(level);
-      if (request.url().includes("/v1/sites")) levels.push("sites");
-    });
+      if (url.includes("/v1/sites")) levels.push("sites");
+    };
+    page.on("request", (request) => noteRequest(request.url()));
     page.on("websocket", (socket) =>
       socket.on("framesent", ({ payload }) => {
         const said = decode(payload as Buffer, { useBigInt64: true }) as Record<string, unknown>;
         if (said["type"] === "look") levels.push(said["level"]);
+        if (said["type"] === "request") noteRequest(String(said["path"]));
       }),
     );
     await page.goto(cluster.at(1));

@@ -118,6 +118,31 @@ fn a_small_crowd_plays_in_the_ice_age() {
 }
 
 #[test]
+#[ignore = "needs the machine for itself"]
+fn no_count_for_a_command_of_a_small_crowd_rises_by_a_fifth() {
+    const BUDGETS: [(&str, f64); 6] = [
+        ("/messages_per_command", 11.8),
+        ("/per_command/socket_messages", 15.1),
+        ("/per_command/http_requests", 0.0),
+        // The pings every 100 s fall into the measured time only on a slow machine. Without them, it is 0.03.
+        ("/per_command/pings", 0.25),
+        ("/per_command/packets", 18.6),
+        ("/per_command/syncs", 4.2),
+    ];
+    let place = Cluster::prepare_exclusive("crowd-budgets", SMALL);
+    // Suggested sites are random, and would make the counts vary.
+    let size = "--players 550 --layout fixed --nodes 3 --shards 16 --gateways 1 --seconds 20";
+    let report = load(&format!("bench-crowd --json {size} --data {}", place.data().display()));
+
+    let run = &report["tested"];
+    println!("{} {}", run["messages_per_command"], run["per_command"]);
+    for (key, budget) in BUDGETS {
+        let count = run.pointer(key).and_then(Value::as_f64).expect("a count; that of packets needs CAP_NET_RAW");
+        assert!(count <= 1.2 * budget, "{key} is {count:.2}, with a budget of {budget}: {run}");
+    }
+}
+
+#[test]
 #[ignore = "takes a long time"]
 fn a_killed_gateways_players_move_and_their_commands_take_effect_once() {
     let place = Cluster::prepare("crowd-kill", SMALL);
