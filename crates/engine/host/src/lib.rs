@@ -25,6 +25,7 @@
 //! | `effect`, `outbox` | what a turn asks of the driver; the effects and messages of the current turn |
 //! | `replicas` | the node's replicas, and when each is stepped |
 //! | `replication` | which followers get a slot at once, and when the rest is sent |
+//! | `voter_ranking` | which peers vote fastest |
 //! | `routing` | the shard map as this node knows it |
 //! | `disk`, `snapshots` | log writes, checkpoints and chunk memory; checkpoints in transit between nodes |
 //! | `batch_reads` | an archiver's reads of many shards in one request |
@@ -63,6 +64,7 @@ mod routing;
 mod snapshots;
 #[cfg(test)]
 mod tests;
+mod voter_ranking;
 mod workers;
 
 pub use clients::streams::StreamStatus;

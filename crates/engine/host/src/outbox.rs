@@ -98,6 +98,11 @@ impl Outbox {
         self.queues.get(&to).is_some_and(|queue| queue.deferred_accept(shard).is_some())
     }
 
+    /// The peers that get a frame at the end of this turn.
+    pub fn urgent_peers(&self) -> impl Iterator<Item = NodeId> {
+        self.queues.iter().filter(|(_, queue)| queue.urgency == Urgency::Urgent).map(|(node, _)| *node)
+    }
+
     pub fn has_deferred(&self) -> bool {
         self.queues.values().any(|queue| queue.urgency == Urgency::Deferred)
     }

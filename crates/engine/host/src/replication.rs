@@ -1,21 +1,19 @@
 //! Paces what leaders send to their followers.
 //!
-//! A small slot goes at once only to the voters that were the last quorum (the *thrifty* mode of Moraru and others, SOSP 2013). A
-//! [spare](paxos::Replica::is_spare) voter gets it with the next frame or the next *flush*, and usually learns from the same message that
-//! it is chosen. A flush also sends the commit watermarks that no Accept has carried. Messages are only delayed, so safety does not
-//! depend on this module.
+//! A small slot goes at once only to a quorum of the fastest voters (the *thrifty* mode of Moraru and others, SOSP 2013). A
+//! *spare* voter gets it with the next frame or the next *flush*, and usually learns from the same message that it is chosen. A flush also
+//! sends the commit watermarks that no Accept has carried. Messages are only delayed, so safety does not depend on this module.
 
 use crate::clock::{Micros, Mono};
 use crate::outbox::Outbox;
 use crate::period::{Period, QUIET_AFTER};
 use crate::replicas::Replicas;
+use crate::voter_ranking::VoterRanking;
 use paxos::{Message, NodeId, Slot, Value};
 use placement::ShardId;
 use shard::Replica;
 use std::collections::{BTreeSet, VecDeque};
 
-/// One slot in this many goes to all voters at once, so that the fastest become the quorum. That also bounds a spare voter's lag.
-const RACE_INTERVAL: u64 = 16;
 /// A larger slot is worth its own frame and sync.
 const MAX_DEFERRED_BYTES: usize = 4 << 10;
 
@@ -34,7 +32,10 @@ pub(crate) struct Replication {
     hedges: VecDeque<Hedge>,
     /// The shards whose watermark is not known to every member.
     unflushed: BTreeSet<ShardId>,
+    ranking: VoterRanking,
     next_flush: Option<Mono>,
+    /// The peers that have had that flush ahead of its time.
+    flushed_early: Vec<NodeId>,
     busy_until: Mono,
 }
 
@@ -48,9 +49,13 @@ impl Replication {
         message: &Message,
     ) -> bool {
         let Message::Accept { at: slot, values, .. } = message else { return false };
+        if leader.paxos().quorum().contains(to) && self.ranking.needs_race(*slot, to) {
+            self.ranking.begin_race(shard, *slot);
+            return false;
+        }
+
         let is_deferred = matches!(&values[..], [Value::Command(batch)] if batch.len() <= MAX_DEFERRED_BYTES)
-            && !slot.0.is_multiple_of(RACE_INTERVAL)
-            && leader.paxos().is_spare(to)
+            && self.ranking.is_spare(leader.paxos(), to)
             && !leader.is_handing_over();
 
         if is_deferred {
@@ -83,29 +88,31 @@ impl Replication {
         replicas: &mut Replicas,
         outbox: &mut Outbox,
     ) {
-        if self.next_flush.is_some_and(|at| at <= now) {
-            self.flush(now, is_reachable, replicas, outbox);
+        if self.next_flush.take_if(|at| *at <= now).is_none() {
+            return;
         }
+
+        let flushed = std::mem::take(&mut self.flushed_early);
+        let is_owed = |node| !flushed.contains(&node);
+        self.send_watermarks(&|node| is_owed(node) && is_reachable(node), replicas);
+        self.unflushed.retain(|shard| replicas.get(*shard).is_some_and(|leader| leader.wants_flush(is_reachable)));
+        outbox.release_deferred(is_owed);
+        self.busy_until = now.plus(QUIET_AFTER);
     }
 
-    /// Sends what waits for a flush, if any is scheduled.
-    pub fn flush(
-        &mut self,
-        now: Mono,
-        is_reachable: &dyn Fn(NodeId) -> bool,
-        replicas: &mut Replicas,
-        outbox: &mut Outbox,
-    ) {
-        if self.next_flush.take().is_some() {
-            self.send_watermarks(is_reachable, replicas);
-            self.unflushed.clear();
-            outbox.release_deferred(|_| true);
-            self.busy_until = now.plus(QUIET_AFTER);
+    /// Flushes to the peers that get a frame in this turn anyway. The others get this turn's slots once those are chosen, and then need
+    /// neither a sync nor a frame to acknowledge them.
+    pub fn flush_early(&mut self, replicas: &mut Replicas, outbox: &Outbox) {
+        if self.next_flush.is_some() {
+            self.flushed_early = outbox.urgent_peers().collect();
+            self.send_watermarks(&|node| self.flushed_early.contains(&node), replicas);
         }
     }
 
     /// Releases the Accepts whose hedges are due, and schedules the next flush.
     pub fn finish_turn(&mut self, now: Mono, period: &Period, replicas: &Replicas, outbox: &mut Outbox) {
+        self.ranking.finish_races(replicas);
+
         while let Some(hedge) = self.hedges.front() {
             let is_open = replicas.get(hedge.shard).is_some_and(|leader| leader.paxos().chosen() < hedge.slot);
             if is_open && outbox.defers(hedge.to, hedge.shard) {
@@ -113,12 +120,14 @@ impl Replication {
                     break;
                 }
                 outbox.release_deferred(|node| node == hedge.to);
+                self.ranking.begin_race(hedge.shard, hedge.slot);
             }
             self.hedges.pop_front();
         }
 
         if self.unflushed.is_empty() && !outbox.has_deferred() {
             self.next_flush = None;
+            self.flushed_early.clear();
         } else if now < self.busy_until {
             self.next_flush.get_or_insert(period.background_round());
         } else {

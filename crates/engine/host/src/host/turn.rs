@@ -49,7 +49,7 @@ impl Host {
         }
         self.step_touched(now, time, &mut budget);
         if self.period.try_early_round(now.mono) {
-            self.begin_background_round(now.mono);
+            self.begin_background_round();
             self.step_touched(now, time, &mut budget);
         }
         self.finish_cheers(now.mono);
@@ -69,9 +69,8 @@ impl Host {
         self.outbox.take_effects()
     }
 
-    fn begin_background_round(&mut self, now: Mono) {
-        let is_reachable = |node| self.cluster.is_reachable(now, node);
-        self.replication.flush(now, &is_reachable, &mut self.replicas, &mut self.outbox);
+    fn begin_background_round(&mut self) {
+        self.replication.flush_early(&mut self.replicas, &self.outbox);
 
         while let Some(shard) = self.schedule.poll_deferred(self.period.flush()) {
             if let Some(replica) = self.replicas.touch(shard) {

@@ -44,7 +44,7 @@ fn a_busy_leader_flushes_shortly_before_the_end_of_a_period() {
 }
 
 #[test]
-fn a_command_shortly_before_the_flush_takes_it_along() {
+fn a_command_shortly_before_the_flush_takes_it_along_to_its_quorum() {
     let (mut nodes, [leader, followers @ ..]) = with_spare();
     nodes.write(leader, SHARD);
     nodes.advance((80 - nodes.now().wall.0 % 40) * MS);
@@ -53,10 +53,28 @@ fn a_command_shortly_before_the_flush_takes_it_along() {
 
     nodes.advance(30 * MS);
     nodes.write(leader, SHARD);
-    assert_eq!(followers.map(|node| nodes.replica(node).applied()), [slot; 2]);
+    assert_eq!(followers.map(|node| nodes.replica(node).applied()), [slot, slot.prev()]);
 
-    let next_flush = nodes.host(leader).replication.next_tick().unwrap();
-    assert_eq!(next_flush.since(nodes.now().mono).ceil_ms(), 46, "this period needs no other");
+    nodes.advance(7 * MS);
+    assert_eq!(followers.map(|node| nodes.replica(node).applied()), [slot, slot.next()], "one flush for each");
+    nodes.advance(40 * MS);
+    assert_eq!(followers.map(|node| nodes.replica(node).applied()), [slot.next(); 2]);
+}
+
+#[test]
+fn the_shards_of_a_leader_share_one_quorum() {
+    let mut nodes = Nodes::serving(3, 8);
+    nodes.advance(100 * MS);
+    let leader = nodes.leader(SHARD).unwrap();
+    let other = (2..=8).map(ShardId).find(|shard| nodes.leader(*shard) == Some(leader)).unwrap();
+
+    let usual = replicate(&mut nodes, leader);
+    nodes.stuck.extend(&usual);
+    nodes.register(leader, other);
+    nodes.advance(4 * MS);
+
+    let next = replicate(&mut nodes, leader);
+    assert!(next.len() == 1 && next != usual, "{usual:?}, then {next:?}");
 }
 
 #[test]
@@ -73,9 +91,9 @@ fn a_stalled_voter_delays_one_slot_until_its_hedge_and_becomes_the_spare() {
 }
 
 #[test]
-fn one_slot_in_sixteen_goes_to_all_voters() {
+fn one_slot_in_thirty_two_goes_to_all_voters() {
     let (mut nodes, [leader, ..]) = with_spare();
-    assert_eq!((0..32).filter(|_| replicate(&mut nodes, leader).len() == 2).count(), 2);
+    assert_eq!((0..64).filter(|_| replicate(&mut nodes, leader).len() == 2).count(), 2);
 }
 
 #[test]
