@@ -4,8 +4,8 @@ use super::freshness::Reporting;
 use super::scene::{Cache, Scene, Source};
 use super::screen::Changes;
 use super::{
-    Consistency, Cursor, HubMessage, HubState, NEW_BLOCKS_PER_S, SceneKey, StreamChange, View, ViewError, Viewer,
-    ViewerId,
+    Consistency, Cursor, Cursors, HubMessage, HubState, NEW_BLOCKS_PER_S, SceneKey, StreamChange, View, ViewError,
+    Viewer, ViewerId,
 };
 use crate::fetcher::Query;
 use crate::rows::Have;
@@ -32,8 +32,7 @@ impl HubState {
                     view: BTreeMap::new(),
                     screen: None,
                     held_since: None,
-                    cheers: follows.cheers.then(BTreeMap::new),
-                    documents: follows.documents.then(BTreeMap::new),
+                    follows,
                     full: false,
                     reporting: Reporting::new(follows.is_quiet),
                     behind: BTreeSet::new(),
@@ -98,23 +97,20 @@ impl HubState {
         viewer.reporting.is_owed = true;
         let wanted: BTreeSet<Block> = blocks.iter().map(|(block, _)| *block).collect();
         viewer.behind.retain(|block| same && wanted.contains(block));
-        for cursors in [&mut viewer.cheers, &mut viewer.documents].into_iter().flatten() {
-            cursors.retain(|block, _| same && wanted.contains(block));
-        }
         for block in before.keys().filter(|block| !same || !wanted.contains(block)) {
             self.remove_viewer(id, SceneKey { block: *block, level: old });
         }
         let mut resumed = Vec::new();
         for (block, have) in blocks {
             let key = SceneKey { block, level: consistency.level() };
-            let seen = before.get(&block).copied().filter(|_| same).flatten();
+            let seen = before.get(&block).copied().filter(|_| same).unwrap_or_default();
             let scene = self.scenes.entry(key).or_insert_with(|| Scene::new(block));
             scene.viewers.insert(id);
             scene.idle_since = None;
             let Some(viewer) = self.viewers.get_mut(&id) else { return Ok(()) };
             viewer.view.insert(block, seen);
             match have {
-                Some(have) if seen.is_none() && block.zoom() == Zoom::FIELDS => resumed.push((key, have)),
+                Some(have) if seen.block.is_none() && block.zoom() == Zoom::FIELDS => resumed.push((key, have)),
                 _ if !before.contains_key(&block) || !same => self.deliver(id, key),
                 _ => {}
             }
@@ -197,7 +193,7 @@ impl HubState {
             );
         }
         if let Some(seen) = self.viewers.get_mut(&id).and_then(|viewer| viewer.view.get_mut(&key.block)) {
-            *seen = Some(Cursor::Land((shard, slot)));
+            seen.block = Some(Cursor::Land((shard, slot)));
         }
         self.deliver(id, key);
     }
@@ -227,7 +223,7 @@ impl HubState {
     pub(super) fn deliver_changes(&mut self, id: ViewerId, key: SceneKey, changes: Option<&Changes>) {
         let (Some(viewer), Some(scene)) = (self.viewers.get_mut(&id), self.scenes.get_mut(&key)) else { return };
         let is_off_screen = changes.is_some_and(|changes| changes.can_wait(key.block, viewer));
-        let Some(seen) = viewer.view.get_mut(&key.block) else { return };
+        let Some(Cursors { block: seen, cheers, documents }) = viewer.view.get_mut(&key.block) else { return };
         if viewer.full {
             viewer.behind.insert(key.block);
             return;
@@ -278,19 +274,25 @@ impl HubState {
         }
 
         if has_room
-            && let Some((cheers, chunk)) = viewer.cheers.as_mut().zip(key.block.as_chunk())
-            && let Some(frame) = scene.cheers.since(chunk, cheers.get(&key.block).copied().unwrap_or(0))
+            && viewer.follows.cheers
+            && let Some(chunk) = key.block.as_chunk()
+            && let Some(frame) = scene.cheers.since(chunk, *cheers)
         {
             has_room = put(&frame, None);
-            cheers.extend(has_room.then_some((key.block, scene.cheers.version())));
+            if has_room {
+                *cheers = scene.cheers.version();
+            }
         }
 
         while has_room
-            && let Some((cursors, chunk)) = viewer.documents.as_mut().zip(key.block.as_chunk())
-            && let Some((frame, next)) = scene.documents.after(chunk, cursors.get(&key.block).copied().unwrap_or(0))
+            && viewer.follows.documents
+            && let Some(chunk) = key.block.as_chunk()
+            && let Some((frame, next)) = scene.documents.after(chunk, *documents)
         {
             has_room = put(&frame, None);
-            cursors.extend(has_room.then_some((key.block, next)));
+            if has_room {
+                *documents = next;
+            }
         }
 
         if is_woken && viewer.reporting.is_due {

@@ -141,14 +141,14 @@ impl HubState {
     /// Lets a quiet viewer's report on a new view share the message with the land, if all of that was cached.
     pub(super) fn report_if_complete(&mut self, id: ViewerId) {
         let Some(viewer) = self.viewers.get(&id) else { return };
-        if viewer.reporting.is_quiet && viewer.view.values().all(Option::is_some) {
+        if viewer.reporting.is_quiet && viewer.view.values().all(|seen| seen.block.is_some()) {
             self.report_with_next_flush(id);
         }
     }
 
     /// Whether the viewer has yet to get a block that has a bound. It may show an old copy meanwhile, which that bound does not cover.
     fn lacks_proven_block(&self, viewer: &Viewer) -> bool {
-        let unsent = viewer.view.iter().filter(|(_, cursor)| cursor.is_none());
+        let unsent = viewer.view.iter().filter(|(_, seen)| seen.block.is_none());
         unsent.filter_map(|(block, _)| self.scenes.get(&viewer.key(*block))).any(|scene| scene.proven.is_some())
     }
 

@@ -53,7 +53,7 @@ impl HubState {
         land.observe(receipt);
 
         let (Some(viewer), Some(chunk)) = (self.viewers.get_mut(&id), key.block.as_chunk()) else { return };
-        let Some(seen @ None) = viewer.view.get_mut(&key.block) else { return };
+        let Some(seen @ None) = viewer.view.get_mut(&key.block).map(|seen| &mut seen.block) else { return };
         if viewer.full || !viewer.mailbox.put(&frames::land(chunk, false, &receipt, fields), None, &mut self.wakers) {
             // The viewer will be shown the whole chunk later.
             viewer.full = true;

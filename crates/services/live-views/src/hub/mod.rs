@@ -155,8 +155,8 @@ impl Hub {
         // Boxed, so that tokio does not instantiate it several times, which saves build time.
         let work: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(async move {
             let Some(stream) = link.client().await.map(|client| client.land_stream()) else { return };
-            let state =
-                HubState::new(name, Fetcher { link, slow_link, fetched: fetched_tx }, stream.clock(), shares, meters);
+            let fetcher = Fetcher { link, slow_link, fetched: fetched_tx };
+            let state = HubState::new(name, fetcher, stream.clock(), shares, meters);
             state.run(stream, messages, fetched, recoveries).await;
         });
         tokio::spawn(work);
@@ -235,20 +235,26 @@ enum Cursor {
     Tiles(u64),
 }
 
+/// How far a viewer has received everything in a block.
+#[derive(Clone, Copy, Debug, Default)]
+struct Cursors {
+    block: Option<Cursor>,
+    /// A version of the block's cheers.
+    cheers: u64,
+    documents: DocumentCursor,
+}
+
 struct Viewer {
     caller: CallerId,
     mailbox: Arc<Mailbox>,
     looks: RateLimit,
     consistency: Consistency,
-    /// The blocks in view, each with its cursor.
-    view: BTreeMap<Block, Option<Cursor>>,
+    /// The blocks in view.
+    view: BTreeMap<Block, Cursors>,
+    follows: Follows,
     screen: Option<Screen>,
     /// The tick at which its mailbox last began to hold frames.
     held_since: Option<u64>,
-    /// The version of the cheers that it has of each block; `None` if it does not follow cheers.
-    cheers: Option<BTreeMap<Block, u64>>,
-    /// The same for documents.
-    documents: Option<BTreeMap<Block, DocumentCursor>>,
     /// Whether its mailbox is full; the blocks in `behind` have more for it.
     full: bool,
     behind: BTreeSet<Block>,
