@@ -98,6 +98,8 @@ pub struct Client {
     inner: Arc<Inner>,
     /// Whether this handle's requests may wait for a batch.
     is_batched: bool,
+    /// The client that carries this handle's subscriptions, if that is another.
+    carrier: Option<Arc<Inner>>,
 }
 
 #[derive(Debug)]
@@ -215,6 +217,7 @@ impl Client {
                 site_finder: OnceLock::new(),
             }),
             is_batched: false,
+            carrier: None,
         })
     }
 
@@ -223,6 +226,13 @@ impl Client {
     #[must_use]
     pub fn batched(self) -> Self {
         Self { is_batched: true, ..self }
+    }
+
+    /// For a gateway: a handle whose subscriptions share the packets of `carrier`. The reads that begin them stay with this client.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn subscribing_through(self, carrier: Self) -> Self {
+        Self { carrier: Some(carrier.inner), ..self }
     }
 
     fn paced(&self, call: Call) -> Call {
@@ -236,7 +246,7 @@ impl Client {
     }
 
     pub(crate) fn subscribers(&self) -> &Arc<Subscribers> {
-        &self.inner.shared.subscribers
+        &self.carrier.as_ref().unwrap_or(&self.inner).shared.subscribers
     }
 
     /// How many shards the world was founded with.

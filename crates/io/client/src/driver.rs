@@ -28,6 +28,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
 use transport::{ClientSendError, ClientSender};
 use wire::codec::{MAX_REQUEST_FRAME, encode_into};
+use wire::stream::Topic;
 use wire::{
     Answer, AnswerBody, Change, DirectoryAsk, Envelope, Level, Refusal, Request, RequestBody, RequestNo, Session, Sla,
     UpgradeOrder,
@@ -48,6 +49,14 @@ const _: () = assert!(REQUEST_BYTES <= MAX_REQUEST_FRAME, "the largest request f
 
 fn has_documents(request: &Request) -> bool {
     matches!(&request.body, RequestBody::Write { envelope, .. } if envelope.payload_bytes() > 0)
+}
+
+/// Whether the request may share the packet of the next batch: it changes subscriptions, and no viewer waits for their first update.
+fn can_wait(request: &Request) -> bool {
+    let RequestBody::Stream(ask) = &request.body else { return false };
+    ask.heartbeat.is_none()
+        && !ask.topics.is_empty()
+        && !ask.topics.iter().any(|it| matches!(it, (Topic::Tiles(_), Some(_))))
 }
 
 /// A call from a [`Client`](crate::Client).
@@ -378,15 +387,21 @@ impl Driver {
                 if let WhyNot::Goodbye { version: wire::client::VERSION, reason } = &why {
                     self.refusal = Some(reason.clone());
                 }
-                if self.senders[link].take().is_some() {
-                    self.proto.handle_disconnected(now, self.nodes[link].id);
-                }
+                self.disconnect(now, link);
                 if self.refusal.is_some() && self.senders.iter().all(Option::is_none) {
                     self.subscribers.dismiss_followers();
                 }
                 self.set_connection_error(link, Some(why.to_string()));
             }
         }
+    }
+
+    /// Takes the connection, if there is one. The protocol repeats its requests on another.
+    fn disconnect(&mut self, now: Now, link: usize) -> Option<ClientSender> {
+        let sender = self.senders[link].take()?;
+        self.outgoing[link].clear();
+        self.proto.handle_disconnected(now, self.nodes[link].id);
+        Some(sender)
     }
 
     /// Without a connection, any node of the cluster will do: it may have taken the address of one that has left.
@@ -434,9 +449,8 @@ impl Driver {
                 continue;
             }
             self.tasks[link].abort();
-            if let Some(sender) = self.senders[link].take() {
+            if let Some(sender) = self.disconnect(now, link) {
                 sender.close("this node was removed from the cluster");
-                self.proto.handle_disconnected(now, node);
             }
         }
     }
@@ -613,7 +627,9 @@ impl Driver {
                 }
             }
             for link in 0..self.outgoing.len() {
-                self.send_frame(now, link);
+                if self.batched.deadline().is_none() || !self.outgoing[link].iter().all(can_wait) {
+                    self.send_frame(now, link);
+                }
             }
             // If a connection turned out to be gone, its requests are ready to be sent again.
             if !any {

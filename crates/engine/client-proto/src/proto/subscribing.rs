@@ -7,6 +7,9 @@ use paxos::NodeId;
 use wire::stream::{Position, Push, Topic};
 use wire::{Request, RequestBody};
 
+/// A heartbeat counts as at most this many times the node's latency so far.
+const MAX_SLOWDOWN: u32 = 8;
+
 impl ClientProto {
     /// Subscribes to a topic, in place of an earlier subscription to it. For a chunk or a player, `seen` is the position of a read: the
     /// updates go on from there. Call it after the first welcome.
@@ -27,7 +30,9 @@ impl ClientProto {
 
     pub(super) fn handle_push(&mut self, node: NodeId, push: Push) {
         if let Some(heartbeat) = &push.heartbeat {
-            self.nodes.measured(node, self.now.since(Now(heartbeat.asked)));
+            // A heartbeat may have waited for a chunk or for the window. One such sample must not send the reads to another region.
+            let took = self.now.since(Now(heartbeat.asked));
+            self.nodes.measured(node, self.nodes.latency(node).map_or(took, |usual| took.min(MAX_SLOWDOWN * usual)));
         }
         self.with_subscriptions(|subscriptions, cluster| subscriptions.handle_push(node, push, cluster));
     }

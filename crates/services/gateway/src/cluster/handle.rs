@@ -22,11 +22,11 @@ pub struct Cluster {
     pub gateway_name: String,
     /// The gateway's region.
     pub region: String,
-    /// The client for commands, and for reads of a few shards.
+    /// The client for commands, and for reads of a few shards. It carries the subscriptions of all three.
     pub link: Link,
     /// A second client, for long polls and for queries to all shards.
     pub slow_link: Link,
-    /// A third client, for subscriptions and the reads that begin them.
+    /// A third client, for the reads that begin subscriptions.
     pub watch_link: Link,
     pub slas: SlaMeters,
     /// `None` in a standalone gateway.

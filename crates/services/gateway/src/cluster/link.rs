@@ -43,17 +43,17 @@ pub struct Link {
 impl Link {
     /// Connects in the background, and retries until it succeeds.
     pub fn connect(config: LinkConfig) -> Self {
-        Self::spawn(Arc::new(config))
+        Self::spawn(Arc::new(config), None)
     }
 
-    fn spawn(config: Arc<LinkConfig>) -> Self {
+    fn spawn(config: Arc<LinkConfig>, carrier: Option<PendingClient>) -> Self {
         let (found, client) = watch::channel(None);
         let (failed, failure) = watch::channel(None);
         let link = Self { client, failure, config: config.clone() };
         tokio::spawn(async move {
             // The client lives as long as any clone of the link.
             tokio::select! {
-                () = config.maintain(&found, &failed) => found.closed().await,
+                () = config.maintain(carrier, &found, &failed) => found.closed().await,
                 () = found.closed() => {}
             }
         });
@@ -61,9 +61,10 @@ impl Link {
     }
 
     /// A second link with its own client. A client limits its requests in flight, so slow requests must not share one with fast ones.
+    /// Its subscriptions use this link's connections, where a stream's window bounds the pushes ahead of an answer.
     #[must_use]
     pub fn with_own_client(&self) -> Self {
-        Self::spawn(self.config.clone())
+        Self::spawn(self.config.clone(), Some(self.pending()))
     }
 
     /// The client, for users that need not know how it connects.
@@ -99,12 +100,17 @@ impl Link {
 
 impl LinkConfig {
     /// Connects, and then passes on the secrets of each rotation.
-    async fn maintain(&self, found: &watch::Sender<Option<Client>>, failed: &watch::Sender<Option<String>>) {
+    async fn maintain(
+        &self,
+        carrier: Option<PendingClient>,
+        found: &watch::Sender<Option<Client>>,
+        failed: &watch::Sender<Option<String>>,
+    ) {
         let mut secrets = self.secrets.clone();
         let requests = client::RequestOptions { home: self.node, ..client::RequestOptions::default() };
         // A node's gateway waits for its own process; a standalone one must not flood the nodes with handshakes that they refuse.
         let pause = if self.node.is_some() { RETRY_INTERVAL } else { 10 * RETRY_INTERVAL };
-        let client = loop {
+        let mut client = loop {
             let (token, options) = (
                 secrets.borrow_and_update().token.clone(),
                 Options { requests: requests.clone(), ..Options::default() },
@@ -118,6 +124,11 @@ impl LinkConfig {
             }
             tokio::time::sleep(pause).await;
         };
+        if let Some(carrier) = carrier {
+            let Some(carrier) = carrier.client().await else { return };
+            client = client.subscribing_through(carrier);
+        }
+
         found.send_replace(Some(client.clone()));
         while secrets.changed().await.is_ok() {
             let Secrets { authority, token, .. } = secrets.borrow_and_update().clone();
