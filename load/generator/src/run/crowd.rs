@@ -126,13 +126,14 @@ fn own_players(plan: &Plan) -> Range<u32> {
     first_of(plan.part.nth)..first_of(plan.part.nth + 1)
 }
 
-fn check_open_files(players: u64) -> Result<(), Usage> {
+/// Fails unless this process may open a socket for each player.
+pub fn check_open_files(players: u64) -> Result<(), Usage> {
     let limit = raise_open_file_limit();
     if limit >= players + SPARE_FILES {
         return Ok(());
     }
     Err(Usage(format!(
-        "{players} players need {} open files, and the limit is {limit}: raise `ulimit -Hn`, or divide the run with --part",
+        "{players} players need {} open files, and the limit is {limit}: raise `ulimit -Hn`, or divide the players with `run --part`",
         players + SPARE_FILES
     )))
 }

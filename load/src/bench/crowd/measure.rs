@@ -13,6 +13,7 @@ use generator::cluster::{Gateway, Shape};
 use generator::crowd::{Crowd, Layout, Options};
 use generator::profile::CrowdProfile;
 use generator::protocol::network::Network;
+use generator::run::crowd::check_open_files;
 use generator::wait::wait_until;
 use generator::{Failure, NoAnswer, Usage};
 use placement::Regions;
@@ -26,6 +27,8 @@ const EMPTY_WINDOWS: u32 = 5;
 
 /// Starts a cluster, lets the crowd play on it, and stops it.
 pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layout: Layout) -> Result<Run, Failure> {
+    check_open_files(players.into())?;
+
     let (nodes, shards, time) = (shape.nodes, shape.shards, Duration::from_secs(args.seconds));
     eprintln!("crowd, {role}: starting {nodes} nodes with {shards} shards");
     let mut bed = Testbed::start(args.common.data_of(role), shape.clone()).await?;
