@@ -126,8 +126,8 @@ fn no_count_for_a_command_of_a_small_crowd_rises_by_a_fifth() {
         ("/per_command/http_requests", 0.0),
         // The pings every 100 s fall into the measured time only on a slow machine. Without them, it is 0.03.
         ("/per_command/pings", 0.25),
-        ("/per_command/packets", 18.6),
-        ("/per_command/syncs", 4.2),
+        ("/per_command/packets", 17.7),
+        ("/per_command/syncs", 4.0),
     ];
     let place = Cluster::prepare_exclusive("crowd-budgets", SMALL);
     // Suggested sites are random, and would make the counts vary.
