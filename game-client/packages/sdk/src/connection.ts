@@ -3,6 +3,7 @@
  * with another one. It does not interpret the messages that it carries.
  */
 
+import { type AreaOptions, AreaSelector } from "./area-selector.ts";
 import { jittered } from "./backoff.ts";
 import type { CheerCount } from "./cheers.ts";
 import { type AnyFrame, type Bytes, type DocumentRow, decodeMessage, encodeMessage, type Outgoing } from "./codec.ts";
@@ -19,10 +20,13 @@ import {
   type Welcome,
 } from "./messages.ts";
 import { RegionSelector } from "./region-selector.ts";
+import { discard, greet, OPEN_WITHIN_MS, type Socket, socketUrl } from "./socket.ts";
 import { steadyNow } from "./steady-clock.ts";
 import { Tunnel } from "./tunnel.ts";
 import { Watchdog } from "./watchdog.ts";
 import type { TimeSample } from "./world-clock.ts";
+
+export type { Socket };
 
 /** The state of the connection. */
 export type Status =
@@ -41,19 +45,8 @@ export type Status =
   | { readonly state: "unsupported" }
   | { readonly state: "closed" };
 
-/** The part of a `WebSocket` that the connection uses: the browser's, or that of the package `ws`. Tests bring their own. */
-export interface Socket {
-  binaryType: string;
-  onopen: ((event: never) => void) | null;
-  onmessage: ((event: never) => void) | null;
-  onclose: ((event: never) => void) | null;
-  onerror: ((event: never) => void) | null;
-  send(bytes: Bytes): void;
-  close(code?: number): void;
-}
-
 /** How to connect. */
-export interface ConnectionOptions {
+export interface ConnectionOptions extends AreaOptions {
   /** The addresses of gateways, such as `http://127.0.0.1:8080`. The first is tried first. Gateways add the addresses of others. */
   readonly gateways: readonly string[];
   /**
@@ -121,8 +114,10 @@ const SILENCE_JITTER_MS = 500;
 /** The shortest and the longest wait between rounds, in milliseconds. */
 const FIRST_WAIT_MS = 250;
 const LONGEST_WAIT_MS = 5_000;
-/** A gateway that has not welcomed the client by then is given up, in milliseconds. */
-const OPEN_WITHIN_MS = 5_000;
+/** The gateway of an earlier run may be gone, so it gets only this long for its welcome, in milliseconds. */
+const REMEMBERED_WITHIN_MS = 1_500;
+/** The first pause after a move that came at a bad moment, in milliseconds. It doubles, so a client that is always busy costs little. */
+const MOVE_AGAIN_MS = 1_000;
 /** If a connection lasts this long, its end is the first failure again, in milliseconds. */
 const LASTING_MS = 5_000;
 
@@ -138,7 +133,14 @@ export class Connection extends Emitter<Events> {
   readonly #owner: Owner | undefined;
   readonly #open: ((url: string) => Socket) | undefined;
   readonly #selector: RegionSelector | undefined;
-  /** The working gateway that the connection has left for a nearer one, until that one welcomes it. */
+  readonly #areas: AreaSelector;
+  /** The area in the socket's URL. */
+  #namedArea: string | undefined;
+  /** Whether the last socket ended without a welcome. */
+  #wasTurnedAway = false;
+  /** Ends the move to the neighbours' gateway that is under way, or put off. */
+  #cancelJoin: (() => void) | undefined;
+  /** The gateway that the connection has passed over for a nearer or a remembered one, until that one welcomes it. */
   #movedFrom: string | undefined;
   #status: Status = { state: "closed" };
   #socket: Socket | undefined;
@@ -161,11 +163,9 @@ export class Connection extends Emitter<Events> {
   /** Counts attempts, because a listener for the status may close the connection, or start it again, while the status is being emitted. */
   #turn = 0;
 
-  constructor(
-    { gateways, client, open, nearestRegion, quiet = false, screen = false, tunnel = false }: ConnectionOptions,
-    owner?: Owner,
-  ) {
+  constructor(options: ConnectionOptions, owner?: Owner) {
     super();
+    const { gateways, client, open, nearestRegion, quiet = false, screen = false, tunnel = false } = options;
     const [first] = gateways;
     if (first === undefined) throw new RangeError("a connection needs the address of at least one gateway");
     this.#client = client;
@@ -178,6 +178,13 @@ export class Connection extends Emitter<Events> {
     const native = typeof WebSocket === "undefined" ? undefined : (url: string): Socket => new WebSocket(url);
     this.#open = open ?? native;
     this.#selector = nearestRegion ? new RegionSelector(this.pool, (gateway) => this.#move(gateway)) : undefined;
+
+    this.#areas = new AreaSelector(options);
+    const { remembered } = this.#areas;
+    if (remembered && remembered !== this.gateway) {
+      this.#movedFrom = this.gateway;
+      this.pool.current = remembered;
+    }
   }
 
   /** The state of the connection. */
@@ -269,6 +276,59 @@ export class Connection extends Emitter<Events> {
     this.#connect();
   }
 
+  /** Moves to the neighbours' gateway. That is only a hint, so the socket in use stays until a second one has been welcomed. */
+  #joinNeighbours(pauseMs = MOVE_AGAIN_MS): void {
+    this.#stopJoining();
+    const gateway = this.#areas.target(this.gateway, this.#tried);
+    if (!gateway || !this.#open || this.pool.readyInMs(gateway) > 0) return;
+
+    const { area } = this.#areas;
+    const openedAt = steadyNow();
+    let socket: Socket;
+    try {
+      socket = this.#open(socketUrl(gateway, area));
+    } catch {
+      // A browser forbids mixed content, for example.
+      return;
+    }
+
+    let toldSeen = "";
+    const hello = () => {
+      toldSeen = String(this.#seen());
+      return this.#hello();
+    };
+    this.#cancelJoin = greet(socket, hello, (welcome) => {
+      if (!this.#areas.accepts(welcome)) return this.#stopJoining();
+      // Only a hello can tell the new gateway of an answer that has come meanwhile, and a write would fail with its tunnel.
+      if (toldSeen !== String(this.#seen()) || this.pool.tunnel?.isWriting) return this.#joinLater(pauseMs);
+
+      this.#cancelJoin = undefined;
+      this.#drop();
+      this.pool.current = gateway;
+      this.#namedArea = area;
+      this.#use(socket, openedAt);
+      this.#welcomed(welcome);
+      this.emit("control", { ...welcome, type: "welcome" });
+    });
+  }
+
+  #joinLater(pauseMs: number): void {
+    this.#stopJoining();
+    const timer = setTimeout(() => this.#joinNeighbours(pauseMs * 2), pauseMs);
+    this.#cancelJoin = () => clearTimeout(timer);
+  }
+
+  #stopJoining(): void {
+    this.#cancelJoin?.();
+    this.#cancelJoin = undefined;
+  }
+
+  /** The area or the gateway has changed. The program hears of it last, because it may close the connection. */
+  #reroute(): void {
+    this.#joinNeighbours();
+    this.#areas.report(this.gateway, this.pool.region);
+  }
+
   #connect(): void {
     clearTimeout(this.#retry);
     if (!this.#open) {
@@ -279,28 +339,38 @@ export class Connection extends Emitter<Events> {
     const turn = this.#turn;
     this.#become({ state: "connecting", gateway });
     if (turn !== this.#turn) return;
+
+    // A balancer would send the same area to the same full or frozen gateway again.
+    this.#namedArea = this.#wasTurnedAway && this.#rounds > 0 ? undefined : this.#areas.area;
     let socket: Socket;
     try {
-      socket = this.#open(`${gateway.replace(/^http/, "ws").replace(/\/$/, "")}/v1/ws`);
+      socket = this.#open(socketUrl(gateway, this.#namedArea));
     } catch (error) {
       this.#lost(error instanceof Error ? error.message : String(error));
       return;
     }
-    this.#socket = socket;
+
     socket.binaryType = "arraybuffer";
-    this.#openedAt = steadyNow();
+    socket.onopen = () => socket.send(encodeMessage({ type: "hello", ...this.#hello() }));
+    this.#use(socket, steadyNow());
+  }
+
+  #hello(): Hello {
+    const hello: Hello = { protocol: PROTOCOL, client: this.#client, seen: this.#seen() ?? [] };
+    if (this.#token !== undefined) Object.assign(hello, { token: this.#token, renews: true });
+    if (this.pool.wasWelcomed) hello.resumes = true;
+    if (this.#asksForQuiet) hello.quiet = true;
+    if (this.#hasScreen) hello.screen = true;
+    if (this.#owner?.follows) hello.follows = this.#token === undefined ? ["cheers"] : ["me", "cheers", "news"];
+    if (this.#followsDocuments) hello.follows = [...(hello.follows ?? []), "documents"];
+    return hello;
+  }
+
+  #use(socket: Socket, openedAt: number): void {
+    this.#socket = socket;
+    this.#openedAt = openedAt;
     this.#watchdog = new Watchdog(this.#hasScreen);
     this.#pulse = setInterval(() => this.#check(), CHECK_MS);
-    socket.onopen = () => {
-      const hello: Hello = { protocol: PROTOCOL, client: this.#client, seen: this.#seen() ?? [] };
-      if (this.#token !== undefined) Object.assign(hello, { token: this.#token, renews: true });
-      if (this.pool.wasWelcomed) hello.resumes = true;
-      if (this.#asksForQuiet) hello.quiet = true;
-      if (this.#hasScreen) hello.screen = true;
-      if (this.#owner?.follows) hello.follows = this.#token === undefined ? ["cheers"] : ["me", "cheers", "news"];
-      if (this.#followsDocuments) hello.follows = [...(hello.follows ?? []), "documents"];
-      socket.send(encodeMessage({ type: "hello", ...hello }));
-    };
     socket.onmessage = ({ data }: { readonly data: unknown }) => {
       if (socket === this.#socket) this.#heard(data);
     };
@@ -338,10 +408,16 @@ export class Connection extends Emitter<Events> {
       return;
     }
     if (control.type === "me" || control.type === "news") {
+      if (control.type === "me" && this.#areas.learn(control)) this.#reroute();
       this.emit("pushed", control);
       return;
     }
     if (this.pool.tunnel?.refused(control)) return;
+    // A remembered address may have passed to another cluster, whose refusal and list mean nothing here.
+    if (control.type === "bye" && this.#triesRemembered) {
+      this.#lost(control.problem.title);
+      return;
+    }
 
     if (control.type === "welcome") this.#welcomed(control);
     else if (control.type === "pong") this.#ponged(control.id, control.time_ms);
@@ -362,6 +438,8 @@ export class Connection extends Emitter<Events> {
 
   #welcomed(welcome: Welcome): void {
     this.pool.welcomed(this.gateway, welcome);
+    this.#areas.welcomed(welcome, this.#namedArea, this.#status.state === "open");
+    this.#wasTurnedAway = false;
     this.#isQuiet = this.#asksForQuiet && (welcome.features ?? []).includes("quiet");
     if (this.#tunnels && welcome.features?.includes("requests"))
       this.pool.tunnel = new Tunnel((bytes) => this.#write(bytes));
@@ -374,11 +452,17 @@ export class Connection extends Emitter<Events> {
     if (turn !== this.#turn) return;
     this.emit("welcome", welcome);
     this.#ping();
+    if (turn === this.#turn) this.#reroute();
+  }
+
+  get #triesRemembered(): boolean {
+    return this.#movedFrom !== undefined && !this.pool.wasWelcomed;
   }
 
   #check(): void {
     if (this.#status.state === "connecting") {
-      if (steadyNow() - this.#openedAt > OPEN_WITHIN_MS) this.#lost("the gateway does not answer");
+      const limitMs = this.#triesRemembered ? REMEMBERED_WITHIN_MS : OPEN_WITHIN_MS;
+      if (steadyNow() - this.#openedAt > limitMs) this.#lost("the gateway does not answer");
       return;
     }
 
@@ -411,6 +495,7 @@ export class Connection extends Emitter<Events> {
     const wasOpen = this.#status.state === "open";
     const lasted = wasOpen && steadyNow() - this.#openedAt > LASTING_MS;
     if (lasted) this.#resetRounds();
+    this.#wasTurnedAway = !wasOpen;
     this.#drop();
 
     const isFirstFailure = this.#rounds === 0 && this.#tried.size === 0;
@@ -453,6 +538,7 @@ export class Connection extends Emitter<Events> {
 
   #drop(): void {
     this.#turn += 1;
+    this.#stopJoining();
     clearTimeout(this.#retry);
     clearInterval(this.#pulse);
     this.#pings.clear();
@@ -461,11 +547,7 @@ export class Connection extends Emitter<Events> {
     this.#bye = undefined;
     const socket = this.#socket;
     this.#socket = undefined;
-    if (!socket) return;
-    socket.onopen = null;
-    socket.onmessage = null;
-    socket.onclose = null;
-    socket.close();
+    if (socket) discard(socket);
   }
 }
 

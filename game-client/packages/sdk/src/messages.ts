@@ -2409,13 +2409,17 @@ rules: Rules,
 each?: number, 
 /**
  * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `shared`, `follows`,
- * `screen`, `requests`. Early gateways leave it out.
+ * `screen`, `requests`, `areas`. Early gateways leave it out.
  */
 features?: Array<string>, 
 /**
  * A random sample of the other gateways, those of this region first. It has some of every region.
  */
-nodes: Array<OtherNode>, };
+nodes: Array<OtherNode>, 
+/**
+ * The gateway that the neighbours of the socket's `area` use, unless that is this one.
+ */
+better?: OtherNode, };
 
 /**
  * Why a shard is where it is.

@@ -37,6 +37,11 @@ export class Tunnel {
     this.#send = send;
   }
 
+  /** Whether a write has no answer yet. */
+  get isWriting(): boolean {
+    return [...this.#open.values()].some(({ isRead }) => !isRead);
+  }
+
   /** Like `fetch`, but resolves with `undefined` if the request has had no effect and must go over HTTP. */
   async fetch(path: string, request: HttpRequest, signal: AbortSignal): Promise<Response | undefined> {
     if (!PLAY_ROUTES.some((route) => route.test(path)) || "icefarm-reason" in request.headers) return undefined;

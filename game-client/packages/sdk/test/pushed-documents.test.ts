@@ -38,7 +38,7 @@ afterEach(() => {
 });
 
 it("the player's own documents come with `me`, parsed once", () => {
-  const state = { type: "me", player: { name: "scrat" }, receipt: { shard: 1, slot: 1 } };
+  const state = { type: "me", chunks: [], player: { name: "scrat" }, receipt: { shard: 1, slot: 1 } };
   const documents = { bag: { value: '{"seeds":[1]}', version: VERSION }, motto: { value: '"7"', version: 2 } };
   last().says({ ...state, documents });
   expect(game.me?.documents).toEqual({
