@@ -11,6 +11,7 @@ namespace IceFarm
         private readonly string _instance = Chance.NewId();
         private TaskCompletionSource<bool>? _connecting;
         private Welcome? _welcome;
+        private Value _meReceipt;
 
         private Value Hello()
         {
@@ -42,7 +43,7 @@ namespace IceFarm
             {
                 case "welcome": OnWelcome(message); break;
                 case "renewed": OnRenewed(new Credentials(Player ?? "", message)); break;
-                case "me": OnMe(new PlayerState(message)); break;
+                case "me": OnMe(message); break;
                 case "document": Shared.OnDocument(message); break;
                 case "looking": _viewport.OnLooking(); break;
                 case "answer": OnAnswer(message["id"], message["result"]); break;
@@ -91,8 +92,15 @@ namespace IceFarm
             _thread.Post(() => TokenRenewed?.Invoke(credentials));
         }
 
-        private void OnMe(PlayerState me)
+        private void OnMe(Value message)
         {
+            // Two sockets overlap during a move, so the new one may begin with a state that the old one has passed.
+            var receipt = message["receipt"];
+            var isComparable = Me != null && !receipt.IsNull && receipt["shard"] == _meReceipt["shard"];
+            if (isComparable && receipt["slot"].AsULong() < _meReceipt["slot"].AsULong()) return;
+
+            var me = new PlayerState(message);
+            _meReceipt = receipt;
             Me = me;
             _thread.Post(() => MeChanged?.Invoke(me));
         }

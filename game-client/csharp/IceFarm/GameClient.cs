@@ -57,6 +57,7 @@ namespace IceFarm
             _connection.Refused += EndSession;
             _connection.FellSilent += _http.Leave;
             _connection.StatusChanged += status => _thread.Post(() => StatusChanged?.Invoke(status));
+            _connection.Areas.RouteChanged += route => _thread.Post(() => RouteChanged?.Invoke(route));
             _viewport.TimeTold += timeMs => _worldClock.Adjust(timeMs, roundTripMs: long.MaxValue);
             _viewport.Refused += Report;
             _viewport.RulesChanged += AnnounceRules;
@@ -70,6 +71,9 @@ namespace IceFarm
 
         /// <summary>The client goes on under a new token. Store it: the old one will stop working.</summary>
         public event Action<Credentials>? TokenRenewed;
+
+        /// <summary>The <see cref="Route"/> may have changed. Store it for the next run.</summary>
+        public event Action<string>? RouteChanged;
 
         /// <summary>An operator has changed the <see cref="Rules"/>.</summary>
         public event Action? RulesChanged;
@@ -88,6 +92,27 @@ namespace IceFarm
 
         /// <summary>Sends the requests for playing over the open socket, which saves HTTP connections. Set it before connecting.</summary>
         public bool TunnelsRequests { get; set; }
+
+        /// <summary>Whether the client moves to the gateway that its neighbours use; true by default. Set it before connecting.</summary>
+        public bool JoinsNeighbours
+        {
+            get => _connection.Areas.IsEnabled;
+            set => _connection.Areas.IsEnabled = value;
+        }
+
+        /// <summary>A field that says who the neighbours are. If null, the player's land does. Set it before connecting.</summary>
+        public Place? Home
+        {
+            get => _connection.Areas.Home;
+            set => _connection.Areas.Home = value;
+        }
+
+        /// <summary>Names the player's area and gateway. Set that of an earlier run before connecting, to go straight there.</summary>
+        public string? Route
+        {
+            get => _connection.Areas.Route;
+            set => _connection.Areas.Route = value;
+        }
 
         /// <summary>The ways to get a token.</summary>
         public Accounts Accounts { get; }
@@ -134,6 +159,7 @@ namespace IceFarm
             for (var count = 0; count < MessagesPerPoll && _connection.Receive(); count++) _thread.RunCallbacks();
 
             _connection.Tick(owesMessage: _viewport.ExpectsMessage || _commands.Count > 0 || _http.Count > 0, savesPings: WatchesScreen);
+            _connection.TickMove(_tunnel.IsBusy);
             _viewport.Tick();
             Shared.Tick();
             _commands.Tick();

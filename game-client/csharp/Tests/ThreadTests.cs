@@ -69,7 +69,7 @@ namespace IceFarm.Tests
         {
             const int Count = 512, Size = 32 << 10;
             using var server = Flood(Enumerable.Range(0, Count).Select(nth => Enumerable.Repeat((byte)nth, Size).ToArray()));
-            using var socket = new SystemSocket(new Gateway(server.Address).SocketAddress);
+            using var socket = new SystemSocket(new Gateway(server.Address).SocketAddress(area: null));
 
             // The server is always ahead of the game, so the inbox would grow if it could.
             for (var nth = 0; nth < Count; nth++)
@@ -85,7 +85,7 @@ namespace IceFarm.Tests
         public static void AMessageThatIsTooLongEndsTheSocket()
         {
             using var server = Flood(new[] { new byte[SystemSocket.MaxMessageBytes + 1] });
-            using var socket = new SystemSocket(new Gateway(server.Address).SocketAddress);
+            using var socket = new SystemSocket(new Gateway(server.Address).SocketAddress(area: null));
 
             Frames.Until("the socket ends", () => socket.EndedBecause != null);
             Assert.Equal(("the gateway has sent a message that is too long", 0L), (socket.EndedBecause, socket.UnreadBytes));

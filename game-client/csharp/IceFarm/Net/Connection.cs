@@ -4,9 +4,12 @@ using System.Collections.Generic;
 namespace IceFarm
 {
     /// <summary>A lasting connection over sockets that come and go. It notices a lost gateway, and goes on at another.</summary>
-    internal sealed class Connection
+    internal sealed partial class Connection
     {
         private const long WelcomeWithinMs = 5_000;
+
+        /// <summary>The gateway of an earlier run may be gone, so it gets less time.</summary>
+        private const long RememberedWithinMs = 1_500;
 
         /// <summary>The clients of a gateway lose it together, so they spread their next attempts over this time.</summary>
         private const int SpreadMs = 1_000;
@@ -25,6 +28,11 @@ namespace IceFarm
         private Watchdog _watchdog = new(0);
         private long _openedAtMs;
         private long _retryAtMs;
+        private string? _namedArea;
+        private bool _triesRemembered;
+
+        /// <summary>Whether the last socket ended without a welcome.</summary>
+        private bool _wasTurnedAway;
 
         public Connection(ITransport transport, GatewayPool pool, IClock clock, Func<Value> hello)
         {
@@ -56,8 +64,11 @@ namespace IceFarm
         public void Start()
         {
             _socket?.Dispose();
+            CancelMove();
             ForgetFailures();
-            _gateway = _pool.Preferred;
+
+            _gateway = _pool.At(Areas.Remembered) ?? _pool.Preferred;
+            _triesRemembered = _gateway != _pool.Preferred;
             Open();
         }
 
@@ -78,16 +89,7 @@ namespace IceFarm
                 return false;
             }
 
-            _watchdog.OnMessage(_clock.NowMs);
-            try
-            {
-                Handle(MessagePackReader.Read(bytes));
-            }
-            catch (FormatException error)
-            {
-                FailOver(new Problem("malformed", $"the gateway's message cannot be read: {error.Message}"));
-            }
-
+            Take(bytes);
             return true;
         }
 
@@ -99,7 +101,7 @@ namespace IceFarm
                 case ConnectionState.Waiting when now >= _retryAtMs:
                     Open();
                     break;
-                case ConnectionState.Connecting when now - _openedAtMs >= WelcomeWithinMs:
+                case ConnectionState.Connecting when now - _openedAtMs >= (_triesRemembered ? RememberedWithinMs : WelcomeWithinMs):
                     LeaveSilentGateway();
                     break;
                 case ConnectionState.Open:
@@ -116,10 +118,26 @@ namespace IceFarm
         {
             _openedAtMs = _clock.NowMs;
             _watchdog = new Watchdog(_openedAtMs);
-            _socket = _transport.Open(_gateway.SocketAddress);
+
+            // A balancer would send the same area to the same full or frozen gateway again.
+            _namedArea = _wasTurnedAway && _failedRounds > 0 ? null : Areas.Area;
+            _socket = _transport.Open(_gateway.SocketAddress(_namedArea));
 
             Send(_hello());
             Become(ConnectionState.Connecting, null);
+        }
+
+        private void Take(byte[] bytes)
+        {
+            _watchdog.OnMessage(_clock.NowMs);
+            try
+            {
+                Handle(MessagePackReader.Read(bytes));
+            }
+            catch (FormatException error)
+            {
+                FailOver(new Problem("malformed", $"the gateway's message cannot be read: {error.Message}"));
+            }
         }
 
         private void Handle(Value message)
@@ -139,6 +157,7 @@ namespace IceFarm
             }
             else if (IsOpen)
             {
+                if (type == "me" && Areas.Learn(message)) PlanMove();
                 Received?.Invoke(message);
             }
         }
@@ -148,6 +167,11 @@ namespace IceFarm
             _pool.OnWelcome(_gateway, welcome["region"].AsString());
             _pool.Learn(welcome["nodes"]);
             SampleTime(welcome, _clock.NowMs - _openedAtMs);
+
+            _triesRemembered = false;
+            _wasTurnedAway = false;
+            Areas.OnWelcome(welcome, _namedArea, isMove: IsOpen);
+            PlanMove();
 
             // The handler may start over with another socket.
             var socket = _socket;
@@ -161,6 +185,14 @@ namespace IceFarm
         private void OnBye(Value bye)
         {
             var problem = Problem.Read(bye["problem"]);
+
+            // A remembered address may have passed to another cluster, whose refusal and list mean nothing here.
+            if (_triesRemembered)
+            {
+                FailOver(problem);
+                return;
+            }
+
             _pool.Learn(bye["nodes"]);
 
             // After the welcome, 400 concerns only one message.
@@ -191,6 +223,15 @@ namespace IceFarm
             _tried.Add(_gateway);
             _gateway.ReadyAtMs = now + Chance.AtLeast(cause.RetryAfterMs ?? 0);
 
+            _wasTurnedAway = !wasOpen;
+            if (_triesRemembered)
+            {
+                _triesRemembered = false;
+                _gateway = _pool.Preferred;
+                _retryAtMs = now;
+                return;
+            }
+
             // A gateway that stops has spread its clients out already.
             long waitMs = wasOpen && cause.Reason != "stopping" ? Chance.Below(SpreadMs) : 0;
             if (_pool.IsExhausted(_tried))
@@ -213,6 +254,7 @@ namespace IceFarm
         {
             _socket?.Dispose();
             _socket = null;
+            CancelMove();
             Become(state, cause);
         }
 

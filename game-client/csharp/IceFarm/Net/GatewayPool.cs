@@ -11,8 +11,6 @@ namespace IceFarm
         /// <summary>Like <c>http://10.0.0.2:8080</c>, without a final slash.</summary>
         public string Address { get; }
 
-        public Uri SocketAddress => new($"ws{Address.Substring("http".Length)}/v1/ws");
-
         public string? Region { get; set; }
 
         /// <summary>Whether it is a node in a region that has standalone gateways.</summary>
@@ -20,6 +18,8 @@ namespace IceFarm
 
         /// <summary>The end of the pause that it has asked for.</summary>
         public long ReadyAtMs { get; set; }
+
+        public Uri SocketAddress(string? area) => new($"ws{Address.Substring("http".Length)}/v1/ws{(area == null ? "" : "?area=")}{area}");
     }
 
     /// <summary>The gateways that the game has named and those that they have listed, and which of them to try next.</summary>
@@ -32,7 +32,6 @@ namespace IceFarm
         private readonly List<Gateway> _gateways;
         private readonly int _configured;
         private readonly IClock _clock;
-        private string? _ownRegion;
 
         public GatewayPool(IEnumerable<string> addresses, IClock clock)
         {
@@ -45,6 +44,15 @@ namespace IceFarm
 
         /// <summary>The gateway that is tried first: that of the socket, or else the last that has answered.</summary>
         public Gateway Preferred { get; set; }
+
+        public string? OwnRegion { get; private set; }
+
+        /// <summary>The gateway at an address, if that is valid. An unknown one is not added.</summary>
+        public Gateway? At(string? address)
+        {
+            if (address == null || Normalize(address) is not { } valid) return null;
+            return _gateways.Find(gateway => gateway.Address == valid) ?? new Gateway(valid);
+        }
 
         /// <summary>Whether a round of attempts is over. Each refusal may list new gateways, so a round has a limit of its own.</summary>
         public bool IsExhausted(HashSet<Gateway> tried) =>
@@ -65,16 +73,17 @@ namespace IceFarm
         /// <summary>The first welcome sets the client's own region.</summary>
         public void OnWelcome(Gateway gateway, string region)
         {
-            _ownRegion ??= region;
+            OwnRegion ??= region;
             gateway.Region = region;
             Preferred = gateway;
+            if (!_gateways.Exists(known => known.Address == gateway.Address)) Add(gateway);
         }
 
         /// <summary>Adds the <c>nodes</c> of a <c>welcome</c> or a <c>bye</c>.</summary>
         public void Learn(Value nodes)
         {
             // A newcomer who is turned away should stay near too, and a list begins with the sender's region.
-            _ownRegion ??= nodes[0]["region"].AsStringOrNull();
+            OwnRegion ??= nodes[0]["region"].AsStringOrNull();
 
             foreach (var node in nodes.Items.Take(MaxLearned).Reverse())
             {
@@ -86,9 +95,14 @@ namespace IceFarm
                 listed.IsBackup = node["backup"] == true;
 
                 if (known >= _configured) _gateways.RemoveAt(known);
-                if (!_gateways.Contains(listed)) _gateways.Add(listed);
-                if (_gateways.Count > _configured + MaxLearned) _gateways.RemoveAt(_configured);
+                if (!_gateways.Contains(listed)) Add(listed);
             }
+        }
+
+        private void Add(Gateway gateway)
+        {
+            _gateways.Add(gateway);
+            if (_gateways.Count > _configured + MaxLearned) _gateways.RemoveAt(_configured);
         }
 
         private static string? Normalize(string address) =>
@@ -98,6 +112,6 @@ namespace IceFarm
                 : null;
 
         private int Distance(Gateway gateway) =>
-            gateway.Region == null ? 2 : gateway.Region != _ownRegion ? 3 : gateway.IsBackup ? 1 : 0;
+            gateway.Region == null ? 2 : gateway.Region != OwnRegion ? 3 : gateway.IsBackup ? 1 : 0;
     }
 }

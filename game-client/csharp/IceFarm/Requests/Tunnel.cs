@@ -28,6 +28,8 @@ namespace IceFarm
         /// <summary>Whether the game wants it, and the gateway supports it.</summary>
         public bool IsEnabled { get; set; }
 
+        public bool IsBusy => _open.Count > 0;
+
         /// <summary>Null if the request must go over HTTP.</summary>
         public Task<HttpReply>? TrySend(Gateway gateway, HttpRequest request)
         {

@@ -103,7 +103,7 @@ namespace IceFarm.Tests
 
         private int ListedBy(int node)
         {
-            using var socket = new SystemSocket(new Gateway(this[node]).SocketAddress);
+            using var socket = new SystemSocket(new Gateway(this[node]).SocketAddress(area: null));
             socket.Send(MessagePackWriter.Write(Value.Map(("type", "hello"), ("protocol", 1), ("client", Chance.NewId()))));
 
             byte[]? welcome = null;

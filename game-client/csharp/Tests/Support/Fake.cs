@@ -43,9 +43,9 @@ namespace IceFarm.Tests
             return fake;
         }
 
-        public void Welcome(string cluster = "c1", string nodes = "[]", string features = "['shared']") => Say(
+        public void Welcome(string cluster = "c1", string nodes = "[]", string features = "['shared']", string more = "") => Say(
             $"{{'type':'welcome','cluster':'{cluster}','region':'eu','seed':1,'time_ms':5000,'player':'scrat'," +
-            $"'rules':{Rules},'nodes':{nodes},'features':{features}}}");
+            $"'rules':{Rules},'nodes':{nodes},'features':{features}{more}}}");
 
         public void Say(string message) => Say(MessagePackWriter.Write(Json(message)));
 
@@ -111,7 +111,7 @@ namespace IceFarm.Tests
 
         public ISocket Open(Uri address)
         {
-            Sockets.Add(new FakeSocket(address.Host));
+            Sockets.Add(new FakeSocket(address));
             return Socket;
         }
 
@@ -129,9 +129,11 @@ namespace IceFarm.Tests
     {
         private readonly List<Value> _sent = new();
 
-        public FakeSocket(string host) => Host = host;
+        public FakeSocket(Uri address) => Address = address;
 
-        public string Host { get; }
+        public Uri Address { get; }
+
+        public string Host => Address.Host;
 
         public Queue<byte[]> Inbox { get; } = new();
 
