@@ -73,7 +73,7 @@ class Traffic {
     page.on("requestfinished", (request) => this.#fetching.delete(request));
     page.on("requestfailed", (request) => this.#fetching.delete(request));
 
-    await page.routeWebSocket(/\/v1\/ws$/, (socket) => {
+    await page.routeWebSocket(/\/v1\/ws\b/, (socket) => {
       const [server, asked] = [socket.connectToServer(), new Set<unknown>()];
       this.#asked = asked;
       isWelcomed = false;

@@ -3,7 +3,7 @@
 import { encode } from "@msgpack/msgpack";
 import { expect, type Page, test } from "@playwright/test";
 import { Cluster, gatewaysKnownAt, ONE_NODE } from "./cluster.ts";
-import { EXTENDED, press, register, sit } from "./seat.ts";
+import { EXTENDED, press, register, sit, stored } from "./seat.ts";
 
 const PLACE = "#30950,8190,40";
 
@@ -77,7 +77,7 @@ test.describe("with one node", () => {
       retry_after_ms: 200,
     };
     const sheds = { sockets: true, registrations: true };
-    await page.routeWebSocket(/\/v1\/ws$/, (socket) => {
+    await page.routeWebSocket(/\/v1\/ws\b/, (socket) => {
       if (!sheds.sockets) return void socket.connectToServer();
       socket.onMessage(() => {
         socket.send(Buffer.from(encode({ type: "bye", problem, nodes: [] })));
@@ -138,6 +138,53 @@ test("the console lists standalone gateways, and a page plays on through SIGTERM
     await page.locator('#panel [data-what="lichen"]').click();
     await expect(page.locator("#toasts p.good").last()).toContainText("is planted");
     await expect(page.locator("#toasts p.bad")).toHaveCount(0);
+  } finally {
+    await cluster.stop();
+  }
+});
+
+test("neighbours who enter at different gateways end up at the same one, and return to it directly", async ({
+  context,
+}) => {
+  const cluster = await Cluster.start(...ONE_NODE, "--gateways", "2");
+  try {
+    await expect.poll(() => cluster.gateways()).toHaveLength(2);
+    const gateways = await cluster.gateways();
+    // Each lists the node, and the other.
+    for (const { http } of gateways) await expect.poll(() => gatewaysKnownAt(`http://${http}`)).toHaveLength(2);
+
+    // The pages have different origins, so they share no storage.
+    const pages: Page[] = [];
+    for (const [nth, { http }] of gateways.entries()) {
+      const page = await context.newPage();
+      await page.goto(`http://${http}/#${30850 + nth * 20},8100,40`);
+      await register(page, `possum${nth}`);
+      await expect(page.locator("#guide")).toHaveAttribute("data-step", "claim");
+      await press(page, "Claim this field");
+      await expect(page.locator("#purse")).toContainText("1 field");
+      await expect.poll(() => stored(page)).toContain("icefarm.route");
+      pages.push(page);
+    }
+
+    const gatewayOf = async (page: Page) => (await page.locator("#badge").getAttribute("title"))?.split(" ")[0];
+    const inUse = async () => [...new Set(await Promise.all(pages.map(gatewayOf)))];
+    await expect.poll(inUse).toHaveLength(1);
+    const [name] = await inUse();
+    const shared = gateways.find((gateway) => gateway.name === name);
+
+    for (const page of pages) {
+      await expect(page.locator("#toasts p.bad")).toHaveCount(0);
+      // The page that has stayed may still be opening its second socket, which must not count.
+      const address = page.url();
+      await page.close();
+
+      const again = await context.newPage();
+      const sockets: string[] = [];
+      again.on("websocket", (socket) => sockets.push(socket.url()));
+      await again.goto(address);
+      await expect(again.locator("#purse")).toContainText("1 field");
+      expect(sockets).toEqual([`ws://${shared?.http}/v1/ws?area=120.31`]);
+    }
   } finally {
     await cluster.stop();
   }

@@ -63,7 +63,7 @@ test("a newcomer moves to Tokyo, settles there, and farms on without a wallet", 
   await expect.poll(() => stored(page)).toContain("neighbours");
 
   // A real cut needs nine nodes. To the page it means that no `me` arrives.
-  await page.routeWebSocket(/\/v1\/ws$/, (socket) =>
+  await page.routeWebSocket(/\/v1\/ws\b/, (socket) =>
     socket.connectToServer().onMessage((message) => message.includes("chunk_fields") || socket.send(message)),
   );
   await page.setViewportSize({ width: 390, height: 844 });

@@ -141,7 +141,7 @@ export function withoutTunnel(bytes: Buffer): Buffer {
 
 /** Pages that are opened later send their requests over HTTP, as to an older gateway, where a test can intercept them. */
 export async function overHttp(context: BrowserContext): Promise<void> {
-  await context.routeWebSocket(/\/v1\/ws$/, (socket) =>
+  await context.routeWebSocket(/\/v1\/ws\b/, (socket) =>
     socket.connectToServer().onMessage((bytes) => socket.send(withoutTunnel(Buffer.from(bytes)))),
   );
 }
@@ -153,7 +153,7 @@ export async function skewableTime(
 ): Promise<(page: Page, ms: number) => Promise<void>> {
   let aheadMs = 0;
   let told = () => {};
-  await context.routeWebSocket(/\/v1\/ws$/, (socket) =>
+  await context.routeWebSocket(/\/v1\/ws\b/, (socket) =>
     socket.connectToServer().onMessage((bytes) => {
       const message = decode(Buffer.from(bytes)) as { type?: string; time_ms: number };
       if (message.type !== "pong") return socket.send(edit(Buffer.from(bytes)));

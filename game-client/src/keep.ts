@@ -4,7 +4,7 @@
  * elsewhere by a link begins without them.
  */
 
-import { onGrid, type PendingLogin } from "@icefarm/sdk";
+import { type ConnectionOptions, onGrid, type PendingLogin } from "@icefarm/sdk";
 import type { Memory } from "./changes.ts";
 import type { At } from "./map/marks.ts";
 
@@ -40,6 +40,7 @@ const MEMORY = "icefarm.land";
 const CODE = "icefarm.code-offered";
 const TENDED = "icefarm.tended";
 const DEPARTURE = "icefarm.login";
+const ROUTE = "icefarm.route";
 const SIGNED_OUT = "icefarm.signed-out";
 
 /** The player who played here last; `undefined` if there was none, or the browser stores nothing. */
@@ -73,12 +74,15 @@ export function onIdentity(entered: (player: Identity) => void): () => void {
 export function forgetIdentity({ name, token }: Identity, cluster: string | undefined): void {
   remove((key) => key.startsWith(PLAYER) && parsed(read(key))?.token === token);
   if (cluster === undefined || identityIn(cluster)) return;
+  remove((key) => key.startsWith(ROUTE));
   remove((key) => [TRADES, MEMORY, CODE, TENDED].some((personal) => key === `${personal}:${cluster}:${name}`));
 }
 
 /** Forgets everything about all players, and tells the other tabs. */
 export function forgetPlayers(): void {
-  remove((key) => [PLAYER, TRADES, MEMORY, CODE, TENDED, CHARACTER].some((personal) => key.startsWith(personal)));
+  remove((key) =>
+    [PLAYER, TRADES, MEMORY, CODE, TENDED, CHARACTER, ROUTE].some((personal) => key.startsWith(personal)),
+  );
   write(SIGNED_OUT, "now");
   remove((key) => key === SIGNED_OUT);
 }
@@ -171,6 +175,13 @@ function object<T>(text: string | undefined): Partial<T> {
   } catch {
     return {};
   }
+}
+
+/** The options with which a game returns to its neighbours' gateway. Worlds under different paths of one origin each have their own. */
+export function keptRoute(address: string): Pick<ConnectionOptions, "route" | "onRoute"> {
+  const key = `${ROUTE}:${address}`;
+  // Only a token shows whether the remembered gateway still belongs to this world.
+  return { route: identity() && read(key), onRoute: (route) => write(key, route) };
 }
 
 export function character(): string | undefined {

@@ -33,6 +33,7 @@ import {
   keepDeparture,
   keepIdentity,
   keepOfferedCode,
+  keptRoute,
   onReadLevel,
   onSignOut,
   readLevel,
@@ -82,7 +83,14 @@ const ROUND_MS = 1_000;
 write(document);
 /** The address that this page was loaded from: a proxy may serve it under a path of its own. */
 const home = new URL("./", location.href).href.replace(/\/$/, "");
-const game = new Game({ gateways: [home], client: drawId(), nearestRegion: true, screen: true, tunnel: true });
+const game = new Game({
+  gateways: [home],
+  client: drawId(),
+  nearestRegion: true,
+  screen: true,
+  tunnel: true,
+  ...keptRoute(home),
+});
 // This listener is the first, because all others speak in the world's words.
 for (const event of ["welcome", "rules"] as const) {
   game.on(event, () => {
