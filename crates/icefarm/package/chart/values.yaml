@@ -64,6 +64,9 @@ ingress:
   host: ""
   className: ""
   tlsSecret: ""
+  # Has ingress-nginx send neighbours to the same gateway. The controller must define $icefarm_area first, as in docs/kubernetes.md, or all
+  # requests go to one gateway.
+  byArea: false
   annotations: {}
 
 # Closes all ports but the players' to everything outside the release. Outgoing connections stay open.

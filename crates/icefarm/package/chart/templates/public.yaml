@@ -21,7 +21,11 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   {{- include "icefarm.metadata" $this | nindent 2 }}
-  annotations: {{ toJson .annotations }}
+  {{- $annotations := .annotations }}
+  {{- if .byArea }}
+  {{- $annotations = merge (dict) (.annotations | default dict) (dict "nginx.ingress.kubernetes.io/upstream-hash-by" "$icefarm_area") }}
+  {{- end }}
+  annotations: {{ toJson $annotations }}
 spec:
   {{- with .className }}
   ingressClassName: {{ quote . }}

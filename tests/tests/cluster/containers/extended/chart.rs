@@ -155,7 +155,7 @@ fn the_api_server_accepts_every_option_and_the_chart_refuses_mistakes() {
         "networkPolicy": {"enabled": true, "adminFrom": [{"namespaceSelector": {}}]},
         "nodes": {"storageClass": "fast", "nodeSelector": {"pool": "farm"}, "tolerations": [{"operator": "Exists"}]},
         "service": {"type": "LoadBalancer", "annotations": {"a": "b"}},
-        "ingress": {"host": "play.example.org", "className": "front", "tlsSecret": "tls"},
+        "ingress": {"host": "play.example.org", "className": "front", "tlsSecret": "tls", "byArea": true},
         "history": {"replicas": 2, "databaseSecret": "database", "webhooksSecret": "webhooks", "args": ["--keep-events", 7]},
         "archiver": {"target": "s3://backups/farm", "environmentSecret": "aws", "args": ["--interval", 10], "keep": "7d"},
         "monitoring": {"enabled": true, "labels": {"release": "prometheus"}},
@@ -165,6 +165,9 @@ fn the_api_server_accepts_every_option_and_the_chart_refuses_mistakes() {
     assert!(!installed.stderr.contains("Warning") && !installed.stderr.contains("unknown field"), "{installed:#?}");
 
     assert_network_policies(&plane, "gateway", &[8090]);
+
+    let ingress = plane.get("/apis/networking.k8s.io/v1/namespaces/games/ingresses/farm-public");
+    assert_eq!(ingress["metadata"]["annotations"]["nginx.ingress.kubernetes.io/upstream-hash-by"], "$icefarm_area");
 
     let monitoring = "/apis/monitoring.coreos.com/v1/namespaces/games";
     let rules = plane.get(&format!("{monitoring}/prometheusrules/farm-alerts"));
