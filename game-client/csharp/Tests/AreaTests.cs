@@ -24,7 +24,7 @@ namespace IceFarm.Tests
             Welcome(fake);
 
             Assert.Sequence(Urls(fake), "a", "a?area=1.2", "c?area=1.2");
-            Assert.Equal("1.2 http://c", routes[^1]);
+            Assert.Equal("1.2 http://c http://a", routes[^1]);
         }
 
         public static void AClientDoesNotBounceBetweenGatewaysThatNameEachOther()
@@ -60,12 +60,13 @@ namespace IceFarm.Tests
             var fake = Connecting(client => client.Home = Home);
             fake.LoseSocket();
             fake.LoseSocket();
-            Assert.Sequence(fake.Sockets.Select(socket => socket.Address.Query), "?area=1.2", "?area=1.2", "");
+            Assert.Sequence(fake.Sockets.Select(socket => socket.Address.Query), "?area=1.2", "", "");
         }
 
         public static void WithoutTheFeatureTheAreaWaitsForTheNextReconnect()
         {
             var fake = Fake.Playing();
+            fake.Play(6_000);
             Owns(fake, "[[4,9]]");
             fake.LoseSocket();
             Assert.Sequence(Urls(fake), "a", "b?area=1.2");
@@ -132,7 +133,7 @@ namespace IceFarm.Tests
 
         public static void AReturningPlayerConnectsOnce()
         {
-            var fake = Connecting(client => client.Route = "1.2 http://c");
+            var fake = Connecting(client => client.Route = "1.2 http://c http://a");
             Welcome(fake);
             Owns(fake, "[[0,0],[4,9]]");
             Assert.Sequence(Urls(fake), "c?area=1.2");
@@ -140,13 +141,79 @@ namespace IceFarm.Tests
 
         public static void ARememberedGatewayThatIsGoneOrRefusesCostsLittleTime()
         {
-            var silent = Connecting(client => client.Route = "1.2 http://c");
+            var silent = Connecting(client => client.Route = "1.2 http://c http://a");
             Assert.That(silent.UntilNextSocket() < 2_000, "the client moves on in time");
 
-            var refusing = Connecting(client => client.Route = "1.2 http://c");
+            var refusing = Connecting(client => client.Route = "1.2 http://c http://a");
             refusing.Say(BadToken);
             Assert.Sequence(Urls(refusing), "c?area=1.2", "a?area=1.2");
         }
+
+        public static void OnlyTheHelloOfAMoveSaysMoves() =>
+            Assert.Sequence(Moving().Sockets.Select(socket => socket.Hello["moves"] == true), false, true);
+
+        public static void AfterSilenceAClientConnectsWithoutItsAreaAndNamesItLater()
+        {
+            var fake = Connecting(client => client.Home = Home);
+            Welcome(fake);
+            fake.Play(6_000);
+            fake.Socket.AnswersPings = false;
+            fake.UntilNextSocket();
+            Welcome(fake);
+
+            AssertGreetsLater(fake);
+            Assert.Sequence(Urls(fake), "a?area=1.2", "b", "b?area=1.2");
+        }
+
+        public static void AClientAsksAgainLaterIfBetterNamesTheLostGateway()
+        {
+            var fake = Connecting(client => client.Home = Home);
+            Welcome(fake);
+            fake.Play(6_000);
+            fake.LoseSocket();
+            Welcome(fake, better: "a");
+
+            AssertGreetsLater(fake);
+            Welcome(fake, better: "a");
+            Assert.Sequence(Urls(fake), "a?area=1.2", "b?area=1.2", "b?area=1.2", "a?area=1.2");
+        }
+
+        public static void AMoveThatFailsIsTriedOnlyOnceMore()
+        {
+            var fake = Moving();
+            fake.Say(Full);
+            AssertGreetsLater(fake);
+            Welcome(fake, better: "c");
+            fake.Say(Full);
+            fake.Play(200_000);
+            Assert.Sequence(Urls(fake), "a?area=1.2", "c?area=1.2", "a?area=1.2", "c?area=1.2");
+        }
+
+        public static void NoGatewayIsStoredIfTheFirstAddressFailedAtTheStart()
+        {
+            var fake = Connecting(client => client.Home = Home);
+            fake.LoseSocket();
+            Welcome(fake);
+            Assert.Equal("1.2", fake.Client.Route);
+        }
+
+        public static void TheGatewayOfARouteFromAnotherFirstAddressIsIgnored() =>
+            Assert.Sequence(Urls(Connecting(client => client.Route = "1.2 http://c http://z")), "a?area=1.2");
+
+        public static void ABusyClientPutsItsMoveOffByAtMostAMinute()
+        {
+            var fake = Moving();
+            for (var slot = 1; slot <= 8; slot++)
+            {
+                var answer = Fake.Json("{'type':'answer','id':1,'result':{'receipt':{'shard':3,'slot':" + slot + "}}}");
+                fake.Sockets[0].Inbox.Enqueue(MessagePackWriter.Write(answer));
+                Welcome(fake);
+                Assert.That(fake.UntilNextSocket() <= 60_000, "the pause has a cap");
+            }
+        }
+
+        private static void AssertGreetsLater(Fake fake) =>
+            Assert.That(fake.UntilNextSocket() is >= 30_000 and <= 60_000, "the next socket opens after 30 to 60 s");
 
         private static void AssertStays(Action<Fake> fail)
         {

@@ -14,6 +14,9 @@ namespace IceFarm
 
         /// <summary>The gateways whose <c>better</c> the client has followed in a row, by name.</summary>
         private readonly List<Value> _left = new();
+
+        /// <summary>The first configured address. A route's gateway holds only for the address that has led to it.</summary>
+        private readonly string _first;
         private Value _welcome;
         private string? _learned;
         private string? _gateway;
@@ -23,6 +26,11 @@ namespace IceFarm
 
         /// <summary>Whether the area was checked against the player's land. It then stays, wherever the player claims.</summary>
         private bool _isChecked;
+
+        /// <summary>Whether the first address failed before the first welcome, which may thus have come from a far region.</summary>
+        private bool _isDetour;
+
+        public AreaSelector(string first) => _first = first;
 
         public event Action<string>? RouteChanged;
 
@@ -39,10 +47,10 @@ namespace IceFarm
             }
         }
 
-        /// <summary>The area, and after a space the gateway if there is one. A malformed text counts as none.</summary>
+        /// <summary>The area, and perhaps a gateway and the first address, with spaces between. A malformed text counts as none.</summary>
         public string? Route
         {
-            get => _gateway == null ? _learned : $"{_learned} {_gateway}";
+            get => _gateway == null ? _learned : $"{_learned} {_gateway} {_first}";
             set
             {
                 var words = (value ?? "").Split(' ');
@@ -50,7 +58,7 @@ namespace IceFarm
                 var isValid = numbers.Length == 2 && numbers.All(number => ushort.TryParse(number, out _));
 
                 _learned = isValid ? words[0] : null;
-                _gateway = isValid ? words.ElementAtOrDefault(1) : null;
+                _gateway = isValid && words.ElementAtOrDefault(2) == _first ? words[1] : null;
             }
         }
 
@@ -71,6 +79,11 @@ namespace IceFarm
             _named = named;
         }
 
+        public void OnFailOver() => _isDetour |= _welcome.IsNull;
+
+        /// <summary>Makes the current gateway the next target.</summary>
+        public void ForgetNamed() => _named = null;
+
         /// <summary>Takes in the player's land, and returns whether the area has changed.</summary>
         public bool Learn(Value me)
         {
@@ -86,8 +99,8 @@ namespace IceFarm
             return true;
         }
 
-        /// <summary>Where a connection should open a second socket, if anywhere. It avoids gateways that have failed.</summary>
-        public Gateway? Target(Gateway current, GatewayPool pool, IEnumerable<Gateway> failed)
+        /// <summary>Where a connection should open a second socket, if anywhere.</summary>
+        public Gateway? Target(Gateway current, GatewayPool pool)
         {
             if (Area == null || !IsOffered) return null;
             if (_named != Area) return current;
@@ -97,7 +110,7 @@ namespace IceFarm
             if (_left.Count >= MaxHops || _left.Contains(better["node"])) return null;
 
             var target = pool.At(better["http"].AsStringOrNull());
-            return failed.Append(current).Any(gateway => gateway.Address == target?.Address) ? null : target;
+            return current.Address == target?.Address ? null : target;
         }
 
         /// <summary>Whether a move may end with this message. An address may have passed to another cluster.</summary>
@@ -109,7 +122,7 @@ namespace IceFarm
             if (Area == null || _welcome["player"].IsNull) return;
 
             _learned = Area;
-            _gateway = IsOffered && gateway.Region == region ? gateway.Address : null;
+            _gateway = IsOffered && !_isDetour && gateway.Region == region ? gateway.Address : null;
             RouteChanged?.Invoke(Route!);
         }
 

@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 
 namespace IceFarm
 {
@@ -7,29 +8,36 @@ namespace IceFarm
     {
         /// <summary>The first pause after a move that came at a bad moment. It doubles, so a busy client costs little.</summary>
         private const long MoveAgainMs = 1_000;
+        private const long LongestMovePauseMs = 60_000;
+
+        /// <summary>Balancers and gateways have noticed a lost gateway by then. Clients wait up to twice as long.</summary>
+        private const int GreetAgainMs = 30_000;
 
         private Move? _move;
         private long _moveAtMs = long.MaxValue;
         private long _movePauseMs;
+        private long _greetAtMs = long.MaxValue;
+        private bool _hasGreetedAgain;
 
-        public AreaSelector Areas { get; } = new();
+        public AreaSelector Areas { get; }
 
         /// <summary>Begins or ends a move. Requests in the tunnel would fail with their socket, so they put it off.</summary>
         public void TickMove(bool hasTunnelledRequests)
         {
+            if (_clock.NowMs >= _greetAtMs) GreetAgain();
             if (_clock.NowMs >= _moveAtMs) BeginMove();
             if (_move is not { } move) return;
 
             var hasEnded = move.Socket.EndedBecause != null;
             if (hasEnded || !move.Socket.TryReceive(out var bytes))
             {
-                if (hasEnded || _clock.NowMs - move.OpenedAtMs >= WelcomeWithinMs) CancelMove();
+                if (hasEnded || _clock.NowMs - move.OpenedAtMs >= WelcomeWithinMs) GreetLater();
                 return;
             }
 
             if (!IsAcceptable(bytes))
             {
-                CancelMove();
+                GreetLater();
                 return;
             }
 
@@ -38,7 +46,7 @@ namespace IceFarm
             {
                 CancelMove();
                 _moveAtMs = _clock.NowMs + _movePauseMs;
-                _movePauseMs *= 2;
+                _movePauseMs = Math.Min(_movePauseMs * 2, LongestMovePauseMs);
                 return;
             }
 
@@ -56,11 +64,35 @@ namespace IceFarm
         private void BeginMove()
         {
             CancelMove();
-            if (Areas.Target(_gateway, _pool, _tried) is not { } target || target.ReadyAtMs > _clock.NowMs) return;
+            if (Areas.Target(_gateway, _pool) is not { } target) return;
+
+            var hasFailed = target != _gateway && _tried.Any(gateway => gateway.Address == target.Address);
+            if (_omitsArea || hasFailed || target.ReadyAtMs > _clock.NowMs)
+            {
+                GreetLater();
+                return;
+            }
 
             var socket = _transport.Open(target.SocketAddress(Areas.Area));
             _move = new Move(target, socket) { Area = Areas.Area, Hello = _hello(), OpenedAtMs = _clock.NowMs };
-            socket.Send(MessagePackWriter.Write(_move.Hello));
+            socket.Send(MessagePackWriter.Write(_move.Hello.With("moves", true)));
+        }
+
+        /// <summary>Only once per loss, because the better gateway may stay out of reach.</summary>
+        private void GreetLater()
+        {
+            CancelMove();
+            if (!_hasGreetedAgain) _greetAtMs = _clock.NowMs + GreetAgainMs + Chance.Below(GreetAgainMs);
+        }
+
+        /// <summary>Names the area to the current gateway again, for a fresh <c>better</c>.</summary>
+        private void GreetAgain()
+        {
+            _hasGreetedAgain = true;
+            _omitsArea = false;
+            ForgetFailures();
+            Areas.ForgetNamed();
+            BeginMove();
         }
 
         private bool IsAcceptable(byte[] message)
@@ -94,6 +126,7 @@ namespace IceFarm
             _move?.Socket.Dispose();
             _move = null;
             _moveAtMs = long.MaxValue;
+            _greetAtMs = long.MaxValue;
         }
 
         private sealed class Move

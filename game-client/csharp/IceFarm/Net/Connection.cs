@@ -31,13 +31,14 @@ namespace IceFarm
         private string? _namedArea;
         private bool _triesRemembered;
 
-        /// <summary>Whether the last socket ended without a welcome.</summary>
-        private bool _wasTurnedAway;
+        /// <summary>Whether sockets name no area for now: a balancer would send it to the same full or frozen gateway again.</summary>
+        private bool _omitsArea;
 
         public Connection(ITransport transport, GatewayPool pool, IClock clock, Func<Value> hello)
         {
             (_transport, _pool, _clock, _hello) = (transport, pool, clock, hello);
             _gateway = pool.Preferred;
+            Areas = new AreaSelector(pool.First.Address);
             Status = new ConnectionStatus(ConnectionState.Closed, _gateway.Address);
         }
 
@@ -66,6 +67,9 @@ namespace IceFarm
             _socket?.Dispose();
             CancelMove();
             ForgetFailures();
+
+            // An HTTP request may have failed over already.
+            if (_pool.Preferred != _pool.First) Areas.OnFailOver();
 
             _gateway = _pool.At(Areas.Remembered) ?? _pool.Preferred;
             _triesRemembered = _gateway != _pool.Preferred;
@@ -119,8 +123,7 @@ namespace IceFarm
             _openedAtMs = _clock.NowMs;
             _watchdog = new Watchdog(_openedAtMs);
 
-            // A balancer would send the same area to the same full or frozen gateway again.
-            _namedArea = _wasTurnedAway && _failedRounds > 0 ? null : Areas.Area;
+            _namedArea = _omitsArea ? null : Areas.Area;
             _socket = _transport.Open(_gateway.SocketAddress(_namedArea));
 
             Send(_hello());
@@ -169,7 +172,6 @@ namespace IceFarm
             SampleTime(welcome, _clock.NowMs - _openedAtMs);
 
             _triesRemembered = false;
-            _wasTurnedAway = false;
             Areas.OnWelcome(welcome, _namedArea, isMove: IsOpen);
             PlanMove();
 
@@ -210,20 +212,20 @@ namespace IceFarm
         private void LeaveSilentGateway()
         {
             FellSilent?.Invoke(_gateway);
-            FailOver(new Problem("unreachable", "the gateway does not answer"));
+            FailOver(new Problem("unreachable", "the gateway does not answer"), isSilent: true);
         }
 
-        private void FailOver(Problem cause)
+        private void FailOver(Problem cause, bool isSilent = false)
         {
             var now = _clock.NowMs;
             var wasOpen = IsOpen;
-            if (wasOpen && now - _openedAtMs >= LastingMs) ForgetFailures();
+            var hasLasted = wasOpen && now - _openedAtMs >= LastingMs;
+            if (hasLasted) ForgetFailures();
 
             End(ConnectionState.Waiting, cause);
             _tried.Add(_gateway);
             _gateway.ReadyAtMs = now + Chance.AtLeast(cause.RetryAfterMs ?? 0);
 
-            _wasTurnedAway = !wasOpen;
             if (_triesRemembered)
             {
                 _triesRemembered = false;
@@ -231,6 +233,10 @@ namespace IceFarm
                 _retryAtMs = now;
                 return;
             }
+
+            _omitsArea = isSilent || !hasLasted;
+            _hasGreetedAgain = false;
+            Areas.OnFailOver();
 
             // A gateway that stops has spread its clients out already.
             long waitMs = wasOpen && cause.Reason != "stopping" ? Chance.Below(SpreadMs) : 0;

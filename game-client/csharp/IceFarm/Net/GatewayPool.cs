@@ -45,6 +45,9 @@ namespace IceFarm
         /// <summary>The gateway that is tried first: that of the socket, or else the last that has answered.</summary>
         public Gateway Preferred { get; set; }
 
+        /// <summary>The first configured gateway.</summary>
+        public Gateway First => _gateways[0];
+
         public string? OwnRegion { get; private set; }
 
         /// <summary>The gateway at an address, if that is valid. An unknown one is not added.</summary>

@@ -25,6 +25,10 @@ export class AreaSelector {
   /** The gateway of an earlier run. */
   readonly remembered: string | undefined;
   readonly #options: AreaOptions;
+  /** The first configured address. A route's gateway holds only for the address that has led to it. */
+  readonly #first: string;
+  /** Whether that address failed before the first welcome, which may thus have come from a far region. */
+  #isDetour = false;
   #area: string | undefined;
   /** Whether the area was checked against the player's land. It then stays, wherever the player claims. */
   #isChecked = false;
@@ -34,15 +38,16 @@ export class AreaSelector {
   /** The area that the welcomed socket has named. */
   #named: string | undefined;
 
-  constructor(options: AreaOptions) {
+  constructor(options: AreaOptions, first: string) {
+    this.#first = baseOf(first);
     this.#options = options;
     const { joinNeighbours, home, route } = options;
     if (home && !onGrid(home.x, home.y)) throw new RangeError(`there is no field ${home.x}, ${home.y}`);
     if (joinNeighbours === false) return;
 
-    const [, area, gateway] = /^(\d+\.\d+)(?: (https?:\S+))?$/.exec(route ?? "") ?? [];
+    const [, area, gateway, via] = /^(\d+\.\d+)(?: (https?:\S+))?(?: (\S*))?$/.exec(route ?? "") ?? [];
     this.#area = home ? areaOf(home.x, home.y) : area;
-    if (area === this.#area) this.remembered = gateway;
+    if (area === this.#area && via === this.#first) this.remembered = gateway;
   }
 
   get area(): string | undefined {
@@ -59,6 +64,15 @@ export class AreaSelector {
     this.#named = named;
   }
 
+  failedOver(): void {
+    if (!this.#welcome) this.#isDetour = true;
+  }
+
+  /** Makes the current gateway the next target. */
+  forgetNamed(): void {
+    this.#named = undefined;
+  }
+
   /** Takes in the player's land, and returns whether the area has changed. */
   learn({ chunks, chunk_fields }: Me): boolean {
     const { joinNeighbours, home } = this.#options;
@@ -73,15 +87,15 @@ export class AreaSelector {
     return true;
   }
 
-  /** Where a connection at `gateway` should open a second socket, if anywhere. It does not go back to gateways that have `failed`. */
-  target(gateway: string, failed: ReadonlySet<string>): string | undefined {
+  /** Where a connection at `gateway` should open a second socket, if anywhere. */
+  target(gateway: string): string | undefined {
     if (!this.#area || !this.#isOffered) return undefined;
     if (this.#named !== this.#area) return gateway;
 
     // Gateways whose lists differ may each name the other.
     const better = this.#welcome?.better;
     if (!better || this.#left.length >= MAX_HOPS || this.#left.includes(better.node)) return undefined;
-    return [gateway, ...failed].map(baseOf).includes(baseOf(better.http)) ? undefined : better.http;
+    return baseOf(gateway) === baseOf(better.http) ? undefined : better.http;
   }
 
   /** Whether a move may end with this welcome. An address may have passed to another cluster. */
@@ -93,8 +107,8 @@ export class AreaSelector {
   report(gateway: string, region: string | undefined): void {
     if (!this.#area || !this.#welcome?.player) return;
 
-    const isWorthKeeping = this.#isOffered && this.#welcome.region === region;
-    this.#options.onRoute?.(isWorthKeeping ? `${this.#area} ${gateway}` : this.#area);
+    const isWorthKeeping = this.#isOffered && !this.#isDetour && this.#welcome.region === region;
+    this.#options.onRoute?.(isWorthKeeping ? `${this.#area} ${gateway} ${this.#first}` : this.#area);
   }
 
   get #isOffered(): boolean {

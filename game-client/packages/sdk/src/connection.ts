@@ -8,7 +8,7 @@ import { jittered } from "./backoff.ts";
 import type { CheerCount } from "./cheers.ts";
 import { type AnyFrame, type Bytes, type DocumentRow, decodeMessage, encodeMessage, type Outgoing } from "./codec.ts";
 import { Emitter } from "./emitter.ts";
-import { GatewayPool, MAX_LEARNED, urlOf } from "./gateway-pool.ts";
+import { baseOf, GatewayPool, MAX_LEARNED, urlOf } from "./gateway-pool.ts";
 import {
   type ApiResponse,
   type FromGateway,
@@ -118,6 +118,9 @@ const LONGEST_WAIT_MS = 5_000;
 const REMEMBERED_WITHIN_MS = 1_500;
 /** The first pause after a move that came at a bad moment, in milliseconds. It doubles, so a client that is always busy costs little. */
 const MOVE_AGAIN_MS = 1_000;
+const LONGEST_MOVE_PAUSE_MS = 60_000;
+/** Balancers and gateways have noticed a lost gateway by then, in milliseconds. Clients wait up to twice as long. */
+const GREET_AGAIN_MS = 30_000;
 /** If a connection lasts this long, its end is the first failure again, in milliseconds. */
 const LASTING_MS = 5_000;
 
@@ -136,8 +139,10 @@ export class Connection extends Emitter<Events> {
   readonly #areas: AreaSelector;
   /** The area in the socket's URL. */
   #namedArea: string | undefined;
-  /** Whether the last socket ended without a welcome. */
-  #wasTurnedAway = false;
+  /** Whether sockets name no area for now, because a balancer would send it to the same full or frozen gateway again. */
+  #omitsArea = false;
+  /** Whether `#greetLater` has had its turn since the last loss. */
+  #hasGreetedAgain = false;
   /** Ends the move to the neighbours' gateway that is under way, or put off. */
   #cancelJoin: (() => void) | undefined;
   /** The gateway that the connection has passed over for a nearer or a remembered one, until that one welcomes it. */
@@ -179,7 +184,7 @@ export class Connection extends Emitter<Events> {
     this.#open = open ?? native;
     this.#selector = nearestRegion ? new RegionSelector(this.pool, (gateway) => this.#move(gateway)) : undefined;
 
-    this.#areas = new AreaSelector(options);
+    this.#areas = new AreaSelector(options, first);
     const { remembered } = this.#areas;
     if (remembered && remembered !== this.gateway) {
       this.#movedFrom = this.gateway;
@@ -279,8 +284,14 @@ export class Connection extends Emitter<Events> {
   /** Moves to the neighbours' gateway. That is only a hint, so the socket in use stays until a second one has been welcomed. */
   #joinNeighbours(pauseMs = MOVE_AGAIN_MS): void {
     this.#stopJoining();
-    const gateway = this.#areas.target(this.gateway, this.#tried);
-    if (!gateway || !this.#open || this.pool.readyInMs(gateway) > 0) return;
+    const gateway = this.#areas.target(this.gateway);
+    if (!gateway || !this.#open) return;
+
+    const hasFailed = gateway !== this.gateway && [...this.#tried].map(baseOf).includes(baseOf(gateway));
+    if (this.#omitsArea || hasFailed || this.pool.readyInMs(gateway) > 0) {
+      this.#greetLater();
+      return;
+    }
 
     const { area } = this.#areas;
     const openedAt = steadyNow();
@@ -295,10 +306,10 @@ export class Connection extends Emitter<Events> {
     let toldSeen = "";
     const hello = () => {
       toldSeen = String(this.#seen());
-      return this.#hello();
+      return { ...this.#hello(), moves: true };
     };
-    this.#cancelJoin = greet(socket, hello, (welcome) => {
-      if (!this.#areas.accepts(welcome)) return this.#stopJoining();
+    const welcomed = (welcome: Welcome) => {
+      if (!this.#areas.accepts(welcome)) return this.#greetLater();
       // Only a hello can tell the new gateway of an answer that has come meanwhile, and a write would fail with its tunnel.
       if (toldSeen !== String(this.#seen()) || this.pool.tunnel?.isWriting) return this.#joinLater(pauseMs);
 
@@ -309,12 +320,29 @@ export class Connection extends Emitter<Events> {
       this.#use(socket, openedAt);
       this.#welcomed(welcome);
       this.emit("control", { ...welcome, type: "welcome" });
-    });
+    };
+    this.#cancelJoin = greet(socket, hello, welcomed, () => this.#greetLater());
+  }
+
+  /** Names the area to the current gateway again, for a fresh `better`. Only once per loss, because that one may stay out of reach. */
+  #greetLater(): void {
+    this.#stopJoining();
+    if (this.#hasGreetedAgain) return;
+
+    const greetAgain = () => {
+      this.#hasGreetedAgain = true;
+      this.#omitsArea = false;
+      this.#resetRounds();
+      this.#areas.forgetNamed();
+      this.#joinNeighbours();
+    };
+    const timer = setTimeout(greetAgain, GREET_AGAIN_MS * (1 + Math.random()));
+    this.#cancelJoin = () => clearTimeout(timer);
   }
 
   #joinLater(pauseMs: number): void {
     this.#stopJoining();
-    const timer = setTimeout(() => this.#joinNeighbours(pauseMs * 2), pauseMs);
+    const timer = setTimeout(() => this.#joinNeighbours(Math.min(pauseMs * 2, LONGEST_MOVE_PAUSE_MS)), pauseMs);
     this.#cancelJoin = () => clearTimeout(timer);
   }
 
@@ -340,8 +368,7 @@ export class Connection extends Emitter<Events> {
     this.#become({ state: "connecting", gateway });
     if (turn !== this.#turn) return;
 
-    // A balancer would send the same area to the same full or frozen gateway again.
-    this.#namedArea = this.#wasTurnedAway && this.#rounds > 0 ? undefined : this.#areas.area;
+    this.#namedArea = this.#omitsArea ? undefined : this.#areas.area;
     let socket: Socket;
     try {
       socket = this.#open(socketUrl(gateway, this.#namedArea));
@@ -439,7 +466,6 @@ export class Connection extends Emitter<Events> {
   #welcomed(welcome: Welcome): void {
     this.pool.welcomed(this.gateway, welcome);
     this.#areas.welcomed(welcome, this.#namedArea, this.#status.state === "open");
-    this.#wasTurnedAway = false;
     this.#isQuiet = this.#asksForQuiet && (welcome.features ?? []).includes("quiet");
     if (this.#tunnels && welcome.features?.includes("requests"))
       this.pool.tunnel = new Tunnel((bytes) => this.#write(bytes));
@@ -467,7 +493,7 @@ export class Connection extends Emitter<Events> {
     }
 
     const verdict = this.#watchdog.check(this.#owner?.isWaiting() ?? false);
-    if (verdict === "leave") this.#lost("the gateway has fallen silent", SILENCE_JITTER_MS);
+    if (verdict === "leave") this.#lost("the gateway has fallen silent", { isSilent: true });
     else if (verdict === "ping") this.#ping();
   }
 
@@ -489,13 +515,12 @@ export class Connection extends Emitter<Events> {
   }
 
   /** Gives up the current gateway, and schedules the attempt at the next one. */
-  #lost(reason: string, jitterMs = JITTER_MS): void {
+  #lost(reason: string, { isSilent = false } = {}): void {
     const { pool, gateway } = this;
     const problem = this.#bye;
     const wasOpen = this.#status.state === "open";
     const lasted = wasOpen && steadyNow() - this.#openedAt > LASTING_MS;
     if (lasted) this.#resetRounds();
-    this.#wasTurnedAway = !wasOpen;
     this.#drop();
 
     const isFirstFailure = this.#rounds === 0 && this.#tried.size === 0;
@@ -510,9 +535,14 @@ export class Connection extends Emitter<Events> {
       return;
     }
 
+    this.#omitsArea = isSilent || !lasted;
+    this.#hasGreetedAgain = false;
+    this.#areas.failedOver();
+
     // Each `bye` may list new gateways, so a round needs a limit of its own.
     const endsRound = !pool.hasOther(this.#tried) || this.#tried.size > pool.configured + MAX_LEARNED;
 
+    const jitterMs = isSilent ? SILENCE_JITTER_MS : JITTER_MS;
     // A gateway that stops has spread its clients out already.
     let wait = wasOpen && !problem?.type.endsWith(":stopping") ? Math.random() * jitterMs : 0;
     // Gateways that keep ending the connection right after their welcome get a pause within a round too.

@@ -171,6 +171,8 @@ export class Game extends Emitter<Events> {
   readonly #hasScreen: boolean;
   #viewIsPushed = true;
   #followsCheers = false;
+  /** The list of `followShared` to send again after a move. */
+  #shared: Follow["documents"] = [];
   /** The fields in view, if the view is of level 0. Unlike `#view`, it also follows moves within the same blocks. */
   #fieldsInView: Rect | undefined;
   readonly #pending = new Map<number, FieldState[]>();
@@ -562,9 +564,13 @@ export class Game extends Emitter<Events> {
     this.#connection.followDocuments();
   }
 
-  /** Replaces the shared documents that the open socket follows. `SharedDocuments` does so over refusals and reconnects. */
-  followShared(documents: Follow["documents"]): void {
-    this.#connection.send({ type: "follow", id: FOLLOW_ID, documents });
+  /**
+   * Replaces the shared documents that the open socket follows. Unless `overMoves` is false, the list goes along to the neighbours' gateway.
+   * `SharedDocuments` also follows over refusals and reconnects.
+   */
+  followShared(documents: Follow["documents"], { overMoves = true } = {}): void {
+    const isSent = this.#connection.send({ type: "follow", id: FOLLOW_ID, documents });
+    this.#shared = isSent && overMoves ? [...documents] : [];
   }
 
   #steerCheers(): void {
@@ -697,6 +703,7 @@ export class Game extends Emitter<Events> {
     if (this.#view) this.#look(this.land.have(this.#view.blocks));
     this.#commands.again();
     this.#requests.again();
+    if (this.#shared.length > 0) this.followShared(this.#shared);
     this.#steerCheers();
     if (isOtherWorld) this.#cheers.forget();
     this.#own.welcomed(isOtherPlayer);
@@ -713,6 +720,7 @@ export class Game extends Emitter<Events> {
   }
 
   #became(status: Status): void {
+    if (status.state !== "open") this.#shared = [];
     if (status.state === "closed" || status.state === "refused") this.#own.stop();
     this.#notices.wake();
     if (status.state === "refused") {

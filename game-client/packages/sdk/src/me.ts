@@ -76,7 +76,10 @@ export class OwnState {
 
   /** A gateway has welcomed the client; `isOther` if as another player, or in another world. */
   welcomed(isOther: boolean): void {
-    this.stop();
+    // A move often follows the first claim, whose `wallet` must still wait for the land.
+    if (isOther || this.#heldSince === undefined) this.stop();
+    else this.#dropReads();
+
     this.#polled = new PolledMe();
     if (isOther) {
       this.#me = undefined;
@@ -88,9 +91,13 @@ export class OwnState {
 
   /** Ends all timers, and drops the answers that are under way. */
   stop(): void {
-    this.#nextRead.clear();
     this.#nextWallet.clear();
     this.#heldSince = undefined;
+    this.#dropReads();
+  }
+
+  #dropReads(): void {
+    this.#nextRead.clear();
     this.#isCurrent = false;
     this.#voidUpTo = this.#turn;
   }

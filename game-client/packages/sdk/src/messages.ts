@@ -1102,7 +1102,11 @@ quiet?: boolean,
 /**
  * Whether changes outside the rectangle of the last `look` shall be held back until the next message, for at most ten seconds.
  */
-screen?: boolean, };
+screen?: boolean, 
+/**
+ * Whether the client still has a socket at another gateway. An overloaded gateway then turns it away like a newcomer.
+ */
+moves?: boolean, };
 
 /**
  * A player with land in a chunk may `tend` another player's crop there.

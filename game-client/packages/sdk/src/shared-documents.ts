@@ -106,8 +106,8 @@ export class SharedDocuments extends Emitter<Events> {
     const confirmed = this.#inState("confirmed").map(nameOf);
     const wanted = this.#inState("wanted").map(nameOf);
     // A gateway pushes only what is new to it. So it must drop a forgotten document before that is followed again.
-    if (this.#mustPrune) this.#game.followShared(confirmed);
-    if (wanted.length > 0) this.#game.followShared([...confirmed, ...wanted]);
+    if (this.#mustPrune) this.#game.followShared(confirmed, { overMoves: false });
+    if (wanted.length > 0) this.#game.followShared([...confirmed, ...wanted], { overMoves: false });
     this.#mustPrune = false;
   }
 

@@ -30,25 +30,34 @@ export function discard(socket: Socket): void {
 }
 
 /**
- * Says hello, and hands the socket over to `welcomed`. Any other outcome discards it silently. Returns a function that cancels the
- * greeting.
+ * Says hello, and hands the socket over to `welcomed`. Any other outcome discards it, and calls `failed`. Returns a function that
+ * cancels the greeting.
  */
-export function greet(socket: Socket, hello: () => Hello, welcomed: (welcome: Welcome) => void): () => void {
+export function greet(
+  socket: Socket,
+  hello: () => Hello,
+  welcomed: (welcome: Welcome) => void,
+  failed: () => void,
+): () => void {
   const cancel = () => {
     clearTimeout(timer);
     discard(socket);
   };
-  const timer = setTimeout(cancel, OPEN_WITHIN_MS);
+  const fail = () => {
+    cancel();
+    failed();
+  };
+  const timer = setTimeout(fail, OPEN_WITHIN_MS);
 
   socket.binaryType = "arraybuffer";
   socket.onerror = () => {};
-  socket.onclose = cancel;
+  socket.onclose = fail;
   socket.onopen = () => socket.send(encodeMessage({ type: "hello", ...hello() }));
   socket.onmessage = ({ data }: { readonly data: ArrayBuffer }) => {
     clearTimeout(timer);
     const welcome = welcomeIn(data);
     if (welcome) welcomed(welcome);
-    else cancel();
+    else fail();
   };
   return cancel;
 }

@@ -49,7 +49,22 @@ function client(options: Partial<ConnectionOptions> = {}) {
       chunk_fields: chunks.map((_, nth) => nth + 1),
       receipt,
     });
-  return { game, socket, urls, welcome, owns, told, routes };
+  /** Answers pings until the next socket opens, for at most `limitMs`. Returns how long that took. */
+  const play = (limitMs = 200_000) => {
+    const before = sockets.length;
+    let ms = 0;
+    for (; ms < limitMs && sockets.length === before; ms += 500) {
+      for (const live of sockets) if (!live.closed) live.says({ type: "pong", id: 0, time_ms: 1 });
+      vi.advanceTimersByTime(500);
+    }
+    return ms;
+  };
+  return { game, play, socket, urls, welcome, owns, told, routes };
+}
+
+function expectLater(ms: number): void {
+  expect(ms).toBeGreaterThanOrEqual(30_000);
+  expect(ms).toBeLessThanOrEqual(60_000);
 }
 
 function answer(socket: FakeSocket): void {
@@ -67,7 +82,7 @@ it("a newcomer names its area after its first claim, and follows `better` from t
 
   expect(urls()).toEqual(["a", "a?area=1.2", "b?area=1.2"]);
   expect(told).toEqual(["open", "open", "open"]);
-  expect(routes.at(-1)).toBe("1.2 http://b");
+  expect(routes.at(-1)).toBe("1.2 http://b http://a");
 });
 
 it("a client does not bounce between two gateways that name each other", () => {
@@ -83,14 +98,19 @@ it("a client follows `better` only twice in a row", () => {
   expect(urls()).toEqual(["a?area=1.2", "b?area=1.2", "c?area=1.2"]);
 });
 
-it("a client does not return to the better gateway that it has just lost", () => {
-  const { welcome, socket, urls } = client({ home });
+it("a client asks again later if `better` names the gateway that it has just lost", () => {
+  const { welcome, play, socket, urls } = client({ home });
   welcome("b");
   welcome();
+  play(6_000);
   socket().dies();
   vi.advanceTimersToNextTimer();
   welcome("b");
   expect(urls()).toEqual(["a?area=1.2", "b?area=1.2", "a?area=1.2"]);
+
+  expectLater(play());
+  welcome("b");
+  expect(urls().slice(3)).toEqual(["a?area=1.2", "b?area=1.2"]);
 });
 
 it("a balancer that ignores the area costs one reconnect, wherever the player then pans or claims", () => {
@@ -105,10 +125,11 @@ it("a balancer that ignores the area costs one reconnect, wherever the player th
 });
 
 it("a client whose area leads a balancer to a full gateway gets in without it", () => {
-  const { game, welcome, socket, urls } = client({ home });
+  const { game, welcome, play, socket, urls } = client({ home });
   socket().dies();
   vi.advanceTimersToNextTimer();
   welcome();
+  expectLater(play());
   socket().dies();
 
   expect(urls()).toEqual(["a?area=1.2", "a", "a?area=1.2"]);
@@ -116,19 +137,20 @@ it("a client whose area leads a balancer to a full gateway gets in without it", 
 });
 
 it("without the feature, the area waits for the next reconnect", () => {
-  const { welcome, owns, socket, urls, routes } = client();
+  const { welcome, play, owns, socket, urls, routes } = client();
   welcome(undefined, ["follows"]);
   owns([4, 9]);
   expect(urls()).toEqual(["a"]);
   expect(routes).toEqual(["1.2"]);
 
+  play(6_000);
   socket().dies();
   vi.advanceTimersToNextTimer();
   expect(urls()).toEqual(["a", "a?area=1.2"]);
 });
 
 it("a client that does not join its neighbours names no area", () => {
-  const { welcome, owns, urls } = client({ joinNeighbours: false, route: "1.2 http://b" });
+  const { welcome, owns, urls } = client({ joinNeighbours: false, route: "1.2 http://b http://a" });
   welcome();
   owns([4, 9]);
   expect(urls()).toEqual(["a"]);
@@ -142,7 +164,7 @@ it("a command in flight and the view go along, the command under its number", as
   welcome();
 
   expect(socket(0).closed).toBe(true);
-  expect(socket().sent[0]).toMatchObject({ resumes: true, token: "token" });
+  expect(socket().sent[0]).toMatchObject({ resumes: true, moves: true, token: "token" });
   expect(socket().of("look")).toHaveLength(1);
   expect(socket().of("command")).toEqual([socket(0).of("command")[0]]);
   answer(socket());
@@ -206,7 +228,7 @@ it("closing the game ends a move", () => {
 });
 
 it("a returning player connects once", () => {
-  const { welcome, owns, urls } = client({ route: "1.2 http://b" });
+  const { welcome, owns, urls } = client({ route: "1.2 http://b http://a" });
   welcome();
   owns([4, 9], [140, 140]);
   expect(urls()).toEqual(["b?area=1.2"]);
@@ -220,16 +242,94 @@ it("a remembered area without the player's land gives way to that of the fullest
 });
 
 it("a remembered gateway that has gone costs less than two seconds", () => {
-  const { urls } = client({ route: "1.2 http://b" });
+  const { urls } = client({ route: "1.2 http://b http://a" });
   vi.advanceTimersByTime(1_999);
   expect(urls()).toEqual(["b?area=1.2", "a?area=1.2"]);
 });
 
 it("a remembered gateway's refusal is not final, and its list is ignored", () => {
-  const { game, socket, urls, told } = client({ route: "1.2 http://b" });
+  const { game, socket, urls, told } = client({ route: "1.2 http://b http://a" });
   socket().says({ type: "bye", problem: gone, nodes: [listed("foreign")] });
 
   expect(urls()).toEqual(["b?area=1.2", "a?area=1.2"]);
   expect(told).toEqual(["connecting"]);
   expect(game.gateways.inRegion("here")).toEqual([]);
+});
+
+it("only the hello of a move says `moves`", () => {
+  const { welcome, socket } = client({ home });
+  welcome("b");
+  welcome();
+  expect([0, 1].map((nth) => socket(nth).of("hello")[0]?.moves)).toEqual([undefined, true]);
+});
+
+it("after silence a client connects without its area, and names it later", () => {
+  const { welcome, play, urls } = client({ home });
+  welcome();
+  play(6_000);
+  while (urls().length < 2) vi.advanceTimersToNextTimer();
+  welcome();
+
+  expectLater(play());
+  expect(urls()).toEqual(["a?area=1.2", "a", "a?area=1.2"]);
+});
+
+it("a move that fails is tried only once more", () => {
+  const { welcome, play, socket, urls } = client({ home });
+  welcome("b");
+  socket().dies();
+  expectLater(play());
+  welcome("b");
+  socket().dies();
+  play();
+  expect(urls()).toEqual(["a?area=1.2", "b?area=1.2", "a?area=1.2", "b?area=1.2"]);
+});
+
+it("no gateway is stored if the first address failed at the start", () => {
+  const { welcome, socket, routes } = client({ home, gateways: ["http://a", "http://b"] });
+  socket().dies();
+  vi.advanceTimersToNextTimer();
+  welcome();
+  expect(routes).toEqual(["1.2"]);
+});
+
+it("the gateway of a route from another first address is ignored", () => {
+  expect(client({ route: "1.2 http://b http://z" }).urls()).toEqual(["a?area=1.2"]);
+});
+
+it("a move does not bring `wallet` before the land of a claim", async () => {
+  const { game, welcome, owns, socket } = client();
+  const wallet = vi.fn();
+  game.on("wallet", wallet);
+  welcome();
+  const given = game.give(home.x, home.y, { do: "claim" });
+  const { id, number } = socket().of("command")[0] ?? {};
+  const field = { ...home, version: 1, owner: "scrat", character: null, crop: null, structures: [], price: null };
+  socket().says({ type: "answer", id, number, result: { outcome: "claimed", field, receipt } });
+  await given;
+
+  owns([4, 9]);
+  welcome();
+  owns([4, 9]);
+  expect(wallet).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(1_000);
+  expect(wallet).toHaveBeenCalledOnce();
+});
+
+it("the list of `followShared` goes along in a move", () => {
+  const { game, welcome, socket } = client({ home });
+  welcome("b");
+  game.followShared([["chest", "k"]]);
+  welcome();
+  expect(socket(1).of("follow")).toMatchObject([{ documents: [["chest", "k"]] }]);
+});
+
+it("a busy client puts its move off by at most a minute", () => {
+  const { game, welcome, play } = client({ home, tunnel: true });
+  welcome("b");
+  void game.gateways.tunnel?.fetch("/v1/trades", { method: "POST", headers: {} }, new AbortController().signal);
+  for (const seconds of [1, 2, 4, 8, 16, 32, 60, 60]) {
+    welcome();
+    expect(play()).toBe(seconds * 1_000);
+  }
 });
