@@ -29,7 +29,7 @@ impl Batcher {
 }
 
 /// The grid for a link with so many requests a second. Each grid contains the moments of the coarser ones.
-fn grid_for(rate: u64) -> Option<Grid> {
+pub fn grid_for(rate: u64) -> Option<Grid> {
     let step_ms = match rate {
         0..10 => return None,
         // Few requests share a packet, but those of different gateways share a node's turn and its sync.

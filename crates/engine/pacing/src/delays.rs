@@ -35,6 +35,8 @@ pub const UNAWAITED_MS: u64 = 25 * PERIOD_MS;
 
 /// When a busy stream pushes.
 pub const PUSHES: Grid = Grid { step_ms: PERIOD_MS, lead_ms: 0 };
+/// A busy stream also pushes in the packet of an answer, if its last push is this old. That is one step of a gateway's batches, less jitter.
+pub const PUSH_WITH_ANSWER_MS: u64 = MAX_BATCH_WAIT_MS - MIN_BATCH_WAIT_MS;
 /// The most time that a node with many busy streams adds between two pushes of a stream.
 pub const MAX_PUSH_GAP_MS: u64 = 3 * PERIOD_MS;
 /// After a burst, a client sends a node its new subscriptions once in this time.

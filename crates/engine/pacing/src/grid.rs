@@ -3,7 +3,8 @@
 /// The moments that are `lead_ms` before a multiple of `step_ms`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Grid {
-    pub(crate) step_ms: u64,
+    /// The time between two moments.
+    pub step_ms: u64,
     pub(crate) lead_ms: u64,
 }
 

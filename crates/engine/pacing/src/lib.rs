@@ -12,6 +12,6 @@ mod batcher;
 mod delays;
 mod grid;
 
-pub use batcher::Batcher;
+pub use batcher::{Batcher, grid_for};
 pub use delays::*;
 pub use grid::Grid;

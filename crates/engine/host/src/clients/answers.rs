@@ -27,6 +27,11 @@ impl Answers {
         list.push(answer);
     }
 
+    /// The connections that get a frame in this turn.
+    pub fn receivers(&self) -> impl Iterator<Item = ConnId> {
+        self.by_conn.keys().copied()
+    }
+
     /// Takes all answers, which leave at `now`; those that have expired become refusals.
     pub fn take(&mut self, now: Mono) -> Vec<(ConnId, Vec<Answer>)> {
         for (conn, at, _) in self.until.drain(..).filter(|&(_, _, until)| now >= until) {

@@ -82,6 +82,10 @@ impl Clients {
         &self.streams
     }
 
+    pub fn push_with_answers(&mut self, now: Mono) {
+        self.streams.note_answers(now, self.answers.receivers());
+    }
+
     pub fn streams_mut(&mut self) -> &mut Streams {
         &mut self.streams
     }

@@ -150,6 +150,7 @@ impl Host {
         };
         let freshness = |shard, replica: &Replica| leadership.pushed_receipt(now, shard, replica);
         let mut sources = Sources::new(cluster.founding().seed, replicas, &context, &freshness);
+        clients.push_with_answers(now);
         for (conn, push) in clients.streams_mut().take_pushes(clocks, &mut sources, schedule.read_budget()) {
             clients.answer(Origin { conn, id: 0 }, AnswerBody::Push(Box::new(push)));
         }

@@ -198,7 +198,15 @@ impl Streams {
         let Some(shift) = shift.filter(|_| !self.overview.is_empty()) else { return };
         for block in Zoom::all().map(|zoom| Block::of(zoom, field)) {
             if self.overview.shift(block, shard, field, shift) {
-                self.mark(Topic::Tiles(block), shard, Change::Cell(block.offset(field)));
+                self.mark_cell(block, shard, block.offset(field));
+            }
+        }
+    }
+
+    fn mark_cell(&mut self, block: Block, shard: ShardId, offset: u16) {
+        for conn in self.subscribers.get(&Topic::Tiles(block)).into_iter().flatten() {
+            if self.by_conn.get_mut(conn).is_some_and(|stream| stream.mark_cell(block, shard, offset)) {
+                self.active.insert(*conn);
             }
         }
     }
@@ -244,6 +252,15 @@ impl Streams {
     pub fn next_tick(&self) -> Option<Mono> {
         let pushes = self.active.iter().filter_map(|conn| self.by_conn.get(conn)?.next_push());
         pushes.chain(self.timers.first().map(|(at, _)| *at)).chain(self.overview.has_due().then_some(Mono(0))).min()
+    }
+
+    /// These connections get answers in this turn, so a push costs them no packet.
+    pub fn note_answers(&mut self, now: Mono, receivers: impl Iterator<Item = ConnId>) {
+        for conn in receivers {
+            if self.by_conn.get_mut(&conn).is_some_and(|stream| stream.expedite(now)) {
+                self.active.insert(conn);
+            }
+        }
     }
 
     /// The pushes that are due. Counting and pushing may each read about `budget` fields. All replicas must have been stepped.

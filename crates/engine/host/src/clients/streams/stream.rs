@@ -9,6 +9,7 @@ use crate::replicas::Replicas;
 use paxos::Slot;
 use placement::ShardId;
 use primitives::Bucket;
+use shard::game::Block;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::stream::{Heartbeat, LAGGING_MS, Push, StreamAsk, Subscribe, Topic, TopicKind, Update, WINDOW};
 
@@ -19,6 +20,7 @@ const TIMEOUT: Micros = Micros::from_secs(10);
 /// How long a heartbeat waits for updates that cannot be read yet. The client's round waits 400 ms for the heartbeat.
 const STALL_TIMEOUT: Micros = Micros::from_ms(300);
 const MAX_SUBSCRIPTIONS: usize = 1 << 20;
+const MAX_HELD_CELLS: usize = 2_048;
 
 #[derive(Debug, Default)]
 pub(super) struct Stream {
@@ -43,6 +45,8 @@ pub(super) struct Stream {
     /// The dirty blocks that wait for the next heartbeat, because changes of tiles were pushed since the last. So a client gets each cell
     /// about once a second, however busy the land in it is.
     held_tiles: Option<BTreeSet<Topic>>,
+    /// Changed cells that are not marked yet. Most gateways watch most blocks, and marking many cells in order misses fewer caches.
+    held_cells: Vec<(Block, u16)>,
     /// The number of subscriptions that are [behind](Subscription::is_behind).
     behind: usize,
     share: BTreeMap<ShardId, Bucket>,
@@ -103,6 +107,7 @@ impl Stream {
         self.consumed = ask.consumed.min(self.pushed);
         self.heartbeat = ask.heartbeat.or(self.heartbeat);
         if self.heartbeat.is_some() {
+            self.mark_held_cells();
             self.due.extend(self.held_tiles.take().into_iter().flatten());
         }
 
@@ -150,6 +155,38 @@ impl Stream {
         }
     }
 
+    /// `shard` has changed a cell of `block`. Returns whether that can make a push due.
+    pub fn mark_cell(&mut self, block: Block, shard: ShardId, offset: u16) -> bool {
+        if !self.share.contains_key(&shard) {
+            return false;
+        }
+
+        self.held_cells.push((block, offset));
+        let is_urgent = self.held_tiles.is_none() || self.heartbeat.is_some();
+        if is_urgent || self.held_cells.len() >= MAX_HELD_CELLS {
+            self.mark_held_cells();
+        }
+        is_urgent
+    }
+
+    fn mark_held_cells(&mut self) {
+        self.held_cells.sort_unstable();
+        self.held_cells.dedup();
+
+        let dirty = self.held_tiles.as_mut().filter(|_| self.heartbeat.is_none()).unwrap_or(&mut self.due);
+        for cells in self.held_cells.chunk_by(|one, next| one.0 == next.0) {
+            let topic = Topic::Tiles(cells[0].0);
+            let Some(subscription) = self.subscriptions.get_mut(&topic) else { continue };
+            for (_, offset) in cells {
+                if subscription.mark(Change::Cell(*offset), Slot::ZERO) {
+                    self.behind += 1;
+                    dirty.insert(topic);
+                }
+            }
+        }
+        self.held_cells.clear();
+    }
+
     /// The changes of `shard` after slot `before` are unknown, and it may be gone.
     pub fn invalidate(&mut self, (shard, before): (ShardId, Slot), replicas: &Replicas) {
         if self.is_share_valid && self.has_moved(shard, replicas) {
@@ -194,6 +231,16 @@ impl Stream {
 
         let recent = self.updated.filter(|at| now.since(*at) < QUIET_AFTER);
         self.next_push.get_or_insert_with(|| recent.map_or(now, |at| end_after(period_end, at.plus(gap))));
+    }
+
+    /// Lets the due topics share the packet of this turn's answers. Returns whether they do.
+    pub fn expedite(&mut self, now: Mono) -> bool {
+        let pause = Micros::from_ms(pacing::PUSH_WITH_ANSWER_MS);
+        let is_worthwhile = !self.due.is_empty() && self.updated.is_none_or(|at| now.since(at) >= pause);
+        if is_worthwhile {
+            self.next_push = Some(self.next_push.map_or(now, |at| at.min(now)));
+        }
+        is_worthwhile
     }
 
     /// When the next push is due, if there is something to push and the client has room for it.

@@ -67,6 +67,21 @@ fn a_new_subscription_waits_for_a_busy_streams_period_and_a_heartbeat_does_not()
 }
 
 #[test]
+fn a_busy_stream_pushes_with_an_answer_but_not_with_every_one() {
+    let (mut nodes, leader, _) = elected();
+    let field = nodes.claim(leader, 1)[0];
+    ask(&mut nodes, leader, watch(field, Slot::ZERO));
+
+    let mut is_pushed_at_once = || {
+        change(&mut nodes, leader, field);
+        nodes.run_until_idle();
+        nodes.answers.drain(..).any(|(_, answer)| matches!(answer.body, AnswerBody::Push(_)))
+    };
+    assert!(is_pushed_at_once());
+    assert!(!is_pushed_at_once());
+}
+
+#[test]
 fn a_replica_behind_the_subscriber_waits_until_it_has_caught_up() {
     let (mut nodes, leader, follower) = elected();
     nodes.partitioned = [follower].into();
