@@ -116,7 +116,8 @@ struct Inner {
     site_finder: OnceLock<SiteFinder>,
 }
 
-const MAX_REGISTERED: usize = 65_536;
+/// More than a large gateway has players, who would otherwise be registered again and again.
+const MAX_REGISTERED: usize = 1 << 18;
 
 /// How long a report waits for nodes that this client has not tried to reach yet.
 const CONNECT_WINDOW: Duration = Duration::from_millis(1_500);

@@ -156,12 +156,15 @@ pub(crate) struct Driver {
     stopwatch: Stopwatch,
     /// The nodes, by link.
     nodes: Vec<NodeEntry>,
+    link_of: BTreeMap<NodeId, usize>,
     /// The tasks that maintain the connections, by link.
     tasks: Vec<AbortHandle>,
     /// The connections, by link.
     senders: Vec<Option<ClientSender>>,
     /// The requests to be sent, by link.
     outgoing: Vec<Vec<Request>>,
+    /// At least the links that have any.
+    unsent: Vec<usize>,
     buffer: Vec<u8>,
     /// Where the outcomes go, by the operations' slots.
     waiter: Vec<Option<Waiter>>,
@@ -202,10 +205,12 @@ impl Driver {
         let tasks = nodes.iter().enumerate().map(|node| links.spawn(maintain(node))).collect();
         Self {
             proto,
+            link_of: nodes.iter().enumerate().map(|(link, node)| (node.id, link)).collect(),
             nodes,
             tasks,
             senders: vec![None; count],
             outgoing: vec![Vec::new(); count],
+            unsent: Vec::new(),
             buffer: Vec::new(),
             waiter: Vec::new(),
             batch: Batch::default(),
@@ -421,7 +426,7 @@ impl Driver {
             if let Ok(at) = quic.parse() {
                 self.dialer.found.send_if_modified(|found| found.insert(id, at) != Some(at));
             }
-            if self.nodes.iter().any(|known| known.id == id) || self.nodes.len() >= MAX_NODES {
+            if self.link_of.contains_key(&id) || self.nodes.len() >= MAX_NODES {
                 continue;
             }
             let node = NodeEntry { id, quic, http: String::new(), region: String::new() };
@@ -433,13 +438,14 @@ impl Driver {
             self.tasks.push(self.links.spawn(task));
             self.senders.push(None);
             self.outgoing.push(Vec::new());
+            self.link_of.insert(id, self.nodes.len());
             self.nodes.push(node);
         }
     }
 
     /// Disconnects from nodes that were removed from the cluster. Their entries stay, because links are identified by index.
     fn forget_nodes(&mut self, now: Now, removed: &[NodeId]) {
-        let Some(shared) = &self.shared else { return };
+        let Some(shared) = self.shared.as_ref().filter(|_| !removed.is_empty()) else { return };
         let belongs = |node: &NodeId| !removed.contains(node);
         shared.nodes.write().unwrap_or_else(PoisonError::into_inner).retain(|node| belongs(&node.id));
         shared.connection_errors.lock().unwrap_or_else(PoisonError::into_inner).retain(|node, _| belongs(node));
@@ -528,14 +534,20 @@ impl Driver {
     }
 
     fn send_direct(&mut self, node: NodeId, body: RequestBody, caller: Caller) {
-        let link = self.nodes.iter().position(|entry| entry.id == node);
-        let Some(link) = link.filter(|link| self.senders[*link].is_some()) else { return };
+        let Some(link) = self.link_of.get(&node).copied().filter(|link| self.senders[*link].is_some()) else { return };
         if self.proto.level_of(node) < body.since() {
             // The caller may have timed out.
             let _ = caller.send(Err(Unanswered::TooOld));
         } else if let Some(id) = self.direct.begin(link, caller) {
-            self.outgoing[link].push(Request { id, body });
+            self.enqueue(link, Request { id, body });
         }
+    }
+
+    fn enqueue(&mut self, link: usize, request: Request) {
+        if self.outgoing[link].is_empty() {
+            self.unsent.push(link);
+        }
+        self.outgoing[link].push(request);
     }
 
     /// Starts an operation. If an earlier one is waiting for room, this one waits behind it.
@@ -619,18 +631,22 @@ impl Driver {
             let mut any = false;
             while let Some((node, request)) = self.proto.poll_transmit() {
                 any = true;
-                let link = self.nodes.iter().position(|entry| entry.id == node);
-                let link = link.expect("only the profile's nodes are ever welcomed");
-                self.outgoing[link].push(request);
+                let link = *self.link_of.get(&node).expect("only the profile's nodes are ever welcomed");
+                self.enqueue(link, request);
                 if self.outgoing[link].len() == REQUESTS_PER_FRAME {
                     self.send_frame(now, link);
                 }
             }
-            for link in 0..self.outgoing.len() {
+
+            let mut unsent = take(&mut self.unsent);
+            unsent.retain(|&link| {
                 if self.batched.deadline().is_none() || !self.outgoing[link].iter().all(can_wait) {
                     self.send_frame(now, link);
                 }
-            }
+                !self.outgoing[link].is_empty()
+            });
+            self.unsent = unsent;
+
             // If a connection turned out to be gone, its requests are ready to be sent again.
             if !any {
                 return;

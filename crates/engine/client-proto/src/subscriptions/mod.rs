@@ -48,6 +48,8 @@ struct Subscription {
     id: Option<u64>,
     /// The replica that serves a chunk or a player.
     source: Option<(NodeId, ShardId)>,
+    /// The number of the push with that replica's first update.
+    confirmed_by: Option<u64>,
     proven: Option<Now>,
     /// Whether the embedder has been told to poll.
     is_polled: bool,
@@ -83,7 +85,10 @@ pub(crate) struct Subscriptions {
 impl Subscriptions {
     pub fn subscribe(&mut self, topic: Topic, seen: Option<Position>, cluster: Cluster<'_>) {
         self.unsubscribe(topic);
-        self.by_topic.insert(topic, Subscription { seen, id: None, source: None, proven: None, is_polled: false });
+        self.by_topic.insert(
+            topic,
+            Subscription { seen, id: None, source: None, confirmed_by: None, proven: None, is_polled: false },
+        );
         if self.next_round.is_none() {
             self.next_round = Some(cluster.now.plus(ROUND_INTERVAL));
             self.selector.choose_partner(cluster);
@@ -182,12 +187,19 @@ impl Subscriptions {
     }
 
     fn report_freshness(&mut self) {
-        let proof = |(topic, subscription): (&Topic, &Subscription)| match topic {
-            Topic::Chunk(chunk) => Some((*chunk, subscription.seen?, subscription.proven?)),
-            Topic::Player(_) | Topic::Shared(_) | Topic::Tiles(_) => None,
-        };
-        let chunks = self.by_topic.iter().take_while(|(topic, _)| matches!(topic, Topic::Chunk(_)));
-        let freshness = Freshness { chunks: chunks.filter_map(proof).collect(), blocks: self.tiles.freshness() };
+        // Only chunks report their bounds. They sort first, and a gateway has as many players.
+        let mut chunks = Vec::new();
+        for (topic, subscription) in &mut self.by_topic {
+            let Topic::Chunk(chunk) = topic else { break };
+            if let Some((node, shard)) = subscription.source
+                && let Some(confirmed_by) = subscription.confirmed_by
+                && let Some(stream) = self.streams.get(&node)
+            {
+                subscription.proven = subscription.proven.max(stream.proof(shard, confirmed_by));
+            }
+            chunks.extend(subscription.seen.zip(subscription.proven).map(|(seen, proven)| (*chunk, seen, proven)));
+        }
+        let freshness = Freshness { chunks, blocks: self.tiles.freshness() };
 
         // No window bounds these notices.
         self.notices.retain(|notice| !matches!(notice, Notice::Freshness(_)));

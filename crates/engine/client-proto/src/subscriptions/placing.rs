@@ -5,7 +5,7 @@ use super::stream::{Share, Stream};
 use super::{Notice, Subscriptions};
 use crate::timers::Now;
 use paxos::NodeId;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::stream::{Resume, Subscribe, Topic};
 use world::{Block, Bucket, Zoom};
@@ -63,8 +63,17 @@ impl Subscriptions {
     /// Moves subscriptions to better replicas, and asks whether distant shards have nearer ones by now.
     pub(super) fn review(&mut self, cluster: Cluster<'_>) {
         self.selector.choose_partner(cluster);
-        let placed = self.by_topic.iter().filter_map(|(topic, it)| Some((*topic, it.source?.0)));
-        for (topic, node) in placed.collect::<Vec<_>>() {
+
+        // A large gateway has hundreds of subscriptions at each replica, so the replicas are judged first.
+        let mut good = BTreeSet::new();
+        for row in cluster.routes.rows() {
+            let nearby = row.voters.iter().chain(&row.standbys).copied().filter(|node| !cluster.nodes.is_far(*node));
+            let kept = nearby.filter(|node| self.selector.select_for_topic(row, Some(*node), cluster) == Ok(*node));
+            good.extend(kept.map(|node| (node, row.shard)));
+        }
+
+        let placed = self.by_topic.iter().filter_map(|(topic, it)| Some((*topic, it.source?)));
+        for (topic, (node, _)) in placed.filter(|(_, source)| !good.contains(source)).collect::<Vec<_>>() {
             if matches!(topic, Topic::Chunk(_)) && cluster.nodes.is_far(node) {
                 self.lookups.extend(topic.bucket(cluster.seed).map(|bucket| (bucket, node)));
             }
@@ -79,7 +88,7 @@ impl Subscriptions {
             return;
         };
         let (row, source, seen) = (cluster.routes.row(bucket), subscription.source, subscription.seen);
-        let selected = self.selector.select(row, source.map(|(node, _)| node), cluster);
+        let selected = self.selector.select_for_topic(row, source.map(|(node, _)| node), cluster);
         if selected.is_ok_and(|node| source == Some((node, row.shard))) {
             return;
         }
@@ -188,6 +197,7 @@ impl Subscriptions {
     pub(super) fn withdraw(&mut self, topic: Topic) {
         let Some(subscription) = self.by_topic.get_mut(&topic) else { return };
         let Some(id) = subscription.id.take() else { return };
+        subscription.confirmed_by = None;
         self.by_id.remove(&id);
         self.unconfirmed.remove(&topic);
 

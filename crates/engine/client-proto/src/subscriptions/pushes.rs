@@ -18,7 +18,7 @@ impl Subscriptions {
         if !stream.accept(&push) {
             return self.end_stream(cluster.now, node);
         }
-        let Push { updates, moved, heartbeat, .. } = push;
+        let Push { seq, updates, moved, heartbeat, .. } = push;
 
         // This comes first, so that the tiles of this push state their age.
         if let Some(heartbeat) = heartbeat.as_ref().filter(|heartbeat| stream.covers_share(heartbeat)) {
@@ -26,7 +26,7 @@ impl Subscriptions {
         }
         for (id, update) in updates {
             if let Some(&topic) = self.by_id.get(&id) {
-                self.handle_update(node, topic, update, cluster);
+                self.handle_update(node, seq, topic, update, cluster);
             }
         }
 
@@ -42,7 +42,7 @@ impl Subscriptions {
         }
     }
 
-    fn handle_update(&mut self, node: NodeId, topic: Topic, update: Update, cluster: Cluster<'_>) {
+    fn handle_update(&mut self, node: NodeId, push: u64, topic: Topic, update: Update, cluster: Cluster<'_>) {
         let Some(subscription) = self.by_topic.get_mut(&topic) else { return };
         let notice = match (update, topic, subscription.seen) {
             (Update::Tiles { is_whole, cells }, Topic::Tiles(block), _) => {
@@ -58,6 +58,7 @@ impl Subscriptions {
         let Some(notice) = notice else { return self.fail(topic, cluster) };
 
         subscription.is_polled = false;
+        subscription.confirmed_by.get_or_insert(push);
         self.unconfirmed.remove(&topic);
         self.notices.push_back(notice);
     }
@@ -78,18 +79,16 @@ impl Subscriptions {
         let lagging: BTreeSet<ShardId> =
             heartbeat.lagging.iter().filter(is_new_failure).map(|(shard, _)| *shard).collect();
 
-        // Only chunks report their bounds. They sort first, and a gateway has far more players.
+        // A usual heartbeat visits no subscription.
         let concerns_all = !lagging.is_empty() || !self.has_had_proof;
         let topics = self.streams.get(&node).into_iter().flat_map(Stream::topics);
         let mut stale = Vec::new();
-        for topic in topics.take_while(|topic| concerns_all || matches!(topic, Topic::Chunk(_))) {
-            let Some(subscription) = self.by_topic.get_mut(&topic) else { continue };
+        for topic in topics.take_while(|_| concerns_all) {
+            let Some(subscription) = self.by_topic.get(&topic) else { continue };
             let Some((_, shard)) = subscription.source else { continue };
 
-            if !self.unconfirmed.contains_key(&topic) {
-                subscription.proven = subscription.proven.max(proven(heartbeat, heartbeat.bound_of(shard)));
-            }
-            self.has_had_proof |= subscription.proven.is_some();
+            self.has_had_proof |=
+                subscription.confirmed_by.is_some() && proven(heartbeat, heartbeat.bound_of(shard)).is_some();
             stale.extend(lagging.contains(&shard).then_some(topic));
         }
 

@@ -66,13 +66,38 @@ impl Selector {
         self.failures.retain(|_, at| now.since(*at) < PENALTY);
     }
 
+    /// The best replica for a chunk or a record. Without a home that is a nearby leader: it pushes a period before its followers, and
+    /// in the packets of its answers.
+    pub fn select_for_topic(
+        &self,
+        row: &Row,
+        current: Option<NodeId>,
+        cluster: Cluster<'_>,
+    ) -> Result<NodeId, NoReplica> {
+        let nodes = cluster.nodes;
+        let leader = row.leader.or(row.voters.first().copied().filter(|_| current.is_none()));
+        let leader = leader.filter(|node| cluster.home.is_none() && nodes.is_responsive(*node) && !nodes.is_far(*node));
+
+        if let Some(leader) = leader
+            && self.last_failure(leader, row.shard).is_none()
+            && nodes.reads(leader) >= FeatureLevel::FOURTH
+        {
+            return Ok(leader);
+        }
+        self.select(row, current, cluster)
+    }
+
+    fn last_failure(&self, node: NodeId, shard: ShardId) -> Option<&Now> {
+        self.failures.get(&(node, None)).max(self.failures.get(&(node, Some(shard))))
+    }
+
     /// The best replica of `row`. The `current` one, which still answers, stays unless another is clearly better.
     pub fn select(&self, row: &Row, current: Option<NodeId>, cluster: Cluster<'_>) -> Result<NodeId, NoReplica> {
         let Cluster { nodes, home, .. } = cluster;
         // The first voter is usually the leader, which learns of a change first.
         let connected = row.voters.iter().chain(&row.standbys).copied().filter(|node| nodes.is_connected(*node));
         let capable = connected.clone().filter(|node| nodes.reads(*node) >= FeatureLevel::FOURTH);
-        let failed = |node| self.failures.get(&(node, None)).max(self.failures.get(&(node, Some(row.shard))));
+        let failed = |node| self.last_failure(node, row.shard);
         let sound = capable.clone().filter(|node| failed(*node).is_none());
 
         let partner = self.partner.filter(|node| nodes.is_responsive(*node) && !nodes.is_far(*node));

@@ -33,10 +33,12 @@ pub(super) struct Stream {
     refilled: u64,
     unsent_share: Option<Share>,
     wants_heartbeat: bool,
-    /// The stamps of the latest heartbeats that were asked for and answered, and of the first that covers the share.
+    /// The stamps of the latest heartbeat that was asked for, and of the first that covers the share.
     asked: u64,
-    answered: u64,
     share_asked: u64,
+    /// The latest heartbeat, and the number of its push.
+    heartbeat: Heartbeat,
+    heartbeat_push: u64,
     /// The rounds that have begun since the last push.
     silent_rounds: u32,
 }
@@ -87,7 +89,7 @@ impl Stream {
     }
 
     pub fn awaits_heartbeat(&self) -> bool {
-        self.wants_heartbeat || self.answered < self.asked
+        self.wants_heartbeat || self.heartbeat.asked < self.asked
     }
 
     pub fn covers_share(&self, heartbeat: &Heartbeat) -> bool {
@@ -98,8 +100,16 @@ impl Stream {
     pub fn accept(&mut self, push: &Push) -> bool {
         (self.pushes, self.silent_rounds) = (self.pushes + 1, 0);
         self.received += push.weight();
-        self.answered = push.heartbeat.as_ref().map_or(self.answered, |heartbeat| heartbeat.asked);
+        if let Some(heartbeat) = &push.heartbeat {
+            self.heartbeat = heartbeat.clone();
+            self.heartbeat_push = push.seq;
+        }
         push.seq == self.pushes
+    }
+
+    /// The proof for a subscription in `shard`. A heartbeat vouches only for those that its push or an earlier one has confirmed.
+    pub fn proof(&self, shard: ShardId, confirmed_by: u64) -> Option<Now> {
+        proven(&self.heartbeat, self.heartbeat.bound_of(shard)).filter(|_| confirmed_by <= self.heartbeat_push)
     }
 
     /// When new subscriptions may be sent, if there are any.
@@ -148,4 +158,12 @@ fn subscriptions_share_an_ask_after_a_burst() {
     let due = Now(now.0 + ASK_INTERVAL_MICROS);
     assert_eq!(stream.next_ask(), Some(due));
     assert_eq!((stream.poll_ask(due, true).unwrap().topics.len(), stream.next_ask()), (11, None));
+}
+
+#[test]
+fn a_heartbeat_does_not_vouch_for_a_subscription_that_is_confirmed_later() {
+    let mut stream = Stream::new(1);
+    let heartbeat = Some(Heartbeat { asked: 9_000, bound_ms: 2, lagging: Vec::new() });
+    assert!(stream.accept(&Push { seq: 1, heartbeat, ..Push::default() }));
+    assert_eq!([1, 2].map(|push| stream.proof(ShardId(1), push)), [Some(Now(7_000)), None]);
 }

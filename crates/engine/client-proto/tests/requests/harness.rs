@@ -157,6 +157,10 @@ impl Play {
         self.proto.start_sla_read(self.now, read, sla.parse().unwrap(), self.now).unwrap()
     }
 
+    pub fn subscribe(&mut self, topic: wire::stream::Topic) {
+        self.proto.subscribe(self.now, topic, None);
+    }
+
     pub fn cheer(&mut self, cheer: world::Cheer) -> OpId {
         self.proto.start_write(self.now, Envelope::Cheer(cheer), None).unwrap()
     }

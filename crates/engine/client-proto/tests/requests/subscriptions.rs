@@ -37,3 +37,14 @@ fn a_gateway_uses_its_own_node_and_the_one_with_the_other_shards() {
 fn a_distant_node_is_not_preferred() {
     assert_eq!(sources(1, Some(4)), [1, 2, 3, 5].into());
 }
+
+#[test]
+fn a_standalone_gateway_subscribes_at_the_leader_that_it_has_learned() {
+    let mut play = Play::with_claim();
+    play.refuse_sent(not_leader(Some(N3)));
+    play.one_sent();
+
+    play.subscribe(Topic::Chunk(play.field_in(0).chunk()));
+    let asks = play.sent_with_probes().into_iter().filter(|(_, it)| matches!(it.body, RequestBody::Stream(_)));
+    assert_eq!(asks.map(|(node, _)| node).collect::<Vec<_>>(), [N3]);
+}
