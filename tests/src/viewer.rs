@@ -59,7 +59,12 @@ pub struct Chunk {
 impl Viewer {
     /// Connects without sending a message.
     pub fn connect(http: &str) -> Self {
-        Self::over(TcpStream::connect(http).unwrap_or_else(|error| panic!("{http}: {error}")), http)
+        Self::connect_with_query(http, "")
+    }
+
+    /// The same with a `query` in the URL, such as `?area=1.2`.
+    pub fn connect_with_query(http: &str, query: &str) -> Self {
+        Self::over(TcpStream::connect(http).unwrap_or_else(|error| panic!("{http}: {error}")), http, query)
     }
 
     /// Connects with a tiny receive buffer, and sends a hello.
@@ -68,14 +73,14 @@ impl Viewer {
         socket.set_recv_buffer_size(4 << 10).expect("a small one");
         let address: SocketAddr = http.parse().expect("an address");
         socket.connect(&address.into()).unwrap_or_else(|error| panic!("{http}: {error}"));
-        let mut viewer = Self::over(socket.into(), http);
+        let mut viewer = Self::over(socket.into(), http, "");
         viewer.hello(client, None);
         viewer
     }
 
-    fn over(stream: TcpStream, http: &str) -> Self {
+    fn over(stream: TcpStream, http: &str, query: &str) -> Self {
         stream.set_read_timeout(Some(MESSAGE_TIMEOUT)).expect("a socket has a time-out");
-        let (socket, _) = tungstenite::client(format!("ws://{http}/v1/ws"), stream).expect("a WebSocket");
+        let (socket, _) = tungstenite::client(format!("ws://{http}/v1/ws{query}"), stream).expect("a WebSocket");
         Self { socket, seen: Seen::default() }
     }
 

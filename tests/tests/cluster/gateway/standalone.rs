@@ -23,7 +23,11 @@ fn await_listed(cluster: &Cluster, wanted: &[(&StandaloneGateway, usize)]) {
 
 /// The first answer to a `hello`.
 fn greet(gateway: &StandaloneGateway) -> Value {
-    let mut viewer = Viewer::connect(&gateway.http);
+    greet_with_query(gateway, "")
+}
+
+fn greet_with_query(gateway: &StandaloneGateway, query: &str) -> Value {
+    let mut viewer = Viewer::connect_with_query(&gateway.http, query);
     viewer.send(&json!({"type": "hello", "protocol": 1, "client": PAGE}));
     viewer.receive().expect("a control message")
 }
@@ -71,6 +75,40 @@ fn gateways_from_one_folder_come_and_go_and_hand_their_players_over_gradually() 
 
     second.process.kill();
     await_listed(&cluster, &[]);
+    cluster.end();
+}
+
+#[test]
+fn gateways_agree_on_the_better_one_for_an_area_and_stop_naming_a_dead_one() {
+    let cluster = Cluster::start("standalone-areas", SMALL);
+    let [first, mut second] = [(); 2].map(|()| StandaloneGateway::start(&cluster));
+    let better = |at: &StandaloneGateway, area: &str| {
+        let welcome = greet_with_query(at, &format!("?area={area}"));
+        assert_eq!(welcome["type"], "welcome", "any gateway serves any area");
+        welcome["better"]["http"].as_str().map(|url| url.trim_start_matches("http://").to_owned())
+    };
+    let areas: Vec<String> = (0..32).map(|bx| format!("{bx}.7")).collect();
+    for gateway in [&first, &second] {
+        await_greeting(gateway, |welcome| {
+            welcome["features"].as_array().is_some_and(|features| features.contains(&json!("areas")))
+        });
+    }
+
+    // A gateway is not a candidate until the nodes list it as serving, in its own list too.
+    until("each area has one gateway, and each gateway has areas", LONG, || {
+        let named: BTreeSet<_> = areas.iter().map(|area| [better(&first, area), better(&second, area)]).collect();
+        let wanted = [[Some(second.http.clone()), None], [None, Some(first.http.clone())]];
+        if named == wanted.into() { Ok(()) } else { Err(format!("{named:?}")) }
+    });
+    for invalid in ["", "7", "9999.0", "%00"] {
+        assert_eq!([better(&first, invalid), better(&second, invalid)], [None, None]);
+    }
+
+    second.process.kill();
+    until("the survivor keeps all areas", LONG, || match areas.iter().find_map(|area| better(&first, area)) {
+        Some(dead) => Err(dead),
+        None => Ok(()),
+    });
     cluster.end();
 }
 

@@ -1,6 +1,7 @@
 //! The gateway as a client of its cluster.
 
 pub mod access_watch;
+pub mod areas;
 pub mod auditor;
 pub mod birth_checks;
 pub mod commands;

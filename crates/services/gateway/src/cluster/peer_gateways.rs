@@ -1,5 +1,6 @@
-//! The other gateways, to which clients fail over: those of the nodes, and the standalone ones that the nodes hear.
+//! The other gateways, to which clients fail over or move: those of the nodes, and the standalone ones that the nodes hear.
 
+use crate::cluster::areas::{Area, Candidate};
 use crate::cluster::link::Link;
 use crate::config::Settings;
 use crate::protocol::messages::OtherNode;
@@ -29,14 +30,29 @@ struct Tier {
 
 type Tiers = BTreeMap<Tier, Vec<OtherNode>>;
 
+#[derive(Debug, Default)]
+struct Listing {
+    tiers: Tiers,
+    /// The standalone gateways of this region that take newcomers, this one included. `None` behind a load balancer.
+    /// The nodes' gateways do not share areas, because their loads are not reported.
+    sharing_areas: Option<Vec<Sharer>>,
+}
+
+#[derive(Debug)]
+struct Sharer {
+    gateway: OtherNode,
+    /// As last reported; `None` for this gateway, which knows better.
+    sockets: Option<u64>,
+}
+
 /// The known gateways. Clones share them.
 #[derive(Clone, Debug)]
-pub struct PeerGateways(watch::Receiver<Tiers>);
+pub struct PeerGateways(watch::Receiver<Listing>);
 
 impl PeerGateways {
     /// An empty list, for gateways that do not advertise their peers.
     pub fn none() -> Self {
-        Self(watch::channel(Tiers::default()).1)
+        Self(watch::channel(Listing::default()).1)
     }
 
     /// Starts with the nodes of the configuration, and refreshes the list over `link`.
@@ -50,7 +66,7 @@ impl PeerGateways {
             nodes: nodes.collect(),
             standalone: Vec::new(),
         };
-        let (sender, peers) = watch::channel(known.tiers());
+        let (sender, peers) = watch::channel(known.listing());
 
         let own = settings.node;
         tokio::spawn(async move {
@@ -61,6 +77,26 @@ impl PeerGateways {
             }
         });
         Self(peers)
+    }
+
+    /// Whether naming an area can lead a client to another gateway.
+    pub fn shares_areas(&self) -> bool {
+        self.0.borrow().sharing_areas.as_ref().is_none_or(|all| all.iter().any(|it| it.sockets.is_some()))
+    }
+
+    /// The gateway for a player of `area`, unless that is this one, which has `own_sockets`.
+    pub fn better_for(&self, area: Area, own_sockets: u64) -> Option<OtherNode> {
+        let listing = self.0.borrow();
+        let sharers = listing.sharing_areas.as_ref()?;
+        let candidates: Vec<_> = sharers
+            .iter()
+            .map(|it| Candidate { address: &it.gateway.http, sockets: it.sockets.unwrap_or(own_sockets) })
+            .collect();
+        let address = area.choose(&candidates)?;
+
+        // After a restart, this gateway's predecessor is listed with the same address for a few seconds.
+        let best = sharers.iter().filter(|it| it.gateway.http == address).min_by_key(|it| it.sockets)?;
+        best.sockets.map(|_| best.gateway.clone())
     }
 
     /// Each client gets another order. So even those of earlier releases, which try the first entry, spread over the survivors.
@@ -78,7 +114,7 @@ impl PeerGateways {
                 .collect::<Vec<_>>()
         };
 
-        let mut chosen: Vec<_> = self.0.borrow().iter().flat_map(sample).collect();
+        let mut chosen: Vec<_> = self.0.borrow().tiers.iter().flat_map(sample).collect();
         fastrand::shuffle(&mut chosen);
         chosen.sort_by_key(|(rank, _)| *rank);
         chosen.into_iter().map(|(_, gateway)| gateway).collect()
@@ -100,7 +136,7 @@ struct Known {
 }
 
 impl Known {
-    async fn refresh(mut self, client: &Client, own: Option<NodeId>, peers: &watch::Sender<Tiers>) {
+    async fn refresh(mut self, client: &Client, own: Option<NodeId>, peers: &watch::Sender<Listing>) {
         let mut nodes_due = Instant::now();
         loop {
             if Instant::now() >= nodes_due {
@@ -117,7 +153,7 @@ impl Known {
                 self.standalone = standalone;
             }
 
-            peers.send_replace(self.tiers());
+            peers.send_replace(self.listing());
             sleep(HEARTBEAT_INTERVAL).await;
         }
     }
@@ -132,17 +168,23 @@ impl Known {
         }
     }
 
+    fn listing(&self) -> Listing {
+        let shares = |it: &&GatewayReport| {
+            it.region == self.region && it.state == GatewayState::Serving && is_reachable(&it.http)
+        };
+        let sharer =
+            |it: &GatewayReport| Sharer { gateway: entry(it), sockets: (it.name != self.name).then_some(it.sockets) };
+        Listing {
+            tiers: self.tiers(),
+            sharing_areas: Some(self.standalone.iter().filter(shares).map(sharer).collect()),
+        }
+    }
+
     fn tiers(&self) -> Tiers {
         let takes_players = |it: &&GatewayReport| {
             matches!(it.state, GatewayState::Serving | GatewayState::Overloaded) && is_reachable(&it.http)
         };
         let standalone = || self.standalone.iter().filter(takes_players);
-        let of_standalone = standalone().map(|it| OtherNode {
-            node: it.name.clone(),
-            region: it.region.clone(),
-            http: format!("{}://{}", if it.is_https { "https" } else { "http" }, it.http),
-            backup: false,
-        });
         let of_nodes = self.nodes.iter().filter(|(_, site)| is_reachable(&site.http)).map(|(node, site)| OtherNode {
             node: node.to_string(),
             region: site.region.clone(),
@@ -151,12 +193,21 @@ impl Known {
         });
 
         let mut tiers = Tiers::default();
-        for peer in of_standalone.chain(of_nodes).filter(|peer| peer.node != self.name) {
+        for peer in standalone().map(entry).chain(of_nodes).filter(|peer| peer.node != self.name) {
             let tier =
                 Tier { is_abroad: peer.region != self.region, is_backup: peer.backup, region: peer.region.clone() };
             tiers.entry(tier).or_default().push(peer);
         }
         tiers
+    }
+}
+
+fn entry(standalone: &GatewayReport) -> OtherNode {
+    OtherNode {
+        node: standalone.name.clone(),
+        region: standalone.region.clone(),
+        http: format!("{}://{}", if standalone.is_https { "https" } else { "http" }, standalone.http),
+        backup: false,
     }
 }
 
@@ -200,6 +251,30 @@ mod tests {
     }
 
     #[test]
+    fn only_a_serving_gateway_of_the_region_at_another_address_is_named_as_better() {
+        let report = |name: &str, http: &str, region: &str, state| GatewayReport {
+            name: name.into(),
+            http: http.into(),
+            region: region.into(),
+            state,
+            ..GatewayReport::default()
+        };
+        let mut known = known([(1, "VA", "node:80")]);
+        known.standalone = vec![
+            report("predecessor", "a:80", "VA", GatewayState::Serving),
+            report("me", "a:80", "VA", GatewayState::Serving),
+            report("other", "b:80", "VA", GatewayState::Serving),
+            report("busy", "c:80", "VA", GatewayState::Overloaded),
+            report("abroad", "d:80", "TO", GatewayState::Serving),
+        ];
+        let peers = PeerGateways(watch::channel(known.listing()).1);
+
+        let areas = (0..100).map(|bx| Area::in_query(&format!("area={bx}.0")).unwrap());
+        let named: BTreeSet<_> = areas.map(|area| peers.better_for(area, 0).map(|it| it.node)).collect();
+        assert_eq!(named, [None, Some("other".to_owned())].into());
+    }
+
+    #[test]
     fn clients_get_bounded_samples_that_begin_with_any_standalone_gateway_of_the_region() {
         let mut known = known(
             (1..=100).map(|id| (id, if id > 50 { "VA" } else { ["TO", "IR"][usize::from(id < 3)] }, "node.example:80")),
@@ -213,7 +288,7 @@ mod tests {
         };
         known.standalone = ["me", "a", "b", "c"].map(|name| report(name, GatewayState::Serving)).into();
         known.standalone.push(report("leaving", GatewayState::Draining));
-        let peers = PeerGateways(watch::channel(known.tiers()).1);
+        let peers = PeerGateways(watch::channel(known.listing()).1);
 
         let first: BTreeSet<String> = (0..200).map(|_| peers.sample().swap_remove(0).node).collect();
         assert_eq!(Vec::from_iter(first), ["a", "b", "c"]);

@@ -18,6 +18,8 @@ pub const FEATURES: [&str; 9] =
     ["cheers", "slas", "events", "sites", "documents", "quiet", "shared", "screen", "requests"];
 /// The addition that needs feature level 4: [`Hello::follows`].
 pub const FOLLOWS: &str = "follows";
+/// The addition that needs several gateways: naming an area can lead to another one.
+pub const AREAS: &str = "areas";
 
 /// A message from the client.
 #[derive(Clone, Debug, PartialEq, Deserialize, TS)]
@@ -106,6 +108,10 @@ pub struct Hello {
     #[serde(default)]
     #[ts(optional, as = "Option<bool>")]
     pub screen: bool,
+    /// Whether the client still has a socket at another gateway. An overloaded gateway then turns it away like a newcomer.
+    #[serde(default)]
+    #[ts(optional, as = "Option<bool>")]
+    pub moves: bool,
 }
 
 /// The rectangle that the client subscribes to, in cells of a zoom level.
@@ -397,11 +403,15 @@ pub struct Welcome {
     #[ts(optional, as = "Option<u32>")]
     pub each: u32,
     /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `shared`, `follows`,
-    /// `screen`, `requests`. Early gateways leave it out.
+    /// `screen`, `requests`, `areas`. Early gateways leave it out.
     #[ts(optional, as = "Option<Vec<String>>")]
     pub features: Vec<&'static str>,
     /// A random sample of the other gateways, those of this region first. It has some of every region.
     pub nodes: Vec<OtherNode>,
+    /// The gateway that the neighbours of the socket's `area` use, unless that is this one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub better: Option<OtherNode>,
 }
 
 /// Another gateway that the client can use.

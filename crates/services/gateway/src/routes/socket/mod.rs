@@ -16,6 +16,7 @@ mod tunnel;
 mod viewport;
 mod wake_flag;
 
+use crate::cluster::areas::Area;
 pub use crate::cluster::commands::MAX_FIELDS as MAX_EACH;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
@@ -57,7 +58,9 @@ async fn open(
     }
 
     let (counted, greeting) = shared.admission.open_socket(from.0)?;
-    tokio::spawn(LogContext::inherit(session::run(hyper::upgrade::on(&mut request), shared, from, counted, greeting)));
+    let area = request.uri().query().and_then(Area::in_query);
+    let upgrade = hyper::upgrade::on(&mut request);
+    tokio::spawn(LogContext::inherit(session::run(upgrade, shared, from, area, counted, greeting)));
     Ok(response)
 }
 

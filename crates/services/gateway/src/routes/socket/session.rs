@@ -14,11 +14,13 @@ use super::seen_slots::SeenSlots;
 use super::state::SocketState;
 use super::{follows, requests, tunnel, viewport};
 use crate::access::admission::Arrival;
+use crate::cluster::areas::Area;
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::cluster::{commands, idempotency};
 use crate::handover::Handover;
 use crate::protocol::messages::{
-    ApiRequest, Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Look, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
+    AREAS, ApiRequest, Command, Each, FEATURES, FOLLOWS, FromGateway, Hello, Look, MAX_SEEN, PROTOCOL, ToGateway,
+    Welcome,
 };
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
@@ -62,13 +64,14 @@ pub async fn run(
     upgrade: OnUpgrade,
     shared: Arc<SocketState>,
     from: ClientAddr,
+    area: Option<Area>,
     _counted: OwnedSemaphorePermit,
     greeting: Permit,
 ) {
     let Ok(upgraded) = upgrade.await else { return };
     let (mut socket, viewer) = (Box::pin(Socket::new(upgraded)).await, shared.next_viewer());
 
-    let end = match Box::pin(handshake(&mut socket, &shared, viewer, from, greeting)).await {
+    let end = match Box::pin(handshake(&mut socket, &shared, viewer, from, area, greeting)).await {
         Ok((mut session, mut permit)) => {
             let player = session.credential.as_ref().map(Credential::player);
             let _presence = player.map(|player| shared.online.enter(player, &shared.meters.players_online));
@@ -145,14 +148,15 @@ async fn handshake(
     shared: &Arc<SocketState>,
     viewer: ViewerId,
     from: ClientAddr,
+    area: Option<Area>,
     mut greeting: Permit,
 ) -> Result<(Box<Session>, Permit), Close> {
-    let Hello { client: instance, token, mut seen, renews, follows, resumes, quiet, screen, .. } = tokio::select! {
+    let Hello { client: instance, token, mut seen, renews, follows, resumes, quiet, screen, moves, .. } = tokio::select! {
         hello = hello::read(socket) => hello?,
         () = greeting.revoked() => return Err(Close::displaced("sockets")),
     };
     // Released clients do not send `resumes`.
-    let arrival = if resumes || !seen.is_empty() { Arrival::Resuming } else { Arrival::Newcomer };
+    let arrival = if !moves && (resumes || !seen.is_empty()) { Arrival::Resuming } else { Arrival::Newcomer };
     shared.admission.admit(arrival).map_err(Close::unavailable)?;
     // Until then, the cluster's feature level and its recoveries are not known either.
     shared.auth.require_current_gate().map_err(Close::unavailable)?;
@@ -191,8 +195,10 @@ async fn handshake(
         features: FEATURES
             .into_iter()
             .chain((shared.cluster.level() >= FeatureLevel::FOURTH).then_some(FOLLOWS))
+            .chain(shared.peers.shares_areas().then_some(AREAS))
             .collect(),
         nodes: shared.peers.sample(),
+        better: area.and_then(|area| shared.peers.better_for(area, shared.admission.sockets() as u64)),
     };
     socket.queue(&FromGateway::Welcome(Box::new(welcome)));
 
