@@ -79,9 +79,9 @@ impl MemoryLimit {
         self.divided_by(4).map_or(unlimited, |bytes| bytes.max(1 << 20))
     }
 
-    /// How many WebSockets fit into half of the limit, up to `unlimited`. A signed-in page takes up to 64 KiB.
+    /// How many WebSockets fit into half of the limit, or else `unlimited`. A signed-in page takes up to 64 KiB.
     pub fn sockets(self, unlimited: usize) -> usize {
-        self.divided_by(2 * (64 << 10)).map_or(unlimited, |sockets| sockets.clamp(1, unlimited))
+        self.divided_by(2 * (64 << 10)).map_or(unlimited, |sockets| sockets.max(1))
     }
 
     /// The number of HTTP connections whose unfinished bodies fit a quarter of the limit.
@@ -158,14 +158,14 @@ mod tests {
     }
 
     #[test]
-    fn the_cache_follows_the_limit_and_sockets_only_shrink() {
+    fn the_cache_and_the_sockets_follow_the_limit() {
         let sizes = |mib: Option<u64>| {
             let limit = MemoryLimit { bytes: mib.map(|mib| mib << 20), machine: None };
             (limit.chunk_cache(1 << 30) >> 20, limit.sockets(16_384))
         };
         assert_eq!(sizes(None), (1_024, 16_384));
         assert_eq!(sizes(Some(512)), (128, 4_096));
-        assert_eq!(sizes(Some(16_384)), (4_096, 16_384));
+        assert_eq!(sizes(Some(16_384)), (4_096, 131_072));
         assert_eq!(sizes(Some(0)), (1, 1));
     }
 

@@ -8,7 +8,7 @@ use world::rules::logic::MAX_DOCUMENT_BYTES;
 use world::shared::MAX_READERS;
 
 /// The shared documents that all connections together may follow.
-pub const MAX_FOLLOWED_DOCUMENTS: usize = 65_536;
+pub const MAX_FOLLOWED_DOCUMENTS: usize = 1 << 20;
 const LARGEST_BYTES: usize = MAX_DOCUMENT_BYTES + MAX_READERS * size_of::<PlayerName>();
 
 /// Resizes `pool`, whose documents now take `bytes`, for an eighth of the process's `memory_limit`.

@@ -29,5 +29,8 @@ impl TilesAnswer {
 /// A cell as `[offset, banner, count, banner, count, ...]`.
 pub fn tile_row((offset, census): (u16, Census)) -> Vec<u32> {
     let counts = (0..).zip(census.0).filter(|(_, count)| *count > 0).flat_map(|(banner, count)| [banner, count]);
-    std::iter::once(u32::from(offset)).chain(counts).collect()
+    let mut row = Vec::with_capacity(1 + 2 * census.0.len());
+    row.push(offset.into());
+    row.extend(counts);
+    row
 }

@@ -79,7 +79,7 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
     let inboxes = Inboxes::default();
     tokio::spawn(follow_news(cluster.clone(), inboxes.clone()));
 
-    let shares = SceneShares::new(live.borrow().memory_limit, tap.scarcity.clone());
+    let shares = SceneShares::new(live.borrow().memory_limit, settings.sockets, tap.scarcity.clone());
     let hub = Hub::spawn(
         settings.name.clone(),
         cluster.watch_link.pending(),

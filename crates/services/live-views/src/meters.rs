@@ -10,6 +10,8 @@ pub struct ViewMeters {
     pub viewers: Gauge,
     /// Blocks that have a viewer.
     pub scenes: Gauge,
+    /// Changes of fields received from the nodes.
+    pub changes: Counter,
     /// Bulk messages sent.
     pub messages: Counter,
     /// The bytes of these messages.
@@ -26,6 +28,7 @@ impl ViewMeters {
         Self {
             viewers: Gauge::noop(),
             scenes: Gauge::noop(),
+            changes: Counter::noop(),
             messages: Counter::noop(),
             bytes: Counter::noop(),
             held_back: Counter::noop(),

@@ -1,11 +1,18 @@
 //! The cache of one zoomed-out block: the owner counts of its cells, and which cells have changed recently.
 
 use super::frames;
+use api_json::TilesAnswer;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::{Duration, Instant};
 use world::{Block, Census};
 
 const MAX_CHANGED_CELLS: usize = 8_192;
+/// Only a slow viewer lacks more than one version, and a large gateway watches thousands of blocks for hours.
+const MAX_VERSIONS: u64 = 64;
+/// Every page that zooms out reads its district, which has thousands of cells in a large world. So that answer is reused for a while.
+const MIN_CELLS_TO_REUSE: usize = 256;
+const REUSE_MS: u64 = 1_000;
 
 /// Turns reads and changes into frames for viewers at any version.
 #[derive(Debug)]
@@ -21,6 +28,8 @@ pub struct TileCache {
     floor: u64,
     snapshot: Option<(u64, Bytes)>,
     last: Option<(u64, u64, Bytes)>,
+    /// With the time until which its bound holds.
+    json: Option<(Instant, Bytes)>,
     bound_ms: Option<u64>,
 }
 
@@ -45,6 +54,7 @@ impl TileCache {
             floor: 0,
             snapshot: None,
             last: None,
+            json: None,
             bound_ms: None,
         }
     }
@@ -55,6 +65,19 @@ impl TileCache {
 
     pub fn cells(&self) -> impl Iterator<Item = (u16, Census)> {
         self.cells.iter().map(|(offset, census)| (*offset, *census))
+    }
+
+    /// The block as a [`TilesAnswer`]. The cells have this bound `now`.
+    pub fn json(&mut self, now: Instant, bound_ms: Option<u64>) -> Bytes {
+        if let Some((_, json)) = self.json.as_ref().filter(|(until, _)| now < *until) {
+            return json.clone();
+        }
+
+        let reuse_ms = if self.cells.len() >= MIN_CELLS_TO_REUSE { REUSE_MS } else { 0 };
+        let answer = TilesAnswer::new(self.cells(), bound_ms.map(|bound| bound + reuse_ms));
+        let json = Bytes::from(serde_json::to_vec(&answer).expect("numbers have a JSON form"));
+        self.json = Some((now + Duration::from_millis(reuse_ms), json.clone()));
+        json
     }
 
     /// Takes the counts of some cells or, if `is_whole`, of all. Either way, viewers get only the difference.
@@ -85,23 +108,31 @@ impl TileCache {
             return false;
         }
         self.version += 1;
-        for offset in std::mem::take(&mut self.dirty) {
-            if self.changed.len() >= MAX_CHANGED_CELLS
-                && let Some((oldest, _)) = self.changed.pop_front()
-            {
-                self.floor = self.floor.max(oldest);
-            }
-            self.changed.push_back((self.version, offset));
+        self.changed.extend(std::mem::take(&mut self.dirty).into_iter().map(|offset| (self.version, offset)));
+
+        while let Some(&(oldest, _)) = self.changed.front()
+            && (self.changed.len() > MAX_CHANGED_CELLS || self.version - oldest >= MAX_VERSIONS)
+        {
+            self.changed.pop_front();
+            self.floor = oldest;
         }
         true
     }
 
+    /// About the memory of the cells: here in half-full nodes of a tree, and once more in the gateway's client.
+    pub fn cell_bytes(&self) -> usize {
+        3 * self.cells.len() * size_of::<(u16, Census)>()
+    }
+
     pub fn encoded_bytes(&self) -> usize {
         self.snapshot.as_ref().map_or(0, |(_, frame)| frame.len())
+            + self.json.as_ref().map_or(0, |(_, json)| json.len())
     }
 
     pub fn drop_encoded(&mut self) {
-        (self.snapshot, self.last) = (None, None);
+        self.snapshot = None;
+        self.last = None;
+        self.json = None;
     }
 
     /// What to send to a viewer that has version `seen`.
@@ -182,9 +213,21 @@ mod tests {
     }
 
     #[test]
+    fn the_json_of_a_large_block_is_reused_for_as_long_as_its_bound_allows() {
+        let mut tiles = tiles(&(0..300).map(|cell| (cell, 1)).collect::<Vec<_>>());
+        let now = Instant::now();
+        let first = tiles.json(now, Some(5));
+        assert!(first.starts_with(br#"{"outcome":"ok","bound_ms":1005,"#));
+
+        set(&mut tiles, false, &[(0, 2)]);
+        assert_eq!(tiles.json(now + Duration::from_millis(999), Some(5)), first);
+        assert_ne!(tiles.json(now + Duration::from_secs(1), Some(5)), first);
+    }
+
+    #[test]
     fn a_viewer_below_the_floor_gets_a_snapshot() {
         let mut tiles = tiles(&[]);
-        for count in (1..).take(MAX_CHANGED_CELLS + 1) {
+        for count in 1..=u32::try_from(MAX_VERSIONS + 1).unwrap() {
             set(&mut tiles, false, &[(0, count)]);
             tiles.commit_version();
         }

@@ -20,7 +20,7 @@ use std::time::Duration;
 const DEFAULT_IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 /// Long enough for a load balancer that polls `/readyz` every second.
 const DEFAULT_DRAIN: Duration = Duration::from_secs(1);
-/// Fewer if the process's memory is limited.
+/// Unless the process has a memory limit, from which the number then follows.
 const DEFAULT_SOCKETS: usize = 16_384;
 /// An idle connection takes about 20 kB, so these take at most 160 MB until they are used.
 const DEFAULT_CONNECTIONS: usize = 8_192;

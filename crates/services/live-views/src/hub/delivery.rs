@@ -10,7 +10,6 @@ use super::{
 use crate::fetcher::Query;
 use crate::rows::Have;
 use crate::{chunk_cache, tile_cache};
-use api_json::TilesAnswer;
 use bytes::Bytes;
 use paxos::Slot;
 use placement::ShardId;
@@ -94,7 +93,7 @@ impl HubState {
         let old = viewer.consistency.level();
         viewer.consistency = consistency;
         viewer.screen = screen.filter(|_| consistency.level().is_none());
-        viewer.reporting.is_owed = true;
+        self.reports.owe(id, &mut viewer.reporting);
         let wanted: BTreeSet<Block> = blocks.iter().map(|(block, _)| *block).collect();
         viewer.behind.retain(|block| same && wanted.contains(block));
         for block in before.keys().filter(|block| !same || !wanted.contains(block)) {
@@ -123,16 +122,18 @@ impl HubState {
     }
 
     /// The counts of a zoomed-out block, which stays subscribed for a while; `None` until they have arrived.
-    fn tiles(&mut self, block: Block) -> Result<Option<TilesAnswer>, ViewError> {
+    fn tiles(&mut self, block: Block) -> Result<Option<Bytes>, ViewError> {
         let key = SceneKey::streamed(block);
         self.make_room(&[key], None)?;
         let scene = self.scenes.entry(key).or_insert_with(|| Scene::new(block));
         scene.idle_since = scene.viewers.is_empty().then_some(self.ticks);
 
-        if let Cache::Tiles(tiles) = &scene.cache
+        let now = Instant::now();
+        let bound_ms = scene.bound_ms(now);
+        if let Cache::Tiles(tiles) = &mut scene.cache
             && tiles.is_known()
         {
-            return Ok(Some(TilesAnswer::new(tiles.cells(), scene.bound_ms(Instant::now()))));
+            return Ok(Some(tiles.json(now, bound_ms)));
         }
         self.read(key);
         Ok(None)
@@ -154,7 +155,7 @@ impl HubState {
 
     /// Evicts the least recently used scenes, unless `new` ones fit anyway. Returns whether they fit.
     fn drop_idle_scenes(&mut self, wanted: &[SceneKey], new: usize) -> bool {
-        if self.scenes.len() + new <= self.max_scenes {
+        if self.scenes.len() + new <= self.shares.max_scenes {
             return true;
         }
 
@@ -164,10 +165,10 @@ impl HubState {
             left.map(|(key, scene)| (scene.idle_since.unwrap_or_default(), *key)).collect();
         left.sort_unstable();
         // A few more are dropped than necessary, so that the next request need not search again.
-        for (_, key) in left.into_iter().take(new.max(self.max_scenes / 16)) {
+        for (_, key) in left.into_iter().take(new.max(self.shares.max_scenes / 16)) {
             self.drop_scene(key);
         }
-        self.scenes.len() + new <= self.max_scenes
+        self.scenes.len() + new <= self.shares.max_scenes
     }
 
     /// Sends a delta to a viewer that holds the block from an earlier connection.
@@ -295,8 +296,8 @@ impl HubState {
             }
         }
 
-        if is_woken && viewer.reporting.is_due {
-            self.reports.expedite(id);
+        if is_woken {
+            self.reports.expedite(id, &viewer.reporting);
         }
         if !has_room {
             viewer.full = true;

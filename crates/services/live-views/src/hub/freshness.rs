@@ -11,8 +11,8 @@ use crate::{frames, rows};
 use bytes::Bytes;
 use foldhash::HashMap;
 use placement::ShardId;
-use std::collections::BTreeMap;
-use std::time::Instant;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
 use wire::Receipt;
 use world::Millis;
 
@@ -32,15 +32,15 @@ type Corners = [SceneKey; 2];
 /// When one viewer gets its next report.
 pub(super) struct Reporting {
     is_quiet: bool,
-    /// Whether its next message carries a report.
-    pub is_due: bool,
+    /// From this round on, its next message carries a report.
+    due_round: u64,
     /// Whether it needs one even if it is quiet: its view is new, or its last or its current bound is poor.
-    pub is_owed: bool,
+    is_owed: bool,
 }
 
 impl Reporting {
     pub fn new(is_quiet: bool) -> Self {
-        Self { is_quiet, is_due: false, is_owed: false }
+        Self { is_quiet, due_round: 0, is_owed: false }
     }
 
     fn is_periodic(&self) -> bool {
@@ -65,6 +65,8 @@ pub(super) struct DueReports {
     queue: Vec<(ViewerId, usize)>,
     cost_per_flush: usize,
     rounds: u64,
+    /// At least the viewers that get a report in every round. Most are quiet, and a round does not visit them.
+    periodic: BTreeSet<ViewerId>,
     /// Viewers that are about to get a message anyway.
     early: Vec<ViewerId>,
 }
@@ -74,9 +76,17 @@ impl DueReports {
         self.queue.is_empty() && self.early.is_empty()
     }
 
-    /// Lets the next flush tell this viewer.
-    pub fn expedite(&mut self, id: ViewerId) {
-        self.early.push(id);
+    /// Lets the next flush tell this viewer, if its report is due.
+    pub fn expedite(&mut self, id: ViewerId, reporting: &Reporting) {
+        if reporting.due_round <= self.rounds {
+            self.early.push(id);
+        }
+    }
+
+    /// Lets the next round tell this viewer, even if it is quiet.
+    pub fn owe(&mut self, id: ViewerId, reporting: &mut Reporting) {
+        reporting.is_owed = true;
+        self.periodic.insert(id);
     }
 
     /// Takes the viewers whom the next flush tells.
@@ -102,15 +112,18 @@ impl HubState {
         // Under load the last round may be unfinished, and its last viewers must not starve.
         if self.reports.queue.is_empty() {
             self.note_poor_scenes();
-            let waiting = self.up_to_date().filter(|(_, viewer)| viewer.reporting.is_periodic());
-            let mut due: Vec<_> =
-                waiting.filter_map(|(id, viewer)| Some((viewer.corners()?, *id, viewer.view.len()))).collect();
-            due.sort_unstable();
             self.reports.rounds += 1;
-            let includes_quiet = self.reports.rounds.is_multiple_of(QUIET_ROUNDS);
-            for Viewer { reporting, .. } in self.viewers.values_mut() {
-                reporting.is_due |= includes_quiet || reporting.is_periodic();
-            }
+
+            let mut due = Vec::new();
+            self.reports.periodic.retain(|id| {
+                let Some(viewer) = self.viewers.get_mut(id).filter(|it| it.reporting.is_periodic()) else {
+                    return false;
+                };
+                viewer.reporting.due_round = 0;
+                due.extend(viewer.corners().map(|corners| (corners, *id, viewer.view.len())));
+                true
+            });
+            due.sort_unstable();
 
             self.reports.queue = due.into_iter().map(|(_, id, blocks)| (id, SEND_COST + blocks)).collect();
             let cost: usize = self.reports.queue.iter().map(|(_, cost)| cost).sum();
@@ -122,19 +135,19 @@ impl HubState {
     }
 
     fn note_poor_scenes(&mut self) {
-        let now = Instant::now();
+        let good_from = Instant::now().checked_sub(Duration::from_millis(GOOD_BOUND_MS));
         for scene in self.scenes.values() {
-            for id in if is_poor(scene.bound_ms(now)) { &scene.viewers } else { &scene.waiting } {
-                self.viewers.entry(*id).and_modify(|viewer| viewer.reporting.is_owed = true);
+            for id in if scene.proven <= good_from { &scene.viewers } else { &scene.waiting } {
+                self.viewers.entry(*id).and_modify(|viewer| self.reports.owe(*id, &mut viewer.reporting));
             }
         }
     }
 
     pub(super) fn report_with_next_flush(&mut self, id: ViewerId) {
         if let Some(viewer) = self.viewers.get_mut(&id) {
-            viewer.reporting.is_due = true;
-            viewer.reporting.is_owed = true;
-            self.reports.expedite(id);
+            viewer.reporting.due_round = 0;
+            self.reports.owe(id, &mut viewer.reporting);
+            self.reports.expedite(id, &viewer.reporting);
         }
     }
 
@@ -159,16 +172,20 @@ impl HubState {
 
         let mut shared = HashMap::default();
         for id in due {
-            let is_due = self
-                .viewers
-                .get_mut(&id)
-                .is_some_and(|viewer| std::mem::take(&mut viewer.reporting.is_due) && !viewer.full);
-            if is_due
+            let round = self.reports.rounds;
+            let Some(viewer) = self.viewers.get_mut(&id).filter(|it| it.reporting.due_round <= round) else { continue };
+            viewer.reporting.due_round = (round + 1).next_multiple_of(QUIET_ROUNDS);
+
+            // A viewer whose mailbox is full lags more than a report would say.
+            if !viewer.full
                 && let Some(report) = self.report(id, time, &mut shared)
                 && let Some(viewer) = self.viewers.get_mut(&id)
             {
                 let is_sent = viewer.mailbox.put(&report.frame, None, &mut self.wakers);
-                viewer.reporting.is_owed = report.is_poor || !is_sent;
+                viewer.reporting.is_owed = false;
+                if report.is_poor || !is_sent {
+                    self.reports.owe(id, &mut viewer.reporting);
+                }
             }
         }
     }
@@ -190,11 +207,6 @@ impl HubState {
             shared.insert(corners, report.clone());
         }
         Some(report).filter(may_send)
-    }
-
-    /// The viewers whose mailbox is not full. The others lag more than a freshness report would say.
-    pub(super) fn up_to_date(&self) -> impl Iterator<Item = (&ViewerId, &Viewer)> {
-        self.viewers.iter().filter(|(_, viewer)| !viewer.full)
     }
 
     /// In a loop of their own, the cache misses of these lookups overlap.

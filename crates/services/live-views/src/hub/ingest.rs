@@ -5,11 +5,14 @@ use super::screen::Changes;
 use super::{Cursor, HubMessage, HubState, SceneKey, StreamChange, ViewerId, worst};
 use crate::fetcher::{Fetched, Query};
 use crate::frames;
-use client::{CensusRead, ChunkUpdate, Freshness, Notice, TilesUpdate};
-use std::time::Instant;
+use client::{CensusRead, ChunkUpdate, Freshness, Notice, Now, TilesUpdate};
+use std::time::{Duration, Instant};
 use wire::Receipt;
 use wire::stream::Topic;
 use world::{Block, Census, FieldView};
+
+/// So many take about a millisecond.
+const PROOFS_PER_STEP: usize = 4_096;
 
 /// Reads.
 impl HubState {
@@ -134,6 +137,7 @@ impl HubState {
             self.on_message(HubMessage::Leave(viewer));
         }
 
+        self.proofs.clear();
         self.loss_epoch.0 += 1;
         for (key, scene) in &mut self.scenes {
             self.stream_changes.extend(key.topic().map(StreamChange::Unsubscribe));
@@ -191,22 +195,39 @@ impl HubState {
     }
 
     fn on_freshness(&mut self, Freshness { chunks, blocks }: Freshness) {
-        for (chunk, position, at) in chunks {
+        let epoch = self.clock.instant(Now(0));
+        for (block, at) in blocks {
+            self.scenes
+                .entry(SceneKey::streamed(block))
+                .and_modify(|scene| scene.proven = Some(epoch + Duration::from_micros(at.0)));
+        }
+
+        // Under load the last round may be unfinished, and its last chunks must not starve.
+        while !self.proofs.is_empty() {
+            self.apply_proofs();
+        }
+        self.last_round = Some(self.ticks);
+        self.proofs = chunks;
+        self.apply_proofs();
+    }
+
+    /// Passes some of the round's proofs to their scenes, and tells the viewers after the last. Each proof names its position, so it
+    /// stays true while it waits.
+    pub(super) fn apply_proofs(&mut self) {
+        // The clock has a lock, which would keep the cache misses of these lookups from overlapping.
+        let epoch = self.clock.instant(Now(0));
+        for (chunk, position, at) in self.proofs.drain(self.proofs.len().saturating_sub(PROOFS_PER_STEP)..) {
             if let Some(Scene { cache: Cache::Land(land), proven, .. }) =
                 self.scenes.get_mut(&SceneKey::streamed(Block::of_chunk(chunk)))
                 && land.is_complete_to(position)
             {
-                *proven = (*proven).max(Some(self.clock.instant(at)));
+                *proven = (*proven).max(Some(epoch + Duration::from_micros(at.0)));
             }
         }
-        for (block, at) in blocks {
-            self.scenes
-                .entry(SceneKey::streamed(block))
-                .and_modify(|scene| scene.proven = Some(self.clock.instant(at)));
-        }
 
-        self.last_round = Some(self.ticks);
-        self.begin_reports();
+        if self.proofs.is_empty() {
+            self.begin_reports();
+        }
     }
 
     /// Polls a block until its subscription has an update.
@@ -232,6 +253,7 @@ impl HubState {
         }
 
         if !fields.is_empty() {
+            self.meters.changes.increment(fields.len() as u64);
             self.oldest_unsent.get_or_insert_with(Instant::now);
             let changes = self.dirty.entry(key).or_default();
             for view in &fields {

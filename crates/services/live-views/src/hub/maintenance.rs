@@ -1,7 +1,7 @@
 //! The hub's work of each second: it evicts idle scenes, trims oversized caches, and counts polled blocks again.
 
 use super::scene::{Cache, Scene, Source};
-use super::{HubState, IDLE_SCENE_TICKS, MAX_ENCODED_BYTES, MAX_FIELD_HISTORY, SceneKey};
+use super::{ENCODED_BYTES_PER_SCENE, FIELD_HISTORY_PER_SCENE, HubState, IDLE_SCENE_TICKS, IDLE_TILES_TICKS, SceneKey};
 
 /// What one pass over all scenes finds. A full hub has more of them than the CPU caches, so each pass delays commands by milliseconds.
 #[derive(Default)]
@@ -24,10 +24,10 @@ impl HubState {
             self.read(key);
         }
 
-        if survey.encoded_bytes > MAX_ENCODED_BYTES {
+        if survey.encoded_bytes / ENCODED_BYTES_PER_SCENE >= self.shares.max_scenes {
             self.scenes.values_mut().for_each(|scene| scene.cache.drop_encoded());
         }
-        if survey.field_history > MAX_FIELD_HISTORY {
+        if survey.field_history / FIELD_HISTORY_PER_SCENE >= self.shares.max_scenes {
             for scene in self.scenes.values_mut() {
                 if let Cache::Land(land) = &mut scene.cache {
                     land.trim_history();
@@ -42,7 +42,9 @@ impl HubState {
     fn survey(&self) -> Survey {
         let mut survey = Survey::default();
         for (key, scene) in &self.scenes {
-            if scene.is_droppable() && scene.idle_since.is_some_and(|left| self.ticks - left >= IDLE_SCENE_TICKS) {
+            let is_streamed_tiles = scene.source == Source::Stream && matches!(scene.cache, Cache::Tiles(_));
+            let kept = if is_streamed_tiles { IDLE_TILES_TICKS } else { IDLE_SCENE_TICKS };
+            if scene.is_droppable() && scene.idle_since.is_some_and(|left| self.ticks - left >= kept) {
                 survey.expired.push(*key);
                 continue;
             }

@@ -22,8 +22,8 @@ use super::ids::{LossEpoch, SceneKey, ViewerId};
 use super::mailbox::Mailbox;
 use crate::meters::ViewMeters;
 use crate::rows::Have;
-use api_json::TilesAnswer;
-use client::{LandStream, PendingClient, StreamClock};
+use bytes::Bytes;
+use client::{LandStream, Now, PendingClient, StreamClock};
 use foldhash::HashMap;
 use freshness::{DueReports, Reporting};
 use futures_util::FutureExt;
@@ -41,7 +41,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{MissedTickBehavior, interval, sleep_until};
 use wire::Level;
 use wire::stream::{Position, Topic};
-use world::Block;
+use world::{Block, ChunkId};
 
 const MAX_QUEUED_MESSAGES: usize = 4_096;
 const MAX_BATCH: usize = 64;
@@ -58,11 +58,11 @@ const FRESHNESS_TICKS: u64 = 4;
 const MAINTENANCE_TICKS: u64 = 4;
 /// How long a scene without viewers is kept, in case one scrolls back.
 const IDLE_SCENE_TICKS: u64 = 40;
-/// How many blocks may be in view at a time, for all viewers together.
-const MAX_SCENES: usize = 65_536;
-/// How many bytes of encoded blocks may be cached.
-const MAX_ENCODED_BYTES: usize = 64 << 20;
-const MAX_FIELD_HISTORY: usize = 262_144;
+/// The same for a zoomed-out block. It changes rarely, and subscribing again makes a node count for each of its chunks.
+const IDLE_TILES_TICKS: u64 = 240;
+/// The caches' budgets, for each scene that the hub may have.
+const ENCODED_BYTES_PER_SCENE: usize = 1_024;
+const FIELD_HISTORY_PER_SCENE: usize = 4;
 /// The rate limit for changing a view. Each new block costs one, and each view costs one plus a sixteenth of its blocks.
 const NEW_BLOCKS_PER_S: u32 = 512;
 /// How long a viewer whose session is ahead waits for this node to catch up.
@@ -104,7 +104,7 @@ pub struct View {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ViewError {
     /// All viewers together would see more blocks than a node allows.
-    #[error("this node already shows as many blocks as it may ({MAX_SCENES}): use another node, or try again later")]
+    #[error("this node already shows as many blocks as it may: use another node, or try again later")]
     TooMuch,
     /// The viewer has exceeded its rate limit.
     #[error("this viewer asks for new land faster than a node allows ({NEW_BLOCKS_PER_S} blocks a second)")]
@@ -127,7 +127,7 @@ pub struct Follows {
 
 enum HubMessage {
     Join { id: ViewerId, caller: CallerId, mailbox: Arc<Mailbox>, follows: Follows },
-    Tiles(Block, oneshot::Sender<Result<Option<TilesAnswer>, ViewError>>),
+    Tiles(Block, oneshot::Sender<Result<Option<Bytes>, ViewError>>),
     Look { viewer: ViewerId, view: View, done: oneshot::Sender<Result<(), ViewError>> },
     Seen(ViewerId, ShardId, Slot),
     Drained(ViewerId),
@@ -168,8 +168,8 @@ impl Hub {
         self.send(HubMessage::Join { id, caller, mailbox, follows }).await;
     }
 
-    /// The counts of a zoomed-out block; `None` if they do not arrive in time.
-    pub async fn tiles(&self, block: Block) -> Result<Option<TilesAnswer>, ViewError> {
+    /// The counts of a zoomed-out block, as JSON; `None` if they do not arrive in time.
+    pub async fn tiles(&self, block: Block) -> Result<Option<Bytes>, ViewError> {
         let began = Instant::now();
         loop {
             let (done, tiles) = oneshot::channel();
@@ -291,7 +291,6 @@ struct HubState {
     name: String,
     fetcher: Fetcher,
     meters: ViewMeters,
-    max_scenes: usize,
     shares: SceneShares,
     viewers: HashMap<ViewerId, Viewer>,
     scenes: HashMap<SceneKey, Scene>,
@@ -300,6 +299,8 @@ struct HubState {
     clock: StreamClock,
     /// The tick of the stream's last report on freshness.
     last_round: Option<u64>,
+    /// The part of that report which the scenes have yet to get.
+    proofs: Vec<(ChunkId, Position, Now)>,
     reports: DueReports,
     /// The sessions that have new frames.
     wakers: Vec<Waker>,
@@ -321,13 +322,13 @@ impl HubState {
             name,
             fetcher,
             meters,
-            max_scenes: MAX_SCENES,
             shares,
             viewers: HashMap::default(),
             scenes: HashMap::default(),
             stream_changes: Vec::new(),
             clock,
             last_round: None,
+            proofs: Vec::new(),
             reports: DueReports::default(),
             wakers: Vec::new(),
             dirty: BTreeMap::new(),
@@ -371,10 +372,14 @@ impl HubState {
                     std::iter::once(notice).chain(ready.take(MAX_NOTICES)).for_each(|notice| self.on_notice(notice));
                 }
                 Ok(()) = recoveries.changed() => self.on_recovery(),
+                () = tokio::task::yield_now(), if !self.proofs.is_empty() => {}
                 _ = tick.tick() => self.tick(),
                 () = &mut window, if self.has_unsent() => {}
             }
 
+            if !self.proofs.is_empty() {
+                self.apply_proofs();
+            }
             for change in self.stream_changes.drain(..) {
                 match change {
                     StreamChange::Subscribe(topic, seen) => stream.subscribe(topic, seen),

@@ -80,8 +80,11 @@ impl Scene {
     pub fn heap_bytes(&self) -> usize {
         /// The sets of viewers, and the subscription in the gateway's client.
         const OVERHEAD: usize = 600;
-        let history = if let Cache::Land(land) = &self.cache { land.history_len() } else { 0 };
-        OVERHEAD + self.cache.encoded_bytes() + history * size_of::<(Slot, FieldView)>() + self.documents.bytes()
+        let cached = match &self.cache {
+            Cache::Land(land) => land.history_len() * size_of::<(Slot, FieldView)>(),
+            Cache::Tiles(tiles) => tiles.cell_bytes(),
+        };
+        OVERHEAD + self.cache.encoded_bytes() + cached + self.documents.bytes()
     }
 
     pub fn is_droppable(&self) -> bool {

@@ -10,12 +10,17 @@ use std::sync::Arc;
 const BARRED_TICKS: u64 = 40;
 /// A caller with no more scenes than one page can show is not barred.
 const ORDINARY_SCENES: usize = 128;
+/// A screen touches up to four chunks. A gateway with few sockets still has room for some that zoom out.
+const SCENES_PER_SOCKET: usize = 4;
+const MIN_SCENES: usize = 65_536;
 /// One scene, in units that its viewers can divide.
 const SCENE: usize = 1_024;
 
 /// The hub's limits on scenes and on the memory for documents.
 #[derive(Debug)]
 pub struct SceneShares {
+    /// How many blocks may be in view at a time, for all viewers together.
+    pub(super) max_scenes: usize,
     max_document_bytes: usize,
     /// The tick until which each caller is barred.
     barred: BTreeMap<CallerId, u64>,
@@ -23,9 +28,10 @@ pub struct SceneShares {
 }
 
 impl SceneShares {
-    /// Documents get an eighth of the process's `memory_limit`.
-    pub fn new(memory_limit: usize, scarcity: Arc<Scarcity>) -> Self {
-        Self { max_document_bytes: memory_limit / 8, barred: BTreeMap::new(), scarcity }
+    /// Documents get an eighth of the process's `memory_limit`, and the scenes grow with the gateway's `max_sockets`.
+    pub fn new(memory_limit: usize, max_sockets: usize, scarcity: Arc<Scarcity>) -> Self {
+        let max_scenes = max_sockets.saturating_mul(SCENES_PER_SOCKET).max(MIN_SCENES);
+        Self { max_scenes, max_document_bytes: memory_limit / 8, barred: BTreeMap::new(), scarcity }
     }
 
     pub(super) fn report_memory(&self, bytes: usize) {

@@ -79,8 +79,8 @@ impl HubState {
             let Some(viewer) = self.viewers.get(&id).filter(|viewer| viewer.held_since == Some(since)) else {
                 continue;
             };
-            if viewer.mailbox.release(&mut self.wakers) && viewer.reporting.is_due {
-                self.reports.expedite(id);
+            if viewer.mailbox.release(&mut self.wakers) {
+                self.reports.expedite(id, &viewer.reporting);
             }
         }
     }

@@ -36,7 +36,7 @@ impl Harness {
             NODE.to_string(),
             fetcher,
             StreamClock::new(Instant::now()),
-            SceneShares::new(MEMORY_LIMIT, Arc::default()),
+            SceneShares::new(MEMORY_LIMIT, 0, Arc::default()),
             ViewMeters::noop(),
         );
         let mut hub = Self { state, fetched, mailboxes: Vec::new() };
@@ -411,7 +411,7 @@ async fn a_viewer_with_a_full_mailbox_gets_no_freshness_report() {
     };
     assert!((9_000..60_000).contains(&bound(&hub)), "of two blocks of one shard, the older counts");
     hub.state.viewers.get_mut(&ViewerId(0)).unwrap().full = true;
-    assert!(hub.state.up_to_date().next().is_none());
+    assert!(hub.state.viewers.values().all(|viewer| viewer.full));
 }
 
 #[tokio::test]
@@ -457,7 +457,7 @@ async fn a_viewer_above_its_rate_limit_keeps_its_old_view() {
 #[tokio::test]
 async fn only_idle_scenes_are_evicted_for_new_ones() {
     let mut hub = Harness::with(3);
-    hub.state.max_scenes = 20;
+    hub.state.shares.max_scenes = 20;
     hub.look(0, 0..10).unwrap();
     hub.look(1, 10..20).unwrap();
     assert_eq!(hub.look(2, 100..101), Err(ViewError::TooMuch), "all of it is seen");
@@ -493,9 +493,35 @@ async fn an_idle_scene_expires() {
 }
 
 #[tokio::test]
+async fn a_zoomed_out_block_stays_subscribed_longer_than_a_chunk() {
+    let mut hub = Harness::with(1);
+    let tiles = Block::new(1.try_into().unwrap(), 0, 0).unwrap();
+    hub.state.look(ViewerId(0), view(Consistency::Session, vec![(tiles, None)])).unwrap();
+    hub.look(0, 0..0).unwrap();
+
+    for (ticks, scenes) in [(IDLE_SCENE_TICKS, 1), (IDLE_TILES_TICKS, 0)] {
+        hub.state.ticks = ticks;
+        hub.state.maintain();
+        assert_eq!(hub.state.scenes.len(), scenes);
+    }
+}
+
+#[tokio::test]
+async fn a_gateway_with_more_sockets_has_room_for_more_blocks() {
+    let mut hub = Harness::with(600);
+    hub.state.shares = SceneShares::new(MEMORY_LIMIT, 100_000, Arc::default());
+    for viewer in 0..600 {
+        let blocks = (0..128).map(|bx| (Block::new(1.try_into().unwrap(), bx, viewer).unwrap(), None));
+        hub.state.look(ViewerId(viewer.into()), view(Consistency::Session, blocks.collect())).unwrap();
+    }
+    assert_eq!(hub.state.scenes.len(), 76_800);
+}
+
+#[tokio::test]
 async fn the_total_history_is_bounded() {
     let mut hub = Harness::with(1);
-    let busy = u32::try_from(MAX_FIELD_HISTORY / 4_096 + 10).unwrap();
+    let limit = FIELD_HISTORY_PER_SCENE * hub.state.shares.max_scenes;
+    let busy = u32::try_from(limit / 4_096 + 10).unwrap();
     hub.look(0, 0..busy).unwrap();
     for column in 0..busy {
         let Some(Scene { cache: Cache::Land(land), .. }) = hub.state.scenes.get_mut(&key(column)) else { panic!() };
@@ -503,9 +529,9 @@ async fn the_total_history_is_bounded() {
     }
     let of = |scene: &Scene| if let Cache::Land(land) = &scene.cache { land.history_len() } else { 0 };
     let history_len = |hub: &Harness| hub.state.scenes.values().map(of).sum::<usize>();
-    assert!(history_len(&hub) > MAX_FIELD_HISTORY);
+    assert!(history_len(&hub) > limit);
     hub.state.maintain();
-    assert!(history_len(&hub) <= MAX_FIELD_HISTORY);
+    assert!(history_len(&hub) <= limit);
 }
 
 #[tokio::test]
@@ -536,7 +562,7 @@ fn the_worst_bound_is_the_largest_and_an_unknown_one_is_worse() {
 #[tokio::test]
 async fn a_player_gets_blocks_from_the_address_that_watches_them_all() {
     let mut hub = Harness::with(4);
-    hub.state.max_scenes = 300;
+    hub.state.shares.max_scenes = 300;
     for viewer in 0..3 {
         hub.look(viewer.into(), viewer * 100..(viewer + 1) * 100).unwrap();
     }

@@ -57,6 +57,11 @@ pub fn describe() {
     describe_gauge!("icefarm_gateway_viewers", Unit::Count, "WebSockets that can see land");
     describe_counter!("icefarm_gateway_token_checks_total", Unit::Count, "Checks of the tokens of open WebSockets");
     describe_gauge!("icefarm_gateway_scenes", Unit::Count, "Blocks of land that viewers see, or saw a moment ago");
+    describe_counter!(
+        "icefarm_gateway_changes_total",
+        Unit::Count,
+        "Changes of watched fields received from the nodes"
+    );
     describe_counter!("icefarm_gateway_messages_total", Unit::Count, "Messages with land sent to viewers");
     describe_counter!("icefarm_gateway_sent_bytes_total", Unit::Bytes, "Bytes of these messages");
     describe_counter!("icefarm_gateway_held_back_total", Unit::Count, "Times that a viewer's mailbox was full");

@@ -16,6 +16,7 @@ pub(super) fn meters(has_certificate: bool) -> Meters {
         views: ViewMeters {
             viewers: gauge!("icefarm_gateway_viewers"),
             scenes: gauge!("icefarm_gateway_scenes"),
+            changes: counter!("icefarm_gateway_changes_total"),
             messages: counter!("icefarm_gateway_messages_total"),
             bytes: counter!("icefarm_gateway_sent_bytes_total"),
             held_back: counter!("icefarm_gateway_held_back_total"),

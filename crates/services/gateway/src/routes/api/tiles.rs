@@ -4,11 +4,11 @@ use super::responses::CommonErrors;
 use crate::access::limits::Limits;
 use crate::protocol::problem::{Details, Problem};
 use crate::server::http::ClientAddr;
+use axum::Extension;
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, State};
-use axum::http::header::CACHE_CONTROL;
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
-use axum::{Extension, Json};
 use live_views::Hub;
 use std::sync::Arc;
 use world::{Block, Zoom};
@@ -46,5 +46,5 @@ pub async fn tiles(
 
     let tiles = hub.tiles(block).await.map_err(Problem::at_capacity)?;
     let tiles = tiles.ok_or_else(|| Problem::at_capacity("a shard has not counted this block in time"))?;
-    Ok(([(CACHE_CONTROL, "public, max-age=5")], Json(tiles)).into_response())
+    Ok(([(CACHE_CONTROL, "public, max-age=5"), (CONTENT_TYPE, "application/json")], tiles).into_response())
 }

@@ -93,7 +93,7 @@ async fn strong_and_bounded_views_are_never_held() {
 #[tokio::test]
 async fn after_a_refused_look_nothing_is_held() {
     let mut hub = with_screen().await;
-    hub.state.max_scenes = 1;
+    hub.state.shares.max_scenes = 1;
     assert_eq!(hub.look(0, 0..2), Err(ViewError::TooMuch));
     hub.change(11, at(0, 0));
     assert_eq!(hub.taken(0).await, [(false, 11, 1)]);
