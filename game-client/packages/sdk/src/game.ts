@@ -6,19 +6,13 @@
 import { Accounts } from "./accounts.ts";
 import { type NewDeed, toDeed } from "./amounts.ts";
 import { type ChunkFields, Room } from "./camps.ts";
-import { type CheerCount, Cheers, MAX_CHEER_FIELDS } from "./cheers.ts";
-import {
-  type AnyFrame,
-  type DocumentRow,
-  decodeTileRow,
-  type FieldState,
-  type FreshFrame,
-  type Receipt,
-} from "./codec.ts";
-import { type Answer, type AnyAnswer, Commands, type Place } from "./commands.ts";
-import { Connection, type ConnectionOptions, type Renewal, type Status } from "./connection.ts";
+import { Cheers, MAX_CHEER_FIELDS } from "./cheers.ts";
+import { type AnyFrame, decodeTileRow, type FieldState, type Receipt } from "./codec.ts";
+import { type Answer, Commands, type Place } from "./commands.ts";
+import { Connection, type ConnectionOptions, type Status } from "./connection.ts";
 import { Emitter } from "./emitter.ts";
 import { chunksByScan } from "./fallback.ts";
+import type { AnySettled, Events, Settled } from "./game-events.ts";
 import { CLOSED, problemOf, REPLACED, tooLarge } from "./game-problems.ts";
 import type { GatewayPool } from "./gateway-pool.ts";
 import {
@@ -43,7 +37,6 @@ import {
   type AnyDeed,
   type Cheered,
   type CheersAnswer,
-  type Deed,
   type EventsAnswer,
   type FieldAnswer,
   type Follow,
@@ -54,11 +47,9 @@ import {
   MAX_EACH,
   MAX_SEEN,
   type Outcome,
-  type Player,
   type ProblemDetails,
   type Pushed,
   type Rules,
-  type SharedDocument,
   type SitesAnswer,
   type Welcome,
 } from "./messages.ts";
@@ -72,6 +63,8 @@ import { TERRAINS, TerrainMap } from "./terrain.ts";
 import { TUNNEL_IDS } from "./tunnel.ts";
 import { WorldClock } from "./world-clock.ts";
 
+export type { AnySettled, Settled };
+
 /** A field as it should be shown. */
 export interface Shown {
   readonly state: FieldState | undefined;
@@ -81,57 +74,9 @@ export interface Shown {
   readonly seen: "now" | "before" | "never";
 }
 
-/** A command and its outcome. */
-export interface AnySettled {
-  readonly x: number;
-  readonly y: number;
-  readonly deed: AnyDeed;
-  readonly answer: AnyAnswer;
-  /** Whether the command was applied; otherwise its predicted result has been taken back. */
-  readonly done: boolean;
-  /** For how many fields it was given at once. */
-  readonly together: number;
-}
-
-/** The same for a `Deed`. */
-export interface Settled extends AnySettled {
-  readonly deed: Deed;
-  readonly answer: Answer;
-}
-
 interface Giver {
   readonly player: string;
   readonly rules: Rules;
-}
-
-interface Events {
-  status: Status;
-  /** A gateway has welcomed the client, for the first time or after a reconnect. */
-  welcome: Welcome;
-  /** The game goes on under a new token, which the program must store. */
-  renewed: Renewal;
-  /** Land has changed: the fields at these offsets in the block, or the whole block. */
-  land: { readonly block: BlockAt; readonly offsets: readonly number[] | undefined };
-  /** The known cheer counts of these fields have changed. */
-  cheers: readonly CheerCount[];
-  /** Rows as the gateway pushes them after `followDocuments`, with repeats. `FieldDocuments` keeps the latest. */
-  documents: readonly DocumentRow[];
-  /** A document as the gateway pushes it after `followShared`. */
-  shared: SharedDocument;
-  /** The gateway has refused a `followShared`, and goes on with the previous list. */
-  followRefused: ProblemDetails;
-  /** Every command. A program that gives more than `Deed`s declares its listener for `AnySettled`. */
-  settled: Settled;
-  /** The player's own state: soon after each welcome, and after every change. It never goes back. */
-  me: Me;
-  /** The wallet: after a change, after every batch of commands, and every five seconds. */
-  wallet: Player;
-  /** An operator has changed the rules. */
-  rules: Rules;
-  fresh: FreshFrame;
-  latency: number;
-  /** The gateway refused a view. */
-  problem: ProblemDetails;
 }
 
 /** The ids of views start here; those of commands are lower, and those of other requests higher. */
