@@ -33,6 +33,7 @@ fn build() -> ExitStatus {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(env!("CARGO_MANIFEST_DIR"));
     cargo.args(["build", "--workspace", "--bin=icefarm", "--bin=icefarm-load", "--example=release_*"]);
+    cargo.arg("--example=large_gateway");
     cargo.arg("--profile").arg(profile).arg("--target-dir").arg(target_folder());
 
     // The build script of `ring` watches these variables, which cargo has set for this test.

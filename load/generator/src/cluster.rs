@@ -15,7 +15,7 @@ use std::time::Duration;
 use wire::NodeFigures;
 
 /// Rate limits that no run reaches. All players come from one address.
-const LIVE_TOML: &str = "[http]\ncommands_per_s = 1000000\nrequests_per_s = 100000000\n";
+pub const LIVE_TOML: &str = "[http]\ncommands_per_s = 1000000\nrequests_per_s = 100000000\n";
 
 /// The limit for standalone gateways to be listed after the cluster is ready.
 const GATEWAYS_TIMEOUT: Duration = Duration::from_secs(30);
@@ -212,6 +212,16 @@ impl Cluster {
     /// The standalone gateways with which the cluster has started.
     pub fn gateways(&self) -> &[Gateway] {
         &self.gateways
+    }
+
+    /// Writes the folder of a first standalone gateway, for the caller to start. Returns its `gateway.toml`.
+    pub fn add_gateway(&self, http: std::net::SocketAddr, live: &str) -> Result<PathBuf, Failure> {
+        let mut command = std::process::Command::new(self.up_command().get_program());
+        command.args(["cluster", "add-gateway", "--http", &http.to_string()]).arg(self.data());
+        harness::Process::run("add-gateway", &mut command)?;
+
+        fs::write(self.data().join("g1/live.toml"), live)?;
+        Ok(self.data().join("g1/gateway.toml"))
     }
 
     /// The gateways inside the nodes.

@@ -7,6 +7,7 @@ use crate::handover::Handover;
 use crate::routes::{Listener, Routes, middleware::cors};
 use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
 use crate::server::http::{serve, shutdown_signalled};
+use crate::server::in_memory::{self, InMemoryListener};
 use crate::server::tls::{Certificate, acceptor};
 use crate::upkeep;
 use crate::wiring::{Controls, LocalNode, wire};
@@ -49,7 +50,7 @@ impl Running {
 
     /// Whether newcomers are turned away.
     pub fn is_overloaded(&self) -> bool {
-        self.controls.admission.is_overloaded()
+        self.controls.admission.is_overloaded() || self.controls.admission.is_full()
     }
 
     /// Whether the gateway's thread has ended.
@@ -97,6 +98,8 @@ pub struct Listeners {
     pub public: TcpListener,
     /// The admin listener, which needs no token. Always plain HTTP.
     pub admin: Option<TcpListener>,
+    /// Further players, for a benchmark.
+    pub in_memory: Option<InMemoryListener>,
 }
 
 /// Starts a gateway on threads of its own.
@@ -196,6 +199,9 @@ async fn run(
         serve(admin, service, None, settings.timeouts, limiter(ADMIN_LIMITS), shutdown()).await
     };
     let service = routes.service(Listener::Public(Box::new(cors)));
+    if let Some(streams) = listeners.in_memory {
+        tokio::spawn(in_memory::serve(streams, service.routes.clone()));
+    }
     let public = serve(listener, service, tls, settings.timeouts, connections, shutdown());
     let monitor = async {
         api.cluster.connected().await;

@@ -117,11 +117,21 @@ pub fn bench(arguments: &[String]) -> Result<(), Failure> {
         "fanout" => setup::fanout_programs()?,
         // These run in virtual time, so they need neither nodes nor a release build.
         "slas" | "nodes" => return sim(arguments),
+        "large-gateway" => return large_gateway(&arguments[1..]),
         known if BENCHMARKS.split_whitespace().any(|name| name == known) => {}
         other => return Err(Failure::Usage(format!("there is no benchmark '{other}'"))),
     }
     setup::programs()?;
     exec_load_generator("bench", arguments)
+}
+
+/// This benchmark links the gateway, so it is a program of its own.
+fn large_gateway(arguments: &[String]) -> Result<(), Failure> {
+    setup::programs()?;
+    let workspace = Workspace::find()?;
+    succeed(&mut workspace.cargo_for_all("build", &["--release", "--bin=icefarm", "--example=large_gateway"]))?;
+    let source = Command::new(workspace.program("examples/large_gateway")).args(arguments).exec();
+    Err(Failure::Start { program: "large_gateway".to_owned(), source })
 }
 
 /// `load PROFILE [ARGS]`: the profile is a file, or the name of one in `load/profiles`.

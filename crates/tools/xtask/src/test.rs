@@ -84,7 +84,7 @@ static STEPS: [Step; 23] = [
     Step { name: "unit", about: "each crate's own tests, ignored or not", phase: Foreground, scope: Named, targets: &["--tests"],
         work: |run| run.crate_tests("--include-ignored") },
     Step { name: "test", about: "clusters of real processes, ignored or not", phase: Foreground, scope: Named,
-        targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--example=release_*"],
+        targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--example=release_*", "--example=large_gateway"],
         work: |run| run.cluster_tests("--include-ignored") },
     Step { name: "api", about: "the HTTP API against its OpenAPI document, and client programs", phase: Foreground, scope: Ci,
         targets: &["--bin=icefarm", "--example=openapi_conformance", "--example=programs"],

@@ -111,6 +111,10 @@ impl Admission {
         let _ = self.sockets.acquire_many(u32::try_from(self.max_sockets).unwrap_or(u32::MAX)).await;
     }
 
+    pub fn is_full(&self) -> bool {
+        !self.shares.has_room_for_player()
+    }
+
     pub fn is_crowded(&self) -> bool {
         self.sockets() + self.requests.load(Ordering::Relaxed) >= MIN_CLIENTS
     }

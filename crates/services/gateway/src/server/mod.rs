@@ -3,6 +3,7 @@
 pub mod connection_limits;
 mod counted_stream;
 pub mod http;
+pub mod in_memory;
 pub mod listener;
 pub mod log_context;
 pub(crate) mod request_id;

@@ -104,7 +104,11 @@ impl Gateways {
             };
             let (tap, end) = tap(0);
             let own = LocalNode { readiness: Arc::new(Ready), metrics: Arc::new(Ready), tap, meters: Meters::noop() };
-            running.push((gateway::start(Listeners { public, admin: None }, settings, own).unwrap(), end, live_in));
+            running.push((
+                gateway::start(Listeners { public, admin: None, in_memory: None }, settings, own).unwrap(),
+                end,
+                live_in,
+            ));
         }
         let gateways = Self { cluster, players, addrs, _running: running };
         for nth in 0..gateways.addrs.len() {

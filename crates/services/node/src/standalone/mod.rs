@@ -18,6 +18,7 @@ use crate::watchdog::Watchdog;
 use access_lease::AccessLease;
 use auth::Gate;
 use client::NodeEntry;
+use gateway::server::in_memory::InMemoryListener;
 use gateway::{Link, LinkConfig, Listeners, LocalNode, Missing, NodeTap, Readiness, Running};
 use heartbeats::{Answer, Heartbeats};
 use memory_guard::MemoryGuard;
@@ -113,6 +114,15 @@ impl Readiness for GatewayReadiness {
 impl StandaloneGateway {
     /// Binds the ports and begins to serve. It must be called inside a tokio runtime.
     pub fn start(config: GatewayConfig, live: watch::Receiver<ReloadableSettings>) -> Result<Self, NodeError> {
+        Self::start_with(config, live, None)
+    }
+
+    /// Like [`Self::start`]. With connections `in_memory`, the limit on open files does not bound the sockets.
+    pub fn start_with(
+        config: GatewayConfig,
+        live: watch::Receiver<ReloadableSettings>,
+        in_memory: Option<InMemoryListener>,
+    ) -> Result<Self, NodeError> {
         let key_source = KeySource { node: None, directory: config.keys.clone(), configured: config.tokens.clone() };
         let (files, keyring) = (key_source.load()?, Keyring::default());
         let gate = Arc::new(Gate::new(files.token_keys(&keyring)));
@@ -123,6 +133,7 @@ impl StandaloneGateway {
         let listeners = Listeners {
             public: gateway::bind(config.listen_http)?,
             admin: config.public.http_admin.map(gateway::bind).transpose()?,
+            in_memory,
         };
         let id =
             getrandom::u32().map_err(|error| NodeError::System { doing: "get random bits", source: error.into() })?;
@@ -132,7 +143,11 @@ impl StandaloneGateway {
         let GatewayConfig { region, nodes, public, threads, .. } = &config;
         let configured = Configured { node: None, name: about.name.clone(), region, nodes, public, threads: *threads };
         let far = config.wan.as_ref().map(|wan| WanSite::new(wan, region)).transpose()?;
-        let descriptors = open_file_limit::for_connections(open_file_limit::raise());
+        let descriptors = if listeners.in_memory.is_some() {
+            usize::MAX
+        } else {
+            open_file_limit::for_connections(open_file_limit::raise())
+        };
         let settings =
             gateway_setup::settings(configured, far.clone(), live.clone(), (gate, secrets.clone()), descriptors);
         let link = Link::connect(LinkConfig {

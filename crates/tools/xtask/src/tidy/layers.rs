@@ -99,7 +99,7 @@ pub const LAYERS: &[Layer] = &[
     layer(
         "icefarm-load",
         Io,
-        "generator harness world paxos placement wire shard host checker hot-paths storage pool transport auth client-proto client",
+        "generator harness world pacing paxos placement wire shard host checker hot-paths storage pool transport auth client-proto client settings node",
     ),
     layer(
         "cluster-tests",

@@ -68,6 +68,7 @@ impl Node {
         let listeners = Listeners {
             public: gateway::bind(config.listen_http)?,
             admin: config.public.http_admin.map(gateway::bind).transpose()?,
+            in_memory: None,
         };
 
         let mut stores = data.open_stores(stored::store_options(&config))?;
