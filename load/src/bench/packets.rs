@@ -38,7 +38,7 @@ pub struct Flow {
 pub struct Capture(Socket);
 
 impl Capture {
-    /// Captures the datagrams to the ports `udp`, and the segments from and to the ports `tcp`. `None` without `CAP_NET_RAW`.
+    /// Captures the packets from and to the ports `udp` and `tcp`. `None` without `CAP_NET_RAW`.
     pub fn open(udp: &[u16], tcp: &[u16]) -> io::Result<Option<Self>> {
         let program: Vec<_> = filter(udp, tcp).into_iter().map(Op::encode).collect();
         let socket = match Socket::new(Domain::PACKET, Type::DGRAM, Some(i32::from(ETH_P_IP.to_be()).into())) {
@@ -130,7 +130,7 @@ fn filter(udp: &[u16], tcp: &[u16]) -> Vec<Op> {
         let tests = ports.iter().flat_map(|port| [Op::SkipUnless((*port).into()), Op::Accept]);
         [load].into_iter().chain(tests).collect::<Vec<_>>()
     };
-    let datagrams = [accept(Op::LoadDestinationPort, udp), vec![Op::Reject]].concat();
+    let datagrams = [accept(Op::LoadDestinationPort, udp), accept(Op::LoadSourcePort, udp), vec![Op::Reject]].concat();
 
     [
         vec![Op::LoadDestination, Op::SkipIf(Ipv4Addr::LOCALHOST.to_bits()), Op::Reject],

@@ -1,10 +1,11 @@
-//! How a page gets a welcomed WebSocket: at first, and whenever it has lost one.
+//! How a page gets a welcomed WebSocket: at first, whenever it has lost one, and at the gateway of its neighbours.
 
 use super::control::Control;
+use super::fetch::Identity;
 use super::route::Route;
-use super::{Crowd, Edition, StepError};
+use super::{Crowd, Edition, StepError, area_of};
 use crate::protocol::player::{Hello, Player};
-use crate::protocol::socket::{Message, Peer, Problem, Socket, connect, encoded, receive};
+use crate::protocol::socket::{Message, Peer, Problem, Socket, connect_to, encoded, receive};
 use futures_util::SinkExt;
 use std::cell::RefCell;
 use std::fmt::Display;
@@ -17,18 +18,38 @@ use tokio_tungstenite::tungstenite;
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The player gives up a page that no gateway has welcomed within this time.
 const PATIENCE: Duration = Duration::from_mins(1);
+/// How often in a row a page follows `better`.
+const MAX_MOVES: usize = 2;
 
 /// What a page keeps from one socket to the next.
 pub struct Link {
     crowd: Rc<Crowd>,
     player: u32,
     route: Rc<RefCell<Route>>,
+    area: Option<(u32, u32)>,
+    /// From the last welcome: whether naming an area can lead to another gateway, and to which.
+    shares_areas: bool,
+    better: Option<String>,
+    /// The gateway that has last failed. The others still name it for a few seconds.
+    lost: Option<String>,
 }
 
 impl Link {
-    pub fn new(crowd: &Rc<Crowd>, player: u32) -> Self {
-        let route = Rc::new(RefCell::new(Route::new(crowd.options.gateways.clone(), player)));
-        Self { crowd: crowd.clone(), player, route }
+    pub fn new(crowd: &Rc<Crowd>, who: &Identity) -> Self {
+        let mut route = Route::new(crowd.options.gateways.clone(), who.number);
+        if let Some(usual) = crowd.usual_gateways.borrow().get(&who.number) {
+            route.move_to(usual);
+        }
+
+        Self {
+            crowd: crowd.clone(),
+            player: who.number,
+            route: Rc::new(route.into()),
+            area: (who.token.is_some() && !crowd.options.hides_areas).then(|| area_of(who.home)),
+            shares_areas: false,
+            better: None,
+            lost: None,
+        }
     }
 
     /// The page's HTTP requests follow its socket.
@@ -37,13 +58,11 @@ impl Link {
     }
 
     /// Tries gateways, beginning with the current one. Each failed attempt counts as an error.
-    pub async fn connect(&self, sender: &Player) -> Result<Socket, StepError> {
+    pub async fn connect(&mut self, sender: &Player) -> Result<Socket, StepError> {
         let deadline = Instant::now() + PATIENCE;
         loop {
-            // The handshake's state is large, and every player's task would keep room for it.
-            let attempt = timeout(ATTEMPT_TIMEOUT, Box::pin(self.attempt(sender))).await;
-            match attempt.unwrap_or_else(|_| Err(timed_out("the welcome"))) {
-                Ok(socket) => return Ok(socket),
+            match self.attempt(sender, &self.current()).await {
+                Ok(socket) => return Ok(self.follow_hints(sender, socket).await),
                 Err(error) => self.crowd.counter.borrow_mut().note_error(error),
             }
 
@@ -55,10 +74,41 @@ impl Link {
         }
     }
 
+    /// A socket that names the area of a newcomer's `home`; `None` if the present one is as good.
+    pub async fn join_neighbours(&mut self, sender: &Player, home: (u32, u32)) -> Option<Socket> {
+        if self.crowd.options.hides_areas || self.area.replace(area_of(home)).is_some() || !self.shares_areas {
+            return None;
+        }
+        let socket = self.attempt(sender, &self.current()).await.ok()?;
+        Some(self.follow_hints(sender, socket).await)
+    }
+
+    /// Replaces `socket` if a better gateway welcomes the page.
+    async fn follow_hints(&mut self, sender: &Player, mut socket: Socket) -> Socket {
+        let first = self.current();
+        for _ in 0..MAX_MOVES {
+            let Some(better) =
+                self.better.take().filter(|better| *better != first && Some(better) != self.lost.as_ref())
+            else {
+                break;
+            };
+            let Ok(next) = self.attempt(sender, &better).await else { break };
+            socket = next;
+            self.crowd.usual_gateways.borrow_mut().insert(self.player, better);
+        }
+        socket
+    }
+
+    fn current(&self) -> String {
+        self.route.borrow().current().to_owned()
+    }
+
     /// Replaces a socket that has ended.
-    pub async fn fail_over(&self, sender: &Player, Loss { why, is_stopping }: Loss) -> Result<Socket, StepError> {
+    pub async fn fail_over(&mut self, sender: &Player, Loss { why, is_stopping }: Loss) -> Result<Socket, StepError> {
         self.crowd.counter.borrow_mut().note_loss(why);
         self.crowd.roster().note_loss(self.player);
+        self.lost = Some(self.current());
+        self.crowd.usual_gateways.borrow_mut().remove(&self.player);
 
         let next = self.route.borrow_mut().handle_loss(Instant::now(), is_stopping);
         sleep_until(next).await;
@@ -76,10 +126,16 @@ impl Link {
         Loss { why, is_stopping: problem.is_some_and(Problem::is_stopping) }
     }
 
-    async fn attempt(&self, sender: &Player) -> Result<Socket, StepError> {
-        let host = self.route.borrow().current().to_owned();
-        let connected =
-            connect(&self.crowd.options.dialer, self.crowd.options.network.address(self.player, &host)).await;
+    async fn attempt(&mut self, sender: &Player, host: &str) -> Result<Socket, StepError> {
+        // The handshake's state is large, and every player's task would keep room for it.
+        let greeted = timeout(ATTEMPT_TIMEOUT, Box::pin(self.greet(sender, host))).await;
+        greeted.unwrap_or_else(|_| Err(timed_out("the welcome")))
+    }
+
+    async fn greet(&mut self, sender: &Player, host: &str) -> Result<Socket, StepError> {
+        let path = self.area.map_or_else(|| "/v1/ws".to_owned(), |(bx, by)| format!("/v1/ws?area={bx}.{by}"));
+        let options = &self.crowd.options;
+        let connected = connect_to(&options.dialer, options.network.address(self.player, host), &path).await;
         // A browser does not show the page a refused handshake's `Retry-After`.
         if matches!(connected, Err(tungstenite::Error::Http(_))) {
             self.crowd.counter.borrow_mut().note_refusal(self.player);
@@ -95,6 +151,11 @@ impl Link {
             return Err(self.handle_bye(&reply).why);
         }
 
+        self.shares_areas = reply.features.contains(&"areas");
+        let better = self.reachable(reply.better.as_slice()).first();
+        self.better = better.map(|peer| peer.http.trim_start_matches("http://").to_owned());
+
+        self.route.borrow_mut().move_to(host);
         self.route.borrow_mut().handle_welcome(reply.region, self.reachable(&reply.nodes));
         self.crowd.roster().note_welcome(self.player, reply.node);
         Ok(socket)

@@ -41,7 +41,7 @@ mod village;
 pub mod visit;
 mod visitor;
 
-pub use village::{Layout, VILLAGERS, lay_out, plot};
+pub use village::{Layout, VILLAGERS, area_of, lay_out, plot};
 
 use crate::population::names::Names;
 use crate::population::rng::Rng;
@@ -81,10 +81,12 @@ const HELD_SIGHTINGS: Duration = Duration::from_secs(8);
 /// Who plays, and where.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// The address of each gateway. Neighbours use different ones.
+    /// The address of each gateway. Neighbours enter at different ones.
     pub gateways: Arc<[String]>,
     /// Whether pages ignore the gateways that a welcome names, as behind a load balancer.
     pub is_pinned: bool,
+    /// Whether pages name no area, like those of version 0.5.
+    pub hides_areas: bool,
     pub dialer: Arc<Dialer>,
     /// It is part of the players' names.
     pub seed: u64,
@@ -126,6 +128,8 @@ pub struct Crowd {
     secret: u64,
     /// The players who have registered.
     accounts: RefCell<BTreeMap<u32, Identity>>,
+    /// The gateway that each page remembers for its area.
+    usual_gateways: RefCell<BTreeMap<u32, String>>,
     steps: RefCell<Steps>,
     /// Each player's home in the fixed layout; otherwise empty.
     fixed_homes: Vec<(u32, u32)>,
@@ -171,6 +175,7 @@ impl Crowd {
             names: Names::new(options.seed, 0),
             secret: getrandom::u64()?,
             accounts: RefCell::default(),
+            usual_gateways: RefCell::default(),
             steps: RefCell::default(),
             fixed_homes,
             first_home: OnceCell::new(),

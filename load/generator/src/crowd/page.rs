@@ -92,7 +92,7 @@ pub struct Page {
 impl Page {
     /// Connects, and waits for the welcome.
     pub async fn open(crowd: &Rc<Crowd>, who: &Identity) -> Result<Self, StepError> {
-        let link = Link::new(crowd, who.number);
+        let mut link = Link::new(crowd, who);
         let sender = Player::new(who.token.clone());
         let mut page = Self {
             farm: Farm::default(),
@@ -131,8 +131,19 @@ impl Page {
         self.socket = self.link.connect(&self.sender).await?;
         self.who = who.clone();
         self.background = Background::new(self.crowd.edition);
-        self.begin_session().await;
+        self.resume().await
+    }
 
+    /// Moves a newcomer to the gateway of its neighbours.
+    pub async fn join_neighbours(&mut self, home: (u32, u32)) -> Result<(), StepError> {
+        let Some(socket) = self.link.join_neighbours(&self.sender, home).await else { return Ok(()) };
+        self.socket = socket;
+        self.resume().await
+    }
+
+    /// Restores the view on a new socket.
+    async fn resume(&mut self) -> Result<(), StepError> {
+        self.begin_session().await;
         match self.view.take() {
             Some(view) => self.look(view).await,
             None => Ok(()),

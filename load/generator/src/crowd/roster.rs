@@ -40,13 +40,18 @@ impl Roster {
         self.seats.len()
     }
 
+    /// The players who have a socket to the gateway of this name.
+    pub fn seated_at(&self, name: &str) -> usize {
+        self.seats.values().filter(|gateway| *gateway == name).count()
+    }
+
     pub fn lost_answers(&self) -> u32 {
         self.lost_answers
     }
 
     /// The players who have a socket to the ending gateway.
     pub fn seated(&self) -> usize {
-        self.seats.values().filter(|gateway| Some(*gateway) == self.ending.as_ref()).count()
+        self.ending.as_ref().map_or(0, |name| self.seated_at(name))
     }
 
     /// The players who have lost the ending gateway, and do not play yet.

@@ -61,6 +61,10 @@ impl Route {
         &self.current
     }
 
+    pub fn move_to(&mut self, gateway: &str) {
+        gateway.clone_into(&mut self.current);
+    }
+
     pub fn was_welcomed(&self) -> bool {
         self.region.is_some()
     }

@@ -68,6 +68,11 @@ pub fn lay_out(terrain: &TerrainMap, players: u32, spacing: usize) -> Result<Vec
     Ok(homes)
 }
 
+/// The block of level 1 that has this home.
+pub fn area_of(home: (u32, u32)) -> (u32, u32) {
+    (home.0 / (4 * CHUNK), home.1 / (4 * CHUNK))
+}
+
 /// The fields of the plot around a home that lie in its chunk, the middle first.
 pub fn plot((x, y): (u32, u32)) -> impl Iterator<Item = FieldId> {
     let around = |middle: u32| (middle..=middle + PLOT_RADIUS).chain(middle.saturating_sub(PLOT_RADIUS)..middle);

@@ -86,6 +86,7 @@ impl Visitor {
             }
             if self.farm().size() > 0 {
                 self.move_in();
+                self.page.join_neighbours(self.home).await?;
                 return self.give(self.planting(), Instant::now()).await.map(drop);
             }
 

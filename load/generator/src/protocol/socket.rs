@@ -118,6 +118,9 @@ pub struct Control<'a, R> {
     pub node: &'a str,
     #[serde(default)]
     pub region: &'a str,
+    #[serde(default)]
+    pub features: Vec<&'a str>,
+    pub better: Option<Peer>,
     /// Of `welcome` and `bye`.
     #[serde(default)]
     pub nodes: Vec<Peer>,

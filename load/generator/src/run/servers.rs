@@ -140,7 +140,7 @@ pub async fn by_label(http: &str, name: &str) -> Result<Vec<(String, f64)>, Fail
 }
 
 /// A node's page of metrics.
-async fn page(http: &str) -> Result<String, Failure> {
+pub async fn page(http: &str) -> Result<String, Failure> {
     let response = Connection::open(http).await?.send(&Request::get("/metrics".to_owned())).await?;
     if response.status != 200 {
         return Err(NoAnswer(format!("{http}/metrics: {response}")).into());

@@ -1,5 +1,6 @@
 //! The command line of `bench-crowd`.
 
+use super::routing::Routing;
 use crate::bench::args::Common;
 use crate::bench::program::Program;
 use clap::{ArgGroup, Args, value_parser};
@@ -40,6 +41,9 @@ pub struct CrowdArgs {
     /// Standalone gateways; the players use them instead of the nodes' gateways
     #[arg(long, value_name = "N", default_value_t = 0, conflicts_with = "claims", value_parser = value_parser!(u32).range(..=64))]
     gateways: u32,
+    /// How the players get to those gateways
+    #[arg(long, value_enum, default_value = "areas", conflicts_with = "regions")]
+    pub routing: Routing,
     #[command(flatten)]
     pub disturbance: Disturbance,
     /// Spread the nodes over the regions of this file, and emulate their distances
@@ -80,7 +84,7 @@ pub struct CrowdArgs {
 /// What happens after the measured time.
 #[derive(Debug, Args)]
 pub struct Disturbance {
-    /// Afterwards, send SIGKILL to one gateway, follow its players, and audit all commands
+    /// Afterwards, send SIGKILL to the fullest gateway, follow its players, and audit all commands
     #[arg(long, group = "one_disturbance")]
     kill_gateway: bool,
     /// The same with SIGTERM

@@ -2,6 +2,7 @@
 
 use super::args::CrowdArgs;
 use super::report::{Load, Run};
+use super::routing::received_changes;
 use super::survey::Survey;
 use super::traffic::Ports;
 use super::{outage, surge};
@@ -40,7 +41,8 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layou
     let gateways = gateways(&bed, args.players_in.as_deref()).await?;
     let hosts = gateways.iter().map(|gateway| gateway.http.clone()).collect();
     let network = network(args, &bed, &gateways).await?.into();
-    let options = Options { gateways: hosts, players, polls: args.poll, layout, network, ..Options::default() };
+    let mut options = Options { gateways: hosts, players, polls: args.poll, layout, network, ..Options::default() };
+    let _balancer = args.routing.apply(&bed.cluster, &mut options).await?;
     let crowd = Crowd::new(options.clone()).await?;
     history_catches_up(&bed.client).await?;
     let meter = Meter { service: Some(bed.cluster.history_pid()?), ..bed.meter()? };
@@ -66,8 +68,10 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layou
     sleep(CrowdProfile::default().command_every.0.min(time / 2)).await;
 
     eprintln!("crowd, {role}: measuring for {} s", args.seconds);
+    let received_before = received_changes(&gateways).await;
     let before = crowd.take_tally();
     let loaded = measure(time).await?;
+    let received = received_changes(&gateways).await.zip(received_before).map(|(now, then)| now.saturating_sub(then));
     let tally = crowd.finish_with_held_changes().await;
     let survey = match survey {
         Some(survey) => Some(survey.with_players(&bed.client, &loaded, time).await?.with_arrival(&arriving, arrival)),
@@ -77,8 +81,12 @@ pub async fn run(args: &CrowdArgs, role: &str, shape: Shape, players: u32, layou
     let polls = crowd.polls();
     let layout = crowd.layout();
     let mut run = Run { players, shape, polls, layout, arrival, time, empty, loaded, before, tally, ..Run::default() };
+    run.received_changes = received;
+    let seated = |gateway: &Gateway| crowd.roster().seated_at(&gateway.name);
+    let fullest = gateways.iter().max_by_key(|gateway| seated(gateway));
+    run.fullest_gateway = (fullest.map_or(0, seated) * gateways.len()) as f64 / f64::from(players);
 
-    if let Some((signal, gateway)) = args.disturbance.signal().zip(gateways.first()) {
+    if let Some((signal, gateway)) = args.disturbance.signal().zip(fullest) {
         eprintln!("crowd, {role}: ending {}", gateway.name);
         run.outage = Some(outage::run(&crowd, &bed.client, gateway, signal).await?);
     }

@@ -11,6 +11,7 @@
 //! | `traffic` | the servers' packets and syncs |
 //! | `report` | the figures of a run |
 //! | `outage` | `--kill-gateway` and `--stop-gateway` |
+//! | `routing` | `--routing` |
 //! | `surge`, `newcomers` | `--surge`, and those who come with it |
 //! | `claims` | `--claims`: claims through the SDK, until the estate index is complete |
 
@@ -21,6 +22,7 @@ pub(super) mod measure;
 mod newcomers;
 mod outage;
 mod report;
+mod routing;
 mod surge;
 mod survey;
 mod traffic;

@@ -74,6 +74,10 @@ pub struct Run {
     /// What happened before the measured time, and in it.
     pub before: Tally,
     pub tally: Tally,
+    /// By all gateways together.
+    pub received_changes: Option<u64>,
+    /// Its players, relative to the mean.
+    pub fullest_gateway: f64,
     pub outage: Option<Outage>,
     pub surge: Option<Surge>,
     pub footprint: Option<Footprint>,
@@ -102,6 +106,8 @@ impl Run {
             viewers_per_change = self.viewers_per_change(),
             // The other players who live in the chunk of a change.
             neighbours_per_change = self.per_change(tally.audience),
+            gateways_per_change = self.received_changes.and_then(|received| self.per_change(received)),
+            fullest_gateway = self.fullest_gateway,
             requests = tally.requests,
             outcomes = tally.outcomes,
             errors = tally.errors,

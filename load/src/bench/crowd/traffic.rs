@@ -50,7 +50,8 @@ impl Ports {
 
         let mut flows = capture.over(time).await?;
         flows.retain(|route, _| {
-            matches!(route, Route::Udp { from, to } if self.0.contains_key(from) && self.0.get(from) != self.0.get(to))
+            let Route::Udp { from, to } = route else { return false };
+            self.0.get(from).zip(self.0.get(to)).is_some_and(|(sender, receiver)| sender != receiver)
         });
         Ok(Some(flows.values().map(|flow| flow.packets).sum()))
     }
