@@ -48,6 +48,10 @@ pub struct Reading {
 }
 
 impl Meter {
+    pub fn of(servers: &[u32]) -> Self {
+        Self { servers: servers.to_vec(), ..Self::default() }
+    }
+
     pub fn read(&self) -> Result<Reading, Failure> {
         let mut threads = BTreeMap::new();
         for pid in &self.servers {

@@ -190,6 +190,24 @@ mod extended {
     fn a_small_crowd_plays_in_the_commons() {
         assert_eq!(plays_without_errors("--world commons")["layout"], "sites");
     }
+
+    #[test]
+    #[ignore = "needs nginx, and takes a long time"]
+    fn a_change_goes_to_far_fewer_gateways_if_pages_name_their_area() {
+        let gateways_per_change = |routing: &str| {
+            let place = Cluster::prepare_exclusive(&format!("crowd-{routing}"), SMALL);
+            let size = "--players 400 --nodes 3 --shards 8 --gateways 8 --seconds 10";
+            let report =
+                load(&format!("bench crowd --json --routing {routing} {size} --data {}", place.data().display()));
+            report["tested"]["gateways_per_change"].as_f64().expect("a count")
+        };
+
+        let scattered = gateways_per_change("scattered");
+        for routing in ["areas", "nginx"] {
+            let together = gateways_per_change(routing);
+            assert!(together <= 0.4 * scattered, "{routing}: {together} against {scattered}");
+        }
+    }
 }
 
 #[test]
@@ -201,6 +219,14 @@ fn small_slices_of_a_node_and_of_a_gateway_are_measured() {
         let sample = load(&format!("bench slice --only {server} --players 1000 {size} --seconds 2"));
         assert!(sample["players"] == players && sample["cores"]["all"].as_f64() > Some(0.0), "{sample}");
     }
+}
+
+#[test]
+fn a_gateway_serves_players_who_connect_in_memory() {
+    let _turn = Cluster::prepare("crowd-in-memory", SMALL);
+    let mut bench = Command::new(program::built("examples/large_gateway"));
+    let report = cli::run(bench.args(["--json", "--players", "300", "--seconds", "2"])).expect(0).json();
+    assert!(report["players"] == 300 && report["us_per_player_second"].as_f64() > Some(0.0), "{report}");
 }
 
 #[test]

@@ -10,16 +10,31 @@ pub const ACCOUNTS: usize = 10;
 /// Each of these is for one player and second.
 pub const COMMANDS: f64 = 0.2 / 5.0;
 const MOVES: f64 = 0.8 / 60.0;
-pub const PANS: f64 = 0.7 * MOVES;
-pub const ZOOMS: f64 = 0.2 * MOVES;
-pub const RETURNS: f64 = 0.1 * MOVES;
+const RETURNS: f64 = 0.1 * MOVES;
 /// Both players of a purchase read the feed, and a returning page reads it twice.
 pub const FEED_READS: f64 = 2.0 * (COMMANDS / 20.0 + RETURNS);
 
-/// The chunks that a screen touches on average, those that a pan adds, and those in the blocks of a screen from afar.
-pub const SCREEN_CHUNKS: f64 = 2.4;
-pub const PAN_CHUNKS: f64 = 1.4;
-pub const ZOOM_CHUNKS: f64 = 346.0;
+/// What a gateway asks of the nodes, as its slice counts it: reads, and new subscriptions to a node's part of a zoomed-out block.
+pub const READS: f64 = 0.2 * COMMANDS;
+pub const TILE_SUBSCRIPTIONS: f64 = 0.2 * COMMANDS;
+
+/// The areas from which a chunk is seen, with the spill of full gateways; and the same from afar.
+const NEAR_AREAS: f64 = 3.0;
+const FAR_AREAS: f64 = 30.0;
+
+/// To how many of the `gateways` a change of a field goes.
+pub fn gateways_per_change(gateways: u32) -> f64 {
+    distinct(gateways, NEAR_AREAS)
+}
+
+/// How many of them watch a block of level 1.
+pub fn gateways_per_block(gateways: u32) -> f64 {
+    distinct(gateways, FAR_AREAS)
+}
+
+fn distinct(gateways: u32, areas: f64) -> f64 {
+    f64::from(gateways) * (1.0 - (1.0 - 1.0 / f64::from(gateways)).powf(areas))
+}
 
 /// A look lasts two seconds, and the gateway stays subscribed for ten more.
 pub const LINGER: Duration = Duration::from_secs(12);

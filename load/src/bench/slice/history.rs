@@ -5,6 +5,7 @@ use super::model::shards_for;
 use super::sample::{MIN_DONE, Sample, Size, beside};
 use super::villages::Villages;
 use crate::bench::follower::start_history;
+use crate::bench::meter::Meter;
 use crate::bench::testbed::Testbed;
 use client::Client;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -36,7 +37,7 @@ pub async fn run(size: Size, share: f64, time: Duration) -> Result<Sample, Failu
     let measuring = async {
         // A chunk is loaded at its first change, and then stored every 30 s.
         Sample::warm_up(time).await;
-        let take = || Sample::take(service.pid(), Some(database.pid()), &villages, time);
+        let take = || villages.sample(Meter { database: Some(database.pid()), ..Meter::of(&[service.pid()]) }, time);
         let (alone, reads) = (take().await?, Cell::new(0));
         let read = beside(read_feed(&bed.client, &villages, &reads), take()).await?;
 
@@ -46,7 +47,7 @@ pub async fn run(size: Size, share: f64, time: Duration) -> Result<Sample, Failu
         let is_held = alone.is_held && read.is_held && is_current && has_read;
         Ok(Sample { players, is_held, cores: alone.cores, cores_with_reads: read.cores.clone(), ..read })
     };
-    let sample = beside(villages.farm(std::slice::from_ref(&bed.client)), measuring).await?;
+    let sample = beside(villages.farm(&bed.client), measuring).await?;
 
     drop(service);
     bed.discard().await?;

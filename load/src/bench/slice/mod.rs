@@ -5,34 +5,48 @@
 //! |---|---|
 //! | `habits` | how often a player of the crowd does what |
 //! | `villages`, `viewers` | stand-ins for the rest of the world: its farmers, and its gateways' subscriptions |
+//! | `far_peers`, `relays` | stand-ins for its nodes, towards a node and towards a gateway |
 //! | `node`, `gateway`, `history` | one run of each kind of server |
-//! | `sample` | what a run measures |
+//! | `whole` | the real cluster that checks the model |
+//! | `sample`, `pinning`, `journal` | what a run measures, on which core, and which runs have finished |
+//! | `links`, `fit` | the packets of a world, and the prices that the runs give (pure) |
 //! | `model`, `tables` | the projection (pure), and its Markdown |
 
+mod far_peers;
+mod fit;
 mod gateway;
 mod habits;
 mod history;
+mod journal;
+mod links;
 mod model;
 mod node;
+mod pinning;
+mod relays;
 mod sample;
 mod tables;
 mod viewers;
 mod villages;
+mod whole;
 
 use clap::{Args, ValueEnum, value_parser};
 use generator::common::hardware::hardware;
 use generator::{Failure, Missed, Usage, say};
-use sample::{Measurements, Sample, Series, Size};
+use journal::Journal;
+use sample::{MAIN, Measurements, Sample, Series, Size};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// A line is fitted to this many shares.
+/// A series has at least this many shares.
 const FITTED: usize = 3;
 /// The run that checks the line has this part of the largest share.
 const CHECKED: f64 = 0.75;
 /// A machine that is this busy would not hold twice the share.
 const MAX_BUSY: f64 = 0.75;
 const SMALLEST_SHARE: f64 = 1.0 / 1_024.0;
+/// Worlds with few links: a quiet one, and a busy one.
+const SMALL_WORLDS: [Size; 2] =
+    [Size { players: 1_500, nodes: 4, gateways: 3 }, Size { players: 20_000, nodes: 3, gateways: 4 }];
 
 #[derive(Debug, Args)]
 pub struct SliceArgs {
@@ -44,6 +58,9 @@ pub struct SliceArgs {
     /// The measured time of each run
     #[arg(long, value_name = "S", default_value_t = 20, value_parser = value_parser!(u64).range(1..=300))]
     seconds: u64,
+    /// Keep the finished runs in this file, and do not repeat those that it has
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["only", "whole", "from"])]
+    resume: Option<PathBuf>,
     /// Measure nothing, and compute the tables from the output of --json
     #[arg(long, value_name = "FILE", conflicts_with_all = ["only", "json", "seconds", "players", "nodes", "gateways"])]
     from: Option<PathBuf>,
@@ -53,12 +70,21 @@ pub struct SliceArgs {
     /// Make one run of this server, and print it as JSON
     #[arg(long, value_enum)]
     only: Option<Server>,
+    /// Make one run of a real cluster of this size, and print it as JSON
+    #[arg(long, requires_all = ["players", "nodes", "gateways"], conflicts_with = "only")]
+    whole: bool,
     /// With --only: the server gets its share divided by this
     #[arg(long, value_name = "N", requires = "only", default_value_t = 1, value_parser = value_parser!(u32).range(1..=1_024))]
     divisor: u32,
 }
 
-#[derive(Clone, Copy, Debug, ValueEnum)]
+impl SliceArgs {
+    fn time(&self) -> Duration {
+        Duration::from_secs(self.seconds)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Server {
     Node,
     Gateway,
@@ -66,8 +92,13 @@ enum Server {
 }
 
 pub async fn bench(args: &SliceArgs) -> Result<(), Failure> {
+    if args.whole {
+        say!("{}", serde_json::to_string(&whole::run(args.size, args.time()).await?)?);
+        return Ok(());
+    }
     if let Some(server) = args.only {
-        say!("{}", serde_json::to_string(&run(args, server, 1.0 / f64::from(args.divisor)).await?)?);
+        let run = Run { server, size: args.size, share: 1.0 / f64::from(args.divisor), pace: 1.0, time: args.time() };
+        say!("{}", serde_json::to_string(&run.measure().await?)?);
         return Ok(());
     }
 
@@ -84,55 +115,113 @@ pub async fn bench(args: &SliceArgs) -> Result<(), Failure> {
 }
 
 async fn measure(args: &SliceArgs) -> Result<Measurements, Failure> {
-    // This comes first, because PostgreSQL may be missing.
-    let history = series(args, Server::History, 1.0 / 64.0).await?;
+    // PostgreSQL may be missing, and the history service is measured last.
+    drop(harness::Postgres::start()?);
+    let mut runs = Runs { time: args.time(), size: args.size, journal: Journal::open(args.resume.as_deref())? };
+
+    let mut gateway = runs.series(Server::Gateway, 1.0 / 32.0).await?;
+    gateway.others.push(runs.one(Run { pace: gateway::IDLE_PACE, ..runs.slice(Server::Gateway, 1.0 / 128.0) }).await?);
+    for size in SMALL_WORLDS {
+        gateway.others.push(runs.one(Run { size, ..runs.slice(Server::Gateway, 1.0) }).await?);
+    }
+    let description = format!("a whole cluster of {:?} for {:?}", whole::SIZE, args.time());
+    let whole = runs.journal.get_or_run(description, Box::pin(whole::run(whole::SIZE, args.time()))).await?;
+
+    let mut node = runs.series(Server::Node, 1.0 / 2.0).await?;
+    for size in SMALL_WORLDS {
+        node.others.push(runs.one(Run { size, ..runs.slice(Server::Node, 1.0) }).await?);
+    }
+    let history = runs.series(Server::History, 1.0 / 64.0).await?;
+
+    let [.., packet_s, wake_up_s] = node.prices(MAIN).0;
     Ok(Measurements {
         hardware: hardware(),
         size: args.size,
-        exchange_s: node::exchange_seconds(args.size, Duration::from_secs(args.seconds)).await?,
-        node: series(args, Server::Node, 1.0 / 4.0).await?,
-        gateway: series(args, Server::Gateway, 1.0 / 16.0).await?,
+        exchange_s: 2.0 * packet_s + wake_up_s,
+        node,
+        gateway,
         history,
+        whole: Some(whole),
     })
 }
 
-/// Finds the three largest shares, each twice the one before, that this machine holds.
-async fn series(args: &SliceArgs, server: Server, first: f64) -> Result<Series, Failure> {
-    let (mut fitted, mut share) = (Vec::<Sample>::new(), first);
-    while share <= 1.0 && fitted.last().is_none_or(|last| last.machine_busy < MAX_BUSY && last.leaves_memory) {
-        let sample = run(args, server, share).await?;
-        if !sample.is_held {
-            break;
-        }
-        fitted.push(sample);
-        share *= 2.0;
-    }
-
-    share = first;
-    while fitted.len() < FITTED {
-        share /= 2.0;
-        if share < SMALLEST_SHARE {
-            return Err(Missed(format!("{server:?}: this machine holds no three shares")).into());
-        }
-        fitted.splice(..0, Some(run(args, server, share).await?).filter(|sample| sample.is_held));
-    }
-
-    let fitted = fitted.split_off(fitted.len() - FITTED);
-    let check = run(args, server, CHECKED * fitted[FITTED - 1].share).await?;
-    Ok(Series { fitted, check })
+/// One server with a part of its load in a world of this size.
+#[derive(Clone, Copy, Debug)]
+struct Run {
+    server: Server,
+    size: Size,
+    share: f64,
+    /// How fast a gateway's players act, relative to the crowd.
+    pace: f64,
+    time: Duration,
 }
 
-async fn run(args: &SliceArgs, server: Server, share: f64) -> Result<Sample, Failure> {
-    let (size, time) = (args.size, Duration::from_secs(args.seconds));
-    eprintln!("slice: {server:?} at {:.1} % of its share", 100.0 * share);
-    let sample = match server {
-        Server::Node => node::run(size, share, time).await?,
-        Server::Gateway => gateway::run(size, share, time).await?,
-        Server::History => history::run(size, share, time).await?,
-    };
+impl Run {
+    async fn measure(self) -> Result<Sample, Failure> {
+        let Self { server, size, share, pace, time } = self;
+        let Size { players, nodes, gateways } = size;
+        let percent = 100.0 * share;
+        eprintln!(
+            "slice: {server:?} at {percent:.1} % of its share of {players} players, {nodes} nodes, {gateways} gateways"
+        );
 
-    let sample = Sample { share, ..sample };
-    let verdict = if sample.is_held { "" } else { "; the machine does not hold this" };
-    eprintln!("       {:.2?}, p99 {:.0} ms, machine {:.2}{verdict}", sample.cores, sample.p99_ms, sample.machine_busy);
-    Ok(sample)
+        let sample = match server {
+            Server::Node => node::run(size.scaled(share), time).await?,
+            Server::Gateway => gateway::run(size.scaled(share), pace, time).await?,
+            Server::History => history::run(size, share, time).await?,
+        };
+
+        let Sample { cores, p99_ms, machine_busy, .. } = &sample;
+        let verdict = if sample.is_held { "" } else { "; the machine does not hold this" };
+        eprintln!("       {cores:.2?}, p99 {p99_ms:.0} ms, machine {machine_busy:.2}{verdict}");
+        Ok(Sample { share, ..sample })
+    }
+}
+
+/// The runs of one measurement.
+struct Runs {
+    size: Size,
+    time: Duration,
+    journal: Journal,
+}
+
+impl Runs {
+    fn slice(&self, server: Server, share: f64) -> Run {
+        Run { server, size: self.size, share, pace: 1.0, time: self.time }
+    }
+
+    async fn one(&mut self, run: Run) -> Result<Sample, Failure> {
+        self.journal.get_or_run(format!("{run:?}"), Box::pin(run.measure())).await
+    }
+
+    /// Raises the share for as long as this machine holds it. If that gives fewer than three runs, it adds smaller ones.
+    async fn series(&mut self, server: Server, first: f64) -> Result<Series, Failure> {
+        let has_room = |last: &Sample| (last.share >= 1.0 || last.machine_busy < MAX_BUSY) && last.leaves_memory;
+        let mut fitted = Vec::new();
+        let mut share = first;
+        while share <= 2.0 && fitted.last().is_none_or(has_room) {
+            let sample = self.one(self.slice(server, share)).await?;
+            if !sample.is_held {
+                break;
+            }
+            fitted.push(sample);
+            // Small steps find a node's capacity.
+            share = if share < 1.0 { 2.0 * share } else { share + 0.25 };
+        }
+
+        share = first;
+        while fitted.len() < FITTED {
+            share /= 2.0;
+            if share < SMALLEST_SHARE {
+                return Err(Missed(format!("{server:?}: this machine holds no three shares")).into());
+            }
+            let sample = self.one(self.slice(server, share)).await?;
+            if sample.is_held {
+                fitted.insert(0, sample);
+            }
+        }
+
+        let check = self.one(self.slice(server, CHECKED * fitted[fitted.len() - 1].share)).await?;
+        Ok(Series { fitted, others: Vec::new(), check })
+    }
 }

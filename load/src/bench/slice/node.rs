@@ -1,74 +1,91 @@
 //! One node at its share. Three nodes take the commands of three shares, so it leads one and follows two. Only it has viewers.
 
-use super::habits::{Pace, count};
-use super::sample::{MAIN, Sample, Size, beside};
-use super::viewers::{self, Viewers};
+use super::far_peers;
+use super::habits::count;
+use super::pinning::Pinning;
+use super::sample::{Sample, Size, beside, count_packets};
+use super::viewers::{self, Viewers, gateway_of};
 use super::villages::Villages;
-use crate::bench::follower::start_history;
+use crate::bench::meter::Meter;
 use crate::bench::testbed::Testbed;
-use client::{Client, NodeState, Profile, ReadOptions};
-use futures_util::future::{try_join, try_join_all};
+use client::{Client, Job, NodeState, Profile};
+use futures_util::future::{try_join_all, try_join3};
 use generator::cluster::{Cluster, Shape};
 use generator::crowd::lay_out;
 use generator::{Failure, NoAnswer};
 use paxos::NodeId;
+use placement::ShardMap;
 use std::time::Duration;
-use wire::NodeFigures;
+use wire::{Envelope, NodeFigures};
 
 const NODE: NodeId = NodeId(1);
 const VOTERS: u32 = 3;
-/// About as many as a node of a large cluster has beyond those of a slice.
-const EXCHANGES_PER_S: f64 = 5_000.0;
+/// The node leads eleven of them.
+const SHARDS: u32 = 32;
+/// A quarter of the default, so that the measured time of a large share has a checkpoint of every shard.
+const CHECKPOINTS: &str = "checkpoint_kib = 512";
+const PEERS_CHECKPOINTS: &str = "checkpoint_kib = 65536";
+const MAX_P99_MS: f64 = 100.0;
+/// A frame, its reply, and the acknowledgement of that.
+const PACKETS_PER_EXCHANGE: f64 = 3.0;
 
-pub async fn run(size: Size, share: f64, time: Duration) -> Result<Sample, Failure> {
-    let players = count(share * f64::from(size.players) / f64::from(size.nodes));
-    let bed = Testbed::start(None, Shape::fast_crops()).await?;
+pub async fn run(size: Size, time: Duration) -> Result<Sample, Failure> {
+    let mut cluster = Cluster::start(None, Shape { shards: SHARDS, ..Shape::fast_crops() })?;
+    for node in cluster.nodes() {
+        cluster.configure(node, None, if node == NODE { CHECKPOINTS } else { PEERS_CHECKPOINTS })?;
+    }
+    cluster.restart_with("")?;
+    let bed = Testbed::connect(cluster).await?;
+
+    let players = count(size.node_players());
     let villages =
         Villages::settle(&bed.client, lay_out(bed.client.terrain(), VOTERS * players, viewers::SPACING)?).await?;
     villages.add_dormant(&bed.client).await?;
 
-    // The service reads every slot from a node.
-    let service = start_history(&bed, &[]).await?;
+    let map = ShardMap::initial(SHARDS, &Vec::from_iter(bed.cluster.nodes()), VOTERS as usize)?;
+    let leads = |bucket| map.shard_of(bucket).voters[0] == NODE;
+    let gateways = connect(&bed.cluster, size.gateways).await?;
+    let viewers = try_join_all((0..gateways.len()).map(|nth| Viewers::open(&gateways, nth, &villages, &leads))).await?;
 
-    let links = connect(&bed.cluster, size.gateways).await?;
-    let viewers = try_join_all((0..links.len()).map(|nth| Viewers::open(&links, nth, &villages, players))).await?;
-    let load = try_join(villages.farm(&links), try_join_all(viewers.into_iter().map(Viewers::watch)));
+    // The other two nodes get their commands on one link, which spares the driver's core.
+    let links = [&gateways[..], std::slice::from_ref(&bed.client)].concat();
+    let route = |player, job: &Job| match job {
+        Job::Do(name, command) if leads(Envelope::unnumbered(*name, command.clone()).bucket(bed.client.seed())) => {
+            gateway_of(player, size.gateways)
+        }
+        _ => gateways.len(),
+    };
+    let profile = Profile::load(&bed.cluster.profile_file())?;
+    let load = try_join3(
+        villages.farm_through(&links, size.grid(), &route),
+        try_join_all(viewers.into_iter().map(Viewers::watch)),
+        far_peers::exchange(profile, size.nodes, size.packets_beyond_slice() / PACKETS_PER_EXCHANGE),
+    );
+
+    let pid = bed.cluster.pid(NODE)?;
+    let _pinning = Pinning::isolate(pid)?;
     let measuring = async {
         Sample::warm_up(time).await;
         let before = figures(&bed.client).await?;
-        let sample = Sample::take(bed.cluster.pid(NODE)?, None, &villages, time).await?;
+        let sample = villages.sample(Meter::of(&[pid]), time).await?;
         let after = figures(&bed.client).await?;
 
         let rate = |of: fn(&NodeFigures) -> u64| (of(&after) - of(&before)) as f64 / time.as_secs_f64();
-        let (peer_frames, syncs) = (rate(|it| it.peer_frames), rate(|it| it.syncs));
-        Ok(Sample { players, peer_frames, syncs, log_bytes: rate(|it| it.log_bytes), ..sample })
+        Ok(Sample {
+            players,
+            links: size.nodes - 1 + size.gateways,
+            packets: count_packets(&[pid], time).await?.unwrap_or_else(|| size.node_packets()),
+            peer_frames: rate(|it| it.peer_frames),
+            syncs: rate(|it| it.syncs),
+            log_bytes: rate(|it| it.log_bytes),
+            is_held: sample.is_held && sample.p99_ms <= MAX_P99_MS,
+            ..sample
+        })
     };
     let sample = beside(load, measuring).await?;
 
-    drop(service);
     bed.discard().await?;
     Ok(sample)
-}
-
-/// What it costs a node when a message and its answer share their packets with no other. The smallest read stands for the message.
-pub async fn exchange_seconds(size: Size, time: Duration) -> Result<f64, Failure> {
-    let bed = Testbed::start(None, Shape { nodes: 1, voters: 1, ..Shape::default() }).await?;
-    let links = connect(&bed.cluster, size.gateways).await?;
-    let field = bed.land.borrow_mut().next(1);
-    let exchange = async |(nth, link): (u32, &Client)| -> Result<(), Failure> {
-        tokio::time::sleep(Duration::from_secs_f64(f64::from(nth) / EXCHANGES_PER_S)).await;
-        let mut pace = Pace::new(EXCHANGES_PER_S / f64::from(size.gateways));
-        loop {
-            pace.next().await;
-            link.field(field, ReadOptions::eventual()).await?;
-        }
-    };
-
-    let before = figures(&bed.client).await?.reads;
-    let used = beside(try_join_all((0..).zip(&links).map(exchange)), bed.meter()?.over(time)).await?;
-    let reads = figures(&bed.client).await?.reads - before;
-    bed.discard().await?;
-    Ok(used.cores.threads.get(MAIN).unwrap_or(&0.0) * time.as_secs_f64() / reads.max(1) as f64)
 }
 
 /// Clients that read and subscribe at the measured node.

@@ -1,8 +1,9 @@
 //! What a run measures, and all runs together.
 
-use super::habits::LINGER;
-use super::villages::Villages;
-use crate::bench::meter::Meter;
+use super::fit::Load;
+use super::habits::{COMMANDS, LINGER, count};
+use crate::bench::meter::{Meter, private_bytes};
+use crate::bench::packets::{Capture, Route};
 use clap::{Args, value_parser};
 use generator::Failure;
 use generator::common::hardware::{Hardware, hardware};
@@ -20,9 +21,8 @@ pub const POSTGRES: &str = "PostgreSQL";
 pub const MAIN: &str = "main";
 pub const WRITER: &str = "writer";
 
-/// A share is held if this part of its work is done, and in time.
+/// A share is held if this part of its work is done.
 pub const MIN_DONE: f64 = 0.97;
-pub const MAX_P99_MS: f64 = 1_000.0;
 
 /// The world that is sliced.
 #[derive(Clone, Copy, Debug, Args, Serialize, Deserialize)]
@@ -31,11 +31,26 @@ pub struct Size {
     #[arg(long, value_name = "N", default_value_t = 2_000_000, value_parser = value_parser!(u32).range(1_000..=20_000_000))]
     pub players: u32,
     /// The nodes that share them
-    #[arg(long, value_name = "N", default_value_t = 200, value_parser = value_parser!(u32).range(3..=1_000))]
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = value_parser!(u32).range(3..=1_000))]
     pub nodes: u32,
     /// The gateways that share them
-    #[arg(long, value_name = "N", default_value_t = 160, value_parser = value_parser!(u32).range(2..=2_048))]
+    #[arg(long, value_name = "N", default_value_t = 32, value_parser = value_parser!(u32).range(2..=2_048))]
     pub gateways: u32,
+}
+
+impl Size {
+    pub fn node_players(self) -> f64 {
+        f64::from(self.players) / f64::from(self.nodes)
+    }
+
+    pub fn gateway_players(self) -> f64 {
+        f64::from(self.players) / f64::from(self.gateways)
+    }
+
+    /// The same links with a part of the players.
+    pub fn scaled(self, share: f64) -> Self {
+        Self { players: count(share * f64::from(self.players)), ..self }
+    }
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -47,14 +62,34 @@ pub struct Measurements {
     pub node: Series,
     pub gateway: Series,
     pub history: Series,
+    pub whole: Option<Whole>,
+}
+
+/// A real cluster under the crowd. No price is fitted to it.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Whole {
+    pub size: Size,
+    /// The means.
+    pub node: Sample,
+    pub gateway: Sample,
+    /// The CPU seconds of all nodes, and of all gateways, for a newcomer.
+    pub arrival_s: [f64; 2],
 }
 
 impl Measurements {
     pub fn read(file: &Path) -> Result<Self, Failure> {
-        let this: Self = serde_json::from_str(&world::text::decode(std::fs::read(file)?)?)?;
+        let mut this: Self = serde_json::from_str(&world::text::decode(std::fs::read(file)?)?)?;
         let has_line = |series: &&Series| series.fitted.windows(2).any(|pair| pair[0].players != pair[1].players);
         if ![&this.node, &this.gateway, &this.history].iter().all(has_line) {
             return Err("each kind of server needs runs of two sizes".into());
+        }
+
+        // Version 0.5 counted no packets. Its node had two peers, and its gateway one node.
+        for run in uncounted(&mut this.node) {
+            run.packets = Size { players: run.players.saturating_mul(3), nodes: 3, ..this.size }.node_packets();
+        }
+        for run in uncounted(&mut this.gateway) {
+            run.packets = Size { players: run.players, nodes: 1, gateways: 1 }.gateway_packets();
         }
         Ok(this)
     }
@@ -63,20 +98,37 @@ impl Measurements {
 /// The runs of one kind of server.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Series {
-    /// Ascending.
+    /// With the plan's links, ascending.
     pub fitted: Vec<Sample>,
-    /// The model does not use this run.
+    /// With fewer links, or with idle players. They tell the prices apart.
+    #[serde(default)]
+    pub others: Vec<Sample>,
+    /// No price is fitted to this run.
     pub check: Sample,
+}
+
+/// The runs of a series whose packets were not counted.
+fn uncounted(series: &mut Series) -> impl Iterator<Item = &mut Sample> {
+    series.fitted.iter_mut().chain([&mut series.check]).filter(|run| run.packets == 0.0)
 }
 
 pub type Cores = BTreeMap<String, f64>;
 
 /// One server in one run.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Sample {
     /// The part of its share that it had, and the players that this is.
     pub share: f64,
     pub players: u32,
+    /// Of a gateway. Its players act faster or more slowly if there are not as many.
+    pub sockets: u32,
+    /// The servers to which it has links.
+    pub links: u32,
+    /// To and from those, in a second. Without `CAP_NET_RAW`, it is what the model expects.
+    pub packets: f64,
+    /// Of a gateway: its reads and its new subscriptions for each command.
+    pub per_command: BTreeMap<String, f64>,
     pub cores: Cores,
     /// Of the history service: the same while pages also read the feed.
     pub cores_with_reads: Cores,
@@ -99,27 +151,46 @@ impl Sample {
         sleep((LINGER + Duration::from_secs(3)).min(3 * time)).await;
     }
 
-    /// Measures the process `pid` and its `database` while the `villages` farm.
-    pub async fn take(pid: u32, database: Option<u32>, villages: &Villages, time: Duration) -> Result<Self, Failure> {
-        villages.take_service(time);
-        let used = Meter { servers: vec![pid], database, ..Meter::default() }.over(time).await?;
-        let service = villages.take_service(Duration::from_secs_f64(used.seconds));
-
+    /// Measures the mean of the meter's servers.
+    pub async fn take(meter: Meter, time: Duration) -> Result<Self, Failure> {
+        let used = meter.over(time).await?;
         let mut cores = used.cores.threads;
         cores.extend([(ALL.to_owned(), used.cores.servers), (POSTGRES.to_owned(), used.cores.database)]);
         cores.retain(|_, used| *used > 0.0);
-        let memory_bytes = procfs::memory_bytes(pid, "RssAnon")?;
-        Ok(Self {
-            cores,
-            memory_bytes,
-            p99_ms: service.p99_ms,
-            is_held: service.done >= MIN_DONE && service.p99_ms < MAX_P99_MS,
-            machine_busy: used.machine_busy,
-            // The other processes of a run take about three times as much.
-            leaves_memory: 8 * memory_bytes < hardware().memory_bytes,
-            ..Self::default()
-        })
+        for used in cores.values_mut() {
+            *used /= meter.servers.len() as f64;
+        }
+
+        let memory_bytes = private_bytes(&meter.servers)? / meter.servers.len() as u64;
+        // The other processes of a run take about three times as much.
+        let leaves_memory = 8 * memory_bytes < hardware().memory_bytes;
+        Ok(Self { cores, memory_bytes, machine_busy: used.machine_busy, leaves_memory, ..Self::default() })
     }
+
+    pub fn cores_of(&self, threads: &str) -> f64 {
+        of(&self.cores, threads)
+    }
+
+    pub fn load(&self) -> Load {
+        Load { commands: COMMANDS * f64::from(self.players), sockets: self.sockets.into(), packets: self.packets }
+    }
+}
+
+pub fn of(cores: &Cores, name: &str) -> f64 {
+    cores.get(name).copied().unwrap_or_default()
+}
+
+/// The mean packets of these processes in a second; `None` without `CAP_NET_RAW`. Counting costs the senders CPU, so it follows a sample.
+pub async fn count_packets(pids: &[u32], time: Duration) -> Result<Option<f64>, Failure> {
+    let ports = pids.iter().map(|pid| procfs::udp_ports(*pid)).collect::<Result<Vec<_>, _>>()?.concat();
+    let Some(capture) = Capture::open(&ports, &[])? else { return Ok(None) };
+
+    let mut total = 0.0;
+    for (route, flow) in capture.over(time / 5).await? {
+        let (Route::Udp { from, to } | Route::Tcp { from, to }) = route;
+        total += flow.packets * [from, to].iter().filter(|port| ports.contains(port)).count() as f64;
+    }
+    Ok(Some(total / pids.len() as f64))
 }
 
 /// Runs `work` beside a `load` that ends only with a failure.

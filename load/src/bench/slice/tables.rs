@@ -1,8 +1,10 @@
 //! The plans side by side, and the runs from which they follow, as Markdown.
 
+use super::fit::Prices;
 use super::habits::COMMANDS;
-use super::model::{BUSY, MACHINE_CORES, Plan, of, shards_for};
-use super::sample::{ALL, MAIN, Measurements, Sample, Size, WRITER};
+use super::model::{BUSY, MACHINE_CORES, Model, OF_CAPACITY, Plan, shards_for};
+use super::relays::{CHUNKS_AND_PLAYERS, READS, TILES};
+use super::sample::{ALL, Measurements, Sample, Size, WRITER, Whole};
 use crate::bench::crowd::footprint::{quantity, rough};
 use generator::common::grouped;
 use generator::common::hardware::Hardware;
@@ -13,81 +15,120 @@ pub fn render(measured: &Measurements, players: &[u32]) -> String {
     let Size { players: sliced, nodes, gateways } = measured.size;
     let usual = [sliced / 10, sliced / 2, sliced, sliced.saturating_mul(5)];
     let players = if players.is_empty() { &usual } else { players };
-    let plans: Vec<Plan<'_>> = players.iter().map(|players| Plan::new(measured, *players)).collect();
+    let model = Model::new(measured);
+    let plans: Vec<Plan<'_>> = players.iter().map(|players| model.plan(*players)).collect();
 
     let Hardware { cpu, cores, .. } = &measured.hardware;
     format!(
         "{}\nMeasured on {cores} cores ({cpu}), as slices of {} players on {nodes} nodes and {gateways} gateways.\n\
-         Where a server has no run at 100 %, this machine cannot hold its share. A frame in and one out cost {}.\n\n{}",
+         A node's capacity is at least {} players.\n\n{}\n{}{}",
         projection(&plans),
         grouped(sliced.into()),
-        quantity(measured.exchange_s, "s"),
-        runs(measured),
+        grouped(model.capacity.players.into()),
+        prices(&model),
+        runs(&model),
+        counts(measured).map_or_else(String::new, |table| format!("\n{table}")),
     )
 }
 
 fn projection(plans: &[Plan<'_>]) -> Table {
-    let headings = plans.iter().map(|plan| format!("{} players", grouped(plan.players.into())));
+    let headings = plans.iter().map(|plan| format!("{} players", grouped(plan.size().players.into())));
     let mut table = Table::new(std::iter::once("projection".to_owned()).chain(headings));
     let mut row = |name: &str, cell: &dyn Fn(&Plan<'_>) -> String| table.row(name, plans.iter().map(cell));
-    let (size, memory) = (|bytes| quantity(bytes, "B"), |sample: &Sample| sample.memory_bytes as f64);
+    let size = |bytes| quantity(bytes, "B");
+    let memory = |sample: &Sample| sample.memory_bytes as f64;
 
     row(&format!("**machines of {MACHINE_CORES} cores**"), &|it| format!("**{}**", it.machines().iter().sum::<u32>()));
     row("for nodes, gateways, history", &|it| it.machines().map(|count| count.to_string()).join(", "));
-    row("**nodes**; shards", &|it| format!("{}; {}", grouped(it.nodes.into()), grouped(shards_for(it.nodes).into())));
+    row("newcomers in a second", &|it| it.arrivals().map_or_else(String::new, rough));
+    row("packets for each command", &|it| rough(it.packets_per_command()));
+    row("**nodes**; shards", &|it| {
+        format!("{}; {}", grouped(it.size().nodes.into()), grouped(shards_for(it.size().nodes).into()))
+    });
     row("the busiest: cores, memory", &|it| format!("{}, {}", rough(it.node_cores()), size(it.node(memory))));
-    row("its log", &|it| format!("{}/s, {} syncs/s", size(it.node(|it| it.log_bytes)), rough(it.node(|it| it.syncs))));
-    row("its consensus thread", &|it| thread(it.consensus_thread()));
-    row("of that, added for links; at rest", &|it| {
-        format!("{}; {}", percent(it.node_links()), percent(it.node_at_rest()))
-    });
-    row("half the nodes: machines; thread", &|it| {
-        let halved = it.halved();
-        format!("{}; {}", halved.machines().iter().sum::<u32>(), percent(halved.consensus_thread()))
-    });
-    row("**gateways**", &|it| grouped(it.gateways.into()));
-    row("each: sockets, memory", &|it| format!("{}, {}", rough(it.sockets()), size(it.gateway(memory))));
-    row("each of its two threads", &|it| thread(it.gateway_thread()));
-    row("**history processes**", &|it| it.history_processes.to_string());
-    row("events", &|it| format!("{}/s", rough(COMMANDS * f64::from(it.players))));
+    row("its log", &|it| format!("{}/s", size(it.node(|it| it.log_bytes))));
+    row("its load, of its capacity", &|it| up_to(OF_CAPACITY, it.of_capacity()));
+    row("**gateways**", &|it| grouped(it.size().gateways.into()));
+    row("the fullest: sockets, memory", &|it| format!("{}, {}", rough(it.sockets()), size(it.gateway_bytes())));
+    row("each of its four threads", &|it| up_to(BUSY, it.gateway_thread()));
+    row("**history processes**", &|it| it.history_processes().to_string());
+    row("events", &|it| format!("{}/s", rough(COMMANDS * f64::from(it.size().players))));
     row("the holder: cores, memory", &|it| format!("{}, {}", rough(it.holder(ALL)), size(it.history(memory))));
-    row("its writer", &|it| thread(it.writer_thread()));
-    row("its busiest other thread", &|it| thread(it.query_thread()));
+    row("its writer", &|it| up_to(BUSY, it.writer_thread()));
+    row("its busiest other thread", &|it| up_to(BUSY, it.query_thread()));
     row("PostgreSQL: cores", &|it| rough(it.database_cores()));
     table
 }
 
-fn runs(measured: &Measurements) -> Table {
-    let mut table = Table::new(["run", "of its share", "players", "CPU", "predicted", "memory", "commands, p99"]);
-    let servers = [
-        ("node: consensus thread", &measured.node, MAIN),
-        ("gateway", &measured.gateway, ALL),
-        ("history: writer", &measured.history, WRITER),
-    ];
-    for (name, series, key) in servers {
-        let cores = |sample: &Sample| of(&sample.cores, key);
-        let predicted = percent(series.predict(series.check.players.into(), cores));
-        let fitted = series.fitted.iter().map(|sample| (sample, "fitted".to_owned()));
+fn prices(model: &Model<'_>) -> Table {
+    let mut table = Table::new(["fitted CPU, µs", "a command", "a socket's second", "a packet", "a wake-up"]);
+    for (name, Prices(prices)) in [("node", model.node), ("gateway", model.gateway)] {
+        table.row(name, prices.map(|seconds| format!("{:.1}", 1e6 * seconds)));
+    }
+    table
+}
 
-        for (sample, predicted) in fitted.chain([(&series.check, predicted)]) {
-            let held = if sample.is_held { "" } else { ", not held" };
-            let (memory, p99) =
-                (quantity(sample.memory_bytes as f64, "B"), format!("{} ms{held}", rough(sample.p99_ms)));
-            table.row(
-                name,
-                [percent(sample.share), grouped(sample.players.into()), percent(cores(sample)), predicted, memory, p99],
-            );
+fn runs(model: &Model<'_>) -> Table {
+    let mut table = Table::new(["run", "players", "links", "packets/s", "CPU", "by the model", "commands, p99"]);
+    let mut row = |name: &str, run: &Sample, threads, predicted: String| {
+        let counts =
+            [f64::from(run.links), run.packets].map(|count| if count > 0.0 { rough(count) } else { String::new() });
+        let [links, packets] = counts;
+        let p99 = format!("{} ms{}", rough(run.p99_ms), if run.is_held { "" } else { ", not held" });
+        table.row(name, [grouped(run.players.into()), links, packets, percent(run.cores_of(threads)), predicted, p99]);
+    };
+
+    let Measurements { node, gateway, history, whole, .. } = model.measured;
+    for (name, series, prices) in [("node", node, model.node), ("gateway", gateway, model.gateway)] {
+        for run in series.others.iter().chain(&series.fitted) {
+            let idle = if run.sockets > run.players {
+                format!(", {} sockets", grouped(run.sockets.into()))
+            } else {
+                String::new()
+            };
+            row(&format!("{name}{idle}"), run, ALL, percent(prices.cores(run.load())));
+        }
+        row(&format!("{name}, not fitted"), &series.check, ALL, percent(prices.cores(series.check.load())));
+    }
+
+    let fitted = history.fitted.iter().map(|run| ("history's writer", run));
+    for (name, run) in fitted.chain([("the same, not fitted", &history.check)]) {
+        row(name, run, WRITER, percent(history.predict(run.players.into(), |it| it.cores_of(WRITER))));
+    }
+
+    if let Some(Whole { size, node, gateway, .. }) = whole {
+        let both = [
+            (format!("**one of {} real nodes**", size.nodes), node, model.node, size.node_load()),
+            (format!("**one of their {} gateways**", size.gateways), gateway, model.gateway, size.gateway_load()),
+        ];
+        for (name, run, prices, load) in both {
+            row(&name, run, ALL, format!("{}, {} packets/s", percent(prices.cores(load)), rough(load.packets)));
         }
     }
     table
+}
+
+/// What a gateway's links carry for each command. `None` for measurements of version 0.5, which counted nothing.
+fn counts(measured: &Measurements) -> Option<Table> {
+    let headings = ["for each command", "packets", "reads", "subscriptions: chunks, players", "zoomed-out blocks"];
+    let mut table = Table::new(headings);
+    for run in &measured.gateway.fitted {
+        if run.per_command.is_empty() {
+            return None;
+        }
+        let asked = |kind: &str| run.per_command.get(kind).copied().unwrap_or_default();
+        let figures = [run.packets / run.load().commands, asked(READS), asked(CHUNKS_AND_PLAYERS), asked(TILES)];
+        table.row(format!("a gateway with {} players", grouped(run.players.into())), figures.map(rough));
+    }
+    Some(table)
 }
 
 fn percent(share: f64) -> String {
     format!("{} %", rough(100.0 * share))
 }
 
-fn thread(share: f64) -> String {
-    if share > BUSY { format!("**{}: too much**", percent(share)) } else { percent(share) }
+fn up_to(limit: f64, share: f64) -> String {
+    if share > limit { format!("**{}: too much**", percent(share)) } else { percent(share) }
 }
 
 #[test]

@@ -3,30 +3,33 @@
 //! In a large cluster a node has one chunk of a zoomed-out block, and one chunk of a screen. So each village here lies in a block of its
 //! own, and each look at a chunk arrives alone.
 
-use super::habits::{LINGER, PAN_CHUNKS, PANS, Pace, RETURNS, SCREEN_CHUNKS, ZOOM_CHUNKS, ZOOMS, count};
+use super::habits::{LINGER, Pace, READS, TILE_SUBSCRIPTIONS, gateways_per_block, gateways_per_change};
 use super::villages::Villages;
 use client::{Client, LandStream, ReadOptions};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use generator::Failure;
+use generator::crowd::VILLAGERS;
 use generator::population::rng::Rng;
 use std::collections::{BTreeSet, HashMap, VecDeque};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use wire::stream::{Position, Topic};
-use world::{Block, ChunkId, Rect, Zoom};
+use world::{Block, Bucket, ChunkId, FieldId, Rect, Zoom};
 
 /// Villages that are this many chunks apart share no block of the first zoom level.
 pub const SPACING: usize = 4;
-/// A returning page reads its own chunk twice, and then its screen.
-const CHUNK_LOOKS: f64 = PANS * PAN_CHUNKS + RETURNS * (2.0 + SCREEN_CHUNKS);
-const LOOKS: f64 = CHUNK_LOOKS + ZOOMS * ZOOM_CHUNKS;
+const LOOKS: f64 = READS + TILE_SUBSCRIPTIONS;
+
+/// The gateway of a player. Neighbours share it.
+pub fn gateway_of(player: usize, gateways: u32) -> usize {
+    player / VILLAGERS as usize % gateways as usize
+}
 
 /// One gateway's part of the viewers.
 pub struct Viewers<'a> {
     link: &'a Client,
-    villages: &'a Villages,
-    /// The node serves the land and the wallets of this many of the villages' players.
-    served: u32,
-    /// This gateway's part of those.
+    /// A field of each village whose shard the node leads.
+    served: Vec<FieldId>,
+    /// This gateway's part of their players.
     players: f64,
     stream: LandStream,
     rng: Rng,
@@ -38,20 +41,55 @@ pub struct Viewers<'a> {
 
 impl<'a> Viewers<'a> {
     /// Subscribes to what the `nth` of the gateways watches all the time.
-    pub async fn open(links: &'a [Client], nth: usize, villages: &'a Villages, served: u32) -> Result<Self, Failure> {
-        let (link, rng) = (&links[nth], Rng::new(1, u32::try_from(nth)?, 0));
-        let (players, (looks, ends, wallets)) = (f64::from(served) / links.len() as f64, Default::default());
-        let mut this = Self { link, villages, served, players, stream: link.land_stream(), rng, looks, ends, wallets };
+    pub async fn open(
+        links: &'a [Client],
+        nth: usize,
+        villages: &Villages,
+        leads: &dyn Fn(Bucket) -> bool,
+    ) -> Result<Self, Failure> {
+        let link = &links[nth];
+        let gateways = u32::try_from(links.len())?;
+        let mut this = Self {
+            link,
+            served: Vec::new(),
+            players: 0.0,
+            stream: link.land_stream(),
+            rng: Rng::new(1, u32::try_from(nth)?, 0),
+            looks: HashMap::new(),
+            ends: VecDeque::new(),
+            wallets: Vec::new(),
+        };
 
-        for player in (nth..served as usize).step_by(links.len()) {
-            let mut wallet = link.player(villages.name(player).as_str())?.follow();
+        // The first subscription sets the phase of a client's heartbeats, and real gateways have not started together.
+        tokio::time::sleep(Duration::from_secs_f64(nth as f64 / f64::from(gateways))).await;
+
+        let own = (0..villages.players()).filter(|player| gateway_of(*player, gateways) == nth);
+        for name in own.map(|player| villages.name(player)).filter(|name| leads(Bucket::of_player(link.seed(), name))) {
+            let mut wallet = link.player(name.as_str())?.follow();
             wallet.next().await?;
             this.wallets.push(wallet);
         }
-        for _ in 0..count(players * SCREEN_CHUNKS) {
-            let (chunk, seen) = read(link, this.any_home().chunk()).await?;
-            this.looks.insert(Block::of_chunk(chunk), 1);
-            this.stream.subscribe(Topic::Chunk(chunk), seen);
+
+        for player in (0..villages.players()).step_by(VILLAGERS as usize) {
+            let home = villages.field(player, 0);
+            if !leads(Bucket::of_chunk(link.seed(), home.chunk())) {
+                continue;
+            }
+            this.served.push(home);
+            this.players += f64::from(VILLAGERS) / f64::from(gateways);
+
+            // The village's own gateway has rank 1, and the others a random one.
+            let rank =
+                if gateway_of(player, gateways) == nth { 1.0 } else { 1.0 + this.rng.unit() * f64::from(gateways - 1) };
+            if rank <= gateways_per_change(gateways) {
+                let (chunk, seen) = read(link, home.chunk()).await?;
+                this.looks.insert(Block::of_chunk(chunk), 1);
+                this.stream.subscribe(Topic::Chunk(chunk), seen);
+            }
+            if rank <= gateways_per_block(gateways) {
+                this.looks.insert(Block::of(zoom(1), home), 1);
+                this.stream.subscribe(Topic::Tiles(Block::of(zoom(1), home)), None);
+            }
         }
 
         // A gateway watches three coarse levels. One stands for them, because this node counts three times its share of the changes.
@@ -65,7 +103,12 @@ impl<'a> Viewers<'a> {
 
     /// Pans and zooms until the future is dropped.
     pub async fn watch(mut self) -> Result<(), Failure> {
-        let (rate, mut reads) = (self.players * LOOKS, FuturesUnordered::new());
+        if self.served.is_empty() {
+            return Ok(());
+        }
+
+        let rate = self.players * LOOKS;
+        let mut reads = FuturesUnordered::new();
         tokio::time::sleep(LINGER.mul_f64(self.rng.unit() / 12.0)).await;
         let mut pace = Pace::new(rate);
         loop {
@@ -89,18 +132,14 @@ impl<'a> Viewers<'a> {
             }
         }
 
-        let level = zoom(usize::from(self.rng.unit() * LOOKS > CHUNK_LOOKS));
-        let block = Block::of(level, self.any_home());
+        let level = zoom(usize::from(self.rng.unit() * LOOKS > READS));
+        let block = Block::of(level, self.served[self.rng.below(self.served.len().try_into().ok()?) as usize]);
         self.ends.push_back((now + LINGER, block));
         let is_new = *self.looks.entry(block).and_modify(|looks| *looks += 1).or_insert(1) == 1;
         if is_new && level != Zoom::FIELDS {
             self.stream.subscribe(Topic::Tiles(block), None);
         }
-        block.as_chunk().filter(|_| is_new)
-    }
-
-    fn any_home(&mut self) -> world::FieldId {
-        self.villages.field(self.rng.below(self.served) as usize, 0)
+        block.as_chunk()
     }
 }
 

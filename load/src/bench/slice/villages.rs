@@ -1,15 +1,18 @@
 //! The farmers of the rest of the world. They give the crowd's mix of commands through the SDK, which costs far less than a page does.
 
 use super::habits::{ACCOUNTS, COMMANDS, PLAYERS_PER_FARMER, Pace};
+use super::sample::{MIN_DONE, Sample};
 use crate::bench::drive::{Claimants, IN_FLIGHT, claim, submit_all};
+use crate::bench::meter::Meter;
 use client::{Client, Job, Success};
 use futures_util::future::try_join_all;
 use generator::Failure;
 use generator::common::fresh_land::FreshLand;
 use generator::common::stats::Distribution;
 use generator::crowd::{VILLAGERS, plot};
+use pacing::Grid;
 use std::cell::{Cell, RefCell};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 use world::{Acorns, Command, CropId, FieldId, Outcome, PlayerName};
 
 /// A farmer's commands repeat after this many: eight plantings and harvests, two claims, an offer, and a neighbour's purchase.
@@ -17,37 +20,43 @@ const CYCLE: usize = 20;
 /// The fields with which a farmer begins. A watcher has one.
 const FARM: usize = 12;
 const PRICE: Acorns = Acorns(1);
-const BATCH_TIME: Duration = Duration::from_millis(20);
+/// The part of the commands that change an owner.
+const NEW_OWNERS: f64 = 3.0 / CYCLE as f64;
 const RIPENING: Duration = Duration::from_millis(1_500);
 
 pub struct Villages {
     names: Claimants,
     /// The middle of each online player's plot.
     homes: Vec<(u32, u32)>,
+    /// Whether the farmers only claim.
+    is_distant: bool,
+    /// How fast they act, relative to the crowd.
+    pub pace: f64,
     latency: RefCell<Distribution>,
-    failed: Cell<u64>,
-}
-
-/// How the farmers were served.
-pub struct Service {
-    pub p99_ms: f64,
-    /// The commands that have taken effect, as a part of those that were due.
-    pub done: f64,
+    done: Cell<u64>,
 }
 
 impl Villages {
-    /// Gives the players their land, and brings each farmer to another point of its cycle.
-    pub async fn settle(client: &Client, homes: Vec<(u32, u32)>) -> Result<Self, Failure> {
-        let names = Claimants::new(u32::try_from(homes.len() * ACCOUNTS)?);
-        let this = Self { names, homes, latency: Distribution::of_times().into(), failed: Cell::new(0) };
+    /// Villages that are seen only from afar, where nothing but owners shows.
+    pub async fn distant(client: &Client, homes: Vec<(u32, u32)>) -> Result<Self, Failure> {
+        let names = Claimants::new(u32::try_from(homes.len().max(1) * ACCOUNTS)?);
+        let latency = Distribution::of_times().into();
+        let this = Self { names, homes, is_distant: true, pace: 1.0, latency, done: Cell::new(0) };
 
         let claims = |player: usize| {
-            let (name, size) = (this.name(player), if player.is_multiple_of(PLAYERS_PER_FARMER) { FARM } else { 1 });
+            let name = this.name(player);
+            let size = if player.is_multiple_of(PLAYERS_PER_FARMER) { FARM } else { 1 };
             plot(this.homes[player]).take(size).map(move |field| claim(name, field))
         };
+        submit_all(client, &mut (0..this.players()).flat_map(claims)).await?;
+        Ok(this)
+    }
+
+    /// Gives the players their land, and brings each farmer to another point of its cycle.
+    pub async fn settle(client: &Client, homes: Vec<(u32, u32)>) -> Result<Self, Failure> {
+        let this = Self { is_distant: false, ..Self::distant(client, homes).await? };
         submit_all(client, &mut (0..this.players()).map(|player| Job::Do(this.name(player), Command::Register)))
             .await?;
-        submit_all(client, &mut (0..this.players()).flat_map(claims)).await?;
 
         // A harvest earns what a purchase costs.
         for step in [0, 1] {
@@ -83,47 +92,73 @@ impl Villages {
         plot(self.homes[player]).nth(nth).expect("a run ends before a farmer has claimed its whole plot")
     }
 
-    /// Farms until the future is dropped. The farmers are spread over the `links`. With a single one, the node is not what is
-    /// measured, and batches leave more of the machine to the server that is.
-    pub async fn farm(&self, links: &[Client]) -> Result<(), Failure> {
-        let (submitters, completions): (Vec<_>, Vec<_>) = links.iter().map(|link| link.pipeline(IN_FLIGHT)).unzip();
-        let (mut pace, schedule) = (Pace::new(self.rate()), Pace::new(self.rate()));
+    /// Farms until the future is dropped, in large batches, which leave most of the machine to the measured server.
+    pub async fn farm(&self, client: &Client) -> Result<(), Failure> {
+        self.farm_through(std::slice::from_ref(client), Some(pacing::PUSHES), &|_, _| 0).await
+    }
 
-        let receive = async |mut completions: client::Completions| -> Result<(), Failure> {
+    /// Farms as gateways would, in batches on their `grid`. `route` gives the link for a player's job.
+    pub async fn farm_through(
+        &self,
+        links: &[Client],
+        grid: Option<Grid>,
+        route: &dyn Fn(usize, &Job) -> usize,
+    ) -> Result<(), Failure> {
+        if self.homes.is_empty() {
+            return Ok(());
+        }
+
+        let (submitters, completions): (Vec<_>, Vec<_>) = links.iter().map(|link| link.pipeline(IN_FLIGHT)).unzip();
+        let mut pace = Pace::new(self.rate());
+        let schedule = Pace::new(self.rate());
+
+        // The last of several links leads to the driver's nodes, and a purchase waits for those too.
+        let timed_links = links.len().max(2) - 1;
+        let receive = async |(link, mut completions): (usize, client::Completions)| -> Result<(), Failure> {
             loop {
                 let completion = completions.recv().await;
-                self.latency.borrow_mut().note(schedule.due(usize::try_from(completion.tag)?).elapsed());
-                self.failed.set(self.failed.get() + u64::from(!completion.result.as_ref().is_ok_and(is_done)));
+                if link < timed_links && !matches!(completion.result, Ok(Success::Settled { .. })) {
+                    self.latency.borrow_mut().note(schedule.due(usize::try_from(completion.tag)?).elapsed());
+                }
+                self.done.set(self.done.get() + u64::from(completion.result.as_ref().is_ok_and(is_done)));
             }
         };
         let send = async {
             loop {
-                if links.len() == 1 && !pace.is_due() {
-                    tokio::time::sleep(BATCH_TIME).await;
+                while let Some(grid) = grid.filter(|_| !pace.is_due()) {
+                    let wall_ms = u64::try_from(UNIX_EPOCH.elapsed()?.as_millis())?;
+                    tokio::time::sleep(Duration::from_millis(grid.wait_ms(wall_ms))).await;
                 }
 
                 // A large prime scatters the turns, so that neighbours do not share a slot.
                 let number = pace.next().await;
                 let (farmer, round) = (number * 15_485_863 % self.farmers(), number / self.farmers());
                 let job = self.command(farmer, farmer % CYCLE + round);
-                submitters[farmer % links.len()].submit_all([(job, number as u64)]).await?;
+                submitters[route(farmer * PLAYERS_PER_FARMER, &job)].submit_all([(job, number as u64)]).await?;
             }
         };
         tokio::select! {
-            ended = try_join_all(completions.into_iter().map(receive)) => ended.map(drop),
+            ended = try_join_all(completions.into_iter().enumerate().map(receive)) => ended.map(drop),
             ended = send => ended,
         }
     }
 
-    /// The service since the last call, which was `time` ago.
-    pub fn take_service(&self, time: Duration) -> Service {
-        let latency = self.latency.replace(Distribution::of_times());
-        let done = latency.histogram().len() - self.failed.take();
-        Service { p99_ms: latency.ms(0.99), done: done as f64 / self.rate() / time.as_secs_f64() }
+    /// Measures a server, and how it serves these farmers.
+    pub async fn sample(&self, meter: Meter, time: Duration) -> Result<Sample, Failure> {
+        self.latency.replace(Distribution::of_times());
+        self.done.set(0);
+        let sample = Sample::take(meter, time).await?;
+
+        let latency = self.latency.borrow();
+        let is_held = self.done.get() as f64 >= MIN_DONE * self.rate() * time.as_secs_f64();
+        Ok(Sample { p99_ms: latency.ms(0.99), is_held, ..sample })
     }
 
     fn rate(&self) -> f64 {
-        COMMANDS * (self.farmers() * PLAYERS_PER_FARMER) as f64
+        self.pace
+            * if self.is_distant { NEW_OWNERS } else { 1.0 }
+            * COMMANDS
+            * (self.farmers() * PLAYERS_PER_FARMER) as f64
     }
 
     fn farmers(&self) -> usize {
@@ -134,6 +169,7 @@ impl Villages {
         let (player, cycle) = (farmer * PLAYERS_PER_FARMER, step / CYCLE);
         let (name, field) = (self.name(player), |nth| self.field(player, nth));
         match step % CYCLE {
+            _ if self.is_distant => claim(name, field(FARM + step - farmer % CYCLE)),
             nth @ 16..=17 => claim(name, field(FARM + 2 * cycle + nth % 2)),
             18 => Job::Do(name, Command::Offer { field: field(1 + cycle), price: Some(PRICE) }),
             19 => {

@@ -1,0 +1,166 @@
+//! Stand-ins for the nodes of a large cluster. Each has a certificate, a port and a part of the shards, and passes its connections on to
+//! one real node. A gateway thus has the plan's links and streams, without the traffic between so many nodes.
+
+use bytes::Bytes;
+use client::Profile;
+use generator::Failure;
+use generator::cluster::Cluster;
+use generator::wait::wait_until;
+use paxos::NodeId;
+use placement::ShardMap;
+use std::cell::{Cell, RefCell};
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+use tokio::task::{JoinSet, spawn_local};
+use transport::{ClientEndpoint, ClientReceiver, ClusterCa, ConnId, Event, EventReceiver, Transport, TransportConfig};
+use wire::stream::Topic;
+use wire::{Greeting, Request, RequestBody, Welcome};
+
+const REAL: NodeId = NodeId(1);
+/// The stand-ins share one thread. If they started together, their handshakes would outlast the gateway's time-out, again and again.
+const START_INTERVAL: Duration = Duration::from_millis(120);
+/// The gateway has all its connections when none has been made for this long.
+const SETTLED_AFTER: Duration = Duration::from_secs(2);
+
+/// The keys of [`Counts`].
+pub const READS: &str = "reads";
+pub const CHUNKS_AND_PLAYERS: &str = "chunks and players";
+pub const TILES: &str = "tiles";
+
+/// Reads and subscriptions, by their kind.
+pub type Counts = BTreeMap<&'static str, u32>;
+
+pub struct Relays {
+    nodes: Vec<toml::Table>,
+    shared: Rc<Shared>,
+    tasks: JoinSet<Result<(), Failure>>,
+}
+
+struct Shared {
+    map: ShardMap,
+    upstream: ClientEndpoint,
+    real_address: SocketAddr,
+    counts: RefCell<Counts>,
+    /// The stand-ins that have had no connection yet, and when the latest connection was made.
+    unconnected: RefCell<BTreeSet<NodeId>>,
+    last_connected: Cell<Instant>,
+}
+
+impl Relays {
+    /// The `cluster` has one node with so many `shards`.
+    pub fn start(cluster: &Cluster, shards: u32, count: u32) -> Result<Self, Failure> {
+        let profile = Profile::load(&cluster.profile_file())?;
+        let authority = ClusterCa::load(&cluster.data().join("ca"), profile.cluster)?;
+        // None has the real node's id, or receipts would make it the leader of every shard.
+        let ids: Vec<_> = (1..=count).map(|nth| NodeId(REAL.0 + nth)).collect();
+        let shared = Rc::new(Shared {
+            map: ShardMap::initial(shards, &ids, 1)?,
+            upstream: ClientEndpoint::new(authority.cert())?,
+            real_address: profile.nodes[0].quic.parse()?,
+            counts: RefCell::default(),
+            unconnected: RefCell::new(ids.iter().copied().collect()),
+            last_connected: Cell::new(Instant::now()),
+        });
+
+        let mut nodes = Vec::new();
+        let mut tasks = JoinSet::new();
+        for (nth, id) in (0..).zip(ids) {
+            let reservation = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
+            let address = reservation.local_addr()?;
+            nodes.push(format!("node = '{id}'\nregion = 'local'\nquic = '{address}'\nhttp = '{address}'").parse()?);
+
+            let config = TransportConfig::new(authority.issue_node(id)?, address, Vec::new());
+            let shared = shared.clone();
+            tasks.spawn_local(async move {
+                tokio::time::sleep(START_INTERVAL * nth).await;
+                drop(reservation);
+                let (transport, events) = Transport::bind(config)?;
+                shared.forward_requests(transport, events).await
+            });
+        }
+        Ok(Self { nodes, shared, tasks })
+    }
+
+    /// The `[[nodes]]` of a `gateway.toml`.
+    pub fn nodes(&self) -> &[toml::Table] {
+        &self.nodes
+    }
+
+    /// Waits until the gateway has connected to all stand-ins.
+    pub async fn settled(&mut self) -> Result<(), Failure> {
+        let timeout = Duration::from_mins(1) + START_INTERVAL * u32::try_from(self.nodes.len())?;
+        wait_until("the gateway has its links", timeout, async || {
+            if let Some(ended) = self.tasks.try_join_next() {
+                ended??;
+            }
+            let Shared { unconnected, last_connected, .. } = &*self.shared;
+            Ok(unconnected.borrow().is_empty() && last_connected.get().elapsed() >= SETTLED_AFTER)
+        })
+        .await?;
+        Ok(())
+    }
+
+    /// What the gateway has asked for since the last call.
+    pub fn take_counts(&self) -> Counts {
+        self.shared.counts.take()
+    }
+}
+
+impl Shared {
+    async fn forward_requests(self: Rc<Self>, transport: Transport, mut events: EventReceiver) -> Result<(), Failure> {
+        let mut senders = BTreeMap::new();
+        while let Some(event) = events.recv().await {
+            match event {
+                // The gateway may dial twice, and greets on the connection that it keeps.
+                Event::ClientFrame { conn, frame } => {
+                    if let Entry::Vacant(entry) = senders.entry(conn) {
+                        let (sender, receiver) = self.upstream.connect(self.real_address, REAL).await?.split();
+                        entry.insert(sender);
+                        spawn_local(self.clone().forward_answers(receiver, transport.clone(), conn));
+                        self.unconnected.borrow_mut().remove(&transport.me());
+                        self.last_connected.set(Instant::now());
+                    }
+                    self.count(&frame);
+                    senders[&conn].send(frame)?;
+                }
+                Event::ClientDown { conn, .. } => {
+                    if let Some(sender) = senders.remove(&conn) {
+                        sender.close("the gateway has left");
+                    }
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    async fn forward_answers(
+        self: Rc<Self>,
+        mut from: ClientReceiver,
+        to: Transport,
+        conn: ConnId,
+    ) -> Result<(), Failure> {
+        let Greeting::Welcome(real) = Greeting::decode(&from.recv().await?)? else { return Err("no welcome".into()) };
+        let welcome = Welcome { node: to.me(), map: self.map.clone(), layout: None, nodes: Vec::new(), ..*real };
+        to.send_client(conn, wire::codec::encode_named(&Greeting::Welcome(Box::new(welcome))))?;
+        loop {
+            to.send_client(conn, from.recv().await?)?;
+        }
+    }
+
+    fn count(&self, frame: &Bytes) {
+        let mut counts = self.counts.borrow_mut();
+        // The first frame is a greeting.
+        for Request { body, .. } in Request::decode_list(frame).unwrap_or_default() {
+            *counts.entry(READS).or_default() += u32::from(body.read().is_some());
+            let RequestBody::Stream(ask) = body else { continue };
+            for (topic, subscribe) in &ask.topics {
+                let kind = if matches!(topic, Topic::Tiles(_)) { TILES } else { CHUNKS_AND_PLAYERS };
+                *counts.entry(kind).or_default() += u32::from(subscribe.is_some());
+            }
+        }
+    }
+}
