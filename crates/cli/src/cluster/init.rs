@@ -3,6 +3,7 @@
 use super::files::{ClusterFile, NodeAddress, read_cluster_file, visible_entries, write};
 use super::labels;
 use super::machines::{self, MachineArgs};
+use super::sizing;
 use super::template::Template;
 use super::wan::{self, RegionsText};
 use crate::output::{Failure, stdout};
@@ -38,7 +39,7 @@ pub struct InitArgs {
     /// Voters in each shard, an odd number [default: 3, or 1 with fewer than 3 nodes]
     #[arg(long)]
     pub voters: Option<usize>,
-    /// Number of shards, a power of two
+    /// Number of shards, a power of two; plan 8 to 16 for each node
     #[arg(long, default_value_t = 64)]
     pub shards: u32,
     /// The world file (default: the ice age)
@@ -317,8 +318,10 @@ pub fn run(args: &InitArgs) -> Result<(), Failure> {
     stdout::text(&format!(
         "founded cluster {} of {} nodes in {dir}\n\nCopy a node's folder and the world to each machine, and start the node there:\n\
         {node_dirs}\
-        Players and operators use {dir}/client.toml. Keep {dir}/ca somewhere safe: it can make new nodes.\n",
-        founded.cluster, founded.nodes
+        Players and operators use {dir}/client.toml. Keep {dir}/ca somewhere safe: it can make new nodes.\n\n{}",
+        founded.cluster,
+        founded.nodes,
+        sizing::advice(plan.addresses.len(), plan.shards)
     ))
 }
 

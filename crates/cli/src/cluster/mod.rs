@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `init`, `add_node`, `add_gateway`, `token` | `icefarm cluster`: creates configurations, certificates and tokens |
 //! | `template`, `labels` | the settings that a new folder inherits; the check of typed regions and zones |
-//! | `machines` | several nodes on one machine |
+//! | `machines`, `sizing` | several nodes on one machine; the suggested numbers of nodes and shards |
 //! | `helm_values`, `found` | the same for containers: the files that the chart mounts; the permit to found a world |
 //! | `key_files`, `renewal` | the files of a key rotation; clients that follow one |
 //! | `inheritance` | the keys that a restored cluster takes over from the old one |
@@ -36,6 +36,7 @@ mod ports;
 mod processes;
 pub mod public_address;
 pub mod renewal;
+mod sizing;
 mod supervisor;
 pub mod template;
 mod token;

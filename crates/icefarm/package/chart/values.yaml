@@ -1,6 +1,7 @@
 # docs/kubernetes.md has the commands.
 
-# The output of `icefarm cluster helm-values`. It also determines the number of nodes.
+# The output of `icefarm cluster helm-values`. It also determines the number of nodes. Plan a node for each 13,000 players online, and 8 to
+# 16 shards for each node: 148 nodes and 2,048 shards for two million players. See docs/sizing.md.
 cluster: {}
 
 # An image of the release archive's Containerfile, as REPOSITORY:TAG.
@@ -46,7 +47,7 @@ nodes:
   tolerations: []
 
 gateways:
-  # With 0, the nodes serve the players.
+  # With 0, the nodes serve the players. With limits of 4 cores and 8Gi, plan a gateway for each 50,000 players online.
   replicas: 2
   resources:
     requests: { cpu: 500m, memory: 1Gi }
