@@ -215,7 +215,7 @@ mod extended {
 fn small_slices_of_a_node_and_of_a_gateway_are_measured() {
     let _turn = Cluster::prepare("crowd-slice", SMALL);
     for (server, players) in [("node", 100), ("gateway", 50)] {
-        let size = if server == "node" { "--nodes 10 --gateways 4" } else { "--gateways 20" };
+        let size = if server == "node" { "--nodes 10 --gateways 4" } else { "--nodes 4 --gateways 20" };
         let sample = load(&format!("bench slice --only {server} --players 1000 {size} --seconds 2"));
         assert!(sample["players"] == players && sample["cores"]["all"].as_f64() > Some(0.0), "{sample}");
     }

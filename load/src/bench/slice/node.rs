@@ -42,7 +42,8 @@ pub async fn run(size: Size, time: Duration) -> Result<Sample, Failure> {
         Villages::settle(&bed.client, lay_out(bed.client.terrain(), VOTERS * players, viewers::SPACING)?).await?;
     villages.add_dormant(&bed.client).await?;
 
-    let map = ShardMap::initial(SHARDS, &Vec::from_iter(bed.cluster.nodes()), VOTERS as usize)?;
+    let nodes: Vec<_> = bed.cluster.nodes().collect();
+    let map = ShardMap::initial(SHARDS, &nodes, VOTERS as usize)?;
     let leads = |bucket| map.shard_of(bucket).voters[0] == NODE;
     let gateways = connect(&bed.cluster, size.gateways).await?;
     let viewers = try_join_all((0..gateways.len()).map(|nth| Viewers::open(&gateways, nth, &villages, &leads))).await?;
