@@ -11,6 +11,8 @@ use world::{CharacterId, Command, FieldId};
 
 /// The time limit for everything that takes a second or two.
 const LONG: Duration = Duration::from_secs(30);
+const WAITS_FOR_LOCK: &str = "waiting up to 5 s for it to finish";
+const ALL_ENDED: &str = "all nodes have ended";
 
 #[test]
 fn sigterm_stops_everything_and_up_again_goes_on_with_everything() {
@@ -129,23 +131,16 @@ fn a_killed_node_is_reported_with_how_to_restart_it_and_stays_down_until_somebod
 fn a_node_and_admin_verify_wait_for_a_killed_node_to_release_its_lock() {
     let mut cluster = Cluster::start("let-go", SMALL);
     cluster.kill(N2);
-    // A killed process is not gone as long as the disk is still busy with its requests.
-    let hold = || {
-        let held = fs::File::open(cluster.home(N2).join("data/LOCK")).expect("every directory has one");
-        until("the dead let go", LONG, || held.try_lock().map_err(|error| error.to_string()));
-        held
-    };
-    let waits = "waiting up to 5 s for it to finish";
-    let held = hold();
+    let held = hold_lock(&cluster, N2);
     let home = cluster.home(N2).display().to_string();
     let mut verify = Program::start("icefarm admin verify", cluster.cli().command().args(["admin", "verify", &home]));
-    verify.wait_stderr(waits);
+    verify.wait_stderr(WAITS_FOR_LOCK);
     drop(held);
     assert_eq!(verify.wait_ended(LONG).code(), Some(0), "{}", verify.stderr());
 
-    let held = hold();
+    let held = hold_lock(&cluster, N2);
     cluster.restart(N2);
-    until_contains(waits, || cluster.log(N2));
+    until_contains(WAITS_FOR_LOCK, || cluster.log(N2));
     drop(held);
     cluster.wait_ready(&[N2], LONG);
     cluster.end();
@@ -154,16 +149,48 @@ fn a_node_and_admin_verify_wait_for_a_killed_node_to_release_its_lock() {
 #[test]
 fn up_waits_for_a_node_that_takes_long_to_open_its_data() {
     let mut cluster = Cluster::start("slow-start", SMALL);
-    cluster.kill_together(&cluster_tests::THREE);
-    let lock = must(fs::File::open(cluster.home(N2).join("data/LOCK")));
-    until("the dead node lets go", LONG, || lock.try_lock().map_err(|error| error.to_string()));
+    cluster.kill(N2);
+    let _lock = hold_lock(&cluster, N2);
+
+    // The other nodes die only when this start is under way, however slowly the machine starts a process.
+    let mut starting = Program::start("icefarm node", &mut cluster.node_command(N2));
+    until_contains(WAITS_FOR_LOCK, || cluster.log(N2));
+    starting.signal(Signal::STOP);
+    cluster.kill_together(&[N1, NodeId(3)]);
 
     // Each start waits for the lock as long as `up` waits for a running node.
     for _ in 0..2 {
         cluster.refused_start(N2);
     }
-    assert!(!cluster.up_process().stderr().contains("all nodes have ended"));
+    assert!(!cluster.up_process().stderr().contains(ALL_ENDED));
+
+    starting.kill();
+    assert_eq!(must(cluster.up_process().wait(LONG)).code(), Some(6));
+    assert!(cluster.up_process().stderr().contains(ALL_ENDED));
+}
+
+#[test]
+fn up_does_not_count_its_own_stall_as_time_without_nodes() {
+    let mut cluster = Cluster::start("stalled-up", SMALL);
+    cluster.kill_together(&[N2, NodeId(3)]);
+    let _lock = hold_lock(&cluster, N2);
+    cluster.kill(N1);
+    until_contains("node n1 has ended", || cluster.up_process().stderr());
+
+    cluster.up_process().signal(Signal::STOP);
+    cluster.refused_start(N2);
+    cluster.up_process().signal(Signal::CONT);
+
+    cluster.restart(N1);
+    until("the node runs", LONG, || cluster.running(N1).ok_or_else(|| "no pid file".to_owned()));
     cluster.end();
+}
+
+/// Locks a dead node's data, as the node does for as long as the disk is busy with its requests.
+fn hold_lock(cluster: &Cluster, node: NodeId) -> fs::File {
+    let lock = must(fs::File::open(cluster.home(node).join("data/LOCK")));
+    until("the dead node lets go", LONG, || lock.try_lock().map_err(|error| error.to_string()));
+    lock
 }
 
 #[test]

@@ -13,12 +13,12 @@ use rustix::process::Signal;
 use settings::NodeConfig;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use tokio::time::{Instant, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// `up` exits when no node has run for this long.
-const ALL_DOWN_TIMEOUT: Duration = Duration::from_secs(5);
+/// `up` exits when this many polls in a row find no node, which takes five seconds. By the clock, one poll after a stall would suffice.
+const ALL_DOWN_POLLS: u32 = 100;
 
 const START_TIMEOUT: Duration = Duration::from_mins(1);
 /// `up` says `ready` after this time, even if the history service is still catching up.
@@ -274,7 +274,8 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
     /// Reports nodes that exit, until a stop signal arrives or no node is left.
     async fn watch(&mut self) -> Result<(), Failure> {
         let mut poll = interval(POLL_INTERVAL);
-        let mut last_alive = Instant::now();
+        poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut polls_without_node = 0;
         loop {
             tokio::select! {
                 _ = poll.tick() => {}
@@ -284,9 +285,9 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
                 |node: &ChildProcess| !node.has_exited() || processes::running(&self.data.join(node.name())).is_some();
             // A node writes its pid file only after it has recovered its data, which can take longer than the time-out.
             let starts = |node: &ChildProcess| processes::started_from(&self.data.join(node.name())).is_some();
-            if self.nodes.iter().any(runs) || self.nodes.iter().any(starts) {
-                last_alive = Instant::now();
-            } else if last_alive.elapsed() >= ALL_DOWN_TIMEOUT {
+            let has_node = self.nodes.iter().any(runs) || self.nodes.iter().any(starts);
+            polls_without_node = if has_node { 0 } else { polls_without_node + 1 };
+            if polls_without_node >= ALL_DOWN_POLLS {
                 return Err(Failure::machine("all nodes have ended, and none was started again")
                     .hint("the lines above say why; `icefarm up` continues with the same data"));
             }
