@@ -119,9 +119,9 @@ impl TileCache {
         true
     }
 
-    /// About the memory of the cells: here in half-full nodes of a tree, and once more in the gateway's client.
+    /// About the memory of the cells: in half-full nodes of a tree, here and in the gateway's client.
     pub fn cell_bytes(&self) -> usize {
-        3 * self.cells.len() * size_of::<(u16, Census)>()
+        4 * self.cells.len() * size_of::<(u16, Census)>()
     }
 
     pub fn encoded_bytes(&self) -> usize {

@@ -8,16 +8,33 @@ use placement::ShardId;
 use std::collections::BTreeMap;
 use world::{Block, Bucket, Census, WorldSeed, Zoom};
 
-/// One node's counts, ascending by cell.
-type Part = Vec<(u16, Census)>;
-
 #[derive(Debug, Default)]
 struct Parts {
     /// The buckets of a block with few chunks; `None` if any shard may have a part.
     buckets: Option<Vec<Bucket>>,
-    /// The nodes whose shares have a part, each with that part once it has arrived.
-    by_node: BTreeMap<NodeId, Option<Part>>,
+    /// The nodes whose shares have a part, and whether it has arrived.
+    by_node: BTreeMap<NodeId, bool>,
     missing: usize,
+    /// Ordered by cell, so that a cell's sum visits only the nodes that have land in it.
+    counts: BTreeMap<(u16, NodeId), Census>,
+}
+
+impl Parts {
+    fn total(&self, offset: u16) -> Census {
+        let counts = self.counts.range((offset, NodeId(0))..=(offset, NodeId(u32::MAX)));
+        counts.fold(Census::NOBODY, |sum, (_, count)| sum + *count)
+    }
+
+    fn totals(&self) -> Vec<(u16, Census)> {
+        let mut totals: Vec<(u16, Census)> = Vec::new();
+        for (&(offset, _), &count) in &self.counts {
+            match totals.last_mut() {
+                Some((last, sum)) if *last == offset => *sum = *sum + count,
+                _ => totals.push((offset, count)),
+            }
+        }
+        totals
+    }
 }
 
 #[derive(Debug, Default)]
@@ -67,12 +84,13 @@ impl Tiles {
     /// Drops the parts of `block`, and awaits one from each node whose share overlaps it.
     pub fn assign(&mut self, block: Block) {
         let Some(parts) = self.blocks.get_mut(&block) else { return };
-        let counter = |bucket: &Bucket| Some((*self.by_bucket.range(bucket..).next()?.1, None));
+        let counter = |bucket: &Bucket| Some((*self.by_bucket.range(bucket..).next()?.1, false));
         parts.by_node = match &parts.buckets {
             Some(buckets) => buckets.iter().filter_map(counter).collect(),
-            None => self.shares.keys().map(|node| (*node, None)).collect(),
+            None => self.shares.keys().map(|node| (*node, false)).collect(),
         };
         parts.missing = parts.by_node.len();
+        parts.counts.clear();
     }
 
     /// The nodes to which `block` is assigned.
@@ -99,41 +117,22 @@ impl Tiles {
         is_whole: bool,
         cells: &[(u16, Census)],
     ) -> Option<TilesUpdate> {
-        let Parts { by_node, missing, .. } = self.blocks.get_mut(&block)?;
-        let part = by_node.get_mut(&node)?;
-        *missing -= usize::from(part.is_none());
-        match part {
-            Some(part) if !is_whole => cells.iter().for_each(|cell| set(part, *cell)),
-            _ => part.insert(cells.to_vec()).sort_by_key(|(offset, _)| *offset),
+        let parts = self.blocks.get_mut(&block)?;
+        let had_part = std::mem::replace(parts.by_node.get_mut(&node)?, true);
+        parts.missing -= usize::from(!had_part);
+        if had_part && is_whole {
+            parts.counts.retain(|(_, counter), _| *counter != node);
         }
-        if *missing > 0 {
+        parts.counts.extend(cells.iter().map(|&(offset, count)| ((offset, node), count)));
+        if parts.missing > 0 {
             return None;
         }
 
-        let parts = by_node.values().flatten();
         let cells = if is_whole {
-            let mut all: Vec<&(u16, Census)> = parts.flatten().collect();
-            all.sort_by_key(|(offset, _)| *offset);
-            all.chunk_by(|a, b| a.0 == b.0).map(|cell| (cell[0].0, sum(cell.iter().map(|it| it.1)))).collect()
+            parts.totals()
         } else {
-            let total = |offset| sum(parts.clone().filter_map(|part| Some(part[find(part, offset).ok()?].1)));
-            cells.iter().map(|&(offset, _)| (offset, total(offset))).collect()
+            cells.iter().map(|&(offset, _)| (offset, parts.total(offset))).collect()
         };
         Some(TilesUpdate { block, is_whole, cells, proven: self.proven })
     }
-}
-
-fn find(part: &Part, offset: u16) -> Result<usize, usize> {
-    part.binary_search_by_key(&offset, |(offset, _)| *offset)
-}
-
-fn set(part: &mut Part, cell: (u16, Census)) {
-    match find(part, cell.0) {
-        Ok(at) => part[at] = cell,
-        Err(at) => part.insert(at, cell),
-    }
-}
-
-fn sum(counts: impl Iterator<Item = Census>) -> Census {
-    counts.fold(Census::NOBODY, |sum, count| sum + count)
 }
