@@ -4,19 +4,19 @@
 //! |---|---|
 //! | `api` | the JSON API under `/v1`, and its OpenAPI document |
 //! | `socket` | the WebSocket at `/v1/ws` |
-//! | `pages`, `page_cache` | the embedded web pages, compressed once |
+//! | `pages` | the embedded web pages |
 //! | `health`, `metrics` | `/healthz`, `/readyz` and `/metrics` |
 //! | `operator_auth` | restricts routes to operators |
 //! | `dispatch` | what precedes every route: CORS, the rate limit, load shedding |
-//! | `middleware` | the settings of CORS and compression |
+//! | `middleware`, `compression_cache` | the settings of CORS and compression; bodies that are compressed once |
 
 pub mod api;
+mod compression_cache;
 mod dispatch;
 pub mod health;
 pub mod metrics;
 pub mod middleware;
 pub mod operator_auth;
-mod page_cache;
 mod pages;
 pub mod socket;
 
@@ -59,9 +59,7 @@ impl Routes {
         let monitoring = metrics::routes(self.metrics.clone())
             .layer(from_fn_with_state(operators.clone(), operator_auth::require))
             .merge(health);
-        let pages = pages::routes(self.has_peers)
-            .layer(middleware::compression(middleware::DENSE_COMPRESSION))
-            .layer(from_fn_with_state(page_cache::new(), page_cache::serve));
+        let pages = pages::routes(self.has_peers);
 
         let router = with_fallbacks(monitoring.merge(pages).merge(api))
             .layer(middleware::compression(middleware::FAST_COMPRESSION));

@@ -1,9 +1,12 @@
 //! Serves the web pages, which are built from `game-client` and embedded in the program.
 
+use super::compression_cache::{self, CompressionCache};
+use super::middleware::DENSE_COMPRESSION;
 use crate::protocol::problem::{Kind, Problem};
 use axum::Router;
 use axum::extract::Path;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
+use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use base64::Engine;
@@ -20,6 +23,8 @@ struct Assets;
 const IMMUTABLE: &str = "public, max-age=31536000, immutable";
 /// All other files are revalidated by their `ETag`.
 const REVALIDATE: &str = "no-cache";
+/// There are about twenty files, and browsers send only a few different `Accept-Encoding` headers.
+const MAX_COMPRESSED: usize = 256;
 
 /// The pages may connect to their own node and, if it `has_peers` to fail over to, to others.
 pub fn routes(has_peers: bool) -> Router {
@@ -37,6 +42,7 @@ pub fn routes(has_peers: bool) -> Router {
         .route("/favicon.ico", page("favicon.svg"))
         .route("/favicon.svg", page("favicon.svg"))
         .route("/assets/{*name}", asset)
+        .layer(from_fn_with_state(CompressionCache::new(DENSE_COMPRESSION, MAX_COMPRESSED), compression_cache::serve))
 }
 
 /// The content security policy: pages run only what this program serves.

@@ -83,7 +83,7 @@ pub fn play_routes(parts: ApiParts) -> Router {
         .route("/v1/fields/{x}/{y}/home", get(sites::home))
         .route("/v1/sites", get(sites::sites))
         .route("/v1/view", get(view::view))
-        .route("/v1/tiles/{level}/{bx}/{by}", get(tiles::tiles))
+        .route("/v1/tiles/{level}/{bx}/{by}", tiles::route())
         .route("/v1/fields/{x}/{y}/cheer", post(cheers::cheer))
         .route("/v1/cheers", get(cheers::cheers))
         .route("/v1/events", get(history::events))

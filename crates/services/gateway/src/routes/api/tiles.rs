@@ -1,20 +1,32 @@
 //! The zoomed-out map, in a form that HTTP caches can share.
 
 use super::responses::CommonErrors;
+use super::state::ApiState;
 use crate::access::limits::Limits;
 use crate::protocol::problem::{Details, Problem};
+use crate::routes::compression_cache::{self, CompressionCache};
+use crate::routes::middleware::FAST_COMPRESSION;
 use crate::server::http::ClientAddr;
 use axum::Extension;
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, State};
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
+use axum::routing::{MethodRouter, get};
 use live_views::Hub;
 use std::sync::Arc;
 use world::{Block, Zoom};
 
 /// A block has up to 4,096 cells, and costs as much as a view of that many fields.
 const COST: u32 = 4;
+/// Every page that zooms out reads its district, and a world has few that are large.
+const MAX_COMPRESSED: usize = 32;
+
+pub(super) fn route() -> MethodRouter<ApiState> {
+    let cache = CompressionCache::new(FAST_COMPRESSION, MAX_COMPRESSED);
+    get(tiles).layer(from_fn_with_state(cache, compression_cache::serve))
+}
 
 /// How many fields belong to each banner, in the 64 × 64 cells of a block.
 #[utoipa::path(
