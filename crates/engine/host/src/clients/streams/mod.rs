@@ -139,6 +139,11 @@ impl Streams {
         self.by_conn.is_empty() && self.timers.is_empty() && self.overview.is_empty()
     }
 
+    #[cfg(test)]
+    pub fn timers(&self) -> usize {
+        self.timers.len()
+    }
+
     pub fn status(&self) -> StreamStatus {
         StreamStatus {
             topics: self.subscribers.len(),
@@ -257,8 +262,14 @@ impl Streams {
     /// These connections get answers in this turn, so a push costs them no packet.
     pub fn note_answers(&mut self, now: Mono, receivers: impl Iterator<Item = ConnId>) {
         for conn in receivers {
-            if self.by_conn.get_mut(&conn).is_some_and(|stream| stream.expedite(now)) {
+            let Some(stream) = self.by_conn.get_mut(&conn) else { continue };
+            let timer = stream.next_push();
+            if stream.expedite(now) {
                 self.active.insert(conn);
+                // The timers count the busy streams, so a stream must not leave one behind with each answer.
+                if let Some(at) = timer {
+                    self.timers.remove(&(at, conn));
+                }
             }
         }
     }

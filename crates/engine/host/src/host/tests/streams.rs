@@ -82,6 +82,28 @@ fn a_busy_stream_pushes_with_an_answer_but_not_with_every_one() {
 }
 
 #[test]
+fn a_stream_that_pushes_with_an_answer_no_longer_counts_as_waiting() {
+    let (mut nodes, leader, _) = elected();
+    let field = nodes.claim(leader, 1)[0];
+    ask(&mut nodes, leader, watch(field, Slot::ZERO));
+
+    // The second change of each pair waits for the period's end, unless the next answer comes first.
+    let mut timers_after_pushes = Vec::new();
+    for _ in 0..16 {
+        nodes.answers.clear();
+        change(&mut nodes, leader, field);
+        nodes.run_until_idle();
+        if nodes.answers.iter().any(|(_, answer)| matches!(answer.body, AnswerBody::Push(_))) {
+            timers_after_pushes.push(nodes.hosts[leader.0 as usize - 1].clients.streams().timers());
+        }
+
+        change(&mut nodes, leader, field);
+        nodes.advance(16 * MS);
+    }
+    assert_eq!(timers_after_pushes.iter().max(), Some(&0));
+}
+
+#[test]
 fn a_replica_behind_the_subscriber_waits_until_it_has_caught_up() {
     let (mut nodes, leader, follower) = elected();
     nodes.partitioned = [follower].into();
