@@ -75,7 +75,9 @@ impl Selector {
         cluster: Cluster<'_>,
     ) -> Result<NodeId, NoReplica> {
         let nodes = cluster.nodes;
-        let leader = row.leader.or(row.voters.first().copied().filter(|_| current.is_none()));
+        // The last known leader may have lost its replica since.
+        let leader = row.leader.filter(|node| row.voters.contains(node));
+        let leader = leader.or(row.voters.first().copied().filter(|_| current.is_none()));
         let leader = leader.filter(|node| cluster.home.is_none() && nodes.is_responsive(*node) && !nodes.is_far(*node));
 
         if let Some(leader) = leader

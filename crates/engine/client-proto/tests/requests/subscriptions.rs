@@ -48,3 +48,18 @@ fn a_standalone_gateway_subscribes_at_the_leader_that_it_has_learned() {
     let asks = play.sent_with_probes().into_iter().filter(|(_, it)| matches!(it.body, RequestBody::Stream(_)));
     assert_eq!(asks.map(|(node, _)| node).collect::<Vec<_>>(), [N3]);
 }
+
+#[test]
+fn a_former_leader_that_has_lost_its_replica_gets_no_subscription() {
+    let mut play = Play::with_claim();
+    play.refuse_sent(not_leader(Some(N3)));
+    play.one_sent();
+
+    let mut map = second(play.map());
+    map.set_members(map.shards()[0].shard, 3, &[N2]);
+    play.meet(N1, &Welcome { map, ..play.welcome_of(N1) }).unwrap();
+
+    play.subscribe(Topic::Chunk(play.field_in(0).chunk()));
+    let asks = play.sent_with_probes().into_iter().filter(|(_, it)| matches!(it.body, RequestBody::Stream(_)));
+    assert_eq!(asks.map(|(node, _)| node).collect::<Vec<_>>(), [N2]);
+}
