@@ -13,6 +13,8 @@ const ORDINARY_SCENES: usize = 128;
 /// A screen touches up to four chunks. A gateway with few sockets still has room for some that zoom out.
 const SCENES_PER_SOCKET: usize = 4;
 const MIN_SCENES: usize = 65_536;
+/// One node may serve them all, and ends a stream that has too many subscriptions.
+const MAX_SCENES: usize = 1 << 19;
 /// One scene, in units that its viewers can divide.
 const SCENE: usize = 1_024;
 
@@ -30,7 +32,7 @@ pub struct SceneShares {
 impl SceneShares {
     /// Documents get an eighth of the process's `memory_limit`, and the scenes grow with the gateway's `max_sockets`.
     pub fn new(memory_limit: usize, max_sockets: usize, scarcity: Arc<Scarcity>) -> Self {
-        let max_scenes = max_sockets.saturating_mul(SCENES_PER_SOCKET).max(MIN_SCENES);
+        let max_scenes = max_sockets.saturating_mul(SCENES_PER_SOCKET).clamp(MIN_SCENES, MAX_SCENES);
         Self { max_scenes, max_document_bytes: memory_limit / 8, barred: BTreeMap::new(), scarcity }
     }
 

@@ -19,7 +19,8 @@ const PUSH_WEIGHT: usize = 4_096;
 const TIMEOUT: Micros = Micros::from_secs(10);
 /// How long a heartbeat waits for updates that cannot be read yet. The client's round waits 400 ms for the heartbeat.
 const STALL_TIMEOUT: Micros = Micros::from_ms(300);
-const MAX_SUBSCRIPTIONS: usize = 1 << 20;
+/// More than a gateway's limits on blocks and on shared documents, with half a million players.
+const MAX_SUBSCRIPTIONS: usize = 1 << 21;
 const MAX_HELD_CELLS: usize = 2_048;
 
 #[derive(Debug, Default)]
