@@ -47,4 +47,10 @@ impl Connections {
         drop(greeting);
         self.open.take(caller)
     }
+
+    /// Like [`Connections::settle`], but displaces nobody.
+    pub fn settle_if_free(&self, greeting: Permit, caller: CallerId) -> Option<Permit> {
+        drop(greeting);
+        self.open.take_free(caller)
+    }
 }

@@ -98,6 +98,11 @@ impl Admission {
         self.shares.settle(greeting, caller).ok_or_else(no_socket)
     }
 
+    /// The same for a caller who still has a socket at another gateway, and so displaces nobody.
+    pub fn settle_moving_socket(&self, greeting: Permit, caller: CallerId) -> Result<Permit, Problem> {
+        self.shares.settle_if_free(greeting, caller).ok_or_else(no_socket)
+    }
+
     pub fn begin_request(&self) -> RequestPermit<'_> {
         self.requests.fetch_add(1, Ordering::Relaxed);
         RequestPermit(&self.requests)
@@ -183,6 +188,18 @@ mod tests {
         let ms = Duration::from_millis;
         (0..100).for_each(|_| admission.observe(ms(lag_ms), ms(50), Some(ms(20))));
         [Arrival::Newcomer, Arrival::Resuming, Arrival::Request].map(|arrival| admission.admit(arrival).is_ok())
+    }
+
+    #[test]
+    fn a_player_who_only_moves_displaces_no_visitor_from_a_full_gateway() {
+        let admission = Admission::new(2, Arc::default(), Counter::noop(), Gauge::noop());
+        let from = IpAddr::from([127, 0, 0, 1]);
+        let greeting = || admission.open_socket(from).unwrap().1;
+        let _visitors = [(); 2].map(|()| admission.settle_socket(greeting(), CallerId::at(from)).unwrap());
+
+        let sid = CallerId::Player("sid".parse().unwrap());
+        assert!(admission.settle_moving_socket(greeting(), sid).is_err());
+        assert!(admission.settle_socket(greeting(), sid).is_ok());
     }
 
     #[test]

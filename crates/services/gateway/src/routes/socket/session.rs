@@ -178,7 +178,12 @@ async fn handshake(
     };
     let player = credential.as_ref().map(Credential::player);
     let caller = player.map_or(greeting.caller(), CallerId::Player);
-    let permit = shared.admission.settle_socket(greeting, caller).map_err(Close::unavailable)?;
+    let permit = if moves {
+        shared.admission.settle_moving_socket(greeting, caller)
+    } else {
+        shared.admission.settle_socket(greeting, caller)
+    };
+    let permit = permit.map_err(Close::unavailable)?;
 
     let client = shared.cluster.client().map_err(Close::unavailable)?;
     let rules = client.rules();
