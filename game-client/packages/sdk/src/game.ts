@@ -118,6 +118,8 @@ export class Game extends Emitter<Events> {
   #followsCheers = false;
   /** The list of `followShared` to send again after a move. */
   #shared: Follow["documents"] = [];
+  /** The list before it, which the gateway keeps if it refuses the new one. */
+  #sharedBefore: Follow["documents"] = [];
   /** The fields in view, if the view is of level 0. Unlike `#view`, it also follows moves within the same blocks. */
   #fieldsInView: Rect | undefined;
   readonly #pending = new Map<number, FieldState[]>();
@@ -515,6 +517,7 @@ export class Game extends Emitter<Events> {
    */
   followShared(documents: Follow["documents"], { overMoves = true } = {}): void {
     const isSent = this.#connection.send({ type: "follow", id: FOLLOW_ID, documents });
+    this.#sharedBefore = this.#shared;
     this.#shared = isSent && overMoves ? [...documents] : [];
   }
 
@@ -665,7 +668,7 @@ export class Game extends Emitter<Events> {
   }
 
   #became(status: Status): void {
-    if (status.state !== "open") this.#shared = [];
+    if (status.state !== "open") this.#shared = this.#sharedBefore = [];
     if (status.state === "closed" || status.state === "refused") this.#own.stop();
     this.#notices.wake();
     if (status.state === "refused") {
@@ -680,9 +683,14 @@ export class Game extends Emitter<Events> {
   #heard(control: FromGateway): void {
     if (this.#commands.heard(control) || this.#requests.heard(control)) return;
     if (control.type === "looking") this.#seeing(control.id);
-    else if (control.type === "problem" && control.id === FOLLOW_ID) this.emit("followRefused", control.problem);
+    else if (control.type === "problem" && control.id === FOLLOW_ID) this.#followRefused(control.problem);
     else if (control.type === "problem" && control.id !== undefined && control.id >= LOOK_IDS) this.#unseen(control);
     else if (control.type === "problem" || control.type === "bye") this.emit("problem", control.problem);
+  }
+
+  #followRefused(problem: ProblemDetails): void {
+    this.#shared = this.#sharedBefore;
+    this.emit("followRefused", problem);
   }
 
   /** Takes in a message. It may hold a chunk as it was a while ago, and then the changes since: listeners hear of the land as it is now. */

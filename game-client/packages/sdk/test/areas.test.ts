@@ -316,10 +316,12 @@ it("a move does not bring `wallet` before the land of a claim", async () => {
   expect(wallet).toHaveBeenCalledOnce();
 });
 
-it("the list of `followShared` goes along in a move", () => {
+it("the list of `followShared` goes along in a move, and a refused one does not", () => {
   const { game, welcome, socket } = client({ home });
   welcome("b");
   game.followShared([["chest", "k"]]);
+  game.followShared([["no such collection", "k"]]);
+  socket(0).says({ type: "problem", id: socket(0).of("follow")[1]?.id, problem: overloaded });
   welcome();
   expect(socket(1).of("follow")).toMatchObject([{ documents: [["chest", "k"]] }]);
 });
