@@ -1,10 +1,11 @@
 //! `--routing`: how the players get to their gateways, and to how many gateways a change then goes.
 
-use generator::Failure;
 use generator::cluster::{Cluster, Gateway};
 use generator::crowd::Options;
+use generator::run::crowd::check_open_files;
 use generator::run::servers;
 use generator::wait::wait_until;
+use generator::{Failure, Usage};
 use harness::Process;
 use std::process::Command;
 use std::time::Duration;
@@ -29,6 +30,10 @@ impl Routing {
         if self != Self::Nginx {
             return Ok(None);
         }
+
+        // nginx has a socket to the page and one to the gateway.
+        check_open_files(2 * u64::from(options.players))
+            .map_err(|_| Usage("nginx needs two open files for each player: raise `ulimit -Hn`".to_owned()))?;
 
         let address = cluster.ports().spare()?;
         let servers = options.gateways.join("; server ");
