@@ -196,7 +196,8 @@ mod extended {
     fn a_change_goes_to_far_fewer_gateways_if_pages_name_their_area() {
         let gateways_per_change = |routing: &str| {
             let place = Cluster::prepare_exclusive(&format!("crowd-{routing}"), SMALL);
-            let size = "--players 400 --nodes 3 --shards 8 --gateways 8 --seconds 10";
+            // The gateways that newcomers have left stay subscribed for ten seconds, which must be a small part of the run.
+            let size = "--players 400 --nodes 3 --shards 8 --gateways 8 --seconds 80";
             let report =
                 load(&format!("bench crowd --json --routing {routing} {size} --data {}", place.data().display()));
             report["tested"]["gateways_per_change"].as_f64().expect("a count")
