@@ -196,7 +196,9 @@ impl Runs {
 
     /// Raises the share for as long as this machine holds it. If that gives fewer than three runs, it adds smaller ones.
     async fn series(&mut self, server: Server, first: f64) -> Result<Series, Failure> {
-        let has_room = |last: &Sample| (last.share >= 1.0 || last.machine_busy < MAX_BUSY) && last.leaves_memory;
+        // A node batches, so it may hold much more on a busy machine. Small steps find its capacity.
+        let is_node = server == Server::Node;
+        let has_room = |last: &Sample| (is_node || last.machine_busy < MAX_BUSY) && last.leaves_memory;
         let mut fitted = Vec::new();
         let mut share = first;
         while share <= 2.0 && fitted.last().is_none_or(has_room) {
@@ -205,8 +207,7 @@ impl Runs {
                 break;
             }
             fitted.push(sample);
-            // Small steps find a node's capacity.
-            share = if share < 1.0 { 2.0 * share } else { share + 0.25 };
+            share = if is_node { share + 0.25 } else { 2.0 * share };
         }
 
         share = first;
