@@ -1,7 +1,7 @@
 //! What the sizing guide suggests for a new cluster.
 
-/// The guide's plan for two million players, rounded down.
-const PLAYERS_PER_NODE: usize = 13_000;
+/// The guide's plan for two million players, rounded.
+const PLAYERS_PER_NODE: usize = 14_000;
 const PLAYERS_PER_GATEWAY: usize = 50_000;
 /// With fewer, the planner cannot balance the nodes within a tenth.
 const MIN_SHARDS_PER_NODE: usize = 8;

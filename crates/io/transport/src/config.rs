@@ -96,8 +96,10 @@ pub struct Tuning {
     pub client_idle: Duration,
     /// A QUIC client that is sent something, and reads nothing for this long, is disconnected: what waits for it takes memory.
     pub client_stall: Duration,
-    /// How often a silent connection checks whether the other side is still there; must be well below the idle times.
+    /// How often a silent connection to a peer checks whether the other side is still there; must be well below `peer_idle`.
     pub keep_alive: Duration,
+    /// The same for a client and `client_idle`. Every gateway has several clients, each connected to every node, and most are silent.
+    pub client_keep_alive: Duration,
     /// A name look-up that takes longer is given up. The resolver waits 5 s for each name server that does not answer, and has up to three.
     pub look_up: Duration,
     /// A handshake that takes longer is given up.
@@ -131,6 +133,7 @@ impl Default for Tuning {
             client_idle: Duration::from_secs(10),
             client_stall: Duration::from_secs(30),
             keep_alive: Duration::from_secs(1),
+            client_keep_alive: Duration::from_secs(3),
             look_up: Duration::from_secs(20),
             handshake: Duration::from_secs(5),
             redial_first: Duration::from_millis(20),

@@ -107,7 +107,7 @@ pub(crate) fn peer_config(identity: &NodeIdentity, tuning: &Tuning) -> Result<qu
     let mut config =
         client_tls(identity.authority())?.with_client_auth_cert(identity.chain(), identity.key()).map_err(tls)?;
     config.alpn_protocols = alpn::offer(alpn::NODES.iter().map(|(name, _)| *name).chain([alpn::ANY]));
-    dialling(config, transport(tuning, tuning.peer_idle), tuning)
+    dialling(config, transport(tuning, tuning.peer_idle), tuning.keep_alive)
 }
 
 /// The settings for a client that connects to a node and offers `protocols`.
@@ -118,7 +118,7 @@ pub(crate) fn client_config(
 ) -> Result<quinn::ClientConfig, TlsError> {
     let mut config = client_tls(authority)?.with_no_client_auth();
     config.alpn_protocols = alpn::offer(protocols.iter().copied());
-    dialling(config, transport(tuning, tuning.client_idle), tuning)
+    dialling(config, transport(tuning, tuning.client_idle), tuning.client_keep_alive)
 }
 
 fn client_tls(
@@ -134,11 +134,11 @@ fn client_tls(
 fn dialling(
     mut config: rustls::ClientConfig,
     mut transport: quinn::TransportConfig,
-    tuning: &Tuning,
+    keep_alive: Duration,
 ) -> Result<quinn::ClientConfig, TlsError> {
     config.resumption = Resumption::disabled();
     // It is enough if one side keeps a connection alive, and the dialling side has fewer connections.
-    transport.keep_alive_interval(Some(tuning.keep_alive));
+    transport.keep_alive_interval(Some(keep_alive));
     transport.max_concurrent_bidi_streams(VarInt::from_u32(0));
     let mut config = quinn::ClientConfig::new(Arc::new(QuicClientConfig::try_from(config).map_err(tls)?));
     config.transport_config(Arc::new(transport));

@@ -1,7 +1,7 @@
 //! The packets on a world's links, in a second and in both directions together.
 //!
 //! Messages arise at random, and those of one step of a [grid](pacing) share a packet. So a link's packets grow with its load only until
-//! it sends in every step. The constants are from captures of the crowd on seven nodes.
+//! it sends in every step. The constants are from captures of the crowd on seven nodes, and of nine nodes at rest.
 
 use super::habits::{COMMANDS, FEED_READS, READS, count, gateways_per_change};
 use super::sample::Size;
@@ -20,8 +20,8 @@ const ERRANDS: f64 = 0.15;
 
 /// At rest: pings and the lease on a gateway's three other connections to a node; pings on the seven between two nodes, whose own
 /// gateways are clients too; and the probes of a close peer.
-const GATEWAY_AT_REST: f64 = 7.0;
-const PEER_AT_REST: f64 = 17.0;
+const GATEWAY_AT_REST: f64 = 5.3;
+const PEER_AT_REST: f64 = 11.0;
 const PROBES: f64 = 20.0;
 const CLOSE_PEERS: f64 = 4.0;
 /// The history service reads a node's slots.
