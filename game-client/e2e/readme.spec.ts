@@ -34,6 +34,8 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
 };
 
 test("every example of the READMEs does what it says", async () => {
+  // It installs the package and runs fourteen programs, each with a time limit of its own.
+  test.slow();
   const readme = readFileSync(join(SDK, "README.md"), "utf8");
   const frontPage = readFileSync(join(SDK, "../../../README.md"), "utf8");
   const examples = [...(readme + frontPage).matchAll(/(?:`(\S+)`:\n\n)?```[jt]s\n(.*?)```/gs)];
