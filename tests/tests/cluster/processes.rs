@@ -179,11 +179,11 @@ fn up_does_not_count_its_own_stall_as_time_without_nodes() {
 
     cluster.up_process().signal(Signal::STOP);
     cluster.refused_start(N2);
+    let resumed = Instant::now();
     cluster.up_process().signal(Signal::CONT);
 
-    cluster.restart(N1);
-    until("the node runs", LONG, || cluster.running(N1).ok_or_else(|| "no pid file".to_owned()));
-    cluster.end();
+    assert_eq!(must(cluster.up_process().wait(LONG)).code(), Some(6));
+    assert!(resumed.elapsed() > Duration::from_secs(1), "most of its five seconds were left");
 }
 
 /// Locks a dead node's data, as the node does for as long as the disk is busy with its requests.

@@ -29,7 +29,7 @@ impl Parts {
         let mut totals: Vec<(u16, Census)> = Vec::new();
         for (&(offset, _), &count) in &self.counts {
             match totals.last_mut() {
-                Some((last, sum)) if *last == offset => *sum = *sum + count,
+                Some((last, sum)) if *last == offset => *sum += count,
                 _ => totals.push((offset, count)),
             }
         }
