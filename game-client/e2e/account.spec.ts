@@ -45,6 +45,13 @@ test("signing out leaves nothing of the player in any tab, and the code brings t
   await press(page, "Sign out");
   await expect(page.getByRole("dialog")).toContainText("you need a linked login, or your name and recovery code");
   const code = await shownCode(page);
+  // As if an answer arrived in the other tab just before the news of the sign-out.
+  await tab.evaluate(() => {
+    const late = (event: StorageEvent) => {
+      if (event.key === "icefarm.signed-out" && event.newValue) localStorage.setItem("icefarm.trades:late:scrat", "[]");
+    };
+    window.addEventListener("storage", late, { capture: true });
+  });
   await press(page, "Sign out");
   for (const one of [page, tab]) {
     await expect(one.getByLabel("Choose a name")).toBeVisible();

@@ -42,6 +42,11 @@ const TENDED = "icefarm.tended";
 const DEPARTURE = "icefarm.login";
 const ROUTE = "icefarm.route";
 const SIGNED_OUT = "icefarm.signed-out";
+/** The keys that say something about a player, apart from the identity. */
+const PERSONAL = [TRADES, MEMORY, CODE, TENDED, CHARACTER, ROUTE];
+
+/** Whether this tab has signed out. Answers still arrive until the page has been unloaded, and must not be stored. */
+let hasLeft = false;
 
 /** The player who played here last; `undefined` if there was none, or the browser stores nothing. */
 export function identity(): Identity | undefined {
@@ -80,15 +85,20 @@ export function forgetIdentity({ name, token }: Identity, cluster: string | unde
 
 /** Forgets everything about all players, and tells the other tabs. */
 export function forgetPlayers(): void {
-  remove((key) =>
-    [PLAYER, TRADES, MEMORY, CODE, TENDED, CHARACTER, ROUTE].some((personal) => key.startsWith(personal)),
-  );
+  remove((key) => key.startsWith(PLAYER) || isPersonal(key));
   write(SIGNED_OUT, "now");
   remove((key) => key === SIGNED_OUT);
 }
 
-/** Forgets what only this tab knows about its player. */
+function isPersonal(key: string): boolean {
+  return PERSONAL.some((personal) => key.startsWith(personal));
+}
+
+/** Forgets what only this tab knows about its player, and stores nothing from now on. */
 export function forgetTab(): void {
+  hasLeft = true;
+  // This tab may have written between another tab's sign-out and the event that announces it.
+  if (!identity()) remove(isPersonal);
   remove(
     (key) => key === LESSON || key === DEPARTURE,
     () => sessionStorage,
@@ -241,6 +251,7 @@ function read(key: string, from = () => localStorage): string | undefined {
 }
 
 function write(key: string, value: string, to = () => localStorage): boolean {
+  if (hasLeft) return false;
   try {
     to().setItem(key, value);
     return true;
