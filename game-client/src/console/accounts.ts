@@ -4,6 +4,7 @@ import { watchSearch } from "./players.ts";
 import { watchSigns } from "./signs.ts";
 
 export { showLog } from "./audit-log.ts";
+export { showPlayer } from "./players.ts";
 
 watchSearch();
 watchSigns();

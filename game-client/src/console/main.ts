@@ -5,15 +5,20 @@ import { keepReadLevel, readLevel } from "../keep.ts";
 import { lazy, untilLoaded } from "../retries.ts";
 import { grouped } from "../text/index.ts";
 import { byId, h } from "../ui/dom.ts";
+import type { Controls } from "./api-types.ts";
 import { drawConsistency } from "./consistency.ts";
+import { drawControls, pinLine } from "./controls.ts";
 import { drawGateways } from "./gateways.ts";
 import { healthOf, troubles } from "./health.ts";
+import { HeatPanel } from "./heat/panel.ts";
 import { jobTable } from "./jobs.ts";
 import { drawOnline } from "./online.ts";
 import { leadOrder, moveOrder, nodeOrders, rebalance, shapeOrders } from "./orders.ts";
 import { type NodeNow, rates, type Sample, shardRates } from "./rates.ts";
+import { redraw } from "./redraw.ts";
 import { regionTable } from "./regions.ts";
-import { ask, PATIENCE_MS } from "./requests.ts";
+import { ask, askIfOffered, PATIENCE_MS } from "./requests.ts";
+import { drawSettings, readSettings } from "./settings.ts";
 import { authorization, passwordPrompt, signedIn, signIn, signOut } from "./sign-in.ts";
 import { drawWarnings } from "./warnings.ts";
 
@@ -24,7 +29,7 @@ const EVERY_MS = 2_000;
 const SVG = "http://www.w3.org/2000/svg";
 /** The size of a shard's tile, in pixels. */
 const TILE = 26;
-/** The number of tiles in a row. */
+/** The least number of tiles in a row. */
 const ROW = 32;
 
 const nodesRoot = byId("nodes", HTMLElement);
@@ -44,6 +49,16 @@ let chosen: number | undefined;
 let latest: Cluster | undefined;
 /** The latest explanation of a chosen shard. */
 let explained: messages.WhyThere | undefined;
+/** The slots chosen per second in each shard. */
+let load: ReadonlyMap<number, number> = new Map();
+/** The pins, if the cluster has told them. */
+let controls: Controls | undefined;
+const heat = new HeatPanel({
+  shards: () => latest?.shards ?? [],
+  showShard,
+  showPlayer: (name) => void untilLoaded(loadAccounts).then(({ showPlayer }) => showPlayer(name)),
+  signIn: askForToken,
+});
 
 async function look(): Promise<void> {
   try {
@@ -70,33 +85,35 @@ async function look(): Promise<void> {
     if (!response.ok)
       throw new Error((body as messages.ProblemDetails).detail ?? `the gateway answered ${response.status}`);
     latest = body as Cluster;
-    const [jobs, regions, audit, vitals, gateways] = await Promise.all([
+    const [jobs, regions, audit, vitals, gateways, controlsNow, settings] = await Promise.all([
       ask<messages.Jobs>("./v1/cluster/jobs"),
       ask<messages.Regions>("./v1/cluster/regions"),
       // These wait for every node; the rest of the page must not fail with them.
       ask<messages.Consistency>("./v1/cluster/consistency").catch(String),
       ask<messages.Vitals>("./v1/cluster/vitals").catch(String),
       ask<messages.Gateways>("./v1/cluster/gateways", { gateways: [] }).catch(String),
+      askIfOffered<Controls>("./v1/cluster/controls"),
+      readSettings(),
       explain(),
     ]);
+    controls = typeof controlsNow === "object" ? controlsNow : undefined;
     drawConsistency(audit);
     drawOnline(vitals);
     drawGateways(gateways);
     const warnings = drawWarnings(vitals);
     const now: Sample = { atMs: steadyNow(), nodes: latest.nodes, shards: latest.shards };
-    // A button that is replaced while it is pressed would not work.
-    if (!document.querySelector("button:active")) {
-      keepingFocus(() => {
-        if (latest) draw(latest, now);
-        jobsRoot.replaceChildren(typeof jobs === "string" ? h("p", { class: "aside" }, jobs) : jobTable(jobs.jobs));
-        const table = typeof regions === "string" ? undefined : regionTable(regions);
-        regionsRoot.hidden = table === undefined;
-        distancesRoot.replaceChildren(...(table ? [table] : []));
-        rebalanceButton.hidden = !signedIn() || typeof jobs === "string";
-        signInButton.hidden = false;
-        signInButton.textContent = signedIn() ? "Use another token" : "Sign in";
-      });
-    }
+    redraw(() => {
+      if (latest) draw(latest, now);
+      drawControls(controlsNow, showShard);
+      drawSettings(settings);
+      jobsRoot.replaceChildren(typeof jobs === "string" ? h("p", { class: "aside" }, jobs) : jobTable(jobs.jobs));
+      const table = typeof regions === "string" ? undefined : regionTable(regions);
+      regionsRoot.hidden = table === undefined;
+      distancesRoot.replaceChildren(...(table ? [table] : []));
+      rebalanceButton.hidden = !signedIn() || typeof jobs === "string";
+      signInButton.hidden = false;
+      signInButton.textContent = signedIn() ? "Use another token" : "Sign in";
+    });
     before = now;
     const down = latest.nodes.filter(({ state }) => state !== "up").length;
     const silent = Object.keys(latest.missing).length;
@@ -121,8 +138,37 @@ async function explain(): Promise<void> {
   if (shard === chosen) explained = typeof why === "string" ? undefined : why;
 }
 
+/** Shows the card of `shard`. */
+function choose(shard: number): void {
+  // Each update focuses the chosen tile again.
+  if (chosen === shard) return;
+  chosen = shard;
+
+  const drawCard = () => latest && drawChosen(latest);
+  drawCard();
+  void explain().then(() => redraw(drawCard));
+}
+
+/** Goes to the card of a shard that another part of the console names. */
+function showShard(shard: number): void {
+  choose(shard);
+  chosenRoot.focus({ preventScroll: true });
+  chosenRoot.scrollIntoView({ block: "center" });
+  if (latest) drawShards(latest);
+}
+
+function askForToken(): void {
+  dialog.showModal();
+  void signIn(dialog, "Operators can move shards between nodes, and see who causes the heat.", "").then(() => {
+    dialog.close();
+    drawSignedIn();
+  });
+}
+
 /** Shows the parts that need a token, if there is one. */
 function drawSignedIn(): void {
+  heat.reload();
+
   const accounts = byId("accounts", HTMLElement);
   signOutButton.hidden = !signedIn();
   accounts.hidden = true;
@@ -137,19 +183,11 @@ function drawSignedIn(): void {
   });
 }
 
-/** Whoever uses the keyboard stays where they are while the page is drawn anew. */
-function keepingFocus(redraw: () => void): void {
-  const focused = document.activeElement?.id;
-  redraw();
-  if (focused && document.activeElement?.id !== focused)
-    document.getElementById(focused)?.focus({ preventScroll: true });
-}
-
 function draw(cluster: Cluster, now: Sample): void {
   drawNodes(cluster, now);
-  const load = shardRates(before, now);
-  drawShards(cluster, load);
-  drawChosen(cluster, load);
+  load = shardRates(before, now);
+  drawShards(cluster);
+  drawChosen(cluster);
 }
 
 /** The class that gives a node's card and the shards that it leads their colour. */
@@ -220,22 +258,28 @@ function drawNodes({ nodes, missing }: Cluster, now: Sample): void {
 
 /**
  * Draws a tile for each shard, in its leader's colour. The height of the dark bar shows how busy the shard is, relative to the busiest one.
- * A ring marks a shard with a lagging or silent replica, and an empty tile a shard without a leader.
+ * A ring marks a shard with a lagging or silent replica, an empty tile a shard without a leader, and a white corner a pin.
  */
-function drawShards({ nodes, shards }: Cluster, load: ReadonlyMap<number, number>): void {
+function drawShards({ nodes, shards }: Cluster): void {
   const busiest = Math.max(1, ...load.values());
   const colours = new Map(nodes.map(({ node }, nth) => [node, colourOf(nth)]));
-  const rows = Math.ceil(shards.length / ROW);
+  // Thousands of shards get smaller tiles, so that they fit on one screen.
+  const row = Math.max(ROW, 2 ** Math.floor(Math.log2(2 * Math.sqrt(shards.length))));
+  const rows = Math.ceil(shards.length / row);
+  const pinned = new Set(controls?.pinned);
   const picture = document.createElementNS(SVG, "svg");
-  picture.setAttribute("viewBox", `0 0 ${ROW * TILE} ${rows * TILE}`);
+  picture.setAttribute("viewBox", `0 0 ${row * TILE} ${rows * TILE}`);
   picture.setAttribute("class", "shards");
   picture.setAttribute("role", "group");
   picture.setAttribute("aria-label", `${shards.length} shards, each in the colour of the node that leads it`);
   const loads: string[] = [];
+  const pins: string[] = [];
   shards.forEach((shard, nth) => {
+    const x = (nth % row) * TILE;
+    const y = Math.floor(nth / row) * TILE;
     const tile = document.createElementNS(SVG, "rect");
-    tile.setAttribute("x", String((nth % ROW) * TILE + 2));
-    tile.setAttribute("y", String(Math.floor(nth / ROW) * TILE + 2));
+    tile.setAttribute("x", String(x + 2));
+    tile.setAttribute("y", String(y + 2));
     tile.setAttribute("width", String(TILE - 4));
     tile.setAttribute("height", String(TILE - 4));
     tile.setAttribute("rx", "5");
@@ -246,37 +290,29 @@ function drawShards({ nodes, shards }: Cluster, load: ReadonlyMap<number, number
     tile.setAttribute("role", "button");
     tile.setAttribute(
       "aria-label",
-      `shard ${shard.shard}, ${shard.leader === null ? "no leader" : `led by ${shard.leader}`}, ${health}`,
+      `shard ${shard.shard}, ${shard.leader === null ? "no leader" : `led by ${shard.leader}`}, ${health}${pinned.has(shard.shard) ? ", pinned" : ""}`,
     );
-    const pick = () => {
-      // Each update focuses the chosen tile again.
-      if (chosen === shard.shard) return;
-      chosen = shard.shard;
-
-      const redraw = () => latest && drawChosen(latest, load);
-      redraw();
-      void explain().then(() => document.querySelector("button:active") ?? keepingFocus(redraw));
-    };
+    const pick = () => choose(shard.shard);
     tile.addEventListener("click", pick);
     tile.addEventListener("focus", pick);
     picture.append(tile);
     const high = Math.round((TILE - 10) * ((load.get(shard.shard) ?? 0) / busiest));
-    if (high > 0) {
-      const [left, bottom] = [(nth % ROW) * TILE + 5, Math.floor(nth / ROW) * TILE + TILE - 5];
-      loads.push(`M${left} ${bottom}v${-high}h${TILE - 10}v${high}z`);
-    }
+    if (high > 0) loads.push(`M${x + 5} ${y + TILE - 5}v${-high}h${TILE - 10}v${high}z`);
+    if (pinned.has(shard.shard)) pins.push(`M${x + 1} ${y + 1}h14l-14 14z`);
   });
-  const bars = document.createElementNS(SVG, "path");
-  bars.setAttribute("class", "loads");
-  bars.setAttribute("d", loads.join(""));
-  picture.append(bars);
+  for (const [kind, shapes] of Object.entries({ loads, pins })) {
+    const marks = document.createElementNS(SVG, "path");
+    marks.setAttribute("class", kind);
+    marks.setAttribute("d", shapes.join(""));
+    picture.append(marks);
+  }
   const focused = document.activeElement?.closest("svg.shards") ? chosen : undefined;
   shardsRoot.replaceChildren(picture);
   const again = shards.findIndex(({ shard }) => shard === focused);
   if (again >= 0) (picture.children[again] as SVGElement | undefined)?.focus({ preventScroll: true });
 }
 
-function drawChosen({ nodes, shards }: Cluster, load: ReadonlyMap<number, number>): void {
+function drawChosen({ nodes, shards }: Cluster): void {
   const shard = shards.find((shard) => shard.shard === chosen);
   if (!shard) {
     chosenRoot.replaceChildren(
@@ -300,6 +336,7 @@ function drawChosen({ nodes, shards }: Cluster, load: ReadonlyMap<number, number
       `buckets ${shard.buckets[0]} to ${shard.buckets[1]} · ${grouped(shard.fields)} fields owned · ballot ${shard.ballot} · ${grouped(shard.chosen)} slots chosen${busy === undefined ? "" : `, ${grouped(Math.round(busy))}/s`}`,
     ),
     h("p", {}, why ? `home: ${why.home ?? "none"}${survive}` : "home: ?"),
+    controls ? pinLine(shard.shard, controls) : "",
     h(
       "table",
       {},
@@ -352,13 +389,7 @@ rebalanceButton.addEventListener("click", () => {
     jobsRoot.replaceChildren(h("p", { class: "problem", role: "alert" }, String(error)));
   });
 });
-signInButton.addEventListener("click", () => {
-  dialog.showModal();
-  void signIn(dialog, "Operators can move shards between nodes.", "").then(() => {
-    dialog.close();
-    drawSignedIn();
-  });
-});
+signInButton.addEventListener("click", askForToken);
 signOutButton.addEventListener("click", signOut);
 drawSignedIn();
 void look();

@@ -2,7 +2,9 @@
 
 import type { messages } from "@icefarm/sdk";
 import { button, byId, h } from "../ui/dom.ts";
+import type { StopCheck } from "./api-types.ts";
 import { askFirst, type Question } from "./confirm.ts";
+import { askIfOffered } from "./requests.ts";
 import { authorization, signedIn } from "./sign-in.ts";
 
 /** The time that an order may take, in milliseconds. */
@@ -11,21 +13,32 @@ const dialog = byId("ask", HTMLDialogElement);
 
 /** An order, in the operator's words. */
 interface Order extends Omit<Question, "act"> {
+  readonly method?: "POST" | "DELETE";
   readonly path: () => string;
   readonly body?: () => object;
 }
 
-function confirm({ path, body, ...question }: Order): void {
-  askFirst({ ...question, act: () => give(path(), body?.()) });
+/** Asks whether the order is meant, and for a reason for the audit log; then gives it. */
+export function confirm(order: Order): void {
+  const reason = h("input", { maxlength: "512", placeholder: "optional, for the audit log" });
+  askFirst({
+    ...order,
+    about: [...order.about, h("label", {}, "Reason", reason)],
+    act: () => give(order, reason.value.trim()),
+  });
 }
 
 /** Gives an order; returns why it was refused, if it was. */
-async function give(path: string, body: object | undefined): Promise<string | undefined> {
+async function give({ method = "POST", path, body }: Order, reason: string): Promise<string | undefined> {
   try {
-    const response = await fetch(path, {
-      method: "POST",
-      headers: { ...authorization(), "content-type": "application/json" },
-      body: JSON.stringify(body ?? {}),
+    const response = await fetch(path(), {
+      method,
+      headers: {
+        ...authorization(),
+        "content-type": "application/json",
+        ...(reason && { "icefarm-reason": encodeURIComponent(reason) }),
+      },
+      body: JSON.stringify(body?.() ?? {}),
       signal: AbortSignal.timeout(PATIENCE_MS),
     });
     if (response.ok) return undefined;
@@ -43,6 +56,16 @@ const DRAINS = [
   ["remove-node", "all that it holds, and take it out of the cluster for good"],
 ] as const;
 
+/** A warning that appears if `node` cannot be stopped now. A drain of its leaders suggests that it could. */
+function stopWarning(node: string): HTMLElement {
+  const warning = h("p", { id: "stop-warning", class: "problem", role: "alert" });
+  void askIfOffered<StopCheck>(`./v1/cluster/ok-to-stop?nodes=${encodeURIComponent(node)}`).then((check) => {
+    if (typeof check === "string") warning.append(`It is unknown whether ${node} can be stopped: ${check}`);
+    else if (check && !check.is_ok) warning.append(`Do not stop ${node}, even without its leaders: ${check.reason}`);
+  });
+  return warning;
+}
+
 /** What can be done with a node; nothing for those who have not signed in. */
 export function nodeOrders(node: string): HTMLElement | undefined {
   if (!signedIn()) return undefined;
@@ -52,7 +75,7 @@ export function nodeOrders(node: string): HTMLElement | undefined {
     );
     confirm({
       title: `Move away from ${node}`,
-      about: [h("fieldset", {}, h("legend", {}, "What shall move"), ...choices)],
+      about: [h("fieldset", {}, h("legend", {}, "What shall move"), ...choices), stopWarning(node)],
       verb: `Move away from ${node}`,
       path: () => "./v1/cluster/jobs",
       body: () => ({ kind: dialog.querySelector<HTMLInputElement>("input:checked")?.value, node }),
@@ -73,13 +96,19 @@ export function nodeOrders(node: string): HTMLElement | undefined {
   );
 }
 
+/** What a placement by hand means for balancing. */
+const PINS = "This pins the shard until somebody unpins it or evens out the nodes. The other shards stay balanced.";
+
 /** Lets `node` lead `shard`; nothing for those who have not signed in. */
 export function leadOrder(shard: number, node: string): HTMLElement | undefined {
   if (!signedIn()) return undefined;
   const ask = () =>
     confirm({
       title: `Shard ${shard}: ${node} shall lead`,
-      about: [h("p", {}, "The leader hands over as soon as the other has caught up. Players notice nothing.")],
+      about: [
+        h("p", {}, "The leader hands over as soon as the other has caught up. Players notice nothing."),
+        h("p", {}, PINS),
+      ],
       verb: `Let ${node} lead`,
       path: () => `./v1/cluster/shards/${shard}/lead`,
       body: () => ({ node }),
@@ -94,10 +123,7 @@ export function moveOrder(shard: number, node: string, others: readonly string[]
     const to = h("select", { name: "to" }, ...others.map((other) => h("option", { value: other }, other)));
     confirm({
       title: `Shard ${shard}: move the replica on ${node}`,
-      about: [
-        h("label", {}, "To ", to),
-        h("p", {}, "It stays there until somebody evens out the nodes. Players notice nothing."),
-      ],
+      about: [h("label", {}, "To ", to), h("p", {}, `Players notice nothing. ${PINS}`)],
       verb: "Move",
       path: () => `./v1/cluster/shards/${shard}/move`,
       body: () => ({ from: node, to: to.value }),
@@ -177,7 +203,10 @@ export async function rebalance(): Promise<void> {
       : `${moves.length} replicas move, and ${leaders.length} shards get another leader.`;
   confirm({
     title: "Even out the nodes",
-    about: [h("p", {}, what), h("table", {}, h("thead", {}, h("tr", {}, ...head)), h("tbody", {}, ...nodes.map(row)))],
+    about: [
+      h("p", {}, `${what} All shards are unpinned.`),
+      h("table", {}, h("thead", {}, h("tr", {}, ...head)), h("tbody", {}, ...nodes.map(row))),
+    ],
     verb: "Even out",
     path: () => "./v1/cluster/jobs",
     body: () => ({ kind: "rebalance" }),

@@ -39,6 +39,13 @@ export function watchSearch(): void {
   });
 }
 
+/** Shows the account of a player whom another part of the console names, and goes there. */
+export async function showPlayer(name: string): Promise<void> {
+  await find(name);
+  root.focus({ preventScroll: true });
+  root.scrollIntoView({ block: "center" });
+}
+
 /** Shows the result of a search, or by its name the account that is shown already. */
 async function find(who: string | AccountQuery, done = ""): Promise<void> {
   asked += 1;
