@@ -39,24 +39,22 @@ test("signing out leaves nothing of the player in any tab, and the code brings t
 }) => {
   await arrive(page, "scrat");
   const tab = await context.newPage();
+  // As if an answer arrived in the other tab just before the news of the sign-out. This listener runs before the page's own.
+  await tab.addInitScript(() => {
+    window.addEventListener("storage", (event) => {
+      if (event.key === "icefarm.signed-out" && event.newValue) localStorage.setItem("icefarm.trades:late:scrat", "[]");
+    });
+  });
   await tab.goto(`${cluster.at(1)}/${PLACE}`);
   await expect(tab.locator("#purse")).toContainText("scrat");
   await press(page, "Account");
   await press(page, "Sign out");
   await expect(page.getByRole("dialog")).toContainText("you need a linked login, or your name and recovery code");
   const code = await shownCode(page);
-  // As if an answer arrived in the other tab just before the news of the sign-out.
-  await tab.evaluate(() => {
-    const late = (event: StorageEvent) => {
-      if (event.key === "icefarm.signed-out" && event.newValue) localStorage.setItem("icefarm.trades:late:scrat", "[]");
-    };
-    window.addEventListener("storage", late, { capture: true });
-  });
   await press(page, "Sign out");
-  for (const one of [page, tab]) {
-    await expect(one.getByLabel("Choose a name")).toBeVisible();
-    expect(await stored(one)).toBe("[{},{}]");
-  }
+  for (const one of [page, tab]) await expect(one.getByLabel("Choose a name")).toBeVisible();
+  // Each tab has a copy of the storage, which follows the other's a moment later.
+  for (const one of [page, tab]) await expect.poll(() => stored(one)).toBe("[{},{}]");
   await recover(page, "scrat", code);
 });
 
