@@ -29,7 +29,7 @@ use std::num::NonZeroUsize;
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::io::{DuplexStream, duplex};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 use tokio::task::{JoinSet, LocalSet};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
@@ -79,7 +79,7 @@ async fn run(args: Args) -> Result<(), Failure> {
     config.threads = NonZeroUsize::MIN;
     let keys = PlayerKeys::load(&config.keys)?;
     let cluster_id = config.tokens.cluster;
-    let (_reloads, live) = watch::channel(config.public.live.clone());
+    let live = settings::LiveSettings::start(&config.public);
     let (port, listener) = mpsc::channel(ARRIVING);
     tokio::task::spawn_local(StandaloneGateway::start_with(config, live, Some(listener))?.run(std::future::pending()));
 

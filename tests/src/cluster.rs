@@ -257,10 +257,9 @@ impl Cluster {
         }
     }
 
-    /// Turns leader balancing off: the cluster stops it once an operator has placed a shard by hand.
+    /// Turns balancing off.
     pub fn pin_leaders(&self) {
-        // Every node is in this region, so nothing moves.
-        self.cli().retry("admin move-home 1 local");
+        self.cli().retry("admin balancing pause");
     }
 
     /// A directory for files next to the data.

@@ -70,8 +70,8 @@ pub fn main() -> ExitCode {
 fn run(cli: Cli) -> Result<(), Failure> {
     match cli.verb {
         Verb::Up(args) => cluster::up::run(&args),
-        Verb::Gateway(args) => cluster::gateway::run(&args),
-        Verb::Node(args) => cluster::node::run(&args),
+        Verb::Gateway(args) => cluster::gateway::run(&args, cli.globals.json),
+        Verb::Node(args) => cluster::node::run(&args, cli.globals.json),
         Verb::Cluster(verb) => cluster::run(&cli.globals, &verb),
         Verb::Wan(verb) => cluster::wan::run(&cli.globals, verb),
         Verb::Play(verb) => play::run(&cli.globals, &verb),

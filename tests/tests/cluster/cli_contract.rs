@@ -275,7 +275,8 @@ fn every_verb_explains_itself_and_the_examples_in_the_help_work() {
     // `watch` runs until it is interrupted; `processes.rs` tests it.
     let runnable = ["up", "node", "cluster", "completions", "man", "watch", "history", "gateway"];
     examples.retain(|line| !runnable.contains(&line.split_whitespace().next().unwrap_or_default()));
-    // Other tests cover these: they need five nodes, several regions or a node that is down, or also run until they are interrupted.
+    // Other tests cover these: they need five nodes, several regions or machines, or a node that is down, or also run until they are
+    // interrupted.
     let elsewhere = [
         "admin replica",
         "admin transfer-leader",
@@ -289,6 +290,8 @@ fn every_verb_explains_itself_and_the_examples_in_the_help_work() {
         "admin move-home",
         "admin simulate",
         "admin rotate",
+        "admin ok-to-stop",
+        "admin rolling-restart",
         "events",
         "ranking",
         "wan",

@@ -166,7 +166,11 @@ fn a_lost_node_is_replaced_by_a_new_one_at_the_same_address() {
     let added = cli.run(&["cluster", "add-node", &dir, "--node", &site, "--replaces", "n3"]).expect(0);
     assert!(added.stdout.contains("icefarm admin remove-node n3"), "{}", added.stdout);
     let _n4 = start(&cluster.home(NodeId(4)));
+    let status = until_contains("3 of 4 up", || cli.words("admin status").stdout);
+    assert!(status.contains("n3 is down"), "{status}");
+
     cli.retry("admin remove-node n3");
+    until_contains("3 of 3 up", || cli.words("admin status").stdout);
     cluster.stop(N1);
     assert_eq!(owner(&cluster), "scrat");
 }

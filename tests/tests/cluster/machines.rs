@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 /// Creates the files of machines with two nodes each.
-fn found(name: &str, machines: u32) -> Cluster {
+pub fn found(name: &str, machines: u32) -> Cluster {
     let cluster = Cluster::prepare(name, Size { nodes: 2 * machines, shards: 8 });
     let sites: Vec<String> =
         cluster.nodes().step_by(2).map(|node| format!("{},VA,a", must(cluster.site(node)))).collect();
@@ -78,4 +78,42 @@ fn a_new_node_takes_the_place_of_its_machine_and_a_share_of_it() {
         );
     }
     assert!(file(7).contains("node = \"n7\"\nregion = \"VA\"\nzone = \"a\"\nmachine = \"m1\""), "{}", file(7));
+}
+
+#[test]
+fn one_command_adds_a_whole_machine_or_nothing_and_one_removes_it() {
+    let mut cluster = found("machines-whole", 3);
+    let cli = cluster.cli();
+    let data = cluster.data().to_owned();
+    let add = |site: &str| format!("cluster add-node {} --node {site},VA,a --nodes-per-machine 2", data.display());
+    let seventh = add(&must(cluster.site(NodeId(7))));
+
+    // Only the second node's HTTP address is taken.
+    let quic = must(cluster.ports().of(NodeId(7)));
+    let before_n1 = must(cluster.ports().of(N1)).port() - 1;
+    let _ = cli.words(&add(&format!("{quic},{before_n1}"))).expect(2).mentions(&["is the address of n1"]);
+    let _ = cli.words(&add(&format!("{quic},65535"))).expect(2).mentions(&["beyond 65535"]);
+    let _ = cli.words(&format!("{seventh} --machine M2")).expect(2).mentions(&["m2 exists already"]);
+    assert!(!cluster.home(NodeId(7)).exists());
+
+    cluster.up();
+    let added = cli.json(&seventh, 0);
+    assert!(added["node"] == "n7" && added["nodes"] == json!(["n7", "n8"]), "{added}");
+    for node in [N1, NodeId(7), NodeId(8)] {
+        let file = must(fs::read_to_string(cluster.home(node).join("node.toml")));
+        assert!(file.contains("nodes_per_machine = 2"), "{file}");
+    }
+
+    cluster.set_nodes(8);
+    cluster.restart(NodeId(8));
+    cluster.restart(NodeId(7));
+    until("both nodes have joined as the next machine", LONG, || {
+        let lost = succeed(&cli, "admin simulate --lose m4")["lost"].take();
+        if lost == json!(["n7", "n8"]) { Ok(()) } else { Err(lost.to_string()) }
+    });
+
+    succeed(&cli, "admin remove-node m4");
+    let _ = cli.words("admin ok-to-stop m4").expect(2).mentions(&["no such machine"]);
+    assert!(machines_of_voters(&cli).iter().all(|machines| *machines == BTreeSet::from([1, 2, 3])));
+    cluster.end();
 }

@@ -26,6 +26,7 @@
 //! | `disasters` | backups, recoveries, keys, clocks, services and the cluster's folder, when their failures combine |
 //! | `reconfiguration`, `growth` | replicas that move, nodes that join and leave, shards that split and merge |
 //! | `self_management` | automatic splits, and rehearsals with `admin simulate` |
+//! | `operating` | stored settings, rolling restarts, heat and pins |
 //! | `operator_errors` | operators' mistakes |
 //! | `identity` | second foundings, duplicate node ids, and nodes that join |
 //! | `policy`, `health` | the policy that the cluster stores, and what it reports of itself |
@@ -65,6 +66,7 @@ mod machines;
 mod monitoring;
 mod node_failures;
 mod one_node;
+mod operating;
 mod operator_errors;
 mod partitions;
 mod policy;

@@ -150,8 +150,9 @@ fn an_edit_takes_effect_once_every_node_has_it_and_a_restart_does_not_undo_an_op
     cluster.run_nodes(&THREE);
     let cli = cluster.cli();
     wait_policy(&cli, "/source", &json!("files"));
+    let limits = json!({ "split_above_fields": 1_000_000, "split_above_per_s": 1_000 });
     for node in THREE {
-        wait_policy(&cli, "/policy/policies", &json!([]));
+        wait_policy(&cli, "/policy/policies", &json!([limits]));
         own_file(&cluster, node, "[[policies]]\nhome = 'B'");
         cluster.stop(node);
         cluster.run_nodes(&[node]);
@@ -160,7 +161,7 @@ fn an_edit_takes_effect_once_every_node_has_it_and_a_restart_does_not_undo_an_op
             assert_eq!(cli.json("admin why 2", 0)["home"], Value::Null);
         }
     }
-    wait_policy(&cli, "/policy/policies", &json!([{ "home": "B" }]));
+    wait_policy(&cli, "/policy/policies", &json!([limits, { "home": "B" }]));
     until("n2 leads everything", LONG, || {
         let status = cli.words("admin status --json").json();
         if status["shards"]["leads"] == json!({ "n2": 4 }) { Ok(()) } else { Err(status.to_string()) }
@@ -176,5 +177,5 @@ fn an_edit_takes_effect_once_every_node_has_it_and_a_restart_does_not_undo_an_op
     wait_policy(&cli, "/unmet/home", &json!([1, 2, 3, 4]));
     cluster.run_nodes(&[N3]);
     wait_policy(&cli, "/unmet/home", &json!([]));
-    wait_policy(&cli, "/policy/policies", &json!([{ "home": "C" }]));
+    wait_policy(&cli, "/policy/policies", &json!([limits, { "home": "C" }]));
 }

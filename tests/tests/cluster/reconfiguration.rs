@@ -71,6 +71,8 @@ fn shards_move_from_two_nodes_to_two_others_under_load() {
     let plan = Plan { clients: 32, distinct: 8_000, contested: 1_000, timeout: Duration::from_secs(50) };
     let mut cluster = Cluster::prepare_exclusive("members-move", Size { nodes: 5, shards: SHARDS });
     cluster.up_with(&["--voters", "3"]);
+    // A move pins only its own shard, and balancing would fill n1 and n2 with the others.
+    cluster.cli().retry("admin balancing pause");
     let operator = cluster.operator();
     let wanted: BTreeSet<NodeId> = [3, 4, 5].map(NodeId).into();
     let workload = Workload::start(cluster.profile(), plan).throttled();

@@ -1,6 +1,6 @@
 //! Shards that the policy splits, and changes that `admin simulate` rehearses.
 
-use cluster_tests::{Cli, Cluster, LONG, Size, until};
+use cluster_tests::{Cli, Cluster, LONG, Size, until, until_contains};
 use serde_json::{Value, json};
 use std::fs;
 
@@ -20,7 +20,12 @@ fn a_large_shard_is_split_and_a_full_chunk_is_named() {
     let cli = cluster.cli();
     claim(&cli, (30_980..31_000).map(|x| (x, 8_190)), 6);
     claim(&cli, (1..100).map(|nth| (30_980 + 64 * nth, 8_190)), 4);
-    assert!(cli.words("admin why 1").stdout.contains("it is split only by hand"));
+
+    // `cluster init` sets limits, and 0 lifts them.
+    until_contains("split_above_per_s = 1000", || cli.words("admin policy show").stdout);
+    fs::write(cluster.folder().join("policy.toml"), "[[policies]]\nsplit_above_per_s = 0").unwrap();
+    cli.json("admin policy apply policy.toml", 0);
+    until_contains("it is split only by hand", || cli.words("admin why 1").stdout);
 
     fs::write(cluster.folder().join("policy.toml"), "[[policies]]\nsplit_above_fields = 5").unwrap();
     cli.json("admin policy apply policy.toml", 0);

@@ -1,8 +1,9 @@
-//! `icefarm admin drain` and `undrain` for a node, or for all nodes of a machine.
+//! `icefarm admin drain`, `undrain` and `remove-node` for a node, or for all nodes of a machine.
 
+use super::gateways::warn_of_seeds;
 use super::jobs::{self, describe};
-use super::places;
 use super::query::{query_directory, query_snapshot};
+use super::{ok_to_stop, places};
 use crate::output::{Exit, Failure, text};
 use crate::session::Session;
 use paxos::NodeId;
@@ -12,15 +13,37 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::{ClusterSnapshot, DirectoryAsk};
 
 pub async fn drain(session: &Session<'_>, name: &str, only_leaders: bool, detach: bool) -> Result<(), Failure> {
-    const ACTION: &str = "admin drain";
     let task = if only_leaders { Task::DrainLeaders } else { Task::Drain };
-    if let Ok(node) = name.parse() {
-        return jobs::begin(session, task(node), detach).await;
-    }
+    let nodes = if let Ok(node) = name.parse() {
+        jobs::begin(session, task(node), detach).await?;
+        vec![node]
+    } else {
+        empty_machine(session, "admin drain", name, task, detach).await?
+    };
+    ok_to_stop::warn(session, &nodes).await;
+    Ok(())
+}
 
-    let cluster = query_snapshot(session, ACTION).await?;
-    let nodes = nodes_on(&cluster, ACTION, name)?;
-    if !only_leaders {
+pub async fn remove(session: &Session<'_>, name: &str, detach: bool) -> Result<(), Failure> {
+    if let Ok(node) = name.parse() {
+        return jobs::remove(session, node, detach).await;
+    }
+    let nodes = empty_machine(session, "admin remove-node", name, Task::Remove, detach).await?;
+    warn_of_seeds(session, &nodes.into_iter().collect()).await;
+    Ok(())
+}
+
+/// Runs the job `task` for each node of a machine. Returns those nodes.
+async fn empty_machine(
+    session: &Session<'_>,
+    action: &str,
+    name: &str,
+    task: fn(NodeId) -> Task,
+    detach: bool,
+) -> Result<Vec<NodeId>, Failure> {
+    let cluster = query_snapshot(session, action).await?;
+    let nodes = nodes_on(&cluster, action, name)?;
+    if nodes.iter().any(|node| task(*node) != Task::DrainLeaders(*node)) {
         check_rest(&cluster, name, &nodes)?;
     }
 
@@ -44,7 +67,7 @@ pub async fn drain(session: &Session<'_>, name: &str, only_leaders: bool, detach
     for (task, job) in begun {
         jobs::follow(session, &describe(task), DirectoryAsk::Begin(task), job, detach).await?;
     }
-    Ok(())
+    Ok(nodes)
 }
 
 pub async fn undrain(session: &Session<'_>, name: &str) -> Result<(), Failure> {

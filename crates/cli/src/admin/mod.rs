@@ -3,8 +3,11 @@
 //! | module | contents |
 //! |---|---|
 //! | `status`, `shards`, `top`, `gateways`, `regions`, `why`, `consistency` | reports on nodes, shards, placement and reads |
+//! | `hot` | the busiest shards, chunks, players and keys |
+//! | `settings`, `balancing` | the stored settings; pins, and the pause of balancing |
+//! | `ok_to_stop`, `rolling_restart` | whether nodes may stop; restarting them all |
 //! | `vitals` | warnings about clocks, keys and services |
-//! | `jobs`, `machines` | drain, remove, rebalance, split and merge; the drain of a whole machine |
+//! | `jobs`, `machines` | drain, remove, rebalance, split and merge; the same for a whole machine |
 //! | `simulate` | rehearses a loss, more nodes or another policy |
 //! | `replica`, `repair` | membership changes of single shards, and the repair of a wiped node |
 //! | `policy`, `rules`, `upgrade` | the placement policy, the game's rules and the feature level |
@@ -18,14 +21,17 @@
 mod adopt;
 mod audit_log;
 mod backup;
+mod balancing;
 mod consequences;
 mod consistency;
 mod diff;
 mod gateways;
+mod hot;
 mod jobs;
 mod keyed;
 mod machines;
 mod node_health;
+mod ok_to_stop;
 mod places;
 mod players;
 mod policy;
@@ -33,8 +39,10 @@ mod query;
 mod regions;
 mod repair;
 mod replica;
+mod rolling_restart;
 mod rotate;
 mod rules;
+mod settings;
 mod shards;
 mod simulate;
 mod status;
@@ -84,6 +92,36 @@ pub enum AdminVerb {
         /// Stop after this many refreshes
         #[arg(long, value_name = "N")]
         rounds: Option<u32>,
+    },
+    /// Show the busiest shards, chunks, players and keys
+    Hot,
+    /// Show or change the settings that the cluster stores for all nodes and gateways
+    #[command(subcommand)]
+    Settings(settings::SettingsVerb),
+    /// Say whether every shard would keep its quorum without some nodes; the exit status is 0 for yes, and 3 for no
+    #[command(name = "ok-to-stop", after_help = "Example:\n  icefarm admin ok-to-stop m2 && ssh m2 sudo reboot")]
+    OkToStop {
+        /// Nodes, machines, zones or regions
+        #[arg(value_name = "NAME", required = true)]
+        names: Vec<String>,
+    },
+    /// Restart or upgrade all nodes while players play, by running a command for each
+    #[command(name = "rolling-restart")]
+    RollingRestart(rolling_restart::RestartArgs),
+    /// Pause or resume automatic balancing
+    #[command(subcommand)]
+    Balancing(balancing::BalancingVerb),
+    /// Keep automatic balancing from moving shards; moving a replica or a leader by hand does that too
+    Pin {
+        /// The shards' numbers
+        #[arg(value_name = "SHARD", value_parser = parse_shard, required = true)]
+        shards: Vec<ShardId>,
+    },
+    /// Let automatic balancing move shards again
+    Unpin {
+        /// The shards' numbers
+        #[arg(value_name = "SHARD", value_parser = parse_shard, required = true)]
+        shards: Vec<ShardId>,
     },
     /// Show, ban, unban, revoke, export or delete an account
     #[command(subcommand)]
@@ -178,13 +216,14 @@ pub enum AdminVerb {
         after_help = "Until it is done, `icefarm admin undrain n1` calls it off.\n\nExample:\n  icefarm admin remove-node n1"
     )]
     RemoveNode {
-        /// The node; it may be dead
-        node: NodeId,
+        /// The node, or a machine with all its nodes; it may be dead
+        #[arg(value_name = "NODE|MACHINE")]
+        node: String,
         /// Do not wait until it is done
         #[arg(long)]
         detach: bool,
     },
-    /// Even out what the nodes hold and lead; the cluster does this by itself where the difference is large
+    /// Unpin all shards, and even out what the nodes hold and lead; the cluster does this by itself where the difference is large
     #[command(after_help = "Examples:\n  icefarm admin rebalance --dry-run\n  icefarm admin rebalance")]
     Rebalance {
         /// Only show what would move, and what that leads to
@@ -258,7 +297,7 @@ pub enum AdminVerb {
         #[arg(value_name = "REGION")]
         home: String,
     },
-    /// Make another voter the leader of a shard
+    /// Make another voter the leader of a shard, and pin the shard
     #[command(name = "transfer-leader", after_help = "Example:\n  icefarm admin transfer-leader 7 n2")]
     TransferLeader {
         /// The shard's number
@@ -302,6 +341,13 @@ async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Fai
         AdminVerb::Shards => shards::list(session).await,
         AdminVerb::Shard { id } => shards::show(session, id).await,
         AdminVerb::Top { every, rounds } => top::run(session, every, rounds).await,
+        AdminVerb::Hot => hot::run(session).await,
+        AdminVerb::Settings(verb) => settings::run(session, verb).await,
+        AdminVerb::OkToStop { names } => ok_to_stop::run(session, &names).await,
+        AdminVerb::RollingRestart(args) => rolling_restart::run(session, args).await,
+        AdminVerb::Balancing(verb) => balancing::pause(session, verb).await,
+        AdminVerb::Pin { shards } => balancing::pin(session, shards, true).await,
+        AdminVerb::Unpin { shards } => balancing::pin(session, shards, false).await,
         AdminVerb::Replica(verb) => replica::run(session, verb).await,
         AdminVerb::Repair { node, dry_run } => repair::run(session, node, dry_run).await,
         AdminVerb::Rules(RulesVerb::Apply { file, dry_run }) => rules::apply(session, &file, dry_run).await,
@@ -322,7 +368,7 @@ async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Fai
         AdminVerb::Audit(args) => audit_log::run(session, args).await,
         AdminVerb::Drain { node, leaders, detach } => machines::drain(session, &node, leaders, detach).await,
         AdminVerb::Undrain { node } => machines::undrain(session, &node).await,
-        AdminVerb::RemoveNode { node, detach } => jobs::remove(session, node, detach).await,
+        AdminVerb::RemoveNode { node, detach } => machines::remove(session, &node, detach).await,
         AdminVerb::Rebalance { dry_run: true, .. } => jobs::plan(session).await,
         AdminVerb::Rebalance { detach, .. } => jobs::begin(session, Task::Rebalance, detach).await,
         AdminVerb::Split { shard, detach } => jobs::split(session, shard, detach).await,

@@ -4,6 +4,17 @@ use crate::output::{Failure, text};
 use paxos::NodeId;
 use placement::Location;
 use std::collections::{BTreeMap, BTreeSet};
+use wire::ClusterSnapshot;
+
+/// The nodes of the directory that any of `names` covers.
+pub fn nodes_named(action: &str, names: &[String], cluster: &ClusterSnapshot) -> Result<BTreeSet<NodeId>, Failure> {
+    let listed = cluster.directory.nodes().iter().map(|(node, listed)| (*node, listed.location.clone())).collect();
+    let mut nodes = BTreeSet::new();
+    for name in names {
+        nodes.extend(nodes_in(action, name, &listed)?);
+    }
+    Ok(nodes)
+}
 
 /// Those of `nodes` that `name` covers. Errors name the `flag`.
 pub fn nodes_in(flag: &str, name: &str, nodes: &BTreeMap<NodeId, Location>) -> Result<Vec<NodeId>, Failure> {

@@ -2,6 +2,7 @@
 
 use super::diff;
 use super::query::{query_directory, unexpected_answer};
+use crate::cluster::sizing;
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use clap::Subcommand;
@@ -178,8 +179,11 @@ fn differences(now: &PolicyReport, next: &ClusterPolicy) -> Vec<Difference> {
 /// Warns if the policies in the world file `text` differ from those in force, because `admin rules apply` does not change them.
 pub async fn warn_if_different(session: &Session<'_>, name: &str, text: &str) {
     let Some(now) = report(session).await else { return };
-    let is_same = |book: PolicyBook| now.book.differences(&book, now.shards).is_empty();
-    if !PolicyBook::parse(name, text, now.shards).is_ok_and(is_same) {
+    let is_in_force = |text: &str| {
+        PolicyBook::parse(name, text, now.shards).is_ok_and(|book| now.book.differences(&book, now.shards).is_empty())
+    };
+    // The operator's own file lacks the limits that `cluster init` has added to its copy.
+    if !is_in_force(text) && !is_in_force(&sizing::with_split_limits(text)) {
         stdout::note(format_args!(
             "{name}: its [[policies]] and [[reads]] are not those in force, and are left out here: `icefarm admin policy apply {name}` applies them"
         ));

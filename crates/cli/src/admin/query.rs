@@ -15,11 +15,15 @@ pub async fn query_directory(
     action: &str,
     request: DirectoryAsk,
 ) -> Result<DirectoryAnswer, Failure> {
-    session.client.directory(request).await.map_err(|error| match &error {
-        // The directory refused the change in the cluster's current state, which is not a usage error.
+    session.client.directory(request).await.map_err(|error| explain_refusal(session, action, &error))
+}
+
+/// The directory refuses a change in the cluster's current state, which is not a usage error.
+pub fn explain_refusal(session: &Session<'_>, action: &str, error: &Error) -> Failure {
+    match error {
         Error::Invalid { reason } => Failure::new(Exit::Rejected, format!("{action}: {reason}")),
-        _ => session.explain(action, &error),
-    })
+        _ => session.explain(action, error),
+    }
 }
 
 pub fn unexpected_answer(action: &str) -> Failure {

@@ -1,8 +1,10 @@
 //! `icefarm admin shards` and `admin shard`: each shard's leader, members and progress.
 
+use super::hot;
 use super::query::query_shards;
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
+use api_json::{Heat, HotShard};
 use client::{Reason, ShardStatus, Shards};
 use paxos::NodeId;
 use placement::ShardId;
@@ -17,7 +19,7 @@ pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
         return stdout::json(&json!({ "shards": rows, "missing": missing(&shards) }));
     }
     warn_missing(&shards);
-    stdout::text(&shard_table(&shards.shards))
+    stdout::text(&shard_table(&shards.shards, hot::read(session).await.as_ref()))
 }
 
 pub async fn show(session: &Session<'_>, id: ShardId) -> Result<(), Failure> {
@@ -43,7 +45,13 @@ pub async fn show(session: &Session<'_>, id: ShardId) -> Result<(), Failure> {
         }));
     }
     warn_missing(&shards);
-    stdout::text(&shard_page(status))
+    let load = hot::read(session).await.map(|heat| {
+        let HotShard { writes_per_s, reads_per_s, viewers, .. } =
+            heat.shards.into_iter().find(|hot| hot.shard == id.0).unwrap_or_default();
+        let viewers = text::count(viewers, "viewer");
+        format!("\n{} writes and {} reads a second, {viewers}\n", hot::rate(writes_per_s), hot::rate(reads_per_s))
+    });
+    stdout::text(&(shard_page(status) + &load.unwrap_or_default()))
 }
 
 /// How many slots the slowest replica that answers is behind.
@@ -62,8 +70,12 @@ pub fn leader(status: &ShardStatus) -> String {
     status.leader.map_or_else(|| "none".to_owned(), |node| node.to_string())
 }
 
-fn shard_table(shards: &[ShardStatus]) -> String {
-    let heading = ["shard", "buckets", "leader", "ballot", "voters", "chosen", "lag", "fields"];
+fn shard_table(shards: &[ShardStatus], heat: Option<&Heat>) -> String {
+    let rates: Option<BTreeMap<u32, f64>> =
+        heat.map(|heat| heat.shards.iter().map(|hot| (hot.shard, hot.writes_per_s)).collect());
+    let rate = |shard: ShardId| rates.as_ref().map(|rates| hot::rate(rates.get(&shard.0).copied().unwrap_or(0.0)));
+
+    let heading = ["shard", "buckets", "leader", "ballot", "voters", "chosen", "lag", "fields", "writes/s"];
     let mut rows = vec![heading.map(str::to_owned).to_vec()];
     rows.extend(shards.iter().map(|status| {
         vec![
@@ -75,6 +87,7 @@ fn shard_table(shards: &[ShardStatus]) -> String {
             status.chosen.to_string(),
             if is_lag_unknown(status) { "?".to_owned() } else { lag(status).to_string() },
             text::thousands(status.fields),
+            rate(status.shard).unwrap_or_else(|| "?".to_owned()),
         ]
     }));
     text::table(&rows)

@@ -3,7 +3,7 @@
 use super::node_health::NodeHealth;
 use super::query::{query_nodes, query_shards, query_snapshot};
 use super::shards::{is_lag_unknown, lag, leader};
-use super::{node_health, policy, vitals};
+use super::{balancing, node_health, policy, upgrade, vitals};
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use client::{NodeState, NodeStatus, ShardStatus};
@@ -100,8 +100,13 @@ struct Row<'a> {
 pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
     let (nodes, shards) = tokio::join!(query_nodes(session, "admin status"), query_shards(session, "admin status"));
     let (nodes, shards) = (nodes?, shards?);
-    let ((health_by_node, on_hold), policy, vitals) =
-        tokio::join!(node_health::of(session, &nodes, &shards.shards), policy::report(session), vitals::read(session));
+    let ((health_by_node, on_hold), policy, vitals, controls, upgrade) = tokio::join!(
+        node_health::of(session, &nodes, &shards.shards),
+        policy::report(session),
+        vitals::read(session),
+        balancing::controls(session),
+        upgrade::summary(session),
+    );
     let down: Vec<&NodeStatus> = nodes.iter().filter(|node| matches!(node.state, NodeState::Down(_))).collect();
     let leaderless: Vec<u32> =
         shards.shards.iter().filter(|status| status.leader.is_none()).map(|status| status.shard.0).collect();
@@ -131,6 +136,8 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
             "shards": { "total": shards.shards.len(), "leaderless": leaderless, "short": short, "leads": leads },
             "unseen_percent": percent(unseen),
             "balancing": on_hold.map(|on_hold| if on_hold { "on_hold" } else { "on" }),
+            "controls": controls.as_ref().map(api_json::Controls::from),
+            "upgrade": upgrade,
             "policy": policy.as_ref().map(policy::summary),
             "players_online": vitals.players_online,
             "fields": fields,
@@ -172,12 +179,8 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
         lines
             .push(format!("        {shards} with fewer replicas than they should have: {}", text::abbreviated(&short)));
     }
-    if on_hold == Some(true) {
-        lines.push(
-            "        an operator has placed something by hand: nodes are evened out again after `icefarm admin rebalance`"
-                .to_owned(),
-        );
-    }
+    lines.extend(balancing::status_lines(controls.as_ref(), on_hold == Some(true)));
+    lines.extend(upgrade.map(|summary| format!("upgrade {summary}")));
     let warnings = policy.as_ref().map(policy::warnings).unwrap_or_default();
     if !warnings.is_empty() {
         lines.push(format!("policy  {}", warnings.join("\n        ")));

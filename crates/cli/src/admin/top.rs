@@ -235,6 +235,7 @@ mod tests {
 
     fn report(pid: u32, commands: u64, cpu_ms: u64) -> NodeReport {
         NodeReport {
+            boot: 0,
             node: NodeId(1),
             region: "local".into(),
             zone: String::new(),

@@ -7,6 +7,7 @@ use clap::Subcommand;
 use client::Reason;
 use paxos::NodeId;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use wire::{NodeLevel, ProcessLevel, UpgradeOrder, UpgradeReport};
 use world::FeatureLevel;
 
@@ -187,7 +188,12 @@ fn show(session: &Session<'_>, report: &UpgradeReport) -> Result<(), Failure> {
             node.data.to_string(),
         ]
     }));
-    let next = if report.cluster >= report.target {
+    let tables = text::table(&rows) + &process_table(&report.processes);
+    stdout::text(&format!("the cluster is at feature level {}: {}\n\n{tables}", report.cluster, next_step(report)))
+}
+
+fn next_step(report: &UpgradeReport) -> String {
+    if report.cluster >= report.target {
         match report.behind {
             0 => "there is no later level that every node reads".to_owned(),
             behind => format!("{} to be raised to it", text::count(behind.into(), "shard")),
@@ -203,9 +209,23 @@ fn show(session: &Session<'_>, report: &UpgradeReport) -> Result<(), Failure> {
         format!("it is held there; `icefarm admin upgrade finalize` takes it to level {}", report.target)
     } else {
         format!("it moves up to level {} when every node is heard and can read it", report.target)
-    };
-    let tables = text::table(&rows) + &process_table(&report.processes);
-    stdout::text(&format!("the cluster is at feature level {}: {next}\n\n{tables}", report.cluster))
+    }
+}
+
+/// The line of `admin status` about an upgrade that is under way.
+pub async fn summary(session: &Session<'_>) -> Option<String> {
+    let report = session.client.upgrade(UpgradeOrder::Status).await.ok()?;
+    let mut versions = BTreeMap::<&str, u64>::new();
+    for version in report.nodes.iter().filter_map(version) {
+        *versions.entry(version).or_default() += 1;
+    }
+
+    if versions.len() > 1 {
+        let versions = versions.iter().map(|(version, nodes)| format!("{version} on {}", text::count(*nodes, "node")));
+        return Some(format!("the versions differ: {}", text::printable(&text::list(versions))));
+    }
+    (report.cluster < report.target)
+        .then(|| format!("the cluster is at level {}: {}", report.cluster, next_step(&report)))
 }
 
 fn process_table(processes: &[ProcessLevel]) -> String {

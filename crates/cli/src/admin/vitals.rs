@@ -6,6 +6,9 @@ use serde_json::json;
 use wire::processes::ProcessKind;
 use wire::vitals::{Service, VitalsAsk};
 
+/// These kinds of memory are the limits of a buffer and of a cache, of which little may be resident.
+const RESERVED_KINDS: [&str; 2] = ["quic_buffers", "store"];
+
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub enum ServiceArg {
     /// `icefarm admin backup create --follow`
@@ -46,7 +49,7 @@ pub fn status_lines(vitals: &api_json::Vitals) -> impl Iterator<Item = String> {
 /// The fullest node, with its largest kinds.
 fn memory_line(vitals: &api_json::Vitals) -> Option<String> {
     let fullest = vitals.memory.iter().max_by_key(|it| it.used_bytes.saturating_mul(10_000) / it.limit_bytes.max(1))?;
-    let mut kinds: Vec<_> = fullest.kinds.iter().collect();
+    let mut kinds: Vec<_> = fullest.kinds.iter().filter(|(kind, _)| !RESERVED_KINDS.contains(&kind.as_str())).collect();
     kinds.sort_by_key(|(_, bytes)| std::cmp::Reverse(**bytes));
 
     let kinds: Vec<_> = kinds.iter().take(3).map(|(kind, bytes)| format!("{kind} {}", text::bytes(**bytes))).collect();

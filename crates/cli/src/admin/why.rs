@@ -1,7 +1,7 @@
 //! `icefarm admin why`: explains a shard's placement, its quorum, which failures it survives, and why it is split or not.
 
-use super::node_health;
 use super::query::{query_directory, unexpected_answer};
+use super::{balancing, node_health};
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use api_json::{Splits, WhyAnswer};
@@ -23,12 +23,19 @@ pub async fn run(session: &Session<'_>, shard: ShardId) -> Result<(), Failure> {
     let DirectoryAnswer::Why(why) = query_directory(session, ACTION, DirectoryAsk::Why(shard)).await? else {
         return Err(unexpected_answer(ACTION));
     };
-    let (nodes, shards) = tokio::join!(session.client.nodes(), session.client.shards());
+    let (nodes, shards, controls) =
+        tokio::join!(session.client.nodes(), session.client.shards(), balancing::controls(session));
+    let is_pinned = controls.is_some_and(|controls| controls.pinned.contains(&shard));
     let state = VoterState::of(shard, &why, &nodes.unwrap_or_default(), &shards.unwrap_or_default().shards);
     if session.globals.json {
-        return stdout::json(&Explanation { why: WhyAnswer::new(shard, &why), state });
+        return stdout::json(&Explanation { why: WhyAnswer::new(shard, &why), state, is_pinned });
     }
-    stdout::text(&format!("{}\n", explain(shard, why, &state, session.client.time()).join("\n")))
+
+    let mut lines = explain(shard, why, &state, session.client.time());
+    if is_pinned {
+        lines.push(format!("it is pinned: balancing leaves it in place until `icefarm admin unpin {shard}`"));
+    }
+    stdout::text(&format!("{}\n", lines.join("\n")))
 }
 
 /// What the nodes' own reports add to the directory's answer.
@@ -48,6 +55,7 @@ struct Explanation {
     why: WhyAnswer,
     #[serde(flatten)]
     state: VoterState,
+    is_pinned: bool,
 }
 
 impl VoterState {

@@ -1,9 +1,10 @@
-//! `icefarm cluster add-node`: creates the folder of a new node. The node joins when it starts, authenticated by its certificate.
+//! `icefarm cluster add-node`: creates the folder of a new node, or those of a new machine. A node joins when it starts,
+//! authenticated by its certificate.
 
 use super::files::{NodeAddress, newest_node_keys, node_dirs, read_cluster_file, was_removed, write};
 use super::init::{Keys, create_node_dir, parse_node_address, profile_nodes};
 use super::key_files::KeyFiles;
-use super::machines::Siblings;
+use super::machines::{self, Siblings};
 use super::template::Template;
 use super::{labels, wan};
 use crate::output::{Failure, stdout, text};
@@ -33,15 +34,18 @@ pub struct AddNodeArgs {
     /// Its zone within the region, if `--node` does not say so
     #[arg(long, value_name = "NAME")]
     pub zone: Option<String>,
-    /// Its machine, if several nodes share one [default: that of the nodes with the same host]
+    /// Its machine, if several nodes share one [default: that of the nodes with the same host; for a new machine, the next of m1, m2, ...]
     #[arg(long, value_name = "NAME", value_parser = placement::labels::machine_name)]
     pub machine: Option<String>,
-    /// A node that is lost for good, whose address the new one may take; remove it once the new one runs
+    /// Take --node for a new machine with N nodes on consecutive ports
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub nodes_per_machine: Option<u16>,
+    /// A node that is lost for good, whose address a new one may take; once for each. Remove it once the new one runs
     #[arg(long, value_name = "NODE")]
-    pub replaces: Option<NodeId>,
+    pub replaces: Vec<NodeId>,
 }
 
-/// Creates the folder. Node ids are never reused, even if a node's folder is gone.
+/// Creates the folders, after all checks. Node ids are never reused, even if a node's folder is gone.
 pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     let dir = &args.dir;
     if read_cluster_file(dir)?.is_none() {
@@ -53,47 +57,54 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     let template = Template::of_cluster(dir)?;
     let last = node_dirs(dir)?.last().map(|node| node.0);
     let counted = fs::read_to_string(&counter).ok().and_then(|text| text.trim().parse::<u32>().ok());
-    let id = NodeId(counted.max(last).unwrap_or(0) + 1);
+    let first = NodeId(counted.max(last).unwrap_or(0) + 1);
     let mut file = template.file.clone();
-    let address = NodeAddress {
+    let mut address = NodeAddress {
         region: args.region.as_deref().unwrap_or(&address.region).trim().to_owned(),
         zone: args.zone.as_deref().unwrap_or(&address.zone).trim().to_owned(),
         machine: args.machine.clone().unwrap_or_default(),
         ..address
     };
     let homes = own_rows(dir)?;
-    let is_gone = |node: NodeId| args.replaces == Some(node) || was_removed(dir, node);
-    check_free(homes.iter().filter(|(node, _)| !is_gone(**node)), &address)?;
-
+    let is_gone = |node: NodeId| args.replaces.contains(&node) || was_removed(dir, node);
+    let present: BTreeMap<NodeId, NodeRow> = homes.clone().into_iter().filter(|(node, _)| !is_gone(*node)).collect();
     let names_region = args.region.is_some() || args.node.matches(',').count() > 1;
-    let present = homes.clone().into_iter().filter(|(node, _)| !is_gone(*node)).collect();
-    let siblings = Siblings::find(dir, present, &address, names_region)?;
-    let address = siblings.place(address)?;
+
+    let mut siblings = Siblings::default();
+    let addresses = if let Some(count) = args.nodes_per_machine {
+        if address.machine.is_empty() {
+            address.machine = machines::next_name(file.nodes.iter().chain(homes.values()));
+        }
+        file.nodes_per_machine = machines::share(count.into());
+        machines::new_machine(&address, count, &present)?
+    } else {
+        siblings = Siblings::find(dir, present.clone(), &address, names_region)?;
+        address = siblings.place(address)?;
+        file.nodes_per_machine = siblings.share();
+        vec![address.clone()]
+    };
+    for address in &addresses {
+        check_free(present.iter(), address)?;
+    }
 
     let profile = Profile::load(&dir.join("client.toml")).ok();
     let learned = profile.as_ref().map_or(&[][..], |profile| &profile.nodes);
     let others = known_nodes(&file.nodes, homes, learned);
-    if let Some(lost) = args.replaces.filter(|lost| !others.contains_key(lost)) {
+    if let Some(lost) = args.replaces.iter().find(|lost| !others.contains_key(*lost)) {
         return Err(Failure::usage(format!("--replaces {lost}: {} knows no such node", dir.display())));
     }
     // The address of a node whose folder was deleted may be taken without the flag.
-    let displaced: Vec<NodeId> =
-        others.iter().filter(|(_, row)| row.quic == address.quic).map(|(node, _)| *node).collect();
+    let is_taken = |row: &NodeRow| addresses.iter().any(|address| address.quic == row.quic);
+    let displaced: Vec<NodeId> = others.iter().filter(|(_, row)| is_taken(row)).map(|(node, _)| *node).collect();
     file.nodes = without_departed(others, file.layout.voters, |node| is_gone(node) || displaced.contains(&node));
     check_region(&file.nodes, &address, names_region)?;
-    check_labels(&file.nodes, id, &address)?;
+    check_labels(&file.nodes, first, &address)?;
 
     let cluster = file.cluster.parse().map_err(|error| Failure::cannot("read the cluster's id", error))?;
     let [authority, tokens] = [KeyKind::Authority, KeyKind::Tokens].map(|kind| KeyFiles::at(dir, cluster, kind));
     authority.check_switched()?;
     tokens.check_switched()?;
 
-    wan::add(dir, &address)?;
-    let row = address.row(id);
-    (file.nodes_per_machine, file.more_nodes) = (siblings.share(), None);
-    file.node = id.to_string();
-    file.nodes.retain(|known| known.node != row.node);
-    file.nodes.push(row.clone());
     let ca = dir.join("ca");
     let rotation = tokens.current_number()?;
     let keys = Keys {
@@ -107,34 +118,66 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     };
     // A rotation does not rewrite the template.
     (file.token_key, file.player_key) = (keys.tokens.public(), keys.players.signing.public());
-    write(&counter, &format!("{}\n", id.0))?;
-    file.http = template.copy_to(&dir.join(id.to_string()), &[])?;
-    template.announce();
-    create_node_dir(dir, id, cluster, &keys, &file)?;
-    siblings.make_room()?;
-    // The number tells a restore how recent these keys are.
-    if let Some(number) = rotation {
-        tokens.reissue_tokens(id, number)?;
+    file.more_nodes = None;
+
+    // The network comes first, because it may still refuse the region.
+    for address in &addresses {
+        wan::add(dir, address)?;
     }
+    let ids: Vec<NodeId> = (first.0..).map(NodeId).take(addresses.len()).collect();
+    let rows: Vec<NodeRow> = addresses.into_iter().zip(&ids).map(|(address, id)| address.row(*id)).collect();
+    for (&id, row) in ids.iter().zip(&rows) {
+        write(&counter, &format!("{}\n", id.0))?;
+        file.node = id.to_string();
+        file.nodes.retain(|known| known.node != row.node);
+        file.nodes.push(row.clone());
+        file.http = template.copy_to(&dir.join(id.to_string()), &[])?;
+        create_node_dir(dir, id, cluster, &keys, &file)?;
+        // The number tells a restore how recent these keys are.
+        if let Some(number) = rotation {
+            tokens.reissue_tokens(id, number)?;
+        }
+    }
+    template.announce();
+    siblings.make_room()?;
+
     if let Some(mut profile) = profile {
-        profile.nodes.retain(|known| known.id != id && !displaced.contains(&known.id));
-        profile.nodes.extend(profile_nodes(&[row])?);
+        profile.nodes.retain(|known| !ids.contains(&known.id) && !displaced.contains(&known.id));
+        profile.nodes.extend(profile_nodes(&rows)?);
         profile.save(&dir.join("client.toml")).map_err(|error| Failure::cannot("save the client's profile", error))?;
     }
     if as_json {
-        let home = dir.join(id.to_string()).display().to_string();
-        return stdout::json(&json!({ "outcome": "added", "node": id.to_string(), "dir": home }));
+        let home = dir.join(first.to_string()).display().to_string();
+        let nodes: Vec<String> = ids.iter().map(ToString::to_string).collect();
+        return stdout::json(&json!({ "outcome": "added", "node": first.to_string(), "dir": home, "nodes": nodes }));
     }
-    let then = args.replaces.map_or_else(
-        || "It then gets its share of the shards; `icefarm admin jobs` shows how far that is.".to_owned(),
-        |lost| format!("Then move the replicas of {lost} to it:\n  icefarm admin remove-node {lost}"),
-    );
-    stdout::text(&format!(
-        "{dir}/{id} is ready: copy it and {dir}/world.toml to its machine if that is another one, and start it there:\n\
-        \x20 icefarm node --config {dir}/{id}/node.toml\n\
-        {then}\n",
-        dir = dir.display()
-    ))
+    stdout::text(&next_steps(args, &ids, &address.machine))
+}
+
+/// What the operator does with the folders of the new nodes, which are on this `machine`.
+fn next_steps(args: &AddNodeArgs, ids: &[NodeId], machine: &str) -> String {
+    let dir = args.dir.display();
+    let is_one = ids.len() == 1;
+    let mut lines = vec![match ids {
+        [id] => format!(
+            "{dir}/{id} is ready: copy it and {dir}/world.toml to its machine if that is another one, and start it there:"
+        ),
+        _ => format!(
+            "{} are ready in {dir}: copy them and {dir}/world.toml to the machine {machine}, and start them there:",
+            text::list(ids)
+        ),
+    }];
+    lines.extend(ids.iter().map(|id| format!("  icefarm node --config {dir}/{id}/node.toml")));
+
+    if args.replaces.is_empty() {
+        let who = if is_one { "It" } else { "Each" };
+        lines.push(format!("{who} then gets its share of the shards; `icefarm admin jobs` shows how far that is."));
+    } else {
+        let whom = if is_one { "it" } else { "them" };
+        lines.push(format!("Then move the replicas of {} to {whom}:", text::list(&args.replaces)));
+        lines.extend(args.replaces.iter().map(|lost| format!("  icefarm admin remove-node {lost}")));
+    }
+    lines.join("\n") + "\n"
 }
 
 /// Each local node's entry in its own `node.toml`.

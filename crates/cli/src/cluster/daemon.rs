@@ -1,10 +1,10 @@
 //! What `icefarm node` and `icefarm gateway` share: logging, reloading, and exit statuses.
 
 use crate::output::log::{self, LogArgs};
-use crate::output::{Exit, Failure, streams};
+use crate::output::{Exit, Failure, stdout, streams};
 use crate::runtime;
 use node::NodeError;
-use settings::{ConfigError, ServingConfig, Threads};
+use settings::{ConfigError, LiveSettings, ReloadableSettings, ServingConfig, Threads};
 use std::cell::Cell;
 use std::fs;
 use std::io::IsTerminal;
@@ -26,6 +26,9 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct DaemonArgs {
+    /// Read and check all files as a start would, and start nothing
+    #[arg(long)]
+    pub check: bool,
     /// Write the log to files in DIR, one per day, kept for a week (default: to stderr)
     #[arg(long, value_name = "DIR")]
     pub log_dir: Option<PathBuf>,
@@ -72,6 +75,7 @@ impl DaemonArgs {
 
     /// The names of the log files begin with `prefix`.
     pub fn start_logging(&self, prefix: &str) -> Result<LogLevel, Failure> {
+        log::name_process(prefix);
         self.logging.detach()?;
         let (filter, handle) = reload::Layer::new(self.log);
         let level = LogLevel { from_args: self.log, set: handle };
@@ -101,16 +105,25 @@ impl DaemonArgs {
         config: &ServingConfig,
         level: LogLevel,
         load: Load,
-    ) -> Result<watch::Receiver<settings::ReloadableSettings>, Failure> {
-        level.apply(config);
+    ) -> Result<LiveSettings, Failure> {
+        level.apply(&config.live);
         let hangup = runtime::signal(SignalKind::hangup())?;
 
-        let (live, receiver) = watch::channel(config.live.clone());
-        let speaks_https = config.live.certificate.is_some();
-        let reloader = Reloader { path: path.to_owned(), load, level, live, speaks_https, last: Ok(config.clone()) };
+        let live = LiveSettings::start(config);
+        tokio::spawn(level.follow(live.current().clone()));
+        let reloader = Reloader { path: path.to_owned(), load, live: live.clone(), last: Ok(config.clone()) };
         tokio::spawn(reloader.run(hangup, self.watch_config));
-        Ok(receiver)
+        Ok(live)
     }
+}
+
+/// Reports the result of `--check`.
+pub fn report_check(config: &Path, checked: Result<(), NodeError>, as_json: bool) -> Result<(), Failure> {
+    checked.map_err(|error| to_failure(&error))?;
+    if as_json {
+        return stdout::json(&serde_json::json!({ "outcome": "valid" }));
+    }
+    stdout::text(&format!("{} and the files that belong to it are valid\n", config.display()))
 }
 
 pub fn parse_threads(text: &str) -> Result<NonZeroUsize, String> {
@@ -124,21 +137,25 @@ pub struct LogLevel {
 }
 
 impl LogLevel {
-    /// Applies the level in `live.toml`, or else the one from the command line.
-    fn apply(&self, config: &ServingConfig) {
-        let level = config.log.as_ref().and_then(|level| level.parse().ok()).unwrap_or(self.from_args);
+    /// Applies the level of the settings, or else the one from the command line.
+    fn apply(&self, settings: &ReloadableSettings) {
+        let level = settings.log.as_ref().and_then(|level| level.parse().ok()).unwrap_or(self.from_args);
         // An error means that logging has already ended.
         let _ = self.set.reload(level);
     }
+
+    async fn follow(self, mut settings: watch::Receiver<ReloadableSettings>) {
+        while settings.changed().await.is_ok() {
+            self.apply(&settings.borrow_and_update());
+        }
+    }
 }
 
-/// Applies the settings that can change at run time.
+/// Reads the files again.
 struct Reloader {
     path: PathBuf,
     load: Load,
-    level: LogLevel,
-    live: watch::Sender<settings::ReloadableSettings>,
-    speaks_https: bool,
+    live: LiveSettings,
     /// What was last applied or reported.
     last: Result<ServingConfig, String>,
 }
@@ -168,18 +185,11 @@ impl Reloader {
     }
 
     fn apply(&self, cause: &str) {
-        let config = match &self.last {
-            Ok(config) => config,
-            Err(error) => return tracing::error!(%error, "{cause}: nothing was changed"),
-        };
-
-        self.level.apply(config);
-        if config.live.certificate.is_some() != self.speaks_https {
-            let (now, then) = if self.speaks_https { ("HTTPS", "HTTP") } else { ("HTTP", "HTTPS") };
-            tracing::warn!("{cause}: the public address goes on with {now}: {then} needs a restart of this process");
+        match &self.last {
+            Ok(_) => tracing::info!("{cause}: certificates, limits, proxies and log level now follow the files"),
+            Err(error) => tracing::error!(%error, "{cause}: nothing was changed"),
         }
-        self.live.send_replace(config.live.clone());
-        tracing::info!("{cause}: certificates, limits, proxies and log level now follow the files");
+        self.live.reload(self.last.clone());
     }
 }
 

@@ -1,10 +1,10 @@
 //! `icefarm gateway`: runs one standalone gateway in the foreground.
 
-use super::daemon::{DaemonArgs, ToFailure, parse_threads};
+use super::daemon::{DaemonArgs, ToFailure, parse_threads, report_check};
 use crate::args::{parse_http, parse_listen};
 use crate::output::{Failure, log};
 use crate::runtime;
-use node::StandaloneGateway;
+use node::{NodeError, StandaloneGateway};
 use settings::GatewayConfig;
 use std::net::SocketAddr;
 use std::num::NonZeroUsize;
@@ -37,7 +37,12 @@ pub struct GatewayArgs {
     daemon: DaemonArgs,
 }
 
-pub fn run(args: &GatewayArgs) -> Result<(), Failure> {
+pub fn run(args: &GatewayArgs, as_json: bool) -> Result<(), Failure> {
+    if args.daemon.check {
+        let checked =
+            GatewayConfig::load(&args.config).map_err(NodeError::from).and_then(|config| node::check_gateway(&config));
+        return report_check(&args.config, checked, as_json);
+    }
     args.daemon.supervise(&|to_failure| serve(args, to_failure))
 }
 

@@ -305,10 +305,22 @@ pub fn parse_node_addresses(nodes: &[String], machines: MachineArgs) -> Result<V
 
 pub fn run(args: &InitArgs) -> Result<(), Failure> {
     let addresses = parse_node_addresses(&args.nodes, args.machines)?;
-    let world = read_world(args.world.as_deref())?;
+    let mut world = read_world(args.world.as_deref())?;
+    world.text = sizing::with_split_limits(&world.text);
     let voters = args.voters.unwrap_or_else(|| default_voters(addresses.len()));
     let plan = Plan { addresses, voters, shards: args.shards, world, regions: None, template: None };
-    let founded = create(&args.dir, &plan)?;
+    check_new(&plan)?;
+    check_empty(&args.dir)?;
+
+    stdout::text(&format!("{}\n", sizing::advice(plan.addresses.len(), plan.shards)))?;
+    if !sizing::has_split_limits(&plan.world.text) {
+        stdout::note(format_args!(
+            "{}: its `policies` set neither split_above_fields nor split_above_per_s, so shards are split only by hand",
+            plan.world.file
+        ));
+    }
+
+    let founded = write_files(&args.dir, &plan, new_cluster_id()?, TokenSecrets::create()?)?;
     let dir = args.dir.display();
     let folder = |(index, NodeAddress { machine, quic, .. }): (u32, &NodeAddress)| {
         let to = if machine.is_empty() { String::new() } else { format!(" to {machine} ({quic})") };
@@ -318,10 +330,8 @@ pub fn run(args: &InitArgs) -> Result<(), Failure> {
     stdout::text(&format!(
         "founded cluster {} of {} nodes in {dir}\n\nCopy a node's folder and the world to each machine, and start the node there:\n\
         {node_dirs}\
-        Players and operators use {dir}/client.toml. Keep {dir}/ca somewhere safe: it can make new nodes.\n\n{}",
-        founded.cluster,
-        founded.nodes,
-        sizing::advice(plan.addresses.len(), plan.shards)
+        Players and operators use {dir}/client.toml. Keep {dir}/ca somewhere safe: it can make new nodes.\n",
+        founded.cluster, founded.nodes
     ))
 }
 

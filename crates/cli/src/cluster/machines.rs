@@ -23,12 +23,6 @@ impl MachineArgs {
     /// The nodes at these values of `--node`.
     pub fn expand(self, addresses: Vec<NodeAddress>) -> Result<Vec<NodeAddress>, Failure> {
         let Some(count) = self.nodes_per_machine else { return Ok(addresses) };
-        let after = |first: &Address, nth: u16| {
-            let port = first.listen().port().checked_add(nth);
-            port.map(|port| first.with_port(port))
-                .ok_or_else(|| Failure::usage(format!("--node: {count} ports from {first} on go beyond 65535")))
-        };
-
         let hosts: BTreeSet<String> = addresses.iter().map(|first| first.quic.with_port(0).to_string()).collect();
         if hosts.len() < addresses.len() {
             stdout::note("several --node have the same host, but each counts as a machine of its own");
@@ -36,13 +30,48 @@ impl MachineArgs {
 
         let mut nodes = Vec::new();
         for (number, first) in (1..).zip(addresses) {
-            for nth in 0..count {
-                let (quic, http) = (after(&first.quic, nth)?, after(&first.http, nth)?);
-                nodes.push(NodeAddress { quic, http, machine: format!("m{number}"), ..first.clone() });
-            }
+            nodes.extend(on_consecutive_ports(&NodeAddress { machine: format!("m{number}"), ..first }, count)?);
         }
         Ok(nodes)
     }
+}
+
+/// The `count` nodes of the machine whose `first` node has this address.
+fn on_consecutive_ports(first: &NodeAddress, count: u16) -> Result<Vec<NodeAddress>, Failure> {
+    let after = |first: &Address, nth: u16| match first.port().checked_add(nth) {
+        Some(port) => Ok(first.with_port(port)),
+        None => Err(Failure::usage(format!("--node: {count} ports from {first} on go beyond 65535"))),
+    };
+
+    let mut nodes = Vec::new();
+    for nth in 0..count {
+        nodes.push(NodeAddress { quic: after(&first.quic, nth)?, http: after(&first.http, nth)?, ..first.clone() });
+    }
+    Ok(nodes)
+}
+
+/// The `count` nodes of a machine that joins the `present` nodes.
+pub fn new_machine(
+    first: &NodeAddress,
+    count: u16,
+    present: &BTreeMap<NodeId, NodeRow>,
+) -> Result<Vec<NodeAddress>, Failure> {
+    let name = &first.machine;
+    if let Some(row) = present.values().find(|row| row.region == first.region && row.machine.eq_ignore_ascii_case(name))
+    {
+        return Err(Failure::usage(format!("the machine {name} exists already: {} is on it", row.node))
+            .hint("name another --machine, or leave --nodes-per-machine out to add one node to it"));
+    }
+    if let Some(row) = present.values().find(|row| row.quic.with_port(0) == first.quic.with_port(0)) {
+        stdout::note(format_args!("{name} has the same host as {}, but counts as a machine of its own", row.node));
+    }
+    on_consecutive_ports(first, count)
+}
+
+/// The name after the highest of `m1`, `m2` and so on in these rows.
+pub fn next_name<'a>(rows: impl Iterator<Item = &'a NodeRow>) -> String {
+    let numbers = rows.filter_map(|row| row.machine.strip_prefix(['m', 'M'])?.parse::<u32>().ok());
+    format!("m{}", u64::from(numbers.max().unwrap_or(0)) + 1)
 }
 
 /// The number of machines that these nodes are on.
@@ -56,6 +85,7 @@ pub fn share(nodes: usize) -> Option<NonZeroU16> {
 }
 
 /// The nodes on the machine that a new node joins.
+#[derive(Default)]
 pub struct Siblings {
     rows: BTreeMap<NodeId, NodeRow>,
     /// The path and the text of each `node.toml`.

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `init`, `add_node`, `add_gateway`, `token` | `icefarm cluster`: creates configurations, certificates and tokens |
 //! | `template`, `labels` | the settings that a new folder inherits; the check of typed regions and zones |
-//! | `machines`, `sizing` | several nodes on one machine; the suggested numbers of nodes and shards |
+//! | `machines`, `sizing` | several nodes on one machine; the suggested numbers of nodes and shards, and limits for splits |
 //! | `helm_values`, `found` | the same for containers: the files that the chart mounts; the permit to found a world |
 //! | `key_files`, `renewal` | the files of a key rotation; clients that follow one |
 //! | `inheritance` | the keys that a restored cluster takes over from the old one |
@@ -36,7 +36,7 @@ mod ports;
 mod processes;
 pub mod public_address;
 pub mod renewal;
-mod sizing;
+pub mod sizing;
 mod supervisor;
 pub mod template;
 mod token;
@@ -61,7 +61,7 @@ pub enum ClusterVerb {
         after_help = "Example:\n  icefarm cluster init farm --node 10.0.0.1:4400,8080 --node 10.0.0.2:4400,8080 --node 10.0.0.3:4400,8080"
     )]
     Init(InitArgs),
-    /// Create the folder of a new node, which joins the cluster when it is started
+    /// Create the folder of a new node, or those of a new machine; a node joins the cluster when it is started
     #[command(
         name = "add-node",
         after_help = "Example:\n  icefarm cluster add-node farm --node 10.0.0.4:4400,8080\n  icefarm node --config farm/n4/node.toml"

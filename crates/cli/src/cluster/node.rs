@@ -1,6 +1,6 @@
 //! `icefarm node`: runs one node in the foreground.
 
-use super::daemon::{DaemonArgs, ToFailure, parse_threads};
+use super::daemon::{DaemonArgs, ToFailure, parse_threads, report_check};
 use super::files::REMOVED;
 use crate::args::parse_listen;
 use crate::output::{Failure, log};
@@ -54,13 +54,19 @@ pub struct NodeArgs {
 }
 
 /// Runs the node until it is told to stop (SIGTERM, Ctrl-C), or must not go on.
-pub fn run(args: &NodeArgs) -> Result<(), Failure> {
+pub fn run(args: &NodeArgs, as_json: bool) -> Result<(), Failure> {
+    if args.daemon.check {
+        let checked =
+            NodeConfig::load(&args.config).map_err(NodeError::from).and_then(|config| node::check_node(&config));
+        return report_check(&args.config, checked, as_json);
+    }
     args.daemon.supervise(&|to_failure| serve(args, to_failure))
 }
 
 fn serve(args: &NodeArgs, to_failure: ToFailure<'_>) -> Result<(), Failure> {
     let level = args.daemon.start_logging("node")?;
     let mut config = NodeConfig::load(&args.config).map_err(|error| to_failure(&error.into()))?;
+    log::name_process(&config.node.to_string());
     config.listen = args.listen.unwrap_or(config.listen);
     config.listen_http = args.listen_http.unwrap_or(config.listen_http);
     config.gateway_threads = args.gateway_threads.unwrap_or(config.gateway_threads);

@@ -1,12 +1,36 @@
 //! What the sizing guide suggests for a new cluster.
 
+use placement::PolicyBook;
+
 /// The guide's plan for two million players, rounded.
 const PLAYERS_PER_NODE: usize = 14_000;
 const PLAYERS_PER_GATEWAY: usize = 50_000;
 /// With fewer, the planner cannot balance the nodes within a tenth.
 const MIN_SHARDS_PER_NODE: usize = 8;
 
-/// The lines that follow the founding of so many nodes and shards.
+/// A million fields is the largest split that the guide has measured: the node's other shards wait for less than 0.1 s. A thousand
+/// commands a second are those of 25,000 players, which is the capacity of a whole node.
+const SPLIT_LIMITS: &str = "
+# A shard above one of these limits is split; 0 means never. `icefarm admin policy apply` changes them.
+[[policies]]
+split_above_fields = 1_000_000
+split_above_per_s = 1000
+";
+
+/// The text of a `world` file as `cluster init` writes it: with [`SPLIT_LIMITS`], unless it has limits of its own.
+pub fn with_split_limits(world: &str) -> String {
+    let extended = format!("{}\n{SPLIT_LIMITS}", world.trim_end());
+    // TOML cannot extend an array that is written as `policies = [...]`.
+    if !has_split_limits(world) && has_split_limits(&extended) { extended } else { world.to_owned() }
+}
+
+/// Whether the text of a `world` file is valid, and sets a limit for some shards, if only to 0.
+pub fn has_split_limits(world: &str) -> bool {
+    let book = PolicyBook::parse("world.toml", world, u32::MAX);
+    book.is_ok_and(|book| book.policies.iter().any(|entry| !entry.split.is_empty()))
+}
+
+/// The lines that precede the founding of so many nodes and shards.
 pub fn advice(nodes: usize, shards: u32) -> String {
     let capacity = format!(
         "Plan a node for each {PLAYERS_PER_NODE} players online, and a standalone gateway for each {PLAYERS_PER_GATEWAY}: see docs/sizing.md.\n"
@@ -16,7 +40,8 @@ pub fn advice(nodes: usize, shards: u32) -> String {
         return capacity;
     }
     format!(
-        "{capacity}For an even load on {nodes} nodes, found the cluster with --shards {suggested} instead of {shards}.\n"
+        "{capacity}For an even load on {nodes} nodes, use --shards {suggested} instead of {shards}. \
+        Until a node has started, you can delete the folder and begin again.\n"
     )
 }
 
@@ -25,4 +50,15 @@ fn more_shards_are_suggested_if_a_node_would_lead_fewer_than_eight() {
     assert!(!advice(8, 64).contains("--shards"));
     assert!(advice(9, 64).contains("--shards 128 "));
     assert!(advice(60, 64).contains("--shards 512 "));
+}
+
+#[test]
+fn a_world_gets_limits_for_splits_unless_it_has_its_own() {
+    for world in ["seed = 1", "[[policies]]\nshards = [1, 2]\nreplicas = 5 # no line break"] {
+        let extended = with_split_limits(world);
+        assert!(extended.starts_with(world) && has_split_limits(&extended), "{extended}");
+    }
+    for world in ["[[policies]]\nsplit_above_per_s = 0", "[[policies]]\nsplit_above_fields = 5", "policies = []"] {
+        assert_eq!(with_split_limits(world), world);
+    }
 }

@@ -10,6 +10,8 @@ use toml::{Table, Value};
 
 /// The keys of `live.toml` whose values are paths.
 const PATH_KEYS: [&str; 5] = ["tls_certificate", "tls_key", "secret_file", "client_secret_file", "file"];
+/// The folder of the secrets that stored settings name.
+const SECRETS: &str = "secrets";
 /// The keys of `live.toml` that mean nothing to a standalone gateway.
 pub const NODE_KEYS: &[&str] = &["replace_after_s", "audit_per_s"];
 
@@ -53,7 +55,7 @@ impl Template {
     /// Says where the settings come from: the files on the nodes' machines may have been edited since.
     pub fn announce(&self) {
         let files = match &self.live {
-            None => "its node.toml; it has no live.toml, so registration is open",
+            None => "its node.toml; it has no live.toml, so registration is open unless the stored settings close it",
             Some((_, live)) if live.contains_key("http_admin") => "its node.toml, and its live.toml without http_admin",
             Some(_) => "its node.toml and live.toml",
         };
@@ -67,6 +69,13 @@ impl Template {
         let mut http = self.file.http.clone();
         for file in http.tls_certificate.iter_mut().chain(&mut http.tls_key) {
             *file = self.carry(file, to)?;
+        }
+
+        // Stored settings may name any of these.
+        for secret in fs::read_dir(self.home.join(SECRETS)).into_iter().flatten().flatten() {
+            if secret.path().is_file() {
+                self.carry(&Path::new(SECRETS).join(secret.file_name()), to)?;
+            }
         }
 
         let Some((text, original)) = &self.live else { return Ok(http) };

@@ -6,7 +6,7 @@ use super::erase::Contents;
 use super::files::{ClusterFile, NodeAddress};
 use super::init::{Plan, TokenSecrets};
 use super::supervisor::{Extras, Supervisor};
-use super::{files, init, live_tables, ports, wan};
+use super::{files, init, live_tables, ports, sizing, wan};
 use crate::args::parse_listen;
 use crate::output::log::{self, LogArgs};
 use crate::output::{Failure, stdout, text};
@@ -77,6 +77,7 @@ pub struct UpArgs {
 
 /// Runs the cluster until it is told to stop.
 pub fn run(args: &UpArgs) -> Result<(), Failure> {
+    log::name_process("up");
     args.logging.detach()?;
     log::start_if_json();
     let world = init::read_world(args.world.as_deref())?;
@@ -208,7 +209,7 @@ fn check_same(args: &UpArgs, founded: &ClusterFile, world: &init::WorldText) -> 
     if let Some(file) = &args.world {
         let path = args.data.join("world.toml");
         let kept = fs::read_to_string(&path).map_err(|error| Failure::io("read", &path, &error))?;
-        if kept != world.text {
+        if kept != world.text && kept != sizing::with_split_limits(&world.text) {
             return differs("--world", file.display().to_string(), format!("the world in {}", path.display()));
         }
     }

@@ -4,7 +4,7 @@ mod reading;
 mod service;
 
 use crate::args::Globals;
-use crate::output::Failure;
+use crate::output::{Failure, log};
 use crate::session::with_session;
 
 #[derive(Clone, Debug, clap::Subcommand)]
@@ -19,6 +19,7 @@ pub enum HistoryVerb {
 
 pub fn run(globals: &Globals, verb: &HistoryVerb) -> Result<(), Failure> {
     if let HistoryVerb::History(args) = verb {
+        log::name_process("history");
         args.logging.detach()?;
     }
     with_session(globals, false, async |session| match verb {

@@ -14,6 +14,8 @@ use tracing_subscriber::layer::{Layer, SubscriberExt};
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
 
+pub use gateway::server::log_context::name_process;
+
 pub const FORMAT_VARIABLE: &str = "ICEFARM_LOG_FORMAT";
 
 /// It is global, like stderr and the panic hook.
@@ -163,6 +165,7 @@ mod tests {
         if std::env::var_os(CHILD).is_some() {
             LogArgs { log_format: LogFormat::Json }.detach().unwrap();
             start();
+            name_process("n7");
             tracing::info!(level = 5, name = text, is_new = true, "{text}");
             let panicked = std::panic::catch_unwind(|| panic!("{text}"));
             streams::drain_logs();
@@ -179,6 +182,7 @@ mod tests {
         assert!(event["message"] == text && event["name"] == text, "{event}");
         chrono::DateTime::parse_from_rfc3339(event["timestamp"].as_str().unwrap()).unwrap();
 
+        assert!(event["process"] == "n7" && panic["process"] == "n7", "{stderr}");
         assert_eq!(panic["message"], format!("panic: {text}"));
         assert!(panic["level"] == "ERROR" && panic["location"].as_str().unwrap().contains("log.rs"), "{panic}");
     }

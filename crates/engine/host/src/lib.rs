@@ -33,6 +33,7 @@
 //! | `cluster` | what nodes know of each other: liveness, identity, founding, upgrades and health |
 //! | `leadership` | elections, leases and proofs of freshness |
 //! | `clients` | admission, refusals, answers and the gateway's subscription |
+//! | `heat` | the busiest shards, chunks, players and keys |
 //! | `access` | the copy of the access list, and its spreading |
 //! | `cheers` | the durable outbox of cheers |
 //! | `membership` | replicas that join, leave, split and merge |
@@ -52,6 +53,7 @@ mod controller;
 mod disk;
 mod effect;
 mod error;
+mod heat;
 mod host;
 mod installer;
 mod leadership;
@@ -71,7 +73,7 @@ pub use clients::streams::StreamStatus;
 pub use clock::{Micros, Mono, Now};
 pub use cluster::DiskDoubt;
 pub use config::{BootRecords, HostConfig, RecoveredShard, UpgradeConfig};
-pub use controller::{STABLE_PERIOD, rehearsal};
+pub use controller::{ControlStatus, STABLE_PERIOD, rehearsal};
 pub use disk::RecoveredRetention;
 pub use effect::{Effect, LogRead, PartRead, Reader, StoredLevels, Write};
 pub use error::HostError;

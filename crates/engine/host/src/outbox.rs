@@ -196,6 +196,7 @@ impl Class {
             | PeerMessage::StatusPoll
             | PeerMessage::StatusReport(_)
             | PeerMessage::Roster(_)
+            | PeerMessage::RosterCheck(_)
             | PeerMessage::Change { .. } => Self::Writing,
         }
     }
@@ -275,6 +276,7 @@ fn weight(message: &PeerMessage) -> usize {
         | PeerMessage::StatusReport(_)
         | PeerMessage::Profile(_)
         | PeerMessage::Roster(_)
+        | PeerMessage::RosterCheck(_)
         | PeerMessage::Change { .. }
         | PeerMessage::Introduction(_)
         | PeerMessage::Refused(_)

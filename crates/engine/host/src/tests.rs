@@ -73,6 +73,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
             region: String::new(),
             zone: String::new(),
             machine: String::new(),
+            boot: 0,
             pid: me.0,
             quic: String::new(),
             http: String::new(),

@@ -5,6 +5,7 @@
 use crate::home_map::HomeMap;
 use crate::keyring::Keyring;
 use crate::policy::PolicyBook;
+use crate::stored_settings::StoredSettings;
 use paxos::NodeId;
 use primitives::FeatureLevel;
 use serde::{Deserialize, Serialize};
@@ -48,7 +49,7 @@ hex_id! {
 }
 
 /// Cluster-wide facts that the directory records.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub struct ClusterRecord {
     /// The world's id. It never changes.
     pub world: Option<WorldId>,
@@ -63,9 +64,16 @@ pub struct ClusterRecord {
     #[serde(default)]
     pub keyring: Keyring,
     /// The lasting homes; empty below feature level 4.
-    #[serde(default, skip_serializing_if = "HomeMap::is_empty")]
+    #[serde(default)]
     pub homes: HomeMap,
+    /// The stored settings; empty below feature level 6.
+    #[serde(default)]
+    pub settings: StoredSettings,
 }
+
+primitives::serialize_trailing!(ClusterRecord as "ClusterRecord" {
+    world, keys, policy, recoveries, keyring; homes, settings
+});
 
 impl ClusterRecord {
     /// Whether nothing is recorded, as below feature level 3.

@@ -10,11 +10,13 @@
 //!
 //! Invariants: the id of a removed node is never used again. A shard has at most one move under way.
 
+mod controls;
 mod job;
 mod location;
 mod order;
 mod recovery;
 
+pub use controls::{Control, Restart, RestartStep};
 pub use job::{Job, JobId, JobOutcome, Move, PastMove, Reason, Task};
 pub use location::Location;
 pub use order::{Order, OrderError};
@@ -24,6 +26,7 @@ use crate::homes::{Home, HomeSource};
 use crate::map::ShardId;
 use crate::merged_shards::MergedShards;
 use crate::splits::{PastSplit, SplitDecision};
+use controls::Level6State;
 use paxos::NodeId;
 use primitives::{Bucket, Edition, FeatureLevel, Millis};
 use serde::{Deserialize, Serialize};
@@ -93,6 +96,7 @@ impl<R> Roster<R> {
     pub fn since(&self) -> FeatureLevel {
         let of_record = match &self.record {
             record if record.is_empty() => FeatureLevel::SECOND,
+            record if !record.settings.is_empty() => FeatureLevel::SIXTH,
             record if record.homes.is_empty() => record.policy.since(),
             _ => FeatureLevel::FOURTH,
         };
@@ -134,7 +138,7 @@ pub struct Directory<R> {
     homes: BTreeMap<ShardId, Home>,
     /// The rules that an operator has given last.
     rules: Option<Box<R>>,
-    /// When an operator last placed something manually, and whether that still suspends automatic balancing.
+    /// When an operator last placed something manually below feature level 6, and whether that still suspends automatic balancing.
     by_hand: (Millis, bool),
     ended: MergedShards,
     /// Not written while it is empty, so that programs of level 2 read the page.
@@ -158,6 +162,8 @@ struct Level3State {
 struct Level4State {
     standby_marks: BTreeSet<StandbyMark>,
     splits: VecDeque<PastSplit>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    sixth: Level6State,
 }
 
 fn is_default<T: Default + PartialEq>(state: &T) -> bool {
@@ -194,10 +200,7 @@ impl<R: Edition> Directory<R> {
                     self.by_hand = (at, true);
                 }
             }
-            Order::Undrain(node) => {
-                self.change_duty(node, |_| Duty::Full)?;
-                self.cancel_jobs(|task| task.node() == Some(node), "the node was taken back into service");
-            }
+            Order::Undrain(node) => self.undrain(node)?,
             Order::Pause(job, paused) => {
                 self.running_job(job)?.paused = paused;
                 return Ok(Some(job));
@@ -213,6 +216,7 @@ impl<R: Edition> Directory<R> {
                     self.version += 1;
                     self.moves.remove(&shard);
                     self.homes.remove(&shard);
+                    self.sixth_mut().forget_shard(shard);
                 }
                 self.running_job(job)?.ending = Some(ending);
                 self.prune_jobs();
@@ -274,6 +278,7 @@ impl<R: Edition> Directory<R> {
             Order::HomeMap(map) => self.change_record(|third| third.record.homes = *map),
             Order::MarkStandbys(marks) => marks.into_iter().for_each(|(mark, is_set)| self.mark_standby(mark, is_set)),
             Order::Split(decision) => return self.split(now, decision),
+            Order::Control(control) => return self.control(now, *control),
             Order::AtRevision(revision, order) => return self.apply_at(now, revision, *order),
             Order::Expel(nodes, ended) => {
                 self.ended.extend(ended.shards());
@@ -281,6 +286,12 @@ impl<R: Edition> Directory<R> {
             }
         }
         Ok(None)
+    }
+
+    fn undrain(&mut self, node: NodeId) -> Result<(), OrderError<R::Error>> {
+        self.change_duty(node, |_| Duty::Full)?;
+        self.cancel_jobs(|task| task.node() == Some(node), "the node was taken back into service");
+        Ok(())
     }
 
     fn end_moves(&mut self, now: Millis, ended: Vec<(ShardId, bool)>) {
@@ -325,8 +336,7 @@ impl<R: Edition> Directory<R> {
     /// Applies an operator's order, unless what it was validated against has changed.
     fn apply_at(&mut self, now: Millis, revision: u64, order: Order<R>) -> Result<Option<JobId>, OrderError<R::Error>> {
         // The controller's own moves are too frequent to count as revisions.
-        let is_moving =
-            matches!(&order, Order::Moves(moves) if moves.iter().any(|next| self.moves.contains_key(&next.shard)));
+        let is_moving = order.moves().iter().any(|next| self.moves.contains_key(&next.shard));
         if revision != self.third.revision || is_moving {
             return Err(OrderError::Conflict);
         }
@@ -349,24 +359,30 @@ impl<R: Edition> Directory<R> {
             Task::Replace(_) | Task::Split { .. } | Task::Merge(_) => {}
             Task::Rebalance => {
                 self.by_hand.1 = false;
+                self.unpin_all(now);
                 for home in self.homes.values_mut().filter(|home| home.chosen == HomeSource::Operator) {
                     home.chosen = HomeSource::Players;
                 }
             }
         }
+        Ok(self.add_job(now, task, of))
+    }
+
+    /// Returns the new job, or one under way that covers it.
+    fn add_job(&mut self, now: Millis, task: Task, of: u32) -> JobId {
         let covers = |other: Task| {
             other == task
                 || task.node().is_some() && other.node() == task.node() && other.drain_rank() > task.drain_rank()
         };
         if let Some((job, _)) = self.jobs_under_way().find(|(_, job)| covers(job.task)) {
-            return Ok(job);
+            return job;
         }
         if let Some(node) = task.node() {
             self.cancel_jobs(|other| other.node() == Some(node), "another job for the node has begun");
         }
         self.last_job.0 += 1;
         self.jobs.insert(self.last_job, Job { task, of, begun: now, paused: false, ending: None });
-        Ok(self.last_job)
+        self.last_job
     }
 
     fn change_duty(&mut self, node: NodeId, change: impl Fn(Duty) -> Duty) -> Result<(), OrderError<R::Error>> {
@@ -475,6 +491,20 @@ impl<R: Edition> Directory<R> {
         self.past.iter().rev().filter(move |past| past.what.shard == shard)
     }
 
+    /// When `job` began, or a replica last arrived for it.
+    pub fn last_progress(&self, job: &Job) -> Millis {
+        let is_for_job = |past: &&PastMove| match job.task.node() {
+            Some(node) => past.what.from == node,
+            None => job.task == Task::Rebalance,
+        };
+        self.past
+            .iter()
+            .rev()
+            .filter(|past| past.arrived)
+            .find(is_for_job)
+            .map_or(job.begun, |past| past.at.max(job.begun))
+    }
+
     /// Whether a job that splits `shard` is under way.
     pub fn is_splitting(&self, shard: ShardId) -> bool {
         self.jobs_under_way().any(|(_, job)| matches!(job.task, Task::Split { shard: parent, .. } if parent == shard))
@@ -500,11 +530,6 @@ impl<R: Edition> Directory<R> {
     /// When an operator last placed replicas or leaders by hand.
     pub fn by_hand(&self) -> Millis {
         self.by_hand.0
-    }
-
-    /// Whether manual placement has suspended automatic balancing until the next rebalance.
-    pub fn is_balancing_suspended(&self) -> bool {
-        self.by_hand.1
     }
 
     /// Whether the directory has never been used.

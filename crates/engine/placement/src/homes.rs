@@ -4,6 +4,7 @@
 //! the mean latency. It suggests a move only for a significant gain, so a shard whose players are everywhere stays where it is.
 
 use crate::map::ShardId;
+use paxos::NodeId;
 use primitives::Millis;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -80,6 +81,12 @@ pub struct Homes {
     pub distances: Distances,
     /// How many commands a second each shard takes.
     pub busy: BTreeMap<ShardId, u64>,
+    /// Whether all those rates have been measured for long enough to move leaders by them.
+    pub are_rates_settled: bool,
+    /// The shards that only necessary changes move.
+    pub pinned: BTreeSet<ShardId>,
+    /// The nodes that have lately handed over each busy shard. Balancing does not give it back to them.
+    pub former_leaders: BTreeSet<(ShardId, NodeId)>,
 }
 
 /// The mean write latency in microseconds with the leader in `home`. `players` has the number of requests from each region, `voters` the

@@ -21,6 +21,7 @@
 //! | `partners` | which nodes share a shard |
 //! | [`policy`] | default read levels, and where replicas and leaders should be |
 //! | [`splits`] | the limits above which shards are split, and where |
+//! | [`stored_settings`] | the settings that the directory stores for all processes |
 //! | [`keyring`] | the public keys that rotations have introduced |
 //! | [`cluster_record`] | the world's id, the nodes' keys and the policy in force |
 //! | [`region`] | regions and the round-trip times between them, read from `maps/regions/*.toml` |
@@ -48,6 +49,7 @@ pub mod read_level;
 pub mod region;
 pub mod sla;
 pub mod splits;
+pub mod stored_settings;
 pub mod topology;
 
 pub use boot_history::{Boot, BootHistory, PeerBoots};
@@ -69,4 +71,5 @@ pub use quorum_policy::{FaultTolerance, QuorumPolicy};
 pub use read_level::{Level, NotALevel};
 pub use region::{RegionName, Regions};
 pub use sla::{NotAnSla, Rank, Sla};
+pub use stored_settings::{SettingChanges, StoredSettings};
 pub use topology::{Place, Topology};

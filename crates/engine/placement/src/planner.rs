@@ -10,16 +10,19 @@
 //!    They are then spread over zones, and then over machines.
 //! 4. Nodes with more than their share give replicas to nodes with less. This never crowds a region, a zone or a machine, and takes no
 //!    replica further from its home. The replicas that must lead, as the only ones at home, are evened out first.
-//! 5. Leaders leave nodes that may not lead, move nearer to their shard's home, and are then evened out.
+//! 5. Leaders leave nodes that may not lead, and move nearer to their shard's home.
+//! 6. Nodes with far more commands than the mean hand shards over, and then the leaders are evened out.
 //!
 //! No move puts two replicas of a shard on one node. In a large cluster, a replica prefers a node that already shares shards with the
 //! other members.
 //!
 //! A shard's weight is its number of owned fields plus 10,000, since an empty shard has a cost too. Its leader also bears its command rate.
-//! Small imbalances are tolerated unless an operator asks for a rebalance, so that nothing oscillates.
+//! Small imbalances are tolerated unless an operator asks for a rebalance, so that nothing oscillates. A pinned shard takes no part
+//! in evening out.
 
 mod copysets;
 mod leaders;
+mod rates;
 mod replicas;
 mod zones;
 
@@ -150,7 +153,7 @@ pub struct Plan {
     pub handovers: Vec<Handover>,
     /// The effects by node, if everything is carried out.
     pub effects: BTreeMap<NodeId, Effect>,
-    /// Whether automatic balancing is suspended, because an operator has placed something manually.
+    /// Whether an operator has paused automatic balancing.
     pub on_hold: bool,
 }
 
@@ -205,6 +208,8 @@ struct NodeState {
     /// The weight of its replicas, and of the shards that it leads.
     replica_load: u64,
     leader_load: u64,
+    /// The commands a second of the shards that it leads.
+    rate: u64,
     effect: Effect,
 }
 
@@ -215,12 +220,17 @@ struct ShardState<'a> {
     weight: u64,
     /// Its weight for its leader.
     leader_weight: u64,
+    /// Its commands a second.
+    rate: u64,
+    is_pinned: bool,
     voters: Vec<usize>,
     leader: usize,
     /// Whether a move of the shard is under way.
     busy: bool,
     /// Whether the plan moves it.
     moves: bool,
+    /// The positions of its moves in the plan.
+    planned: Vec<usize>,
     /// The regions where its leader should be, the best first.
     homes: Vec<usize>,
     /// Whether it should survive the loss of a region.
@@ -234,6 +244,17 @@ impl ShardState<'_> {
     fn may_spread(&self) -> bool {
         !self.busy && !self.moves && self.gathers_in.is_none()
     }
+
+    /// Whether balancing may hand the shard over.
+    fn may_change_leader(&self) -> bool {
+        !self.busy && !self.is_pinned
+    }
+}
+
+/// Whether taking `weight` from the load `from` to the load `to` narrows their gap. Shards differ slightly, so merely swapping the two loads
+/// may seem to do that.
+fn narrows_gap(from: u64, to: u64, weight: u64) -> bool {
+    to + weight + weight / 4 < from
 }
 
 /// Makes a plan. `under_way` are moves that have begun: they are taken as done, and their shards are left alone.
@@ -255,12 +276,17 @@ pub fn plan(
     planner.balance_home_voters(limits);
     planner.balance_replicas(limits);
     planner.hand_over(limits);
+    planner.balance_rates(limits);
+    planner.balance_leaders(limits);
     let effects = nodes.iter().zip(&planner.states).map(|(node, state)| (node.node, state.effect)).collect();
     Plan { moves: planner.moves, handovers: planner.handovers, effects, on_hold: false }
 }
 
 struct Planner<'a> {
     nodes: &'a [NodeView],
+    homes: &'a Homes,
+    /// The commands a second of an average node that may lead.
+    mean_rate: u64,
     states: Vec<NodeState>,
     /// The round-trip time between each pair of regions, in microseconds.
     rtt: Vec<Vec<u64>>,
@@ -275,7 +301,12 @@ struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    fn new(nodes: &'a [NodeView], shards: &'a [ShardView], under_way: &BTreeMap<ShardId, Move>, homes: &Homes) -> Self {
+    fn new(
+        nodes: &'a [NodeView],
+        shards: &'a [ShardView],
+        under_way: &BTreeMap<ShardId, Move>,
+        homes: &'a Homes,
+    ) -> Self {
         let regions: BTreeSet<&str> = nodes.iter().map(|node| node.region.as_str()).collect();
         let find = |name: &str| regions.iter().position(|region| *region == name);
         let region_of = |node: &NodeView| find(&node.region).unwrap_or(0);
@@ -293,6 +324,7 @@ impl<'a> Planner<'a> {
             },
             replica_load: 0,
             leader_load: 0,
+            rate: 0,
             effect: Effect { duty: node.duty, ..Effect::default() },
         };
         let states: Vec<NodeState> = nodes.iter().map(state).collect();
@@ -306,7 +338,8 @@ impl<'a> Planner<'a> {
             voters.dedup();
             let leader = *index.get(&view.leader)?;
             let (own, must_spread) = (homes.of.get(&view.shard), homes.spread.contains(&view.shard));
-            let busy = homes.busy.get(&view.shard).copied().unwrap_or(0);
+            let rate = homes.busy.get(&view.shard).copied().unwrap_or(0);
+            let is_pinned = homes.pinned.contains(&view.shard);
 
             // Without a home that has nodes, the voters gather where most of them are.
             let gathers_in = homes.zoned.contains(&view.shard).then(|| {
@@ -323,11 +356,14 @@ impl<'a> Planner<'a> {
                 view,
                 weight,
                 leader_weight: weight
-                    + busy.saturating_sub(COMMANDS_PER_SHARD_WEIGHT) * EMPTY_SHARD_WEIGHT / COMMANDS_PER_SHARD_WEIGHT,
+                    + rate.saturating_sub(COMMANDS_PER_SHARD_WEIGHT) * EMPTY_SHARD_WEIGHT / COMMANDS_PER_SHARD_WEIGHT,
+                rate,
+                is_pinned,
                 voters,
                 leader,
                 busy: moved.is_some(),
                 moves: false,
+                planned: Vec::new(),
                 homes,
                 must_spread,
                 gathers_in,
@@ -335,8 +371,11 @@ impl<'a> Planner<'a> {
         };
         let rows: Vec<ShardState<'a>> = shards.iter().filter_map(row).collect();
         let load: u64 = rows.iter().map(|row| row.weight * row.voters.len() as u64).sum();
+        let leaders = states.iter().filter(|state| state.may_lead).count() as u64;
         let mut planner = Self {
             nodes,
+            homes,
+            mean_rate: rows.iter().map(|row| row.rate).sum::<u64>() / leaders.max(1),
             rtt,
             partners: Partners::new(nodes.len(), rows.iter().map(|row| row.members_but(nodes, usize::MAX))),
             slack: load / (nodes.len() as u64).max(1) / TOLERANCE_DIVISOR,
@@ -363,6 +402,7 @@ impl<'a> Planner<'a> {
             }
             let leader = &mut self.states[row.leader];
             leader.leader_load += row.leader_weight;
+            leader.rate += row.rate;
             leader.effect.leads.0 += 1;
             leader.effect.leads.1 += 1;
         }

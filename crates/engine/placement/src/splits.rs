@@ -3,11 +3,14 @@
 //! A bucket is never divided. So a shard whose load is nearly all in one bucket stays as it is, however far it is above its limit.
 
 use crate::map::ShardId;
-use primitives::{Bucket, ChunkId, Millis};
+use primitives::{Bucket, ChunkId, FeatureLevel, Millis};
 use serde::{Deserialize, Serialize};
 
 /// A split helps if it takes at least one part in this many off the shard, or half of the limit.
 const MIN_SHARE_DIVISOR: u64 = 5;
+
+/// Half of the entries at which a journal begins to refuse changes.
+pub const JOURNAL_LIMIT: u64 = 6 << 20;
 
 /// What a limit measures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -16,17 +19,28 @@ pub enum Load {
     Fields,
     /// Log items a second: commands, and the payments and reports that they cause.
     Commands,
+    /// Entries of the journal. Its limit is fixed, and holds wherever another limit does.
+    Journal,
 }
 
 impl Load {
-    /// Both kinds, in the order in which they are checked.
-    pub const ALL: [Self; 2] = [Self::Fields, Self::Commands];
+    /// All kinds, in the order in which they are checked.
+    pub const ALL: [Self; 3] = [Self::Fields, Self::Commands, Self::Journal];
 
-    /// The key of its limit in `[[policies]]`.
+    /// The feature level with which this was introduced.
+    pub fn since(self) -> FeatureLevel {
+        match self {
+            Self::Fields | Self::Commands => FeatureLevel::FOURTH,
+            Self::Journal => FeatureLevel::SIXTH,
+        }
+    }
+
+    /// The name of its limit, which is a key of `[[policies]]` unless the limit is fixed.
     pub fn key(self) -> &'static str {
         match self {
             Self::Fields => "split_above_fields",
             Self::Commands => "split_above_per_s",
+            Self::Journal => "journal_limit",
         }
     }
 
@@ -35,6 +49,7 @@ impl Load {
         match self {
             Self::Fields => "fields",
             Self::Commands => "commands a second",
+            Self::Journal => "journal entries",
         }
     }
 }
@@ -57,11 +72,17 @@ impl SplitLimits {
         *self == Self::NONE
     }
 
+    /// Whether shards are split at all.
+    pub fn has_any(self) -> bool {
+        self.fields.max(self.per_s) > Some(0)
+    }
+
     /// The limit of `load`, if there is one.
     pub fn of(self, load: Load) -> Option<u64> {
         let limit = match load {
             Load::Fields => self.fields,
             Load::Commands => self.per_s,
+            Load::Journal => self.has_any().then_some(JOURNAL_LIMIT),
         };
         limit.filter(|limit| *limit > 0)
     }

@@ -23,6 +23,7 @@ use crate::checksums::ReplicaChecksums;
 use crate::cheers::{CheerCounts, Cheered};
 use crate::codec::{self, CodecError};
 use crate::gateways::{GatewaysAnswer, GatewaysAsk};
+use crate::heat::HeatReport;
 use crate::history::{HistoryAnswer, HistoryAsk};
 use crate::stream::{Push, StreamAsk};
 use crate::vitals::{Vitals, VitalsAsk};
@@ -284,6 +285,8 @@ pub enum AnswerBody {
     History(Box<HistoryAnswer>),
     /// Answers [`RequestBody::Vitals`].
     Vitals(Box<Vitals>),
+    /// Answers [`VitalsAsk::Heat`].
+    Heat(Box<HeatReport>),
     /// Replaces [`Welcome::time`]. It is sent unasked, when log time has jumped or drifted.
     Time(Millis),
     /// Updates of the connection's subscriptions.

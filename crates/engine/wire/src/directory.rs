@@ -1,5 +1,6 @@
 //! Operators' requests to the cluster directory, and its answers.
 
+use crate::controls::{ControlAsk, Controls};
 use crate::splits::{HotSpot, SplitReport};
 use crate::{PolicyReport, PolicyReview};
 use paxos::NodeId;
@@ -70,6 +71,8 @@ pub enum DirectoryAsk {
     ReviewPolicy(Box<ClusterPolicy>),
     /// Asks for all that the controller knows.
     Snapshot,
+    /// Reads or changes what operators have set.
+    Control(Box<ControlAsk>),
 }
 
 /// The directory's answer to a [`DirectoryAsk`].
@@ -99,6 +102,8 @@ pub enum DirectoryAnswer {
     Review(PolicyReview),
     /// All that the controller knows.
     Snapshot(Box<ClusterSnapshot>),
+    /// What operators have set.
+    Controls(Box<Controls>),
 }
 
 /// The controller's input at one moment. A change can be rehearsed on it, away from the cluster.

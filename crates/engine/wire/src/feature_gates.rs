@@ -6,11 +6,13 @@
 use crate::accounts::{FirstLogin, RecordQuery, RecordReply, TokenAsk};
 use crate::backup::{BackupAnswer, BackupAsk};
 use crate::client::{AnswerBody, Change, Query, Refusal, Reply, RequestBody};
-use crate::directory::{DirectoryAnswer, DirectoryAsk};
+use crate::directory::{DirectoryAnswer, DirectoryAsk, PlacementReport};
+use crate::gateways::GatewaysAnswer;
 use crate::history::{HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, Period};
 use crate::peer::{PeerMessage, Probe, ProbeReply, ShardChange};
+use crate::processes::ProcessState;
 use crate::stream::Topic;
-use crate::vitals::VitalsAsk;
+use crate::vitals::{Vitals, VitalsAsk};
 use actions::ActionOutcome;
 use actions::journal::JournalEntry;
 use paxos::{Message, Value};
@@ -29,7 +31,8 @@ impl PeerMessage {
             {
                 FeatureLevel::THIRD
             }
-            Self::Pull { offset: Some(_), .. } | Self::Fragment(_) => FeatureLevel::SIXTH,
+            Self::Pull { offset: Some(_), .. } | Self::Fragment(_) | Self::RosterCheck(_) => FeatureLevel::SIXTH,
+            Self::StatusReport(report) if report.balancing.is_some() => FeatureLevel::SIXTH,
             Self::Errand { errand, .. } => errand.chore.since(),
             Self::Report { report, .. } => report.since(),
             Self::Probe(Probe { header, .. }) | Self::ProbeReply(ProbeReply { header, .. })
@@ -190,10 +193,11 @@ impl AnswerBody {
             Self::Directory(answer) => answer.since(),
             Self::Backup(answer) => answer.since(),
             Self::History(answer) => answer.since(),
-            Self::Vitals(vitals) if vitals.deployment.is_some() => FeatureLevel::FIFTH,
-            Self::Vitals(_) | Self::Gateways(_) | Self::Time(_) | Self::Push(_) | Self::Homes(_) => {
-                FeatureLevel::FOURTH
-            }
+            Self::Vitals(vitals) => vitals.since(),
+            Self::Gateways(answer) => answer.since(),
+            Self::Heat(_) => FeatureLevel::SIXTH,
+            Self::Node(report) if report.boot > 0 => FeatureLevel::SIXTH,
+            Self::Time(_) | Self::Push(_) | Self::Homes(_) => FeatureLevel::FOURTH,
             Self::Upgrade(report) if !report.processes.is_empty() => FeatureLevel::SIXTH,
             Self::Node(report) if !report.machine.is_empty() => FeatureLevel::FIFTH,
             Self::Node(report) if !report.zone.is_empty() => FeatureLevel::FOURTH,
@@ -286,7 +290,28 @@ impl VitalsAsk {
     pub fn since(&self) -> FeatureLevel {
         match self {
             Self::Read | Self::Heartbeat(..) | Self::Retire(_) => FeatureLevel::FOURTH,
-            Self::Process(_) | Self::RetireGateways => FeatureLevel::FIFTH,
+            Self::Process(report) => report.state.since(),
+            Self::RetireGateways => FeatureLevel::FIFTH,
+            Self::Heat(_) => FeatureLevel::SIXTH,
+        }
+    }
+}
+
+impl Vitals {
+    fn since(&self) -> FeatureLevel {
+        let Some(deployment) = &self.deployment else { return FeatureLevel::FOURTH };
+        deployment.processes.states.iter().map(ProcessState::since).fold(FeatureLevel::FIFTH, Ord::max)
+    }
+}
+
+impl GatewaysAnswer {
+    /// An older gateway gets no update once settings are stored, and so never becomes ready. It would ignore them.
+    fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Update(update) if update.roster.as_ref().is_some_and(|roster| !roster.settings.is_empty()) => {
+                FeatureLevel::SIXTH
+            }
+            Self::Update(_) | Self::List(_) => FeatureLevel::FOURTH,
         }
     }
 }
@@ -315,7 +340,8 @@ impl BackupAnswer {
                 FeatureLevel::THIRD
             }
             Self::Boots(_) | Self::Hold(_) | Self::Batch(_) => FeatureLevel::FOURTH,
-            Self::Evidence(_) | Self::Access(_) => FeatureLevel::FIFTH,
+            Self::Evidence(evidence) => evidence.roster.since().max(FeatureLevel::FIFTH),
+            Self::Access(_) => FeatureLevel::FIFTH,
             Self::Fragment(_) => FeatureLevel::SIXTH,
         }
     }
@@ -342,6 +368,7 @@ impl DirectoryAsk {
             Self::ReviewPolicy(_) | Self::Snapshot => FeatureLevel::FOURTH,
             Self::Adopt(rules) => rules.since().max(FeatureLevel::THIRD),
             Self::Policy | Self::Rotate(_) => FeatureLevel::THIRD,
+            Self::Control(_) => FeatureLevel::SIXTH,
         }
     }
 }
@@ -349,7 +376,9 @@ impl DirectoryAsk {
 impl DirectoryAnswer {
     fn since(&self) -> FeatureLevel {
         match self {
-            Self::Why(why) if why.layout.is_some() => FeatureLevel::FOURTH,
+            Self::Controls(_) => FeatureLevel::SIXTH,
+            Self::Snapshot(snapshot) if snapshot.directory.has_controls() => FeatureLevel::SIXTH,
+            Self::Why(PlacementReport { layout: Some(layout), .. }) => layout.splits.since(),
             Self::Why(why) => of_moves(why.past.iter().map(|past| &past.what).chain(&why.moving)),
             Self::Plan(plan) => of_moves(plan.moves.iter()),
             Self::Regions(regions) if regions.iter().any(|region| region.standbys.is_some()) => FeatureLevel::FOURTH,

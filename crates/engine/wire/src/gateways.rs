@@ -1,7 +1,7 @@
 //! The heartbeats of standalone gateways. They announce a gateway to the nodes, and their answers carry what it needs to verify tokens.
 
 use paxos::NodeId;
-use placement::{KeyKind, Keyring};
+use placement::{KeyKind, Keyring, StoredSettings};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -105,7 +105,7 @@ pub struct GatewayHeartbeat {
     pub roster: Option<RosterVersion>,
 }
 
-/// The part of the roster that decides which tokens are valid.
+/// The part of the roster that decides who is admitted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RosterExcerpt {
     /// The roster's version.
@@ -114,6 +114,9 @@ pub struct RosterExcerpt {
     pub keyring: Keyring,
     /// The removed nodes.
     pub removed: BTreeSet<NodeId>,
+    /// The stored settings; empty below feature level 6.
+    #[serde(default, skip_serializing_if = "StoredSettings::is_empty")]
+    pub settings: StoredSettings,
 }
 
 /// What a node knows beyond the versions in a heartbeat.

@@ -16,6 +16,7 @@
 //! | [`backup`] | the requests of the archiver, and of recovery without a majority |
 //! | [`receipt`], [`session`], [`holdings`], [`shard_location`] | parts of answers |
 //! | [`peer`], [`peer_handshake`], [`causes`], `node_runs` | the protocol between nodes |
+//! | [`controls`], [`heat`] | stored settings, pins and rolling restarts; where the requests go |
 //! | [`stream`] | subscriptions to land, players and the overview |
 //! | [`codec`], `field_rows` | encodings |
 //! | [`released`] | the released encodings of writes, and answers for older clients |
@@ -33,11 +34,13 @@ pub mod checksums;
 pub mod cheers;
 pub mod client;
 pub mod codec;
+pub mod controls;
 pub mod directory;
 mod feature_gates;
 mod field_rows;
 pub mod fragments;
 pub mod gateways;
+pub mod heat;
 pub mod history;
 pub mod holdings;
 pub mod homes;

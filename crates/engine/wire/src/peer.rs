@@ -16,6 +16,7 @@ use paxos::{Ballot, Configuration, Incarnation, Message, NodeId, QuorumSystem, S
 use placement::planner::ShardView;
 use placement::{Boot, Founding, Location, PeerBoots, ShardId};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use world::{Bucket, Millis, PlayerName};
 
 /// What the leader of a shard is asked to change.
@@ -288,6 +289,19 @@ pub enum PeerMessage {
     },
     /// In place of a [`PeerMessage::Part`] that is too large.
     Fragment(Box<PartFragment>),
+    /// Whether the roster of a node that has just started is current.
+    RosterCheck(Box<RosterCheck>),
+}
+
+/// A message between a node that has just started and its peers.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RosterCheck {
+    /// The node's roster has this version. If the controller has a newer roster, that is the answer.
+    Ask(u64),
+    /// The controller has the same roster.
+    Current,
+    /// Another peer has a newer roster, with this version and these settings.
+    Newer(u64, placement::StoredSettings),
 }
 
 /// A node's own assessment of whether it can commit writes.
@@ -325,7 +339,7 @@ pub struct StatusReport {
     pub in_doubt: bool,
     /// How many replicas it has.
     pub replicas: u32,
-    /// When an operator last placed replicas or leaders by hand through this node.
+    /// When an operator last placed replicas or leaders by hand through this node, below feature level 6.
     pub by_hand: Millis,
     /// The shards that it leads.
     pub leads: Vec<ShardView>,
@@ -341,17 +355,29 @@ pub struct StatusReport {
     /// Omitted if it is empty, or if the controller does not read feature level 5.
     #[serde(default)]
     pub standbys: Option<StandbyReport>,
+    /// Omitted if it is empty, as below feature level 6.
+    #[serde(default)]
+    pub balancing: Option<BalancingReport>,
 }
 
 primitives::serialize_trailing!(StatusReport as "Surveyed" {
-    location, roster, in_doubt, replicas, by_hand, leads, round_trips, demand, ages; cheers, standbys
+    location, roster, in_doubt, replicas, by_hand, leads, round_trips, demand, ages; cheers, standbys, balancing
 });
+
+/// What else decides whether a shard is moved or split.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BalancingReport {
+    /// The shards that an operator has lately placed through the node, each with the log time.
+    pub placed: BTreeMap<ShardId, Millis>,
+    /// The entries in the journals of the shards that the node leads, except for small ones.
+    pub journals: BTreeMap<ShardId, u64>,
+}
 
 /// The standbys that need the controller's attention.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StandbyReport {
     /// Those that have not caught up, in the shards that the node leads.
-    pub lagging: std::collections::BTreeMap<ShardId, Vec<NodeId>>,
+    pub lagging: BTreeMap<ShardId, Vec<NodeId>>,
     /// The node's own remote copies that hear no leader. No leader may be left to report them.
     pub leaderless: Vec<ShardId>,
 }

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use world::FeatureLevel;
 
 /// What a process does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -54,11 +55,19 @@ pub enum ProcessFault {
     MemoryFull,
     /// Something has run short, and its largest holders had to give way.
     HeavyCallers,
+    /// Its files are invalid, so it runs with what they said before, and could not start again.
+    FilesRefused,
+    /// Its files have changes that only a restart applies.
+    RestartPending,
+    /// It cannot use some stored settings, and keeps their last values.
+    SettingsUnusable,
+    /// Its files override some stored settings with other values.
+    SettingsOverridden,
 }
 
 impl ProcessFault {
     /// All faults.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 11] = [
         Self::GameServer,
         Self::NotServing,
         Self::StaleSeeds,
@@ -66,7 +75,16 @@ impl ProcessFault {
         Self::MemoryHigh,
         Self::MemoryFull,
         Self::HeavyCallers,
+        Self::FilesRefused,
+        Self::RestartPending,
+        Self::SettingsUnusable,
+        Self::SettingsOverridden,
     ];
+
+    /// The feature level with which this was introduced.
+    pub fn since(self) -> FeatureLevel {
+        if self <= Self::HeavyCallers { FeatureLevel::FIFTH } else { FeatureLevel::SIXTH }
+    }
 
     /// The kind of its warning, and its label in metrics.
     pub fn word(self) -> &'static str {
@@ -78,6 +96,10 @@ impl ProcessFault {
             Self::MemoryHigh => "memory_high",
             Self::MemoryFull => "memory_full",
             Self::HeavyCallers => "heavy_callers",
+            Self::FilesRefused => "settings_refused",
+            Self::RestartPending => "settings_pending",
+            Self::SettingsUnusable => "settings_unusable",
+            Self::SettingsOverridden => "settings_overridden",
         }
     }
 }
@@ -93,6 +115,13 @@ pub struct ProcessState {
     pub faults: BTreeMap<ProcessFault, String>,
     /// The players who are online at its gateway.
     pub players: u64,
+}
+
+impl ProcessState {
+    /// The feature level that a reader needs.
+    pub fn since(&self) -> FeatureLevel {
+        self.faults.keys().map(|fault| fault.since()).fold(FeatureLevel::FIFTH, Ord::max)
+    }
 }
 
 /// The heartbeat of a process.

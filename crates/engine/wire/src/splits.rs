@@ -4,6 +4,7 @@ use placement::ShardId;
 use placement::splits::{Load, LoadProfile, PastSplit, Peak, SplitLimits};
 use serde::{Deserialize, Serialize};
 use std::fmt;
+use world::FeatureLevel;
 
 /// A message between the controller and a shard's leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,6 +26,14 @@ pub struct SplitReport {
     pub state: SplitState,
     /// The last decisions to split it, or to split it off, the latest first.
     pub past: Vec<PastSplit>,
+}
+
+impl SplitReport {
+    pub(crate) fn since(&self) -> FeatureLevel {
+        let waits_for = if let SplitState::Waiting(load, _) = self.state { Some(load) } else { None };
+        let loads = self.past.iter().map(|past| past.decision.load).chain(waits_for);
+        loads.map(Load::since).fold(FeatureLevel::FOURTH, Ord::max)
+    }
 }
 
 /// The controller's verdict on splitting a shard.

@@ -65,6 +65,8 @@ pub enum VitalsAsk {
     Process(ProcessReport),
     /// The standalone gateways that are down now are no longer expected.
     RetireGateways,
+    /// Asks for the node's heat, with this many minutes. The answer is [`AnswerBody::Heat`](crate::AnswerBody::Heat).
+    Heat(u8),
 }
 
 /// One node's view. Its size does not depend on the number of shards.

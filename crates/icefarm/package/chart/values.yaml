@@ -14,7 +14,8 @@ listen: 0.0.0.0
 # With "json", each line of a log is a JSON object.
 logFormat: ""
 
-# live.toml of all nodes and gateways: see docs/reference/configuration.md. The chart sets http_admin.
+# live.toml of all nodes and gateways: see docs/reference/configuration.md. The chart sets http_admin. A key here overrides
+# the one that `icefarm admin settings` has stored.
 live:
   http:
     # Pages know only the Service's address.
@@ -23,7 +24,7 @@ live:
     drain_s: 5
   accounts: {}
 # A Secret with the files that `live` names, such as a provider's secret: `live` itself goes into a ConfigMap. The files are in
-# /etc/icefarm-secrets.
+# /etc/icefarm-secrets. Stored settings name them without that folder.
 liveSecret: ""
 
 # With DoNotSchedule, nodes and gateways stay pending rather than crowd into a zone. Every machine then needs the label

@@ -1,9 +1,15 @@
 # Alert rules for Prometheus. The job that scrapes the nodes is called `icefarm`; docs/runbook.md says what to do in each case.
+#
+# `critical` should page somebody: players suffer, or they would with the loss of one more node or gateway. All else is a `warning`.
+# What an operator does on purpose raises nothing until it seems forgotten.
+#
+# Only the controller counts drains, pauses and idle jobs; `max_over_time` bridges its move to another node. Nodes before 0.6.0 count none
+# of these, so there a drained node that is stopped is like any other.
 groups:
   - name: icefarm
     rules:
       - alert: IcefarmOutage
-        expr: sum(up{job="icefarm"}) <= count(up{job="icefarm"}) / 2
+        expr: sum(up{job="icefarm"}) <= (count(up{job="icefarm"}) - (max(max_over_time(icefarm_nodes_drained_down[2m])) or vector(0))) / 2
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -53,25 +59,44 @@ groups:
           summary: "The last restore point is more than five minutes old, or there is none"
           runbook: "No fresh backup"
       - alert: IcefarmNodeDown
-        expr: up{job="icefarm"} == 0
+        # Drained nodes are known only by their number. So if others are down too, this names them all.
+        expr: >-
+          up{job="icefarm"} == 0 unless on () (
+          count(up{job="icefarm"} == 0) <= max(max_over_time(icefarm_nodes_drained_down[2m]))
+          and min(icefarm_nodes) - sum(up{job="icefarm"}) <= max(max_over_time(icefarm_nodes_drained_down[2m])))
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           runbook: "A node is down"
       - alert: IcefarmNodeMissing
-        expr: min(icefarm_nodes) - count(up{job="icefarm"}) > 0
+        expr: >-
+          min(icefarm_nodes) - count(up{job="icefarm"}) > 0
+          unless min(icefarm_nodes) - sum(up{job="icefarm"}) <= max(max_over_time(icefarm_nodes_drained_down[2m]))
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "Prometheus has no target for {{ $value }} nodes: their pods are pending, or its list is outdated"
           runbook: "A node is down"
       - alert: IcefarmShardsShort
-        expr: max(icefarm_shards_short) > 0
+        expr: >-
+          max(icefarm_shards_short) > 0
+          unless (min(icefarm_nodes) - sum(up{job="icefarm"}) > 0) <= max(max_over_time(icefarm_nodes_drained_down[2m]))
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} shards have a member that is silent or must be repaired: they survive fewer failures"
+          runbook: "A node is down"
+      - alert: IcefarmBareMajority
+        # It waits for a reboot, and for `replace_after_s`, after which a larger cluster mends itself.
+        expr: >-
+          sum(up{job="icefarm"}) <= min(icefarm_nodes) / 2 + 1
+          and max(icefarm_shards_short) > 0
+          and min(icefarm_nodes) - sum(up{job="icefarm"}) > (max(max_over_time(icefarm_nodes_drained_down[2m])) or vector(0))
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "Only {{ $value }} nodes answer, and no other has taken over: the loss of one more would stop play"
           runbook: "A node is down"
       - alert: IcefarmPolicyUnmet
         expr: max by (requirement) (icefarm_shards_policy_unmet) > 0
@@ -148,6 +173,13 @@ groups:
         annotations:
           summary: "One command in a hundred takes {{ $value | humanizeDuration }}"
           runbook: "Overload"
+      - alert: IcefarmCommandsStall
+        expr: histogram_quantile(0.9, sum by (le) (rate(icefarm_command_seconds_bucket[5m]))) > 1
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "One command in ten takes {{ $value | humanizeDuration }}"
+          runbook: "Overload"
       - alert: IcefarmOverloaded
         expr: sum by (instance) (rate(icefarm_refusals_total{reason="overloaded"}[5m])) > 0
         for: 5m
@@ -161,6 +193,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The gateway of {{ $labels.instance }} turns newcomers away"
+          runbook: "Overload"
+      - alert: IcefarmGatewaysFull
+        # By job, because the gateways inside the nodes are idle where there are standalone ones.
+        expr: count by (job) (rate(icefarm_gateway_shed_total[2m]) > 0) > count by (job) (icefarm_gateway_shed_total) / 2
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Most gateways turn newcomers away"
           runbook: "Overload"
       - alert: IcefarmMemoryHigh
         # No `for`: the warning must come before the refusals, and the fault has hysteresis of its own.
@@ -202,6 +242,13 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook: "Certificates"
+      - alert: IcefarmCertificateEnds
+        expr: min(icefarm_certificate_expiry_seconds) < 86400
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "A certificate has less than a day left: browsers will refuse its gateway"
+          runbook: "Certificates"
       - alert: IcefarmArchiverDown
         expr: max(icefarm_service_expected{service="archiver"}) > max(icefarm_service_working{service="archiver"})
         for: 10m
@@ -226,9 +273,22 @@ groups:
       - alert: IcefarmGatewayDown
         expr: min(icefarm_processes_missing{kind="gateway"}) > 0
         for: 1m
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
           summary: "{{ $value }} standalone gateways are down"
+          runbook: "A gateway is down"
+      - alert: IcefarmGatewaysShort
+        # More than a third, which includes all but one. Nodes before 0.6.0 do not say how many they expect.
+        # The scraped gateways count then, and if there are none, every loss pages.
+        expr: >-
+          min(icefarm_processes_missing{kind="gateway"}) > (
+          max(icefarm_processes_expected{kind="gateway"})
+          or min(icefarm_processes_missing{kind="gateway"}) + sum(up{job="icefarm-gateway"})
+          or vector(0)) / 3
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} standalone gateways are down: too few may be left for the players"
           runbook: "A gateway is down"
       - alert: IcefarmGatewayFault
         expr: max by (fault) (icefarm_process_fault{fault=~"gateway_.*"}) == 1
@@ -279,3 +339,44 @@ groups:
         annotations:
           summary: "The world's time is {{ $value | humanizeDuration }} ahead of the clocks"
           runbook: "A clock is off"
+      - alert: IcefarmSettingsRefused
+        expr: max by (fault) (icefarm_process_fault{fault=~"settings_refused|settings_unusable"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A process cannot use its edited files or a stored setting: {{ $labels.fault }}"
+          runbook: "Settings are not in force"
+      - alert: IcefarmSettingsPending
+        expr: max(max_over_time(icefarm_process_fault{fault="settings_pending"}[5m])) == 1
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: "Edited settings have waited six hours for a restart"
+          runbook: "Settings are not in force"
+      - alert: IcefarmJobStuck
+        expr: max(max_over_time(icefarm_job_idle_seconds[5m])) > 1800
+        labels: { severity: warning }
+        annotations:
+          summary: "A job has made no progress for {{ $value | humanizeDuration }}"
+          runbook: "A job is stuck or forgotten"
+      - alert: IcefarmJobForgotten
+        expr: max(max_over_time(icefarm_jobs_paused[5m])) > 0
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: "Jobs have been paused for six hours"
+          runbook: "A job is stuck or forgotten"
+      - alert: IcefarmDrainForgotten
+        expr: max(max_over_time(icefarm_nodes_drained[5m])) > 0
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: "Nodes have been drained for six hours: undrain or remove them"
+          runbook: "A job is stuck or forgotten"
+      - alert: IcefarmBalancingForgotten
+        expr: max(max_over_time(icefarm_balancing_paused[5m])) == 1
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: "Automatic balancing has been paused for six hours"
+          runbook: "A job is stuck or forgotten"

@@ -1,6 +1,7 @@
 //! [`Client`]: connecting, closing, and submitting operations to the driver task.
 
 mod admin;
+mod controls;
 mod credentials;
 mod reads;
 

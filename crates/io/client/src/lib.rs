@@ -32,6 +32,7 @@ mod session_check;
 mod shared_documents;
 mod sites;
 mod status;
+mod stop_check;
 mod stopwatch;
 mod subscriptions;
 mod trace;
@@ -61,6 +62,8 @@ pub use shared_documents::{FollowedDocument, MAX_LISTED_DOCUMENTS};
 pub use sites::LocalBuckets;
 pub use sites::{ChunkHome, Site, SiteQuery};
 pub use status::{NodeState, NodeStatus, ShardStatus, Shards};
+#[doc(hidden)]
+pub use stop_check::StopCheck;
 #[doc(hidden)]
 pub use subscriptions::{LandStream, StreamClock};
 #[doc(hidden)]

@@ -189,6 +189,6 @@ async fn run_client(shared: &Shared, connection: Connection, streams: (SendStrea
     shared.clients().remove(&conn);
     shared.counters.clients_now.sub(1);
     if let Ok(closed) = ended {
-        tracing::debug!(me = %shared.me, %conn, %remote, reason = %closed.reason, "client gone");
+        tracing::debug!(me = %shared.me, conn = conn.0, %remote, reason = %closed.reason, "client gone");
     }
 }

@@ -85,11 +85,15 @@ fn verdict(report: &SplitReport, fields: u64) -> String {
     match &report.state {
         SplitState::Off => "it is split only by hand: its policy names no limit".to_owned(),
         SplitState::WithinLimits => {
-            let loads: Vec<String> = Load::ALL.into_iter().filter_map(|load| compared(load, "within")).collect();
+            let loads: Vec<String> =
+                [Load::Fields, Load::Commands].into_iter().filter_map(|load| compared(load, "within")).collect();
             format!("it needs no split: it has {}", loads.join(", and "))
         }
         SplitState::Measuring(load) => {
             format!("it has {}; its leader measures whether that lasts, and where to split", above(*load))
+        }
+        SplitState::Waiting(Load::Journal, reason) => {
+            format!("its journal is filling; the split waits because {reason}")
         }
         SplitState::Waiting(load, reason) => format!("it has {}; the split waits because {reason}", above(*load)),
         SplitState::Splitting => "it is being split".to_owned(),

@@ -51,8 +51,8 @@ pub struct NodeMemory {
 pub struct Warning {
     /// `service_down`, `service_stalled`, `webhook_failing`, `rotation_unfinished`, `stale_keys`, `clock_off`, `replicas_differ`,
     /// `hot_spot`, `partition`, `gateway_down`, `gateway_not_serving`, `gateway_seeds_stale`, `game_server_failing`, `retention_delayed`,
-    /// `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect`, `memory_high`, `memory_full`, `heavy_callers` or `unknown`.
-    /// Later versions may add more.
+    /// `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect`, `memory_high`, `memory_full`, `heavy_callers`,
+    /// `settings_refused`, `settings_pending`, `settings_unusable`, `settings_overridden` or `unknown`. Later versions may add more.
     kind: &'static str,
     /// The service, webhook, key, node, shard, place or setting.
     about: String,
@@ -159,7 +159,11 @@ impl Warning {
             kind: "hot_spot",
             about: format!("shard {}", spot.shard),
             problem: spot.to_string(),
-            advice: format!("see \"A hot chunk\" in docs/runbook.md, or raise {}", spot.load.key()),
+            advice: format!(
+                "`icefarm admin hot` names who writes there, and `icefarm watch X,Y --size 64x64` shows a whole chunk; \
+                 see \"A hot chunk\" in docs/runbook.md, or raise {}",
+                spot.load.key()
+            ),
         }
     }
 

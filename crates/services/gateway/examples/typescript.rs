@@ -89,6 +89,10 @@ fn main() {
     declarations.visit::<api_json::Regions>();
     declarations.visit::<api_json::Vitals>();
     declarations.visit::<api_json::Gateways>();
+    declarations.visit::<api_json::Heat>();
+    declarations.visit::<api_json::Controls>();
+    declarations.visit::<api_json::StoredSettings>();
+    declarations.visit::<api_json::StopCheck>();
     declarations.visit::<api_json::SitesAnswer>();
     declarations.visit::<api_json::HomeAnswer>();
     declarations.visit::<api_json::Consistency>();

@@ -35,8 +35,6 @@ pub struct Settings {
     pub live: watch::Receiver<ReloadableSettings>,
     /// Whether a proxy in front of the gateway terminates TLS.
     pub behind_https: bool,
-    /// The origins whose pages may use the API; `*` for all.
-    pub allow_origins: Vec<String>,
     /// Whether clients receive the addresses of the other gateways.
     pub tell_nodes: bool,
     /// The most WebSockets at a time.

@@ -15,9 +15,6 @@ pub enum StartError {
         /// What is wrong.
         detail: String,
     },
-    /// An allowed origin is not an origin.
-    #[error("allow_origins: '{0}' is not an origin: write `*`, or origins like https://play.example.org")]
-    Origin(String),
     /// A system call failed.
     #[error("cannot {doing}: {source}")]
     System {

@@ -68,5 +68,5 @@ pub use routes::monitoring_routes;
 pub use routes::socket::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
 pub use server::listener::bind;
 pub use server::tls::own_certificate;
-pub use startup::{Listeners, Running, start};
+pub use startup::{Listeners, Running, check_certificate, start};
 pub use wiring::LocalNode;

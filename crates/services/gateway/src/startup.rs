@@ -4,7 +4,7 @@ use crate::access::admission::Admission;
 use crate::config::Settings;
 use crate::error::StartError;
 use crate::handover::Handover;
-use crate::routes::{Listener, Routes, middleware::cors};
+use crate::routes::{Listener, Routes};
 use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
 use crate::server::http::{serve, shutdown_signalled};
 use crate::server::in_memory::{self, InMemoryListener};
@@ -21,7 +21,6 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
-use tower_http::cors::CorsLayer;
 
 /// How long WebSockets may take to close at shutdown.
 const SOCKET_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -110,7 +109,6 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
     let tls = certificate
         .map(|certificate| Ok::<_, StartError>((acceptor(certificate.clone())?, certificate)))
         .transpose()?;
-    let cors = cors(&settings.allow_origins)?;
     let runtime = runtime(settings.threads).map_err(system("start the gateway's runtime"))?;
 
     let (limits, sockets) = ConnectionLimits::divide(settings.files, settings.connections, settings.sockets);
@@ -129,7 +127,7 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
         admission,
         is_connected: watch::Sender::default(),
     };
-    let serve = run(listeners, settings, node, tls, cors, limits, controls.clone());
+    let serve = run(listeners, settings, node, tls, limits, controls.clone());
 
     let work = async move {
         if let Err(error) = serve.await {
@@ -146,6 +144,12 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
     Ok(Running { controls, thread: Some(thread.map_err(system("start the gateway's thread"))?) })
 }
 
+/// Reads the certificate that these settings name, as a start does.
+pub fn check_certificate(settings: &settings::ReloadableSettings) -> Result<(), StartError> {
+    settings.certificate.as_ref().map(Certificate::load).transpose()?;
+    Ok(())
+}
+
 /// With several threads, the one that calls `block_on` only accepts connections.
 fn runtime(threads: NonZeroUsize) -> std::io::Result<Runtime> {
     let mut builder = if threads.get() == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
@@ -157,7 +161,6 @@ async fn run(
     settings: Settings,
     node: LocalNode,
     tls: Option<(TlsAcceptor, Arc<Certificate>)>,
-    cors: CorsLayer,
     limits: ConnectionLimits,
     controls: Controls,
 ) -> Result<(), StartError> {
@@ -198,7 +201,7 @@ async fn run(
         let service = routes.service(Listener::Admin);
         serve(admin, service, None, settings.timeouts, limiter(ADMIN_LIMITS), shutdown()).await
     };
-    let service = routes.service(Listener::Public(Box::new(cors)));
+    let service = routes.service(Listener::Public);
     if let Some(streams) = listeners.in_memory {
         tokio::spawn(in_memory::serve(streams, service.routes.clone()));
     }

@@ -65,7 +65,7 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
 
     let accounts = Arc::new(Accounts::spawn(cluster.clone(), auth.clone(), limits.clone(), live.clone()));
     let oidc = Arc::<RelyingParty>::default();
-    tokio::spawn(node_calls::serve(accounts.clone(), tap.calls));
+    tokio::spawn(node_calls::serve(accounts.clone(), tap.calls, live.clone()));
     tokio::spawn(cleanup::run(accounts.clone(), tap.leads_directory));
     tokio::spawn(notes::record_all(cluster.clone(), tap.notes));
     tokio::spawn(oidc.clone().review_providers(live.clone()));
@@ -97,13 +97,18 @@ pub fn wire(settings: &Settings, node: LocalNode, controls: &Controls, has_tls: 
         submitter: submitter.clone(),
     });
     let api = ApiParts { cluster, auth, limits, accounts, oidc, submitter, queries, operators, hub, commands };
-    let readiness = Arc::new(OnceConnected { node: readiness, is_connected: controls.is_connected.subscribe() });
-    let dispatcher = Dispatcher::for_sockets(&api, controls.admission.clone(), readiness, meters.requests.clone());
+    let current = live.clone();
+    let readiness = Arc::new(OnceConnected {
+        node: readiness,
+        is_connected: controls.is_connected.subscribe(),
+        awaits_settings: Box::new(move || current.borrow().awaits_stored),
+    });
+    let dispatcher =
+        Dispatcher::for_sockets(&api, controls.admission.clone(), readiness, meters.requests.clone(), live.clone());
 
     let slow_log = Arc::<SlowLog>::default();
-    let allows_any_origin = settings.allow_origins.iter().any(|origin| origin == "*");
     let sockets = SocketState {
-        origins: if allows_any_origin { None } else { Some(settings.allow_origins.clone()) },
+        settings: live.clone(),
         admission: controls.admission.clone(),
         idle_timeout: settings.timeouts.socket_idle,
         handover: controls.handover.subscribe(),

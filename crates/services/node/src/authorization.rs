@@ -6,6 +6,7 @@ use client::Redaction;
 use std::time::Duration;
 use wire::accounts::{ActionCall, RecordQuery};
 use wire::client::FIRST_INTERNAL_ID;
+use wire::controls::ControlAsk;
 use wire::gateways::GatewaysAsk;
 use wire::history::{Audience, HistoryAsk, HistoryCall, HistoryQuery};
 use wire::processes::ProcessKind;
@@ -51,12 +52,15 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
         | RequestBody::Locate(_)
         | RequestBody::Homes
         | RequestBody::Token(_) => Ok(()),
-        RequestBody::Vitals(ask) if **ask != VitalsAsk::Read => change_vitals(subject, ask),
+        RequestBody::Vitals(ask) if !matches!(**ask, VitalsAsk::Read | VitalsAsk::Heat(_)) => {
+            change_vitals(subject, ask)
+        }
         RequestBody::Gateways(ask)
             if matches!(**ask, GatewaysAsk::Heartbeat(_)) && *subject != Subject::Gateway(None) =>
         {
             Err("only a standalone gateway may report as one".to_owned())
         }
+        RequestBody::Directory(DirectoryAsk::Control(ask)) if **ask == ControlAsk::Read => read_reports(subject),
         RequestBody::Node
         | RequestBody::Shards
         | RequestBody::Checksums
@@ -75,10 +79,7 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
             | DirectoryAsk::ReviewPolicy(_)
             | DirectoryAsk::Snapshot
             | DirectoryAsk::ApplyPolicy { dry_run: true, .. },
-        ) => match subject {
-            Subject::LocalOperator | Subject::Gateway(_) | Subject::Observer | Subject::Archiver => Ok(()),
-            Subject::Player(_) | Subject::Service(_) => operator_only(subject, "ask for reports"),
-        },
+        ) => read_reports(subject),
         RequestBody::Backup(_) if matches!(subject, Subject::LocalOperator | Subject::Archiver) => Ok(()),
         RequestBody::Backup(_) => {
             Err("this token may not copy the world: `icefarm cluster token --backup` makes one that may".to_owned())
@@ -117,11 +118,18 @@ pub fn delay_deletion(request: &mut Request, wait: impl FnOnce() -> Option<Durat
     }
 }
 
+fn read_reports(subject: &Subject) -> Result<(), String> {
+    match subject {
+        Subject::LocalOperator | Subject::Gateway(_) | Subject::Observer | Subject::Archiver => Ok(()),
+        Subject::Player(_) | Subject::Service(_) => operator_only(subject, "ask for reports"),
+    }
+}
+
 fn change_vitals(subject: &Subject, ask: &VitalsAsk) -> Result<(), String> {
     let reporter = match ask {
         VitalsAsk::Process(report) if report.group.kind == ProcessKind::Gateway => Subject::Gateway(None),
         VitalsAsk::Process(_) | VitalsAsk::Heartbeat(..) => Subject::Archiver,
-        VitalsAsk::Read | VitalsAsk::Retire(_) | VitalsAsk::RetireGateways => {
+        VitalsAsk::Read | VitalsAsk::Heat(_) | VitalsAsk::Retire(_) | VitalsAsk::RetireGateways => {
             return operator_only(subject, "retire a service");
         }
     };

@@ -48,7 +48,6 @@ pub fn settings(
         local_port: None,
         live,
         behind_https: public.behind_https,
-        allow_origins: public.allow_origins.clone(),
         tell_nodes: public.tell_nodes,
         sockets: public.sockets,
         connections: public.connections,

@@ -24,11 +24,13 @@
 //! | `standalone`, `gateway_registry` | the driver of a gateway without a node; the list of such gateways |
 //! | `readiness`, `watchdog` | the diagnoses behind `/readyz` and `/healthz` |
 //! | `telemetry` | Prometheus metrics |
+//! | `check` | reads a process's files as its start would |
 //! | `inspection` | offline verification of a data directory |
 //! | `error` | fatal errors, and whether a restart can help |
 //! | `clock`, `open_file_limit` | the system's clocks, and the budget of file descriptors |
 
 mod authorization;
+mod check;
 mod client_ids;
 mod client_sessions;
 mod clock;
@@ -58,6 +60,7 @@ mod standalone;
 mod telemetry;
 mod watchdog;
 
+pub use check::{check_gateway, check_node};
 pub use driver::Node;
 pub use error::NodeError;
 pub use founding_permit::FoundingPermit;

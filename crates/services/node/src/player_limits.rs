@@ -64,9 +64,13 @@ impl PlayerLimits {
     }
 
     pub fn set_rates(&mut self, rates: Rates) {
-        if rates != self.rates {
-            *self = Self::new(rates, self.scarcity.clone());
+        if rates.commands_per_s != self.rates.commands_per_s {
+            self.commands = KeyedLimit::with_batches(rates.commands_per_s);
         }
+        if rates.requests_per_s != self.rates.requests_per_s {
+            self.requests = KeyedLimit::with_batches(rates.requests_per_s);
+        }
+        self.rates = rates;
     }
 
     pub fn note_shortage(&mut self, now: Mono) {

@@ -1,11 +1,11 @@
 //! The table `[accounts]` of `live.toml`: who may register, how long tokens last and deletions wait, and the login providers.
 
-use super::node_toml::read_text;
+use super::secret_files::SecretFiles;
 use crate::{AccountSettings, ClientAuth, ClientKey, ClientSecret, Provider};
 use actions::MAX_LABEL;
 use serde::Deserialize;
 use std::num::NonZeroU32;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 use url::{Host, Url};
 use world::rules::duration;
@@ -63,8 +63,8 @@ struct ClientKeyTable {
 }
 
 impl AccountsTable {
-    /// Checks the table, and reads the secrets that it names. Paths are relative to `directory`.
-    pub fn check(self, directory: &Path) -> Result<AccountSettings, String> {
+    /// Checks the table, and reads the secrets that it names.
+    pub fn check(self, secrets: SecretFiles<'_>) -> Result<AccountSettings, String> {
         if self.registrations_per_hour == Some(0) {
             return Err("registrations_per_hour is 0: write `registration = \"closed\"` instead".to_owned());
         }
@@ -80,7 +80,7 @@ impl AccountsTable {
                 return Err(format!("providers: {:?} is listed twice", row.name));
             }
             let name = row.name.clone();
-            providers.push(row.check(directory).map_err(|what| format!("providers: {name:?}: {what}"))?);
+            providers.push(row.check(secrets).map_err(|what| format!("providers: {name:?}: {what}"))?);
         }
         Ok(AccountSettings {
             is_registration_closed: self.registration == Registration::Closed,
@@ -94,7 +94,7 @@ impl AccountsTable {
 }
 
 impl ProviderRow {
-    fn check(self, directory: &Path) -> Result<Provider, String> {
+    fn check(self, secrets: SecretFiles<'_>) -> Result<Provider, String> {
         let (issuer, client_id) = (self.issuer.trim().to_owned(), self.client_id.trim().to_owned());
         if !(1..=MAX_LABEL).contains(&self.name.len()) || client_id.is_empty() {
             return Err(format!("a provider needs a name of 1 to {MAX_LABEL} bytes, and a client_id"));
@@ -110,7 +110,7 @@ impl ProviderRow {
         }
 
         Ok(Provider {
-            client_secret: self.secret(directory)?,
+            client_secret: self.secret(secrets)?,
             name: self.name,
             issuer,
             client_id,
@@ -125,18 +125,15 @@ impl ProviderRow {
         })
     }
 
-    fn secret(&self, directory: &Path) -> Result<Option<ClientSecret>, String> {
-        let read = |file: &Path| {
-            let path = directory.join(file);
-            read_text(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))
-        };
-
+    fn secret(&self, secrets: SecretFiles<'_>) -> Result<Option<ClientSecret>, String> {
         match (&self.client_secret_file, &self.client_key) {
             (None, None) => Ok(None),
-            (Some(file), None) => Ok(Some(ClientSecret::Fixed(read(file)?.trim().to_owned()))),
-            (None, Some(ClientKeyTable { file, id, team })) => ClientKey::new(id.clone(), team.clone(), &read(file)?)
-                .map(|key| Some(ClientSecret::Signed(key)))
-                .map_err(|why| format!("{}: {why}", file.display())),
+            (Some(file), None) => Ok(secrets.read(file)?.map(|text| ClientSecret::Fixed(text.trim().to_owned()))),
+            (None, Some(ClientKeyTable { file, id, team })) => {
+                let Some(pem) = secrets.read(file)? else { return Ok(None) };
+                let key = ClientKey::new(id.clone(), team.clone(), &pem);
+                key.map(|key| Some(ClientSecret::Signed(key))).map_err(|why| format!("{}: {why}", file.display()))
+            }
             (Some(_), Some(_)) => Err("give client_secret_file or client_key, not both".to_owned()),
         }
     }
@@ -172,7 +169,7 @@ mod tests {
     use super::*;
 
     fn checked(text: &str) -> Result<AccountSettings, String> {
-        toml::from_str::<AccountsTable>(text).map_err(|error| error.to_string())?.check(Path::new("."))
+        toml::from_str::<AccountsTable>(text).map_err(|error| error.to_string())?.check(SecretFiles::Any(".".as_ref()))
     }
 
     fn provider(issuer: &str) -> String {

@@ -1,6 +1,6 @@
 //! The table `[game_server]` of `live.toml`: where calls and guards go.
 
-use super::node_toml::read_text;
+use super::secret_files::SecretFiles;
 use crate::GameServerSettings;
 use outbound::WebhookSecret;
 use serde::Deserialize;
@@ -37,6 +37,10 @@ impl std::fmt::Debug for GameServerTable {
 impl GameServerTable {
     /// The settings, or what is wrong with them. `directory` is that of `live.toml`.
     pub fn check(&self, directory: &Path) -> Result<GameServerSettings, String> {
+        self.resolve(SecretFiles::Any(directory))
+    }
+
+    pub(crate) fn resolve(&self, files: SecretFiles<'_>) -> Result<GameServerSettings, String> {
         let url = Url::parse(self.url.trim()).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
         let timeout_ms = self.timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS);
         if !(1..=MAX_TIMEOUT_MS).contains(&timeout_ms) {
@@ -45,14 +49,16 @@ impl GameServerTable {
 
         Ok(GameServerSettings {
             url: url.ok_or("`url` must begin with https:// or http://")?,
-            secrets: self.secrets(directory)?,
+            secrets: self.secrets(files)?,
             timeout: Duration::from_millis(timeout_ms),
         })
     }
 
-    fn secrets(&self, directory: &Path) -> Result<Vec<WebhookSecret>, String> {
-        let read = |path: PathBuf| read_text(&path).map_err(|error| format!("cannot read {}: {error}", path.display()));
-        let file = self.secret_file.as_ref().map(|file| read(directory.join(file))).transpose()?.unwrap_or_default();
+    fn secrets(&self, files: SecretFiles<'_>) -> Result<Vec<WebhookSecret>, String> {
+        let file = match self.secret_file.as_ref().map(|file| files.read(file)).transpose()? {
+            Some(None) => return Ok(Vec::new()),
+            text => text.flatten().unwrap_or_default(),
+        };
 
         let inline = self.secret.iter().chain(&self.old_secret).map(String::as_str);
         let secrets: Vec<_> = inline.chain(file.split_whitespace()).map(str::parse).collect::<Result<_, _>>()?;

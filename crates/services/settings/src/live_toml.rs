@@ -3,8 +3,11 @@
 use super::accounts_table::AccountsTable;
 use super::bounds;
 use super::error::ConfigError;
+use super::file_keys::FileKeys;
 use super::game_server_table::GameServerTable;
 use super::node_toml::{Http, read_text};
+use super::secret_files::SecretFiles;
+use super::share::Share;
 use crate::CertificateFiles;
 use ipnet::IpNet;
 use memory_guard::MemoryLimit;
@@ -89,16 +92,16 @@ pub struct ServingConfig {
     pub live: crate::ReloadableSettings,
     /// The limit from which the default sizes follow.
     pub memory: MemoryLimit,
-    /// The log level, if the file sets one.
-    pub log: Option<String>,
+    /// The keys that the files set.
+    pub(crate) keys: FileKeys,
+    /// The folder of the secrets that stored settings name.
+    pub(crate) secrets: PathBuf,
     /// The address that serves the console and the operators' routes without a token.
     pub http_admin: Option<SocketAddr>,
     /// See [`ClusterPolicy::replace_after_s`].
     pub replace_after_s: u64,
     /// At most one read per interval is sampled for the consistency audit; `None` turns the audit off.
     pub audit_interval: Option<Duration>,
-    /// See [`Http`].
-    pub allow_origins: Vec<String>,
     /// See [`Http`].
     pub tell_nodes: bool,
     /// See [`Http`].
@@ -124,6 +127,13 @@ fn unless_zero(ms: u32) -> Option<Duration> {
     (ms > 0).then(|| Duration::from_millis(ms.into()))
 }
 
+/// The parser's message if `live.toml` has no such dotted key.
+pub(crate) fn unknown_key(key: &str) -> Option<String> {
+    let path: Vec<String> = key.split('.').map(|part| format!("{part:?}")).collect();
+    let error = toml::from_str::<LiveFile>(&format!("{} = 0", path.join("."))).err()?;
+    Some(error.message().to_owned()).filter(|message| message.starts_with("unknown field"))
+}
+
 impl ServingConfig {
     /// Reads the settings from the table `http` of `file`, and from `live.toml` beside it.
     pub fn load(http: Http, file: &Path, memory: MemoryLimit) -> Result<Self, ConfigError> {
@@ -133,6 +143,27 @@ impl ServingConfig {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             read => read.map_err(|source| ConfigError::Read { path: path.clone(), source })?,
         };
+        let config = Self::parse(&text, path, http, file, memory, SecretFiles::Any(directory))?;
+
+        let main = read_text(file).map_err(|source| ConfigError::Read { path: file.to_owned(), source })?;
+        Ok(Self { keys: FileKeys::new(&main, &text), secrets: SecretFiles::folder(directory), ..config })
+    }
+
+    /// The settings of a `live.toml` with this `text` alone. Errors name its `origin`.
+    pub(crate) fn of_text(text: &str, origin: &Path, secrets: SecretFiles<'_>) -> Result<Self, ConfigError> {
+        Self::parse(text, origin.to_owned(), Http::default(), origin, Share::WHOLE.memory(), secrets)
+    }
+
+    /// Merges the `text` of the `live.toml` at `path` with the table `http` of `file`.
+    fn parse(
+        text: &str,
+        path: PathBuf,
+        http: Http,
+        file: &Path,
+        memory: MemoryLimit,
+        secrets: SecretFiles<'_>,
+    ) -> Result<Self, ConfigError> {
+        let directory = file.parent().unwrap_or(Path::new("."));
         let LiveFile {
             log,
             http_admin,
@@ -142,16 +173,16 @@ impl ServingConfig {
             http: live,
             accounts,
             game_server,
-        } = toml::from_str(&text)
+        } = toml::from_str(text)
             .map_err(|error| ConfigError::Malformed { path: path.clone(), detail: bounds::explain(&error) })?;
         let times =
             [("replace_after_s", replace_after_s), ("http: idle_s", live.idle_s), ("http: drain_s", live.drain_s)];
         bounds::check(&times.map(|(key, seconds)| (key, seconds.unwrap_or(0))))
             .map_err(|what| ConfigError::Invalid { path: path.clone(), what })?;
         let accounts = accounts
-            .check(directory)
+            .check(secrets)
             .map_err(|what| ConfigError::Invalid { path: path.clone(), what: format!("accounts: {what}") })?;
-        let game_server = game_server.as_ref().map(|table| table.check(directory)).transpose();
+        let game_server = game_server.as_ref().map(|table| table.resolve(secrets)).transpose();
         let game_server = game_server
             .map_err(|what| ConfigError::Invalid { path: path.clone(), what: format!("game_server: {what}") })?;
         let audit_per_s = audit_per_s.unwrap_or(DEFAULT_AUDITS_PER_S);
@@ -203,6 +234,9 @@ impl ServingConfig {
         Ok(Self {
             memory,
             live: crate::ReloadableSettings {
+                awaits_stored: true,
+                log,
+                allow_origins: http.allow_origins,
                 certificate,
                 commands_per_s: http.commands_per_s,
                 // `cluster init` writes the default into node.toml.
@@ -218,11 +252,11 @@ impl ServingConfig {
                 accounts,
                 game_server,
             },
-            log,
+            keys: FileKeys::default(),
+            secrets: PathBuf::new(),
             http_admin,
             replace_after_s: replace_after_s.unwrap_or(ClusterPolicy::REPLACE_AFTER_S),
             audit_interval: Duration::from_secs(1).checked_div(audit_per_s),
-            allow_origins: http.allow_origins,
             tell_nodes: http.tell_nodes,
             sockets: http.sockets.unwrap_or_else(|| memory.sockets(DEFAULT_SOCKETS)),
             connections: http.connections.unwrap_or_else(|| memory.connections(DEFAULT_CONNECTIONS)),

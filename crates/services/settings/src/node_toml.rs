@@ -229,7 +229,8 @@ impl Http {
         if let Err(what) = bounds::check(&counts) {
             return Some(what);
         }
-        let is_origin = |origin: &&String| *origin == "*" || origin.contains("://");
+        let is_origin =
+            |origin: &&String| *origin == "*" || origin.contains("://") && !origin.contains(char::is_control);
         let other = self.allow_origins.iter().find(|origin| !is_origin(origin));
         other.map(|other| {
             format!("allow_origins: '{other}' is not an origin: write `*`, or origins like https://play.example.org")

@@ -11,6 +11,12 @@ use url::Url;
 /// The settings that may change while a gateway runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReloadableSettings {
+    /// Whether the process has yet to learn the stored settings. It must admit nobody meanwhile.
+    pub awaits_stored: bool,
+    /// The log level, unless the command line's holds.
+    pub log: Option<String>,
+    /// The origins whose pages may use the API; `*` for all.
+    pub allow_origins: Vec<String>,
     /// With a certificate the gateway serves HTTPS. Switching between HTTP and HTTPS needs a restart.
     pub certificate: Option<CertificateFiles>,
     /// The most commands that a player may give in a second.
@@ -33,6 +39,13 @@ pub struct ReloadableSettings {
     pub accounts: AccountSettings,
     /// Where calls and guards go.
     pub game_server: Option<GameServerSettings>,
+}
+
+impl ReloadableSettings {
+    /// Whether the pages of `origin` may use the API. With `*`, that asks whether all may.
+    pub fn allows_origin(&self, origin: &[u8]) -> bool {
+        self.allow_origins.iter().any(|allowed| allowed == "*" || allowed.as_bytes() == origin)
+    }
 }
 
 /// A studio's own server.

@@ -18,9 +18,7 @@ pub struct SharedSettings {
 impl SharedSettings {
     /// The shared settings of a standalone gateway.
     pub fn of_gateway(config: &ServingConfig, live: watch::Receiver<ReloadableSettings>) -> Self {
-        let fixed =
-            vec![("allow_origins", set(config.allow_origins.iter())), ("tell_nodes", config.tell_nodes.to_string())];
-        Self { fixed, live }
+        Self { fixed: vec![("tell_nodes", config.tell_nodes.to_string())], live }
     }
 
     /// The shared settings of a node, its gateway's included.
@@ -39,6 +37,9 @@ impl SharedSettings {
     /// The values in force, by their keys in the files.
     pub fn current(&self) -> BTreeMap<String, String> {
         let live = self.live.borrow();
+        if live.awaits_stored {
+            return BTreeMap::new();
+        }
         let AccountSettings {
             is_registration_closed,
             registrations_per_hour,
@@ -49,6 +50,7 @@ impl SharedSettings {
         } = &live.accounts;
 
         let reloadable = [
+            ("allow_origins", set(live.allow_origins.iter())),
             ("operators_only", live.operators_only.to_string()),
             ("commands_per_s", live.commands_per_s.to_string()),
             ("requests_per_s", live.requests_per_s.to_string()),

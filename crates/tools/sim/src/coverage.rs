@@ -189,7 +189,7 @@ pub fn kind(message: &PeerMessage) -> usize {
         PeerMessage::Checksums(_) => 27,
         PeerMessage::Origin { .. } => 28,
         PeerMessage::StatusPoll | PeerMessage::StatusReport(_) => 29,
-        PeerMessage::Roster(_) => 30,
+        PeerMessage::Roster(_) | PeerMessage::RosterCheck(_) => 30,
         PeerMessage::Change { .. } => 31,
         PeerMessage::Errand { .. } => 32,
         PeerMessage::Report { .. } => 33,
@@ -241,6 +241,7 @@ pub fn shard(message: &PeerMessage) -> Option<placement::ShardId> {
         | PeerMessage::StatusReport(_)
         | PeerMessage::Profile(_)
         | PeerMessage::Roster(_)
+        | PeerMessage::RosterCheck(_)
         | PeerMessage::Introduction(_)
         | PeerMessage::Refused(_)
         | PeerMessage::Cheer(_)

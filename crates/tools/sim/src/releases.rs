@@ -103,6 +103,7 @@ pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
         | PeerMessage::Origin { .. }
         | PeerMessage::Introduction(_)
         | PeerMessage::Refused(_)
+        | PeerMessage::RosterCheck(_)
         | PeerMessage::Health(_) => true,
         PeerMessage::Paxos { .. }
         | PeerMessage::Members { .. }

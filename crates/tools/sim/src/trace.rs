@@ -89,6 +89,7 @@ fn peer(message: &PeerMessage) -> String {
         PeerMessage::Profile(message) => format!("{message:?}"),
         PeerMessage::StatusPoll => "status poll".to_owned(),
         PeerMessage::StatusReport(report) => format!("has {} replicas, leads {}", report.replicas, report.leads.len()),
+        PeerMessage::RosterCheck(check) => format!("roster check {check:?}"),
         PeerMessage::Roster(roster) => format!("roster {} of {:?}", roster.version, roster.nodes.keys()),
         PeerMessage::Change { shard, configuration, change } => {
             format!("s{shard}: {change:?} is planned in configuration {configuration}")
@@ -202,7 +203,7 @@ pub fn answer(answer: &Answer) -> String {
         AnswerBody::Token(_) => "token".to_owned(),
         AnswerBody::History(_) => "history".to_owned(),
         AnswerBody::Gateways(_) => "gateways".to_owned(),
-        AnswerBody::Vitals(_) => "vitals".to_owned(),
+        AnswerBody::Vitals(_) | AnswerBody::Heat(_) => "vitals".to_owned(),
         AnswerBody::Time(time) => format!("{time:?}"),
         AnswerBody::Push(push) => format!("{push:?}"),
         AnswerBody::Homes(_) => "homes".to_owned(),

@@ -506,6 +506,23 @@ alarms: Array<Alarm>,
 missing: Array<string>, };
 
 /**
+ * The state of automatic balancing, and of a rolling restart.
+ */
+export type Controls = { 
+/**
+ * Whether an operator has paused automatic balancing.
+ */
+is_balancing_paused: boolean, 
+/**
+ * The shards that automatic balancing leaves where they are.
+ */
+pinned: Array<number>, 
+/**
+ * The rolling restart that is under way.
+ */
+restart: RollingRestart | null, };
+
+/**
  * How long the replicas in one region take to show writes that were acknowledged in another, or in the same.
  */
 export type Convergence = { 
@@ -1063,6 +1080,72 @@ export type Handover = { shard: number, from: string, to: string, };
 export type Have = [number, number, number, bigint];
 
 /**
+ * The busiest shards, chunks, players and keys. Under load, the rates are estimates from a sample.
+ */
+export type Heat = { 
+/**
+ * The shards with any request or viewer in the last 10 to 20 seconds, the most writes first.
+ */
+shards: Array<HotShard>, 
+/**
+ * The chunks with the most writes in that time.
+ */
+chunks: Array<HotChunk>, 
+/**
+ * The same for players.
+ */
+players: Array<HotPlayer>, 
+/**
+ * The same for the keys of shared documents.
+ */
+keys: Array<HotKey>, 
+/**
+ * The width of each of a minute's `ranges`.
+ */
+buckets_per_range: number, 
+/**
+ * The requested minutes that had any write, the oldest first. A node forgets its minutes when it restarts.
+ */
+minutes: Array<HeatMinute>, 
+/**
+ * The world's time.
+ */
+time_ms: number, 
+/**
+ * Whether players and keys are named. That takes an operator's or an observer's token.
+ */
+has_names: boolean, 
+/**
+ * The nodes that have not reported.
+ */
+missing: Array<string>, };
+
+/**
+ * The writes of one minute.
+ */
+export type HeatMinute = { 
+/**
+ * When it began.
+ */
+time_ms: number, 
+/**
+ * The writes a second in each of 256 ranges of buckets.
+ */
+ranges: Array<number>, 
+/**
+ * The chunks with the most writes.
+ */
+chunks: Array<HotChunk>, 
+/**
+ * The same for players.
+ */
+players: Array<HotPlayer>, 
+/**
+ * The same for keys.
+ */
+keys: Array<HotKey>, };
+
+/**
  * Introduces the client.
  */
 export type Hello = { 
@@ -1133,6 +1216,102 @@ region: string | null,
  * The round trip from the gateway's region to there; `null` without a home, and while the home is unreachable.
  */
 rtt_ms: number | null, };
+
+/**
+ * A chunk of 64 × 64 fields with many writes.
+ */
+export type HotChunk = { 
+/**
+ * The column of its first field.
+ */
+x: number, 
+/**
+ * The row of its first field.
+ */
+y: number, 
+/**
+ * Its bucket.
+ */
+bucket: number, 
+/**
+ * The shard that has the bucket now.
+ */
+shard: number, 
+/**
+ * Its writes a second.
+ */
+writes_per_s: number, 
+/**
+ * The player who sends most of them, if one does.
+ */
+player: string | null, };
+
+/**
+ * A key whose shared documents have many writes.
+ */
+export type HotKey = { 
+/**
+ * The key.
+ */
+key: string, 
+/**
+ * Its bucket.
+ */
+bucket: number, 
+/**
+ * The shard that has the bucket now.
+ */
+shard: number, 
+/**
+ * Its writes a second.
+ */
+writes_per_s: number, 
+/**
+ * The player who sends most of them, if one does.
+ */
+player: string | null, };
+
+/**
+ * A player with many writes.
+ */
+export type HotPlayer = { 
+/**
+ * The player.
+ */
+player: string, 
+/**
+ * The bucket of a recent write.
+ */
+bucket: number, 
+/**
+ * The shard that has the bucket now.
+ */
+shard: number, 
+/**
+ * The player's writes a second.
+ */
+writes_per_s: number, };
+
+/**
+ * The load of a shard.
+ */
+export type HotShard = { 
+/**
+ * The shard.
+ */
+shard: number, 
+/**
+ * Commands, actions and cheers a second.
+ */
+writes_per_s: number, 
+/**
+ * Reads a second, at all replicas.
+ */
+reads_per_s: number, 
+/**
+ * The subscriptions to its chunks. A gateway has one for all its viewers of a chunk.
+ */
+viewers: number, };
 
 /**
  * An external identity by which a player enters.
@@ -1987,6 +2166,23 @@ export type ReplicaPlace = { node: string, region: string, zone: string | null,
 role: string, };
 
 /**
+ * A rolling restart.
+ */
+export type RollingRestart = { 
+/**
+ * The nodes whose turn it is.
+ */
+nodes: Array<string>, 
+/**
+ * How many nodes it has restarted.
+ */
+done: number, 
+/**
+ * How many nodes it restarts in all.
+ */
+of: number, };
+
+/**
  * `[offset, version, owner, character, crop, structures, price]`
  */
 export type Row = [number, number, number | null, number | null, CropCell | null, Array<number>, bigint | null];
@@ -2146,6 +2342,40 @@ p99: number,
  * The maximum.
  */
 max: number, };
+
+/**
+ * Whether every shard would keep its quorum without some nodes.
+ */
+export type StopCheck = { 
+/**
+ * The answer.
+ */
+is_ok: boolean, 
+/**
+ * The nodes that would stop, including those whose turn it is in a rolling restart.
+ */
+nodes: Array<string>, 
+/**
+ * The shards that would lack a quorum.
+ */
+shards: Array<number>, 
+/**
+ * Why the nodes must not stop; empty if they may.
+ */
+reason: string, };
+
+/**
+ * The settings that the cluster stores for all nodes and gateways.
+ */
+export type StoredSettings = { 
+/**
+ * Each key of `live.toml` that is stored, with its value as one line of TOML.
+ */
+settings: Record<string, string>, 
+/**
+ * All keys that can be stored.
+ */
+keys: Array<string>, };
 
 /**
  * Losses that a shard survives.
@@ -2354,8 +2584,8 @@ export type Warning = {
 /**
  * `service_down`, `service_stalled`, `webhook_failing`, `rotation_unfinished`, `stale_keys`, `clock_off`, `replicas_differ`,
  * `hot_spot`, `partition`, `gateway_down`, `gateway_not_serving`, `gateway_seeds_stale`, `game_server_failing`, `retention_delayed`,
- * `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect`, `memory_high`, `memory_full`, `heavy_callers` or `unknown`.
- * Later versions may add more.
+ * `settings_differ`, `zone_risk`, `remote_copy_missing`, `label_suspect`, `memory_high`, `memory_full`, `heavy_callers`,
+ * `settings_refused`, `settings_pending`, `settings_unusable`, `settings_overridden` or `unknown`. Later versions may add more.
  */
 kind: string, 
 /**

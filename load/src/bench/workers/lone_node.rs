@@ -129,6 +129,7 @@ fn config(world: World, shards: u32, workers: Option<Arc<dyn Workers>>) -> Resul
         random_seed: 1,
         report: NodeReport {
             node: ME,
+            boot: 0,
             region,
             zone: String::new(),
             machine: String::new(),

@@ -47,12 +47,10 @@ fn a_ban_closes_open_connections_reaches_a_node_that_was_down_and_survives_resta
     cluster.restart(N3);
     let refused = until("n3 serves HTTP", LONG, || {
         let bearer = format!("Bearer {}", scrat["token"].as_str().unwrap());
-        cluster_tests::http::ask(
-            &cluster.http(N3),
-            "GET /v1/players/scrat/account",
-            &[("Authorization", &bearer)],
-            None,
-        )
+        let request = "GET /v1/players/scrat/account";
+        let reply = cluster_tests::http::ask(&cluster.http(N3), request, &[("Authorization", &bearer)], None)?;
+        // It admits nobody while it asks for the stored settings.
+        if reply.body.contains("problem:starting") { Err(reply.body) } else { Ok(reply) }
     });
     assert_eq!(refused.problem(403), "banned");
     cluster.run_nodes(&[N1, N2]);

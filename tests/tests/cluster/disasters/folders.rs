@@ -50,7 +50,7 @@ fn a_restore_keeps_the_settings_and_revocations_of_the_old_folder_and_reports_dr
     let mut cluster = Cluster::start("restored-settings", SINGLE);
     let cli = cluster.cli();
     let sid = register(&cluster, "sid");
-    cluster.pin_leaders();
+    cli.retry("admin move-home 1 local");
     cli.retry("admin backup create archive");
     cli.retry("admin player revoke sid");
     cluster.configure(N1, &["leases = false"]);

@@ -532,7 +532,7 @@ tests:
       - eval_time: 6m
         alertname: IcefarmGatewayDown
         exp_alerts:
-          - exp_labels: { severity: critical }
+          - exp_labels: { severity: warning }
             exp_annotations:
               summary: "2 standalone gateways are down"
               runbook: "A gateway is down"
@@ -648,3 +648,341 @@ tests:
               summary: "The world's time is 2h 0m 0s ahead of the clocks"
               runbook: "A clock is off"
       - { eval_time: 1446m, alertname: IcefarmTimeJumped, exp_alerts: [] }
+
+  - name: half of the nodes are drained and stopped, one has no target, and the controller moves
+    interval: 1m
+    input_series:
+      - { series: 'up{job="icefarm",instance="n1"}', values: 1x30 }
+      - { series: 'up{job="icefarm",instance="n2"}', values: 1x30 }
+      - { series: 'up{job="icefarm",instance="n3"}', values: 1x30 }
+      - { series: 'up{job="icefarm",instance="n4"}', values: 1x4 0x25 }
+      - { series: 'up{job="icefarm",instance="n5"}', values: 1x4 0x25 }
+      - { series: 'up{job="icefarm",instance="n6"}', values: 1x4 0x4 stale }
+      - { series: 'icefarm_nodes{instance="n1"}', values: 6x30 }
+      - { series: 'icefarm_shards_short{instance="n1"}', values: 0x4 2x25 }
+      - { series: 'icefarm_nodes_drained_down{instance="n1"}', values: 0x4 3x14 0x10 }
+      - { series: 'icefarm_nodes_drained_down{instance="n2"}', values: 0x20 3x9 }
+    alert_rule_test:
+      - { eval_time: 8m, alertname: IcefarmOutage, exp_alerts: [] }
+      - { eval_time: 8m, alertname: IcefarmNodeDown, exp_alerts: [] }
+      - { eval_time: 8m, alertname: IcefarmNodeMissing, exp_alerts: [] }
+      - { eval_time: 20m, alertname: IcefarmOutage, exp_alerts: [] }
+      - { eval_time: 20m, alertname: IcefarmNodeDown, exp_alerts: [] }
+      - { eval_time: 20m, alertname: IcefarmNodeMissing, exp_alerts: [] }
+      - { eval_time: 25m, alertname: IcefarmOutage, exp_alerts: [] }
+      - { eval_time: 25m, alertname: IcefarmNodeDown, exp_alerts: [] }
+      - { eval_time: 25m, alertname: IcefarmNodeMissing, exp_alerts: [] }
+      - { eval_time: 25m, alertname: IcefarmShardsShort, exp_alerts: [] }
+      - { eval_time: 25m, alertname: IcefarmBareMajority, exp_alerts: [] }
+
+  - name: a node dies while a drained one is stopped, which leaves the controller without a quorum
+    interval: 1m
+    input_series:
+      - { series: 'up{job="icefarm",instance="n1"}', values: 1x14 }
+      - { series: 'up{job="icefarm",instance="n2"}', values: 1x4 0x5 1x3 }
+      - { series: 'up{job="icefarm",instance="n3"}', values: 0x14 }
+      - { series: 'icefarm_nodes{instance="n1"}', values: 3x14 }
+      - { series: 'icefarm_nodes_drained_down{instance="n1"}', values: 1x4 0x5 1x3 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: IcefarmNodeDown, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmNodeDown
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n2, job: icefarm }
+            exp_annotations:
+              summary: "n2 does not answer"
+              runbook: "A node is down"
+          - exp_labels: { severity: warning, instance: n3, job: icefarm }
+            exp_annotations:
+              summary: "n3 does not answer"
+              runbook: "A node is down"
+      - eval_time: 6m
+        alertname: IcefarmOutage
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "Only 1 nodes answer: most of the land cannot be claimed"
+              runbook: "No quorum"
+      - { eval_time: 11m, alertname: IcefarmNodeDown, exp_alerts: [] }
+      - { eval_time: 11m, alertname: IcefarmOutage, exp_alerts: [] }
+
+  - name: a pod is pending while a drained node is stopped
+    interval: 1m
+    input_series:
+      - { series: 'up{job="icefarm",instance="n1"}', values: 1x9 }
+      - { series: 'up{job="icefarm",instance="n2"}', values: 1x4 stale _x3 1 }
+      - { series: 'up{job="icefarm",instance="n3"}', values: 0x9 }
+      - { series: 'icefarm_nodes{instance="n1"}', values: 3x9 }
+      - { series: 'icefarm_nodes_drained_down{instance="n1"}', values: 1x9 }
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: IcefarmNodeMissing
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "Prometheus has no target for 1 nodes: their pods are pending, or its list is outdated"
+              runbook: "A node is down"
+      - { eval_time: 9m, alertname: IcefarmNodeMissing, exp_alerts: [] }
+
+  - name: a member needs repair while no node is drained
+    interval: 1m
+    input_series:
+      - { series: 'up{job="icefarm",instance="n1"}', values: 1x16 }
+      - { series: 'icefarm_nodes{instance="n1"}', values: 1x16 }
+      - { series: 'icefarm_shards_short{instance="n1"}', values: 3x16 }
+      - { series: 'icefarm_nodes_drained_down{instance="n1"}', values: 0x16 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: IcefarmShardsShort
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "3 shards have a member that is silent or must be repaired: they survive fewer failures"
+              runbook: "A node is down"
+      - { eval_time: 15m, alertname: IcefarmBareMajority, exp_alerts: [] }
+
+  - name: one node of three stays down
+    interval: 1m
+    input_series:
+      - { series: 'up{job="icefarm",instance="n1"}', values: 1x22 }
+      - { series: 'up{job="icefarm",instance="n2"}', values: 1x22 }
+      - { series: 'up{job="icefarm",instance="n3"}', values: 1x4 0x16 1 }
+      - { series: 'icefarm_nodes{instance="n1"}', values: 3x22 }
+      - { series: 'icefarm_shards_short{instance="n1"}', values: 0x4 8x16 0 }
+    alert_rule_test:
+      - { eval_time: 19m, alertname: IcefarmBareMajority, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: IcefarmBareMajority
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "Only 2 nodes answer, and no other has taken over: the loss of one more would stop play"
+              runbook: "A node is down"
+      - { eval_time: 22m, alertname: IcefarmBareMajority, exp_alerts: [] }
+
+  - name: one node of four stays down, and the others take its replicas
+    interval: 1m
+    input_series:
+      - { series: 'up{job="icefarm",instance="n1"}', values: 1x22 }
+      - { series: 'up{job="icefarm",instance="n2"}', values: 1x22 }
+      - { series: 'up{job="icefarm",instance="n3"}', values: 1x22 }
+      - { series: 'up{job="icefarm",instance="n4"}', values: 1x4 0x17 }
+      - { series: 'icefarm_nodes{instance="n1"}', values: 4x22 }
+      - { series: 'icefarm_shards_short{instance="n1"}', values: 0x4 6x10 0x6 }
+      - { series: 'icefarm_nodes_drained_down{instance="n1"}', values: 0x22 }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: IcefarmBareMajority, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: IcefarmNodeDown
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n4, job: icefarm }
+            exp_annotations:
+              summary: "n4 does not answer"
+              runbook: "A node is down"
+
+  - name: most commands are slow
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_command_seconds_bucket{instance="n1",le="1"}', values: 0+100x4 400x19 500+100x10 }
+      - { series: 'icefarm_command_seconds_bucket{instance="n1",le="2"}', values: 0+100x35 }
+      - { series: 'icefarm_command_seconds_bucket{instance="n1",le="+Inf"}', values: 0+100x35 }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: IcefarmCommandsStall, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: IcefarmCommandsStall
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "One command in ten takes 1.9s"
+              runbook: "Overload"
+      - { eval_time: 31m, alertname: IcefarmCommandsStall, exp_alerts: [] }
+
+  - name: one gateway of two sheds, and then both do
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_gateway_shed_total{job="icefarm-gateway",instance="g1"}', values: 0+1x27 }
+      - { series: 'icefarm_gateway_shed_total{job="icefarm-gateway",instance="g2"}', values: 0x9 1+1x9 10x7 }
+      - { series: 'icefarm_gateway_shed_total{job="icefarm",instance="n1"}', values: 0x27 }
+      - { series: 'icefarm_gateway_shed_total{job="icefarm",instance="n2"}', values: 0x27 }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: IcefarmGatewaysFull, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: IcefarmGatewaysFull
+        exp_alerts:
+          - exp_labels: { severity: critical, job: icefarm-gateway }
+            exp_annotations:
+              summary: "Most gateways turn newcomers away"
+              runbook: "Overload"
+      - { eval_time: 22m, alertname: IcefarmGatewaysFull, exp_alerts: [] }
+
+  - name: a certificate is renewed on its last day
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_certificate_expiry_seconds{instance="n1"}', values: 86400x4 3600x6 1209600 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: IcefarmCertificateEnds, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: IcefarmCertificateEnds
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "A certificate has less than a day left: browsers will refuse its gateway"
+              runbook: "Certificates"
+      - { eval_time: 12m, alertname: IcefarmCertificateEnds, exp_alerts: [] }
+
+  - name: one of 74 gateways dies, and then a third of them
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_processes_missing{instance="n1",kind="gateway"}', values: 1x4 25x2 0 }
+      - { series: 'icefarm_processes_expected{instance="n1",kind="gateway"}', values: 74x8 }
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: IcefarmGatewayDown
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "1 standalone gateways are down"
+              runbook: "A gateway is down"
+      - { eval_time: 5m, alertname: IcefarmGatewaysShort, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmGatewaysShort
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "25 standalone gateways are down: too few may be left for the players"
+              runbook: "A gateway is down"
+      - { eval_time: 8m, alertname: IcefarmGatewaysShort, exp_alerts: [] }
+
+  - name: two gateways of three are left, and then one
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_processes_missing{instance="n1",kind="gateway"}', values: 1x4 2x2 0 }
+      - { series: 'icefarm_processes_expected{instance="n1",kind="gateway"}', values: 3x8 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: IcefarmGatewaysShort, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmGatewaysShort
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "2 standalone gateways are down: too few may be left for the players"
+              runbook: "A gateway is down"
+      - { eval_time: 8m, alertname: IcefarmGatewaysShort, exp_alerts: [] }
+
+  - name: the same with nodes before 0.6.0
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_processes_missing{instance="n1",kind="gateway"}', values: 1x4 2x2 0 }
+      - { series: 'up{job="icefarm-gateway",instance="g1"}', values: 1x8 }
+      - { series: 'up{job="icefarm-gateway",instance="g2"}', values: 1x4 0x2 1 }
+      - { series: 'up{job="icefarm-gateway",instance="g3"}', values: 0x7 1 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: IcefarmGatewaysShort, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmGatewaysShort
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "2 standalone gateways are down: too few may be left for the players"
+              runbook: "A gateway is down"
+      - { eval_time: 8m, alertname: IcefarmGatewaysShort, exp_alerts: [] }
+
+  - name: a gateway dies, and nothing says how many there are
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_processes_missing{instance="n1",kind="gateway"}', values: 0x4 1x2 0 }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: IcefarmGatewaysShort, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: IcefarmGatewaysShort
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "1 standalone gateways are down: too few may be left for the players"
+              runbook: "A gateway is down"
+      - { eval_time: 8m, alertname: IcefarmGatewaysShort, exp_alerts: [] }
+
+  - name: processes cannot use their settings, and one overrides a key
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_process_fault{instance="n1",fault="settings_refused"}', values: 0x4 1x6 0 }
+      - { series: 'icefarm_process_fault{instance="n1",fault="settings_unusable"}', values: 0x4 1x6 0 }
+      - { series: 'icefarm_process_fault{instance="n1",fault="settings_overridden"}', values: 1x12 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: IcefarmSettingsRefused, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: IcefarmSettingsRefused
+        exp_alerts:
+          - exp_labels: { severity: warning, fault: settings_refused }
+            exp_annotations:
+              summary: "A process cannot use its edited files or a stored setting: settings_refused"
+              runbook: "Settings are not in force"
+          - exp_labels: { severity: warning, fault: settings_unusable }
+            exp_annotations:
+              summary: "A process cannot use its edited files or a stored setting: settings_unusable"
+              runbook: "Settings are not in force"
+      - { eval_time: 12m, alertname: IcefarmSettingsRefused, exp_alerts: [] }
+
+  - name: a job waits, and then goes on
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_job_idle_seconds{instance="n1"}', values: 0+60x35 0x6 }
+      - { series: 'icefarm_job_idle_seconds{instance="n2"}', values: 0x42 }
+    alert_rule_test:
+      - { eval_time: 30m, alertname: IcefarmJobStuck, exp_alerts: [] }
+      - eval_time: 31m
+        alertname: IcefarmJobStuck
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "A job has made no progress for 31m 0s"
+              runbook: "A job is stuck or forgotten"
+      - { eval_time: 41m, alertname: IcefarmJobStuck, exp_alerts: [] }
+
+  - name: a restart, a paused job, a drain and paused balancing are forgotten, and the controller moves meanwhile
+    interval: 1m
+    input_series:
+      - { series: 'icefarm_process_fault{instance="n1",fault="settings_pending"}', values: 0x4 1x361 0x6 }
+      - { series: 'icefarm_jobs_paused{instance="n1"}', values: 0x4 1x99 stale }
+      - { series: 'icefarm_jobs_paused{instance="n2"}', values: 0x106 1x259 0x6 }
+      - { series: 'icefarm_nodes_drained{instance="n1"}', values: 0x4 1x99 stale }
+      - { series: 'icefarm_nodes_drained{instance="n2"}', values: 0x106 1x259 0x6 }
+      - { series: 'icefarm_balancing_paused{instance="n1"}', values: 0x4 1x99 stale }
+      - { series: 'icefarm_balancing_paused{instance="n2"}', values: 0x106 1x259 0x6 }
+    alert_rule_test:
+      - { eval_time: 364m, alertname: IcefarmSettingsPending, exp_alerts: [] }
+      - eval_time: 365m
+        alertname: IcefarmSettingsPending
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "Edited settings have waited six hours for a restart"
+              runbook: "Settings are not in force"
+      - { eval_time: 372m, alertname: IcefarmSettingsPending, exp_alerts: [] }
+      - { eval_time: 364m, alertname: IcefarmJobForgotten, exp_alerts: [] }
+      - eval_time: 365m
+        alertname: IcefarmJobForgotten
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "Jobs have been paused for six hours"
+              runbook: "A job is stuck or forgotten"
+      - { eval_time: 372m, alertname: IcefarmJobForgotten, exp_alerts: [] }
+      - { eval_time: 364m, alertname: IcefarmDrainForgotten, exp_alerts: [] }
+      - eval_time: 365m
+        alertname: IcefarmDrainForgotten
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "Nodes have been drained for six hours: undrain or remove them"
+              runbook: "A job is stuck or forgotten"
+      - { eval_time: 372m, alertname: IcefarmDrainForgotten, exp_alerts: [] }
+      - { eval_time: 364m, alertname: IcefarmBalancingForgotten, exp_alerts: [] }
+      - eval_time: 365m
+        alertname: IcefarmBalancingForgotten
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "Automatic balancing has been paused for six hours"
+              runbook: "A job is stuck or forgotten"
+      - { eval_time: 372m, alertname: IcefarmBalancingForgotten, exp_alerts: [] }

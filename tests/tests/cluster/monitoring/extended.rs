@@ -57,9 +57,8 @@ fn dashboard_queries() -> BTreeSet<String> {
 /// The alerts' selectors that name labels. `promtool` sees only invented series, so it cannot tell whether these exist.
 fn alert_selectors() -> BTreeSet<String> {
     let rules = read(ALERTS);
-    let expressions = rules.lines().filter_map(|line| line.trim().strip_prefix("expr: "));
-    let words = expressions.flat_map(|expression| expression.split([' ', '(', ')', '[']));
-    words.filter(|word| word.ends_with('}')).map(str::to_owned).collect()
+    let words = rules.split([' ', '\n', '(', ')', '[']);
+    words.filter(|word| word.ends_with("\"}")).map(str::to_owned).collect()
 }
 
 #[test]

@@ -64,6 +64,8 @@ fn assert_a_key_stays_bound_across_the_upgrade() {
     };
     let first = send(1, "claim").expect(200);
 
+    let _ = cluster.cli().words("admin settings set log=warn").expect(3).mentions(&["admin upgrade finalize"]);
+
     // This cluster has had a history service.
     let _ = cluster.cli().words("admin upgrade finalize").expect(4).mentions(&["admin retire history"]);
     cluster.cli().retry("admin retire history");

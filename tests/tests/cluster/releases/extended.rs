@@ -2,9 +2,10 @@
 
 use super::{RELEASES, assert_includes, kept};
 use crate::history::{events, types};
+use crate::operating::rolling::RollingRestart;
 use cluster_tests::program::{icefarm, released};
 use cluster_tests::workload::{Plan, Workload};
-use cluster_tests::{Cluster, LONG, N3, SMALL, http, must, program, until};
+use cluster_tests::{Cluster, LONG, N1, N2, N3, SMALL, THREE, http, must, program, until, until_contains};
 use paxos::NodeId;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -135,6 +136,45 @@ fn upgrade_node_by_node(level: u32) {
     if level < NEWEST {
         rollback_is_refused(&mut cluster, level, &old);
     }
+}
+
+#[test]
+#[ignore = "needs the programs of earlier releases"]
+fn a_rolling_restart_upgrades_release_5_under_claims_and_settings_wait_for_the_new_level() {
+    const CLOSE: &str = "admin settings set accounts.registration=closed";
+    let mut cluster = Cluster::prepare("release-restart", SMALL);
+    let cli = cluster.cli();
+    cluster.set_program(&released(5, "icefarm"));
+    cluster.found();
+    cluster.run_nodes(&THREE);
+    for node in THREE {
+        cli.retry(&format!("admin ok-to-stop {node}"));
+    }
+
+    let workload = Workload::start(cluster.profile(), PLAN).throttled();
+    cluster.set_program(&icefarm());
+    let mut rolling = RollingRestart::begin(&cluster, &[]);
+    rolling.restart(&mut cluster, N1);
+    rolling.await_command(N2);
+    until_contains("upgrade the versions differ", || cli.words("admin status").stdout);
+    for node in [N2, N3] {
+        workload.wait_more(100, LONG);
+        rolling.restart(&mut cluster, node);
+    }
+    rolling.await_end(&cluster, 0);
+
+    until_contains("upgrade the cluster is at level 5", || cli.words("admin status").stdout);
+    let _ = cli.words(CLOSE).expect(3).mentions(&["admin upgrade finalize"]);
+    let _ = cli.words("admin upgrade finalize").expect(0);
+    cli.retry(CLOSE);
+    assert_eq!(cli.json("admin status", 0)["upgrade"], Value::Null);
+
+    workload.wait_more(100, LONG);
+    workload.stop_claiming();
+    let history = workload.finish();
+    let operator = cluster.operator();
+    operator.wait_caught_up(LONG);
+    history.assert_equal_at(&operator, cluster.nodes());
 }
 
 /// After the feature level has risen, the old program refuses the data and leaves it intact.

@@ -99,6 +99,7 @@ fn parse_interval(text: &str) -> Result<Duration, &'static str> {
 pub fn run(globals: &Globals, verb: &BackupVerb) -> Result<(), Failure> {
     match verb {
         BackupVerb::Create { target, follow, interval, logging } => {
+            log::name_process("archiver");
             logging.choose_format();
             if *follow {
                 log::detach()?;

@@ -84,7 +84,7 @@ pub fn run(globals: &Globals, args: &RestoreArgs) -> Result<(), Failure> {
             "without --keys, the players' tokens and recovery codes are void: `icefarm cluster token NAME` issues new ones",
         );
         stdout::note(
-            "all settings have their defaults, so registration is open: add the old live.toml, and the old edits of node.toml",
+            "the files have default settings, so registration is open unless the stored settings close it: add the old live.toml, and the old edits of node.toml",
         );
     }
     let data = text::quoted(&args.data.display().to_string());

@@ -140,7 +140,7 @@ fn notes(scenario: &Scenario, rehearsal: &Rehearsal, context: &Context) -> Vec<S
         notes.push("jobs or moves are under way, and what is left of them is counted too".to_owned());
     }
     if context.is_on_hold && !scenario.add.is_empty() {
-        notes.push("an operator has placed something by hand, so new nodes get their share only after `icefarm admin rebalance`".to_owned());
+        notes.push("balancing is paused, so new nodes get their share only after `icefarm admin rebalance`".to_owned());
     }
     if rehearsal.unseen_buckets > 0 {
         let percent = (rehearsal.unseen_buckets * 100).div_ceil(Bucket::COUNT);

@@ -152,6 +152,7 @@ impl ClientProto {
             | AnswerBody::Keys(_)
             | AnswerBody::Homes(_)
             | AnswerBody::Vitals(_)
+            | AnswerBody::Heat(_)
             | AnswerBody::Gateways(_)
             | AnswerBody::Push(_)
             | AnswerBody::Time(_)

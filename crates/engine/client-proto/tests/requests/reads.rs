@@ -269,6 +269,7 @@ fn reports_are_asked_for_once() {
     let sent = play.one_sent();
     let report = NodeReport {
         node: N1,
+        boot: 0,
         region: "local".into(),
         zone: String::new(),
         machine: String::new(),

@@ -123,6 +123,16 @@ impl Upgrade {
         self.peers.get(&node).and_then(Peer::reads).unwrap_or_default()
     }
 
+    /// The level that this node's data has, or is being raised to because a peer's data has it.
+    pub fn wanted_data(&self) -> FeatureLevel {
+        self.wanted.data.max(self.own.data)
+    }
+
+    /// Whether the level of any peer's data is known. A program of the first release reports none.
+    pub fn knows_a_peer(&self) -> bool {
+        self.peers.values().any(|peer| peer.version.is_some() || peer.speaks == Some(FeatureLevel::FIRST))
+    }
+
     /// Whether `node` has reported a program that cannot read `level`. Until that report, [`Self::reads`] is only a lower bound.
     pub fn is_known_to_lack(&self, node: NodeId, level: FeatureLevel) -> bool {
         self.peers.get(&node).and_then(|peer| peer.version.as_ref()).is_some_and(|version| version.reads < level)

@@ -1,15 +1,16 @@
 //! Decides which shards to split, because they are above a limit of the policy.
 //!
-//! The leader of such a shard is asked for a profile of its load, which says where to split, or that no split helps. Shards are never
-//! merged automatically, so a load that swings around a limit splits a shard once at most.
+//! The leader of such a shard is asked for a profile of its load, which says where to split, or that no split helps. A journal needs no
+//! profile, because hashes spread its entries evenly.
 
-use super::{Action, ClusterView};
+use super::{Action, ClusterView, controls};
 use crate::clock::{Micros, Mono};
 use paxos::NodeId;
 use placement::ShardId;
-use placement::directory::{Duty, Task};
+use placement::directory::{Control, Duty, Task};
 use placement::planner::ShardView;
 use placement::splits::{Load, LoadProfile, SplitDecision};
+use primitives::{Bucket, FeatureLevel};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::Order;
@@ -58,10 +59,16 @@ enum Finding {
 }
 
 /// The shards and nodes whose splits must wait for other work.
-struct Occupied {
+pub(super) struct Occupied {
     merging: BTreeSet<ShardId>,
-    /// The nodes that are splitting a shard. A split copies pages, so a node does one at a time.
+    /// The nodes that are splitting or merging a shard. Both copy pages, so a node does one at a time.
     nodes: BTreeSet<NodeId>,
+}
+
+impl Occupied {
+    pub(super) fn reserve(&mut self, view: &ShardView) {
+        self.nodes.extend(view.members());
+    }
 }
 
 impl ClusterView<'_> {
@@ -78,8 +85,12 @@ impl ClusterView<'_> {
             let age = self.profiles.of(view, excess.load).map(|(at, _)| now.since(*at));
             let is_stale = match self.finding(view, excess) {
                 Finding::Split(decision) if is_free => {
-                    occupied.nodes.extend(view.members());
-                    actions.push(Action::Order(Order::Split(decision)));
+                    occupied.reserve(view);
+                    actions.push(Action::Order(if self.level >= FeatureLevel::SIXTH {
+                        controls::order(Control::Split(decision))
+                    } else {
+                        Order::Split(decision)
+                    }));
                     continue;
                 }
                 Finding::Split(_) => false,
@@ -111,7 +122,7 @@ impl ClusterView<'_> {
 
         let state = if self.directory.is_splitting(view.shard) {
             SplitState::Splitting
-        } else if Load::ALL.into_iter().all(|load| limits.of(load).is_none()) {
+        } else if !limits.has_any() {
             SplitState::Off
         } else {
             // One load may still get the shard split if the other cannot.
@@ -139,10 +150,11 @@ impl ClusterView<'_> {
         Ok(())
     }
 
-    fn load_of(&self, view: &ShardView, load: Load) -> u64 {
+    pub(super) fn load_of(&self, view: &ShardView, load: Load) -> u64 {
         match load {
             Load::Fields => view.fields,
             Load::Commands => self.homes.busy.get(&view.shard).copied().unwrap_or(0),
+            Load::Journal => self.journals.get(&view.shard).copied().unwrap_or(0),
         }
     }
 
@@ -150,11 +162,17 @@ impl ClusterView<'_> {
         let limits = self.policies.of(view.shard).split;
         Load::ALL.into_iter().filter_map(move |load| {
             let (limit, measured) = (limits.of(load)?, self.load_of(view, load));
-            (measured > limit).then_some(Excess { load, measured, limit })
+            let is_divisible = load != Load::Journal || view.buckets.0 < view.buckets.1;
+            (measured > limit && is_divisible && load.since() <= self.level.max(FeatureLevel::FOURTH))
+                .then_some(Excess { load, measured, limit })
         })
     }
 
-    fn finding(&self, view: &ShardView, Excess { load, limit, .. }: Excess) -> Finding {
+    fn finding(&self, view: &ShardView, Excess { load, measured, limit }: Excess) -> Finding {
+        if load == Load::Journal {
+            let at = Bucket(u16::midpoint(view.buckets.0.0, view.buckets.1.0) + 1);
+            return Finding::Split(SplitDecision { shard: view.shard, at, load, measured, limit });
+        }
         let Some((_, profile)) = self.profiles.of(view, load).filter(|(_, profile)| profile.total > limit) else {
             return Finding::Unconfirmed;
         };
@@ -165,18 +183,21 @@ impl ClusterView<'_> {
         }
     }
 
-    fn occupied(&self) -> Occupied {
+    pub(super) fn occupied(&self) -> Occupied {
         let mut nodes = BTreeSet::new();
         for (_, job) in self.directory.jobs_under_way().filter(|(_, job)| !job.paused) {
             if let Task::Split { shard, .. } = job.task {
                 nodes.extend(self.shards.get(&shard).into_iter().flat_map(|view| view.members()));
             }
         }
-        Occupied { merging: self.merging(), nodes }
+
+        let merging = self.merging();
+        nodes.extend(merging.iter().filter_map(|shard| self.shards.get(shard)).flat_map(|view| view.members()));
+        Occupied { merging, nodes }
     }
 
     /// Why a shard cannot be split now. A child inherits the members, so every voter that is about to change would then move twice.
-    fn split_obstacle(&self, view: &ShardView, occupied: &Occupied) -> Option<String> {
+    pub(super) fn split_obstacle(&self, view: &ShardView, occupied: &Occupied) -> Option<String> {
         if self.directory.is_splitting(view.shard) {
             return Some("it is being split".to_owned());
         }
@@ -194,6 +215,9 @@ impl ClusterView<'_> {
             _ => Some(format!("its voter {voter} is silent")),
         };
         let splitting = || view.members().find(|node| occupied.nodes.contains(node));
-        view.voters.iter().find_map(of_voter).or_else(|| Some(format!("{} is splitting another shard", splitting()?)))
+        view.voters
+            .iter()
+            .find_map(of_voter)
+            .or_else(|| Some(format!("{} is splitting or merging another shard", splitting()?)))
     }
 }

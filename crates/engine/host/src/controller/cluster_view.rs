@@ -1,13 +1,14 @@
 //! The cluster as of the last status poll, and the steps of moves and jobs that follow from it.
 
-use super::Action;
 use super::auto_split::Profiles;
 use super::move_budget::{Machine, MoveBudget, Transfer, max_moves};
 use super::standbys::Readers;
+use super::{Action, controls};
 use paxos::NodeId;
-use placement::directory::{Duty, Job, JobOutcome, Move, Reason, Task};
+use placement::directory::{Control, Duty, Job, JobOutcome, Move, Reason, Task};
 use placement::planner::{Balancing, Handover, Limits, NodeView, Plan, ShardView, plan};
 use placement::{Homes, JobId, Policies, ShardId};
+use primitives::FeatureLevel;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::ShardChange;
@@ -21,6 +22,8 @@ const SHARDS_PER_HANDOVER: usize = 16;
 
 pub(super) struct ClusterView<'a> {
     pub(super) directory: &'a Directory,
+    /// The feature level of the directory's shard.
+    pub(super) level: FeatureLevel,
     /// The moves in progress. The directory may still list some that have ended.
     pub(super) moves: BTreeMap<ShardId, Move>,
     /// The nodes, by id.
@@ -28,6 +31,8 @@ pub(super) struct ClusterView<'a> {
     pub(super) shards: BTreeMap<ShardId, &'a ShardView>,
     /// The standbys that have not caught up, by shard.
     pub(super) lagging: &'a BTreeMap<ShardId, Vec<NodeId>>,
+    /// The entries of the large journals, by shard.
+    pub(super) journals: &'a BTreeMap<ShardId, u64>,
     /// The nodes that have been silent for so long that their remote copies get successors.
     pub(super) absent: BTreeSet<NodeId>,
     /// Whether the policy lets the replicas of silent nodes be replaced at all.
@@ -165,7 +170,8 @@ impl ClusterView<'_> {
         })
     }
 
-    /// The voter that should lead instead of `from`: the nearest to the shard's home, and then the one that leads the fewest shards.
+    /// The voter that should lead instead of `from`: the nearest to the shard's home, then one that has not just handed it over, and then
+    /// the one that leads the fewest shards.
     pub(super) fn successor(&self, view: &ShardView, from: NodeId) -> Option<NodeId> {
         let from_home = |node: NodeId| {
             let (homes, there) = (self.homes.of.get(&view.shard)?, self.region(node)?);
@@ -176,7 +182,8 @@ impl ClusterView<'_> {
         // at once, they must lead each other's shards until others vote.
         let duty = |node| self.node(node).map(|listed| listed.duty);
         let voters = view.voters.iter().copied().filter(|&node| node != from && self.is_up(node));
-        voters.min_by_key(|&node| (duty(node), from_home(node), self.load(node).1, node))
+        let has_led = |node| self.homes.former_leaders.contains(&(view.shard, node));
+        voters.min_by_key(|&node| (duty(node), from_home(node), has_led(node), self.load(node).1, node))
     }
 
     /// Begins a job to replace each lost node.
@@ -258,6 +265,7 @@ impl ClusterView<'_> {
             Some((_, job)) if job.paused || self.is_overruled(job) => Balancing::Nothing,
             // A leaderless shard is missing from the view, so its nodes would seem underloaded.
             _ if !self.is_complete => Balancing::Nothing,
+            _ if self.directory.restart().is_some() => Balancing::Nothing,
             Some(_) => Balancing::Everything,
             None if is_stable && !self.directory.is_balancing_suspended() => Balancing::Large,
             None => Balancing::Nothing,
@@ -270,7 +278,12 @@ impl ClusterView<'_> {
         if evens == Balancing::Large && plan.moves.iter().any(|begun| begun.reason == Reason::Uneven) {
             // Rebalancing runs as a job, so that operators see it and can pause it.
             let of = self.remaining(Task::Rebalance);
-            return vec![Action::Order(Order::Begin { task: Task::Rebalance, of })];
+            let order = if self.level >= FeatureLevel::SIXTH {
+                controls::order(Control::Balance(of))
+            } else {
+                Order::Begin { task: Task::Rebalance, of }
+            };
+            return vec![Action::Order(order)];
         }
         // While the directory lists a shard's move, the order that ends it would end the next one too.
         let mut seen: BTreeSet<ShardId> = self.directory.moves().keys().copied().collect();
@@ -403,6 +416,9 @@ impl ClusterView<'_> {
                 Some(JobOutcome::Failed(reason)) => (JobState::Failed, 0, reason.clone()),
                 None if job.paused => {
                     (JobState::Waiting, self.remaining(job.task), "an operator has paused it".to_owned())
+                }
+                None if job.task == Task::Rebalance && self.directory.restart().is_some() => {
+                    (JobState::Waiting, self.remaining(job.task), "a rolling restart is under way".to_owned())
                 }
                 None if !self.is_complete => {
                     let reason = "some shards have no leader just now".to_owned();

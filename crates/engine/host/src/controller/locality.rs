@@ -29,6 +29,8 @@ const DECAY_DIVISOR: u64 = 32;
 
 /// A shard's command rate is averaged over about this long.
 const RATE_WINDOW: Micros = Micros::from_secs(60);
+/// A shorter average is too noisy to move leaders by.
+const MIN_RATE_AGE: Micros = Micros::from_secs(15);
 
 /// The decayed weight of each shard's requests, by region of origin.
 type Weights = BTreeMap<ShardId, BTreeMap<String, u64>>;
@@ -112,7 +114,8 @@ impl Locality {
         let fresh = CommandRate { leader, commands, at: now, buckets: view.buckets, since: now, rate: 0 };
         let busy = self.busy.entry(view.shard).or_insert(fresh);
         if busy.buckets != view.buckets {
-            *busy = fresh;
+            // Until the first new sample replaces it, the former rate is a better guess than none.
+            *busy = CommandRate { rate: busy.rate, ..fresh };
         }
 
         if busy.leader == leader && commands >= busy.commands {
@@ -125,6 +128,15 @@ impl Locality {
             busy.rate = (busy.rate * (known - passed).0 + rate * passed.0) / known.0;
         }
         *busy = CommandRate { leader, commands, at: now, ..*busy };
+    }
+
+    /// Whether the shard takes at least one command a second.
+    pub fn is_busy(&self, shard: ShardId) -> bool {
+        self.busy.get(&shard).is_some_and(|busy| busy.rate >= 1_000)
+    }
+
+    pub fn are_rates_settled<'a>(&self, now: Mono, mut shards: impl Iterator<Item = &'a ShardId>) -> bool {
+        shards.all(|shard| self.busy.get(shard).is_some_and(|busy| now.since(busy.since) >= MIN_RATE_AGE))
     }
 
     /// Called once per plan, about every second, with the homes that it has chosen.

@@ -11,8 +11,9 @@
 //! * A shard's leader follows its players, unless the policy or an operator places it. Such changes are rate-limited.
 //! * A shard that is read from another region gets a standby there, within that region's budget.
 //! * Replicas, quorums and regions converge on the policy, one step at a time.
-//! * A shard above a limit of the policy is split, unless one bucket has nearly all of its load.
-//! * Paused jobs make no progress, and manual placements stay until an operator requests a rebalance.
+//! * A shard above a limit of the policy is split, unless one bucket has nearly all of its load. Its parts merge again when
+//!   the load is long gone.
+//! * Paused jobs make no progress, and a shard that an operator has placed is pinned.
 //!
 //! Invariant: the controller only requests changes. A shard's leader refuses one that would leave it without a quorum, or was planned for
 //! another configuration.
@@ -25,15 +26,18 @@
 //! | `locality` | where the players are: homes, voters and quorums by region |
 //! | `lasting_homes` | the homes that the policy assigns |
 //! | `remote_copies`, `standbys` | a shard's copy outside its home region; adding and removing those, and standbys for readers |
-//! | `auto_split`, `split_merge` | which shards to split; the steps of splits and merges |
+//! | `auto_split`, `auto_merge`, `split_merge` | which shards to split, and which to merge; the steps of both |
+//! | `controls` | pins, stored settings and rolling restarts |
 //! | `compliance`, `risks` | which shards meet the policy; which of them a single loss would stop |
 //! | `record` | the world's id, the nodes' keys and the policy in the directory |
 //! | `requests`, `reports` | operators' requests, and the reports on shards and regions |
 //! | `rehearsal` | a controller that runs on a model of the cluster, for `admin simulate` |
 
+mod auto_merge;
 mod auto_split;
 mod cluster_view;
 mod compliance;
+mod controls;
 mod lasting_homes;
 mod locality;
 mod move_budget;
@@ -47,21 +51,23 @@ mod split_merge;
 mod standbys;
 mod status_report;
 
+pub use controls::ControlStatus;
 pub(crate) use requests::Reply;
-pub(crate) use status_report::{standby_report, status_report};
+pub(crate) use status_report::{large_journals, standby_report, status_report};
 
 use crate::clock::{Micros, Mono};
 use crate::cluster::Cluster;
 use crate::replicas::Replicas;
 use crate::routing::RoutingTable;
+use auto_merge::QuietChildren;
 use auto_split::Profiles;
 use cluster_view::{ClusterView, change};
 use locality::Locality;
 use paxos::NodeId;
-use placement::directory::Duty;
+use placement::directory::{Control, Duty, Restart};
 use placement::planner::{NodeView, ShardView};
 use placement::splits::{Load, LoadProfile};
-use placement::{ClusterPolicy, PolicyBook, ShardId};
+use placement::{ClusterPolicy, Homes, PolicyBook, ShardId};
 use primitives::{FeatureLevel, Millis};
 use shard::state::State;
 use standbys::Needless;
@@ -70,7 +76,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::{ShardChange, StatusReport};
 use wire::splits::HotSpot;
 use wire::vitals::PlacementRisks;
-use wire::{Directory, Order, Roster, Unmet};
+use wire::{Change, Directory, Order, Roster, Unmet};
 
 /// How long a status report stays valid.
 const REPORT_TTL: Micros = Micros::from_ms(2_500);
@@ -90,6 +96,8 @@ const SMALL_CLUSTER_SHARDS: usize = 1_024;
 const MOVE_TARGET_TIMEOUT: Micros = Micros::from_secs(30);
 /// A remote copy whose node is silent for this long gets a successor. A shard has only one, so this cannot wait as long as for a voter.
 const REMOTE_COPY_TIMEOUT: Micros = Micros::from_secs(15);
+/// For this long, balancing does not return a shard to the node that it has taken it from, unless the shard is idle.
+const HANDOVER_MEMORY: Micros = Micros::from_secs(600);
 
 /// The state of the directory's shard, if this node leads that shard and so runs the controller.
 pub(crate) fn led_directory<'a>(routing: &RoutingTable, replicas: &'a Replicas) -> Option<&'a State> {
@@ -115,9 +123,16 @@ impl Action {
     fn shards(&self) -> Vec<ShardId> {
         match self {
             Self::Change { shard, .. } => vec![*shard],
-            Self::Order(Order::Moves(moves)) => moves.iter().map(|next| next.shard).collect(),
             Self::Order(Order::Split(decision)) => vec![decision.shard],
-            Self::Order(_) | Self::SendRoster(..) | Self::AskProfile { .. } => Vec::new(),
+            Self::Order(Order::Control(control)) => {
+                if let Control::Split(decision) = **control {
+                    vec![decision.shard]
+                } else {
+                    Vec::new()
+                }
+            }
+            Self::Order(order) => order.moves().iter().map(|next| next.shard).collect(),
+            Self::SendRoster(..) | Self::AskProfile { .. } => Vec::new(),
         }
     }
 }
@@ -140,9 +155,16 @@ pub(crate) struct Controller {
     shards: BTreeMap<ShardId, (Mono, ShardView)>,
     /// The standbys that had not caught up in those reports.
     lagging: BTreeMap<ShardId, Vec<NodeId>>,
+    /// The entries of the large journals in those reports.
+    journals: BTreeMap<ShardId, u64>,
     locality: Locality,
     needless: Needless,
     profiles: Profiles,
+    quiet_children: QuietChildren,
+    /// When balancing took each busy shard from a node.
+    handed_over: BTreeMap<(ShardId, NodeId), Mono>,
+    /// When the rolling restart was last seen to change.
+    restart_renewed: Option<(Mono, Restart)>,
     /// The shards that no split can help, as of the last plan, the worst first.
     hot_spots: Vec<HotSpot>,
     /// The log time of the newest home that a plan has taken into account.
@@ -182,6 +204,10 @@ impl Controller {
             locality: Locality::new(PolicyBook::default().policies(founded.0)),
             needless: Needless::default(),
             profiles: Profiles::default(),
+            quiet_children: QuietChildren::new(),
+            handed_over: BTreeMap::new(),
+            restart_renewed: None,
+            journals: BTreeMap::new(),
             hot_spots: Vec::new(),
             homes_at: Millis(0),
             reports: BTreeMap::new(),
@@ -289,6 +315,10 @@ impl Controller {
                     Some(nodes) => self.lagging.insert(view.shard, nodes),
                     None => self.lagging.remove(&view.shard),
                 };
+                match report.balancing.as_mut().and_then(|balancing| balancing.journals.remove(&view.shard)) {
+                    Some(entries) => self.journals.insert(view.shard, entries),
+                    None => self.journals.remove(&view.shard),
+                };
                 self.shards.insert(view.shard, (now, view));
             }
         }
@@ -315,6 +345,7 @@ impl Controller {
 
     fn step(&mut self, now: Mono, directory: &Directory) -> Vec<Action> {
         let actions = self.next_actions(now, directory);
+        self.remember_handovers(now, directory, &actions);
         self.orders = actions.iter().filter(|action| matches!(action, Action::Order(_))).count();
         if actions != self.last.0 {
             self.last = (actions.clone(), now);
@@ -325,9 +356,25 @@ impl Controller {
         actions
     }
 
+    /// Notes the busy shards that leave a leader in service, whether for balancing or as part of a move.
+    fn remember_handovers(&mut self, now: Mono, directory: &Directory, actions: &[Action]) {
+        self.handed_over.retain(|_, at| now.since(*at) < HANDOVER_MEMORY);
+        for action in actions {
+            if let Action::Change { leader, shard, change: ShardChange::Members(Change::Lead(_)), .. } = *action
+                && self.locality.is_busy(shard)
+                && directory.nodes().get(&leader).is_some_and(|listed| listed.duty == Duty::Full)
+            {
+                self.handed_over.insert((shard, leader), now);
+            }
+        }
+    }
+
     fn next_actions(&mut self, now: Mono, directory: &Directory) -> Vec<Action> {
         self.update_liveness(now, directory);
         let mut actions = self.sync_nodes(directory);
+        if self.level >= FeatureLevel::SIXTH {
+            actions.extend(self.maintain_controls(now, directory));
+        }
         let is_gone = |node| self.silent_since.get(&node).is_some_and(|since| now.since(*since) > MOVE_TARGET_TIMEOUT);
         let (cluster, next) = self.view(now, directory).advance_moves(is_gone);
         actions.extend(next);
@@ -371,10 +418,14 @@ impl Controller {
             let busy = |actions: &[Action]| actions.iter().flat_map(Action::shards).collect();
             let (splits, hot_spots) = cluster.plan_splits(now, &busy(&actions));
             actions.extend(splits);
+            let (merges, quiet_children) = cluster.plan_merges(now, &self.quiet_children, &busy(&actions));
+            actions.extend(merges);
 
             let (steps, needless) = cluster.fit_standbys(now, &self.needless, &busy(&actions));
             actions.extend(steps.into_iter().chain(cluster.fit_home_map().map(Action::Order)));
-            (self.needless, self.hot_spots) = (needless, hot_spots);
+            self.needless = needless;
+            self.hot_spots = hot_spots;
+            self.quiet_children = quiet_children;
         }
 
         (self.homes_at, self.idle_until) = (homes_at, idle_until);
@@ -394,6 +445,7 @@ impl Controller {
         self.reports.retain(|_, (at, _)| now.since(*at) <= REPORT_TTL);
         self.shards.retain(|_, (at, _)| now.since(*at) <= REPORT_TTL);
         self.lagging.retain(|shard, _| self.shards.contains_key(shard));
+        self.journals.retain(|shard, _| self.shards.contains_key(shard));
         let up: BTreeSet<NodeId> = self.reports.keys().copied().filter(|node| !directory.was_removed(*node)).collect();
         self.silent_since.retain(|node, _| !up.contains(node) && directory.nodes().contains_key(node));
         for &node in directory.nodes().keys().filter(|node| !up.contains(node)) {
@@ -467,12 +519,19 @@ impl Controller {
 
         let is_complete = split_merge::spans_all_buckets(self.shards.values().map(|(_, view)| view.buckets));
         let shards = self.shards.iter().map(|(&shard, (_, view))| (shard, view)).collect();
-        let homes = self.locality.homes(directory, &nodes, &shards);
+        let homes = Homes {
+            pinned: directory.pinned().iter().copied().chain(self.new_placements(directory).into_keys()).collect(),
+            former_leaders: self.handed_over.keys().copied().collect(),
+            are_rates_settled: self.locality.are_rates_settled(now, self.shards.keys()),
+            ..self.locality.homes(directory, &nodes, &shards)
+        };
         let lists_all = self.up.iter().all(|node| directory.nodes().contains_key(node));
         let (moves, loads) = (directory.moves().clone(), OnceCell::new());
         let is_absent = |since: &Mono| now.since(*since) >= REMOTE_COPY_TIMEOUT;
         ClusterView {
+            level: self.level,
             lagging: &self.lagging,
+            journals: &self.journals,
             replaces_silent: self.replace_after() < Micros::MAX,
             absent: self.silent_since.iter().filter(|(_, since)| is_absent(since)).map(|(node, _)| *node).collect(),
             directory,

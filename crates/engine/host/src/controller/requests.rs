@@ -1,17 +1,18 @@
 //! Answers operators' requests about jobs, placement and the policy, or turns them into orders for the directory.
 
 use super::cluster_view::ClusterView;
-use super::{Controller, record, split_merge};
+use super::{Controller, controls, record, split_merge};
 use crate::clock::{Micros, Mono};
 use crate::cluster::Cluster;
 use paxos::NodeId;
-use placement::directory::{Job, JobOutcome, Task};
+use placement::directory::{Control, Job, JobOutcome, Task};
 use placement::planner::{Limits, Plan};
 use placement::{ShardId, ShardMap};
 use primitives::FeatureLevel;
 use shard::game::{RuleBook, check_rules_version};
 use shard::state::State;
 use std::collections::BTreeSet;
+use wire::controls::ControlAsk;
 use wire::{ClusterSnapshot, Directory, DirectoryAnswer, DirectoryAsk, Order, PolicyReport, Refusal, Unmet};
 
 /// Within this time, a new controller has a report from every shard that has a leader.
@@ -47,13 +48,16 @@ impl Controller {
             return Err(too_early(FeatureLevel::SECOND, reason));
         };
         self.set_policy(record::policy_in_force(now, cluster, state));
-        if matches!(ask, DirectoryAsk::ApplyPolicy { .. } | DirectoryAsk::Rotate(_) | DirectoryAsk::Adopt(_))
-            && state.level() < ask.since()
-        {
+        self.level = state.level();
+        let is_stored = matches!(&ask, DirectoryAsk::Control(ask) if **ask != ControlAsk::Read)
+            || matches!(ask, DirectoryAsk::ApplyPolicy { .. } | DirectoryAsk::Rotate(_) | DirectoryAsk::Adopt(_));
+        if is_stored && state.level() < ask.since() {
             let what = if ask.since() <= FeatureLevel::THIRD {
                 "its policy, its keys and optional mechanics"
             } else if matches!(ask, DirectoryAsk::Adopt(_)) {
                 "collections, guards, calls, first orders and crops that need buildings"
+            } else if matches!(ask, DirectoryAsk::Control(_)) {
+                "settings, pins, a pause of balancing and rolling restarts"
             } else {
                 "zones, shares, budgets and limits for splits"
             };
@@ -67,6 +71,10 @@ impl Controller {
         let ask = with_mechanics_in_force(state, ask);
         if self.is_early(now, directory, &ask) || self.awaits_new_shard(now, &ask) {
             return Err(RETRY_SOON);
+        }
+
+        if ask == DirectoryAsk::Begin(Task::Rebalance) {
+            self.handed_over.clear();
         }
 
         let may_pass_soon = awaits_listing(directory, cluster.detector().reachable(), &ask);
@@ -92,7 +100,7 @@ impl Controller {
                 | DirectoryAsk::ReviewPolicy(_)
                 | DirectoryAsk::Policy
                 | DirectoryAsk::Snapshot
-        );
+        ) || matches!(ask, DirectoryAsk::Control(ask) if matches!(**ask, ControlAsk::Pin(..)));
         let is_new = self.first_poll.is_none_or(|since| now.since(since) < WARM_UP_PERIOD);
         let is_listed =
             self.reports.keys().all(|node| directory.nodes().contains_key(node) || directory.was_removed(*node));
@@ -120,7 +128,14 @@ impl Controller {
         ask: DirectoryAsk,
         policy_report: impl FnOnce(Unmet) -> PolicyReport,
     ) -> Result<Reply, String> {
-        let cluster = self.view(now, directory);
+        let mut cluster = self.view(now, directory);
+        if matches!(ask, DirectoryAsk::Plan | DirectoryAsk::Begin(Task::Rebalance)) {
+            // An operator's rebalance unpins all shards.
+            cluster.homes.pinned.clear();
+            cluster.homes.former_leaders.clear();
+        }
+        let has_pins = self.level >= FeatureLevel::SIXTH;
+
         let answer = match ask {
             // A client that was interrupted repeats its request.
             DirectoryAsk::Begin(Task::Remove(node)) if directory.was_removed(node) => {
@@ -135,11 +150,19 @@ impl Controller {
             DirectoryAsk::Undrain(node) => return Ok(Reply::Propose(Order::Undrain(node))),
             DirectoryAsk::Pause(job, paused) => return Ok(Reply::Propose(Order::Pause(job, paused))),
             DirectoryAsk::Move(shard, from, to) => {
-                return Ok(Reply::Propose(Order::Moves(cluster.manual_move(shard, from, to)?)));
+                let moves = cluster.manual_move(shard, from, to)?;
+                return Ok(Reply::Propose(match moves[..] {
+                    [begun] if has_pins => controls::order(Control::Move(begun)),
+                    _ => Order::Moves(moves),
+                }));
             }
             DirectoryAsk::Home(shard, node) => {
-                return Ok(Reply::Propose(Order::Homes(vec![cluster.manual_home(shard, node)?])));
+                let home = cluster.manual_home(shard, node)?;
+                let order =
+                    if has_pins { controls::order(Control::Home(shard, home.1)) } else { Order::Homes(vec![home]) };
+                return Ok(Reply::Propose(order));
             }
+            DirectoryAsk::Control(ask) => return cluster.control(*ask),
             DirectoryAsk::AdoptKeepingMechanics(book) => return adopt(&cluster, book),
             DirectoryAsk::Adopt(rules) => return adopt(&cluster, rules),
             DirectoryAsk::Split(shard) | DirectoryAsk::Merge(shard, _) => {

@@ -7,6 +7,7 @@ use crate::replicas::Replicas;
 use paxos::NodeId;
 use placement::ShardId;
 use placement::planner::ShardView;
+use placement::splits::JOURNAL_LIMIT;
 use shard::Replica;
 use shard::game::Game;
 use std::collections::BTreeMap;
@@ -63,6 +64,13 @@ pub(crate) fn status_report(
         ages: per_region(ages, u64::max),
         ..StatusReport::default()
     }
+}
+
+/// The entries in the journals of the shards that this node leads. A journal far below its limit is left out.
+pub(crate) fn large_journals(replicas: &Replicas, leadership: &Leadership) -> BTreeMap<ShardId, u64> {
+    let entries = |(shard, replica): (ShardId, &Replica)| Some((shard, replica.state().game()?.journal_len() as u64));
+    let journals = replicas.among(leadership.leads()).filter_map(entries);
+    journals.filter(|(_, entries)| *entries > JOURNAL_LIMIT / 16).collect()
 }
 
 /// `None` if there is nothing to report.

@@ -1,6 +1,7 @@
 //! The controller alone, with synthetic status reports.
 
 mod auto_split;
+mod controls;
 mod rehearsals;
 mod remote_copies;
 mod split_merge;
@@ -12,7 +13,7 @@ use placement::directory::{Job, Move, Reason, Task};
 use placement::policy::PolicyEntry;
 use placement::{JobId, Location, PolicyBook, QuorumPolicy, Survive};
 use primitives::Bucket;
-use wire::peer::{ShardLoad, StandbyReport};
+use wire::peer::{BalancingReport, ShardLoad, StandbyReport};
 use wire::{Change, DirectoryAnswer, DirectoryAsk, JobReport, JobState, PlacementReport};
 
 /// A directory, its controller, and the shards as their leaders would report them.
@@ -24,6 +25,8 @@ struct World {
     up: Vec<u32>,
     /// When an operator last placed something by hand.
     by_hand: Millis,
+    /// What every node reports of pins and journals.
+    balancing: BalancingReport,
     /// The changes that were ordered last.
     changes: Vec<(ShardId, ShardChange)>,
     /// The regions, assigned to the nodes in turn, and the round trips between them in milliseconds.
@@ -81,6 +84,7 @@ impl World {
             shards: (1..=shards).map(shard).collect(),
             up: (1..=nodes).collect(),
             by_hand: Millis(0),
+            balancing: BalancingReport::default(),
             changes: Vec::new(),
             regions: vec![""],
             rtt: BTreeMap::new(),
@@ -135,6 +139,7 @@ impl World {
                     roster: u64::MAX,
                     in_doubt: false,
                     cheers: None,
+                    balancing: Some(self.balancing.clone()),
                     standbys: Some(StandbyReport {
                         lagging: self.shards.iter().map(|view| (view.shard, self.lagging.clone())).collect(),
                         leaderless: Vec::new(),

@@ -2,11 +2,11 @@
 
 use super::Host;
 use crate::clock::{Mono, Now};
-use crate::controller::{Action, led_directory, standby_report, status_report};
+use crate::controller::{Action, large_journals, led_directory, standby_report, status_report};
 use paxos::NodeId;
 use primitives::FeatureLevel;
 use wire::Roster;
-use wire::peer::{PeerMessage, StatusReport};
+use wire::peer::{BalancingReport, PeerMessage, StatusReport};
 use wire::splits::ProfileMessage;
 
 impl Host {
@@ -39,7 +39,15 @@ impl Host {
 
     /// The report for a controller that `reads` this feature level.
     pub(super) fn status_report(&mut self, now: Mono, reads: FeatureLevel) -> StatusReport {
-        let (by_hand, demand) = (self.membership.placed_by_hand(), self.clients.take_demand());
+        let demand = self.clients.take_demand();
+        let manual = self.membership.manual_placements();
+        let by_hand = manual.last_without_pin();
+        let balancing = BalancingReport {
+            placed: manual.report_pins(),
+            journals: large_journals(&self.replicas, &self.leadership),
+        };
+        let has_balancing = self.cluster_level() >= FeatureLevel::SIXTH && balancing != BalancingReport::default();
+
         let knows_standbys = reads.min(self.cluster.upgrade().own_reads()) >= FeatureLevel::FIFTH;
         let standbys = knows_standbys.then(|| standby_report(now, &self.cluster, &self.replicas)).flatten();
         let cheers = u32::try_from(self.cheers.held()).ok().filter(|held| *held > 0);
@@ -48,6 +56,7 @@ impl Host {
             demand,
             cheers,
             standbys,
+            balancing: has_balancing.then_some(balancing),
             ..status_report(now, &self.cluster, &self.replicas, &self.leadership)
         }
     }

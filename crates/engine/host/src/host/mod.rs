@@ -11,6 +11,7 @@
 //! | `cross_shard` | messages from one shard to another |
 //! | `cheers` | cheers, from clients and from peers |
 //! | `controller` | status polls, and the controller's actions |
+//! | `roster_check` | the controller's confirmation of the stored settings, after a start |
 //! | `memory` | the pressure on the memory, and its account |
 //! | `status` | readiness and metrics, for the driver |
 
@@ -22,6 +23,7 @@ mod cross_shard;
 mod memory;
 mod peers;
 mod requests;
+mod roster_check;
 mod status;
 mod ticks;
 mod turn;
@@ -40,6 +42,7 @@ use crate::config::{HostConfig, RecoveredShard};
 use crate::controller::Controller;
 use crate::disk::Disk;
 use crate::error::HostError;
+use crate::heat::Heat;
 use crate::installer::Installer;
 use crate::leadership::{Elector, Leadership};
 use crate::membership::{self, Membership};
@@ -52,6 +55,7 @@ use crate::routing::RoutingTable;
 use crate::snapshots::Snapshots;
 use placement::ShardId;
 use primitives::FeatureLevel;
+use roster_check::RosterState;
 use shard::Replica;
 use std::collections::BTreeMap;
 
@@ -75,11 +79,13 @@ pub struct Host {
     leadership: Leadership,
     clients: Clients,
     sampler: Sampler,
+    heat: Heat,
     estate_interval: Option<Micros>,
     cheers: Cheers,
     access: AccessCopy,
     membership: Membership,
     controller: Controller,
+    roster_state: RosterState,
     /// The feature level and the version of the rules that all leaders had in this round of probes. Every peer's report asks for a check.
     leaders_current_at: Option<(FeatureLevel, u32)>,
     /// How many steps the replicas have taken.
@@ -118,6 +124,8 @@ impl Host {
             routing: RoutingTable::new(config.map),
             access: AccessCopy::new(config.access),
             clients: Clients::new(config.report),
+            heat: Heat::default(),
+            roster_state: RosterState::default(),
             leaders_current_at: None,
             steps: 0,
             membership,

@@ -176,6 +176,7 @@ impl Host {
             PeerMessage::StatusReport(report) => self.handle_status_report(now, from, *report),
             PeerMessage::Profile(message) => self.handle_profile_message(now.mono, from, *message),
             PeerMessage::Roster(roster) => self.handle_roster(now.mono, *roster),
+            PeerMessage::RosterCheck(message) => self.handle_roster_check(from, *message),
             PeerMessage::Change { shard, configuration, change } => {
                 let (membership, mut cx) = self.membership();
                 membership.follow_plan(now, shard, configuration, change, &mut cx);

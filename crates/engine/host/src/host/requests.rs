@@ -4,6 +4,7 @@ use super::Host;
 use crate::clients::{Router, sampler};
 use crate::clock::{Mono, Now};
 use crate::controller::{Reply, led_directory};
+use crate::heat::Weight;
 use paxos::NodeId;
 use placement::{Layout, ShardId};
 use primitives::{Bucket, FeatureLevel, PlayerName};
@@ -11,6 +12,7 @@ use shard::game::Game;
 use shard::{ConnId, Origin, Replica, Submitter};
 use wire::audit::Sampled;
 use wire::client::FIRST_INTERNAL_ID;
+use wire::heat::HeatReport;
 use wire::history::{HistoryAnswer, HistoryFailure, HistoryReply};
 use wire::{
     Answer, AnswerBody, Envelope, LedHoldings, NodeFigures, NodeReport, Refusal, ReplicaReport, Request, RequestBody,
@@ -57,6 +59,11 @@ impl Host {
                 Router { service: self.service(now.mono), map: self.routing.map(), is_disk_full: self.is_disk_full() };
             router.refusal(&request.body)
         });
+        if refusal.is_none()
+            && let Some(weight) = self.heat.sample()
+        {
+            self.count_heat(now, &request.body, weight);
+        }
         if let Some(body) = refusal.map(AnswerBody::Refused).or_else(|| self.dispatch(now, origin, request.body)) {
             self.clients.answer(origin, body);
         }
@@ -88,6 +95,29 @@ impl Host {
     /// The clients' requests that wait at all replicas, and their watches.
     pub fn pending_requests(&self) -> usize {
         self.clients.pending()
+    }
+
+    /// Only a shard's leader counts its writes, because a client repeats those that it has sent elsewhere.
+    fn count_heat(&mut self, now: Now, body: &RequestBody, weight: Weight) {
+        let now = self.log_time(now);
+        if let RequestBody::Write { shard, envelope } = body {
+            if !envelope.needs_leader() || self.leadership.leads().contains(shard) {
+                self.heat.count_write(now, *shard, envelope, self.cluster.founding().seed, weight);
+            }
+        } else if let RequestBody::Read { shard, .. } | RequestBody::Gather { shard, .. } = body {
+            self.heat.count_read(now, *shard, weight);
+        }
+    }
+
+    /// Where this node's requests go, now and in the last `minutes`.
+    pub fn heat(&mut self, now: Now, minutes: u8) -> HeatReport {
+        let now = self.log_time(now);
+        let mut report = self.heat.report(now, minutes, self.clients.streams().all_watched_chunks());
+        let earlier = report.minutes.iter_mut().flat_map(|minute| &mut minute.heaviest);
+        for writer in report.heaviest.iter_mut().chain(earlier) {
+            writer.shard = self.routing.map().shard_of(writer.bucket).shard;
+        }
+        report
     }
 
     fn sample_read(&mut self, now: Mono, body: &RequestBody) {
@@ -206,8 +236,8 @@ impl Host {
     fn replica_reports(&self, now: Mono) -> Vec<ReplicaReport> {
         let report = |(shard, replica): (ShardId, &Replica)| ReplicaReport {
             unheeded: self.cluster.stale_members(replica.paxos().configuration()),
-            // Operators take a shard with a leader to be served, so a leader that does not serve is not reported.
-            leader: self.service(now).serving_leader(shard, replica),
+            // Operators take a shard with a leader to be served, and a replica that knows the leader to vote.
+            leader: self.service(now).serving_leader(shard, replica).filter(|_| !self.is_disk_full()),
             ..replica.report()
         };
         self.replicas.iter().map(report).collect()

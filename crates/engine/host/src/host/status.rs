@@ -4,6 +4,7 @@ use super::Host;
 use crate::clients::streams::StreamStatus;
 use crate::clock::{Micros, Mono, Now};
 use crate::cluster::DiskDoubt;
+use crate::controller::{ControlStatus, led_directory};
 use paxos::{NodeId, Record, Slot};
 use placement::{Founding, PeerBoots, ReadLevels, ShardId, WorldId};
 use primitives::FeatureLevel;
@@ -55,6 +56,8 @@ pub struct NodeStatus {
     pub streams: StreamStatus,
     /// The reports and chunks that the replicas owe to the estate index.
     pub estate_reports: usize,
+    /// What operators have changed or begun; nothing unless the node runs the controller.
+    pub controls: ControlStatus,
     /// The entries in the replicas' journals: in all, and in the fullest.
     pub journal_entries: (usize, usize),
     /// The records in the node's copy of the access list.
@@ -454,6 +457,9 @@ impl Host {
             leaderless: self.leaderless(),
             without_quorum: self.without_quorum(),
             unserved: self.unserved(now.mono).len(),
+            controls: led_directory(&self.routing, &self.replicas)
+                .map(|state| self.controller.control_status(self.log_time(now), state.directory()))
+                .unwrap_or_default(),
             unmet: self.controller.unmet().by_requirement().map(|(_, shards)| shards.len()),
             files_differ: file_groups
                 .map(|groups| groups.first().is_some_and(|most| !most.contains(&self.cluster.me()))),

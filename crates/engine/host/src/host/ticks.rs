@@ -36,6 +36,7 @@ impl Host {
         self.check_rollback(now);
         if let Some(seq) = self.cluster.begin_probe_round(now.mono, &self.replicas, &self.routing, &mut self.outbox) {
             self.probe_round(now, seq);
+            self.check_roster(now.mono);
         }
         if self.controller.next_poll().is_some_and(|at| now.mono >= at) {
             self.poll_status(now);

@@ -6,8 +6,10 @@
 //! | `join_leave` | when a replica is created or removed |
 //! | `split_merge` | child shards until they are durable, and frozen shards until they are merged |
 //! | `reconfigure` | changes of members and leaders that an operator or the controller asks for |
+//! | `manual_placements` | the operators' changes among those, which pin their shards |
 
 mod join_leave;
+mod manual_placements;
 mod reconfigure;
 mod split_merge;
 pub(crate) mod transitions;
@@ -24,9 +26,10 @@ use crate::replicas::Replicas;
 use crate::replicas::schedule::Schedule;
 use crate::routing::RoutingTable;
 use crate::snapshots::Snapshots;
+use manual_placements::ManualPlacements;
 use paxos::{Message, NodeId, QuorumSystem, Recovered};
 use placement::{ShardId, ShardInfo, ShardMap};
-use primitives::{Millis, WorldSeed};
+use primitives::WorldSeed;
 use shard::game::RuleBook;
 use shard::{ChildShard, Genesis, Replica, Restored};
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,8 +50,7 @@ pub(crate) struct Membership {
     departures: BTreeMap<ShardId, u64>,
     /// The replicas that were frozen at their last step. While there is none, no step needs to look at its neighbour.
     frozen: BTreeSet<ShardId>,
-    /// When an operator last placed a replica or a leader through this node.
-    placed_by_hand: Millis,
+    manual: ManualPlacements,
     /// The replicas that were removed in this turn, and whether a shard began or ended in it.
     removed: Vec<Replica>,
     is_map_changed: bool,
@@ -78,7 +80,7 @@ impl Membership {
             early_pre_votes: BTreeMap::new(),
             departures: BTreeMap::new(),
             frozen: BTreeSet::new(),
-            placed_by_hand: Millis(0),
+            manual: ManualPlacements::default(),
             removed: Vec::new(),
             is_map_changed: false,
         }
@@ -92,8 +94,8 @@ impl Membership {
         self.transitions.left()
     }
 
-    pub fn placed_by_hand(&self) -> Millis {
-        self.placed_by_hand
+    pub fn manual_placements(&mut self) -> &mut ManualPlacements {
+        &mut self.manual
     }
 
     /// Starts the replica on node `me` of the shard `info`.

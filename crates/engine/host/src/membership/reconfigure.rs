@@ -54,7 +54,7 @@ impl Membership {
             && replica.handle_change(origin, change, &incarnations, &can_vote, deadline)
             && is_by_hand
         {
-            self.placed_by_hand = now.wall;
+            self.manual.note(now.wall, shard, cluster.upgrade().cluster());
         }
     }
 }

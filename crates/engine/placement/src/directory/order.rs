@@ -1,6 +1,6 @@
 //! The commands of the directory's state machine.
 
-use super::{JobId, JobOutcome, Location, Move, StandbyMark, Task};
+use super::{Control, JobId, JobOutcome, Location, Move, StandbyMark, Task};
 use crate::cluster_record::{ClusterPolicy, KeyId, WorldId};
 use crate::home_map::HomeMap;
 use crate::homes::HomeSource;
@@ -60,9 +60,21 @@ pub enum Order<R> {
     MarkStandbys(Vec<(StandbyMark, bool)>),
     /// Begins a split that the policy asks for, and records why, unless the shard is being split.
     Split(SplitDecision),
+    /// An order of feature level 6.
+    Control(Box<Control>),
 }
 
 impl<R: primitives::Edition> Order<R> {
+    /// The moves that the order starts.
+    pub fn moves(&self) -> &[Move] {
+        if let Self::Control(control) = self
+            && let Control::Move(begun) = &**control
+        {
+            return std::slice::from_ref(begun);
+        }
+        if let Self::Moves(moves) = self { moves } else { &[] }
+    }
+
     /// The feature level with which the order was introduced.
     pub fn since(&self) -> FeatureLevel {
         match self {
@@ -70,7 +82,9 @@ impl<R: primitives::Edition> Order<R> {
             Self::Moves(moves) => moves.iter().map(|next| next.reason.since()).fold(FeatureLevel::SECOND, Ord::max),
             Self::Policy(policy) | Self::PolicyFiles(policy) => policy.since(),
             Self::AtRevision(_, order) => order.since().max(FeatureLevel::THIRD),
-            Self::HomeMap(_) | Self::MarkStandbys(_) | Self::Split(_) => FeatureLevel::FOURTH,
+            Self::HomeMap(_) | Self::MarkStandbys(_) => FeatureLevel::FOURTH,
+            Self::Split(decision) => decision.load.since(),
+            Self::Control(_) => FeatureLevel::SIXTH,
             Self::Begin { .. }
             | Self::ByHand(_)
             | Self::Undrain(_)
@@ -99,6 +113,12 @@ pub enum OrderError<E> {
     /// The step does not belong to the current rotation.
     #[error(transparent)]
     Rotation(OtherRotation),
+    /// Two rolling restarts could stop a majority.
+    #[error("another rolling restart is under way: `icefarm admin rolling-restart --cancel` ends it")]
+    OtherRestart,
+    /// The rolling restart has lost its lease.
+    #[error("the rolling restart was cancelled, or has expired")]
+    RestartEnded,
     /// Another order was applied after this one had been validated. A retry validates it again.
     #[error("another order came first")]
     Conflict,

@@ -1,6 +1,6 @@
 //! What a restore from an archive, and a recovery without a majority, do to the directory.
 
-use super::{Directory, Level3State, Roster};
+use super::{Directory, Level3State, Level4State, Roster};
 use crate::{ClusterRecord, HomeMap, Keyring, MergedShards};
 use paxos::NodeId;
 use primitives::Edition;
@@ -9,14 +9,15 @@ use primitives::Edition;
 const SKIPPED_VERSIONS: u64 = 1 << 20;
 
 impl<R: Edition> Directory<R> {
-    /// The directory of a new cluster with the same world, in which the shards `ended` were merged. It keeps the rules, the policy and
-    /// its homes, and forgets nodes, jobs and the world's id.
+    /// The directory of a new cluster with the same world, in which the shards `ended` were merged. It keeps the rules, the settings, the
+    /// policy and its homes, and forgets nodes, jobs and the world's id.
     #[must_use]
     pub fn restored(&self, ended: MergedShards, keyring: Keyring) -> Self {
         let homes = HomeMap { pins: Vec::new(), ..self.third.record.homes.clone() };
-        let record =
-            ClusterRecord { policy: self.third.record.policy.clone(), keyring, homes, ..ClusterRecord::default() };
-        let third = Level3State { record, ..Level3State::default() };
+        let ClusterRecord { policy, settings, .. } = self.third.record.clone();
+        let record = ClusterRecord { policy, keyring, homes, settings, ..ClusterRecord::default() };
+        let fourth = Level4State { sixth: self.third.fourth.sixth.restored(), ..Level4State::default() };
+        let third = Level3State { record, fourth, ..Level3State::default() };
         Self { version: 1, rules: self.rules.clone(), ended, third, ..Self::default() }
     }
 

@@ -1,6 +1,6 @@
 //! The planner's pass that hands over leaderships.
 
-use super::{Handover, Limits, Planner, ShardState};
+use super::{Handover, Limits, Planner, ShardState, narrows_gap};
 use crate::homes::is_much_nearer;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,7 @@ impl Planner<'_> {
         then < now && (is_named || is_much_nearer(then, now))
     }
 
-    /// Hands leaderships over, away from the nodes that may not lead, and then from those that lead the most.
+    /// Hands leaderships over, away from the nodes that may not lead, and nearer to their homes.
     pub(super) fn hand_over(&mut self, limits: Limits) {
         for row in 0..self.rows.len() {
             if self.handovers.len() >= limits.handovers {
@@ -27,6 +27,17 @@ impl Planner<'_> {
                 self.transfer(row, to);
             }
         }
+    }
+
+    /// Whether balancing may let `to` lead `row`: it is no further from home, and has not just handed the shard over.
+    pub(super) fn may_balance_onto(&self, row: &ShardState<'_>, to: usize) -> bool {
+        !self.keeps_controller(row)
+            && self.distance_from_home(row, to) <= self.distance_from_home(row, row.leader)
+            && !self.homes.former_leaders.contains(&(row.view.shard, self.nodes[to].node))
+    }
+
+    /// Hands leaderships over from the nodes that lead the most.
+    pub(super) fn balance_leaders(&mut self, limits: Limits) {
         let leaders: Vec<usize> = (0..self.states.len()).filter(|&at| self.states[at].may_lead).collect();
         let leader_load = |planner: &Self, at: &usize| planner.states[*at].leader_load;
         let (Some(most), Some(least)) = (
@@ -40,7 +51,7 @@ impl Planner<'_> {
             return;
         }
         let mut rows_of: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
-        for (nth, row) in self.rows.iter().enumerate().filter(|(_, row)| !row.busy) {
+        for (nth, row) in self.rows.iter().enumerate().filter(|(_, row)| row.may_change_leader()) {
             rows_of.entry(row.leader).or_default().push(nth);
         }
         let mut donors: BTreeSet<(u64, usize)> = leaders.iter().map(|at| (leader_load(self, at), *at)).collect();
@@ -65,11 +76,10 @@ impl Planner<'_> {
         let mut best: Option<(u64, usize, usize)> = None;
         for (nth, &row) in rows.iter().enumerate() {
             let shard = &self.rows[row];
-            let near = |to: &usize| self.distance_from_home(shard, *to) <= self.distance_from_home(shard, from);
-            let Some(to) = self.successor(row, false).filter(near) else { continue };
+            let is_allowed = |to: &usize| self.may_balance_onto(shard, *to) && self.may_even_out_onto(shard, *to);
+            let Some(to) = self.successor(row, false).filter(is_allowed) else { continue };
             let leader_load = self.states[to].leader_load;
-            // Skip a shard that is heavier than the gap between the nodes.
-            if leader_load + shard.leader_weight < self.states[from].leader_load
+            if narrows_gap(self.states[from].leader_load, leader_load, shard.leader_weight)
                 && best.is_none_or(|(lightest, ..)| leader_load < lightest)
             {
                 best = Some((leader_load, nth, to));
@@ -90,12 +100,14 @@ impl Planner<'_> {
         others.copied().min_by_key(|&at| (self.distance_from_home(row, at), self.states[at].leader_load, at))
     }
 
-    fn transfer(&mut self, row: usize, to: usize) {
+    pub(super) fn transfer(&mut self, row: usize, to: usize) {
         let (weight, shard, from) = (self.rows[row].leader_weight, self.rows[row].view.shard, self.rows[row].leader);
         self.states[from].leader_load -= weight;
         self.states[from].effect.leads.1 -= 1;
         self.states[to].leader_load += weight;
         self.states[to].effect.leads.1 += 1;
+        self.states[from].rate -= self.rows[row].rate;
+        self.states[to].rate += self.rows[row].rate;
         self.rows[row].leader = to;
         self.handovers.push(Handover { shard, from: self.nodes[from].node, to: self.nodes[to].node });
     }

@@ -1,7 +1,7 @@
 //! The planner's passes that move replicas.
 
 use super::zones::Crowding;
-use super::{Balancing, Limits, Planner, ShardState};
+use super::{Balancing, Limits, Planner, ShardState, narrows_gap};
 use crate::directory::{Move, Reason};
 use crate::homes::is_much_nearer;
 use std::collections::{BTreeMap, BTreeSet};
@@ -59,7 +59,7 @@ impl Planner<'_> {
         self.plan_move(row, from, self.prefer_partner(&self.rows[row], (from, to), |_| true), reason);
     }
 
-    fn plan_move(&mut self, row: usize, from: usize, to: usize, reason: Reason) {
+    pub(super) fn plan_move(&mut self, row: usize, from: usize, to: usize, reason: Reason) {
         let (weight, shard) = (self.rows[row].weight, self.rows[row].view.shard);
         for (at, arrives) in [(from, false), (to, true)] {
             let state = &mut self.states[at];
@@ -76,8 +76,21 @@ impl Planner<'_> {
         self.partners.join(self.nodes[to].node, row.members_but(self.nodes, from));
         row.voters.retain(|&at| at != from);
         row.voters.push(to);
+        let next = Move { shard, from: self.nodes[from].node, to: self.nodes[to].node, reason };
+
+        // A replica goes to its last node directly, and no node gives up a shard only to get it back.
+        let is_chained = |earlier: &Move| {
+            [earlier.reason, reason] == [Reason::Uneven; 2] && (earlier.to == next.from) != (earlier.from == next.to)
+        };
         row.moves = true;
-        self.moves.push(Move { shard, from: self.nodes[from].node, to: self.nodes[to].node, reason });
+        match row.planned.iter().copied().find(|nth| is_chained(&self.moves[*nth])) {
+            Some(nth) if self.moves[nth].to == next.from => self.moves[nth].to = next.to,
+            Some(nth) => self.moves[nth].from = next.from,
+            None => {
+                row.planned.push(self.moves.len());
+                self.moves.push(next);
+            }
+        }
     }
 
     /// Moves replicas off lost nodes, then off drained ones.
@@ -139,7 +152,7 @@ impl Planner<'_> {
                 return;
             }
             let shard = &self.rows[row];
-            let is_due = shard.must_spread || limits.evens != Balancing::Nothing;
+            let is_due = shard.must_spread || limits.evens != Balancing::Nothing && !shard.is_pinned;
             if !is_due || !shard.may_spread() {
                 continue;
             }
@@ -186,7 +199,7 @@ impl Planner<'_> {
         for (nth, row) in self.rows.iter().enumerate() {
             if let Some(at) = self.sole_home_voter(row) {
                 loads[at] += row.weight;
-                rows_of[at].extend((!row.busy && !row.moves).then_some(nth));
+                rows_of[at].extend((!row.busy && !row.moves && !row.is_pinned).then_some(nth));
             }
         }
 
@@ -203,7 +216,7 @@ impl Planner<'_> {
                 && is_worthwhile(least)
             {
                 let target = |shard: &ShardState<'_>| {
-                    let fits = |load: u64| load + shard.weight < most && is_worthwhile(load);
+                    let fits = |load: u64| narrows_gap(most, load, shard.weight) && is_worthwhile(load);
                     fits(least).then(|| self.prefer_partner_among(shard, from, (least, lightest), nodes.iter(), fits))
                 };
                 let Some((row, to)) = self.take_best_move(from, &mut rows_of[from], target) else { continue };
@@ -238,9 +251,12 @@ impl Planner<'_> {
         // A shard's second replica moves only where that is needed: it has to wait for the first.
         for again in [false, true] {
             let mut rows_of: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
-            for (nth, row) in self.rows.iter().enumerate().filter(|(_, row)| !row.busy && (again || !row.moves)) {
+            let is_free =
+                |row: &ShardState<'_>| !row.busy && !row.is_pinned && (again || !row.moves) && !self.awaits_relief(row);
+            for (nth, row) in self.rows.iter().enumerate().filter(|(_, row)| is_free(row)) {
                 let at_home = self.sole_home_voter(row);
-                for &at in row.voters.iter().filter(|at| Some(**at) != at_home) {
+                let busy_leader = self.is_led_by_rate(row).then_some(row.leader);
+                for &at in row.voters.iter().filter(|at| ![at_home, busy_leader].contains(&Some(**at))) {
                     rows_of.entry(at).or_default().push(nth);
                 }
             }
@@ -278,7 +294,8 @@ impl Planner<'_> {
         is_worthwhile: impl Fn(u64) -> bool,
     ) -> Option<usize> {
         let here = &self.states[from];
-        let fits = |load: u64| load + shard.weight < here.replica_load && is_worthwhile(here.replica_load - load);
+        let fits =
+            |load: u64| narrows_gap(here.replica_load, load, shard.weight) && is_worthwhile(here.replica_load - load);
         let is_allowed = |region: usize| {
             // Use round-trip times, as `cluster_near_home` does, or each pass would undo the other.
             shard.homes.first().is_none_or(|home| self.rtt[*home][region] <= self.rtt[*home][here.region])

@@ -68,7 +68,7 @@ fn all(nodes: &[NodeView], shards: &[ShardView]) -> Plan {
 fn who_leads_a_busy_shard_leads_fewer_others_and_holds_as_many() {
     let (nodes, shards) = (nodes(3, &["a"]), shards(32, 3));
     let busy = shards[0].shard;
-    let homes = Homes { busy: [(busy, 1_100)].into(), ..Homes::default() };
+    let homes = Homes { busy: [(busy, 1_100)].into(), are_rates_settled: true, ..Homes::default() };
     let plan = plan(&nodes, &shards, &BTreeMap::new(), &homes, Limits::NONE);
     assert_eq!(plan.moves, []);
     let after = carried_out(&plan, &shards);
@@ -426,4 +426,69 @@ fn a_node_has_few_partners_after_growth_and_a_repair() {
         assert!((134..=139).contains(&counts(&repaired, *node).0));
     }
     assert!(partners <= 90 * 14, "{partners}");
+}
+
+#[test]
+fn a_fifth_node_takes_no_more_moves_than_it_needs_whatever_small_differences_the_shards_have() {
+    for seed in 0..200 {
+        let mut shards = shards(8, 4);
+        for (nth, view) in (1..).zip(&mut shards) {
+            view.fields = (seed * nth * 7 + nth * nth) % 23;
+        }
+        let moves = all(&nodes(5, &["a"]), &shards).moves;
+        assert!(moves.len() == 4 && moves.iter().all(|next| next.to == NodeId(5)), "{seed}: {moves:?}");
+    }
+}
+
+/// Carries out plans until one is empty. Returns the rate of each leader, and the number of changes.
+fn settle(nodes: &[NodeView], shards: &mut Vec<ShardView>, homes: &Homes) -> (BTreeMap<NodeId, u64>, usize) {
+    let mut changes = 0;
+    for _ in 0..20 {
+        let plan = plan(nodes, shards, &BTreeMap::new(), homes, Limits::NONE);
+        if plan.moves.is_empty() && plan.handovers.is_empty() {
+            let mut rates = BTreeMap::new();
+            for view in &*shards {
+                *rates.entry(view.leader).or_default() += homes.busy[&view.shard];
+            }
+            return (rates, changes);
+        }
+        changes += plan.moves.len() + plan.handovers.len();
+        *shards = carried_out(&plan, shards);
+    }
+    panic!("the plans do not end");
+}
+
+#[test]
+fn busy_shards_leave_a_group_of_nodes_that_shares_them_all() {
+    let nodes = nodes(12, &["a"]);
+    let mut shards = shards(48, 12);
+    for (nth, view) in (0..).zip(&mut shards) {
+        view.voters = (1..=3).map(|voter| NodeId(nth % 12 / 3 * 3 + voter)).collect();
+        view.leader = NodeId(nth % 12 + 1);
+    }
+    let busy = shards.iter().map(|view| (view.shard, if view.leader <= NodeId(3) { 80 } else { 20 })).collect();
+    let homes = Homes { busy, are_rates_settled: true, ..Homes::default() };
+
+    let (rates, changes) = settle(&nodes, &mut shards, &homes);
+    assert!(rates.values().all(|rate| *rate <= 140 * 13 / 10) && changes < 40, "{rates:?} after {changes}");
+}
+
+#[test]
+fn a_single_hot_shard_gets_a_node_to_itself_and_stays_there() {
+    let nodes = nodes(3, &["a"]);
+    let mut shards = shards(12, 3);
+    let ShardView { shard: hot, leader, .. } = shards[1];
+    let busy = shards.iter().map(|view| (view.shard, if view.shard == hot { 900 } else { 30 })).collect();
+
+    let (rates, changes) = settle(&nodes, &mut shards, &Homes { busy, are_rates_settled: true, ..Homes::default() });
+    assert_eq!((rates[&leader], shards[1].leader, changes), (900, leader, 3));
+}
+
+#[test]
+fn the_small_shards_that_a_hot_one_has_displaced_do_not_come_back() {
+    let mut shards = shards(4_096, 12);
+    let busy = shards.iter().map(|view| (view.shard, if view.shard == ShardId(2) { 700 } else { 2 })).collect();
+    let homes = Homes { busy, are_rates_settled: true, ..Homes::default() };
+    let (rates, _) = settle(&nodes(12, &["a"]), &mut shards, &homes);
+    assert!(rates.values().all(|rate| *rate <= 741 * 13 / 10), "{rates:?}");
 }

@@ -49,6 +49,7 @@ impl Planner<'_> {
                 return;
             }
             if self.rows[row].may_spread()
+                && !self.rows[row].is_pinned
                 && let Some((from, to)) = self.next_spreading_move(&self.rows[row])
             {
                 self.relocate(row, from, to, Reason::Zones);
@@ -66,7 +67,7 @@ impl Planner<'_> {
         (self.crowding(row, to, from).zone < crowding(from)).then_some((from, to))
     }
 
-    /// Separates voters that share a machine, without crowding a zone or a region. Not even a placement by hand suspends this.
+    /// Separates voters that share a machine, without crowding a zone or a region. Not even a pin or a pause suspends this.
     pub(super) fn spread_over_machines(&mut self, most: usize) {
         for row in 0..self.rows.len() {
             if self.moves.len() >= most {

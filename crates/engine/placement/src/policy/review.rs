@@ -133,7 +133,7 @@ impl PolicyBook {
         let (before, after) = (values(self), values(next));
         let mut differences = Vec::new();
         let keys = ["read level", "SLA", "home", "failover", "survive", "replicas", "quorum"];
-        for (at, key) in keys.into_iter().chain(Load::ALL.map(Load::key)).enumerate() {
+        for (at, key) in keys.into_iter().chain([Load::Fields, Load::Commands].map(Load::key)).enumerate() {
             let pairs: Vec<_> = before.iter().zip(&after).map(|(before, after)| (&before[at], &after[at])).collect();
             let mut last = 0;
             for run in pairs.chunk_by(PartialEq::eq) {

@@ -144,7 +144,10 @@ fn split_limits_are_off_unless_named_and_zero_lifts_one() {
     let text = "[[policies]]\nshards = [2, 4]\nsplit_above_fields = 1_000_000\nsplit_above_per_s = 500\n\
                 [[policies]]\nshards = [4, 4]\nsplit_above_per_s = 0\n";
     let book = book(text).unwrap();
-    let limits = |shard| crate::splits::Load::ALL.map(|load| book.policies(4).of(ShardId(shard)).split.of(load));
+    let limits = |shard| {
+        [crate::splits::Load::Fields, crate::splits::Load::Commands]
+            .map(|load| book.policies(4).of(ShardId(shard)).split.of(load))
+    };
     assert_eq!([1, 2, 4].map(limits), [[None, None], [Some(1_000_000), Some(500)], [Some(1_000_000), None]]);
 
     assert_eq!(book.since(), FeatureLevel::FOURTH);

@@ -69,6 +69,9 @@ impl Replica {
     pub fn load_profile(&mut self, now: Mono, load: Load) -> Option<LoadProfile> {
         let game = self.machine.game().filter(|_| self.leadership.leads())?;
         let (buckets, seed) = (self.machine.buckets(), self.machine.seed());
+        if load == Load::Journal {
+            return None;
+        }
         if load == Load::Fields {
             let mut histogram = Histogram::new(buckets);
             for (chunk, fields) in game.owned_by_chunk() {

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use world::rules::logic::Verdict;
 use world::{
-    Bucket, CallAnswer, Change, Cheer, ChunkId, Command, FeatureLevel, Millis, Outcome, PlayerName, WorldSeed,
+    Bucket, CallAnswer, Change, Cheer, ChunkId, Command, DocumentKey, FeatureLevel, Holder, Millis, Outcome,
+    PlayerName, WorldSeed,
 };
 
 /// Identifies one SDK instance, not a player: 128 random bits.
@@ -109,6 +110,21 @@ impl Envelope {
             },
             _ => self.command()?.change().map(|change| (self.ticket().map(|ticket| ticket.player), change)),
         }
+    }
+
+    /// The player who acts, or whose documents a service changes.
+    pub fn player(&self) -> Option<PlayerName> {
+        match self {
+            Self::Command(ticket, _) | Self::Guarded(ticket, ..) => Some(ticket.player),
+            Self::Action(_) => self.change()?.0,
+            Self::Cheer(cheer) => Some(cheer.player),
+        }
+    }
+
+    /// The key whose documents the write changes, and its bucket.
+    pub fn shared_key(&self, seed: WorldSeed) -> Option<(DocumentKey, Bucket)> {
+        let holder = self.change()?.1.other.as_ref()?.holder;
+        if let Holder::Key(key) = holder { Some((key, holder.bucket(seed))) } else { None }
     }
 
     /// The size of the JSON values in the write. Everything else in a write is small.

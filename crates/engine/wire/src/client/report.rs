@@ -35,10 +35,13 @@ pub struct NodeReport {
     /// Its machine; the same.
     #[serde(default)]
     pub machine: String,
+    /// How often it has started on its disk; 0 before version 0.6.0.
+    #[serde(default)]
+    pub boot: u64,
 }
 
 primitives::serialize_trailing!(NodeReport as "NodeReport" {
-    node, region, pid, quic, http, data, version, leads, replicas, hears, figures; zone, machine
+    node, region, pid, quic, http, data, version, leads, replicas, hears, figures; zone, machine, boot
 });
 
 /// What a node counts and measures. Counters start at zero when the node starts.

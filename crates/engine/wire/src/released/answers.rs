@@ -2,8 +2,10 @@
 
 use crate::accounts::RecordReply;
 use crate::history::{HistoryAnswer, HistoryFailure, HistoryQuery, HistoryReply};
-use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, Refusal, Reply};
+use crate::splits::SplitState;
+use crate::{Answer, AnswerBody, CheerCounts, DirectoryAnswer, PlacementReport, Refusal, Reply};
 use placement::directory::{Move, Reason};
+use placement::splits::Load;
 use world::{EventKind, FeatureLevel, Outcome, Rejection};
 
 impl Answer {
@@ -47,7 +49,10 @@ impl Answer {
                 AnswerBody::Read { reply: Reply::Record(Box::new(adapt_record(*record, level))), receipt }
             }
             AnswerBody::Node(mut report) => {
-                report.machine.clear();
+                report.boot = 0;
+                if level < FeatureLevel::FIFTH {
+                    report.machine.clear();
+                }
                 if level < FeatureLevel::FOURTH {
                     report.zone.clear();
                 }
@@ -58,7 +63,10 @@ impl Answer {
                 AnswerBody::Upgrade(report)
             }
             AnswerBody::Vitals(mut vitals) => {
-                vitals.deployment = None;
+                vitals.deployment.take_if(|_| level < FeatureLevel::FIFTH);
+                for state in vitals.deployment.iter_mut().flat_map(|deployment| &mut deployment.processes.states) {
+                    state.faults.retain(|fault, _| fault.since() <= level);
+                }
                 AnswerBody::Vitals(vitals)
             }
             AnswerBody::Directory(mut answer) => {
@@ -85,6 +93,12 @@ fn adapt_directory(answer: &mut DirectoryAnswer, level: FeatureLevel) {
         }
     };
     match answer {
+        DirectoryAnswer::Why(PlacementReport { layout: Some(layout), .. }) if level >= FeatureLevel::FOURTH => {
+            layout.splits.past.retain(|past| past.decision.load != Load::Journal);
+            if matches!(layout.splits.state, SplitState::Waiting(Load::Journal, _)) {
+                layout.splits.state = SplitState::WithinLimits;
+            }
+        }
         DirectoryAnswer::Why(why) => {
             why.layout = None;
             why.past.iter_mut().map(|past| &mut past.what).chain(&mut why.moving).for_each(rename);
@@ -93,13 +107,15 @@ fn adapt_directory(answer: &mut DirectoryAnswer, level: FeatureLevel) {
         DirectoryAnswer::Regions(regions) => regions.iter_mut().for_each(|region| region.standbys = None),
         DirectoryAnswer::Policy(report) => report.read_standbys = None,
         DirectoryAnswer::Snapshot(snapshot) => {
+            snapshot.directory.remove_controls();
             snapshot.directory.restrict_locations(level);
             snapshot.directory.restrict_rules(|rules| rules.for_level(level));
         }
         DirectoryAnswer::Jobs(_)
         | DirectoryAnswer::Done(_)
         | DirectoryAnswer::Rules { .. }
-        | DirectoryAnswer::Review(_) => {}
+        | DirectoryAnswer::Review(_)
+        | DirectoryAnswer::Controls(_) => {}
     }
 }
 

@@ -22,6 +22,9 @@ containers:
       {{- with $.Values.logFormat }}
       - { name: ICEFARM_LOG_FORMAT, value: {{ quote . }} }
       {{- end }}
+      {{- if $.Values.liveSecret }}
+      - { name: ICEFARM_SECRETS, value: /etc/icefarm-secrets }
+      {{- end }}
       - name: POD_NAME
         valueFrom:
           fieldRef: { fieldPath: metadata.name }

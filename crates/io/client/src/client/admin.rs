@@ -6,7 +6,7 @@ use crate::driver::{Call, Operation};
 use crate::error::Error;
 use crate::player::mismatched_answer;
 use crate::profile::NodeEntry;
-use crate::status::{self, NodeStatus, Shards};
+use crate::status::{self, NodeState, NodeStatus, Shards};
 use crate::trace::Wait;
 use client_proto::Success;
 use paxos::NodeId;
@@ -56,7 +56,19 @@ impl Client {
             let level = levels.iter().find(|level| level.node == entry.id).map(|level| level.data);
             NodeStatus { entry: status::completed(entry, &state), state, level }
         };
-        Ok(answers.into_iter().map(status).collect())
+        let mut nodes: Vec<NodeStatus> = answers.into_iter().map(status).collect();
+        nodes.sort_by_key(|node| node.entry.id);
+
+        // A profile drops a lost node when another takes its address, but it is a member until it is removed.
+        for level in levels.iter().filter(|level| !level.heard) {
+            if let Err(at) = nodes.binary_search_by_key(&level.node, |node| node.entry.id) {
+                let entry =
+                    NodeEntry { id: level.node, quic: String::new(), http: String::new(), region: String::new() };
+                let state = NodeState::Down("no node hears it, and it is a member until it is removed".to_owned());
+                nodes.insert(at, NodeStatus { entry, state, level: Some(level.data) });
+            }
+        }
+        Ok(nodes)
     }
 
     /// Every shard, as put together from the nodes' reports about their replicas.
@@ -162,7 +174,7 @@ impl Client {
         )
     }
 
-    async fn reports<T>(
+    pub(super) async fn reports<T>(
         &self,
         body: RequestBody,
         extract: fn(AnswerBody) -> Option<T>,

@@ -383,6 +383,7 @@ fn replica(info: &placement::ShardInfo) -> ReplicaReport {
 fn node_report(node: NodeId) -> NodeReport {
     NodeReport {
         node,
+        boot: 0,
         region: "local".into(),
         zone: String::new(),
         machine: String::new(),

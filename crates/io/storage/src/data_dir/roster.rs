@@ -17,6 +17,8 @@
 //! with each founding shard's position among those lines, and `pin FIRST LAST REGION`.
 //!
 //! Format 4, from feature level 5 on, adds `machine n1 NAME`.
+//!
+//! Format 5, from feature level 6 on, adds `setting KEY VALUE`.
 
 use super::text_file::TextFile;
 use placement::home_map::{HomeMap, Pin};
@@ -30,7 +32,8 @@ impl TextFile for Roster<()> {
             FeatureLevel::SECOND => 1,
             FeatureLevel::THIRD => 2,
             FeatureLevel::FOURTH => 3,
-            _ => 4,
+            FeatureLevel::FIFTH => 4,
+            _ => 5,
         };
         let mut text = format!("icefarm roster {format}\nversion {}\n", self.version);
         for (node, Location { quic, http, region, zone, machine }) in &self.nodes {
@@ -45,7 +48,7 @@ impl TextFile for Roster<()> {
             let ended: Vec<String> = self.ended.shards().map(|shard| shard.to_string()).collect();
             let _ = writeln!(text, "ended {}", ended.join(" "));
         }
-        let ClusterRecord { world, keys, policy, recoveries, keyring, homes } = &self.record;
+        let ClusterRecord { world, keys, policy, recoveries, keyring, homes, settings } = &self.record;
         if let Some(world) = world {
             let _ = writeln!(text, "world {world}");
         }
@@ -69,6 +72,9 @@ impl TextFile for Roster<()> {
             let _ = writeln!(text, "read_standbys {budget}");
         }
         render_homes(homes, &mut text);
+        for (key, value) in &settings.0 {
+            let _ = writeln!(text, "setting {key} {value}");
+        }
         if let Some(book) = &policy.book {
             let _ = write!(text, "policies\n{book}");
         }
@@ -76,7 +82,7 @@ impl TextFile for Roster<()> {
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let text = text.strip_prefix("icefarm roster ")?.strip_prefix(['1', '2', '3', '4'])?.strip_prefix('\n')?;
+        let text = text.strip_prefix("icefarm roster ")?.strip_prefix(['1', '2', '3', '4', '5'])?.strip_prefix('\n')?;
         let (text, policies) =
             text.split_once("\npolicies\n").map_or((text, None), |(text, policies)| (text, Some(policies)));
         let mut lines = text.lines();
@@ -122,6 +128,10 @@ fn parse_line(line: &str, roster: &mut Roster<()>) -> Option<()> {
         "ended" => roster.ended = words.map(|shard| shard.parse().ok().map(ShardId)).collect::<Option<_>>()?,
         "home" => record.homes.regions.push(rest.to_owned()),
         "homes" => record.homes.assigned = words.map(|position| position.parse().ok()).collect::<Option<_>>()?,
+        "setting" => {
+            let (key, value) = rest.split_once(' ')?;
+            record.settings.0.insert(key.to_owned(), value.to_owned());
+        }
         "pin" => {
             let buckets = (Bucket(parts.next()?.parse().ok()?), Bucket(parts.next()?.parse().ok()?));
             record.homes.pins.push(Pin { buckets, region: parts.next()?.to_owned() });
@@ -187,6 +197,7 @@ mod tests {
                     pins: vec![Pin { buckets: (Bucket(0), Bucket(7)), region: "West Wing".to_owned() }],
                 },
                 recoveries: 2,
+                settings: placement::StoredSettings([("accounts.deletion_wait".into(), "\"14 d\"".into())].into()),
                 keyring: placement::Keyring([(placement::KeyKind::Authority, rotation.clone())].into()),
             };
             let roster = Roster { version: 3, record, ..Roster::default() };

@@ -10,6 +10,8 @@ use wire::vitals::{Deployment, FailureDomain};
 
 /// A warning names at most this many processes.
 const MAX_NAMED: usize = 8;
+/// A section of the runbook.
+const SETTINGS: &str = "Settings are not in force";
 
 /// The views of the nodes that have answered.
 pub(super) struct Views<'a>(pub BTreeMap<NodeId, &'a Deployment>);
@@ -115,6 +117,10 @@ impl Views<'_> {
                     (format!("there is no memory for new accounts and documents on {about}"), "Memory is short")
                 }
                 ProcessFault::HeavyCallers => (format!("heavy callers had to give way on {about}"), "Heavy callers"),
+                ProcessFault::FilesRefused => (format!("invalid files would fail the next start of {about}"), SETTINGS),
+                ProcessFault::RestartPending => (format!("edited keys are not in force on {about}"), SETTINGS),
+                ProcessFault::SettingsUnusable => (format!("stored settings cannot be used on {about}"), SETTINGS),
+                ProcessFault::SettingsOverridden => (format!("stored settings are overridden on {about}"), SETTINGS),
                 ProcessFault::RetentionDelayed => {
                     ("the history's database keeps expired events".to_owned(), "Retention is delayed")
                 }
@@ -139,7 +145,7 @@ impl Views<'_> {
                 kind: "settings_differ",
                 about: key.clone(),
                 problem: format!("the setting {key} is {}", values.join(", but ")),
-                advice: "make it equal in live.toml, node.toml or gateway.toml, and reload or restart".to_owned(),
+                advice: "store it with `icefarm admin settings set`, or make it equal in live.toml, node.toml or gateway.toml".to_owned(),
             }
         })
     }

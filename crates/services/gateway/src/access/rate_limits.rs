@@ -34,10 +34,20 @@ impl RateLimits {
         Self(RwLock::new(Limiters::new(settings)))
     }
 
-    /// Replaces the limits, if they have changed.
+    /// Replaces the limits that have changed. The others keep what callers have used up.
     pub fn set(&self, settings: ReloadableSettings) {
-        if self.current().settings != settings {
-            *self.0.write().unwrap_or_else(PoisonError::into_inner) = Limiters::new(settings);
+        let mut limiters = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let old = std::mem::replace(&mut *limiters, Limiters::new(settings));
+
+        if old.settings.requests_per_s == limiters.settings.requests_per_s {
+            limiters.addresses = old.addresses;
+        }
+        if old.settings.commands_per_s == limiters.settings.commands_per_s {
+            limiters.players = old.players;
+            limiters.batches = old.batches;
+        }
+        if old.settings.accounts.registrations_per_hour == limiters.settings.accounts.registrations_per_hour {
+            limiters.registrations = old.registrations;
         }
     }
 
@@ -103,6 +113,9 @@ mod tests {
 
     fn settings() -> ReloadableSettings {
         ReloadableSettings {
+            awaits_stored: false,
+            log: None,
+            allow_origins: vec!["*".to_owned()],
             game_server: None,
             certificate: None,
             commands_per_s: 2,
@@ -148,5 +161,17 @@ mod tests {
         assert!((1..=500).contains(&details["retry_after_ms"].as_u64().unwrap()), "{details}");
         limits.set(ReloadableSettings { commands_per_s: 50, ..settings });
         assert!((0..20).all(|_| limits.commands(scrat, 1).is_ok()), "the new limit applies");
+    }
+
+    #[test]
+    fn a_change_of_another_setting_does_not_refill_a_limit() {
+        let mut settings = settings();
+        settings.accounts.registrations_per_hour = NonZeroU32::new(1);
+        let limits = RateLimits::new(settings.clone());
+        let from = IpAddr::from([10, 0, 0, 1]);
+        while limits.registration(from).is_ok() {}
+
+        limits.set(ReloadableSettings { commands_per_s: 9, ..settings });
+        assert!(limits.registration(from).is_err());
     }
 }

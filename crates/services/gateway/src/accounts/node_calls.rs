@@ -7,12 +7,21 @@ use crate::protocol::problem::{Kind, Problem};
 use auth::{Subject, Verified};
 use axum::http::StatusCode;
 use futures_util::StreamExt;
+use settings::ReloadableSettings;
 use std::sync::Arc;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use wire::accounts::{TokenAnswer, TokenAsk};
 use wire::{AnswerBody, Refusal};
 
-pub async fn serve(accounts: Arc<Accounts>, mut calls: mpsc::Receiver<NodeCall>) {
+pub async fn serve(
+    accounts: Arc<Accounts>,
+    mut calls: mpsc::Receiver<NodeCall>,
+    mut settings: watch::Receiver<ReloadableSettings>,
+) {
+    // Players and their tokens over QUIC are subject to the stored settings too.
+    if settings.wait_for(|settings| !settings.awaits_stored).await.is_err() {
+        return;
+    }
     futures_util::stream::poll_fn(|cx| calls.poll_recv(cx))
         .for_each_concurrent(MAX_RUNNING_REQUESTS, |call| answer(&accounts, call))
         .await;

@@ -5,6 +5,7 @@
 
 use super::api::{ApiParts, CommandState, FieldCommand, play_routes};
 use super::health::Readiness;
+use super::middleware::Cors;
 use crate::access::admission::{Admission, Arrival, RequestPermit};
 use crate::access::known_services::KnownServices;
 use crate::access::limits::Limits;
@@ -16,11 +17,12 @@ use axum::extract::Request;
 use axum::http::Method;
 use axum::response::{IntoResponse, Response};
 use futures_util::future::{BoxFuture, FutureExt, ready};
+use settings::ReloadableSettings;
 use shares::{CallerId, QuotaPermit};
 use std::convert::Infallible;
 use std::sync::Arc;
+use tokio::sync::watch;
 use tower::{Layer, Service, service_fn};
-use tower_http::cors::CorsLayer;
 
 #[derive(Clone)]
 pub struct Dispatcher {
@@ -32,7 +34,8 @@ pub struct Dispatcher {
     pub commands: Arc<CommandState>,
     pub router: Router,
     pub readiness: Arc<dyn Readiness>,
-    pub cors: Option<CorsLayer>,
+    pub settings: watch::Receiver<ReloadableSettings>,
+    pub cors: Option<Cors>,
 }
 
 /// What a request holds until its response.
@@ -49,7 +52,7 @@ impl Handler for Dispatcher {
 
         // A `service_fn` is always ready.
         let dispatch = service_fn(|request| self.dispatch(request, peer).map(Ok::<_, Infallible>));
-        Box::pin(cors.layer(dispatch).call(request).map(move |Ok(response)| finish(response)))
+        Box::pin(cors.current().layer(dispatch).call(request).map(move |Ok(response)| finish(response)))
     }
 }
 
@@ -60,6 +63,7 @@ impl Dispatcher {
         admission: Arc<Admission>,
         readiness: Arc<dyn Readiness>,
         requests: metrics::Counter,
+        settings: watch::Receiver<ReloadableSettings>,
     ) -> Self {
         let elsewhere = async || Problem::new(Kind::NoSuchPath, "a WebSocket serves no such route: use HTTP");
         Self {
@@ -71,6 +75,7 @@ impl Dispatcher {
             commands: api.commands.clone(),
             router: play_routes(api.clone()).fallback(elsewhere).method_not_allowed_fallback(elsewhere),
             readiness,
+            settings,
             cors: None,
         }
     }
@@ -100,6 +105,9 @@ impl Dispatcher {
     /// A long poll gets no permit, because it is no load while it waits.
     fn admit(&self, request: &Request, charged: Option<ClientAddr>) -> Result<Option<Permits<'_>>, Problem> {
         self.requests.increment(1);
+        if self.settings.borrow().awaits_stored {
+            return Err(Problem::starting());
+        }
         charged.map_or(Ok(()), |caller| self.limits.charge(caller, 1))?;
         let arrival = arrival(request);
         if let Some(arrival) = arrival {

@@ -33,8 +33,8 @@ pub trait Readiness: Send + Sync + 'static {
 /// A condition that keeps a node from being ready.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Missing {
-    /// A stable name for scripts: `leader`, `disk`, `recovery`, `founding`, `incarnation`, `copy`, `removed`, `stopping`, `stalled` or,
-    /// for a standalone gateway, `cluster`.
+    /// A stable name for scripts: `leader`, `disk`, `recovery`, `founding`, `incarnation`, `copy`, `removed`, `settings`, `stopping`,
+    /// `stalled` or, for a standalone gateway, `cluster`.
     pub what: &'static str,
     /// An explanation for people.
     pub detail: String,
@@ -44,6 +44,7 @@ pub struct Missing {
 pub(crate) struct OnceConnected {
     pub node: Arc<dyn Readiness>,
     pub is_connected: watch::Receiver<bool>,
+    pub awaits_settings: Box<dyn Fn() -> bool + Send + Sync>,
 }
 
 impl Readiness for OnceConnected {
@@ -51,6 +52,10 @@ impl Readiness for OnceConnected {
         let mut missing = self.node.missing();
         if missing.is_empty() && !*self.is_connected.borrow() {
             missing.push(Missing { what: "recovery", detail: "the gateway is connecting to the cluster".to_owned() });
+        }
+        if missing.is_empty() && (self.awaits_settings)() {
+            let detail = "the stored settings are unknown until the directory's shard has a leader".to_owned();
+            missing.push(Missing { what: "settings", detail });
         }
         missing
     }
@@ -103,7 +108,7 @@ fn a_node_is_not_ready_before_its_gateway_has_connected() {
     }
 
     let (connect, is_connected) = watch::channel(false);
-    let readiness = OnceConnected { node: Arc::new(Ready), is_connected };
+    let readiness = OnceConnected { node: Arc::new(Ready), is_connected, awaits_settings: Box::new(|| false) };
     assert_eq!(readiness.missing()[0].what, "recovery");
     connect.send_replace(true);
     assert_eq!(readiness.missing(), []);

@@ -2,11 +2,12 @@
 
 use super::api::SESSION;
 use super::operator_auth::REASON;
-use crate::error::StartError;
 use crate::server::request_id::{REQUEST_ID, TRACEPARENT};
 use crate::server::timing::SERVER_TIMING;
-use axum::http::{HeaderName, HeaderValue, Method, header};
+use axum::http::{HeaderName, Method, header};
+use settings::ReloadableSettings;
 use std::time::Duration;
+use tokio::sync::watch;
 use tower_http::compression::predicate::SizeAbove;
 use tower_http::compression::{CompressionLayer, CompressionLevel, DefaultPredicate, Predicate};
 use tower_http::cors::{AllowOrigin, CorsLayer};
@@ -26,18 +27,36 @@ pub fn compression(level: CompressionLevel) -> CompressionLayer<impl Predicate> 
         .compress_when(DefaultPredicate::new().and(SizeAbove::new(MIN_COMPRESSED_BYTES)))
 }
 
-pub fn cors(origins: &[String]) -> Result<CorsLayer, StartError> {
-    let allowed = if origins.iter().any(|origin| origin == "*") {
-        AllowOrigin::any()
-    } else {
-        let known = origins.iter().map(|origin| {
-            let value = HeaderValue::from_str(origin).ok().filter(|_| origin.contains("://"));
-            value.ok_or_else(|| StartError::Origin(origin.clone()))
-        });
-        AllowOrigin::list(known.collect::<Result<Vec<_>, _>>()?)
-    };
+/// The CORS layer for the origins that are allowed at the moment.
+#[derive(Clone)]
+pub struct Cors {
+    settings: watch::Receiver<ReloadableSettings>,
+    /// Answers `*`, which caches can share between origins.
+    any: CorsLayer,
+    /// Repeats the request's origin if that is allowed, so it is correct with any settings.
+    listed: CorsLayer,
+}
+
+impl Cors {
+    pub fn new(settings: watch::Receiver<ReloadableSettings>) -> Self {
+        let current = settings.clone();
+        let listed = AllowOrigin::predicate(move |origin, _| current.borrow().allows_origin(origin.as_bytes()));
+        Self { settings, any: cors_layer(AllowOrigin::any()), listed: cors_layer(listed) }
+    }
+
+    pub fn current(&self) -> &CorsLayer {
+        if self.settings.borrow().allows_origin(b"*") { &self.any } else { &self.listed }
+    }
+
+    /// A layer that follows the settings by itself.
+    pub fn layer(&self) -> CorsLayer {
+        self.listed.clone()
+    }
+}
+
+fn cors_layer(allowed: AllowOrigin) -> CorsLayer {
     let key = HeaderName::from_static("idempotency-key");
-    Ok(CorsLayer::new()
+    CorsLayer::new()
         .allow_origin(allowed)
         .allow_methods([Method::GET, Method::POST, Method::PUT, Method::DELETE])
         .allow_headers([
@@ -53,5 +72,5 @@ pub fn cors(origins: &[String]) -> Result<CorsLayer, StartError> {
             HeaderName::from_static("tracestate"),
         ])
         .expose_headers([header::ETAG, header::RETRY_AFTER, SESSION.clone(), REQUEST_ID.clone(), SERVER_TIMING.clone()])
-        .max_age(Duration::from_hours(1)))
+        .max_age(Duration::from_hours(1))
 }

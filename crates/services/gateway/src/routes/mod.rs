@@ -26,14 +26,15 @@ use axum::{Extension, Router};
 pub use dispatch::Dispatcher;
 use health::Readiness;
 use metrics::MetricsSource;
+use middleware::Cors;
 use std::sync::Arc;
 use tower::util::option_layer;
-use tower_http::cors::CorsLayer;
 
 /// The address on which routes are served.
+#[derive(Clone, Copy)]
 pub enum Listener {
-    /// For everybody, and for the pages of these origins.
-    Public(Box<CorsLayer>),
+    /// For everybody, and for the pages of the allowed origins.
+    Public,
     /// It needs no token, so no page of another origin may read its answers.
     Admin,
 }
@@ -65,13 +66,14 @@ impl Routes {
             .layer(middleware::compression(middleware::FAST_COMPRESSION));
 
         let (router, cors) = match listener {
-            Listener::Public(cors) => (router, Some(*cors)),
+            Listener::Public => (router, Some(Cors::new(self.dispatcher.settings.clone()))),
             Listener::Admin => (router.layer(Extension(operator_auth::AdminListener)), None),
         };
+        let cors_layer = option_layer(cors.as_ref().map(Cors::layer));
         Service {
-            routes: Arc::new(Dispatcher { router, cors: cors.clone(), ..self.dispatcher.clone() }),
-            at_capacity: at_capacity_routes().layer(option_layer(cors.clone())),
-            timed_out: timed_out_routes().layer(option_layer(cors)),
+            routes: Arc::new(Dispatcher { router, cors, ..self.dispatcher.clone() }),
+            at_capacity: at_capacity_routes().layer(cors_layer.clone()),
+            timed_out: timed_out_routes().layer(cors_layer),
             slow_log: self.sockets.slow_log.clone(),
         }
     }

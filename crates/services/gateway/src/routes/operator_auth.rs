@@ -27,6 +27,10 @@ pub struct AdminListener;
 #[derive(Clone, Copy, Debug)]
 pub struct Untrusted;
 
+/// Marks the requests that are admitted only because `operators_only` is off. It has the refusal that they would get otherwise.
+#[derive(Clone, Debug)]
+pub struct Anonymous(pub Problem);
+
 pub struct Operators {
     auth: Arc<Authenticator>,
     link: Link,
@@ -39,7 +43,11 @@ impl Operators {
     }
 
     fn admit(&self, request: &Request) -> Result<(), Problem> {
-        if !self.settings.borrow().operators_only || request.extensions().get::<AdminListener>().is_some() {
+        if self.settings.borrow().operators_only { self.identify(request) } else { Ok(()) }
+    }
+
+    fn identify(&self, request: &Request) -> Result<(), Problem> {
+        if request.extensions().get::<AdminListener>().is_some() {
             return Ok(());
         }
         match self.auth.signed_token(request.headers())?.map(|(token, _)| token.subject) {
@@ -64,11 +72,14 @@ impl Operators {
 }
 
 /// Middleware that refuses everybody but operators if `operators_only` is set.
-pub async fn require(State(operators): State<Arc<Operators>>, request: Request, next: Next) -> Response {
-    match operators.admit(&request) {
-        Ok(()) => next.run(request).await,
-        Err(problem) => problem.into_response(),
+pub async fn require(State(operators): State<Arc<Operators>>, mut request: Request, next: Next) -> Response {
+    if let Err(problem) = operators.identify(&request) {
+        if operators.settings.borrow().operators_only {
+            return problem.into_response();
+        }
+        request.extensions_mut().insert(Anonymous(problem));
     }
+    next.run(request).await
 }
 
 /// Middleware that marks the requests that [`require`] would refuse as [`Untrusted`].

@@ -1,12 +1,26 @@
-//! The request that the current task works for, so that the log can name it in every line.
+//! The process, and the request that the current task works for, so that the log can name them in every line.
 //!
-//! This is a task-local value and no `tracing` span, whose fields would be formatted for every request. Few requests log anything.
+//! The request is a task-local value and no `tracing` span, whose fields would be formatted for every request. Few requests log anything.
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 use tokio::task::futures::TaskLocalFuture;
 
 tokio::task_local! {
     static CURRENT: Option<LogContext>;
+}
+
+/// It is global, like the log.
+static PROCESS: RwLock<Option<String>> = RwLock::new(None);
+
+/// Names this process in all later lines. A process may first give its kind, and its own name once it knows that.
+pub fn name_process(name: &str) {
+    *PROCESS.write().unwrap_or_else(PoisonError::into_inner) = Some(name.to_owned());
+}
+
+/// The last name given to [`name_process`], or else the program's.
+pub fn process_name() -> String {
+    let name = PROCESS.read().unwrap_or_else(PoisonError::into_inner);
+    name.as_deref().unwrap_or("icefarm").to_owned()
 }
 
 /// The ids of a request.

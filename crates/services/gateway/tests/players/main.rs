@@ -117,5 +117,6 @@ async fn a_quiet_socket_is_pinged_and_its_automatic_pongs_do_not_keep_it_open() 
 async fn a_page_of_another_origin_can_read_that_its_request_has_timed_out() {
     let gateways = Gateways::start_with(Timeouts { response: Duration::from_millis(300), ..Timeouts::default() }).await;
     let head = gateways.stalled_request().await;
-    assert!(head.starts_with("HTTP/1.1 503") && head.contains("access-control-allow-origin: *"), "{head}");
+    assert!(head.starts_with("HTTP/1.1 503"), "{head}");
+    assert!(head.contains("access-control-allow-origin: https://game.example"), "{head}");
 }

@@ -1,6 +1,6 @@
 //! Lines in the node's own log, at every feature level: operators' changes, and the jobs that the cluster starts by itself.
 
-use placement::directory::{JobOutcome, Reason};
+use placement::directory::{Control, JobOutcome, Reason, RestartStep, Task};
 use placement::homes::HomeSource;
 use placement::splits::SplitDecision;
 use placement::{JobId, RotationStep};
@@ -12,6 +12,7 @@ pub(super) fn applied(order: &Order, job: Option<JobId>) {
     let job = job.map(|job| job.0);
     match order {
         Order::AtRevision(_, order) => applied(order, job.map(JobId)),
+        Order::Control(control) => applied_control(control, job.map(JobId)),
         Order::Begin { task, of } => info!(job, kind = task.kind(), ?task, shards = of, "job begun"),
         Order::End(_, JobOutcome::Done) => info!(job, "job done"),
         Order::End(_, JobOutcome::Failed(reason)) => info!(job, reason, "job called off"),
@@ -22,7 +23,7 @@ pub(super) fn applied(order: &Order, job: Option<JobId>) {
         Order::Policy(policy) => info!(policy = ?policy.to_string(), "policy applied"),
         Order::PolicyFiles(policy) => info!(policy = ?policy.to_string(), "the files of all nodes agree on a policy"),
         Order::Identify(world, _) => info!(%world, "the world has an id"),
-        Order::Expel(nodes, _) => info!(?nodes, "lost nodes removed by a recovery"),
+        Order::Expel(nodes, _) => info!(lost = ?nodes, "lost nodes removed by a recovery"),
         Order::Rotate(step) => match &**step {
             RotationStep::Trust(kind, rotation) => info!(%kind, number = rotation.number, "a key rotation begins"),
             RotationStep::Drop(kind, number) => info!(%kind, number, "a key rotation drops the old key"),
@@ -50,6 +51,26 @@ pub(super) fn applied(order: &Order, job: Option<JobId>) {
     }
 }
 
+fn applied_control(control: &Control, job: Option<JobId>) {
+    match control {
+        Control::Settings(settings) => info!(keys = ?settings.0.keys().collect::<Vec<_>>(), "settings stored"),
+        Control::Placed(shards) => shards.keys().for_each(|shard| info!(%shard, "shard pinned")),
+        Control::Pin(shards, true) => shards.iter().for_each(|shard| info!(%shard, "shard pinned")),
+        Control::Pin(shards, false) => shards.iter().for_each(|shard| info!(%shard, "shard unpinned")),
+        Control::Move(asked) => applied(&Order::Moves(vec![*asked]), job),
+        Control::Home(shard, region) => {
+            applied(&Order::Homes(vec![(*shard, region.clone(), HomeSource::Operator)]), job);
+        }
+        Control::PauseBalancing(true) => info!("balancing paused"),
+        Control::PauseBalancing(false) => info!("balancing resumed"),
+        Control::Balance(of) => applied(&Order::Begin { task: Task::Rebalance, of: *of }, job),
+        Control::Split(decision) => applied(&Order::Split(*decision), job),
+        Control::Restart(RestartStep::Begin { of, .. }) => info!(nodes = of, "a rolling restart begins"),
+        Control::Restart(RestartStep::End(_)) => info!("the rolling restart has ended"),
+        Control::Restart(RestartStep::Reserve { .. }) => {}
+    }
+}
+
 /// Logs an operator's request for a change that does not pass through the directory.
 pub(super) fn requested(request: &RequestBody) {
     match request {
@@ -59,7 +80,7 @@ pub(super) fn requested(request: &RequestBody) {
         }
         RequestBody::Recovery(ask) => {
             if let RecoveryAsk::Fence(nodes) = &**ask {
-                info!(?nodes, "an operator fences lost nodes for a recovery");
+                info!(lost = ?nodes, "an operator fences lost nodes for a recovery");
             }
         }
         RequestBody::Read { .. }

@@ -71,6 +71,8 @@ impl Node {
                 self.answer_gateways(now.mono, conn, &mut requests);
                 self.answer_audits(conn, &mut requests);
                 self.answer_about_keys(conn, &mut requests);
+                self.refuse_invalid_settings(conn, &mut requests);
+                self.refuse_early_writes(conn, &mut requests);
                 if let Some(session) =
                     self.clients.session(conn).filter(|session| session.token.subject == Subject::LocalOperator)
                 {
@@ -80,7 +82,7 @@ impl Node {
                 }
                 let ids = self.clients.id_source(conn);
                 for mut request in requests {
-                    delay_deletion(&mut request, || self.live.borrow().accounts.deletion_wait);
+                    delay_deletion(&mut request, || self.live.current().borrow().accounts.deletion_wait);
                     audit_log::requested(&request.body);
                     self.submit(now, conn, ids, request);
                 }

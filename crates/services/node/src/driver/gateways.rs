@@ -4,7 +4,7 @@ use super::Node;
 use host::Mono;
 use shard::ConnId;
 use wire::gateways::{GatewayHeartbeat, GatewayUpdate, GatewaysAnswer, GatewaysAsk, RosterExcerpt, RosterVersion};
-use wire::{Answer, AnswerBody, Request, RequestBody};
+use wire::{Answer, AnswerBody, Refusal, Request, RequestBody};
 use world::FeatureLevel;
 
 /// The most records of the access list in one answer.
@@ -17,22 +17,30 @@ impl Node {
         {
             let RequestBody::Gateways(ask) = body else { continue };
             let answer = match *ask {
-                GatewaysAsk::List => GatewaysAnswer::List(self.gateways.list()),
+                GatewaysAsk::List => AnswerBody::Gateways(Box::new(GatewaysAnswer::List(self.gateways.list()))),
+                // The gateway would take this node's roster for the stored settings.
+                GatewaysAsk::Heartbeat(_) if self.awaits_settings => {
+                    AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: 100 })
+                }
                 GatewaysAsk::Heartbeat(heartbeat) => {
                     let update = self.update_for(conn, &heartbeat);
                     self.gateways.record(now, heartbeat.report);
-                    GatewaysAnswer::Update(update)
+                    AnswerBody::Gateways(Box::new(GatewaysAnswer::Update(update)))
                 }
             };
-            self.answer_all(conn, &[Answer::new(id, AnswerBody::Gateways(Box::new(answer)))]);
+            self.answer_all(conn, &[Answer::new(id, answer)]);
         }
     }
 
     fn update_for(&self, conn: ConnId, heartbeat: &GatewayHeartbeat) -> GatewayUpdate {
         let (access, roster) = (self.host.access(), self.host.roster());
         let version = RosterVersion { recoveries: roster.record.recoveries, version: roster.version };
-        let excerpt =
-            || RosterExcerpt { version, keyring: roster.record.keyring.clone(), removed: roster.removed.clone() };
+        let excerpt = || RosterExcerpt {
+            version,
+            keyring: roster.record.keyring.clone(),
+            removed: roster.removed.clone(),
+            settings: roster.record.settings.clone(),
+        };
         GatewayUpdate {
             records: access.after(heartbeat.access).take(MAX_RECORDS).collect(),
             access: access.version(),

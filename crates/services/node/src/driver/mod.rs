@@ -6,6 +6,7 @@
 //! | `client_io` | requests from clients, and their answers |
 //! | `vitals` | the report on clocks, keys and services; the time that clients are told |
 //! | `gateways` | the heartbeats of standalone gateways |
+//! | `stored_settings` | the validation of stored settings, and their way from the roster to this process |
 //! | `shortages` | the load and the memory |
 //! | `disk_io` | jobs and results of the log and checkpoint threads |
 //! | `effects` | carrying out a turn's effects |
@@ -36,7 +37,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use gateway::NodeTap;
 use host::{Host, Mono};
 use memory_guard::MemoryGuard;
-use settings::SharedSettings;
+use settings::{LiveSettings, SharedSettings};
 use shard::ConnId;
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -61,6 +62,7 @@ mod operator_changes;
 mod peer_admission;
 mod roster;
 mod shortages;
+mod stored_settings;
 #[cfg(test)]
 mod tests;
 mod vitals;
@@ -92,8 +94,9 @@ pub struct Node {
     load: LoadMonitor,
     memory: MemoryGuard,
     gate: Arc<Gate>,
-    /// The settings of `live.toml`.
-    live: tokio::sync::watch::Receiver<settings::ReloadableSettings>,
+    live: LiveSettings,
+    /// Whether `live` has yet to get the stored settings.
+    awaits_settings: bool,
     keys: KeyKeeper,
     operator_changes: operator_changes::OperatorChanges,
     legacy_clients: LegacyClients,
@@ -271,6 +274,9 @@ impl Node {
         self.load.note_turn(took, self.host.is_stalled(), self.host.pending_requests());
         self.tap.set_level(self.host.cluster_level());
         self.carry_out(effects)?;
+        if self.awaits_settings {
+            self.follow_stored_settings();
+        }
         if !self.pending_welcomes.is_empty() && self.may_welcome(now.mono) {
             for conn in std::mem::take(&mut self.pending_welcomes) {
                 self.received(now, conn, Received::Greet);
@@ -293,6 +299,8 @@ impl Node {
             self.history.sweep(now.mono);
             self.gateways.sweep(now.mono);
             self.sweep_processes(now.mono);
+            // Without a controller, a peer may have told of newer settings.
+            self.follow_stored_settings();
         }
         self.send_history_answers(now.mono);
         if now.mono >= self.upkeep_at {
@@ -321,7 +329,7 @@ impl Node {
     fn event(&mut self, now: host::Now, event: Event) {
         match event {
             Event::PeerUp(node, key, reads) => {
-                tracing::info!(peer = %node, level = reads.0, "connected");
+                tracing::info!(peer = %node, "connected");
                 self.telemetry.add_peer(node);
                 self.host.handle_connected(now, node, key, reads);
             }

@@ -7,10 +7,13 @@ use crate::client_sessions::Session;
 use actions::{MAX_REASON, Note};
 use gateway::OperatorNote;
 use placement::RotationStep;
-use placement::directory::Task;
+use placement::directory::{RestartStep, Task};
 use shard::ConnId;
 use std::collections::HashMap;
-use wire::{Answer, AnswerBody, Change, DirectoryAsk, RecoveryAsk, Request, RequestBody, UpgradeOrder};
+use wire::controls::ControlAsk;
+use wire::{
+    Answer, AnswerBody, Change, DirectoryAnswer, DirectoryAsk, RecoveryAsk, Request, RequestBody, UpgradeOrder,
+};
 
 /// The changes without an answer. The host's limit on operators' requests bounds them, and it answers every one, even if the operator has
 /// disconnected.
@@ -29,7 +32,11 @@ impl OperatorChanges {
     pub fn take_done(&mut self, conn: ConnId, answers: &[Answer]) -> impl Iterator<Item = OperatorNote> {
         let answers = if self.0.is_empty() { &[] } else { answers };
         answers.iter().filter_map(move |answer| {
-            self.0.remove(&(conn, answer.id)).filter(|_| !matches!(answer.body, AnswerBody::Refused(_)))
+            let is_done = match &answer.body {
+                AnswerBody::Directory(answer) => matches!(**answer, DirectoryAnswer::Done(_)),
+                body => !matches!(body, AnswerBody::Refused(_)),
+            };
+            self.0.remove(&(conn, answer.id)).filter(|_| is_done)
         })
     }
 }
@@ -103,6 +110,7 @@ fn describe_order(ask: &DirectoryAsk) -> Option<(&'static str, String)> {
             RotationStep::Trust(kind, rotation) => ("rotate", format!("{kind}: begin rotation {}", rotation.number)),
             RotationStep::Drop(kind, number) => ("rotate", format!("{kind}: finish rotation {number}")),
         },
+        DirectoryAsk::Control(ask) => return describe_control(ask),
         DirectoryAsk::ApplyPolicy { dry_run: true, .. }
         | DirectoryAsk::Jobs
         | DirectoryAsk::Plan
@@ -114,5 +122,27 @@ fn describe_order(ask: &DirectoryAsk) -> Option<(&'static str, String)> {
         | DirectoryAsk::Policy => return None,
         // A new request is audited unless it is listed as a read.
         other => ("directory", format!("{other:?}")),
+    })
+}
+
+fn describe_control(ask: &ControlAsk) -> Option<(&'static str, String)> {
+    Some(match ask {
+        ControlAsk::Settings { changes, .. } => {
+            let describe = |(key, value): (&String, &Option<String>)| match value {
+                Some(value) => format!("set {key} = {value}"),
+                None => format!("unset {key}"),
+            };
+            ("settings", changes.iter().map(describe).collect::<Vec<_>>().join("; "))
+        }
+        ControlAsk::Pin(shards, is_pinned) => {
+            let shards: Vec<String> = shards.iter().map(|shard| format!("shard {shard}")).collect();
+            (if *is_pinned { "pin" } else { "unpin" }, shards.join(", "))
+        }
+        ControlAsk::PauseBalancing(is_paused) => ("balancing", if *is_paused { "pause" } else { "resume" }.to_owned()),
+        ControlAsk::Restart(RestartStep::Begin { of, .. }) => ("rolling-restart", format!("begin with {of} nodes")),
+        ControlAsk::Restart(RestartStep::End(id)) => {
+            ("rolling-restart", if id.is_some() { "end" } else { "cancel" }.to_owned())
+        }
+        ControlAsk::Read | ControlAsk::Restart(RestartStep::Reserve { .. }) => return None,
     })
 }

@@ -31,6 +31,7 @@ impl Node {
         tracing::info!(version = roster.version, nodes, removed, rules, "the roster has changed");
         self.follow_recoveries();
         self.gate.set_removed(roster.removed.clone());
+        self.follow_stored_settings();
         self.keys.set_keyring(&roster.record.keyring);
         self.push_roster(&roster);
         self.push_read_levels(&self.clients.all().collect::<Vec<_>>());

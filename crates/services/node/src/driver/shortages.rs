@@ -18,7 +18,7 @@ const ACCESS_RECORD_BYTES: usize = 200;
 
 impl Node {
     pub(super) fn check_shortages(&mut self, now: Mono) {
-        let live = self.live.borrow();
+        let live = self.live.current().borrow();
         let memory_limit = live.memory_limit;
         let is_busy = self.load.end_window(now, live.overload_lag);
         self.clients.limits_mut().set_rates((&*live).into());

@@ -80,7 +80,7 @@ impl NodeDir {
 
     async fn open(&self) -> Node {
         let config = NodeConfig::load(&self.0.join("node.toml")).expect("sound");
-        let (_, live) = tokio::sync::watch::channel(config.public.live.clone());
+        let live = settings::LiveSettings::start(&config.public);
         Node::open(config, live).await.expect("a new node")
     }
 }

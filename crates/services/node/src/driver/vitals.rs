@@ -2,6 +2,7 @@
 
 use super::Node;
 use super::operator_changes::operator_note;
+use auth::Subject;
 use host::{Mono, Now};
 use shard::{ConnId, MS};
 use transport::PeerStatus;
@@ -30,7 +31,11 @@ impl Node {
         let own = ProcessState {
             label: self.data.node.to_string(),
             settings: self.shared_settings.current(),
-            faults: game_server.into_iter().chain(self.memory.faults(self.tap.scarcity())).collect(),
+            faults: game_server
+                .into_iter()
+                .chain(self.memory.faults(self.tap.scarcity()))
+                .chain(self.live.faults())
+                .collect(),
             players: self.tap.players_online(),
         };
         let deployment = Deployment {
@@ -53,6 +58,7 @@ impl Node {
     fn handle_vitals(&mut self, now: Now, conn: ConnId, ask: VitalsAsk) -> AnswerBody {
         match ask {
             VitalsAsk::Read => return AnswerBody::Vitals(Box::new(self.vitals_with_deployment(now))),
+            VitalsAsk::Heat(minutes) => return AnswerBody::Heat(Box::new(self.host.heat(now, minutes))),
             VitalsAsk::Process(report) => {
                 self.processes.record(now.mono, report, self.clients.level(conn));
                 return AnswerBody::Changed;
@@ -84,6 +90,16 @@ impl Node {
         if reads < FeatureLevel::FIFTH {
             for request in &*requests {
                 self.processes.observe(conn, reads, &request.body);
+            }
+        }
+
+        // Such a gateway registers players even without an access list, and would ignore a closed registration.
+        let is_gateway =
+            || self.clients.session(conn).is_some_and(|it| matches!(it.token.subject, Subject::Gateway(_)));
+        if reads < FeatureLevel::SIXTH && is_gateway() && !self.host.roster().record.settings.is_empty() {
+            for request in requests.extract_if(.., |request| matches!(request.body, RequestBody::Write { .. })) {
+                let reason = "the cluster has stored settings: run this gateway with version 0.6.0 or later".to_owned();
+                self.answer_all(conn, &[Answer::new(request.id, AnswerBody::Refused(Refusal::NotAllowed { reason }))]);
             }
         }
 

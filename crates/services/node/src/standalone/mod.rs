@@ -24,7 +24,7 @@ use heartbeats::{Answer, Heartbeats};
 use memory_guard::MemoryGuard;
 use paxos::NodeId;
 use placement::Keyring;
-use settings::{GatewayConfig, ReloadableSettings, SharedSettings};
+use settings::{GatewayConfig, LiveSettings, SharedSettings};
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::pin::{Pin, pin};
@@ -62,7 +62,7 @@ pub struct StandaloneGateway {
     id: u32,
     started: Instant,
     shared_settings: SharedSettings,
-    live: watch::Receiver<ReloadableSettings>,
+    live: LiveSettings,
     memory: MemoryGuard,
     /// The nodes whose last answer has said so.
     saturated: BTreeSet<NodeId>,
@@ -113,14 +113,14 @@ impl Readiness for GatewayReadiness {
 
 impl StandaloneGateway {
     /// Binds the ports and begins to serve. It must be called inside a tokio runtime.
-    pub fn start(config: GatewayConfig, live: watch::Receiver<ReloadableSettings>) -> Result<Self, NodeError> {
+    pub fn start(config: GatewayConfig, live: LiveSettings) -> Result<Self, NodeError> {
         Self::start_with(config, live, None)
     }
 
     /// Like [`Self::start`]. With connections `in_memory`, the limit on open files does not bound the sockets.
     pub fn start_with(
         config: GatewayConfig,
-        live: watch::Receiver<ReloadableSettings>,
+        live: LiveSettings,
         in_memory: Option<InMemoryListener>,
     ) -> Result<Self, NodeError> {
         let key_source = KeySource { node: None, directory: config.keys.clone(), configured: config.tokens.clone() };
@@ -138,7 +138,8 @@ impl StandaloneGateway {
         let id =
             getrandom::u32().map_err(|error| NodeError::System { doing: "get random bits", source: error.into() })?;
         let about = describe(id, &config, &listeners)?;
-        let shared_settings = SharedSettings::of_gateway(&config.public, live.clone());
+        gateway::server::log_context::name_process(&about.name);
+        let shared_settings = SharedSettings::of_gateway(&config.public, live.current().clone());
 
         let GatewayConfig { region, nodes, public, threads, .. } = &config;
         let configured = Configured { node: None, name: about.name.clone(), region, nodes, public, threads: *threads };
@@ -148,8 +149,13 @@ impl StandaloneGateway {
         } else {
             open_file_limit::for_connections(open_file_limit::raise())
         };
-        let settings =
-            gateway_setup::settings(configured, far.clone(), live.clone(), (gate, secrets.clone()), descriptors);
+        let settings = gateway_setup::settings(
+            configured,
+            far.clone(),
+            live.current().clone(),
+            (gate, secrets.clone()),
+            descriptors,
+        );
         let link = Link::connect(LinkConfig {
             cluster: config.tokens.cluster,
             node: None,
@@ -277,6 +283,8 @@ impl StandaloneGateway {
 
     fn process_report(&self, state: GatewayState, nodes: &[NodeEntry]) -> ProcessReport {
         let mut faults: BTreeMap<_, _> = self.memory.faults(self.tap.scarcity()).collect();
+        // A node of an earlier release could not decode these.
+        faults.extend(self.live.faults().into_iter().filter(|(fault, _)| fault.since() <= self.level));
         faults.extend(self.tap.game_server_failure().map(|why| (ProcessFault::GameServer, why.to_owned())));
         if state == GatewayState::Starting && self.started.elapsed() > HEARTBEAT_TIMEOUT {
             faults.insert(ProcessFault::NotServing, "it lacks a current access list".to_owned());
@@ -328,6 +336,7 @@ impl StandaloneGateway {
                     self.tap.note_access(&changes.records);
                 }
                 if let Some(roster) = changes.roster {
+                    self.live.set_stored(&roster.settings);
                     self.key_users.gate.set_removed(roster.removed);
                     self.keys.apply_keyring(&roster.keyring).await;
                     self.tap.set_recoveries(roster.version.recoveries);
@@ -363,7 +372,7 @@ impl StandaloneGateway {
         let scarcity = self.tap.scarcity();
         // One hot node among many is the controller's business.
         scarcity.set_nodes_saturated(4 * self.saturated.len() > self.nodes);
-        self.memory.check(self.live.borrow().memory_limit, &self.key_users.gate, scarcity);
+        self.memory.check(self.live.current().borrow().memory_limit, &self.key_users.gate, scarcity);
         self.telemetry.upkeep(&self.memory.report(&self.key_users.gate, scarcity, []));
 
         self.publish();

@@ -167,6 +167,13 @@ pub fn describe() {
         "icefarm_processes_missing",
         "Expected gateways, archivers or history processes that do not report"
     );
+    describe_gauge!("icefarm_processes_expected", "Processes of this kind that should run");
+    describe_gauge!("icefarm_nodes_drained", "Nodes that are drained, wholly or of their leaders");
+    describe_gauge!("icefarm_nodes_drained_down", "Drained nodes that do not answer");
+    describe_gauge!("icefarm_shards_pinned", "Shards that automatic balancing leaves where they are");
+    describe_gauge!("icefarm_balancing_paused", "1: an operator has paused automatic balancing");
+    describe_gauge!("icefarm_jobs_paused", "Jobs that an operator has paused");
+    describe_gauge!("icefarm_job_idle_seconds", "The longest time since a running job began or completed a move");
     describe_gauge!("icefarm_process_fault", "1: this node, or a process that reports to it, has this fault");
     describe_gauge!("icefarm_shards_without_remote_copy", "Shards without a current copy outside their voters' region");
     describe_gauge!("icefarm_shards_at_risk", "The most shards that the loss of one zone or machine would stop");

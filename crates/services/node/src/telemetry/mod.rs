@@ -222,6 +222,7 @@ impl Telemetry {
             | AnswerBody::Keys(_)
             | AnswerBody::Homes(_)
             | AnswerBody::Vitals(_)
+            | AnswerBody::Heat(_)
             | AnswerBody::Gateways(_)
             | AnswerBody::Push(_)
             | AnswerBody::Time(_)

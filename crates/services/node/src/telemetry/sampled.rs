@@ -53,6 +53,13 @@ pub(super) fn set_host(status: &NodeStatus, clients: usize) {
     let unapplied = status.shards.iter().map(|shard| shard.chosen.0 - shard.applied.0).max();
     gauge!("icefarm_unapplied_slots").set(float(unapplied.unwrap_or(0)));
     gauge!("icefarm_evicted_chunks").set(float(status.evicted));
+    let controls = &status.controls;
+    set("icefarm_nodes_drained", controls.drained);
+    set("icefarm_nodes_drained_down", controls.drained_and_down);
+    set("icefarm_shards_pinned", controls.pinned);
+    set("icefarm_balancing_paused", usize::from(controls.is_balancing_paused));
+    set("icefarm_jobs_paused", controls.paused_jobs);
+    gauge!("icefarm_job_idle_seconds").set(float(controls.job_idle.0) / 1e6);
     let (cluster, data) = status.levels;
     gauge!("icefarm_feature_level").set(f64::from(cluster.0));
     gauge!("icefarm_data_feature_level").set(f64::from(data.0));
@@ -99,6 +106,8 @@ fn set_deployment(Deployment { region, processes, risks, memory, .. }: &Deployme
     set_memory(memory);
     for kind in ProcessKind::ALL {
         let groups = processes.groups.iter().filter(|(group, _)| group.kind == kind);
+        let expected: u32 = groups.clone().map(|(_, size)| size.expected).sum();
+        gauge!("icefarm_processes_expected", "kind" => kind.word()).set(expected);
         let missing: u32 = groups.map(|(_, size)| size.expected.saturating_sub(size.running)).sum();
         gauge!("icefarm_processes_missing", "kind" => kind.word()).set(missing);
     }

@@ -4,10 +4,13 @@ use super::Cluster;
 use crate::fault::Fault;
 use crate::network::{Partition, index};
 use paxos::NodeId;
+use placement::directory::{Duty, RestartStep};
 use placement::directory::{JobId, Task};
 use placement::{ClusterPolicy, PolicyBook, ShardId};
 use shard::ConnId;
+use wire::controls::ControlAsk;
 use wire::{Change, DirectoryAsk, Request, RequestBody};
+use world::FeatureLevel;
 
 impl Cluster {
     pub(super) fn inject(&mut self, fault: &Fault) {
@@ -142,6 +145,28 @@ impl Cluster {
             _ => DirectoryAsk::Pause(JobId(1 + roll / 64 % 4), (roll / 256).is_multiple_of(2)),
         };
         self.ask_directory(ask);
+        self.control(roll / 8, node);
+    }
+
+    /// Changes a pin, the pause of balancing, the stored settings or a rolling restart, as `roll` selects.
+    fn control(&mut self, roll: u64, node: NodeId) {
+        let directory = self.controller_replica().map(shard::Replica::state);
+        let Some(state) = directory.filter(|state| state.level() >= FeatureLevel::SIXTH) else { return };
+        let is_on = (roll / 7).is_multiple_of(2);
+        let ask = match roll % 7 {
+            0 => ControlAsk::Pin(vec![self.nth_shard(roll / 14)], is_on),
+            1 => ControlAsk::PauseBalancing(is_on),
+            2 if state.directory().restart().is_none() => ControlAsk::Restart(RestartStep::Begin { id: 1, of: 1 }),
+            2 if is_on => {
+                ControlAsk::Restart(RestartStep::Reserve { id: 1, nodes: [(node, Duty::Full)].into(), done: 0 })
+            }
+            2 => ControlAsk::Restart(RestartStep::End(None)),
+            _ => ControlAsk::Settings {
+                base: state.directory().record().settings.clone(),
+                changes: [("http.commands_per_s".to_owned(), is_on.then(|| roll.to_string()))].into(),
+            },
+        };
+        self.ask_directory(DirectoryAsk::Control(Box::new(ask)));
     }
 
     /// An order to split or merge the shard that `roll` selects.

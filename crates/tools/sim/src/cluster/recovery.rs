@@ -205,6 +205,10 @@ impl Cluster {
             if !host.is_ready() {
                 return Some(format!("{} is not ready: {} leaderless shards", machine.id(), host.leaderless()));
             }
+            let stored = self.controller_replica().map(|replica| &replica.state().directory().record().settings);
+            if host.stored_settings().is_none_or(|own| stored.is_some_and(|stored| own != stored)) {
+                return Some(format!("{} lacks the stored settings", machine.id()));
+            }
         }
         for info in self.map.shards() {
             let target = self.oracle.applied(info.shard);

@@ -164,6 +164,7 @@ impl Metadata {
 fn about(node: NodeId, plan: &Plan) -> NodeReport {
     NodeReport {
         node,
+        boot: 0,
         region: plan.region_of(node),
         zone: plan.zone_of(node),
         machine: plan.machine_of(node),

@@ -45,6 +45,7 @@ impl Oracle {
             | AnswerBody::Keys(_)
             | AnswerBody::Homes(_)
             | AnswerBody::Vitals(_)
+            | AnswerBody::Heat(_)
             | AnswerBody::Gateways(_)
             | AnswerBody::Push(_)
             | AnswerBody::Time(_)

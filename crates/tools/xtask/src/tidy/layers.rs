@@ -62,7 +62,7 @@ pub const LAYERS: &[Layer] = &[
     layer("outbound", Io, "world transport"),
     layer("shares", Io, "world"),
     layer("memory-guard", Io, "wire auth shares"),
-    layer("settings", Io, "world actions paxos placement transport auth outbound memory-guard"),
+    layer("settings", Io, "world actions paxos placement wire transport auth outbound memory-guard"),
     layer("oidc", Io, "outbound settings api-json"),
     layer("live-views", Io, "world pacing paxos placement wire shares client api-json"),
     layer(

@@ -135,6 +135,10 @@ impl Streams {
         self.by_conn.get(&conn).into_iter().flat_map(Stream::watched_chunks)
     }
 
+    pub fn all_watched_chunks(&self) -> impl Iterator<Item = (ShardId, usize)> {
+        self.by_conn.values().flat_map(Stream::watched_chunks)
+    }
+
     pub fn is_idle(&self) -> bool {
         self.by_conn.is_empty() && self.timers.is_empty() && self.overview.is_empty()
     }

@@ -210,6 +210,7 @@ impl Model {
         let (buckets @ (first, last), total) = match load {
             Load::Fields => (view.buckets, view.fields),
             Load::Commands => (view.buckets, self.rates.get(&shard).copied()?),
+            Load::Journal => return None,
         };
 
         let is_hot = self.hot_spots.iter().any(|spot| (spot.shard, spot.load) == (shard, load));

@@ -117,3 +117,36 @@ fn a_split_that_comes_due_during_a_drain_follows_the_move() {
     };
     assert!(!world.changes.iter().any(moved), "the child never had that voter");
 }
+
+#[test]
+fn only_the_shards_that_the_policy_has_split_off_merge_again_and_only_well_below_the_limit() {
+    let mut world = World::limited(3);
+    world.shards[1].fields = 150;
+    world.begin(Task::Split { shard: ShardId(4), at: Bucket(60_000) });
+    world.pass(30);
+    assert_eq!(world.shards.len(), 6);
+
+    (world.shards[1].fields, world.shards[5].fields) = (30, 21);
+    world.pass(700);
+    assert_eq!(world.shards.len(), 6, "together they have more than half of the limit");
+
+    world.shards[1].fields = 29;
+    world.pass(590);
+    assert_eq!(world.shards.len(), 6);
+    world.pass(30);
+    assert_eq!(
+        world.shards.iter().map(|view| view.buckets.0.0).collect::<Vec<_>>(),
+        [0, 16_384, 32_768, 49_152, 60_000]
+    );
+}
+
+#[test]
+fn a_filling_journal_splits_its_shard_only_where_the_policy_has_limits() {
+    for (mut world, shards) in [(World::limited(3), 5), (World::new(3, 4), 4)] {
+        world.balancing.journals = [(ShardId(2), placement::splits::JOURNAL_LIMIT + 1)].into();
+        world.pass(2);
+        world.balancing.journals.clear();
+        world.pass(10);
+        assert_eq!(world.shards.len(), shards);
+    }
+}

@@ -194,16 +194,17 @@ fn repairing_a_node_is_no_manual_placement() {
     nodes.advance(2 * SECOND);
     let placed = |nodes: &mut Nodes| {
         let now = nodes.now().mono;
-        nodes.host(leader).status_report(now, FeatureLevel::NEWEST).by_hand
+        let report = nodes.host(leader).status_report(now, FeatureLevel::NEWEST);
+        report.by_hand > Millis(0) || report.balancing.is_some_and(|report| report.placed.contains_key(&SHARD))
     };
     assert_eq!(change(&mut nodes, Change::Add(back)), AnswerBody::Changed);
     assert_eq!(change(&mut nodes, Change::Promote(back)), AnswerBody::Changed);
-    assert_eq!(placed(&mut nodes), Millis(0));
+    assert!(!placed(&mut nodes));
     let refused = change(&mut nodes, Change::Lead(NodeId(9)));
     assert!(matches!(refused, AnswerBody::Refused(_)), "{refused:?}");
-    assert_eq!(placed(&mut nodes), Millis(0), "the change was refused");
+    assert!(!placed(&mut nodes), "the change was refused");
     assert_eq!(change(&mut nodes, Change::Add(outsider)), AnswerBody::Changed);
-    assert!(placed(&mut nodes) > Millis(0));
+    assert!(placed(&mut nodes));
 }
 
 #[test]

@@ -247,7 +247,7 @@ pub async fn why(State(cluster): State<Arc<Cluster>>, PathParam(shard): PathPara
     Ok(no_store(StatusCode::OK, &api_json::WhyAnswer::new(shard, &why)))
 }
 
-/// Let another voter lead a shard.
+/// Let another voter lead a shard. That pins the shard.
 #[utoipa::path(
     post, path = "/v1/cluster/shards/{shard}/lead", tag = "operators", request_body = NewLeader, security(("token" = [])),
     params(("shard" = String, Path, pattern = "^[0-9]{1,9}$", description = "Its number.")),
@@ -273,7 +273,7 @@ pub async fn lead(
     Ok(no_store(StatusCode::OK, &CHANGED))
 }
 
-/// Move a replica of a shard to another node. It stays there until somebody asks for a rebalance.
+/// Move a replica of a shard to another node. That pins the shard.
 #[utoipa::path(
     post, path = "/v1/cluster/shards/{shard}/move", tag = "operators", request_body = MoveRequest, security(("token" = [])),
     params(("shard" = String, Path, pattern = "^[0-9]{1,9}$", description = "Its number.")),
@@ -307,7 +307,11 @@ async fn start_job(operator: &Client, request: DirectoryAsk) -> Result<api_json:
 }
 
 /// Makes a change that needs no job.
-async fn execute(operators: &Operators, headers: &HeaderMap, request: DirectoryAsk) -> Result<Response, Problem> {
+pub(super) async fn execute(
+    operators: &Operators,
+    headers: &HeaderMap,
+    request: DirectoryAsk,
+) -> Result<Response, Problem> {
     let operator = operators.client(headers).await?;
     let done = operator.directory(request).await;
     operator.close().await;
@@ -315,11 +319,11 @@ async fn execute(operators: &Operators, headers: &HeaderMap, request: DirectoryA
     Ok(no_store(StatusCode::OK, &CHANGED))
 }
 
-fn number<T: FromStr>(what: &str, text: &str) -> Result<T, Problem> {
+pub(super) fn number<T: FromStr>(what: &str, text: &str) -> Result<T, Problem> {
     text.parse().map_err(|_| Problem::bad_request(format!("{what} {text:?} is not a number")))
 }
 
-fn parse<T: FromStr<Err: std::fmt::Display>>(what: &str, text: &str) -> Result<T, Problem> {
+pub(super) fn parse<T: FromStr<Err: std::fmt::Display>>(what: &str, text: &str) -> Result<T, Problem> {
     text.parse().map_err(|error| Problem::bad_request(format!("{what} {text:?}: {error}")))
 }
 

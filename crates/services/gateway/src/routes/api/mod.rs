@@ -19,6 +19,7 @@
 //! | `history` | events, rankings, inboxes and the history of an area |
 //! | `world` | the rule book and the cluster's status |
 //! | `admin` | jobs, plans, regions, the consistency audit, and moving leaders and replicas |
+//! | `controls` | heat, stored settings, pins, balancing and rolling restarts |
 //! | `session` | the `Icefarm-Session` header |
 //! | `state` | the parts of the gateway that a handler can ask for |
 //! | `extract`, `responses` | request extractors and shared responses |
@@ -28,6 +29,7 @@ mod admin;
 mod changes;
 mod cheers;
 mod commands;
+mod controls;
 mod documents;
 mod export;
 mod extract;
@@ -55,7 +57,7 @@ mod world;
 use super::operator_auth;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
-use axum::routing::{get, post};
+use axum::routing::{delete, get, post};
 
 pub use commands::{CommandState, FieldCommand};
 pub use openapi::document;
@@ -108,6 +110,10 @@ pub fn routes(parts: ApiParts) -> Router {
         .route("/v1/cluster/consistency", get(admin::consistency))
         .route("/v1/cluster/vitals", get(admin::vitals))
         .route("/v1/cluster/gateways", get(admin::gateways))
+        .route("/v1/cluster/heat", get(controls::heat))
+        .route("/v1/cluster/controls", get(controls::controls))
+        .route("/v1/cluster/ok-to-stop", get(controls::ok_to_stop))
+        .route("/v1/cluster/settings", get(controls::show_settings))
         .route_layer(from_fn_with_state(parts.operators.clone(), operator_auth::require));
     commands::routes(admin_reads)
         .route("/v1/data/{collection}", get(documents::list))
@@ -138,6 +144,12 @@ pub fn routes(parts: ApiParts) -> Router {
         .route("/v1/cluster/nodes/{node}/undrain", post(admin::undrain))
         .route("/v1/cluster/shards/{shard}/lead", post(admin::lead))
         .route("/v1/cluster/shards/{shard}/move", post(admin::place))
+        .route("/v1/cluster/shards/{shard}/pin", post(controls::pin))
+        .route("/v1/cluster/shards/{shard}/unpin", post(controls::unpin))
+        .route("/v1/cluster/balancing/pause", post(controls::pause_balancing))
+        .route("/v1/cluster/balancing/resume", post(controls::resume_balancing))
+        .route("/v1/cluster/settings", post(controls::edit_settings))
+        .route("/v1/cluster/restart", delete(controls::cancel_restart))
         .route("/openapi.json", get(openapi::serve))
         .with_state(state::ApiState::new(parts.clone()))
         .merge(play_routes(parts))

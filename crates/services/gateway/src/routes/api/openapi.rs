@@ -3,8 +3,8 @@
 use super::commands::{self, Verbs};
 use super::documents::{self, Holders};
 use super::{
-    admin, changes, cheers, export, fields, history, keyed, logins, me, moderation, players, progress, sites, support,
-    tiles, trades, view, world,
+    admin, changes, cheers, controls, export, fields, history, keyed, logins, me, moderation, players, progress, sites,
+    support, tiles, trades, view, world,
 };
 use crate::protocol::problem;
 use axum::http::header;
@@ -44,6 +44,8 @@ use utoipa::{Modify, OpenApi, ToSchema};
         fields::field, commands::submit, commands::submit_each, view::view, world::rules, world::cluster,
         admin::list, admin::begin, admin::pause, admin::resume, admin::plan, admin::undrain, admin::why, admin::lead, admin::regions,
         admin::place, admin::consistency, admin::vitals, admin::gateways,
+        controls::heat, controls::controls, controls::ok_to_stop, controls::show_settings, controls::edit_settings, controls::pin,
+        controls::unpin, controls::pause_balancing, controls::resume_balancing, controls::cancel_restart,
         cheers::cheer, cheers::cheers, trades::list, trades::offer, trades::accept, trades::decline,
         logins::options, logins::start, logins::enter, logins::sign_out, keyed::grant, keyed::charge, keyed::take, keyed::spoil,
         moderation::account, export::export, moderation::ban, moderation::unban, moderation::revoke, moderation::delete,

@@ -47,10 +47,10 @@ async fn open(
 ) -> Result<Response, Problem> {
     let response = create_response_with_body(&request, Body::empty)
         .map_err(|error| Problem::bad_request(format!("this is a WebSocket: {error}")))?;
-    if !is_origin_allowed(shared.origins.as_deref(), request.headers()) {
+    if !is_origin_allowed(&shared.settings.borrow(), request.headers()) {
         return Err(Problem::new(
             Kind::NotAllowed,
-            "pages of this origin may not connect: see `allow_origins` in node.toml",
+            "pages of this origin may not connect: see the setting `http.allow_origins`",
         ));
     }
     if shared.handover.borrow().is_some() {
@@ -65,10 +65,10 @@ async fn open(
 }
 
 /// Whether the request's origin may connect. This binds only browsers: other programs can claim any origin.
-fn is_origin_allowed(origins: Option<&[String]>, headers: &HeaderMap) -> bool {
-    let (Some(allowed), Some(origin)) = (origins, headers.get(header::ORIGIN)) else { return true };
+fn is_origin_allowed(settings: &settings::ReloadableSettings, headers: &HeaderMap) -> bool {
+    let Some(origin) = headers.get(header::ORIGIN) else { return true };
     let own = headers.get(header::HOST).and_then(|host| host.to_str().ok());
     let origin = origin.to_str().unwrap_or_default();
     let is_own = own.is_some_and(|host| origin.split_once("://").is_some_and(|(_, of)| of == host));
-    is_own || allowed.iter().any(|allowed| allowed == origin)
+    is_own || settings.allows_origin(origin.as_bytes())
 }

@@ -22,8 +22,7 @@ use tokio::sync::watch;
 
 pub struct SocketState {
     // Opening and closing.
-    /// Origins whose pages may open WebSockets; `None` allows all.
-    pub origins: Option<Vec<String>>,
+    pub settings: watch::Receiver<settings::ReloadableSettings>,
     pub admission: Arc<Admission>,
     pub idle_timeout: Duration,
     /// Set once the gateway is about to stop.

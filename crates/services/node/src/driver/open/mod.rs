@@ -28,7 +28,7 @@ use futures_util::future::LocalBoxFuture;
 use gateway::{Listeners, LocalNode};
 use host::{Host, Mono, RecoveredRetention};
 use memory_guard::MemoryGuard;
-use settings::{NodeConfig, SharedSettings};
+use settings::{LiveSettings, NodeConfig, SharedSettings};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,14 +47,11 @@ impl Node {
     /// Opens the stores, binds the ports, and recovers. It must be called inside a tokio runtime. The gateway follows `live`.
     ///
     /// The future is boxed so that the threads and tasks that it starts are compiled in this crate. Its caller is optimized for size.
-    pub fn open(
-        config: NodeConfig,
-        live: watch::Receiver<settings::ReloadableSettings>,
-    ) -> LocalBoxFuture<'static, Result<Self, NodeError>> {
+    pub fn open(config: NodeConfig, live: LiveSettings) -> LocalBoxFuture<'static, Result<Self, NodeError>> {
         Box::pin(Self::start(config, live))
     }
 
-    async fn start(config: NodeConfig, live: watch::Receiver<settings::ReloadableSettings>) -> Result<Self, NodeError> {
+    async fn start(config: NodeConfig, live: LiveSettings) -> Result<Self, NodeError> {
         let files = open_file_limit::raise();
         let world = config.world()?;
         let seed = world.seed;
@@ -85,7 +82,7 @@ impl Node {
         let key = identity.key_id();
         let far = config.wan.as_ref().map(|wan| WanSite::new(wan, &config.region)).transpose()?;
         let (transport, events) = ports::bind_transport(&config, &cluster, identity, far.clone())?;
-        let report = ports::report(&config, &transport, &listeners)?;
+        let report = ports::report(&config, &transport, &listeners, data.boots())?;
 
         let replicas = shards.len();
         let host_config = host_config::build(&config, &mut data, &cluster, &permission, key, access, report.clone())?;
@@ -113,7 +110,7 @@ impl Node {
             settings: gateway_setup::settings(
                 configured_gateway(&config),
                 far,
-                live.clone(),
+                live.current().clone(),
                 (gate.clone(), secrets),
                 open_file_limit::for_connections(files),
             ),
@@ -132,7 +129,7 @@ impl Node {
 
         let boot = data.boots();
         let expectations_file = HintFile::open(data.path(), "PROCESSES");
-        let shared_settings = SharedSettings::of_node(&config, live.clone());
+        let shared_settings = SharedSettings::of_node(&config, live.current().clone());
         let metadata =
             MetadataWriter::new(data, permission.marker, access_file).map_err(system("start the metadata thread"))?;
         log_sizes(&config);
@@ -156,6 +153,7 @@ impl Node {
             memory: MemoryGuard::default(),
             gate,
             live,
+            awaits_settings: true,
             keys,
             operator_changes: super::operator_changes::OperatorChanges::default(),
             token_requests: tokio::task::JoinSet::new(),

@@ -44,7 +44,12 @@ pub fn bind_transport(
     Ok((transport, events))
 }
 
-pub fn report(config: &NodeConfig, transport: &Transport, listeners: &Listeners) -> Result<NodeReport, NodeError> {
+pub fn report(
+    config: &NodeConfig,
+    transport: &Transport,
+    listeners: &Listeners,
+    boot: u64,
+) -> Result<NodeReport, NodeError> {
     // Advertise the configured addresses, with the actual port if the system chose it.
     let advertised = |address: &Address, bound: SocketAddr| {
         if address.port() == 0 { address.with_port(bound.port()) } else { address.clone() }
@@ -57,6 +62,7 @@ pub fn report(config: &NodeConfig, transport: &Transport, listeners: &Listeners)
         region: config.region.clone(),
         zone: config.zone.clone(),
         machine: config.machine.clone(),
+        boot,
         pid: std::process::id(),
         quic: quic_addr.to_string(),
         http: http_addr.to_string(),

@@ -1,0 +1,308 @@
+//! `icefarm admin rolling-restart`: runs an operator's command for each node, one failure domain at a time.
+//!
+//! Each turn reserves its nodes, drains their leaders, checks that they may stop, runs the command, and waits until they have started again
+//! and caught up. The loop and the command run here: no server ever runs a command.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `domains` | which nodes stop together |
+//! | `reservation` | the lease in the directory |
+
+mod domains;
+mod reservation;
+
+use super::query::{POLL_INTERVAL, explain_refusal, query_directory, query_nodes, query_snapshot};
+use super::{balancing, ok_to_stop, places};
+use crate::args::parse_time;
+use crate::cluster::public_address;
+use crate::output::{Exit, Failure, stdout, text};
+use crate::runtime::{self, StopSignals};
+use crate::session::Session;
+use client::{NodeState, StopCheck};
+use paxos::NodeId;
+use placement::Location;
+use placement::directory::{Duty, RestartStep, Task};
+use reservation::{Reservation, Turn};
+use serde_json::json;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+use tokio::signal::unix::SignalKind;
+use tokio::sync::watch;
+use tokio::time::Instant;
+use wire::controls::ControlAsk;
+use wire::{ClusterSnapshot, DirectoryAsk, NodeReport};
+
+const ACTION: &str = "admin rolling-restart";
+/// A wait is explained once it has lasted this long.
+const QUIET_WAIT: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Debug, clap::Args)]
+#[command(after_help = "\
+The command gets ICEFARM_NODE, ICEFARM_MACHINE and ICEFARM_HOST, and must not prompt. The nodes of a machine take their turn together.
+
+Example:
+  icefarm admin rolling-restart --run 'ssh \"$ICEFARM_HOST\" sudo systemctl restart \"icefarm@$ICEFARM_NODE\"'")]
+pub struct RestartArgs {
+    /// Only these nodes, machines, zones or regions [default: all nodes]
+    #[arg(value_name = "NAME")]
+    names: Vec<String>,
+    /// The shell command that restarts one node
+    #[arg(long, value_name = "COMMAND", required_unless_present = "cancel")]
+    run: Option<String>,
+    /// Give up if nodes may not stop, or are not back, after this long
+    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_time)]
+    wait: Duration,
+    /// End the rolling restart that is under way, before its next command
+    #[arg(long, conflicts_with_all = ["run", "names"])]
+    cancel: bool,
+}
+
+pub async fn run(session: &Session<'_>, args: RestartArgs) -> Result<(), Failure> {
+    let Some(command) = &args.run else {
+        balancing::control(session, ACTION, ControlAsk::Restart(RestartStep::End(None))).await?;
+        return report(session, &json!({ "outcome": "cancelled" }), "no rolling restart is under way any more");
+    };
+
+    let cluster = query_snapshot(session, ACTION).await?;
+    let turns = plan(&cluster, &args.names)?;
+    let of = u32::try_from(turns.iter().map(BTreeSet::len).sum::<usize>()).unwrap_or(u32::MAX);
+
+    let interrupted = watch_signals()?;
+    let reservation = Reservation::begin(session, cluster.level, of).await?;
+    let restart =
+        Restart { session, command, wait: args.wait, of, reservation, interrupted, drained: RefCell::default() };
+    let result = tokio::select! {
+        result = restart.take_turns(&turns) => result,
+        never = restart.reservation.keep() => match never {},
+    };
+
+    // After a failure, that is the error to report. The lease ends by itself.
+    let undrained = restart.undrain().await;
+    let ended = restart.reservation.end().await;
+    result.and(undrained).and(ended)?;
+    report(
+        session,
+        &json!({ "outcome": "done", "done": of, "of": of }),
+        &format!("restarted {}", text::count(of.into(), "node")),
+    )
+}
+
+fn plan(cluster: &ClusterSnapshot, names: &[String]) -> Result<Vec<BTreeSet<NodeId>>, Failure> {
+    let named = places::nodes_named(ACTION, names, cluster)?;
+    let listed = cluster.directory.nodes().iter().filter(|(node, _)| names.is_empty() || named.contains(node));
+    let nodes: BTreeMap<NodeId, &Location> = listed.map(|(node, listed)| (*node, &listed.location)).collect();
+
+    if let Some(node) = nodes.keys().find(|node| !cluster.up.contains(node)) {
+        return Err(Failure::new(Exit::Rejected, format!("{ACTION}: {node} is down"))
+            .hint("start it or remove it first, or name the nodes to restart"));
+    }
+    let turns = domains::turns(&nodes, &cluster.shards);
+    for turn in &turns {
+        if let Some(view) = cluster.shards.iter().find(|view| !domains::survives(view, turn)) {
+            let message = format!("{ACTION}: shard {} has no quorum without {}", view.shard, text::list(turn));
+            return Err(Failure::new(Exit::Rejected, message).hint("give it more voters, or restart the nodes by hand"));
+        }
+    }
+    Ok(turns)
+}
+
+/// Becomes true at Ctrl-C, at SIGTERM, and when the terminal closes.
+fn watch_signals() -> Result<watch::Receiver<bool>, Failure> {
+    let mut stop = StopSignals::install()?;
+    let mut hangup = runtime::signal(SignalKind::hangup())?;
+    let (sender, interrupted) = watch::channel(false);
+    tokio::spawn(async move {
+        tokio::select! {
+            () = stop.recv() => {}
+            _ = hangup.recv() => {}
+        }
+        sender.send_replace(true);
+    });
+    Ok(interrupted)
+}
+
+fn report(session: &Session<'_>, as_json: &serde_json::Value, sentence: &str) -> Result<(), Failure> {
+    if session.globals.json { stdout::json(as_json) } else { stdout::text(&format!("{sentence}\n")) }
+}
+
+struct Restart<'a> {
+    session: &'a Session<'a>,
+    command: &'a str,
+    wait: Duration,
+    of: u32,
+    reservation: Reservation<'a>,
+    interrupted: watch::Receiver<bool>,
+    /// The nodes whose leaders this program has drained.
+    drained: RefCell<BTreeSet<NodeId>>,
+}
+
+/// Why a step has to wait; `None` when it is complete.
+type Obstacle = Result<Option<String>, Failure>;
+type Reports = BTreeMap<NodeId, NodeReport>;
+
+impl Restart<'_> {
+    async fn take_turns(&self, turns: &[BTreeSet<NodeId>]) -> Result<(), Failure> {
+        let mut done = 0;
+        for (nth, nodes) in turns.iter().enumerate() {
+            if let Err(failure) = self.take_turn(nodes, done).await {
+                let left: Vec<String> = turns[nth..].iter().flatten().map(ToString::to_string).collect();
+                return Err(
+                    failure.hint(format!("to go on: icefarm admin rolling-restart {} --run COMMAND", left.join(" ")))
+                );
+            }
+            done += u32::try_from(nodes.len()).unwrap_or(u32::MAX);
+
+            let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
+            let sentence = format!("{} back and caught up ({done} of {})", text::list(nodes), self.of);
+            report(
+                self.session,
+                &json!({ "outcome": "restarted", "nodes": names, "done": done, "of": self.of }),
+                &sentence,
+            )?;
+        }
+        Ok(())
+    }
+
+    async fn take_turn(&self, nodes: &BTreeSet<NodeId>, done: u32) -> Result<(), Failure> {
+        let cluster = query_snapshot(self.session, ACTION).await?;
+        let listed = || cluster.directory.nodes().iter().filter(|(node, _)| nodes.contains(node));
+        let duties: BTreeMap<NodeId, Duty> = listed().map(|(node, listed)| (*node, listed.duty)).collect();
+        self.reservation.reserve(Turn { nodes: duties.clone(), done }).await?;
+
+        // Leaders do not move for nodes that could not stop anyway.
+        self.wait_for(async || self.stop_obstacle(nodes).await).await?;
+        self.wait_for(async || self.drain(&duties).await).await?;
+        let before = RefCell::default();
+        self.wait_for(async || self.read_reports(nodes, &before).await).await?;
+        let before = before.into_inner();
+
+        for (node, listed) in listed() {
+            // Another node may have died meanwhile. Those of this turn count as stopped anyway.
+            self.wait_for(async || self.stop_obstacle(nodes).await).await?;
+            self.reservation.renew().await?;
+            self.run_command(*node, &listed.location).await?;
+        }
+
+        self.wait_for(async || self.return_obstacle(&before).await).await?;
+        self.wait_for(async || self.undrain().await.map(|()| None)).await
+    }
+
+    /// Repeats `step` until it is complete. An unavailable cluster is one more reason to wait.
+    async fn wait_for(&self, step: impl AsyncFn() -> Obstacle) -> Result<(), Failure> {
+        let begun = Instant::now();
+        let mut printed = String::new();
+        loop {
+            let obstacle = match step().await {
+                Err(failure) if matches!(failure.status, Exit::Unavailable | Exit::Rejected) => Some(failure.message),
+                other => other?,
+            };
+            self.reservation.check()?;
+            if *self.interrupted.borrow() {
+                return Err(Failure::new(Exit::Rejected, format!("{ACTION}: interrupted")));
+            }
+
+            let Some(why) = obstacle else { return Ok(()) };
+            if begun.elapsed() >= self.wait {
+                return Err(Failure::new(Exit::Rejected, format!("{ACTION}: gave up after {:?}: {why}", self.wait)));
+            }
+            if begun.elapsed() >= QUIET_WAIT && why != printed {
+                stdout::note(format_args!("waiting: {why}"));
+                printed = why;
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn check_stop(&self, nodes: &BTreeSet<NodeId>) -> Result<StopCheck, Failure> {
+        self.session.client.check_stop(nodes).await.map_err(|error| explain_refusal(self.session, ACTION, &error))
+    }
+
+    async fn stop_obstacle(&self, nodes: &BTreeSet<NodeId>) -> Obstacle {
+        Ok(ok_to_stop::describe(&self.check_stop(nodes).await?))
+    }
+
+    async fn drain(&self, duties: &BTreeMap<NodeId, Duty>) -> Obstacle {
+        let cluster = query_snapshot(self.session, ACTION).await?;
+        let is_in_service =
+            |node: &&NodeId| cluster.directory.nodes().get(node).is_some_and(|it| it.duty == Duty::Full);
+        for &node in duties.keys().filter(is_in_service) {
+            // The order may take effect although its answer is lost.
+            self.drained.borrow_mut().insert(node);
+            query_directory(self.session, ACTION, DirectoryAsk::Begin(Task::DrainLeaders(node))).await?;
+        }
+
+        let led = cluster.shards.iter().filter(|view| duties.contains_key(&view.leader)).count() as u64;
+        Ok((led > 0).then(|| format!("{} still led by {}", text::count(led, "shard"), text::list(duties.keys()))))
+    }
+
+    async fn undrain(&self) -> Result<(), Failure> {
+        let drained = self.drained.borrow().clone();
+        for node in drained {
+            query_directory(self.session, &format!("undraining {node}"), DirectoryAsk::Undrain(node)).await?;
+            self.drained.borrow_mut().remove(&node);
+        }
+        Ok(())
+    }
+
+    /// Adds what each of the `nodes` says about itself to `reports`. A node that does not answer is an obstacle.
+    async fn read_reports(&self, nodes: &BTreeSet<NodeId>, reports: &RefCell<Reports>) -> Obstacle {
+        for status in query_nodes(self.session, ACTION).await? {
+            if let NodeState::Up(report) = status.state
+                && nodes.contains(&report.node)
+            {
+                reports.borrow_mut().insert(report.node, *report);
+            }
+        }
+        Ok(nodes.iter().find(|node| !reports.borrow().contains_key(node)).map(|node| format!("{node} does not answer")))
+    }
+
+    /// The command has its own process group, so that Ctrl-C or a closed terminal cannot end it between the stop and the start.
+    async fn run_command(&self, node: NodeId, location: &Location) -> Result<(), Failure> {
+        if !self.session.globals.json {
+            stdout::note(format_args!("restarting {node}"));
+        }
+        let mut command = Command::new("sh");
+        command.arg("-c").arg(self.command).stdin(Stdio::null()).stdout(std::io::stderr()).process_group(0);
+        command.env("ICEFARM_NODE", node.to_string());
+        command.env("ICEFARM_MACHINE", &location.machine);
+        command.env("ICEFARM_HOST", domains::host(&location.quic));
+
+        let status = tokio::task::spawn_blocking(move || command.status()).await.map_err(std::io::Error::other);
+        let status = status.flatten().map_err(|error| Failure::cannot("run the command", error))?;
+        if status.success() {
+            return Ok(());
+        }
+        Err(Failure::new(
+            Exit::Rejected,
+            format!("{ACTION}: the command for {node} failed ({status}), and {node} may be down"),
+        ))
+    }
+
+    async fn return_obstacle(&self, before: &Reports) -> Obstacle {
+        let nodes: BTreeSet<NodeId> = before.keys().copied().collect();
+        let now = RefCell::default();
+        if let Some(obstacle) = self.read_reports(&nodes, &now).await? {
+            return Ok(Some(obstacle));
+        }
+
+        for (node, report) in now.into_inner() {
+            if !has_restarted(&before[&node], &report) {
+                return Ok(Some(format!("{node} has not started again")));
+            }
+            if let Some(missing) = public_address::missing(&report.http).await.first() {
+                return Ok(Some(format!("{node} is not ready ({})", missing.what)));
+            }
+        }
+
+        let check = self.check_stop(&nodes).await?;
+        Ok(check.unfit.iter().find(|(node, _)| nodes.contains(node)).map(|(node, why)| format!("{node} {why}")))
+    }
+}
+
+/// A node before version 0.6.0 reports no boot, and in a container its process id stays. But its counters begin again.
+fn has_restarted(before: &NodeReport, now: &NodeReport) -> bool {
+    now.boot != before.boot || now.pid != before.pid || now.figures.peer_frames < before.figures.peer_frames
+}
