@@ -1,17 +1,17 @@
+import type { messages } from "@icefarm/sdk";
 import { expect, it } from "vitest";
-import type { Heat, HeatMinute, HotChunk } from "../src/console/api-types.ts";
 import { hottestCell, hottestNear, MINUTE_MS, merged, minutesToAsk, peakChunks } from "../src/console/heat/hour.ts";
 import { roundSteps, spotsIn, viewOf, WORLD } from "../src/console/heat/spots.ts";
 
-function chunk(x: number, y: number, writes_per_s = 1): HotChunk {
+function chunk(x: number, y: number, writes_per_s = 1): messages.HotChunk {
   return { x, y, bucket: 0, shard: 0, writes_per_s, player: null };
 }
 
-function minute(nth: number, ranges: number[], chunks: HotChunk[] = []): HeatMinute {
+function minute(nth: number, ranges: number[], chunks: messages.HotChunk[] = []): messages.HeatMinute {
   return { time_ms: nth * MINUTE_MS, ranges, chunks, players: [], keys: [] };
 }
 
-function heatAt(nth: number, ...minutes: HeatMinute[]): Heat {
+function heatAt(nth: number, ...minutes: messages.HeatMinute[]): messages.Heat {
   const quiet = { shards: [], chunks: [], players: [], keys: [], missing: [] };
   return { ...quiet, minutes, buckets_per_range: 256, time_ms: nth * MINUTE_MS + 5, has_names: false };
 }

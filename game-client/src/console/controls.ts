@@ -1,7 +1,7 @@
 /** What operators have taken into their own hands: pinned shards, paused balancing, and a rolling restart. */
 
+import type { messages } from "@icefarm/sdk";
 import { button, byId, h } from "../ui/dom.ts";
-import type { Controls } from "./api-types.ts";
 import { confirm } from "./orders.ts";
 import { signedIn } from "./sign-in.ts";
 
@@ -11,7 +11,10 @@ const LISTED = 32;
 const root = byId("controls", HTMLElement);
 
 /** Shows the controls, or why they are unknown; nothing for a cluster that has none. */
-export function drawControls(controls: Controls | string | undefined, showShard: (shard: number) => void): void {
+export function drawControls(
+  controls: messages.Controls | string | undefined,
+  showShard: (shard: number) => void,
+): void {
   if (typeof controls !== "object") {
     root.replaceChildren(controls ? h("p", { class: "problem" }, `Pins and restarts are unknown: ${controls}`) : "");
     return;
@@ -52,7 +55,7 @@ function balancingLine(isPaused: boolean): HTMLElement {
   );
 }
 
-function restartLine({ nodes, done, of }: NonNullable<Controls["restart"]>): HTMLElement {
+function restartLine({ nodes, done, of }: NonNullable<messages.Controls["restart"]>): HTMLElement {
   const ask = () =>
     confirm({
       title: "Cancel the rolling restart",
@@ -74,7 +77,7 @@ function restartLine({ nodes, done, of }: NonNullable<Controls["restart"]>): HTM
 }
 
 /** Says whether `shard` is pinned, with the order that changes it. */
-export function pinLine(shard: number, { pinned }: Controls): HTMLElement {
+export function pinLine(shard: number, { pinned }: messages.Controls): HTMLElement {
   const isPinned = pinned.includes(shard);
   const verb = isPinned ? "Unpin" : "Pin";
   const about = isPinned

@@ -5,7 +5,6 @@ import { keepReadLevel, readLevel } from "../keep.ts";
 import { lazy, untilLoaded } from "../retries.ts";
 import { grouped } from "../text/index.ts";
 import { byId, h } from "../ui/dom.ts";
-import type { Controls } from "./api-types.ts";
 import { drawConsistency } from "./consistency.ts";
 import { drawControls, pinLine } from "./controls.ts";
 import { drawGateways } from "./gateways.ts";
@@ -52,7 +51,7 @@ let explained: messages.WhyThere | undefined;
 /** The slots chosen per second in each shard. */
 let load: ReadonlyMap<number, number> = new Map();
 /** The pins, if the cluster has told them. */
-let controls: Controls | undefined;
+let controls: messages.Controls | undefined;
 const heat = new HeatPanel({
   shards: () => latest?.shards ?? [],
   showShard,
@@ -92,7 +91,7 @@ async function look(): Promise<void> {
       ask<messages.Consistency>("./v1/cluster/consistency").catch(String),
       ask<messages.Vitals>("./v1/cluster/vitals").catch(String),
       ask<messages.Gateways>("./v1/cluster/gateways", { gateways: [] }).catch(String),
-      askIfOffered<Controls>("./v1/cluster/controls"),
+      askIfOffered<messages.Controls>("./v1/cluster/controls"),
       readSettings(),
       explain(),
     ]);

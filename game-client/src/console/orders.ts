@@ -2,7 +2,6 @@
 
 import type { messages } from "@icefarm/sdk";
 import { button, byId, h } from "../ui/dom.ts";
-import type { StopCheck } from "./api-types.ts";
 import { askFirst, type Question } from "./confirm.ts";
 import { askIfOffered } from "./requests.ts";
 import { authorization, signedIn } from "./sign-in.ts";
@@ -59,7 +58,7 @@ const DRAINS = [
 /** A warning that appears if `node` cannot be stopped now. A drain of its leaders suggests that it could. */
 function stopWarning(node: string): HTMLElement {
   const warning = h("p", { id: "stop-warning", class: "problem", role: "alert" });
-  void askIfOffered<StopCheck>(`./v1/cluster/ok-to-stop?nodes=${encodeURIComponent(node)}`).then((check) => {
+  void askIfOffered<messages.StopCheck>(`./v1/cluster/ok-to-stop?nodes=${encodeURIComponent(node)}`).then((check) => {
     if (typeof check === "string") warning.append(`It is unknown whether ${node} can be stopped: ${check}`);
     else if (check && !check.is_ok) warning.append(`Do not stop ${node}, even without its leaders: ${check.reason}`);
   });

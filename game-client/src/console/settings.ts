@@ -1,7 +1,7 @@
 /** The settings that the cluster stores for all its processes. */
 
+import type { messages } from "@icefarm/sdk";
 import { button, byId, h } from "../ui/dom.ts";
-import type { StoredSettings } from "./api-types.ts";
 import { confirm } from "./orders.ts";
 import { askIfOffered } from "./requests.ts";
 import { signedIn } from "./sign-in.ts";
@@ -15,12 +15,12 @@ const root = byId("setting-list", HTMLElement);
 let shown: string | undefined;
 
 /** Reads the settings, which needs a token. */
-export async function readSettings(): Promise<StoredSettings | string | undefined> {
-  return signedIn() ? askIfOffered<StoredSettings>(PATH) : undefined;
+export async function readSettings(): Promise<messages.StoredSettings | string | undefined> {
+  return signedIn() ? askIfOffered<messages.StoredSettings>(PATH) : undefined;
 }
 
 /** Shows the settings, or why there are none. */
-export function drawSettings(stored: StoredSettings | string | undefined): void {
+export function drawSettings(stored: messages.StoredSettings | string | undefined): void {
   // Replacing the table would drop the selection of an operator who copies a value.
   if (JSON.stringify(stored) === shown) return;
   shown = JSON.stringify(stored);
@@ -49,7 +49,7 @@ export function drawSettings(stored: StoredSettings | string | undefined): void 
 }
 
 /** Asks for the new value of one of `keys`. */
-function askToSet({ settings }: StoredSettings, keys: readonly string[]): void {
+function askToSet({ settings }: messages.StoredSettings, keys: readonly string[]): void {
   const key = h("select", {}, ...keys.map((name) => h("option", {}, name)));
   const value = h("input", { required: true, spellcheck: "false", autofocus: keys.length === 1 });
   const showStored = () => {

@@ -2,7 +2,6 @@
 
 import { type messages, steadyNow } from "@icefarm/sdk";
 import { button, byId, h, put } from "../../ui/dom.ts";
-import type { Heat } from "../api-types.ts";
 import { keepingFocus, redraw } from "../redraw.ts";
 import { askIfOffered } from "../requests.ts";
 import { type Cell, merged, minutesToAsk, peakChunks } from "./hour.ts";
@@ -28,7 +27,7 @@ export interface Surroundings extends Links {
 
 export class HeatPanel {
   readonly #console: Surroundings;
-  #heat: Heat | undefined;
+  #heat: messages.Heat | undefined;
   /** The time up to which the hour is known, on the steady clock. */
   #knownUntilMs = -Infinity;
   /** Counts requests, so that an answer that a later one has overtaken is dropped. */
@@ -62,7 +61,9 @@ export class HeatPanel {
     this.#asked += 1;
     const turn = this.#asked;
     const askedMs = steadyNow();
-    const fresh = await askIfOffered<Heat>(`./v1/cluster/heat?minutes=${minutesToAsk(askedMs - this.#knownUntilMs)}`);
+    const fresh = await askIfOffered<messages.Heat>(
+      `./v1/cluster/heat?minutes=${minutesToAsk(askedMs - this.#knownUntilMs)}`,
+    );
     if (turn !== this.#asked) return;
 
     section.hidden = fresh === undefined;
@@ -116,7 +117,7 @@ export class HeatPanel {
     );
   }
 
-  #drawBusiest(heat: Heat): void {
+  #drawBusiest(heat: messages.Heat): void {
     const tables = new Tables(this.#console, "busiest");
     const all = [...tables.shards(heat.shards), ...tables.subjects(heat)];
     const offer = button("Show them…", { id: "show-names" }, this.#console.signIn);

@@ -2,7 +2,6 @@
 
 import type { messages } from "@icefarm/sdk";
 import { grouped } from "../../text/index.ts";
-import type { Heat } from "../api-types.ts";
 import { type Cell, minuteAt, writesIn } from "./hour.ts";
 import { rate } from "./scale.ts";
 import type { Spot } from "./spots.ts";
@@ -17,7 +16,7 @@ export interface Selection extends Subjects {
 }
 
 /** What was written in a cell, and the shards that have its buckets now. */
-export function ofCell(heat: Heat, cell: Cell, shards: readonly messages.Shard[]): Selection {
+export function ofCell(heat: messages.Heat, cell: Cell, shards: readonly messages.Shard[]): Selection {
   const first = cell.range * heat.buckets_per_range;
   const last = first + heat.buckets_per_range - 1;
   const isInside = ({ bucket }: { readonly bucket: number }) => bucket >= first && bucket <= last;

@@ -1,7 +1,7 @@
 /** Where hot chunks go on the map. Nothing here touches the page. */
 
+import type { messages } from "@icefarm/sdk";
 import { BLOCK, GRID } from "@icefarm/sdk";
-import type { HotChunk } from "../api-types.ts";
 
 /** The side of the closest view, in fields. In it, neighbouring chunks have a spot each. */
 const CLOSEST = 12 * BLOCK;
@@ -16,12 +16,12 @@ export interface View {
 }
 
 /** Chunks that are too close to tell apart, the hottest first. */
-export type Spot = [HotChunk, ...HotChunk[]];
+export type Spot = [messages.HotChunk, ...messages.HotChunk[]];
 
 export const WORLD: View = { x: 0, y: 0, side: GRID };
 
 /** The square that holds all `chunks` with a margin, and lies within the world. */
-export function viewOf(chunks: readonly HotChunk[]): View {
+export function viewOf(chunks: readonly messages.HotChunk[]): View {
   if (chunks.length === 0) return WORLD;
 
   const xs = chunks.map(({ x }) => x);
@@ -36,7 +36,7 @@ export function viewOf(chunks: readonly HotChunk[]): View {
 }
 
 /** Groups those of `chunks` that are in `view`. They come the hottest first, so a spot lies on its hottest chunk. */
-export function spotsIn(view: View, chunks: readonly HotChunk[]): Spot[] {
+export function spotsIn(view: View, chunks: readonly messages.HotChunk[]): Spot[] {
   const isWithin = (at: number, start: number) => at + BLOCK / 2 >= start && at + BLOCK / 2 <= start + view.side;
   const spots: Spot[] = [];
   for (const chunk of chunks) {

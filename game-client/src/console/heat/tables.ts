@@ -1,9 +1,9 @@
 /** The tables of shards, chunks, players and keys, whose entries lead to their details. */
 
+import type { messages } from "@icefarm/sdk";
 import { BLOCK } from "@icefarm/sdk";
 import { grouped } from "../../text/index.ts";
 import { button, h } from "../../ui/dom.ts";
-import type { Heat } from "../api-types.ts";
 import { table } from "../table.ts";
 import { rate } from "./scale.ts";
 
@@ -17,7 +17,7 @@ export interface Links {
 }
 
 /** The subjects with the most writes, each kind the hottest first. */
-export type Subjects = Pick<Heat, "chunks" | "players" | "keys">;
+export type Subjects = Pick<messages.Heat, "chunks" | "players" | "keys">;
 
 /** Makes the tables of one part of the page. */
 export class Tables {
@@ -31,7 +31,7 @@ export class Tables {
   }
 
   /** The busiest shards, if any is busy. */
-  shards(shards: Heat["shards"]): HTMLElement[] {
+  shards(shards: messages.Heat["shards"]): HTMLElement[] {
     const rows = shards
       .slice(0, LISTED)
       .map(({ shard, writes_per_s, reads_per_s, viewers }) => [

@@ -1,8 +1,8 @@
 /** The picture of buckets against time. Its size does not depend on the number of shards. */
 
+import type { messages } from "@icefarm/sdk";
 import { grouped } from "../../text/index.ts";
 import { byId, h } from "../../ui/dom.ts";
-import type { Heat } from "../api-types.ts";
 import { type Cell, hottestCell, hottestNear, hourStart, MINUTE_MS, MINUTES, RANGES, writesIn } from "./hour.ts";
 import { axis, colourOf, legend, percent, type Tick } from "./scale.ts";
 
@@ -26,7 +26,7 @@ export function clock(timeMs: number): string {
 }
 
 /** Draws the hour, with a frame around `selected`. */
-export function drawTimeline(heat: Heat, selected: Cell | undefined, select: (cell: Cell) => void): void {
+export function drawTimeline(heat: messages.Heat, selected: Cell | undefined, select: (cell: Cell) => void): void {
   const start = hourStart(heat);
   const hottest = hottestCell(heat);
   const most = hottest ? writesIn(heat, hottest) : 1;
@@ -74,7 +74,7 @@ function within(at: number, count: number): number {
 }
 
 /** A canvas with one pixel for each cell. */
-function painted(heat: Heat, most: number): HTMLCanvasElement {
+function painted(heat: messages.Heat, most: number): HTMLCanvasElement {
   const canvas = h("canvas", {
     id: "cells",
     width: String(MINUTES),

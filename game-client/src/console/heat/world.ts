@@ -1,9 +1,9 @@
 /** The hottest chunks on the world's map. */
 
+import type { messages } from "@icefarm/sdk";
 import { BLOCK, GRID } from "@icefarm/sdk";
 import { grouped } from "../../text/index.ts";
 import { button, byId, h } from "../../ui/dom.ts";
-import type { HotChunk } from "../api-types.ts";
 import { axis, colourOf, legend, percent, rate } from "./scale.ts";
 import { roundSteps, type Spot, spotsIn, type View } from "./spots.ts";
 
@@ -12,10 +12,10 @@ const root = byId("hot-map", HTMLElement);
 /** What the map shows. */
 export interface HotMap {
   /** The hottest first. */
-  readonly chunks: readonly HotChunk[];
+  readonly chunks: readonly messages.HotChunk[];
   readonly view: View;
   /** The chunks whose spots are marked. */
-  readonly selected: readonly HotChunk[];
+  readonly selected: readonly messages.HotChunk[];
 }
 
 /** Draws a spot for each group of chunks, in the colour of its hottest one. */
