@@ -1,7 +1,7 @@
 //! A region's standalone gateway, which keeps its address through restarts and new folders.
 
 use crate::topology::Region;
-use cluster_tests::{Cli, Program, must};
+use cluster_tests::{Cli, Program, Signal, must};
 use std::fs;
 use std::io::Write;
 use std::net::SocketAddr;
@@ -50,6 +50,13 @@ impl Gateway {
             self.cli.json(&words, 0)["dir"].as_str().expect("a folder").into()
         });
         self.process = Some(self.cli.spawn(&format!("gateway --config {}/gateway.toml", home.display())));
+    }
+
+    /// Has the process read its `live.toml` again.
+    pub fn reload(&mut self) {
+        if let Some(process) = &mut self.process {
+            process.signal(Signal::HUP);
+        }
     }
 
     /// Kills the process, and keeps its output.

@@ -12,7 +12,7 @@ use crate::game_server::{GUARDS, GameServer};
 use crate::hoard::{self, HOARDER, Hoard};
 use crate::model::{COLLECTIONS, Field, PLAYERS, Snapshot};
 use crate::players::{Players, post};
-use crate::settings;
+use crate::settings::{self, Origin};
 use crate::site::Site;
 use crate::topology::Topology;
 use cluster_tests::{Answer, LONG, TempDir, must, until};
@@ -35,6 +35,7 @@ pub type Owners = BTreeMap<Field, String>;
 pub struct Moment {
     pub time: SystemTime,
     pub snapshot: Snapshot,
+    pub stored_origin: Option<Origin>,
 }
 
 /// A consumer of the feed.
@@ -55,6 +56,8 @@ pub struct Drill {
     game_server: GameServer,
     /// The moments that the site's archive can be restored to, oldest first.
     moments: Vec<Moment>,
+    /// `None` while the directory stores no settings.
+    stored_origin: Option<Origin>,
     consumer: Consumer,
     guests: accounts::Guests,
     /// Whether the world has a player at the limits.
@@ -112,6 +115,7 @@ impl Drill {
             site,
             game_server,
             moments: Vec::new(),
+            stored_origin: None,
             consumer: Consumer::default(),
             guests: accounts::Guests::default(),
             has_hoard,
@@ -121,6 +125,9 @@ impl Drill {
         drill.log(&format!("founded as {:?}", drill.site.topology()));
         if drill.site.topology() == Topology::Regions {
             drill.store_policy("zone");
+        }
+        if previous.is_none() {
+            drill.store_settings();
         }
         drill
     }

@@ -18,6 +18,7 @@ impl Drill {
 
         let verified = self.site.cli().words("admin backup verify archive --json").expect(0).last_json();
         assert_eq!(verified["world"]["fields"], owners.len(), "the fresh backup is of another world");
-        self.moments.push(Moment { time: SystemTime::now(), snapshot: self.players.lock().model.snapshot() });
+        let snapshot = self.players.lock().model.snapshot();
+        self.moments.push(Moment { time: SystemTime::now(), snapshot, stored_origin: self.stored_origin });
     }
 }

@@ -13,7 +13,6 @@ pub use status::Cause;
 
 use super::Drill;
 use crate::model::Field;
-use crate::settings;
 use cluster_tests::{LONG, http, must, until};
 use serde_json::{Value, json};
 
@@ -21,7 +20,7 @@ impl Drill {
     /// Runs all checks, and leaves the players playing.
     pub fn check(&mut self) {
         self.site.check_processes();
-        until("the settings are in force on every process", LONG, || settings::compare(&self.site));
+        self.check_settings();
         self.play();
         if self.site.damaged().is_none() {
             self.await_copies();

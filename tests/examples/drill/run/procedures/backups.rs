@@ -71,6 +71,7 @@ impl Drill {
             self.run(&words("data"));
         }
         self.site.open();
+        self.review_restored_settings();
     }
 
     /// Takes the model back to a restore point, and returns the options that select the point.
@@ -82,7 +83,8 @@ impl Drill {
             return String::new();
         }
 
-        let Moment { time, snapshot } = self.dice.pick(moments);
+        let Moment { time, snapshot, stored_origin } = self.dice.pick(moments);
+        self.stored_origin = stored_origin;
         model.rewind(&snapshot);
         let skips_deletions = self.dice.one_in(2) && model.undelete_since(&snapshot);
         format!(" --at {}{}", rfc3339(time), if skips_deletions { " --skip-deletions" } else { "" })

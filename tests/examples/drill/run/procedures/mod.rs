@@ -12,6 +12,7 @@ mod nodes;
 mod outages;
 mod placement;
 mod recoveries;
+mod restarts;
 mod rotations;
 mod settings;
 mod upgrade;
@@ -49,6 +50,9 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "add a node", weight: 1, is_possible: |it| it.has_ports_for(2) && it.spare_nodes() < 2, run: Drill::add_node },
     Procedure { name: "drain a node", weight: 6, is_possible: Drill::may_lose_node, run: Drill::drain },
     Procedure { name: "replace all nodes", weight: 1, is_possible: |it| !it.has_regions() && it.may_lose_all_nodes(), run: Drill::replace_all_nodes },
+    Procedure { name: "rolling restart", weight: 3, is_possible: Drill::has_all_nodes, run: Drill::restart_all_nodes },
+    Procedure { name: "stop a voter", weight: 2, is_possible: Drill::has_all_nodes, run: Drill::stop_voter },
+    Procedure { name: "change a stored setting", weight: 4, is_possible: |_| true, run: Drill::change_stored_setting },
     Procedure { name: "misconfigure a node", weight: 1, is_possible: Drill::has_all_nodes, run: Drill::misconfigure_node },
     Procedure { name: "cut off a region", weight: 8, is_possible: |it| it.has_regions() && it.has_all_nodes(), run: Drill::cut_off_region },
     Procedure { name: "black out a region", weight: 4, is_possible: |it| it.has_regions() && it.has_all_nodes(), run: Drill::black_out_region },

@@ -44,7 +44,9 @@ impl Drill {
         shards.sort_unstable();
 
         let child = shards.iter().position(|(_, shard)| *shard > SHARDS.into());
-        let may_merge = !self.run("admin policy show").stdout.contains("split_above");
+        // Only the limits of `cluster init` include a rate, and no shard of a drill comes near them.
+        let policy = self.run("admin policy show").stdout;
+        let may_merge = !policy.contains("split_above") || policy.contains("split_above_per_s");
         let words = match child.filter(|_| may_merge && !self.dice.one_in(3)) {
             Some(child) => format!("admin merge {} {}", shards[child - 1].1, shards[child].1),
             None => format!("admin split {}", self.dice.pick(shards).1),

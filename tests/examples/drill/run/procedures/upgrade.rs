@@ -1,7 +1,7 @@
 //! An upgrade from the last release, whose services come last.
 
 use crate::run::Drill;
-use cluster_tests::{Answer, LONG, Signal, must, until};
+use cluster_tests::{Answer, LONG, Signal, until};
 use world::FeatureLevel;
 
 /// The processes beside the nodes.
@@ -28,12 +28,8 @@ impl Drill {
     pub fn upgrade(&mut self) {
         self.log("upgrade from the last release");
         self.site.set_program(&self.program);
-        for node in self.site.running().clone() {
-            self.log(&format!("    {node} is upgraded"));
-            must(self.site.cluster().stop_nodes(&[node], Signal::TERM));
-            self.power_up(&[node]);
-            self.play();
-        }
+        // Below feature level 6 there is no reservation, so nothing would end the drain of a killed restart.
+        self.roll(&[Signal::TERM]);
 
         // The order varies, so that each service must hold the level alone in some seeds.
         let mut old = vec![Service::Archiver, Service::History, Service::Gateways];
@@ -47,6 +43,11 @@ impl Drill {
             old.retain(|other| *other != service);
         }
 
+        self.finalize_upgrade();
+        self.store_settings();
+    }
+
+    pub(super) fn finalize_upgrade(&self) {
         // The nodes need a moment to hear of the new processes.
         self.log("    icefarm admin upgrade finalize");
         self.site.cli().retry("admin upgrade finalize");
