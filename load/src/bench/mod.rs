@@ -13,6 +13,7 @@
 //! | `sockets` | tens of thousands of such players from several generators, while a node dies |
 //! | `slice` | one server of each kind at its share of millions of them, and the machines that they need |
 //! | `split` | how long the split of a large shard delays claims |
+//! | `festival` | how a cluster spreads a sudden load on a few chunks, without an operator |
 //! | `sizing` | the disks and the traffic for any number of players (no cluster is started) |
 //! | `viewers` | viewers that watch land through a gateway |
 //! | `fanout` | a gateway's fan-out beside nats-server and Nchan |
@@ -50,6 +51,7 @@ mod drive;
 mod events;
 mod failover;
 mod fanout;
+mod festival;
 mod floors;
 mod follower;
 mod game_server;

@@ -1,8 +1,9 @@
 //! The list of benchmarks.
 
 use super::{
-    args, backup, calls, claims, crowd, events, failover, fanout, gateway, growth, memory, memory_limit, partitions,
-    paths, reads, rebuild, regions, rounds, sites, sizing, slice, slow_disk, sockets, split, trades, viewers, workers,
+    args, backup, calls, claims, crowd, events, failover, fanout, festival, gateway, growth, memory, memory_limit,
+    partitions, paths, reads, rebuild, regions, rounds, sites, sizing, slice, slow_disk, sockets, split, trades,
+    viewers, workers,
 };
 use generator::Failure;
 use generator::crowd::visit;
@@ -47,6 +48,8 @@ pub enum Benchmark {
     Growth(args::GrowthArgs),
     /// Split a shard with much land or a long journal: how long claims wait, there and in another shard
     Split(split::SplitArgs),
+    /// A few dozen chunks suddenly get half of all commands: how the cluster splits, balances and merges by itself
+    Festival(festival::FestivalArgs),
     /// 50,000 signed-in players through several gateways and generators, while a node is killed
     Sockets(sockets::SocketsArgs),
     /// One node with little memory: ten times as many documents, a restart, and registrations until it refuses them
@@ -106,6 +109,7 @@ impl Benchmark {
             Self::Rebuild(args) => rebuild::bench(&args).await,
             Self::Growth(args) => growth::bench(&args).await,
             Self::Split(args) => split::bench(&args).await,
+            Self::Festival(args) => festival::bench(&args).await,
             Self::Sockets(args) => sockets::bench(&args).await,
             Self::MemoryLimit(args) => memory_limit::bench(&args).await,
             Self::Slice(args) => slice::bench(&args).await,

@@ -232,6 +232,15 @@ fn a_gateway_serves_players_who_connect_in_memory() {
 
 #[test]
 #[ignore = "takes a long time"]
+fn a_festival_on_one_chunk_makes_one_node_the_busiest() {
+    let place = Cluster::prepare("crowd-festival", SMALL);
+    let size = "--nodes 3 --shards 8 --rate 80 --chunks 1 --minutes-before 0 --minutes 0 --skip-merges";
+    let report = load(&format!("bench festival --json {size} --data {}", place.data().display()));
+    assert!(report["busiest_over_mean"]["onset"].as_f64() > Some(1.3) && report["failed_commands"] == 0, "{report}");
+}
+
+#[test]
+#[ignore = "takes a long time"]
 fn claims_go_on_while_the_store_divides_a_shard_with_a_journal() {
     let place = Cluster::prepare("crowd-split", SMALL);
     let size = "--fields 5000 --farm 1 --journal 3000 --nodes 1 --seconds 2";

@@ -72,7 +72,7 @@ Ice Age Farmland: set up, run, test.
   cargo xtask bench WHAT [--json] [ARGS]
                                     measured on this machine: claims, scale, reads, trades, calls, gateway, crowd, viewers, fanout, failover,
                                     slow-disk, rebuild, backup, events, rounds, growth, regions, sites, restart, workers, soak, idle, paths,
-                                    split, sockets, slice, large-gateway, memory-limit; in the simulator: slas, nodes.
+                                    split, festival, sockets, slice, large-gateway, memory-limit; in the simulator: slas, nodes.
                                     `bench WHAT --help` says what each does.
                                     --tuning, here and for `load`: an optimized build that follows an edit within minutes
   cargo xtask figures [RUN ...]     measure every published figure on one build, and write the tables: 95 minutes, as root, on an
