@@ -95,20 +95,7 @@ pub fn parse_size(text: &str) -> Result<(u32, u32), String> {
 const MAX_DAYS: u64 = 100_000;
 
 pub fn parse_time(text: &str) -> Result<Duration, String> {
-    let wrong = || "write a time such as 10s or 500ms; longer units are m, h and d".to_owned();
-    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
-    if number.is_empty() {
-        return Err(wrong());
-    }
-    let number: u64 = number.parse().unwrap_or(u64::MAX);
-    let time = match unit {
-        "ms" => Duration::from_millis(number),
-        "s" | "" => Duration::from_secs(number),
-        "m" | "min" => Duration::from_secs(number.saturating_mul(60)),
-        "h" => Duration::from_secs(number.saturating_mul(3_600)),
-        "d" => Duration::from_secs(number.saturating_mul(86_400)),
-        _ => return Err(wrong()),
-    };
+    let time = api_json::times::parse_duration(text).map_err(|error| error.to_string())?;
     if time > Duration::from_hours(24 * MAX_DAYS) {
         return Err(format!("the time must be at most {MAX_DAYS}d"));
     }

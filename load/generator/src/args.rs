@@ -2,10 +2,11 @@
 
 use crate::profile::{Period, Rate, Share};
 use crate::protocol::dialer::Address;
+use api_json::times::{TimeError, parse_moment};
 use clap::Args;
 use std::net::IpAddr;
 use std::path::PathBuf;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 #[derive(Debug, Args)]
 pub struct RunArgs {
@@ -60,7 +61,7 @@ pub struct RunArgs {
     #[arg(long, value_name = "NTH/OF", value_parser = part, default_value = "1/1")]
     pub part: (u32, u32),
     /// When the players begin, for generators that share a run, as 2030-01-31T18:00:00Z
-    #[arg(long, value_name = "MOMENT", value_parser = humantime::parse_rfc3339_weak)]
+    #[arg(long, value_name = "MOMENT", value_parser = moment)]
     pub start_at: Option<SystemTime>,
     /// Print plain lines even on a terminal
     #[arg(long)]
@@ -68,6 +69,14 @@ pub struct RunArgs {
     /// Print the report as one JSON object on stdout
     #[arg(long)]
     pub json: bool,
+}
+
+/// Earlier releases take a moment without a zone for UTC.
+fn moment(text: &str) -> Result<SystemTime, TimeError> {
+    match parse_moment(text) {
+        Ok(moment) => Ok(SystemTime::UNIX_EPOCH + Duration::from_millis(moment.0)),
+        Err(error) => humantime::parse_rfc3339_weak(text).map_err(|_| error),
+    }
 }
 
 fn part(text: &str) -> Result<(u32, u32), String> {

@@ -35,6 +35,7 @@ mod splits;
 #[cfg(test)]
 mod tests;
 mod tiles;
+pub mod times;
 mod trade;
 mod vitals;
 

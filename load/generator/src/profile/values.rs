@@ -30,10 +30,10 @@ impl FromStr for Period {
 
     fn from_str(text: &str) -> Result<Self, String> {
         const LONGEST: Duration = Duration::from_hours(7 * 24);
-        match humantime::parse_duration(text) {
+        match api_json::times::parse_duration(text) {
             Ok(time) if time <= LONGEST => Ok(Self(time)),
             Ok(_) => Err(format!("'{text}' is too long: at most a week")),
-            Err(error) => Err(format!("'{text}' is not a length of time ({error}): write 250ms, 5s, 1m 30s or 2h")),
+            Err(error) => Err(format!("'{text}' is not a length of time: {error}")),
         }
     }
 }

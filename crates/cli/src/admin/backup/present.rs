@@ -5,22 +5,8 @@ use crate::output::text::moment;
 use crate::output::{Exit, Failure, stdout, text};
 use archive::{Audit, Catalog, Error, Point};
 use archive_io::{OpenError, Target};
-use chrono::DateTime;
 use serde_json::{Value, json};
 use world::Millis;
-
-/// Seconds since 1970 stay below this until the year 5138. A larger number is probably in milliseconds.
-const MAX_UNIX_SECONDS: u64 = 100_000_000_000;
-
-/// Parses RFC 3339, or seconds since 1970. A time without a zone is refused, since a wrong guess would restore another hour.
-pub fn parse_moment(text: &str) -> Result<Millis, String> {
-    let text = text.trim();
-    let seconds = text.trim_start_matches('@').parse::<u64>().ok().filter(|seconds| *seconds < MAX_UNIX_SECONDS);
-    let written = || u64::try_from(DateTime::parse_from_rfc3339(text).ok()?.timestamp_millis()).ok();
-    let expected =
-        "write a time with its zone, such as 2026-12-24T18:00:00Z or 2026-12-24T19:00:00+01:00, or seconds since 1970";
-    seconds.map(|seconds| seconds * 1_000).or_else(written).map(Millis).ok_or_else(|| expected.to_owned())
-}
 
 /// Warns if `point` may not be the state that the operator means by `at`.
 pub fn note_doubts(catalog: &Catalog, point: &Point, at: Option<Millis>) {
@@ -138,6 +124,7 @@ pub fn cluster_failure(error: &Error) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use api_json::times::parse_moment;
 
     #[test]
     fn a_moment_needs_a_zone_and_reads_back_as_printed() {

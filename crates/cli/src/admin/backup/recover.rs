@@ -1,7 +1,7 @@
 //! `icefarm admin recover`: goes on without lost nodes, although shards have lost their majority.
 
 use super::lost_nodes;
-use super::present::{self, cluster_failure, parse_moment, point_json};
+use super::present::{self, cluster_failure, point_json};
 use super::scratch::{self, random};
 use crate::admin::gateways::warn_of_seeds;
 use crate::args::Globals;
@@ -9,6 +9,7 @@ use crate::output::text::moment;
 use crate::output::{Failure, stdout, text};
 use crate::runtime::block_on;
 use crate::session::{Session, with_session};
+use api_json::times::parse_moment;
 use archive::recovery::{Archived, Concern, Recovery, Report, ShardLoss, Step};
 use archive::{Catalog, Point};
 use archive_io::{ClusterNodes, Target};

@@ -3,7 +3,7 @@
 //! The nodes' data is written first, and their keys and configurations last. So an interrupted restore leaves nothing that can start.
 
 use super::destination::Destination;
-use super::present::{self, audit_json, audit_text, parse_moment, point_json};
+use super::present::{self, audit_json, audit_text, point_json};
 use super::reapplied::{self, SkipArgs};
 use super::scratch::{self, random};
 use crate::args::Globals;
@@ -16,6 +16,7 @@ use crate::cluster::up::local_addresses;
 use crate::output::text::moment;
 use crate::output::{Failure, stdout, text};
 use crate::runtime::block_on;
+use api_json::times::parse_moment;
 use archive::{Audit, Catalog, Error, NewCluster, Point, Replay, Source, Store};
 use archive_io::Target;
 use paxos::{Incarnation, NodeId};

@@ -95,7 +95,7 @@ pub const LAYERS: &[Layer] = &[
     layer("formats", Deterministic, "primitives world actions intershard land paxos placement wire shard"),
     layer("fuzz", Io, "primitives world land paxos placement wire shard storage archive auth"),
     layer("harness", Io, "paxos"),
-    layer("generator", Io, "harness world paxos placement wire checker storage transport client"),
+    layer("generator", Io, "harness world paxos placement wire checker storage transport client api-json"),
     layer(
         "icefarm-load",
         Io,
