@@ -5,7 +5,7 @@ use crate::common::stats::Distribution;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hdrhistogram::serialization::interval_log::{IntervalLogIterator, IntervalLogWriterBuilder, LogEntry, Tag};
-use hdrhistogram::serialization::{Deserializer, V2Serializer};
+use hdrhistogram::serialization::{Deserializer, V2DeflateSerializer};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
@@ -16,7 +16,8 @@ pub fn write<'a>(
     time: Duration,
 ) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
-    let mut serializer = V2Serializer::new();
+    // The tools of `HdrHistogram` read only the compressed form.
+    let mut serializer = V2DeflateSerializer::new();
     let mut builder = IntervalLogWriterBuilder::new();
     let mut log = builder.with_base_time(SystemTime::UNIX_EPOCH).begin_log_with(&mut bytes, &mut serializer)?;
     for (word, times) in histograms {
@@ -50,6 +51,7 @@ mod tests {
         let path = std::env::temp_dir().join(format!("icefarm-load-histograms-{}", std::process::id()));
         std::fs::write(&path, write([("claim".to_owned(), &times)].into_iter(), Duration::from_secs(1)).unwrap())
             .unwrap();
+        assert!(std::fs::read_to_string(&path).unwrap().contains(",HISTF"), "the cookie of the compressed form");
         let mut known = BTreeMap::new();
         for count in 1..=2 {
             add(&path, &mut known).unwrap();

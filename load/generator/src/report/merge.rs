@@ -190,8 +190,14 @@ fn add(whole: &mut Report, mut part: Report, nth: f64) {
         // The quantiles follow from the histograms, once all parts are there.
         whole.latency_ms.entry(word).or_insert(Latency { count: 0, ..latency }).count += latency.count;
     }
-    whole.throughput_per_s += part.throughput_per_s;
+
+    // One part may have been shorter. The whole lasts as long as the longest, and its rates are of that time.
+    let durations = [whole.duration_s, part.duration_s];
     whole.duration_s = whole.duration_s.max(part.duration_s);
+    let [own_share, other_share] = durations.map(|seconds| seconds / whole.duration_s.max(f64::MIN_POSITIVE));
+    let rate = |own: f64, other: f64| own * own_share + other * other_share;
+    whole.throughput_per_s = rate(whole.throughput_per_s, part.throughput_per_s);
+
     let mut counts = vec![(&mut whole.errors, part.errors), (&mut whole.rejected, part.rejected)];
     if let Some((own, other)) = whole.crowd.as_mut().zip(part.crowd) {
         counts.extend([(&mut own.requests, other.requests), (&mut own.failed_attempts, other.failed_attempts)]);
@@ -229,7 +235,7 @@ fn add(whole: &mut Report, mut part: Report, nth: f64) {
     whole.bytes_per_player = whole.bytes_per_player.max(part.bytes_per_player);
     for (own, other) in whole.groups.iter_mut().zip(part.groups) {
         own.players += other.players;
-        own.throughput_per_s += other.throughput_per_s;
+        own.throughput_per_s = rate(own.throughput_per_s, other.throughput_per_s);
         own.errors += other.errors;
     }
     for (own, other) in whole.storms.iter_mut().zip(part.storms) {
@@ -279,6 +285,13 @@ mod tests {
         assert_eq!((whole.seconds.len(), whole.seconds[2].done, whole.seconds[4].done), (5, 2, 1));
         assert_eq!(whole.staleness_ms.map(|staleness| staleness.reads), Some(4));
         assert!((whole.syncs_per_claim.unwrap() - 1.75).abs() < 1e-9, "{:?}", whole.syncs_per_claim);
+    }
+
+    #[test]
+    fn the_rate_of_the_whole_is_its_answers_over_the_longest_duration() {
+        let long = Report { duration_s: 20.0, ..part(2, 10, 20) };
+        let whole = merged_of(vec![Report { duration_s: 2.0, ..part(1, 10, 2) }, long]).unwrap();
+        assert!((whole.throughput_per_s - 11.0).abs() < 1e-9, "{}", whole.throughput_per_s);
     }
 
     #[test]
