@@ -3,7 +3,7 @@
 use super::income::{Cycle, Style, offered, sowings};
 use api_json::{character_name, crop_name};
 use world::EntryKind;
-use world::rules::TotalEffects;
+use world::rules::{Effects, TotalEffects};
 use world::{BuildingId, CharacterId, CropId, RuleBook, Terrain};
 
 /// A building must earn its price within this time, on the fields where it earns most.
@@ -22,8 +22,12 @@ type Situation = ((CropId, Terrain), u64);
 
 pub fn findings(rules: &RuleBook) -> Vec<Finding> {
     let of = |kind, check: fn(&RuleBook, u8) -> Option<String>| {
+        // A choice that has been found is no rival of later ones, so the advice never retires both sides of a tie.
+        let mut left = rules.clone();
         offered(rules, kind).filter_map(move |id| {
-            Some(Finding { kind, name: rules.entry_name(kind, id).to_owned(), why: check(rules, id)? })
+            let why = check(&left, id)?;
+            left.mechanics.retired.push((kind, id));
+            Some(Finding { kind, name: rules.entry_name(kind, id).to_owned(), why })
         })
     };
     of(EntryKind::Character, character)
@@ -45,29 +49,35 @@ fn rate(
     Cycle::new(rules, sowing.0, rules.effects_on(sowing, (character, own), in_reach), interval).rate()
 }
 
-/// A character must earn more than every other in some situation.
+/// A character must earn more than every other in some situation. Characters that always earn the same are skins, and no rivals.
 fn character(rules: &RuleBook, id: u8) -> Option<String> {
+    let earnings = |id| situations(rules).map(move |situation| rate(rules, situation, (CharacterId(id), &[]), &[]));
+    let others: Vec<u8> =
+        offered(rules, EntryKind::Character).filter(|other| earnings(*other).ne(earnings(id))).collect();
+
     let mut rivals = Vec::new();
     for situation in situations(rules) {
         let earns = |id: &u8| rate(rules, situation, (CharacterId(*id), &[]), &[]);
-        let best = offered(rules, EntryKind::Character).filter(|other| *other != id).max_by_key(earns);
+        let best = others.iter().copied().max_by_key(earns);
         rivals.push(character_name(rules, CharacterId(best.filter(|best| earns(best) >= earns(&id))?)));
     }
     Some(format!("with every crop and terrain, {} earns as much or more", either(rivals)))
 }
 
 /// A crop must earn more than every other on some terrain, for a player who comes just when it is ripe, or in some other style.
-/// A crop that needs a higher level is no rival.
+/// A crop that needs a higher level is no rival, and neither is a skin with the same figures.
 fn crop(rules: &RuleBook, id: u8) -> Option<String> {
     let (entry, none) = (&rules.crops[usize::from(id)], TotalEffects::default());
     let own_pace = [entry.ripens_after_ms, none.left_when_tended(entry, entry.ripens_after_ms)].map(u64::from);
     let level = |crop| rules.mechanics.level_to_plant(crop);
+    let figures = |crop: CropId| rules.crop(crop).map(|it| (it.ripens_after_ms, it.yields, it.tending, it.grows_on));
+    let is_rival = |crop| figures(crop) != figures(CropId(id)) && level(crop) <= level(CropId(id));
+
     let mut rivals = Vec::new();
     for terrain in entry.grows_on.iter() {
         for interval in own_pace.into_iter().chain(Style::ALL.map(Style::interval_ms)) {
             let earns = |crop: &CropId| Cycle::new(rules, *crop, none, interval).rate();
-            let others =
-                sowings(rules).filter(|(crop, on)| *on == terrain && crop.0 != id && level(*crop) <= level(CropId(id)));
+            let others = sowings(rules).filter(|(crop, on)| *on == terrain && is_rival(*crop));
             let best = others.map(|(crop, _)| crop).max_by_key(earns);
             rivals.push(crop_name(rules, best.filter(|best| earns(best) >= earns(&CropId(id)))?));
         }
@@ -76,10 +86,12 @@ fn crop(rules: &RuleBook, id: u8) -> Option<String> {
 }
 
 /// Buildings add up, so a building competes only with keeping its price. The camp, and a building that a crop needs, have their use.
+/// So has an ornament, which claims no effect.
 fn building(rules: &RuleBook, id: u8) -> Option<String> {
     let (id, mechanics) = (BuildingId(id), &rules.mechanics);
     let is_needed = |crop: u8| mechanics.required_buildings.get(&CropId(crop)) == Some(&id);
-    if mechanics.camp(id).is_some() || offered(rules, EntryKind::Crop).any(is_needed) {
+    let is_ornament = rules.building(id)?.effects == Effects::default() && !mechanics.auras.contains_key(&id);
+    if is_ornament || mechanics.camp(id).is_some() || offered(rules, EntryKind::Crop).any(is_needed) {
         return None;
     }
     let side = mechanics.auras.get(&id).map_or(1, |aura| 2 * u32::from(aura.radius) + 1);
@@ -125,12 +137,20 @@ mod tests {
     }
 
     #[test]
-    fn without_its_mechanics_the_default_world_has_useless_characters_and_buildings() {
+    fn without_its_mechanics_the_default_world_has_useless_characters_but_its_totem_is_an_ornament() {
         let found = named(&World::ice_age().without_mechanics().rules);
-        for name in ["dire-wolf", "snow-owl", "totem"] {
+        for name in ["dire-wolf", "snow-owl"] {
             assert!(found.contains(&name.to_owned()), "{found:?}");
         }
-        assert!(!found.contains(&"mammoth".to_owned()), "{found:?}");
+        assert!(!found.iter().any(|name| name == "mammoth" || name == "totem"), "{found:?}");
+    }
+
+    #[test]
+    fn skins_of_a_character_and_of_a_crop_pass() {
+        let mut rules = World::ice_age().rules;
+        rules.characters.push(rules.characters[0].clone());
+        rules.crops.push(rules.crops[1].clone());
+        assert_eq!(findings(&rules), []);
     }
 
     #[test]
