@@ -18,5 +18,14 @@ const KEYS: readonly (readonly [RegExp, string])[] = [
 export function plainName(typed: string): string {
   // NFKC would turn the accent into a space with a mark.
   const narrow = typed.replaceAll("´", "'").normalize("NFKC");
-  return KEYS.reduce((name, [signs, keys]) => name.replace(signs, keys), narrow).trim();
+  const plain = KEYS.reduce((name, [signs, keys]) => name.replace(signs, keys), narrow).trim();
+  return plain.replace(/[.\u066b](\p{Nd}{4,9})$/u, (_, tag: string) => `.${Array.from(tag, digitValue).join("")}`);
+}
+
+/** Unicode encodes each set of digits in order, from zero. Sets may follow each other without a gap. */
+function digitValue(digit: string): number {
+  const code = digit.codePointAt(0) ?? 0;
+  let below = 0;
+  while (/\p{Nd}/u.test(String.fromCodePoint(code - below - 1))) below++;
+  return below % 10;
 }

@@ -23,4 +23,4 @@ pub use hex_form::from_hex_form;
 pub use registry::{find, find_account, is_taken, release, reserve, resolve};
 pub use syntax::{InvalidName, validate};
 pub use tags::{Tagger, lacks_only_tag, untagged};
-pub use typing::{normalize, parse};
+pub use typing::{ascii_digits, normalize, parse};

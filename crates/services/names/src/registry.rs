@@ -3,7 +3,7 @@
 //! Lookalikes live in different shards, so a first-wins binding in the bucket of their common skeleton decides between them.
 
 use crate::lookalikes::{binding_ids, capitalizations, equal_ignoring_case, placeholder, unbound_lookalikes};
-use crate::typing::normalize;
+use crate::typing::{ascii_digits, normalize};
 use actions::{Action, ActionOutcome, Binding, BindingId};
 use client::{Client, Error, Given, ReadOptions, Submission};
 use futures_util::future::try_join_all;
@@ -11,10 +11,13 @@ use wire::{ClientId, RequestNo};
 use world::{Command, Outcome, PlayerName};
 use xxhash_rust::xxh3::xxh3_128;
 
-/// The player whose name is `text`, apart from letter case and what [`normalize`] removes. The exact spelling wins.
+/// The player whose name is `text`, apart from letter case, the script of digits and what [`normalize`] removes. The exact spelling wins.
 pub async fn find(client: &Client, text: &str) -> Result<Option<PlayerName>, Error> {
-    let mut typed: Vec<PlayerName> =
-        [text, text.trim(), &normalize(text)].into_iter().filter_map(|form| PlayerName::new(form).ok()).collect();
+    let normal = normalize(text);
+    let mut typed: Vec<PlayerName> = [text, text.trim(), &normal, &ascii_digits(&normal)]
+        .into_iter()
+        .filter_map(|form| PlayerName::new(form).ok())
+        .collect();
     typed.dedup();
     let Some(&exact) = typed.first() else { return Ok(None) };
 

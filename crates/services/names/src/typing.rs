@@ -1,5 +1,6 @@
 //! Undoes what phones and input methods do to the keys that a player presses.
 
+use crate::untagged;
 use icu_properties::props::{GeneralCategory, VariationSelector};
 use icu_properties::{CodePointMapData, CodePointSetData};
 use precis_profiles::UsernameCasePreserved;
@@ -8,8 +9,8 @@ use unicode_normalization::UnicodeNormalization;
 use world::PlayerName;
 use world::name::NameError;
 
-/// `text` in normal widths, with the signs of an English keyboard and single spaces between words. It changes no name that
-/// [`validate`](crate::validate) has ever returned.
+/// `text` in normal widths, with the signs of an English keyboard, single spaces between words, and a tag in ASCII digits. Apart from the
+/// tag, it changes no name that [`validate`](crate::validate) has ever returned.
 pub fn normalize(text: &str) -> String {
     let narrow = UsernameCasePreserved::new().width_mapping_rule(text).unwrap_or(text.into());
 
@@ -22,7 +23,22 @@ pub fn normalize(text: &str) -> String {
     }
 
     let words: Vec<&str> = plain.trim().split(' ').filter(|word| !word.is_empty()).collect();
-    words.join(" ").nfc().collect()
+    let name: String = words.join(" ").nfc().collect();
+
+    // The keypad of an Arabic or a Persian keyboard has a decimal separator of its own.
+    match name.rsplit_once(['.', '\u{66b}']).map(|(base, tag)| format!("{base}.{}", ascii_digits(tag))) {
+        Some(tagged) if untagged(&tagged).is_some() => tagged,
+        _ => name,
+    }
+}
+
+/// `text` with the decimal digits of every script as ASCII digits.
+pub fn ascii_digits(text: &str) -> String {
+    let is_digit =
+        |letter: &char| CodePointMapData::<GeneralCategory>::new().get(*letter) == GeneralCategory::DecimalNumber;
+    // Unicode encodes each set of digits in order, from zero. Sets may follow each other without a gap.
+    let ascii = |letter| ('0'..='9').cycle().nth(('\0'..=letter).rev().take_while(is_digit).count().checked_sub(1)?);
+    text.chars().map(|letter| ascii(letter).unwrap_or(letter)).collect()
 }
 
 /// A name to look up. It stays as it was typed if it can, because an old player may be called exactly that. Wide letters take three bytes
@@ -72,6 +88,9 @@ mod tests {
             ("｢ねこ〜｣。", "[ねこ~]."),
             ("葛\u{e0100}城", "葛城"),
             ("\u{200f}علي", "علي"),
+            ("ليلى.٤٨٢١", "ليلى.4821"),
+            ("شیرین٫۹۰۵۷", "شیرین.9057"),
+            ("علي٧", "علي٧"),
         ] {
             assert_eq!(validate(typed).map(|name| name.to_string()), Ok(name.to_owned()));
             assert_eq!(normalize(name), name);

@@ -123,7 +123,7 @@ impl Authenticator {
     pub fn recovers(&self, holder: Holder, code: &str) -> bool {
         let key = self.secrets.borrow().players.recovery.clone();
         // A Japanese keyboard types a long vowel mark for the hyphen.
-        let code = names::normalize(code).replace('ー', "-");
+        let code = names::ascii_digits(&names::normalize(code)).replace('ー', "-");
         self.gate.keys().clusters().any(|cluster| key.recovers(cluster, holder, &code))
     }
 
