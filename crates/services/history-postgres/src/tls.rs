@@ -7,7 +7,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::{TLS12, TLS13};
-use rustls::{ClientConfig, SupportedProtocolVersion};
+use rustls::{AlertDescription, CertificateError, ClientConfig, Error, SupportedProtocolVersion};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio_postgres::config::{SslMode, SslNegotiation};
@@ -92,6 +92,30 @@ impl TlsOptions {
         config.alpn_protocols = vec![b"postgresql".to_vec()];
         Ok(config)
     }
+}
+
+/// Names the cause of a failed handshake where libpq would connect, and rustls prints an identifier or a list of bytes.
+pub(crate) fn describe_failure(error: &Error) -> String {
+    let cause = match error {
+        Error::AlertReceived(AlertDescription::HandshakeFailure) => {
+            "the server ended the handshake, probably for lack of a common algorithm. Its key must be RSA, Ed25519, or ECDSA on P-256 or \
+             P-384; P-521 and Ed448 are not supported"
+        }
+        Error::InvalidCertificate(
+            CertificateError::UnsupportedSignatureAlgorithmContext { .. }
+            | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. },
+        ) => {
+            "a certificate of the server has an unsupported signature, such as SHA-1, or ECDSA with SHA-512 or P-521. Have it signed with \
+             SHA-256 or SHA-384, by RSA, P-256 or P-384"
+        }
+        Error::InvalidCertificate(CertificateError::Other(other))
+            if other.0.downcast_ref() == Some(&webpki::Error::CaUsedAsEndEntity) =>
+        {
+            "the server's certificate has basicConstraints=CA:TRUE. Issue it with CA:FALSE, or add it to the file of sslrootcert"
+        }
+        _ => return error.to_string(),
+    };
+    cause.to_owned()
 }
 
 fn versions(settings: &Settings) -> Result<Vec<&'static SupportedProtocolVersion>, SettingsError> {

@@ -1,5 +1,6 @@
 //! Which errors a retry may cure.
 
+use crate::tls::describe_failure;
 use history::{DatabaseError, DatabaseFault};
 use std::error::Error;
 use tokio_postgres::error::DbError;
@@ -28,10 +29,13 @@ pub(super) fn classify(error: &tokio_postgres::Error) -> DatabaseError {
 
     // Besides I/O errors, the driver reports a missing password and a server without TLS. An error of rustls comes inside an I/O error.
     let Some(source) = error.source() else { return unavailable(error) };
-    let is_tls = |io: &std::io::Error| io.get_ref().is_some_and(<dyn Error + Send + Sync>::is::<rustls::Error>);
-    let is_lasting = source.downcast_ref().is_none_or(is_tls);
-    if is_lasting { DatabaseFault::Misconfigured } else { DatabaseFault::Unavailable }
-        .because(format_args!("{error}: {source}"))
+    let Some(io) = source.downcast_ref::<std::io::Error>() else {
+        return DatabaseFault::Misconfigured.because(format_args!("{error}: {source}"));
+    };
+    match io.get_ref().and_then(|inner| inner.downcast_ref()) {
+        Some(tls) => DatabaseFault::Misconfigured.because(format_args!("{error}: {}", describe_failure(tls))),
+        None => unavailable(format_args!("{error}: {source}")),
+    }
 }
 
 fn classify_reported(error: &DbError) -> DatabaseError {

@@ -137,6 +137,22 @@ fn variables_and_default_files_decide_which_servers_are_trusted() {
 
 #[test]
 #[ignore = "needs PostgreSQL and openssl"]
+fn certificates_that_only_psql_accepts_are_refused_in_words() {
+    let site = &mut Site::start("libpq-algorithms");
+    certificates::issue(site, "ca", "");
+    for (options, cause) in [
+        (format!("{FOR_LOCALHOST} -pkeyopt ec_paramgen_curve:P-521"), "P-521 and Ed448"),
+        (format!("{FOR_LOCALHOST} -sha512"), "SHA-512"),
+        (FOR_LOCALHOST.replace("CA:FALSE", "CA:TRUE"), "CA:TRUE"),
+    ] {
+        certificates::issue(site, "server", &options);
+        certificates::serve(site, "server");
+        compare(site, "$URL?sslmode=verify-full&sslrootcert=ca.crt", "", OnlyPsqlConnects(cause));
+    }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and openssl"]
 fn certificates_without_extensions_encrypt_and_log_in() {
     let site = &mut Site::start("libpq-version-1");
     certificates::issue(site, "ca", "");
