@@ -29,7 +29,7 @@ use crate::{Applied, Client, Error, ReadOptions, Reason, ViewRead};
 use failover::HomeFailover;
 use frontier::Frontier;
 use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, join};
+use futures_util::future::{BoxFuture, join_all};
 use homes::HomesCache;
 use plots::PlotRules;
 use quick_cache::sync::Cache;
@@ -156,7 +156,6 @@ impl Client {
 
     /// The field around which the players of `home` settle.
     async fn origin(&self, homes: &Arc<HomesReport>, home: &HomeFilter) -> FieldId {
-        let Some(shore) = origin::shore(self.seed()) else { return origin::plain() };
         let origins = &self.site_finder().origins;
         let previous = origins.get(home);
         if let Some((origin, _)) = previous.filter(|(_, expires)| Instant::now() < *expires) {
@@ -166,10 +165,10 @@ impl Client {
         let census = |anchor| async move {
             Search { frontier: &self.frontier(homes, home, anchor, None), land: self, anchor }.census().await
         };
-        let (plain, shore) = join(census(origin::plain()), census(shore)).await;
-        let origin = origin::choose(&plain, &shore, previous.map(|(origin, _)| origin));
+        let censuses = join_all(origin::candidates(self.seed()).into_iter().map(census)).await;
+        let origin = origin::choose(&censuses, previous.map(|(origin, _)| origin));
         // In an empty world, the first settler decides.
-        if plain.settlers + shore.settlers > 0 {
+        if censuses.iter().any(|census| census.settlers > 0) {
             origins.insert(home.clone(), (origin, Instant::now() + ORIGIN_TIME_TO_LIVE));
         }
         origin

@@ -1,20 +1,31 @@
 //! The field around which a world is settled.
 //!
-//! Up to version 0.4, every world began on [`plain`]. With the shipped worlds' seed that is bare snow, so these now begin at [`shore`].
-//! No record says which applies: a world goes on where more of its players are.
+//! New worlds begin inland. Earlier releases began near the world's edge, and no record says which origin applies: a world goes on where
+//! most of its players are.
 
 use world::{FieldId, Landscape, WorldSeed};
 
 /// The `seed` of the files in `maps/worlds`.
 const SHIPPED_SEED: u64 = 224_054;
 
+/// The origin of all worlds up to version 0.4.
 pub(super) fn plain() -> FieldId {
-    FieldId::new(30_990, 8_190).expect("it is within the grid")
+    field(30_990, 8_190)
 }
 
-/// The three plots nearest to this field are snow, which the shipped orders expect, and have a lake and tundra in sight.
-pub(super) fn shore(seed: WorldSeed) -> Option<FieldId> {
-    FieldId::new(58_448, 2_149).ok().filter(|_| WorldSeed::new(Landscape::Continents, SHIPPED_SEED) == Some(seed))
+/// The origins that a world may have, the oldest first.
+pub(super) fn candidates(seed: WorldSeed) -> Vec<FieldId> {
+    // Only the shipped worlds began here, in version 0.5.
+    let shore = field(58_448, 2_149);
+    // With the shipped seed, the three nearest plots are snow, which the shipped orders expect, and have a lake and tundra in sight.
+    let inland = field(704_142, 375_071);
+
+    let is_shipped = WorldSeed::new(Landscape::Continents, SHIPPED_SEED) == Some(seed);
+    if is_shipped { vec![plain(), shore, inland] } else { vec![plain(), inland] }
+}
+
+fn field(x: u32, y: u32) -> FieldId {
+    FieldId::new(x, y).expect("it is within the grid")
 }
 
 /// The players in a sample of the towns around an origin.
@@ -26,13 +37,17 @@ pub(super) struct Census {
     pub is_complete: bool,
 }
 
-/// In doubt, the `previous` choice holds, or else the plain: an outage must not move an existing world.
-pub(super) fn choose(plain: &Census, shore: &Census, previous: Option<FieldId>) -> FieldId {
-    let is_conclusive = plain.is_complete && shore.is_complete && plain.settlers + shore.settlers > 0;
-    let is_plain_empty = plain.is_complete && plain.settlers == 0;
-    match previous {
-        Some(previous) if !is_conclusive => previous,
-        _ if is_plain_empty || shore.settlers > plain.settlers => shore.origin,
-        _ => plain.origin,
+/// Takes a census of each of the [`candidates`]. In doubt, the `previous` choice holds, or else the older origin: an outage must not move an
+/// existing world.
+pub(super) fn choose(censuses: &[Census], previous: Option<FieldId>) -> FieldId {
+    let is_conclusive = censuses.iter().all(|it| it.is_complete) && censuses.iter().any(|it| it.settlers > 0);
+    if let Some(previous) = previous.filter(|_| !is_conclusive) {
+        return previous;
     }
+
+    let chosen = censuses.iter().reduce(|older, newer| {
+        let is_empty = older.is_complete && older.settlers == 0;
+        if is_empty || newer.settlers > older.settlers { newer } else { older }
+    });
+    chosen.map_or_else(plain, |census| census.origin)
 }

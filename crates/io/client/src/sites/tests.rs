@@ -124,11 +124,11 @@ impl Commons {
         failed
     }
 
-    /// The origin that a new client chooses, if the shore has `settlers`.
+    /// The origin that a new client chooses, if the newest origin has `settlers`.
     async fn origin(&self, settlers: usize, previous: Option<FieldId>) -> FieldId {
         let plain = Search { frontier: &self.gateway(0, None), land: self, anchor: origin::plain() }.census().await;
-        let shore = origin::Census { origin: origin::shore(self.world.seed).unwrap(), settlers, is_complete: true };
-        origin::choose(&plain, &shore, previous)
+        let newest = origin::candidates(self.world.seed).pop().unwrap();
+        origin::choose(&[plain, origin::Census { origin: newest, settlers, is_complete: true }], previous)
     }
 
     fn town_sizes(&self) -> Vec<usize> {
@@ -265,4 +265,17 @@ async fn a_world_stays_on_the_plain_after_its_first_towns_have_lapsed() {
 
     commons.camps.lock().unwrap().retain(|town, _| !first_towns.contains(town));
     assert_eq!(commons.origin(0, None).await, origin::plain());
+}
+
+#[test]
+fn a_new_world_begins_inland_and_one_of_release_5_stays_on_its_shore() {
+    let candidates = origin::candidates(World::ice_age().seed);
+    let choose = |settlers: [usize; 3]| {
+        let census = |(&origin, settlers)| origin::Census { origin, settlers, is_complete: true };
+        origin::choose(&candidates.iter().zip(settlers).map(census).collect::<Vec<_>>(), None)
+    };
+
+    let new = choose([0, 0, 0]);
+    assert!([new.x(), new.y()].iter().all(|at| (200_000..800_000).contains(at)), "{new}");
+    assert_eq!(choose([0, 1, 1]).to_string(), "58448,2149");
 }
