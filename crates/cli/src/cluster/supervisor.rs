@@ -261,7 +261,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
             return Ok(None);
         }
         let client = connect(profile).await?;
-        stdout::status(format_args!("{count} bots roam and farm"))?;
+        stdout::status(bots::announcement(&client.rules(), count))?;
         let profile = profile.to_owned();
         Ok(Some(tokio::spawn(async move {
             tokio::select! {

@@ -1,13 +1,14 @@
-//! One bot. It lays out its farm quickly, and then works on it with pauses, as a person would. Sometimes it helps a neighbour, delivers
-//! an order, or sells, buys or trades a field.
+//! One bot. It lays out its farm quickly, and then works on it and enlarges it with pauses, as a person would. Sometimes it helps a
+//! neighbour, delivers an order, or sells, buys or trades a field.
 
 use super::persona::{Patch, Persona};
-use super::village::is_reserved;
+use super::village::{Lot, blocks, distance, is_reserved};
 use client::{Client, Error, Player, ReadOptions, SiteQuery, Submission};
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use world::{
     Acorns, Bargain, BuildingId, Change, CharacterId, ChunkId, Command, CropId, Edit, EntryKind, FieldId, FieldView,
     Goods, Json, Rect, Rejection, TradeState,
@@ -24,6 +25,8 @@ const OFFER_LIFETIME_MS: u64 = 120_000;
 /// The asking price of a field.
 const PRICE: Range<u64> = 5..50;
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// A farm that could not grow tries again after this time.
+const GROWTH_RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
 pub struct Bot {
     client: Client,
@@ -32,15 +35,23 @@ pub struct Bot {
     region: String,
     /// Its fields, as it saw them last.
     land: BTreeMap<FieldId, FieldView>,
+    /// What [`Persona::farm`] plans around its home.
+    farm: Vec<(FieldId, Patch)>,
+    /// The sites that it leaves to people.
+    sites: Arc<[FieldId]>,
 }
 
 impl Bot {
     pub fn new(client: Client, player: Player, persona: Persona, region: String) -> Self {
-        Self { client, player, persona, region, land: BTreeMap::new() }
+        Self { client, player, persona, region, land: BTreeMap::new(), farm: Vec::new(), sites: Arc::default() }
     }
 
     /// Plays until the task is aborted. A bot without land begins at `lot`.
-    pub async fn play(mut self, mut lot: Option<FieldId>) {
+    pub async fn play(mut self, lot: Option<Lot>) {
+        let mut lot = lot.map(|lot| {
+            self.sites = lot.sites;
+            lot.home
+        });
         while let Err(error) = self.player.submit(Command::Register).await {
             tracing::debug!(player = %self.player.name(), %error, "not registered yet");
             sleep(RETRY_INTERVAL).await;
@@ -53,13 +64,22 @@ impl Bot {
                 pause(THINK_MS).await;
                 continue;
             };
-            self.lay_out(home).await;
+            self.farm = self.persona.farm(home);
+            let settled = Instant::now();
+            let mut next_growth = settled;
 
             // A camp may lapse, and an operator may take land.
             while self.land.contains_key(&home) {
-                pause(THINK_MS).await;
-                let command = self.take_turn(home).await;
-                self.give(command).await;
+                if self.land.len() < self.persona.size_after(settled.elapsed()) && next_growth <= Instant::now() {
+                    pause(BUSY_MS).await;
+                    if self.grow(home).await.is_none() {
+                        next_growth = Instant::now() + GROWTH_RETRY_INTERVAL;
+                    }
+                } else {
+                    pause(THINK_MS).await;
+                    let command = self.take_turn(home).await;
+                    self.give(command).await;
+                }
             }
         }
     }
@@ -91,19 +111,21 @@ impl Bot {
         self.client.sites(&query).await.ok()?.into_iter().map(|site| site.field).find(|field| !is_reserved(*field))
     }
 
-    /// Claims the fields that the farm lacks, and puts each to its use.
-    async fn lay_out(&mut self, home: FieldId) {
-        for (field, patch) in self.persona.farm(home) {
-            if self.land.contains_key(&field) {
-                continue;
-            }
+    /// Claims the first field of the plan that is free and adjoins the farm, and puts it to its use. `None` if that has failed.
+    async fn grow(&mut self, home: FieldId) -> Option<()> {
+        let others = self.neighbouring_fields(home).await?;
+        let is_suitable = |field: FieldId| {
+            let adjoins = |own: &FieldId| own.x().abs_diff(field.x()) + own.y().abs_diff(field.y()) == 1;
+            // A path stays between two farms.
+            let has_room = others.iter().all(|other| distance(other.field, field) > 1) && !blocks(field, &self.sites);
+            !self.land.contains_key(&field) && self.land.keys().any(adjoins) && has_room && self.claim(field).is_some()
+        };
+        let (field, patch) = self.farm.iter().copied().find(|(field, _)| is_suitable(*field))?;
 
-            pause(BUSY_MS).await;
-            self.give(self.claim(field)).await;
-            if self.land.contains_key(&field) {
-                self.give(if patch == Patch::Sign { self.write_sign(field) } else { self.chore(field, patch) }).await;
-            }
-        }
+        self.give(self.claim(field)).await;
+        self.land.get(&field)?;
+        self.give(if patch == Patch::Sign { self.write_sign(field) } else { self.chore(field, patch) }).await;
+        Some(())
     }
 
     /// Submits a command, and learns from its answer.
@@ -166,38 +188,31 @@ impl Bot {
             4..10 => self.deliver().await,
             10 => return self.shop(home).await,
             11 => {
-                return Some(Command::Offer {
-                    field: self.spare_field(home)?,
-                    price: Some(Acorns(fastrand::u64(PRICE))),
-                });
+                return Some(Command::Offer { field: self.spare_field()?, price: Some(Acorns(fastrand::u64(PRICE))) });
             }
             12..24 if self.client.rules().mechanics.helping.is_some() => {
                 return self.tend(&self.neighbouring_fields(home).await?);
             }
             24..70 => return self.tend(self.land.values()),
             _ => {
-                return pick(self.persona.farm(home).into_iter().filter_map(|(field, patch)| self.chore(field, patch)));
+                return pick(self.farm.iter().filter_map(|&(field, patch)| self.chore(field, patch)));
             }
         }
         None
     }
 
-    /// A field to sell or trade: one that was bought, or the farm's outermost. Farms would otherwise lose their shapes within an hour.
-    fn spare_field(&self, home: FieldId) -> Option<FieldId> {
-        let mut kept = self.persona.farm(home);
-        kept.pop();
-        pick(self.land.keys().copied().filter(|own| kept.iter().all(|(field, _)| field != own)))
+    /// A field to sell or trade: the one that the plan wants last. Farms would otherwise lose their shapes within an hour.
+    fn spare_field(&self) -> Option<FieldId> {
+        let rank = |own: &FieldId| self.farm.iter().position(|(field, _)| field == own).unwrap_or(usize::MAX);
+        self.land.keys().copied().max_by_key(rank).filter(|own| rank(own) > 0)
     }
 
     /// What a field of the farm needs next.
     fn chore(&self, field: FieldId, patch: Patch) -> Option<Command> {
-        let Some(view) = self.land.get(&field) else {
-            // The field was probably sold.
-            return self.claim(field).filter(|_| fastrand::u8(..16) == 0);
-        };
+        let view = self.land.get(&field)?;
         match (patch, view.crop) {
             (_, Some(crop)) => (crop.ripe.0 + RIPE_MS <= self.client.time().0).then_some(Command::Harvest { field }),
-            (Patch::Bed(rank), None) => self.plant(view, rank),
+            (Patch::Bed(rank), None) => self.plant(view, rank.into()),
             (Patch::Building, None) if view.structures.is_empty() => self.build(field),
             (Patch::Building | Patch::Sign | Patch::Pasture, None) => None,
         }
@@ -302,7 +317,7 @@ impl Bot {
     /// Acorns for a field that a neighbour sells, and sometimes a field of its own as well.
     async fn offer(&self, home: FieldId) -> Option<Bargain> {
         let liked = pick(self.neighbouring_fields(home).await?.into_iter().filter(|view| view.price.is_some()))?;
-        let own = self.spare_field(home).filter(|_| fastrand::bool());
+        let own = self.spare_field().filter(|_| fastrand::bool());
         let gives = Goods { fields: own.into_iter().collect(), acorns: Acorns(fastrand::u64(PRICE)) };
         let wants = Goods { fields: vec![liked.field], acorns: Acorns::ZERO };
         Some(Bargain::Offer { with: liked.owner?, gives, wants, for_ms: OFFER_LIFETIME_MS })

@@ -2,8 +2,8 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | `village` | where bots settle: around the sites that the next newcomers will get |
-//! | `persona` | a bot's name, sign and farm layout |
+//! | `village` | where bots settle: in villages, the first of them around the sites that the next newcomers will get |
+//! | `persona` | a bot's name, its sign, and the layout and growth of its farm |
 //! | `bot` | what one bot does |
 
 mod bot;
@@ -16,6 +16,19 @@ use persona::Persona;
 use std::collections::BTreeSet;
 use tokio::task::JoinSet;
 use village::Villages;
+use world::RuleBook;
+
+/// What `up` says of them. Their commands pass no gateway, so no game server gives a verdict.
+pub fn announcement(rules: &RuleBook, count: usize) -> String {
+    let guarded: Vec<&str> = rules.mechanics.logic.guards.iter().map(|guard| guard.verb.as_str()).collect();
+    if guarded.is_empty() {
+        return format!("{count} bots roam and farm");
+    }
+    format!(
+        "{count} bots play, but cannot {}: this world guards that, and bots ask no game server",
+        guarded.join(" or ")
+    )
+}
 
 /// Runs `count` bots, which take turns in the regions, until the task is aborted.
 pub async fn run(client: Client, count: usize) {
@@ -34,4 +47,17 @@ pub async fn run(client: Client, count: usize) {
         }
     }
     while bots.join_next().await.is_some() {}
+}
+
+#[cfg(test)]
+mod tests {
+    use world::World;
+
+    #[test]
+    fn up_names_the_verbs_that_bots_cannot_use() {
+        let file =
+            format!("{}\n[[guards]]\nverbs = ['claim']\n", include_str!("../../../../../maps/worlds/ice-age.toml"));
+        let said = super::announcement(&World::parse("guarded", &file).unwrap().rules, 5);
+        assert!(said.starts_with("5 bots play, but cannot claim: this world guards"), "{said}");
+    }
 }
