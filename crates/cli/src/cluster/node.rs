@@ -2,7 +2,7 @@
 
 use super::daemon::{DaemonArgs, ToFailure, parse_threads, report_check};
 use super::files::REMOVED;
-use crate::args::parse_listen;
+use crate::args::{parse_listen, parse_time};
 use crate::output::{Failure, log};
 use crate::runtime;
 use node::{Node, NodeError};
@@ -49,6 +49,9 @@ pub struct NodeArgs {
     /// Found no world until `icefarm cluster found` permits it. Use it wherever the configuration is read-only, as in containers
     #[arg(long)]
     pub await_founding: bool,
+    /// After SIGTERM, go on serving for up to TIME, until `admin ok-to-stop` would agree
+    #[arg(long, value_name = "TIME", env = "ICEFARM_AWAIT_OK_TO_STOP", value_parser = parse_time)]
+    pub await_ok_to_stop: Option<Duration>,
     #[command(flatten)]
     pub daemon: DaemonArgs,
 }
@@ -74,6 +77,7 @@ fn serve(args: &NodeArgs, to_failure: ToFailure<'_>) -> Result<(), Failure> {
     config.data = args.data.clone().unwrap_or(config.data);
     config.machine = args.machine.clone().filter(|name| !name.is_empty()).unwrap_or(config.machine);
     config.awaits_founding = args.await_founding;
+    config.stop_wait = args.await_ok_to_stop.unwrap_or_default();
     if let Some(zone) = args.zone.as_deref().map(str::trim).filter(|zone| !zone.is_empty()) {
         zone.clone_into(&mut config.zone);
     }

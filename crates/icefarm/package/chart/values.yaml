@@ -39,8 +39,10 @@ nodes:
   storageClass: ""
   # With OnDelete, a pod gets a new image or spec only when you evict or delete it.
   updateStrategy: RollingUpdate
-  # A rolling update waits this long after each node is ready, while leadership evens out.
+  # A rolling update waits this long after each node is ready, while leadership evens out. Kubernetes before 1.34 ignores it.
   minReadySeconds: 10
+  # A pod that is told to stop goes on for up to this long, while some shard would lose its quorum without it.
+  stopWaitSeconds: 240
   resources:
     requests: { cpu: "1", memory: 2Gi }
     limits: { memory: 2Gi }

@@ -14,7 +14,7 @@ use crate::wiring::{Controls, LocalNode, wire};
 use std::net::TcpListener;
 use std::num::NonZeroUsize;
 use std::pin::{Pin, pin};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
@@ -55,6 +55,18 @@ impl Running {
     /// Whether the gateway's thread has ended.
     pub fn has_ended(&self) -> bool {
         self.thread.as_ref().is_none_or(JoinHandle::is_finished)
+    }
+
+    /// Completes when every shard would keep its quorum without the gateway's node, or after `limit`. A node that has never reached its
+    /// cluster does not wait.
+    pub fn await_ok_to_stop(&self, limit: Duration) -> impl Future<Output = ()> + use<> {
+        let cluster = self.controls.cluster.clone();
+        async move {
+            let Some(cluster) = cluster.get().and_then(Weak::upgrade).filter(|_| !limit.is_zero()) else { return };
+            if timeout(limit, cluster.await_ok_to_stop()).await.is_err() {
+                tracing::warn!("this node stops although some shard may lose its quorum: the wait is over");
+            }
+        }
     }
 
     /// Refuses new WebSockets, and closes the open ones at an even rate, within `limit`. HTTP requests are still served.
@@ -126,6 +138,7 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
         handover: watch::Sender::default(),
         admission,
         is_connected: watch::Sender::default(),
+        cluster: Arc::default(),
     };
     let serve = run(listeners, settings, node, tls, limits, controls.clone());
 
@@ -208,6 +221,7 @@ async fn run(
     let public = serve(listener, service, tls, settings.timeouts, connections, shutdown());
     let monitor = async {
         api.cluster.connected().await;
+        controls.cluster.get_or_init(|| Arc::downgrade(&api.cluster));
         controls.is_connected.send_replace(true);
         upkeep::sample_lag(&api.hub, &controls.admission, &settings.live).await
     };

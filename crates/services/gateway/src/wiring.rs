@@ -25,8 +25,8 @@ use crate::server::timing::SlowLog;
 use live_views::{Hub, Inboxes, SceneShares};
 use oidc::RelyingParty;
 use shares::{MAX_FOLLOWED_DOCUMENTS, Pool, Resource};
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, OnceLock, Weak};
 use tokio::sync::watch;
 use wire::history::Audience;
 
@@ -49,6 +49,8 @@ pub struct Controls {
     pub handover: watch::Sender<Option<Handover>>,
     pub admission: Arc<Admission>,
     pub is_connected: watch::Sender<bool>,
+    /// Set once the gateway has first reached the cluster.
+    pub cluster: Arc<OnceLock<Weak<Cluster>>>,
 }
 
 /// Must be called on the gateway's runtime.

@@ -62,6 +62,8 @@ pub struct NodeConfig {
     pub founders: Vec<NodeId>,
     /// Whether a founder needs a founding permit.
     pub awaits_founding: bool,
+    /// How long the node goes on after a stop signal, while some shard would lose its quorum without it.
+    pub stop_wait: Duration,
     /// The interval between two probes of a peer.
     pub probe: Duration,
     /// A peer that is silent for this long is suspected.
@@ -185,6 +187,7 @@ impl NodeConfig {
             layout: file.layout,
             founders,
             awaits_founding: false,
+            stop_wait: Duration::ZERO,
             probe: Duration::from_millis(probe_ms),
             election_timeout: Duration::from_millis(election_timeout_ms),
             lease_grant: Duration::from_millis(support_ms),

@@ -4,7 +4,7 @@ use super::rolling::RollingRestart;
 use super::{await_status, operator_api};
 use crate::machines::found;
 use cluster_tests::workload::{Plan, Workload};
-use cluster_tests::{Api, Cluster, LONG, N1, N2, N3, Signal, Size};
+use cluster_tests::{Api, Cluster, LONG, N1, N2, N3, Signal, Size, until};
 use serde_json::json;
 use std::time::Duration;
 
@@ -126,4 +126,27 @@ fn a_restart_that_fails_or_is_called_off_leaves_nothing_drained_and_says_how_to_
     cancelled.restart(&mut cluster, N2);
     let said = cancelled.await_end(&cluster, 3);
     assert!(said.contains("cancelled") && said.contains("n3 --run"), "{said}");
+}
+
+#[test]
+fn a_node_that_is_told_to_stop_serves_until_the_others_have_a_quorum() {
+    let mut cluster = start("await-ok-to-stop");
+    cluster.stop(N1);
+    cluster.restart_with(N1, &["--await-ok-to-stop", "10m"]);
+    cluster.wait_ready(&[N1], LONG);
+    cluster.kill(N2);
+
+    let earlier = cluster.log(N1).len();
+    cluster.signal(N1, Signal::TERM);
+    let await_log = |cluster: &Cluster, text: &str| {
+        until(&format!("n1 logs {text:?}"), LONG, || {
+            let log = cluster.log(N1).split_off(earlier);
+            if log.contains(text) { Ok(()) } else { Err(log) }
+        });
+    };
+    await_log(&cluster, "does not stop yet");
+    cluster.cli().retry("claim 30980,8190 --as scrat");
+
+    cluster.restart(N2);
+    await_log(&cluster, " stopped");
 }

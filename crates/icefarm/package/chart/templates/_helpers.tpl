@@ -50,15 +50,19 @@ securityContext:
 {{- end }}
 
 {{- define "icefarm.spread" -}}
+{{- $zone := "topology.kubernetes.io/zone" }}
+{{- $selector := dict "matchLabels" (include "icefarm.selector" . | fromYaml) | toJson -}}
 topologySpreadConstraints:
-  {{- range $key, $otherwise := dict "topology.kubernetes.io/zone" (first .).Values.zoneSpread "kubernetes.io/hostname" "ScheduleAnyway" }}
-  - topologyKey: {{ $key }}
-    maxSkew: 1
-    whenUnsatisfiable: {{ $otherwise }}
-    labelSelector:
-      matchLabels:
-        {{- include "icefarm.selector" $ | nindent 8 }}
-  {{- end }}
+  - { topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {{ $selector }} }
+{{- if eq (first .).Values.zoneSpread "ScheduleAnyway" }}
+{{- /* A second constraint would switch the first off on machines without a zone: the scheduler ignores those that lack any key. */}}
+affinity:
+  podAntiAffinity:
+    preferredDuringSchedulingIgnoredDuringExecution:
+      - { weight: 100, podAffinityTerm: { topologyKey: {{ $zone }}, labelSelector: {{ $selector }} } }
+{{- else }}
+  - { topologyKey: {{ $zone }}, maxSkew: 1, whenUnsatisfiable: {{ quote (first .).Values.zoneSpread }}, labelSelector: {{ $selector }} }
+{{- end }}
 {{- end }}
 
 {{/* The operators' port needs no token, and is plain HTTP whatever the public one speaks. */}}

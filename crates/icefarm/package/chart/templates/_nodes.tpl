@@ -3,7 +3,9 @@
 {{- $this := list . "node" .Values.nodes -}}
 {{ include "icefarm.pod" $this }}
 {{ include "icefarm.spread" $this }}
-terminationGracePeriodSeconds: {{ ternary 1 60 .Values.maintenance }}
+{{- /* With fewer than three nodes, no wait would help. */}}
+{{- $stopWait := ternary (int .Values.nodes.stopWaitSeconds) 0 (ge (int .count) 3) }}
+terminationGracePeriodSeconds: {{ ternary 1 (add 60 $stopWait) .Values.maintenance }}
 containers:
   - {{- include "icefarm.container" $this | nindent 4 }}
     {{- if .Values.maintenance }}
@@ -24,6 +26,9 @@ containers:
       {{- end }}
       {{- if $.Values.liveSecret }}
       - { name: ICEFARM_SECRETS, value: /etc/icefarm-secrets }
+      {{- end }}
+      {{- with $stopWait }}
+      - { name: ICEFARM_AWAIT_OK_TO_STOP, value: "{{ . }}s" }
       {{- end }}
       - name: POD_NAME
         valueFrom:

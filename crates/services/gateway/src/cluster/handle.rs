@@ -15,6 +15,7 @@ use wire::Level;
 use world::FeatureLevel;
 
 const STATUS_CACHE_TTL: Duration = Duration::from_millis(500);
+const STOP_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub struct Cluster {
@@ -88,6 +89,27 @@ impl Cluster {
             return self.client();
         }
         self.slow_link.try_client().ok_or_else(Problem::starting)
+    }
+
+    /// Returns once every shard would keep its quorum without the gateway's own node.
+    pub async fn await_ok_to_stop(&self) {
+        let (Some(node), Some(client)) = (self.node, self.slow_link.try_client()) else { return };
+        let mut logged = String::new();
+        loop {
+            let obstacle = match client.check_stop(&[node].into()).await {
+                Ok(check) => check.obstacle,
+                // The node has been removed, or the cluster has no directory.
+                Err(client::Error::Invalid { .. }) => None,
+                Err(error) => Some(error.to_string()),
+            };
+            let Some(obstacle) = obstacle else { return };
+
+            if obstacle != logged {
+                tracing::warn!("this node does not stop yet: {obstacle}");
+                logged = obstacle;
+            }
+            tokio::time::sleep(STOP_CHECK_INTERVAL).await;
+        }
     }
 
     /// The node for a request that any node can answer: the gateway's own, or else a random one, of its region if there is any.

@@ -125,6 +125,8 @@ pub struct Node {
     /// The channel to the gateway.
     tap: NodeTap,
     ready: Arc<NodeReadiness>,
+    /// How long a stop may wait until every shard would keep its quorum.
+    stop_wait: Duration,
     /// How long `/readyz` announces a shutdown before it begins.
     drain: Duration,
     /// How long the gateway may then take to hand its players over.
@@ -170,8 +172,12 @@ impl Node {
         let gateway = self.gateway.take().map(|it| it.start(self.transport.local_port())).transpose()?;
         let (ready, drain) = (self.ready.clone(), self.drain);
         let handover = gateway.as_ref().map(|gateway| gateway.hand_over(self.handover));
+        let ok_to_stop = gateway.as_ref().map(|gateway| gateway.await_ok_to_stop(self.stop_wait));
         let stop = async move {
             stop.await;
+            if let Some(ok_to_stop) = ok_to_stop {
+                ok_to_stop.await;
+            }
             ready.announce_stop();
             sleep(drain).await;
             if let Some(handover) = handover {

@@ -26,6 +26,30 @@ fn a_world_is_installed_grown_restarted_rotated_lost_and_restored() {
     site.await_services("manny", 3);
 }
 
+#[test]
+#[ignore = "needs Kubernetes and Helm"]
+fn pods_spread_over_machines_without_a_zone() {
+    let mut plane = ControlPlane::start();
+    plane.start_controllers();
+    for (name, cores) in [("large", "64"), ("small", "4"), ("tiny", "3")] {
+        let room = json!({"cpu": cores, "memory": format!("{cores}0Gi"), "pods": "100"});
+        let metadata = json!({"name": name, "labels": {"kubernetes.io/hostname": name, "pool": "bare"}});
+        plane
+            .create("/api/v1/nodes", &json!({"metadata": metadata, "status": {"capacity": room, "allocatable": room}}));
+    }
+
+    let _ = plane.cli().words(&format!("cluster init farm --shards 8 {}", sites(3))).expect(0);
+    let _ =
+        plane.helm("farm", &json!({"image": "icefarm:test", "nodes": {"nodeSelector": {"pool": "bare"}}})).expect(0);
+    let machines = until("the nodes are scheduled", 3 * LONG, || {
+        let pods = plane.get(&format!("{CORE}/pods?labelSelector=app.kubernetes.io/component%3Dnode"));
+        let machines: Vec<String> =
+            list(&pods["items"]).iter().filter_map(|pod| Some(pod["spec"]["nodeName"].as_str()?.to_owned())).collect();
+        if machines.len() == 3 { Ok(machines) } else { Err(pods.to_string()) }
+    });
+    assert_eq!(machines.iter().collect::<BTreeSet<_>>().len(), 3, "{machines:?}");
+}
+
 fn install(site: &mut Site) {
     site.found();
 

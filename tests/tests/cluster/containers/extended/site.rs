@@ -30,7 +30,8 @@ impl Site {
         let mut plane = ControlPlane::start();
         plane.start_controllers();
         let values = json!({
-            "image": "icefarm:test", "zoneSpread": "DoNotSchedule", "nodes": {"minReadySeconds": 1}, "live": {"http": {"drain_s": 1}},
+            "image": "icefarm:test", "zoneSpread": "DoNotSchedule", "nodes": {"minReadySeconds": 1, "stopWaitSeconds": 5},
+            "live": {"http": {"drain_s": 1}},
         });
         Self { kubelet: Kubelet::new(engine), plane, values }
     }

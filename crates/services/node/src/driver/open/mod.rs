@@ -184,6 +184,7 @@ impl Node {
             pushed_locations: BTreeMap::new(),
             account_checks: tokio::task::JoinSet::new(),
             drain: config.public.drain,
+            stop_wait: config.stop_wait,
             handover: config.public.handover.unwrap_or(DEFAULT_HANDOVER),
             readiness_at: Mono(0),
             reclaim_at: Mono(0),
