@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Concurrent;
 using System.Linq;
+using System.Net;
 using System.Net.Http;
 using System.Threading;
 using System.Threading.Tasks;
@@ -51,6 +52,30 @@ namespace IceFarm.Tests
             foreach (var answer in held) answer();
             Frames.Until("the slow calls end", () => slow.All(call => call.IsCompleted));
             Assert.Sequence(slow.Append(fast).Select(call => call.Result.Status).Distinct(), 200);
+        }
+
+        public static void SlowCallsHoldUpNoOtherRequestOnADeviceWithAProxy()
+        {
+            var before = WebRequest.DefaultWebProxy;
+            WebRequest.DefaultWebProxy = new ServerAsProxy();
+            try
+            {
+                SlowCallsHoldUpNoOtherRequest();
+            }
+            finally
+            {
+                WebRequest.DefaultWebProxy = before;
+            }
+        }
+
+        /// <summary>Names each server as its own proxy. A <c>WebProxy</c> would bypass loopback.</summary>
+        private sealed class ServerAsProxy : IWebProxy
+        {
+            public ICredentials? Credentials { get; set; }
+
+            public Uri GetProxy(Uri destination) => new(destination, "/");
+
+            public bool IsBypassed(Uri host) => false;
         }
     }
 }

@@ -42,7 +42,10 @@ namespace IceFarm
         {
             try
             {
-                RaiseConnectionLimit(address);
+                // Each route to a host has its own limit. Unity's handler ignores the system's proxy, and other handlers use it.
+                RaiseConnectionLimit(address, proxy: null);
+                RaiseConnectionLimit(address, WebRequest.DefaultWebProxy);
+
                 using var message = new HttpRequestMessage(request.Method, address);
                 message.Headers.Add("User-Agent", UserAgent);
 
@@ -65,11 +68,11 @@ namespace IceFarm
         /// Unity opens two connections to a host, so two slow calls would hold up all other requests. Its <c>MaxConnectionsPerServer</c>
         /// throws, and the default limit belongs to the game. An idle host's limit is forgotten, so every request sets it.
         /// </summary>
-        private static void RaiseConnectionLimit(Uri address)
+        private static void RaiseConnectionLimit(Uri address, IWebProxy? proxy)
         {
             try
             {
-                var host = ServicePointManager.FindServicePoint(address, WebRequest.DefaultWebProxy);
+                var host = ServicePointManager.FindServicePoint(address, proxy);
                 if (host.ConnectionLimit < HttpQueue.Capacity) host.ConnectionLimit = HttpQueue.Capacity;
             }
             catch (NotSupportedException)
