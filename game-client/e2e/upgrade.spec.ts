@@ -1,59 +1,18 @@
-/** The pages behind one address whose gateways have two versions. A real proxy is needed, because `page.route` turns the cache off. */
+/** The pages behind one address whose gateways have two versions. */
 
-import { once } from "node:events";
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import { type AddressInfo, connect } from "node:net";
-import { pipeline } from "node:stream";
 import { test as base, expect, type Page } from "@playwright/test";
+import { type Balancer, startBalancer, type Version } from "./balancer.ts";
 import { Cluster, ONE_NODE } from "./cluster.ts";
 import { EXTENDED, press } from "./seat.ts";
 
-type Version = "old" | "new";
-
-interface Balancer {
-  readonly address: string;
-  /** The version of the gateway that gets a request for a page or a file. */
-  choose: (path: string) => Version | "down";
-}
-
 let cluster: Cluster;
-
-/** Both versions are the one real gateway, each with its own names for the files. */
-async function forward({ url = "", headers }: IncomingMessage, response: ServerResponse, balancer: Balancer) {
-  const version = url.startsWith("/v1/") ? "new" : balancer.choose(url);
-  if (version === "down") return response.writeHead(502).end();
-
-  const { authorization } = headers;
-  const answer = await fetch(cluster.at(1) + url.replace(`.${version}.`, "."), {
-    headers: authorization ? { authorization } : {},
-  });
-  for (const name of ["content-type", "cache-control", "content-security-policy"]) {
-    response.setHeader(name, answer.headers.get(name) ?? "");
-  }
-  const body = (await answer.text()).replace(/(-[\w-]{8})\.(js|css)\b/g, `$1.${version}.$2`);
-  return response.writeHead(answer.status).end(body);
-}
 
 const test = base.extend<{ balancer: Balancer }>({
   balancer: async ({ page }, use) => {
-    const server = createServer().listen(0, "127.0.0.1");
-    await once(server, "listening");
-    const balancer: Balancer = {
-      address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-      choose: () => "old",
-    };
-
-    server.on("request", (request, response) => forward(request, response, balancer).catch(() => response.destroy()));
-    server.on("upgrade", ({ url, headers }, socket) => {
-      const gateway = connect(Number(new URL(cluster.at(1)).port), "127.0.0.1");
-      const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
-      gateway.write(`GET ${url} HTTP/1.1\r\n${lines.join("")}\r\n`);
-      pipeline(socket, gateway, socket, () => {});
-    });
-
+    const balancer = await startBalancer(cluster.at(1));
     await use(balancer);
     await page.close();
-    server.close().closeAllConnections();
+    balancer.close();
   },
 });
 
