@@ -17,7 +17,11 @@ export default defineConfig({
   ssr: { resolve: { conditions: [SOURCE, ...defaultServerConditions] } },
   build: {
     target: "es2022",
-    modulePreload: { polyfill: false },
+    modulePreload: {
+      polyfill: false,
+      // WebKit remembers a failed preload even after a reload. A lazy chunk needs none: all that it imports is loaded already.
+      resolveDependencies: (_, files, { hostType }) => (hostType === "html" ? files : []),
+    },
     rolldownOptions: {
       input: ["index.html", "console.html"],
       // A lazy chunk must import no other lazy chunk, because a retry can change only its own URL (`src/retries.ts`).

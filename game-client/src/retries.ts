@@ -9,16 +9,17 @@ export const LOAD_AGAIN_MS = 2_000;
 /** Wraps a dynamic import, so that a call after a failure really tries again. */
 export function lazy<Module>(load: () => Promise<Module>): () => Promise<Module> {
   let loading: Promise<Module> | undefined;
-  let attempt = load;
   let failures = 0;
+
+  // Browsers may remember a failed import by its URL, so each attempt needs another. The file's name is in the code of `load`, but not in
+  // every browser's error. All scripts are in one folder.
+  const file = /\.\/[\w.-]+\.js\b/.exec(String(load))?.[0];
+  const attempt = () => (failures > 0 && file ? import(/* @vite-ignore */ `${file}?retry=${failures}`) : load());
 
   return () => {
     loading ??= attempt().catch((error: unknown) => {
       loading = undefined;
       failures += 1;
-      // Browsers may remember a failed import by its URL, which only the error's message reveals.
-      const url = /https?:\/\/\S+\.js\b/.exec(String(error))?.[0];
-      if (url) attempt = () => import(/* @vite-ignore */ `${url}?retry=${failures}`);
       void reloadIfOutdated();
       throw error;
     });
