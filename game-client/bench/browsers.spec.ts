@@ -1,113 +1,221 @@
-/**
- * A short walk in the other two families of browsers: enter, claim, plant, zoom, come back, lose a node. Firefox needs
- * `geckodriver`, WebKit `WebKitWebDriver` and a screen: `xvfb-run -a npm run bench -- browsers`.
- */
+/** The page in the two engines that `e2e` does not use. `cargo xtask test engines` provides their drivers and a screen. */
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
-import { fileURLToPath } from "node:url";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
 import { AxeBuilder } from "@axe-core/webdriverjs";
-import { expect, test } from "@playwright/test";
-import { Builder, By, Capabilities, Key, until, type WebDriver } from "selenium-webdriver";
+import { test as base, expect } from "@playwright/test";
+import { Builder, By, Capabilities, Key, Origin, until, type WebDriver } from "selenium-webdriver";
 import { Options } from "selenium-webdriver/firefox.js";
-import { Cluster } from "../e2e/cluster.ts";
+import { startBalancer } from "../e2e/balancer.ts";
+import { Cluster, gatewaysKnownAt, ONE_NODE } from "../e2e/cluster.ts";
+import { Farmer, link, type Spot } from "../e2e/farmer.ts";
+import { listen } from "../e2e/programs.ts";
 
-const PATIENCE_MS = 20_000;
+const PATIENCE_MS = 30_000;
+const HOME: Spot = [30940, 8190];
 
-interface Family {
-  readonly driver: string;
-  readonly arguments: (port: number) => readonly string[];
-  readonly capabilities: Capabilities;
-}
-
-const FAMILIES: Readonly<Record<string, Family>> = {
+const ENGINES = {
   firefox: {
     driver: process.env["GECKODRIVER"] ?? "geckodriver",
-    arguments: (port) => ["--port", `${port}`],
     capabilities: Capabilities.firefox().merge(
       new Options().setBinary(process.env["FIREFOX"] ?? "/usr/bin/firefox-esr").addArguments("-headless"),
     ),
   },
   webkit: {
     driver: process.env["WEBKITDRIVER"] ?? "WebKitWebDriver",
-    arguments: (port) => [`--port=${port}`],
     capabilities: new Capabilities({ browserName: "MiniBrowser" }),
   },
 };
 
-for (const [name, family] of Object.entries(FAMILIES)) {
-  test(`a walk in ${name}`, async () => {
-    test.setTimeout(180_000);
-    const port = await freePort();
-    const service = spawn(family.driver, family.arguments(port), { stdio: "ignore" });
-    const cluster = await Cluster.start("--bots", "12");
-    try {
-      await listening(service, port);
-      const driver = await new Builder()
-        .disableEnvironmentOverrides()
-        .usingServer(`http://127.0.0.1:${port}`)
-        .withCapabilities(family.capabilities)
-        .build();
-      try {
-        await walk(driver, cluster);
-        picture(name, await driver.takeScreenshot());
-        if (name === "firefox") await barriers(driver);
-      } catch (error) {
-        picture(`${name}-failed`, await driver.takeScreenshot());
-        throw error;
-      } finally {
-        await driver.quit();
-      }
-    } finally {
-      service.kill();
+/** The page recovers from each of these in another way. */
+const FILES = {
+  script: /index-.*\.js/,
+  "preloaded module": /text-.*\.js/,
+  "style sheet": /index-.*\.css/,
+  "lazy files": /artwork|dialogs|ground-worker/,
+};
+
+const poll = expect.configure({ timeout: PATIENCE_MS }).poll;
+
+class Browser {
+  readonly driver: WebDriver;
+
+  constructor(driver: WebDriver) {
+    this.driver = driver;
+  }
+
+  /** Asks the page in one step, because it may replace an element, or reload, between two. */
+  async shows(css: string, text = ""): Promise<void> {
+    const visibleText = (css: string) => {
+      const element = document.querySelector(css);
+      return element?.checkVisibility() ? element.textContent : null;
+    };
+    const shown = () => this.driver.executeScript(visibleText, css).catch(() => null);
+    await poll(shown, css).toEqual(expect.stringContaining(text));
+  }
+
+  async press(css: string): Promise<void> {
+    await this.shows(css);
+    await this.driver.findElement(By.css(css)).click();
+  }
+
+  async type(css: string, ...keys: readonly string[]): Promise<void> {
+    await this.shows(css);
+    await this.driver.findElement(By.css(css)).sendKeys(...keys);
+  }
+
+  /** The gateway in use, by the first word of the badge's title. */
+  async gateway(): Promise<string | undefined> {
+    return (await this.driver.findElement(By.id("badge")).getAttribute("title"))?.split(" ")[0];
+  }
+
+  async screenshot(name: string): Promise<void> {
+    writeFileSync(base.info().outputPath(`${name}.png`), await this.driver.takeScreenshot(), "base64");
+  }
+}
+
+for (const [name, engine] of Object.entries(ENGINES)) {
+  const test = base.extend<{ cluster: Cluster; tab: Browser }>({
+    // biome-ignore lint/correctness/noEmptyPattern: Playwright reads a fixture's needs from this pattern.
+    cluster: async ({}, use) => {
+      const cluster = await Cluster.start(...ONE_NODE, "--gateways", "2");
+      await use(cluster);
       await cluster.stop();
-    }
+    },
+
+    // biome-ignore lint/correctness/noEmptyPattern: as above.
+    tab: async ({}, use) => {
+      const probe = createServer();
+      const address = await listen(probe);
+      await once(probe.close(), "close");
+
+      const service = spawn(engine.driver, [`--port=${new URL(address).port}`], { stdio: "ignore" });
+      await once(service, "spawn");
+      try {
+        await expect(() => fetch(`${address}/status`)).toPass({ timeout: PATIENCE_MS });
+        const builder = new Builder().disableEnvironmentOverrides().usingServer(address);
+        const tab = new Browser(await builder.withCapabilities(engine.capabilities).build());
+        await use(tab);
+        await tab.screenshot("end").finally(() => tab.driver.quit());
+      } finally {
+        service.kill();
+      }
+    },
+  });
+
+  test.describe(name, () => {
+    test.describe.configure({ timeout: 240_000 });
+
+    test("a newcomer farms, sees a neighbour's claim, and outlasts the gateway", async ({ cluster, tab }) => {
+      const { driver } = tab;
+      await poll(() => cluster.gateways()).toHaveLength(2);
+      const gateways = await cluster.gateways();
+      for (const { http } of gateways) await poll(() => gatewaysKnownAt(`http://${http}`)).toHaveLength(2);
+
+      await driver.get(`http://${gateways[0]?.http}/${link(HOME)}`);
+      await tab.shows("dialog[open] input");
+      await tab.screenshot("entrance");
+      await tab.type("dialog[open] input", "walker", Key.ENTER);
+      await tab.shows("#purse", "walker");
+
+      await tab.shows('#guide[data-step="claim"]');
+      await tab.press('#panel button[data-do="claim"]');
+      await tab.shows('#guide[data-step="plant"]');
+      await tab.screenshot("claimed");
+      await tab.press('#panel button[data-do="plant"]');
+      await tab.shows('#guide[data-step="harvest"]');
+      await tab.screenshot("planted");
+
+      await driver.navigate().refresh();
+      await tab.shows("#purse", "1 field");
+
+      // A field is 40 pixels wide, so this drags the map by three.
+      await tab.type("#map", Key.ESCAPE);
+      const [x, y] = await middle(driver);
+      const grab = driver.actions().move({ origin: await driver.findElement(By.id("map")) });
+      await grab.press().move({ origin: Origin.POINTER, x: -120, y: 0 }).release().perform();
+      await poll(() => middle(driver)).toEqual([x + 3, y]);
+
+      const neighbour = await Farmer.enter(cluster, "sid");
+      await tab.type("#map", Key.ENTER);
+      await tab.shows('#panel button[data-do="claim"]');
+      const unowned = await driver.executeScript(middleColour);
+      await neighbour.does("claim", [[x + 3, y]]);
+      await poll(() => driver.executeScript(middleColour)).not.toEqual(unowned);
+      await tab.shows("#panel", "sid");
+      await tab.screenshot("neighbour");
+
+      await tab.type("#map", "+", "+");
+      await driver.wait(until.urlMatches(/,9\d$/), PATIENCE_MS, "the link follows the zoom");
+
+      const lost = await tab.gateway();
+      const pid = gateways.find(({ name }) => name === lost)?.pid;
+      if (pid === undefined) throw new Error(`the page plays through ${lost}`);
+      process.kill(pid, "SIGKILL");
+      await tab.type("#map", Key.ARROW_LEFT, "c");
+      await tab.shows("#purse", "2 fields");
+      await tab.shows('#badge[data-state="live"]');
+      expect(await tab.gateway()).not.toBe(lost);
+
+      if (name === "firefox") await barriers(driver);
+    });
+
+    test("the page recovers from a file that fails once", async ({ cluster, tab }) => {
+      const player = JSON.stringify({ name: "sid", token: await cluster.player("sid") });
+      for (const [kind, file] of Object.entries(FILES)) {
+        await test.step(kind, async () => {
+          // At a new address, the browser has nothing in its cache.
+          const balancer = await startBalancer(cluster.at(1));
+          const failed = new Set<string>();
+          const served = new Set<string>();
+          balancer.choose = (path) => {
+            const matched = file.exec(path)?.[0];
+            if (matched !== undefined && !failed.has(matched)) {
+              failed.add(matched);
+              return "down";
+            }
+            served.add(path);
+            return "old";
+          };
+
+          try {
+            await tab.driver.get(`${balancer.address}/favicon.svg`);
+            await tab.driver.executeScript((kept: string) => localStorage.setItem("icefarm.player", kept), player);
+            await tab.driver.get(`${balancer.address}/${link(HOME)}`);
+            for (const lazy of ["artwork", "dialogs", "ground-worker"]) {
+              await poll(() => [...served].join()).toContain(lazy);
+            }
+            await poll(() => tab.driver.executeScript(isStyled).catch(() => false)).toBe(true);
+            await tab.press("#people");
+            await tab.shows("#directory");
+            expect(failed.size).toBeGreaterThan(0);
+          } finally {
+            balancer.close();
+          }
+        });
+      }
+    });
   });
 }
 
-async function walk(driver: WebDriver, cluster: Cluster): Promise<void> {
-  const find = (css: string) => driver.wait(until.elementLocated(By.css(css)), PATIENCE_MS, css);
-  const press = async (css: string) => {
-    const button = await find(css);
-    await driver.wait(until.elementIsVisible(button), PATIENCE_MS, css);
-    await button.click();
-  };
-  // Asked of the page: what an element says is made anew while one looks.
-  const says = (css: string, text: string) =>
-    driver.wait(
-      () =>
-        driver.executeScript<boolean>(
-          "return document.querySelector(arguments[0])?.textContent.includes(arguments[1]) ?? false",
-          css,
-          text,
-        ),
-      PATIENCE_MS,
-      `${css} says ${text}`,
-    );
-  const keys = async (...all: readonly string[]) => (await find("#map")).sendKeys(...all);
+/** The field in the middle of the view, by the address. */
+async function middle(driver: WebDriver): Promise<Spot> {
+  const [x, y] = new URL(await driver.getCurrentUrl()).hash.slice(1).split(",");
+  return [Number(x), Number(y)];
+}
 
-  await driver.get(`${cluster.at(1)}/#30940,8190,32`);
-  await (await find("dialog[open] input")).sendKeys("walker", Key.ENTER);
-  await says("#purse", "walker");
+/** Runs in the page. */
+function middleColour(): string {
+  const map = document.querySelector("canvas");
+  return String(map?.getContext("2d")?.getImageData(map.width / 2, map.height / 2, 1, 1).data);
+}
 
-  await find('#guide[data-step="claim"]');
-  await press('#panel button[data-do="claim"]');
-  await find('#guide[data-step="plant"]');
-  await press('#panel button[data-do="plant"]');
-  await find('#guide[data-step="harvest"]');
-
-  await keys("+", "+");
-  await driver.wait(until.urlMatches(/,7[0-9](\.\d+)?$/), PATIENCE_MS, "the link follows the view");
-
-  await driver.navigate().refresh();
-  await says("#purse", "walker");
-  await find('#badge[data-state="live"]');
-
-  cluster.kill(1);
-  await keys(Key.ARROW_RIGHT, Key.ARROW_RIGHT, "c");
-  await says("#toasts", "is yours");
-  await find('#badge[data-state="live"]');
+/** Runs in the page. */
+function isStyled(): boolean {
+  const links = document.querySelectorAll<HTMLLinkElement>("link[rel=stylesheet]");
+  return links.length > 0 && [...links].every(({ sheet }) => sheet?.cssRules.length);
 }
 
 /** None that axe calls serious or worse. */
@@ -115,39 +223,4 @@ async function barriers(driver: WebDriver): Promise<void> {
   const { violations } = await new AxeBuilder(driver).analyze();
   const bad = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
   expect(bad.map(({ id, nodes }) => `${id}: ${nodes.map(({ html }) => html).join(" ")}`)).toEqual([]);
-}
-
-function picture(name: string, png: string): void {
-  const folder = fileURLToPath(new URL("../test-results/browsers/", import.meta.url));
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(`${folder}${name}.png`, png, "base64");
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((settle) => server.listen(0, "127.0.0.1", settle));
-  const address = server.address();
-  await new Promise((settle) => server.close(settle));
-  if (address === null || typeof address === "string") throw new Error("that is no port");
-  return address.port;
-}
-
-/** Waits until the driver answers. */
-async function listening(service: ChildProcess, port: number): Promise<void> {
-  let failed: Error | undefined;
-  service.once("error", (error) => {
-    failed = error;
-  });
-  await expect
-    .poll(
-      async () => {
-        if (failed) throw failed;
-        return fetch(`http://127.0.0.1:${port}/status`).then(
-          ({ ok }) => ok,
-          () => false,
-        );
-      },
-      { timeout: PATIENCE_MS },
-    )
-    .toBe(true);
 }

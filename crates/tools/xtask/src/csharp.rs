@@ -53,17 +53,7 @@ fn provide(workspace: &Workspace) -> Result<PathBuf, Failure> {
         return Ok(found.to_owned());
     }
 
-    if !setup::on_path("micromamba") {
-        return Err(Failure::Missing(
-            "the tests of the C# SDK need version 8 of the .NET SDK: put its dotnet on PATH, or install micromamba, which fetches it \
-             from conda-forge; then run this again"
-                .to_owned(),
-        ));
-    }
-
-    eprintln!("xtask: installing {PACKAGE} in {}", prefix.display());
-    let mut micromamba = Command::new("micromamba");
-    succeed(micromamba.args(["create", "--yes", "--quiet", "-c", "conda-forge", "--prefix"]).arg(prefix).arg(PACKAGE))?;
+    setup::conda_install(&prefix, &[PACKAGE], "dotnet of version 8 of the .NET SDK (for the tests of the C# SDK)")?;
     Ok(installed)
 }
 

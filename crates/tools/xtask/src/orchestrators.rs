@@ -1,11 +1,7 @@
 //! Provides the programs against which `test --all` checks the Helm chart and the compose file. Those that `PATH` lacks are installed in
 //! `target/orchestrators`, where the tests look first.
 
-use crate::{
-    Failure, setup,
-    workspace::{Workspace, succeed},
-};
-use std::process::Command;
+use crate::{Failure, setup, workspace::Workspace};
 
 /// Each program, and its package in conda-forge. Debian has no Kubernetes server.
 const PROGRAMS: [(&str, &str); 8] = [
@@ -30,16 +26,6 @@ pub fn provide(workspace: &Workspace) -> Result<(), Failure> {
         return Ok(());
     }
 
-    if !setup::on_path("micromamba") {
-        return Err(Failure::Missing(format!(
-            "the tests of the Helm chart and the compose file need {}: put them on PATH, or install micromamba, which fetches them \
-             from conda-forge; then run this again",
-            programs.join(", ")
-        )));
-    }
-
-    eprintln!("xtask: installing {} in {}", packages.join(", "), prefix.display());
-    let verb = if prefix.join("conda-meta").exists() { "install" } else { "create" };
-    let mut micromamba = Command::new("micromamba");
-    succeed(micromamba.args([verb, "--yes", "--quiet", "-c", "conda-forge", "--prefix"]).arg(prefix).args(packages))
+    let missing = format!("{} (for the tests of the Helm chart and the compose file)", programs.join(", "));
+    setup::conda_install(&prefix, &packages, &missing)
 }

@@ -51,6 +51,31 @@ pub fn browse(workspace: &Workspace, extended: bool) -> Result<(), Failure> {
     succeed(command(workspace, &["run", "e2e"]).envs(skip).env("ICEFARM", workspace.tested_program("icefarm")))
 }
 
+/// Plays the page in Firefox and WebKit.
+pub fn browse_in_other_engines(workspace: &Workspace) -> Result<(), Failure> {
+    npm_packages(workspace)?;
+    setup::engines()?;
+
+    let mut screen = Command::new("xvfb-run");
+    screen.current_dir(folder(workspace)).args(["--auto-servernum", "npm", "run", "bench", "--", "browsers"]);
+    screen.env("GECKODRIVER", geckodriver(workspace)?);
+    succeed(screen.env("ICEFARM", workspace.tested_program("icefarm")))
+}
+
+/// Finds or installs Firefox's driver, which Debian lacks.
+fn geckodriver(workspace: &Workspace) -> Result<PathBuf, Failure> {
+    if setup::on_path("geckodriver") {
+        return Ok(PathBuf::from("geckodriver"));
+    }
+
+    let prefix = workspace.target.join("geckodriver");
+    let installed = prefix.join("bin/geckodriver");
+    if !installed.exists() {
+        setup::conda_install(&prefix, &["geckodriver"], "geckodriver (it drives Firefox)")?;
+    }
+    Ok(installed)
+}
+
 /// Builds the game's page and the lab's for the program to embed; returns whether either has changed.
 pub fn build(workspace: &Workspace) -> Result<bool, Failure> {
     npm_packages(workspace)?;

@@ -38,6 +38,13 @@ const FOR_BROWSING: [Needed; 1] = [Needed {
     packages: &["chromium-headless-shell"],
 }];
 
+/// The other two browser engines, and the screen that WebKit needs.
+const FOR_ENGINES: [Needed; 3] = [
+    Needed { program: "firefox-esr", why: "the web page is tested in it", packages: &["firefox-esr"] },
+    Needed { program: "WebKitWebDriver", why: "the web page is tested in WebKit", packages: &["webkit2gtk-driver"] },
+    Needed { program: "xvfb-run", why: "WebKit needs a screen", packages: &["xvfb", "xauth"] },
+];
+
 /// The programs for testing the gateway behind a proxy.
 const FOR_PROXYING: [Needed; 2] = [
     Needed { program: "/usr/sbin/nginx", why: "the gateway is tested behind it", packages: &["nginx-light"] },
@@ -155,6 +162,11 @@ pub fn monitoring_programs() -> Result<(), Failure> {
     install(&FOR_MONITORING)
 }
 
+/// Installs Firefox and WebKit.
+pub fn engines() -> Result<(), Failure> {
+    install(&FOR_ENGINES)
+}
+
 /// Installs Mono, for the tests of the C# SDK.
 pub fn mono() -> Result<(), Failure> {
     install(&FOR_MONO)
@@ -267,6 +279,20 @@ pub fn apt_install(packages: &[&str], missing: &str) -> Result<(), Failure> {
     let apt = |arguments: &[&str]| succeed(Command::new("apt-get").envs(environment).args(arguments));
     apt(&["update", "--quiet"])?;
     apt(&[&["install", "--yes", "--quiet", "--no-install-recommends"][..], packages].concat())
+}
+
+/// Installs these packages of conda-forge in `prefix`, because `missing` was not found.
+pub fn conda_install(prefix: &Path, packages: &[&str], missing: &str) -> Result<(), Failure> {
+    if !on_path("micromamba") {
+        return Err(Failure::Missing(format!(
+            "missing on PATH: {missing}. Install that, or micromamba, which fetches it from conda-forge; then run this again"
+        )));
+    }
+
+    eprintln!("xtask: installing {} in {}", packages.join(", "), prefix.display());
+    let verb = if prefix.join("conda-meta").exists() { "install" } else { "create" };
+    let mut micromamba = Command::new("micromamba");
+    succeed(micromamba.args([verb, "--yes", "--quiet", "-c", "conda-forge", "--prefix"]).arg(prefix).args(packages))
 }
 
 /// Checks the parts of the toolchain that the checks need, and installs missing ones.

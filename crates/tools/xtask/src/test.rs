@@ -67,7 +67,7 @@ const BUILD: &str = "build";
 const EVERYTHING: &[&str] = &["--bins", "--examples", "--tests"];
 
 #[rustfmt::skip]
-static STEPS: [Step; 23] = [
+static STEPS: [Step; 24] = [
     Step { name: "setup", about: "programs that the tests need", phase: Prepare, scope: Ci, targets: &[], work: set_up },
     Step { name: "releases", about: "installs the SDKs of earlier releases, and builds their programs", phase: Prepare, scope: All, targets: &[],
         work: |run| releases::prepare(&run.workspace, run.options.all) },
@@ -93,6 +93,8 @@ static STEPS: [Step; 23] = [
         targets: run::DRILL_TARGETS, work: |run| run::test_drill(&run.workspace, run.options.all) },
     Step { name: "browser", about: "the web page in a browser", phase: Foreground, scope: Ci,
         targets: &["--bin=icefarm", "--bin=icefarm-load"], work: |run| page::browse(&run.workspace, run.options.all) },
+    Step { name: "engines", about: "the web page in Firefox and WebKit", phase: Foreground, scope: All, targets: &["--bin=icefarm"],
+        work: |run| page::browse_in_other_engines(&run.workspace) },
     Step { name: "csharp", about: "the C# SDK: format, lints, vectors, a real cluster; also under Mono", phase: Foreground, scope: All,
         targets: &["--bin=icefarm"], work: |run| csharp::check(&run.workspace, &run.options.passed_on) },
     Step { name: "peers", about: "the race in load/peers compiles", phase: Foreground, scope: All, targets: &[],
@@ -310,7 +312,10 @@ mod tests {
     fn ci_runs_cargo_test_first_and_all_adds_the_long_steps() {
         let [prepare, foreground, background] = scheduled("");
         assert_eq!([&prepare, &foreground], ["setup build", "cargo page generated ignored api drill browser"]);
-        assert_eq!(scheduled("--all"), ["setup releases build".into(), foreground + " csharp peers dist", background]);
+        assert_eq!(
+            scheduled("--all"),
+            ["setup releases build".into(), foreground + " engines csharp peers dist", background]
+        );
     }
 
     #[test]
