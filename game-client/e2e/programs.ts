@@ -15,7 +15,7 @@ const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 export const SDK = here("../packages/sdk");
 
 /** Builds the SDK into the `node_modules` of `folder`. */
-export async function installSdk(folder: string): Promise<void> {
+async function installSdk(folder: string): Promise<void> {
   const installed = join(folder, "node_modules", "@icefarm", "sdk");
   const words = ["--project", join(SDK, "tsconfig.build.json"), "--outDir", join(installed, "dist")];
   await promisify(execFile)(here("../node_modules/.bin/tsc"), words);

@@ -1,19 +1,32 @@
-/** Runs the examples of the SDK's README and of the front page against a cluster, in order, in one folder, with the built package. */
+/** Installs the SDK as the front page says. In that folder, it runs the examples of the SDK's README, and the front page's client twice. */
 
 import { execFile } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "@playwright/test";
 import { Cluster } from "./cluster.ts";
-import { installSdk, SDK } from "./programs.ts";
+import { SDK } from "./programs.ts";
 import { ICE_AGE } from "./worlds.ts";
 
 const run = promisify(execFile);
 
-/** The file of the one example that names none. */
-const FRONT_PAGE = "front-page.mjs";
+const ROOT = join(SDK, "../../..");
+
+/** What the SDK's archive is made from. */
+const SOURCES = [
+  "LICENSE",
+  "crates/model/world/tests/golden/terrain.txt",
+  "docs/protocol.md",
+  "game-client/package.json",
+  "game-client/package-lock.json",
+  "game-client/packages",
+  "game-client/tsconfig.json",
+];
+
+/** The packages are in npm's cache, so it need not wait for the network. */
+const NPM = { npm_config_prefer_offline: "true", npm_config_audit: "false" };
 
 /** What each example prints. */
 const PRINTS: Readonly<Record<string, RegExp>> = {
@@ -30,31 +43,45 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   "history.mjs": /^ellie claimed 30982,8190\n1 ellie 2\ntraded by sid\n$/,
   "account.mjs": /^active\n$/,
   "settle.mjs": /^settled on pine\nno lasting home\n$/,
-  [FRONT_PAGE]: /^(owner: \w+\n)*owner: manny\nclaimed\n/,
 };
 
 test("every example of the READMEs does what it says", async () => {
-  // It installs the package and runs fourteen programs, each with a time limit of its own.
+  // It installs the package and runs fifteen programs, each with a time limit of its own.
   test.slow();
   const readme = readFileSync(join(SDK, "README.md"), "utf8");
-  const frontPage = readFileSync(join(SDK, "../../../README.md"), "utf8");
-  const examples = [...(readme + frontPage).matchAll(/(?:`(\S+)`:\n\n)?```[jt]s\n(.*?)```/gs)];
-  expect(examples.map(([, file = FRONT_PAGE]) => file)).toEqual(Object.keys(PRINTS));
+  const examples = [...readme.matchAll(/(?:`(\S+)`:\n\n)?```[jt]s\n(.*?)```/gs)];
+  expect(examples.map(([, file]) => file)).toEqual(Object.keys(PRINTS));
+
+  const section = /^## A client$(.*?)^## /ms.exec(readFileSync(join(ROOT, "README.md"), "utf8"))?.[1] ?? "";
+  const [install = "", client = "", start = ""] = section.match(/(?<=^```\w+\n).*?(?=^```$)/gms) ?? [];
 
   const cluster = await Cluster.of(ICE_AGE, "--nodes", "1", "--voters", "1", "--history");
-  const cwd = mkdtempSync(join(tmpdir(), "icefarm-readme-"));
+  const home = mkdtempSync(join(tmpdir(), "icefarm-readme-"));
   try {
-    await installSdk(cwd);
     const may = /--service shop --may ([\w,]+)/.exec(readme)?.[1] ?? "";
-    const env = { ...process.env, FORCE_COLOR: "0", SHOP_TOKEN: cluster.service("shop", may) };
+    const env = { ...process.env, ...NPM, ICEFARM_HTTP: cluster.at(1), SHOP_TOKEN: cluster.service("shop", may) };
+
+    // In a copy, because `npm ci` would remove the packages that run this test.
+    const clone = join(home, "clone");
+    const filter = (path: string) => !["node_modules", "dist"].includes(basename(path));
+    for (const path of SOURCES) cpSync(join(ROOT, path), join(clone, path), { recursive: true, filter });
+    await run("sh", ["-ec", install], { cwd: clone, env });
+
+    const cwd = join(home, "my-farm");
+    const options = { cwd, env: { ...env, FORCE_COLOR: "0" }, timeout: 20_000 };
     const flags = typeof WebSocket === "undefined" ? ["--experimental-websocket"] : [];
-    for (const [, file = FRONT_PAGE, code = ""] of examples) {
+    for (const [, file = "", code = ""] of examples) {
       writeFileSync(join(cwd, file), code.replaceAll("http://localhost:8080", cluster.at(1)));
-      const { stdout } = await run(process.execPath, [...flags, file], { cwd, env, timeout: 20_000 });
+      const { stdout } = await run(process.execPath, [...flags, file], options);
       expect(stdout, file).toMatch(PRINTS[file] ?? "");
     }
+
+    writeFileSync(join(cwd, "client.mjs"), client);
+    const runClient = async () => (await run("sh", ["-ec", start], options)).stdout;
+    expect(await runClient()).toMatch(/^(owner: \w+\n)*owner: manny\d+\nclaimed\n/);
+    expect(await runClient()).toMatch(/^(owner: \w+\n)*rejected\n/);
   } finally {
-    rmSync(cwd, { recursive: true, force: true });
+    rmSync(home, { recursive: true, force: true });
     await cluster.stop();
   }
 });
