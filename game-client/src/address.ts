@@ -3,9 +3,14 @@
 import { GRID, onGrid } from "@icefarm/sdk";
 import { type Camera, NEAREST } from "./map/camera.ts";
 
+/** Drops the end of a sentence that a chat program has taken into a link. No release has made a link that ends with these signs. */
+export function withoutPunctuation(link: string): string {
+  return link.replace(/[.,:;!?)\]]+$/, "");
+}
+
 /** The place that a link names; `undefined` if it names none. */
 export function placeIn(hash: string): Camera | undefined {
-  const found = /^#?(\d{1,7}),(\d{1,7})(?:,(\d{0,3}(?:\.\d{1,8})?))?$/.exec(hash);
+  const found = /^#?(\d{1,7}),(\d{1,7})(?:,(\d{0,3}(?:\.\d{1,8})?))?$/.exec(withoutPunctuation(hash));
   if (!found) return undefined;
   const [x, y, z] = [Number(found[1]), Number(found[2]), Number(found[3] || "32")];
   if (!onGrid(x, y) || !(z > 0)) return undefined;

@@ -1,6 +1,7 @@
 /** An invitation is a link with `?invite=NAME`. The server stores nothing for it, and it follows its host to wherever the host farms. */
 
 import { BLOCK, campsIn, estateOf, type Game } from "@icefarm/sdk";
+import { withoutPunctuation } from "../address.ts";
 import { farmsIn, middleOf } from "../map/farms.ts";
 import type { At } from "../map/marks.ts";
 import { peek } from "../neighbours/peek.ts";
@@ -21,14 +22,15 @@ export interface Host {
 
 /** The link that a player passes on. It leaves the language to the guest's browser. */
 export function invitationFrom(player: string): string {
-  // Messengers take a final dot or star for punctuation.
-  const query = String(new URLSearchParams({ [PARAMETER]: player }));
-  return new URL(`./?${query.replaceAll(".", "%2E").replaceAll("*", "%2A")}`, location.href).href;
+  // Chat programs cut signs off the end of a link, or read them as markup. Letters, digits and escapes are safe.
+  const escaped = (sign: string) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`;
+  const name = encodeURIComponent(player).replace(/[^a-z\d%]/gi, escaped);
+  return new URL(`./?${PARAMETER}=${name}`, location.href).href;
 }
 
 /** The name in the page's address. Anybody can write a link, so it is shown only once `findHost` has confirmed it. */
 export function invitedBy(): string | undefined {
-  return new URLSearchParams(location.search).get(PARAMETER) || undefined;
+  return new URLSearchParams(withoutPunctuation(location.search)).get(PARAMETER) || undefined;
 }
 
 /** Removes the invitation from the address. Until then it outlasts a reload and a login. */
