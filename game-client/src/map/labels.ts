@@ -14,6 +14,8 @@ import { about } from "./words.ts";
 const ROOM = 24_000;
 /** An owner's name is not repeated within this distance, in CSS pixels. */
 const REPEAT = 320;
+/** A farm of this many fields is named even if its owner has a larger one, and on its own land if there is no room above it. */
+const LARGE = 6;
 /** The most farms that compete for names in a frame. A crowded view has tens of thousands. */
 const CANDIDATES = 400;
 /** A finger hits a settlement's dot from this far away, in CSS pixels. */
@@ -72,14 +74,45 @@ interface Candidate {
   readonly gate: Gate;
 }
 
-/** The first farms that are in view. */
-function firstSeen(farms: readonly Farm[], seen: Rect, most: number): Candidate[] {
+/** The first farms that are in view and `deserve` a name. */
+function firstSeen(farms: readonly Farm[], seen: Rect, most: number, deserve: (farm: Farm) => boolean): Candidate[] {
   const found = [];
   for (const farm of farms) {
     const gate = gateOf(farm, seen);
-    if (gate && found.push({ owner: farm.owner, size: farm.fields.length, gate }) === most) break;
+    if (gate && deserve(farm) && found.push({ owner: farm.owner, size: farm.fields.length, gate }) === most) break;
   }
   return found;
+}
+
+/** Each owner's largest farm among the first of each chunk, in view or not. */
+function largestFarms(chunks: readonly Chunk[], most: number): Map<string, Farm> {
+  const largest = new Map<string, Farm>();
+  for (const farm of chunks.flatMap(({ own, others }) => [...own.slice(0, most), ...others.slice(0, most)])) {
+    if (farm.fields.length > (largest.get(farm.owner)?.fields.length ?? 0)) largest.set(farm.owner, farm);
+  }
+  return largest;
+}
+
+/** Whether a farm is a single field with another player's land on two sides. Its name would seem to be that player's. */
+function isEnclave({ fields }: Farm, { field }: Obstacles): boolean {
+  const [at] = fields;
+  if (!at || fields.length > 1) return false;
+
+  const sides = [-1, 1].flatMap((step) => [field(at.x + step, at.y)?.owner, field(at.x, at.y + step)?.owner]);
+  return sides.some((owner, nth) => owner && sides.indexOf(owner) < nth);
+}
+
+/** The places on a farm's own land, in its upper rows and where no building stands. */
+function placesOn({ owner, gate }: Candidate, { field }: Obstacles): At[] {
+  const places = [1, 2, 3, 4].flatMap((down) =>
+    [0, 1, -1, 2, -2].map((step) => ({ x: gate.x + step, y: gate.y + down })),
+  );
+  return places.filter(({ x, y }) =>
+    [-0.6, 0, 0.6].every((side) => {
+      const state = field(Math.floor(x + side), y - 1);
+      return state?.owner === owner && state.structures.length === 0;
+    }),
+  );
 }
 
 /** The places for a name, in fields: along the gate where it hides no roof, the middle first; then above roofs, and above a sign. */
@@ -145,11 +178,17 @@ export class Labels {
       ...(corner ? [{ x: corner.x + 8, y: corner.y + 12, w: z - 16, h: z - 24 }] : []),
     );
     const most = Math.ceil(CANDIDATES / chunks.length);
+    const largest = largestFarms(chunks, most);
+    const deserve = (farm: Farm) =>
+      farm.fields.length >= LARGE || ((largest.get(farm.owner) ?? farm) === farm && !isEnclave(farm, obstacles));
     const farms = (["own", "others"] as const).flatMap((whose) =>
-      chunks.flatMap((chunk) => firstSeen(chunk[whose], below, most)).sort((one, other) => other.size - one.size),
+      chunks
+        .flatMap((chunk) => firstSeen(chunk[whose], below, most, deserve))
+        .sort((one, other) => other.size - one.size),
     );
     const named: (At & { readonly owner: string })[] = [];
-    for (const { owner, gate } of farms) {
+    for (const farm of farms) {
+      const { owner, gate } = farm;
       if (named.length >= (screen.w * screen.h) / ROOM) break;
       const { x, y } = onScreen(view, gate.x, gate.y);
       if (named.some((other) => other.owner === owner && Math.hypot(other.x - x, other.y - y) < REPEAT)) continue;
@@ -160,7 +199,9 @@ export class Labels {
         const foot = onScreen(view, place.x, place.y + Math.min(3 / z, 1 / 8));
         return board.put({ name: shortened(owner), rim, size }, foot, gap);
       };
-      if ((isCloseUp(z) ? placesAt(gate, obstacles) : [gate]).some(fits)) named.push({ owner, x, y });
+      const above = isCloseUp(z) ? placesAt(gate, obstacles) : [gate];
+      const mayCover = farm.size >= LARGE && z >= 12;
+      if (above.some(fits) || (mayCover && placesOn(farm, obstacles).some(fits))) named.push({ owner, x, y });
     }
   }
 
