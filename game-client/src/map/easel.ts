@@ -2,14 +2,15 @@
 
 import { BLOCK, type BlockAt, cellSide, cellsAcross, type Game, GRID, offsetOf } from "@icefarm/sdk";
 import { isCloseUp } from "./detail.ts";
+import { shownBanner } from "./owners.ts";
 import { flatCrop, flatField, fromAfar, stage, type Whose } from "./paint.ts";
-import { cachedBanner, css, GROUND, type Rgb, sceneryOf, shade } from "./palette.ts";
+import { BANNER, css, GROUND, type Rgb, sceneryOf, shade } from "./palette.ts";
 import type { Job, Painter } from "./scene/painter.ts";
 import { blockOf, type Sheet } from "./sheets.ts";
 
 const NOBODY: Whose = { kind: "nobody" };
 const OWN: Whose = { kind: "own" };
-const OTHERS: readonly Whose[] = Array.from({ length: 8 }, (_, banner) => ({ kind: "other", banner }) as const);
+const OTHERS: readonly Whose[] = BANNER.map((_, banner) => ({ kind: "other", banner }) as const);
 /** Sheets with up to this many pixels per cell are written pixel by pixel, which is twenty times as fast as painting. */
 const PIXELS = 4;
 
@@ -117,7 +118,7 @@ export class Easel {
   whose(owner: string | null | undefined): Whose {
     if (owner === null || owner === undefined) return NOBODY;
     if (owner === this.#game.player) return OWN;
-    return OTHERS[cachedBanner(owner)] ?? NOBODY;
+    return OTHERS[shownBanner(owner)] ?? NOBODY;
   }
 
   #afar(block: BlockAt, cx: number, cy: number, ground: Uint8Array, offset: number): Rgb | undefined {

@@ -30,6 +30,7 @@ import { Ground, WORLD } from "./ground.ts";
 import { Hearts } from "./hearts.ts";
 import { Labels } from "./labels.ts";
 import { type At, Marks } from "./marks.ts";
+import { assignBanners } from "./owners.ts";
 import { stage } from "./paint.ts";
 import { sceneryOf } from "./palette.ts";
 import type { Painter } from "./scene/painter.ts";
@@ -231,6 +232,9 @@ export class WorldMap {
   }
 
   #changed(block: BlockAt, offsets: readonly number[] | undefined): void {
+    const fields = block.level === 0 ? this.#game.land.fields(block.bx, block.by) : undefined;
+    if (fields && assignBanners(block, fields, offsets)) this.#sheets.repaint();
+
     for (const sheet of this.#sheets.of(block)) {
       if (offsets === undefined) repaint(sheet);
       else for (const offset of offsets) stale(sheet, cellOf(block, offset));

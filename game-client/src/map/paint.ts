@@ -10,7 +10,7 @@ export const STAGES = MILESTONES.length;
 /** By stage. */
 const FLAT_CROPS = [...MILESTONES.map((_, grown) => blend(SOIL, GROWING, grown / STAGES)), RIPE];
 
-/** No owner, the player, or another player, who is shown as one of eight banners. */
+/** No owner, the player, or another player, who is shown as a banner. */
 export type Whose = { readonly kind: "nobody" | "own" } | { readonly kind: "other"; readonly banner: number };
 
 /** The stage of a crop: 0 if just planted, `STAGES` if ripe, -1 if there is none. */

@@ -4,7 +4,8 @@
  * Where there is room, each banner also has a pattern of its own.
  */
 
-import { bannerOf, type messages, TERRAINS } from "@icefarm/sdk";
+import { type messages, TERRAINS } from "@icefarm/sdk";
+import { shownBanner } from "./owners.ts";
 
 export type Rgb = readonly [red: number, green: number, blue: number];
 
@@ -51,6 +52,15 @@ export const BANNER: readonly Rgb[] = [
   [213, 94, 0],
   [204, 121, 167],
   [70, 70, 78],
+  // Only for neighbours who find all of the above taken (`owners.ts`). The patterns repeat.
+  [200, 20, 60],
+  [30, 40, 130],
+  [225, 40, 200],
+  [130, 200, 20],
+  [150, 155, 165],
+  [0, 215, 205],
+  [20, 90, 40],
+  [110, 20, 80],
 ];
 
 /** The player's own land. */
@@ -59,24 +69,9 @@ export const RIPE: Rgb = [255, 214, 64];
 export const GROWING: Rgb = [66, 140, 52];
 export const SOIL: Rgb = [112, 82, 58];
 
-/** The number of names whose banners are remembered: enough for a view, not for the whole world. */
-const NAMES = 10_000;
-const banners = new Map<string, number>();
-
-/** `bannerOf` without hashing the name again in every frame. */
-export function cachedBanner(owner: string): number {
-  let banner = banners.get(owner);
-  if (banner === undefined) {
-    banner = bannerOf(owner);
-    if (banners.size > NAMES) banners.clear();
-    banners.set(owner, banner);
-  }
-  return banner;
-}
-
 /** The colour of an owner on a player's page. */
 export function ownerColour(owner: string, player: string | undefined): Rgb {
-  return owner === player ? OWN : (BANNER[cachedBanner(owner)] ?? OWN);
+  return owner === player ? OWN : (BANNER[shownBanner(owner)] ?? OWN);
 }
 
 export function css([red, green, blue]: Rgb, alpha = 1): string {

@@ -1,9 +1,10 @@
 /** The list of who is in view: owners where fields are known, and settlements further out. A click goes there. */
 
-import { bannerOf, blocksIn, cellOf, type Game } from "@icefarm/sdk";
+import { blocksIn, cellOf, type Game } from "@icefarm/sdk";
 import { middleOf } from "../map/farms.ts";
 import type { WorldMap } from "../map/map.ts";
 import type { At } from "../map/marks.ts";
+import { shownBanner } from "../map/owners.ts";
 import type { Settlement } from "../map/settlements.ts";
 import { dwellers } from "../map/words.ts";
 import { grouped, text } from "../text/index.ts";
@@ -69,7 +70,7 @@ function countsInView(sight: Sight): (readonly [string, { readonly count: number
 export function playerButton(game: Game, name: string, figure: string, does: () => void): HTMLElement {
   const own = name === game.player;
   const label = h("span", { class: "name" }, playerName(name), own && ` (${text.you})`);
-  const parts = [chip(own ? "own" : bannerOf(name)), label, h("b", {}, figure)];
+  const parts = [chip(own ? "own" : shownBanner(name)), label, h("b", {}, figure)];
   return button(
     [words.visit(name), figure].filter(Boolean).join(", "),
     { class: "quiet entry", "data-do": `visit ${name}` },

@@ -1,10 +1,11 @@
 /** The dialog that shows how a farm has grown. */
 
-import { BLOCK, bannerOf, fieldKey, type Game, GRID, type messages, type Rect, stateOf } from "@icefarm/sdk";
+import { BLOCK, fieldKey, type Game, GRID, type messages, type Rect, stateOf } from "@icefarm/sdk";
 import { reducedMotion } from "../map/camera.ts";
 import { isCloseUp } from "../map/detail.ts";
 import { type Farm, farmsIn } from "../map/farms.ts";
 import type { At } from "../map/marks.ts";
+import { shownBanner } from "../map/owners.ts";
 import type { Land } from "../map/scene/land.ts";
 import { counted } from "../map/words.ts";
 import { language } from "../text/index.ts";
@@ -120,7 +121,7 @@ function easel(
   const wild: Land = {
     terrain: (x, y) => terrain.at(Math.max(0, x), Math.max(0, y)),
     state: () => undefined,
-    whose: (owner) => (owner === player ? { kind: "own" } : { kind: "other", banner: bannerOf(owner) }),
+    whose: (owner) => (owner === player ? { kind: "own" } : { kind: "other", banner: shownBanner(owner) }),
   };
   return (scene, nowMs) => {
     const states = new Map([...scene].map(([key, field]) => [key, stateOf(field, rules)]));

@@ -1,8 +1,9 @@
 /** The upper part of the panel: what is on a field, and around it. */
 
-import { bannerOf, claimable, type Game, harvestOf, type messages, type Shown, TERRAINS, thrives } from "@icefarm/sdk";
+import { claimable, type Game, harvestOf, type messages, type Shown, TERRAINS, thrives } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
 import type { At } from "../map/marks.ts";
+import { shownBanner } from "../map/owners.ts";
 import { groundNamed, grouped, named, text } from "../text/index.ts";
 import { effects } from "../words.ts";
 import { chip, h, picture, playerName } from "./dom.ts";
@@ -24,7 +25,7 @@ function ownerOf(terrain: number, { state, seen }: Shown, player: string | undef
   const owner = state?.owner ?? null;
   if (owner === null) return [text.nobody];
   if (owner === player) return [chip("own"), text.you];
-  const banner = bannerOf(owner);
+  const banner = shownBanner(owner);
   return [chip(banner), playerName(owner), h("span", { class: "hidden" }, `, ${text.banners[banner] ?? ""}`)];
 }
 

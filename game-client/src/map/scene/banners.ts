@@ -1,5 +1,6 @@
 /** Paints land in its owner's colour, for sizes at which a fence could not be made out. */
 
+import { BANNERS } from "@icefarm/sdk";
 import type { Whose } from "../paint.ts";
 import { blend, css, type Rgb } from "../palette.ts";
 import { type Brush, type Context, FIELD, SIDE } from "./brush.ts";
@@ -11,7 +12,7 @@ const UNIT = SIDE / 8;
 export function paintBanner(brush: Brush, whose: Whose, colour: Rgb): void {
   brush.fill(css(colour, whose.kind === "own" ? 0.45 : 0.35));
   if (whose.kind !== "other") return;
-  brush.stamp({ key: `banner ${whose.banner}`, box: FIELD, draw: (to) => pattern(to, whose.banner, colour) });
+  brush.stamp({ key: `banner ${whose.banner}`, box: FIELD, draw: (to) => pattern(to, whose.banner % BANNERS, colour) });
 }
 
 /** Draws a line where the owner's land ends; the player's is twice as wide. */
