@@ -1,6 +1,7 @@
 /** Waits for a place while overloaded gateways turn newcomers away. */
 
 import { ApiError, Backoff } from "@icefarm/sdk";
+import { isFull } from "./refusals.ts";
 
 /** The first pause, unless the gateway asks for more; in milliseconds. */
 const FIRST_PAUSE_MS = 1_000;
@@ -15,7 +16,8 @@ export async function whenAdmitted<T>(enter: () => Promise<T>, waits: () => void
       if (!(error instanceof ApiError) || error.kind === "key-expired" || signal?.aborted) throw error;
       // The player was promised a place, so a gateway that restarts meanwhile does not end the wait.
       const { reason, status } = error.problem;
-      if (reason !== "overloaded" && !(hasWaited && (status === 0 || status >= 500))) throw error;
+      const isOutage = (status === 0 || status >= 500) && !isFull(error.problem);
+      if (reason !== "overloaded" && !(hasWaited && isOutage)) throw error;
 
       waits();
       backoff.failed(error);

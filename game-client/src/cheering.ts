@@ -1,7 +1,8 @@
 /** The player's cheers: sends them, says what came of them, and remembers which fields were cheered during this visit. */
 
-import { ApiError, fieldKey, type Game, type messages } from "@icefarm/sdk";
+import { fieldKey, type Game, type messages } from "@icefarm/sdk";
 import type { At } from "./map/marks.ts";
+import { whyFailed } from "./refusals.ts";
 import { text } from "./text/index.ts";
 
 /** The cluster tells only counts, so after a reload a field can be cheered again, to no effect. */
@@ -38,7 +39,7 @@ export class Cheering {
       return true;
     } catch (error) {
       this.#states.delete(key);
-      this.#say(error instanceof ApiError && error.problem.status === 429 ? text.tooFast : text.tryAgain, true);
+      this.#say(whyFailed(error, text.tryAgain), true);
       return false;
     }
   }

@@ -2,6 +2,7 @@
 
 import { ApiError, Documents, type FieldDocuments, type Game, type Versioned } from "@icefarm/sdk";
 import type { At } from "./map/marks.ts";
+import { whyFailed } from "./refusals.ts";
 import { SIGN, signLimit, signText } from "./sign-text.ts";
 import { says } from "./text/cards/index.ts";
 import { text } from "./text/index.ts";
@@ -13,12 +14,11 @@ export function whyNoSign(error: unknown): string {
   if (!(error instanceof ApiError)) return text.tryAgain;
   const { kind, problem } = error;
   if (problem.applied === "unknown" || problem.status === 0) return says.signUnanswered;
-  if (problem.status === 429) return text.tooFast;
   if (problem.status === 413 || kind === "document_too_large") return says.signTooLong;
   if (kind === "not_owner") return says.signNotYours;
   if (kind === "being_traded") return text.refused.being_traded;
   if (kind === "unsupported") return text.afterUpdate;
-  return problem.status === 403 ? says.signForbidden : text.tryAgain;
+  return problem.status === 403 ? says.signForbidden : whyFailed(error, text.tryAgain);
 }
 
 export class ChosenSign {

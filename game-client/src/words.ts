@@ -1,8 +1,10 @@
 /** Sentences about the outcome of a command, and about the state of a field. */
 
 import type { AnyDeed, FieldState, messages, Shown } from "@icefarm/sdk";
-import { ApiError, bannerOf, claimable, growth } from "@icefarm/sdk";
+import { ApiError, claimable, growth } from "@icefarm/sdk";
+import { shownBanner } from "./map/owners.ts";
 import { isPasswordPrompt } from "./password-prompt.ts";
+import { whyFailed, whyNotNow } from "./refusals.ts";
 import { groundNamed, grouped, listed, named, playerNamed, text } from "./text/index.ts";
 import { isUnsure, type Result } from "./unknown-outcomes.ts";
 import { cropsNeeding, namesOf } from "./unlocks.ts";
@@ -36,7 +38,8 @@ export function outcome(result: Result, player: string | undefined, rules?: mess
   // During an upgrade, an older gateway or shard refuses a new verb as invalid.
   const isInvalid = "problem" in answer ? answer.problem.status === 400 : answer.outcome === "invalid";
   if (isInvalid && deed.do === "uproot") return text.afterUpdate;
-  if ("problem" in answer) return answer.problem.status === 429 ? text.tooFast : text.tryAgain;
+  if ("problem" in answer) return whyNotNow(answer.problem) ?? text.tryAgain;
+  if (answer.outcome === "unavailable") return whyNotNow({ ...answer, status: 503 }) ?? text.tryAgain;
   if (answer.outcome !== "rejected") return text.tryAgain;
   return helped && answer.reason === "already_tended" ? text.helpedAlready : refused(answer, player);
 }
@@ -75,8 +78,8 @@ export function whyNot(error: unknown, player: string | undefined, unanswered = 
   const { kind, problem, rejected } = error;
   // (Status 0: the connection broke, perhaps after the trade was made.)
   if (problem.applied === "unknown" || problem.status === 0) return unanswered;
-  if (problem.status === 429) return text.tooFast;
-  if (!problem.type.includes(":rejected:")) return problem.status === 400 ? text.nameBad : text.tryAgain;
+  if (!problem.type.includes(":rejected:"))
+    return problem.status === 400 ? text.nameBad : whyFailed(error, text.tryAgain);
   if (kind === "refused" && rejected?.message) return rejected.message;
   if (kind === "too_few_acorns" && rejected?.player !== undefined && rejected.player !== player)
     return text.theyLackAcorns(rejected.player);
@@ -163,7 +166,7 @@ export function described(
   else if (!state && seen === "never") parts.push(text.notKnown);
   else if (!state || state.owner === null) parts.push(text.free);
   else {
-    parts.push(state.owner === player ? text.you : `${state.owner}, ${text.banners[bannerOf(state.owner)] ?? ""}`);
+    parts.push(state.owner === player ? text.you : `${state.owner}, ${text.banners[shownBanner(state.owner)] ?? ""}`);
     const character = state.character === null ? undefined : rules?.characters[state.character];
     if (character) parts.push(named(character.name));
     const crop = state.crop ? rules?.crops[state.crop.kind] : undefined;

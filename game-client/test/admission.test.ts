@@ -22,6 +22,13 @@ it("another refusal ends the wait", async () => {
   await Promise.all([expect(whenAdmitted(enter, () => {})).rejects.toThrow(gone.title), vi.runAllTimersAsync()]);
 });
 
+it("a server without memory ends the wait, because only an operator can help", async () => {
+  const full = new ApiError({ ...overloaded, reason: "memory_full" });
+  const enter = vi.fn().mockResolvedValue("token");
+  enter.mockRejectedValueOnce(new ApiError(overloaded)).mockRejectedValueOnce(full);
+  await Promise.all([expect(whenAdmitted(enter, () => {})).rejects.toBe(full), vi.runAllTimersAsync()]);
+});
+
 it("a key that has expired ends the wait", async () => {
   const expired = { type: "urn:icefarm:problem:key-expired", title: "Too old", status: 0 };
   const enter = vi.fn().mockResolvedValue("token");

@@ -34,7 +34,7 @@ describe("what came of a command", () => {
     [
       claim,
       { outcome: "unavailable", applied: "no", reason: "no_quorum", missing: [], retry_after_ms: 5 },
-      "That didn’t work. Please try again.",
+      "This part of the world can’t be reached right now. Please try again in a moment.",
     ],
     [
       claim,

@@ -1,15 +1,17 @@
 /** The dialog with the invitation and the list of friends. It reads when it opens, and never polls. */
 
-import { bannerOf, type Game } from "@icefarm/sdk";
+import type { Game } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
 import type { Care } from "../care.ts";
 import type { Estate } from "../estate.ts";
 import { middleOf } from "../map/farms.ts";
 import type { At } from "../map/marks.ts";
+import { shownBanner } from "../map/owners.ts";
 import { says as common } from "../neighbours/dialog-words.ts";
 import { openSheet } from "../neighbours/sheet.ts";
 import { isUnknownName } from "../neighbours/whereabouts.ts";
 import { words } from "../neighbours/words.ts";
+import { whyFailed } from "../refusals.ts";
 import { text } from "../text/index.ts";
 import { note, rebuild } from "../ui/controls.ts";
 import { button, chip, form, h, picture, playerName } from "../ui/dom.ts";
@@ -124,7 +126,7 @@ class Friends {
       if (name === game.player) this.#problem.textContent = says.yourself;
       else if (await this.#request(() => this.#list.add(name))) this.#input.value = "";
     } catch (error) {
-      this.#problem.textContent = isUnknownName(error) ? common.noSuchPlayer(typed) : common.noAnswer;
+      this.#problem.textContent = isUnknownName(error) ? common.noSuchPlayer(typed) : whyFailed(error, common.noAnswer);
     }
   }
 
@@ -189,7 +191,7 @@ class Friends {
       `${words.visit(name)}. ${status}`,
       { class: "quiet entry", "data-do": `visit ${name}`, disabled: !middle },
       go,
-      crop ? picture(sprites, crop) : h("span", { class: "glyph" }, chip(bannerOf(name))),
+      crop ? picture(sprites, crop) : h("span", { class: "glyph" }, chip(shownBanner(name))),
       h("span", { class: "name" }, h("b", {}, playerName(name)), h("small", {}, status)),
       middle && h("span", { class: crop ? "go primary" : "go" }, crop ? says.help : common.find),
     );

@@ -1,6 +1,7 @@
 /** What the list of friends says. */
 
 import { ApiError } from "@icefarm/sdk";
+import { whyFailed } from "../refusals.ts";
 import { grouped, language, text } from "../text/index.ts";
 import { ForeignDocument } from "./list.ts";
 
@@ -68,5 +69,5 @@ export function whyNoList(error: unknown): string {
   if (!(error instanceof ApiError)) return text.tryAgain;
   if (error.problem.status === 413 || error.kind === "document_too_large") return says.full;
   if (error.kind === "unsupported") return text.afterUpdate;
-  return error.problem.status === 429 ? text.tooFast : text.tryAgain;
+  return whyFailed(error, text.tryAgain);
 }

@@ -1,6 +1,7 @@
 /** The frame of the directory and of the timelapse, and what they say of failures. */
 
 import { ApiError, type History } from "@icefarm/sdk";
+import { whyFailed } from "../refusals.ts";
 import { text } from "../text/index.ts";
 import { button, h } from "../ui/dom.ts";
 import { says } from "./dialog-words.ts";
@@ -37,5 +38,5 @@ export function promptly<T>(history: History, query: Promise<T>): Promise<T> {
 /** Why something could not be read, for players. */
 export function excuse(error: unknown): string {
   const lacksHistory = error instanceof ApiError && (error.kind === "no-history" || error.kind === "unsupported");
-  return lacksHistory ? says.noHistory : says.noAnswer;
+  return lacksHistory ? says.noHistory : whyFailed(error, says.noAnswer);
 }

@@ -2,6 +2,7 @@
 
 import { ApiError, BLOCK, estateOf, type Game } from "@icefarm/sdk";
 import { type Farm, farmsIn } from "../map/farms.ts";
+import { whyFailed } from "../refusals.ts";
 import { plainName } from "../typed-name.ts";
 import { says } from "./dialog-words.ts";
 import { peek } from "./peek.ts";
@@ -20,7 +21,7 @@ export async function farmOf(game: Game, typed: string): Promise<Farm | string> 
     }
     return says.noLand(name);
   } catch (error) {
-    return isUnknownName(error) ? says.noSuchPlayer(typed) : says.noAnswer;
+    return isUnknownName(error) ? says.noSuchPlayer(typed) : whyFailed(error, says.noAnswer);
   }
 }
 

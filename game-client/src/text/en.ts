@@ -34,6 +34,7 @@ export const en = {
   overloaded: "The world is very busy right now. Keep this page open, and you’ll get in automatically.",
   passwordPrompt: "This site’s password prompt blocks the game. Please tell whoever runs the site.",
   entryUnknown: "Your earlier try got no answer, and may have taken this name. Try again, or choose another.",
+  tooManyEntries: "Too many people have tried to enter from your network.",
   noAnswer: "No answer. Please try again.",
   otherWorld: "Your farm is in another world. Choose a name to start here.",
   notSaved: "This browser won’t remember you. Write down your recovery code before you close the page.",
@@ -68,6 +69,7 @@ export const en = {
   deleteSure: (name: string) => `Your land and ${money()} will be gone for good. To confirm, type your name: ${name}`,
   codeToo: "Enter your recovery code too.",
   banned: "Your account is banned from this world. You can still look around.",
+  bannedFor: (time: string) => `Your account is banned from this world for another ${time}.`,
   deletionWaits: "Your account is about to be deleted. To keep it, ask the people who run this world.",
   /** Why a token no longer works. */
   voided: {
@@ -412,7 +414,13 @@ export const en = {
   },
   impossible: "That isn’t possible here.",
   tryAgain: "That didn’t work. Please try again.",
-  tooFast: "Not so fast! Please try again in a moment.",
+  tooFast: "Not so fast!",
+  tooBusy: "The world is very busy right now.",
+  restarting: "The server is restarting.",
+  unreachable: "This part of the world can’t be reached right now.",
+  serversFull: "The world’s servers are full. This won’t work until the people who run them make room.",
+  tryIn: (time: string) => `Please try again in ${time}.`,
+  trySoon: "Please try again in a moment.",
   unanswered: "No answer yet. The field will show whether it worked.",
 
   // The connection.
@@ -431,7 +439,7 @@ export const en = {
   // Names; an entry without one here is shown by its name in the rule book.
   terrain: { ice: "ice", snow: "snow", tundra: "tundra", pine: "pine forest", lake: "lake", rock: "rock" },
   names: {} as Readonly<Record<string, string>>,
-  /** The names of the eight banners: colour and pattern. */
+  /** The names of the banners: colour and pattern. */
   banners: [
     "brown stripes",
     "sky dots",
@@ -441,6 +449,14 @@ export const en = {
     "red chevrons",
     "pink rings",
     "black checks",
+    "crimson stripes",
+    "navy dots",
+    "magenta bars",
+    "lime waves",
+    "grey cross",
+    "turquoise chevrons",
+    "dark green rings",
+    "wine checks",
   ],
 };
 

@@ -3,8 +3,8 @@
 import { ApiError, drawId, type Game } from "@icefarm/sdk";
 import { forgetPlayers, forgetTab, type Identity } from "../keep.ts";
 import { loadDialogs } from "../lazy.ts";
-import { isPasswordPrompt } from "../password-prompt.ts";
 import type { Career } from "../progress.ts";
+import { whyFailed } from "../refusals.ts";
 import { text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
 import { loginButton, loginOptions } from "./entrance.ts";
@@ -53,14 +53,10 @@ async function codeOf({ game }: Seat, { name, token }: Identity): Promise<string
   return (await game.api.enter(name, drawId(), { token })).recovery_code;
 }
 
-function whyFailed(error: unknown): string {
-  return isPasswordPrompt(error) ? text.passwordPrompt : text.noAnswer;
-}
-
 /** Fills in the recovery code, or why there is none. */
 async function fill(code: Text, seat: Seat, player: Identity): Promise<void> {
   const failed = (error: unknown) =>
-    error instanceof ApiError && error.problem.status === 403 ? undefined : whyFailed(error);
+    error instanceof ApiError && error.problem.status === 403 ? undefined : whyFailed(error, text.noAnswer);
   code.data = (await codeOf(seat, player).catch(failed)) ?? text.codeNotShown;
 }
 
@@ -85,7 +81,7 @@ export async function showAccount(seat: Seat, player: Identity): Promise<void> {
   const linked = h("div", { class: "list menu", hidden: true });
   const blocked = h("div", { class: "list menu", hidden: true });
   const failed = (error: unknown) => {
-    problem.textContent = whyFailed(error);
+    problem.textContent = whyFailed(error, text.noAnswer);
   };
   const action = (label: string, does: "signOutEverywhere" | "download" | "deleteAccount") =>
     button(label, does === "deleteAccount" ? { class: "danger" } : {}, () => {

@@ -4,8 +4,8 @@ import { ApiError, drawId, type Game, type Login, type messages } from "@icefarm
 import { whenAdmitted } from "../admission.ts";
 import { type Identity, keepDeparture, onIdentity } from "../keep.ts";
 import { LONGEST_UNTAGGED } from "../name-tag.ts";
-import { isPasswordPrompt } from "../password-prompt.ts";
-import { text } from "../text/index.ts";
+import { whyFailed, withWait } from "../refusals.ts";
+import { span, text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
 import { heart } from "./facts.ts";
 
@@ -32,11 +32,14 @@ export async function loginOptions(game: Game): Promise<typeof options> {
 export function loginButton(game: Game, provider: string, links: boolean, problem: HTMLElement): HTMLButtonElement {
   const leave = async () => {
     const { search, hash, href } = location;
-    const pending = await game.accounts.startLogin(provider, new URL("./", href).href).catch(() => undefined);
-    if (pending && keepDeparture({ pending, links, search, hash })) location.assign(pending.url);
+    const pending = await game.accounts.startLogin(provider, new URL("./", href).href);
+    if (keepDeparture({ pending, links, search, hash })) location.assign(pending.url);
     else problem.textContent = text.loginFailed;
   };
-  return button(links ? text.link(provider) : text.logIn(provider), {}, () => void leave());
+  const failed = (error: unknown) => {
+    problem.textContent = whyFailed(error, text.loginFailed);
+  };
+  return button(links ? text.link(provider) : text.logIn(provider), {}, () => void leave().catch(failed));
 }
 
 /** What the page needs of a gateway's answer. */
@@ -219,25 +222,35 @@ async function admit(
 }
 
 /** Why a request about the player called `name` has failed. */
-export function whyRefused(error: unknown, name: string, otherwise = text.noAnswer): string {
-  if (isPasswordPrompt(error)) return text.passwordPrompt;
-  return (error instanceof ApiError ? REFUSED[error.kind]?.(name) : undefined) ?? otherwise;
+export function whyRefused(error: unknown, name: string, otherwise?: string): string {
+  const known = error instanceof ApiError ? REFUSED[error.kind]?.(name, error.problem) : undefined;
+  if (known) return known;
+
+  // A refusal that this page does not know is still an answer, and the gateway's words are better than none.
+  const isAnswer = error instanceof ApiError && error.problem.status > 0;
+  return whyFailed(error, otherwise ?? (isAnswer ? error.message : text.noAnswer));
+}
+
+function whyBanned(problem: messages.ProblemDetails): string {
+  const leftMs = "until_ms" in problem ? Number(problem.until_ms) - Date.now() : 0;
+  return leftMs > 0 ? text.bannedFor(span(leftMs)) : text.banned;
 }
 
 function longestName(): number {
   return options.local_wallets ? LONGEST_UNTAGGED : LONGEST;
 }
 
-const REFUSED: Readonly<Record<string, (name: string) => string>> = {
+const REFUSED: Readonly<Record<string, (name: string, problem: messages.ProblemDetails) => string>> = {
   name_taken: text.nameTaken,
   "wrong-recovery-code": text.wrongCode,
   "bad-request": (name) => (new TextEncoder().encode(name).length > longestName() ? text.nameLong : text.nameBad),
-  "too-many-requests": () => text.tooFast,
+  "too-many-requests": (_, problem) => withWait(text.tooManyEntries, problem),
   "key-expired": () => text.entryUnknown,
   "registration-closed": () => text.closedLogin,
   "bad-login": () => text.loginFailed,
   "not-allowed": () => text.codeToo,
-  banned: () => text.banned,
+  banned: (_, problem) => whyBanned(problem),
+  deleted: () => text.voided.deleted,
   "deletion-scheduled": () => text.deletionWaits,
   linked_elsewhere: () => text.linkedElsewhere,
   too_many_links: () => text.tooManyLinks,
