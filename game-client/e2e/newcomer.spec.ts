@@ -110,7 +110,11 @@ test("the recovery code is offered after the first harvest, and the first drag l
   await expect(page.locator("dialog output")).toHaveText(/^\w{4}(-\w{4}){3}$/);
   await press(page, "Close");
   await expect(page.locator("#guide")).toContainText("Choose several");
+  await expect(page.locator("#orders .first")).toBeVisible();
+  const [hint, orders] = await Promise.all(["#guide", "#orders"].map((card) => page.locator(card).boundingBox()));
+  expect(hint && hint.y + hint.height).toBeLessThan(orders?.y ?? 0);
   await drag(page, 8, 28);
+  await expect(page.locator("#guide")).toBeHidden();
   await expect(page.locator("#several")).toContainText("leaves room for 39 more");
   await press(page, "Claim 24");
   await expect(page.locator("#purse")).toContainText("25 fields");

@@ -18,6 +18,8 @@ export interface Identity {
 export interface Lesson {
   readonly step: number;
   readonly at: At;
+  /** Whether the player has chosen several fields, and needs no hint about it. */
+  readonly knowsSeveral: boolean;
 }
 
 /** A login for which the page has left for the provider. */
@@ -128,8 +130,9 @@ function parsed(text: string | undefined): Identity | undefined {
 
 /** How far this tab's player had come in the first steps before the page was loaded again. */
 export function lesson(): Lesson | undefined {
-  const { step, at } = object<Lesson>(read(LESSON, () => sessionStorage));
-  return typeof step === "number" && at && onGrid(at.x, at.y) ? { step, at: { x: at.x, y: at.y } } : undefined;
+  const { step, at, knowsSeveral } = object<Lesson>(read(LESSON, () => sessionStorage));
+  if (typeof step !== "number" || !at || !onGrid(at.x, at.y)) return undefined;
+  return { step, at: { x: at.x, y: at.y }, knowsSeveral: knowsSeveral === true };
 }
 
 export function keepLesson(lesson: Lesson | undefined): void {

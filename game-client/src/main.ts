@@ -386,6 +386,7 @@ function chooseSeveral(patch: Patch | undefined, done = true): void {
   late?.several.show(done ? patch : undefined);
   if (patch && done && !late) withDialogs(lateCards);
   if (patch && done) spoken.textContent = text.several(grouped(patch.w * patch.h));
+  if (patch && done && patch.w * patch.h > 1) guide.choseSeveral();
 }
 
 function choose(at: At | undefined, act: boolean): void {

@@ -61,6 +61,7 @@ export class Guide {
   /** The farm of the player who has invited this one. They can help each other only within its chunk. */
   #host: (At & { readonly name: string }) | undefined;
   #chosen: At | undefined;
+  #knowsSeveral = false;
   #isAsking = false;
   #shown = "";
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -127,6 +128,13 @@ export class Guide {
     if (this.isLeading) this.#draw();
   }
 
+  /** The player has chosen several fields, so the hints about that have done their work. */
+  choseSeveral(): void {
+    this.#knowsSeveral = true;
+    if (this.isLeading) this.#pointAt(this.#at);
+    this.#draw();
+  }
+
   /** Whether the chosen field is one on which the step cannot be taken. */
   get #isAstray(): boolean {
     const game = this.#game;
@@ -176,7 +184,7 @@ export class Guide {
   #pointAt(at: At | undefined): void {
     const before = this.#at;
     this.#at = at;
-    keepLesson(at && { step: this.#step, at });
+    keepLesson(at && { step: this.#step, at, knowsSeveral: this.#knowsSeveral });
     // The order is about no particular field.
     if (STEPS[this.#step] === "order") this.#point(undefined, before);
     else if (at?.x !== before?.x || at?.y !== before?.y) this.#point(at, before);
@@ -188,6 +196,7 @@ export class Guide {
     if (!kept) return undefined;
     this.#step = kept.step;
     this.#at = kept.at;
+    this.#knowsSeveral = kept.knowsSeveral;
     this.#draw();
     return STEPS[this.#step] === "order" ? undefined : kept.at;
   }
@@ -230,12 +239,14 @@ export class Guide {
     const step = STEPS[this.#step];
     if (!step) {
       const next = first && text.nextOrder(orderNamed(first), grouped(first.pays));
-      if (!this.#root.hidden) this.#say("done", next ?? text.stepsDone, text.gotIt);
+      if (!next && this.#knowsSeveral) this.end();
+      else if (!this.#root.hidden) this.#say("done", next ?? text.stepsDone, text.gotIt);
       return;
     }
-    this.#root.hidden = false;
     const steps = this.#game.rules?.first_orders?.length ? STEPS.length : STEPS.length - 1;
     const ready = step === "order" && first && isReady(first) ? first : undefined;
+    // Until the order is complete, its card is only that hint.
+    this.#root.hidden = step === "order" && !ready && this.#knowsSeveral;
     this.#say(step, this.#words(step), text.skip, text.stepOf(Math.min(steps, this.#step + 1), steps), ready);
   }
 

@@ -38,6 +38,10 @@ export class Orders {
     this.#career = career;
     this.#wishes = wishes;
     pressOnce(root);
+    // The guide stands above the strip, whose height depends on its texts.
+    new ResizeObserver(() => {
+      root.parentElement?.style.setProperty("--orders", `${root.offsetHeight && root.offsetHeight + 8}px`);
+    }).observe(root);
     career.on("changed", () => this.draw());
     game.on("welcome", () => this.draw());
     // The time until new orders passes without any message.
