@@ -52,6 +52,8 @@ test("every crop is shown with its ground and the way there, except a retired on
   ]);
   await expect(page.locator("#panel")).not.toContainText("moss");
   await action(page, /^Pine nut grows on/).click();
+  await expect(page.locator("#notice")).toContainText(/nearest pine forest .* fields away.*Nobody lives there yet/);
+  await press(page, "Go there");
   await expect(fact(page, "Ground")).toHaveText("pine forest");
   // Other ground has another best character.
   await page.getByTitle("dire wolf, thrives here").click();

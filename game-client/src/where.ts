@@ -1,24 +1,46 @@
 /** "Show me where": finds land for the player, on the player's own farms if possible. */
 
-import { BLOCK, CELLS, cellOf, heldIn, Room, type SiteQuery, TERRAINS } from "@icefarm/sdk";
+import {
+  BLOCK,
+  CELLS,
+  cellOf,
+  GRID,
+  heldIn,
+  type messages,
+  onGrid,
+  Room,
+  type SiteQuery,
+  TERRAINS,
+  type Terrain,
+} from "@icefarm/sdk";
 import type { Farm } from "./harvest.ts";
 import type { At } from "./map/marks.ts";
 import type { Sites } from "./sites.ts";
-import { groundNamed, listed, text } from "./text/index.ts";
+import { groundNamed, grouped, listed, text } from "./text/index.ts";
 import { says } from "./ui/land-words.ts";
 
 /** How many of the player's chunks are searched, the nearest first. Terrain takes time to compute. */
 const SEARCHED = 8;
+/** The gateway looks at every chunk within this many fields. Further out it skips most, and may miss a whole coast. */
+const THOROUGH = 512;
+/** The player is asked before being led further than this, in fields: about two settlements. */
+const FAR = 2_048;
+/** A scan of the terrain looks at this many fields in each direction, and then doubles its step. */
+const LOOKS = 64;
 
-type Setting = Pick<Farm, "game" | "holdings" | "say">;
+type Setting = Pick<Farm, "game" | "holdings" | "notices" | "say">;
 
-/** The nearest field on one of these terrains that the player owns or can get. It says what it has found. */
+/**
+ * The nearest field on one of these terrains that the player owns or can get. It says what it has found. If that is far away, it asks
+ * first, and resolves only if the player wants to go.
+ */
 export async function whereIs(
   farm: Setting,
   sites: Sites,
   from: At,
   words: readonly string[],
 ): Promise<At | undefined> {
+  farm.notices.close("far");
   const fits = (at: At) => words.includes(terrainAt(farm, at));
   const own = farm.holdings.own.filter(fits).sort(byDistance(from));
   const mine = own.find(({ state }) => !state.crop) ?? own[0];
@@ -32,12 +54,50 @@ export async function whereIs(
   if (beside) return announce(farm, beside);
 
   const terrains = TERRAINS.filter((word) => words.includes(word));
-  const answers = await Promise.all(terrains.map((terrain) => openSites(farm, sites, from, { terrain })));
+  const ask = (terrain: Terrain) => openSites(farm, sites, searchStart(farm, from, terrain), { terrain });
+  const answers = await Promise.all(terrains.map(ask));
   const [site] = answers.flatMap((found) => found?.[0] ?? []).sort(byDistance(from));
+  if (site && distance(site, from) > FAR) await consent(farm, site, from);
   if (site || answers.includes(undefined)) return announce(farm, site);
 
   farm.say(says.noneNear(listed(words.map(groundNamed), "disjunction")), true);
   return undefined;
+}
+
+/** Where the gateway should look for a terrain: around the player, or else at its nearest stretch, which the seed tells. */
+function searchStart({ game }: Setting, from: At, terrain: Terrain): At {
+  const wanted = TERRAINS.indexOf(terrain);
+  const fits = (x: number, y: number) => onGrid(x, y) && game.terrain?.at(x, y) === wanted;
+
+  for (let step = THOROUGH / LOOKS; step * LOOKS < 4 * GRID; step *= 2) {
+    const found: At[] = [];
+    // The lattice is the same for everybody, so neighbours are led to the same place, and are neighbours there too.
+    const line = (middle: number) =>
+      Array.from({ length: 2 * LOOKS + 1 }, (_, nth) => (Math.round(middle / step) + nth - LOOKS) * step);
+    const columns = line(from.x);
+    for (const y of line(from.y)) {
+      // A speck has no room for a farm.
+      for (const x of columns) if (fits(x, y) && fits(x + 16, y) && fits(x, y + 16)) found.push({ x, y });
+    }
+
+    const [nearest] = found.filter((at) => distance(at, from) <= step * LOOKS).sort(byDistance(from));
+    if (nearest) return distance(nearest, from) > THOROUGH ? nearest : from;
+  }
+  return from;
+}
+
+/** Says how far a site is, and resolves if the player wants to go there. */
+function consent(farm: Setting, site: messages.Site, from: At): Promise<void> {
+  const away = grouped(Number(distance(site, from).toPrecision(2)));
+  return new Promise((go) =>
+    farm.notices.show("far", {
+      title: says.farAway(groundNamed(site.terrain), away),
+      lines: site.neighbours === 0 ? [says.nobodyThere] : [],
+      action: { label: says.goThere, does: go },
+      closes: text.later,
+      isUrgent: true,
+    }),
+  );
 }
 
 /** A site around a field, in land that is at home near the player. It says what it has found. */
@@ -83,7 +143,10 @@ function terrainAt({ game }: Setting, { x, y }: At): string {
   return TERRAINS[game.terrain?.at(x, y) ?? -1] ?? "";
 }
 
+function distance(one: At, other: At): number {
+  return Math.hypot(one.x - other.x, one.y - other.y);
+}
+
 function byDistance(from: At): (one: At, other: At) => number {
-  const away = ({ x, y }: At) => Math.hypot(x - from.x, y - from.y);
-  return (one, other) => away(one) - away(other);
+  return (one, other) => distance(one, from) - distance(other, from);
 }

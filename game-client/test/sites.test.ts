@@ -1,4 +1,4 @@
-import { type Game, type SiteQuery, TERRAINS } from "@icefarm/sdk";
+import { type Game, type SiteQuery, TERRAINS, TerrainMap } from "@icefarm/sdk";
 import { afterEach, expect, it, vi } from "vitest";
 import type { Farm } from "../src/harvest.ts";
 import type { At } from "../src/map/marks.ts";
@@ -19,13 +19,16 @@ function farmOf(side: number) {
     land: { field: (x: number, y: number) => (x < side && y < side ? { owner: "sid" } : undefined) },
     on: () => {},
     located: async () => {},
-    sites: vi.fn(async ({ near }: SiteQuery) => [{ x: (near?.x ?? 0) + 30, y: 0, region: "VA" }]),
+    sites: vi.fn(async ({ near, terrain }: SiteQuery) => [
+      { x: (near?.x ?? 0) + 30, y: near?.y ?? 0, terrain, region: "VA" },
+    ]),
     home: vi.fn(async () => ({ region: "VA", rtt_ms: 200 })),
   };
   const chunk = { corner: HERE, fields: chunkOf(plots("sid", 0, 0, side, side)) };
   const holdings = { own: [], chunks: [chunk], of: ({ x }: At) => (x < 64 ? chunk : undefined) };
-  const farm = { game, holdings, say: vi.fn() } as unknown as Farm;
-  return { game, farm, sites: new Sites(game as unknown as Game) };
+  const notices = { show: vi.fn<Farm["notices"]["show"]>(), close: () => {} };
+  const farm = { game, holdings, notices, say: vi.fn() } as unknown as Farm;
+  return { game, farm, notices, sites: new Sites(game as unknown as Game) };
 }
 
 it("a stranger does not ask for the room that is kept for an owner's friends", async () => {
@@ -54,6 +57,22 @@ it("'Show me where' stays in the player's chunk until its allowance is used up",
   const [small, full] = [farmOf(1), farmOf(8)];
   expect(await whereIs(small.farm, small.sites, HERE, ["pine"])).toEqual({ x: 20, y: 0 });
   expect((await whereIs(full.farm, full.sites, HERE, ["pine"]))?.x).toBeGreaterThan(64);
+});
+
+it("'Show me where' finds the nearest coast of the shipped world, and asks before it leads that far", async () => {
+  const { game, farm, notices, sites } = farmOf(1);
+  game.terrain = new TerrainMap((0x1_cea9n << 32n) | 224_054n) as typeof game.terrain;
+  farm.holdings.chunks.length = 0;
+  const found = whereIs(farm, sites, { x: 58_448, y: 2_149 }, ["ice"]);
+
+  await vi.waitFor(() => expect(notices.show).toHaveBeenCalled());
+  const notice = notices.show.mock.lastCall?.[1];
+  expect(notice?.title).toBe("The nearest ice found is about 100,000 fields away");
+  expect(farm.say).not.toHaveBeenCalled();
+
+  notice?.action?.does();
+  const { x = 0, y = 0 } = (await found) ?? {};
+  expect(Math.hypot(x - 58_448, y - 2_149)).toBeLessThan(105_000);
 });
 
 it("a failed request is not reported as a lack of land", async () => {

@@ -12,6 +12,9 @@ const en = {
   camps: (held: string, most: string) => `You have ${held} of ${most} camps.`,
   ownGround: (ground: string) => `This field of yours is on ${ground}.`,
   noneNear: (ground: string) => `No ${ground} was found near here.`,
+  farAway: (ground: string, fields: string) => `The nearest ${ground} found is about ${fields} fields away`,
+  nobodyThere: "Nobody lives there yet.",
+  goThere: "Go there",
   noSite: "No free land could be found just now. Try again in a moment.",
 };
 
@@ -25,6 +28,9 @@ const de: typeof en = {
   camps: (held, most) => `Du hast ${held} von ${most} Lagern.`,
   ownGround: (ground) => `Dieses Feld von dir liegt auf ${ground}.`,
   noneNear: (ground) => `${ground} war in der Nähe nicht zu finden.`,
+  farAway: (ground, fields) => `${ground} war erst etwa ${fields} Felder von hier zu finden`,
+  nobodyThere: "Dort wohnt noch niemand.",
+  goThere: "Hingehen",
   noSite: "Gerade war kein freies Land zu finden. Versuch es gleich noch einmal.",
 };
 
