@@ -7,6 +7,7 @@ import { farmsIn, middleOf } from "../src/map/farms.ts";
 import { gateOf } from "../src/map/labels.ts";
 import { GROUND, sceneryOf } from "../src/map/palette.ts";
 import { shortened } from "../src/map/plates.ts";
+import { SPECIES } from "../src/map/scene/crops.ts";
 import { districtOf, settlementsOf } from "../src/map/settlements.ts";
 import { CIRCLE, chunkOf, OPEN, type Plot, plots, WINDBREAK } from "./land.ts";
 
@@ -100,5 +101,9 @@ it.each(["ice-age", "commons", "thaw"])("everything in the world %s has a drawin
     ([, name]) => name,
   );
   expect(names).toContain("windbreak");
-  expect(Object.keys(DRAWN)).toEqual(expect.arrayContaining(names));
+  expect([...Object.keys(DRAWN), ...SPECIES.keys()]).toEqual(expect.arrayContaining(names));
+});
+
+it("a crop has only the map's drawing, so that its card cannot differ", () => {
+  expect([...SPECIES.keys()].filter((crop) => crop in DRAWN)).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /**
- * Maps names to drawings. The rule book names the characters, crops and buildings; one without a drawing here is shown by its glyph. Fluent
- * Emoji Flat: Microsoft, MIT; the page credits it.
+ * Maps names to drawings. The rule book names the characters and buildings; one without a drawing here is shown by its glyph. Crops are in
+ * `map/scene/crops.ts`. Fluent Emoji Flat: Microsoft, MIT; the page credits it.
  */
 
 import { BUILDINGS, SLOTH, WOLF } from "./shapes.ts";
@@ -23,15 +23,6 @@ export const DRAWN: Readonly<Record<string, Drawn>> = {
   "giant-beaver": flat("beaver"),
   "dire-wolf": here(WOLF),
   "snow-owl": flat("owl"),
-  // Crops, for the cards. On the map they grow (`map/scene/crops.ts`).
-  lichen: flat("herb"),
-  "snow-moss": flat("four-leaf-clover"),
-  "frost-berry": flat("blueberries"),
-  "tundra-root": flat("carrot"),
-  "cotton-grass": flat("sheaf-of-rice"),
-  "pine-nut": flat("chestnut"),
-  "ice-lily": flat("lotus"),
-  oak: flat("deciduous-tree"),
   ...Object.fromEntries(Object.entries(BUILDINGS).map(([name, body]) => [name, here(body)])),
   // The land itself and the page.
   "land-pine": flat("evergreen-tree"),

@@ -5,10 +5,12 @@ import { loadArtwork } from "../lazy.ts";
 /** The drawings as images. */
 export class Sprites {
   #images: ReadonlyMap<string, HTMLImageElement> = new Map();
+  #portrait: ((crop: string) => string) | undefined;
+  readonly #crops = new Map<string, string>();
 
   /** Loads and decodes the drawings. The page can begin without them. */
   async load(): Promise<void> {
-    const { drawings } = await loadArtwork();
+    const { drawings, portrait } = await loadArtwork();
     const images = Object.entries(drawings).map(async ([name, svg]) => {
       const image = new Image();
       image.src = `data:image/svg+xml;charset=utf-8,${encodeURIComponent(svg)}`;
@@ -17,6 +19,7 @@ export class Sprites {
     });
     // Add all drawings at once: if one were missing, its glyph would be kept in its place.
     this.#images = new Map(await Promise.all(images));
+    this.#portrait = portrait;
   }
 
   get loaded(): boolean {
@@ -31,5 +34,11 @@ export class Sprites {
   /** Its address, for an `<img>`. */
   address(name: string): string | undefined {
     return this.image(name)?.src;
+  }
+
+  /** The same for a crop. The map's own code draws it, so that a card shows what grows on the field. */
+  cropAddress(name: string): string | undefined {
+    if (this.#portrait && !this.#crops.has(name)) this.#crops.set(name, this.#portrait(name));
+    return this.#crops.get(name);
   }
 }

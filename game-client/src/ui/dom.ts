@@ -63,11 +63,9 @@ export function playerName(name: string): Node | string {
 }
 
 /** The drawing of an entry of the rule book; its letter, until the drawings have arrived. */
-export function picture(
-  sprites: Sprites,
-  { name, glyph }: { readonly name: string; readonly glyph: string },
-): HTMLElement {
-  const address = sprites.address(name);
+export function picture(sprites: Sprites, entry: { readonly name: string; readonly glyph: string }): HTMLElement {
+  const { name, glyph } = entry;
+  const address = "grows_on" in entry ? sprites.cropAddress(name) : sprites.address(name);
   return address
     ? h("img", { src: address, alt: "", width: "28", height: "28" })
     : h("span", { class: "glyph", "aria-hidden": "true" }, glyph);

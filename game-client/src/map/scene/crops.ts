@@ -15,6 +15,8 @@ const [SPROUTED, BUDDING] = [1, STAGES - 1];
 const SIZES = [1, 1, 0.64, 0.82, 0.93, 1];
 /** Where the back and the front row stand. */
 const ROWS = [14.5, 24.5];
+/** The side of a plant's picture for the cards, in pixels: sharp on a phone. */
+const PORTRAIT = 96;
 
 /** A plant of full size, with its foot at the origin. */
 interface Plant {
@@ -27,6 +29,8 @@ interface Plant {
 interface Form {
   /** Where the plants of a row stand; without it, one plant fills the field. */
   readonly columns?: readonly number[];
+  /** The height of a ripe plant. */
+  readonly high: number;
   draw(to: Context, plant: Plant): void;
 }
 
@@ -37,6 +41,7 @@ const [PAIRS, TRIPLES] = [
 
 const BUSH: Form = {
   columns: PAIRS,
+  high: 11.5,
   draw(to, { leaf, fruit, swell }) {
     crown(to, leaf, [
       [-2.8, -3.4, 3.4],
@@ -55,6 +60,7 @@ const BUSH: Form = {
 
 const CUSHION: Form = {
   columns: PAIRS,
+  high: 9,
   draw(to, { leaf, fruit, swell }) {
     crown(to, leaf, [
       [-3.6, -2, 2.6],
@@ -72,6 +78,7 @@ const CUSHION: Form = {
 
 const ROSETTE: Form = {
   columns: PAIRS,
+  high: 8,
   draw(to, { leaf, fruit, swell }) {
     const colour = blend(leaf, fruit, swell ** 2);
     const lobes = Array.from({ length: 7 }, (_, nth) => (nth * Math.PI * 2) / 7);
@@ -86,6 +93,7 @@ const ROSETTE: Form = {
 
 const ROOT: Form = {
   columns: TRIPLES,
+  high: 11,
   draw(to, { leaf, fruit, swell }) {
     const top = -4.5 * swell;
     if (swell > 0) {
@@ -99,6 +107,7 @@ const ROOT: Form = {
 
 const STALKS: Form = {
   columns: TRIPLES,
+  high: 13,
   draw(to, { leaf, fruit, swell }) {
     for (const [x, y] of [
       [-2.6, -7.5],
@@ -115,6 +124,7 @@ const STALKS: Form = {
 
 const FLOWER: Form = {
   columns: PAIRS,
+  high: 12,
   draw(to, { leaf, fruit, swell }) {
     for (const turn of [-1.15, 1.15, -0.45, 0.45]) blade(to, leaf, 0, turn, 7, 1.7);
     if (swell === 0) return;
@@ -128,6 +138,7 @@ const FLOWER: Form = {
 
 const CONIFER: Form = {
   columns: PAIRS,
+  high: 14,
   draw(to, { leaf, fruit, swell }) {
     const boughs = "M0-14l3.6 5h-1.6l3.6 4h-1.8l2.4 3h-12.4l2.4-3h-1.8l3.6-4h-1.6z";
     line(to, BARK, 2, "M0 0v-3");
@@ -143,6 +154,7 @@ const CONIFER: Form = {
 };
 
 const TREE: Form = {
+  high: 24,
   draw(to, { leaf, fruit, swell }) {
     to.translate(0, 1.5);
     shape(to, BARK, "M-3.4 0q1.8-2 1.6-11h3.6q-.2 9 1.6 11z");
@@ -172,7 +184,7 @@ interface Species {
   readonly fruit: Rgb;
 }
 
-const SPECIES = new Map<string, Species>([
+export const SPECIES = new Map<string, Species>([
   ["lichen", { form: ROSETTE, leaf: [150, 200, 150], fruit: [238, 92, 76] }],
   ["snow-moss", { form: CUSHION, leaf: [104, 184, 72], fruit: WHITE }],
   ["frost-berry", { form: BUSH, leaf: [70, 156, 104], fruit: [104, 124, 255] }],
@@ -263,6 +275,23 @@ export function plants(name: string, stage: number, isBuiltOn: boolean): Stamp {
     if (stage === STAGES) sparkle(to, 27, isBuiltOn ? 17 : 5);
   };
   return { key: `plants ${name} ${stage} ${isBuiltOn}`, box: FIELD, draw };
+}
+
+/** One ripe plant as on the map, for the cards: the address of an image. */
+export function portrait(name: string): string {
+  const { form, leaf, fruit } = speciesOf(name);
+  const canvas = document.createElement("canvas");
+  canvas.width = PORTRAIT;
+  canvas.height = PORTRAIT;
+  const to = canvas.getContext("2d");
+  if (!to) return "";
+
+  const scale = PORTRAIT / Math.max(form.high + 3, 14);
+  to.transform(scale, 0, 0, scale, PORTRAIT / 2, (PORTRAIT + form.high * scale) / 2);
+  to.lineCap = "round";
+  to.lineJoin = "round";
+  form.draw(to, { leaf, fruit, swell: 1 });
+  return canvas.toDataURL();
 }
 
 /** Foliage of overlapping circles with one outline, lit from above. */
