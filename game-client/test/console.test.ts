@@ -54,3 +54,8 @@ it("shards are told apart by what they lack", () => {
   ]);
   expect(troubles([all])).toEqual([]);
 });
+
+it("a busy shard does not lag because its nodes answer a moment apart", () => {
+  const shard = { leader: "n1", voters: ["n1", "n2"], standbys: [], chosen: 900, applied: { n1: 900, n2: 700 } };
+  expect([1_000, 10].map((rate) => healthOf(shard as unknown as messages.Shard, rate))).toEqual(["well", "lags"]);
+});

@@ -8,11 +8,12 @@ const LAG = 64;
 /** From the worst to the best. */
 export type Health = "leaderless" | "silent" | "lags" | "well";
 
-export function healthOf(shard: messages.Shard): Health {
+/** Nodes do not answer at the same instant, so a replica of a busy shard may also be behind by a second's slots. */
+export function healthOf(shard: messages.Shard, slotsPerSecond = 0): Health {
   if (shard.leader === null) return "leaderless";
   if (silentOf(shard).length > 0) return "silent";
   const applied = Object.values(shard.applied);
-  return shard.chosen - Math.min(shard.chosen, ...applied) > LAG ? "lags" : "well";
+  return shard.chosen - Math.min(shard.chosen, ...applied) > LAG + slotsPerSecond ? "lags" : "well";
 }
 
 /** The members whose node does not answer, or has no replica. */

@@ -256,7 +256,7 @@ function drawNodes({ nodes, missing }: Cluster, now: Sample): void {
 }
 
 /**
- * Draws a tile for each shard, in its leader's colour. The height of the dark bar shows how busy the shard is, relative to the busiest one.
+ * Draws a tile for each shard, in its leader's colour. Up to four bars show how busy the shard is, relative to the busiest one.
  * A ring marks a shard with a lagging or silent replica, an empty tile a shard without a leader, and a white corner a pin.
  */
 function drawShards({ nodes, shards }: Cluster): void {
@@ -282,7 +282,7 @@ function drawShards({ nodes, shards }: Cluster): void {
     tile.setAttribute("width", String(TILE - 4));
     tile.setAttribute("height", String(TILE - 4));
     tile.setAttribute("rx", "5");
-    const health = healthOf(shard);
+    const health = healthOf(shard, load.get(shard.shard));
     const colour = shard.leader === null ? "none" : (colours.get(shard.leader) ?? colourOf(7));
     tile.setAttribute("class", `${colour} ${health}${shard.shard === chosen ? " picked" : ""}`);
     tile.setAttribute("tabindex", "0");
@@ -295,8 +295,9 @@ function drawShards({ nodes, shards }: Cluster): void {
     tile.addEventListener("click", pick);
     tile.addEventListener("focus", pick);
     picture.append(tile);
-    const high = Math.round((TILE - 10) * ((load.get(shard.shard) ?? 0) / busiest));
-    if (high > 0) loads.push(`M${x + 5} ${y + TILE - 5}v${-high}h${TILE - 10}v${high}z`);
+    // Thin bars leave the tile filled. A hollow tile or a ring means trouble.
+    const bars = Math.round((4 * (load.get(shard.shard) ?? 0)) / busiest);
+    for (let bar = 1; bar <= bars; bar += 1) loads.push(`M${x + 2 + 4 * bar} ${y + TILE - 6}h2v${-3.5 * bar}h-2z`);
     if (pinned.has(shard.shard)) pins.push(`M${x + 1} ${y + 1}h14l-14 14z`);
   });
   for (const [kind, shapes] of Object.entries({ loads, pins })) {
