@@ -25,7 +25,7 @@ test("memory while panning", async () => {
   let page: BarePage | undefined;
   const seen = new Set<string>();
   try {
-    page = await BarePage.open(`${cluster.at(1)}/#704142,375071,24`);
+    page = await BarePage.open(`${cluster.at(1)}/#694246,481647,24`);
     const open = page;
     const shown = () => open.value<boolean>('performance.getEntriesByName("first-land").length > 0');
     await expect.poll(shown).toBe(true);

@@ -41,7 +41,7 @@ test("screenshots", async ({ browser }) => {
   const cluster = await Cluster.start("--bots", "60");
   try {
     const context = await browser.newContext({ viewport: { width: 1280, height: 720 } });
-    const page = await sit(context, cluster, 1, "scrat", "#704145,375067,24");
+    const page = await sit(context, cluster, 1, "scrat", "#694245,481647,24");
     await page.locator("#map").focus();
     for (const key of ["Enter", "Enter", "Escape"]) await page.keyboard.press(key);
     for (let nth = 0; nth < 3; nth += 1) {
@@ -55,7 +55,7 @@ test("screenshots", async ({ browser }) => {
     await page.waitForTimeout(60_000);
     for (const [nth, zoom] of ZOOMS.entries()) {
       await page.evaluate((zoom) => {
-        location.hash = `#704144,375065,${zoom}`;
+        location.hash = `#694244,481645,${zoom}`;
       }, zoom);
       await page.waitForTimeout(6_000);
       await page.screenshot({ path: to(`zoom-${nth + 1}`), type: "jpeg", quality: 84 });

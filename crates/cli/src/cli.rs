@@ -21,9 +21,9 @@ use std::path::{Path, PathBuf};
     after_help = "\
 First steps:
   icefarm up                                    # start a cluster on this machine
-  icefarm view 30960,8180                       # look at the land (from another terminal)
-  icefarm claim 30980,8190 --as scrat           # take a field
-  icefarm plant 30980,8190 lichen --as scrat    # `icefarm rules` lists crops, characters, buildings
+  icefarm view 694200,481610                    # look at the land (from another terminal)
+  icefarm claim 694220,481620 --as scrat        # take a field
+  icefarm plant 694220,481620 lichen --as scrat # `icefarm rules` lists crops, characters, buildings
   icefarm admin status                          # see how the cluster is doing
 
 Exit status: 0 done; 1 a bug; 2 wrong usage; 3 rejected by the game's rules; 4 not available; 5 not allowed;
@@ -177,7 +177,7 @@ mod tests {
     fn the_crop_that_help_sows_exists_and_grows_on_all_that_can_be_claimed() {
         let rules = test_data::rules();
         let help = command().render_help().to_string();
-        let crop = help.split("plant 30980,8190 ").nth(1).and_then(|rest| rest.split(' ').next()).unwrap();
+        let crop = help.split("plant 694220,481620 ").nth(1).and_then(|rest| rest.split(' ').next()).unwrap();
         let crop = rules.crop(rules.crop_named(crop).unwrap()).unwrap();
         for terrain in world::Terrain::ALL.into_iter().filter(|terrain| terrain.claimable()) {
             assert!(crop.grows_on.contains(terrain), "{terrain}");

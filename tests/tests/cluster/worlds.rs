@@ -138,7 +138,7 @@ fn bots_found_camps_and_farm_in_the_commons() {
     let mut cluster = start("commons-bots", (COMMONS, &[]), &["--bots", "8"]);
     let cli = cluster.cli();
     until("a bot has sown beside its camp", LONG, || {
-        let view = cli.json("view 704128,375040 --size 64x64", 0);
+        let view = cli.json("view 694208,481600 --size 64x64", 0);
         let is_farmed = |field: &Value| field["crop"].is_object() && field["structures"] == json!([]);
         if view["fields"].as_array().is_some_and(|all| all.iter().any(is_farmed)) { Ok(()) } else { Err(String::new()) }
     });

@@ -223,8 +223,8 @@ impl Supervisor {
             "Play in a browser:        {page}/\n\
 Watch the cluster there:  {page}/console\n\n\
 Or from another terminal:\n{export}\
-  \x20 {program} claim 30980,8190 --as scrat       # take a field\n\
-  \x20 {program} view 30960,8180                   # look around\n\
+  \x20 {program} claim 694220,481620 --as scrat    # take a field\n\
+  \x20 {program} view 694200,481610                # look around\n\
   \x20 {program} sites                             # free land beside other players\n\
   \x20 {program} admin nodes                       # who leads what\n\
   \x20 kill -9 $(cat {data}/n2/pid)                # and see the others carry on\n\

@@ -10,7 +10,8 @@ use world::grid::CHUNK;
 use world::{ChunkId, FieldId, Rect};
 
 /// Bots avoid the fields that the tour and the help tell users to claim.
-const RESERVED: (RangeInclusive<u32>, RangeInclusive<u32>) = (30_978..=30_985, 8_187..=8_193);
+const RESERVED: [[RangeInclusive<u32>; 2]; 2] =
+    [[30_978..=30_985, 8_187..=8_193], [694_217..=694_223, 481_617..=481_623]];
 /// The bots of a region's villages, in turn. A town takes no newcomers once it has 16 players.
 const VILLAGE_SIZES: [usize; 8] = [9, 6, 3, 2, 12, 4, 1, 7];
 /// The least distance between two lots: in the first village, which surrounds the newcomers closely, and where farms have room to grow.
@@ -149,7 +150,7 @@ fn lots_around(sites: &[FieldId], chunk: ChunkId, spacing: u32, is_free: impl Fn
 }
 
 pub fn is_reserved(field: FieldId) -> bool {
-    RESERVED.0.contains(&field.x()) && RESERVED.1.contains(&field.y())
+    RESERVED.iter().any(|[columns, rows]| columns.contains(&field.x()) && rows.contains(&field.y()))
 }
 
 #[cfg(test)]

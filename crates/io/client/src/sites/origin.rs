@@ -18,7 +18,8 @@ pub(super) fn candidates(seed: WorldSeed) -> Vec<FieldId> {
     // Only the shipped worlds began here, in version 0.5.
     let shore = field(58_448, 2_149);
     // With the shipped seed, the three nearest plots are snow, which the shipped orders expect, and have a lake and tundra in sight.
-    let inland = field(704_142, 375_071);
+    // Ice and pine, which later orders ask for, are within a few hundred fields.
+    let inland = field(694_246, 481_647);
 
     let is_shipped = WorldSeed::new(Landscape::Continents, SHIPPED_SEED) == Some(seed);
     if is_shipped { vec![plain(), shore, inland] } else { vec![plain(), inland] }
