@@ -26,7 +26,7 @@ const OFFER_LIFETIME_MS: u64 = 120_000;
 const PRICE: Range<u64> = 5..50;
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// A farm that could not grow tries again after this time.
-const GROWTH_RETRY_INTERVAL: Duration = Duration::from_secs(30);
+const GROWTH_RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 pub struct Bot {
     client: Client,
@@ -123,7 +123,11 @@ impl Bot {
         let (field, patch) = self.farm.iter().copied().find(|(field, _)| is_suitable(*field))?;
 
         self.give(self.claim(field)).await;
-        self.land.get(&field)?;
+        if !self.land.contains_key(&field) {
+            // The rules may forbid this field for good, as they do beside another camp.
+            self.farm.retain(|(planned, _)| *planned != field);
+            return None;
+        }
         self.give(if patch == Patch::Sign { self.write_sign(field) } else { self.chore(field, patch) }).await;
         Some(())
     }

@@ -55,8 +55,10 @@ mod tests {
 
     #[test]
     fn up_names_the_verbs_that_bots_cannot_use() {
-        let file =
-            format!("{}\n[[guards]]\nverbs = ['claim']\n", include_str!("../../../../../maps/worlds/ice-age.toml"));
+        let file = format!(
+            "{}\n[[guards]]\nverbs = ['claim']\nwhen_silent = 'pass'\n",
+            include_str!("../../../../../maps/worlds/ice-age.toml")
+        );
         let said = super::announcement(&World::parse("guarded", &file).unwrap().rules, 5);
         assert!(said.starts_with("5 bots play, but cannot claim: this world guards"), "{said}");
     }
