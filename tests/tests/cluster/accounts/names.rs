@@ -66,6 +66,12 @@ fn names_and_codes_work_as_phones_and_japanese_keyboards_type_them() {
     anybody.post("/v1/players", &json!({"name": "O’Brien", "recovery_code": code})).expect(201);
 
     // The Rust SDK takes names literally, as earlier command lines did.
+    for (name, typed) in [("علي7", "علي٧"), ("ليلى.4821", "ليلى.٤٨٢١"), ("राम.२०२४", "राम.२०२४")]
+    {
+        must(sdk.run(must(sdk.client().player(name)).submit(world::Command::Register)));
+        assert_eq!(found(typed), name);
+        anybody.post("/v1/players", &json!({ "name": typed })).expect(409);
+    }
     for old in ["D’artagnan", "Old  Timer"] {
         must(sdk.run(must(sdk.client().player(old)).submit(world::Command::Register)));
         assert_eq!([found(old), found(&old.to_lowercase())], [old, old].map(|name| json!(name)));

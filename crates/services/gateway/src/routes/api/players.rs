@@ -116,7 +116,14 @@ pub async fn enter(
             from: operator.is_none().then_some(from),
             limit: operator.and_then(|operator| operator.expires),
         };
-        registration.carry_out(&accounts).await?.map_err(|taken| (name, taken))
+
+        // Reservations tell the digits of two scripts apart, but to a player they spell one name. A tag makes any name a new one.
+        let has_other_digits = names::ascii_digits(&body.name) != body.name && registration.wallet_region.is_none();
+        let namesake = if has_other_digits { names::find(&cluster.client()?, &body.name).await? } else { None };
+        match namesake.filter(|namesake| *namesake != name) {
+            Some(namesake) => Err((namesake, NameTaken(None))),
+            None => registration.carry_out(&accounts).await?.map_err(|taken| (name, taken)),
+        }
     };
     Ok(match issued {
         Ok(issued) => no_store(StatusCode::CREATED, &api_json::Registered::from(issued)),
