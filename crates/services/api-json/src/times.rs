@@ -24,9 +24,19 @@ pub enum TimeError {
 /// A number without a unit means seconds. A duration that overflows is [`Duration::MAX`], so that the caller can name its own limit.
 pub fn parse_duration(text: &str) -> Result<Duration, TimeError> {
     let text = text.trim();
+    // The library reads `30M` as months, and `1 30s` as 130 seconds.
+    let words = || text.split_whitespace();
+    let is_digit = |letter: char| letter.is_ascii_digit();
+    let splits_number =
+        words().zip(words().skip(1)).any(|(one, next)| one.ends_with(is_digit) && next.starts_with(is_digit));
+    if text.contains('M') || splits_number {
+        return Err(TimeError::Duration);
+    }
+
     let unit = if text.bytes().all(|byte| byte.is_ascii_digit()) { "s" } else { "" };
     match humantime::parse_duration(&format!("{text}{unit}")) {
-        Err(DurationError::NumberOverflow) => Ok(Duration::MAX),
+        // A fraction of a nanosecond is reported as an overflow too.
+        Err(DurationError::NumberOverflow) if !text.contains('.') => Ok(Duration::MAX),
         parsed => parsed.map_err(|_| TimeError::Duration),
     }
 }
@@ -49,7 +59,7 @@ mod tests {
             assert_eq!(parse_duration(text), Ok(Duration::from_secs(90)), "{text}");
         }
         assert_eq!(parse_duration("99999999999999999999d"), Ok(Duration::MAX));
-        for text in ["", "s", "-1s", "1 30s x", "soon"] {
+        for text in ["", "s", "-1s", "1 30s", "30M", "soon"] {
             assert_eq!(parse_duration(text), Err(TimeError::Duration), "{text}");
         }
     }
