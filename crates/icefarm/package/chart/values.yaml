@@ -31,7 +31,8 @@ liveSecret: ""
 # topology.kubernetes.io/zone.
 zoneSpread: ScheduleAnyway
 
-# The pods of the nodes and the archiver only sleep, so that their volumes can be filled or copied.
+# The pods of the nodes and the archiver only sleep, so that their volumes can be filled or copied. Delete the nodes' pods after
+# applying it: in a rolling update, each would wait for a quorum.
 maintenance: false
 
 nodes:
@@ -41,7 +42,7 @@ nodes:
   updateStrategy: RollingUpdate
   # A rolling update waits this long after each node is ready, while leadership evens out. Kubernetes before 1.34 ignores it.
   minReadySeconds: 10
-  # A pod that is told to stop goes on for up to this long, while some shard would lose its quorum without it.
+  # A pod that is told to stop goes on for up to this long, while a quorum needs it because other nodes are down.
   stopWaitSeconds: 240
   resources:
     requests: { cpu: "1", memory: 2Gi }

@@ -172,7 +172,9 @@ impl Node {
         let gateway = self.gateway.take().map(|it| it.start(self.transport.local_port())).transpose()?;
         let (ready, drain) = (self.ready.clone(), self.drain);
         let handover = gateway.as_ref().map(|gateway| gateway.hand_over(self.handover));
-        let ok_to_stop = gateway.as_ref().map(|gateway| gateway.await_ok_to_stop(self.stop_wait));
+        // A node without a world is in no quorum, and its founding begins with a stop.
+        let stop_wait = if self.data.awaited_permit.is_some() { Duration::ZERO } else { self.stop_wait };
+        let ok_to_stop = gateway.as_ref().map(|gateway| gateway.await_ok_to_stop(stop_wait));
         let stop = async move {
             stop.await;
             if let Some(ok_to_stop) = ok_to_stop {
