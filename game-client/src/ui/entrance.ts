@@ -177,7 +177,8 @@ export function askName(
         dialog.close();
       } catch (error) {
         const kind = error instanceof ApiError ? error.kind : "";
-        problem.textContent = whyRefused(error, wanted);
+        const isCrowded = error instanceof ApiError && kind === "too-many-requests";
+        problem.textContent = isCrowded ? withWait(text.tooManyEntries, error.problem) : whyRefused(error, wanted);
         // The player has been told, so the next press is a new registration.
         if (kind === "key-expired") attempt = undefined;
         if (kind === "registration-closed") void loginOptions(game).then(offer);
@@ -244,7 +245,6 @@ const REFUSED: Readonly<Record<string, (name: string, problem: messages.ProblemD
   name_taken: text.nameTaken,
   "wrong-recovery-code": text.wrongCode,
   "bad-request": (name) => (new TextEncoder().encode(name).length > longestName() ? text.nameLong : text.nameBad),
-  "too-many-requests": (_, problem) => withWait(text.tooManyEntries, problem),
   "key-expired": () => text.entryUnknown,
   "registration-closed": () => text.closedLogin,
   "bad-login": () => text.loginFailed,
