@@ -51,7 +51,7 @@ pub fn browse(workspace: &Workspace, extended: bool) -> Result<(), Failure> {
     succeed(command(workspace, &["run", "e2e"]).envs(skip).env("ICEFARM", workspace.tested_program("icefarm")))
 }
 
-/// Plays the page in Firefox and WebKit.
+/// Plays the page in Firefox and `WebKit`.
 pub fn browse_in_other_engines(workspace: &Workspace) -> Result<(), Failure> {
     npm_packages(workspace)?;
     setup::engines()?;

@@ -38,7 +38,7 @@ const FOR_BROWSING: [Needed; 1] = [Needed {
     packages: &["chromium-headless-shell"],
 }];
 
-/// The other two browser engines, and the screen that WebKit needs.
+/// The other two browser engines, and the screen that `WebKit` needs.
 const FOR_ENGINES: [Needed; 3] = [
     Needed { program: "firefox-esr", why: "the web page is tested in it", packages: &["firefox-esr"] },
     Needed { program: "WebKitWebDriver", why: "the web page is tested in WebKit", packages: &["webkit2gtk-driver"] },
@@ -162,7 +162,7 @@ pub fn monitoring_programs() -> Result<(), Failure> {
     install(&FOR_MONITORING)
 }
 
-/// Installs Firefox and WebKit.
+/// Installs Firefox and `WebKit`.
 pub fn engines() -> Result<(), Failure> {
     install(&FOR_ENGINES)
 }
