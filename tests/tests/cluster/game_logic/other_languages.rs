@@ -8,6 +8,8 @@ fn nulls_empty_texts_whole_floats_and_escapes_mean_what_their_writer_meant() {
     let mut cluster = founded("serializers");
     let server = HttpServer::start();
     cluster.use_game_server(&server.url);
+    // Each call below counts as 18 commands, so a fast machine would exceed the usual burst.
+    cluster.configure(N1, &["commands_per_s = 100000"]);
     cluster.up();
     let sid = farmer(&cluster);
     let answer = |body: &str| {
