@@ -41,14 +41,16 @@ impl DerefMut for Cluster {
     }
 }
 
-/// The default world's file with more top-level keys, and without its own collections, so that `keys` may list them all.
+/// The default world's file with more top-level keys, and without its own collections and channels, so that `keys` may list them all.
 pub fn world_with(keys: &str) -> String {
     extend_world(include_str!("../../maps/worlds/ice-age.toml"), keys)
 }
 
 /// Like [`world_with`], for the text of another world file.
 pub fn extend_world(world: &str, keys: &str) -> String {
-    let kept = world.split("\n\n").filter(|paragraph| !paragraph.starts_with("[[collections]]"));
+    let kept = world
+        .split("\n\n")
+        .filter(|paragraph| !["[[collections]]", "[[channels]]"].iter().any(|table| paragraph.starts_with(table)));
     [keys].into_iter().chain(kept).collect::<Vec<_>>().join("\n\n")
 }
 

@@ -31,6 +31,14 @@ pub use world::{
     Zoom,
 };
 
+/// Chats and mailboxes: see [`Client::lines`], [`Client::follow_channel`], [`Player::post`] and [`Service::post`].
+pub mod channels {
+    pub use client::{ChannelRead, FollowedChannel, Posted};
+    pub use world::channel::{ChannelAddress, ChannelHolder, ChannelKind, ChannelName, Line, Lines, Stamp};
+    pub use world::document::Reader;
+    pub use world::{DocumentKey, Json};
+}
+
 /// A studio's own data: see [`Client::document`], [`Player::edit`] and [`Service::change`]. Calls and guarded verbs need a gateway.
 pub mod documents {
     pub use client::{ChangeReply, DocumentRead, FollowedDocument};

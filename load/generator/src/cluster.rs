@@ -119,18 +119,19 @@ impl World {
     }
 }
 
-/// Whether `program` is of a release that refuses the world files of feature level 4.
-fn is_before_level_4(program: &Path) -> bool {
-    let output = std::process::Command::new(program).arg("--version").output();
-    output.is_ok_and(|output| {
-        ["0.1.", "0.2.", "0.3."].iter().any(|old| output.stdout.starts_with(format!("icefarm {old}").as_bytes()))
-    })
+/// The tables of the shipped worlds that earlier releases refuse, each with the minor version that introduced it.
+const LATER_TABLES: [(&str, u32); 3] = [("[[collections]]", 4), ("[[first_orders]]", 4), ("[[channels]]", 6)];
+
+/// The minor version of `program`, if it is of a release before 1.0.
+fn minor_version(program: &Path) -> Option<u32> {
+    let output = std::process::Command::new(program).arg("--version").output().ok()?;
+    str::from_utf8(&output.stdout).ok()?.strip_prefix("icefarm 0.")?.split('.').next()?.parse().ok()
 }
 
-/// A shipped world's file without its collections and first orders. Each table is a paragraph there.
-fn for_level_3(file: &str) -> String {
+/// A shipped world's file without the tables that version 0.`minor` refuses. Each table is a paragraph there.
+fn for_release(file: &str, minor: u32) -> String {
     let is_later =
-        |paragraph: &str| ["[[collections]]", "[[first_orders]]"].iter().any(|table| paragraph.starts_with(table));
+        |paragraph: &str| LATER_TABLES.iter().any(|(table, since)| minor < *since && paragraph.starts_with(table));
     file.split("\n\n").filter(|paragraph| !is_later(paragraph)).collect::<Vec<_>>().join("\n\n")
 }
 
@@ -188,8 +189,7 @@ impl Cluster {
         // An older program may not read this tree's file, so it gets none if its own default will do.
         if !matches!((shape.world, &shape.world_edit), (World::IceAge, None)) {
             let text = shape.world.file(shape.world_edit)?;
-            let file =
-                folder.write("world.toml", if is_before_level_4(&program) { for_level_3(&text) } else { text })?;
+            let file = folder.write("world.toml", for_release(&text, minor_version(&program).unwrap_or(u32::MAX)))?;
             arguments.extend(["--world".into(), file.into()]);
         }
         if shape.gateways > 0 {
@@ -406,7 +406,8 @@ mod tests {
         for world in [World::IceAge, World::Commons] {
             let rules = |text: &str| world::World::parse("w", text).unwrap().rules;
             let file = world.file(None).unwrap();
-            assert_eq!(rules(&for_level_3(&file)), rules(&file).for_level(world::FeatureLevel::THIRD));
+            assert_eq!(rules(&for_release(&file, 3)), rules(&file).for_level(world::FeatureLevel::THIRD));
+            assert_eq!(rules(&for_release(&file, 5)), rules(&file).for_level(world::FeatureLevel::FIFTH));
         }
     }
 }

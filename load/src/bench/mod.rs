@@ -17,6 +17,7 @@
 //! | `sizing` | the disks and the traffic for any number of players (no cluster is started) |
 //! | `viewers` | viewers that watch land through a gateway |
 //! | `fanout` | a gateway's fan-out beside nats-server and Nchan |
+//! | `lines` | the delay of a channel's lines |
 //! | `growth` | what players notice while all nodes are exchanged |
 //! | `regions` | claims and reads from regions that are far apart |
 //! | `sites` | how newcomers settle at suggested sites |
@@ -57,6 +58,7 @@ mod follower;
 mod game_server;
 mod gateway;
 mod growth;
+mod lines;
 mod memory;
 mod memory_limit;
 mod meter;

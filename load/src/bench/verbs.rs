@@ -1,9 +1,9 @@
 //! The list of benchmarks.
 
 use super::{
-    args, backup, calls, claims, crowd, events, failover, fanout, festival, gateway, growth, memory, memory_limit,
-    partitions, paths, reads, rebuild, regions, rounds, sites, sizing, slice, slow_disk, sockets, split, trades,
-    viewers, workers,
+    args, backup, calls, claims, crowd, events, failover, fanout, festival, gateway, growth, lines, memory,
+    memory_limit, partitions, paths, reads, rebuild, regions, rounds, sites, sizing, slice, slow_disk, sockets, split,
+    trades, viewers, workers,
 };
 use generator::Failure;
 use generator::crowd::visit;
@@ -30,6 +30,8 @@ pub enum Benchmark {
     Visit(visit::VisitArgs),
     /// People who watch busy land through one node's WebSocket: memory, CPU, bytes, and how late they see changes
     Viewers(args::ViewersArgs),
+    /// How late a line of a channel reaches 1,000 followers, beside a change of a field
+    Lines(lines::LinesArgs),
     /// A gateway's fan-out beside nats-server and nginx with Nchan: CPU for each delivery, memory for each socket, delay
     Fanout(fanout::FanoutArgs),
     /// Kill the node that leads most, and see when each of its shards serves claims again
@@ -100,6 +102,7 @@ impl Benchmark {
             Self::Sizing(args) => sizing::run(&args),
             Self::Visit(args) => visit::run(&args).await,
             Self::Viewers(args) => viewers::bench(&args).await,
+            Self::Lines(args) => lines::bench(&args).await,
             Self::Fanout(args) => fanout::bench(&args).await,
             Self::Failover(args) => failover::bench(&args).await,
             Self::Restart(args) => failover::restart(&args).await,

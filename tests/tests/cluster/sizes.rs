@@ -51,6 +51,7 @@ fn bound(key: &[u8]) -> (&'static str, Option<usize>) {
         PageKey::Player(_) => ("wallet", Some(MIB)),
         PageKey::Documents(_) => ("documents", Some(34 * KIB)),
         PageKey::Shared(_) => ("shared", Some(26 * KIB)),
+        PageKey::Lines(_) => ("lines", Some(1_100 * KIB)),
         PageKey::Profile(_) => ("profile", Some(12 * KIB)),
         PageKey::JournalSegment(_) | PageKey::RequestKeys(_) | PageKey::EstateGroup(_) => ("segment", Some(20 * KIB)),
         PageKey::Journal(_) => ("journal entry", Some(6 * KIB)),

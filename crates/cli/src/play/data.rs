@@ -98,7 +98,7 @@ impl Target {
     }
 }
 
-fn parse_player(text: &str) -> Result<PlayerName, Box<dyn std::error::Error + Send + Sync>> {
+pub(super) fn parse_player(text: &str) -> Result<PlayerName, Box<dyn std::error::Error + Send + Sync>> {
     Ok(match names::from_hex_form(text) {
         Some(name) => name.parse()?,
         None => names::parse(text)?,
@@ -109,7 +109,7 @@ fn parse_change(text: &str) -> Result<Change, Box<dyn std::error::Error + Send +
     Ok(api_json::lenient::parse::<api_json::Change>(text.as_bytes())?.try_into()?)
 }
 
-fn parse_value(text: &str) -> Result<Json, String> {
+pub(super) fn parse_value(text: &str) -> Result<Json, String> {
     Json::parse(text).map_err(|error| format!("{error}; a text needs quotes of its own, like '\"Keep out\"'"))
 }
 

@@ -1,5 +1,6 @@
 //! The players' subcommands.
 
+mod channel;
 mod cheer;
 mod command;
 mod data;
@@ -36,6 +37,9 @@ pub enum PlayVerb {
     /// Read, write or remove a document: as its owner with --as, and otherwise as a service
     #[command(subcommand)]
     Data(data::DataVerb),
+    /// Read, follow or post to a channel: as a player with --as, and otherwise as a service
+    #[command(subcommand)]
+    Channel(channel::ChannelVerb),
     /// Suggest free land beside other players that is led from your region
     Sites(sites::SitesArgs),
     /// Show one field
@@ -93,6 +97,7 @@ pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
         PlayVerb::Player { name } => name.is_none(),
         PlayVerb::Sites(_)
         | PlayVerb::Data(_)
+        | PlayVerb::Channel(_)
         | PlayVerb::Field { .. }
         | PlayVerb::View { .. }
         | PlayVerb::Watch { .. }
@@ -119,6 +124,7 @@ pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
         PlayVerb::Trade(verb) => trade::run(session, verb).await,
         PlayVerb::Cheer { field } => cheer::run(session, *field).await,
         PlayVerb::Data(verb) => data::run(session, verb).await,
+        PlayVerb::Channel(verb) => channel::run(session, verb).await,
         PlayVerb::Sites(args) => sites::run(session, args).await,
         PlayVerb::Field { field } => show::field(session, *field).await,
         PlayVerb::View { corner, size } => show::view(session, *corner, *size).await,

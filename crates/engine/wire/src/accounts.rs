@@ -7,6 +7,7 @@ use placement::{KeyKind, Keyring};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use world::access::AccessRecord;
+use world::channel::{ChannelAddress, ChannelId, ChannelState, Lines};
 use world::document::{Reader, Selection};
 use world::shared::{DocumentPage, SharedId, SharedState};
 use world::{Account, Bucket, Document, PlayerName, PlayerState, PlayerView, Progress, Rejection, Standing, WorldSeed};
@@ -50,6 +51,10 @@ pub enum RecordQuery {
     Shared(SharedId),
     /// At most this many shared documents of one collection and one shard, from this id on.
     List(SharedId, u32),
+    /// What this reader lacks of a channel after the line with this number.
+    Lines(ChannelAddress, u64, Reader),
+    /// The same for a subscriber, with the channel's readers.
+    Channel(ChannelId, u64),
 }
 
 impl RecordQuery {
@@ -60,6 +65,8 @@ impl RecordQuery {
             Self::Profile(player) | Self::Progress(player) | Self::Player(player) => Bucket::of_player(seed, player),
             Self::Documents(selection, _) => selection.bucket(seed),
             Self::Shared(id) | Self::List(id, _) => id.hash.bucket(),
+            Self::Lines(channel, ..) => channel.bucket(seed),
+            Self::Channel(id, _) => id.bucket(),
             Self::Binding(id) => id.bucket(),
             Self::Journal(bucket, _) => *bucket,
         }
@@ -83,12 +90,16 @@ pub enum RecordReply {
     Player(PlayerState),
     /// The documents that exist.
     Documents(Vec<Document>),
-    /// The document's collection is unknown, or hidden from the reader.
+    /// The collection or the channel is unknown, or hidden from the reader.
     Rejected(Rejection),
     /// The reply to [`RecordQuery::Shared`].
     Shared(SharedState),
     /// The reply to [`RecordQuery::List`].
     List(DocumentPage),
+    /// The reply to [`RecordQuery::Lines`].
+    Lines(Lines),
+    /// The reply to [`RecordQuery::Channel`].
+    Channel(ChannelState),
 }
 
 /// A request for a player's token. Any node answers it.

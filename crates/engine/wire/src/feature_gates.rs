@@ -116,16 +116,24 @@ impl RequestBody {
             Self::Directory(ask) => ask.since(),
             Self::Backup(ask) => ask.since(),
             Self::Vitals(ask) => ask.since(),
-            Self::Stream(ask) if ask.topics.iter().any(|(topic, _)| matches!(topic, Topic::Shared(_))) => {
-                FeatureLevel::FIFTH
-            }
-            Self::Gateways(_) | Self::Stream(_) | Self::Homes => FeatureLevel::FOURTH,
+            Self::Stream(ask) => ask.topics.iter().map(|(topic, _)| topic.since()).fold(FeatureLevel::FOURTH, Ord::max),
+            Self::Gateways(_) | Self::Homes => FeatureLevel::FOURTH,
             Self::Token(ask) => ask.since(),
             Self::Recovery(_) | Self::Audit | Self::Keys => FeatureLevel::THIRD,
             Self::Node | Self::Shards => FeatureLevel::FIRST,
             Self::Upgrade(_) | Self::Checksums | Self::Holdings(_) | Self::Locate(_) | Self::Gather { .. } => {
                 FeatureLevel::SECOND
             }
+        }
+    }
+}
+
+impl Topic {
+    fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Chunk(_) | Self::Player(_) | Self::Tiles(_) => FeatureLevel::FOURTH,
+            Self::Shared(_) => FeatureLevel::FIFTH,
+            Self::Channel(_) => FeatureLevel::SIXTH,
         }
     }
 }
@@ -218,6 +226,7 @@ impl RecordQuery {
             Self::Documents(Selection::One(Holder::Key(_), _), _) | Self::Shared(_) | Self::List(..) => {
                 FeatureLevel::FIFTH
             }
+            Self::Lines(..) | Self::Channel(..) => FeatureLevel::SIXTH,
             Self::Player(_) | Self::Documents(..) => FeatureLevel::FOURTH,
             Self::Standing(_) | Self::Profile(_) | Self::Binding(_) | Self::Journal(..) | Self::Progress(_) => {
                 FeatureLevel::THIRD
@@ -229,6 +238,7 @@ impl RecordQuery {
 impl RecordReply {
     fn since(&self) -> FeatureLevel {
         match self {
+            Self::Lines(_) | Self::Channel(_) => FeatureLevel::SIXTH,
             Self::Shared(_) | Self::List(_) => FeatureLevel::FIFTH,
             Self::Player(_) | Self::Documents(_) | Self::Rejected(_) => FeatureLevel::FOURTH,
             Self::Standing(standing) if !standing.terms.is_empty() => FeatureLevel::FOURTH,

@@ -9,7 +9,7 @@ use crate::{CheerCounts, Receipt, Reply};
 use paxos::Slot;
 use placement::ShardId;
 use serde::{Deserialize, Serialize};
-use world::{Block, Bucket, Census, ChunkId, Document, PlayerName, SharedId, WorldSeed};
+use world::{Block, Bucket, Census, ChannelId, ChunkId, Document, PlayerName, SharedId, WorldSeed};
 
 /// A node stops pushing while this much [weight](Push::weight) is unacknowledged.
 pub const WINDOW: u64 = 32_768;
@@ -30,6 +30,8 @@ pub enum Topic {
     Tiles(Block),
     /// A shared document.
     Shared(SharedId),
+    /// A channel. The first update has all of its lines, and each later one the new lines.
+    Channel(ChannelId),
 }
 
 /// How a node serves a [`Topic`].
@@ -51,6 +53,7 @@ impl Topic {
             Self::Chunk(chunk) => TopicKind::Chunk(chunk),
             Self::Player(player) => TopicKind::Record(RecordQuery::Player(player)),
             Self::Shared(id) => TopicKind::Record(RecordQuery::Shared(id)),
+            Self::Channel(id) => TopicKind::Record(RecordQuery::Channel(id, 0)),
             Self::Tiles(block) => TopicKind::Tiles(block),
         }
     }
@@ -61,6 +64,7 @@ impl Topic {
             Self::Chunk(chunk) => Some(Bucket::of_chunk(seed, *chunk)),
             Self::Player(player) => Some(Bucket::of_player(seed, player)),
             Self::Shared(id) => Some(id.hash.bucket()),
+            Self::Channel(id) => Some(id.bucket()),
             Self::Tiles(_) => None,
         }
     }
@@ -129,7 +133,7 @@ impl Push {
 /// What has changed in one topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Update {
-    /// A chunk, a player or a shared document.
+    /// A chunk or a record.
     State {
         /// The fields that have changed, as [`Reply::Changes`], or a record.
         reply: Reply,

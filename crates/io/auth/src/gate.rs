@@ -46,6 +46,7 @@ struct Rules {
     dropped: KeyMark,
     /// The players with a deletion or a removal of logins that has not ended.
     unfinished: BTreeSet<PlayerName>,
+    deletions: u64,
 }
 
 impl Rules {
@@ -85,7 +86,7 @@ impl Gate {
     /// A gate that trusts `keys`, and knows of no revocation.
     pub fn new(keys: TokenKeys) -> Self {
         let (removed, standings, revoked, dropped, unfinished) = Default::default();
-        let rules = Rules { version: 0, keys, removed, standings, revoked, dropped, unfinished };
+        let rules = Rules { version: 0, deletions: 0, keys, removed, standings, revoked, dropped, unfinished };
         let key = generate(&SystemRandom::new()).expect("the system has just seeded the hash maps").expose();
         Self { rules: RwLock::new(rules), verified: Cache::new(MAX_CACHED), mac: SipHasher24::new_with_key(&key) }
     }
@@ -188,6 +189,11 @@ impl Gate {
         self.read().version
     }
 
+    /// Counts the records of deleted players so far.
+    pub fn deletions(&self) -> u64 {
+        self.read().deletions
+    }
+
     /// Makes open connections check their tokens again, although no verdict has changed.
     pub fn raise_version(&self) {
         self.rules.write().unwrap_or_else(PoisonError::into_inner).version += 1;
@@ -212,6 +218,7 @@ impl Gate {
                 AccessEntry::ExpiringToken(token, expiry) => _ = rules.revoked.insert(token, (seq, Some(expiry))),
                 AccessEntry::Player(player, standing) => {
                     rules.standings.insert(player, standing.into());
+                    rules.deletions += u64::from(standing.status.is_deleted());
                     if standing.status == AccountStatus::Deleting || standing.pending_removal().is_some() {
                         rules.unfinished.insert(player);
                     } else {

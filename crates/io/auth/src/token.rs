@@ -60,6 +60,11 @@ pub struct Token {
 }
 
 impl Token {
+    /// The claims in the bytes of a [`SignedToken`], without a check of its signature.
+    pub fn unverified(signed: &[u8]) -> Option<Self> {
+        rmp_serde::from_slice(signed.get(SIGNATURE..)?).ok()
+    }
+
     /// A token that never expires, and has no details.
     pub fn new(cluster: ClusterId, subject: Subject, issued: Millis) -> Self {
         Self { cluster, subject, issued, expires: None, details: TokenDetails::default() }
@@ -292,7 +297,7 @@ impl SignedToken {
 
     /// The token's claims, without a check of its signature. Its [id](SignedToken::id) is their digest, so they are right for that id.
     pub fn unverified_claims(&self) -> Option<Token> {
-        rmp_serde::from_slice(self.0.get(SIGNATURE..)?).ok()
+        Token::unverified(&self.0)
     }
 
     /// The token that `text` is, as a person or a file may give it.

@@ -12,6 +12,7 @@
 //! The protocol itself is in the pure crate `client_proto`; this crate adds only time and the network.
 
 mod batched_calls;
+mod channels;
 mod client;
 mod connection;
 mod direct;
@@ -38,6 +39,7 @@ mod subscriptions;
 mod trace;
 mod watch;
 
+pub use channels::{ChannelRead, FollowedChannel, Posted};
 pub use client::{CensusRead, Client, Consistency, EstateRead, FieldRead, Options, PlayerRead, ReadOptions, ViewRead};
 pub use client_proto::{
     Applied, Given, Options as RequestOptions, PackedFields, Read, Reason, SlaCounts, SlaResult, Success,

@@ -93,15 +93,13 @@ impl Redaction<'_> {
         }
     }
 
-    /// Removes the values of deleted players' documents from a page of events. This holds for every reader.
-    pub fn document_values(self, body: &mut AnswerBody) {
+    /// Removes the values of deleted players' documents and lines from a page of events. This holds for every reader.
+    pub fn quoted_values(self, body: &mut AnswerBody) {
         let AnswerBody::History(answer) = body else { return };
         let HistoryAnswer::Reply(HistoryReply::Events(page)) = &mut **answer else { return };
         for FeedEvent { event, .. } in &mut page.events {
-            if let Some((document, _)) =
-                event.document.as_mut().zip(event.player).filter(|(_, player)| self.hides(*player))
-            {
-                document.value = None;
+            if event.quoted_player().is_some_and(|player| self.hides(player)) {
+                event.erase_value();
             }
         }
     }

@@ -65,10 +65,10 @@ impl Client {
         })
     }
 
-    /// For a gateway: the size of the followed documents, of which the client keeps one copy each.
+    /// For a gateway: the size of the followed documents and channels, of which the client keeps one copy each.
     #[doc(hidden)]
     pub fn followed_bytes(&self) -> usize {
-        self.subscribers().shared_bytes()
+        self.subscribers().followed_bytes()
     }
 
     fn check_shared(&self, collection: CollectionName) -> Result<(), Error> {

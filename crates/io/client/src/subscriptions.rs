@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::{Notify, mpsc, watch};
 use wire::Receipt;
 use wire::stream::{Position, Topic};
+use world::channel::{ChannelId, ChannelState};
 use world::shared::{SharedId, SharedState};
 use world::{Document, PlayerName, PlayerState};
 
@@ -20,6 +21,9 @@ pub(crate) type Latest = Option<(Box<PlayerState>, Receipt)>;
 
 /// The same for a shared document.
 pub(crate) type LatestShared = Option<(SharedState, Receipt)>;
+
+/// All lines of a channel, as the updates so far add up.
+pub(crate) type LatestChannel = Option<ChannelState>;
 
 /// A record that several callers follow through one subscription.
 pub(crate) trait Followed: Copy + Eq + Hash {
@@ -53,10 +57,23 @@ impl Followed for SharedId {
     }
 }
 
+impl Followed for ChannelId {
+    type Latest = LatestChannel;
+
+    fn topic(self) -> Topic {
+        Topic::Channel(self)
+    }
+
+    fn senders(records: &mut Records) -> &mut HashMap<Self, watch::Sender<LatestChannel>> {
+        &mut records.channels
+    }
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Records {
     players: HashMap<PlayerName, watch::Sender<Latest>>,
     shared: HashMap<SharedId, watch::Sender<LatestShared>>,
+    channels: HashMap<ChannelId, watch::Sender<LatestChannel>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -118,17 +135,29 @@ impl Subscribers {
         }
     }
 
-    /// The size of the shared documents that are followed. It visits each of them.
-    pub fn shared_bytes(&self) -> usize {
-        let bytes = |(state, _): &(SharedState, Receipt)| state.documents.iter().map(Document::bytes).sum::<usize>();
-        self.lock().records.shared.values().map(|latest| latest.borrow().as_ref().map_or(0, bytes)).sum()
+    /// The size of the shared documents and channels that are followed. It visits each of them.
+    pub fn followed_bytes(&self) -> usize {
+        let of_shared =
+            |(state, _): &(SharedState, Receipt)| state.documents.iter().map(Document::bytes).sum::<usize>();
+        let Records { shared, channels, .. } = &self.lock().records;
+        let shared = shared.values().map(|latest| latest.borrow().as_ref().map_or(0, of_shared));
+        let channels = channels.values().map(|latest| latest.borrow().as_ref().map_or(0, ChannelState::bytes));
+        shared.chain(channels).sum()
+    }
+
+    /// Tells the followers of channels about the lines of deleted authors. It visits every line.
+    pub fn hide_authors(&self, is_deleted: impl Fn(PlayerName) -> bool) {
+        for latest in self.lock().records.channels.values() {
+            latest.send_if_modified(|state| state.as_mut().is_some_and(|state| state.hide_authors(&is_deleted)));
+        }
     }
 
     /// Makes all followers read again, which tells them why the client cannot go on.
     pub fn dismiss_followers(&self) {
         let State { records, changes, .. } = &mut *self.lock();
-        let Records { players, shared } = std::mem::take(records);
+        let Records { players, shared, channels } = std::mem::take(records);
         let topics = players.into_keys().map(Topic::Player).chain(shared.into_keys().map(Topic::Shared));
+        let topics = topics.chain(channels.into_keys().map(Topic::Channel));
         changes.extend(topics.map(|topic| (topic, Change::Unsubscribe)));
     }
 
@@ -154,6 +183,10 @@ impl Subscribers {
                 records.players.entry(player).and_modify(|sender| _ = sender.send_replace(Some((state, receipt))));
             } else if let Notice::Shared(id, state, receipt) = notice {
                 records.shared.entry(id).and_modify(|sender| _ = sender.send_replace(Some((state, receipt))));
+            } else if let Notice::Channel(id, update, _) = notice {
+                if let Some(sender) = records.channels.get(&id) {
+                    sender.send_modify(|latest| extend_channel(latest, update));
+                }
             } else if let Some(land) = land {
                 // It fails only if the stream was dropped.
                 let _ = land.try_send(notice);
@@ -168,6 +201,15 @@ impl Subscribers {
 
     fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn extend_channel(latest: &mut LatestChannel, update: ChannelState) {
+    match latest {
+        Some(whole) => whole.extend(update),
+        None if update.after == 0 => *latest = Some(update),
+        // It was queued for a former subscription.
+        None => {}
     }
 }
 

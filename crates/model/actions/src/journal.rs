@@ -92,6 +92,11 @@ impl JournalEntry {
         request.key.clear();
         request.reason.clear();
 
+        // The channel may be private too, so a post looks like a change of documents.
+        if let Action::Post(post) = &request.action {
+            request.action = Action::Change(post.channel.holder.player(), Box::default());
+            self.outcome = Ok(ActionOutcome::Changed(Box::default()));
+        }
         let Action::Change(_, change) = &mut request.action else { return self };
         let whole: Change = std::mem::take(change);
         change.charge = whole.charge;
@@ -106,10 +111,13 @@ impl JournalEntry {
         self
     }
 
-    /// The player concerned; for a field, its owner at that time.
+    /// The player concerned; for a field, its owner at that time, and for a removed line, its author.
     pub fn player(&self) -> Option<PlayerName> {
         match (&self.request.action, &self.outcome) {
             (_, Ok(ActionOutcome::Field(_, owner))) => Some(*owner),
+            (_, Ok(ActionOutcome::LineRemoved(author))) => *author,
+            (Action::RemoveLine(_), _) => None,
+            (Action::Post(post), _) => post.channel.holder.player(),
             (Action::Keyed(command), _) => command.wallet().map(|(player, _)| player),
             (Action::Access(change), _) => change.player(),
             (Action::Note(note), _) => note.player,

@@ -18,10 +18,14 @@ use primitives::{Account, Permission};
 pub use primitives::{Actor, Role};
 use serde::{Deserialize, Serialize};
 use world::change::InvalidChange;
+use world::channel::{LineId, Post};
 use world::event::EventOrigin;
 use world::progress::Delivery;
 use world::rules::Mechanics;
-use world::{Acorns, Bucket, Change, ChunkId, FeatureLevel, FieldId, LoginId, Millis, PlayerName, Progress, WorldSeed};
+use world::{
+    Acorns, Bucket, Change, ChannelAddress, ChunkId, FeatureLevel, FieldId, LoginId, Millis, PlayerName, Progress,
+    WorldSeed,
+};
 
 /// The bucket of the access list.
 pub const ACCESS_BUCKET: Bucket = Bucket(0);
@@ -86,6 +90,10 @@ pub enum Action {
     /// A step of a deletion: drops the records of the player's rejected errands in the [`FORGOTTEN_BUCKETS`] buckets from this one on, as
     /// far as its shard has them.
     ForgetErrands(PlayerName, Bucket),
+    /// Appends a line without an author to a channel. It takes effect once for its key.
+    Post(Box<Post>),
+    /// Removes a line from its channel.
+    RemoveLine(Box<LineId>),
 }
 
 /// The buckets of one [`Action::ForgetErrands`]. Each may take the read of a page.
@@ -97,9 +105,9 @@ pub const FORGOTTEN_BUCKETS: u16 = 1_024;
 pub enum OwnAction {
     /// Collects the pay for the daily order with this id.
     Deliver(u64),
-    /// Declines this player's offers, and refuses further ones.
+    /// Declines this player's offers, and refuses further offers and messages.
     Block(PlayerName),
-    /// Takes this player's offers again.
+    /// Takes this player's offers and messages again.
     Unblock(PlayerName),
 }
 
@@ -270,6 +278,17 @@ impl Action {
             Self::Access(_) | Self::Note(Note { player: None, .. }) => ACCESS_BUCKET,
             Self::Bind(id, _) | Self::Rebind(id, ..) | Self::Unbind(id, _) => id.bucket(),
             Self::ForgetErrands(_, first) => *first,
+            Self::Post(post) => post.channel.bucket(seed),
+            Self::RemoveLine(line) => line.channel.bucket(seed),
+        }
+    }
+
+    /// The channel that the action is about.
+    pub fn channel(&self) -> Option<&ChannelAddress> {
+        match self {
+            Self::Post(post) => Some(&post.channel),
+            Self::RemoveLine(line) => Some(&line.channel),
+            _ => None,
         }
     }
 
@@ -292,6 +311,8 @@ impl Action {
             | Self::Unbind(..)
             | Self::Own(..)
             | Self::ForgetErrands(..)
+            | Self::Post(_)
+            | Self::RemoveLine(_)
             | Self::Close(_) => None,
         }
     }
@@ -303,7 +324,8 @@ impl Action {
             Self::Keyed(KeyedCommand::Charge(..) | KeyedCommand::ChargeUpTo(..)) => Permission::Charge,
             Self::Keyed(KeyedCommand::Take(..)) => Permission::Take,
             Self::Keyed(KeyedCommand::Spoil(..)) => Permission::Spoil,
-            Self::Change(..) => Permission::Write,
+            Self::Change(..) | Self::Post(_) => Permission::Write,
+            Self::RemoveLine(_) => Permission::Ban,
             Self::Access(change) => return change.permission(),
             Self::Note(note) if note.verb == "find" => Permission::Show,
             Self::Note(note) if note.verb == "export" => Permission::Export,
@@ -331,7 +353,7 @@ impl Action {
             | Self::Rebind(..) => FeatureLevel::FOURTH,
             Self::Change(_, change) => change.since(),
             Self::WithdrawPrices(..) => FeatureLevel::FIFTH,
-            Self::ForgetErrands(..) => FeatureLevel::SIXTH,
+            Self::ForgetErrands(..) | Self::Post(_) | Self::RemoveLine(_) => FeatureLevel::SIXTH,
             _ => FeatureLevel::THIRD,
         }
     }
@@ -351,6 +373,8 @@ impl Action {
             Self::Access(change) => (change.verb(), change.detail()),
             Self::Change(_, ref change) => ("change", change.describe()),
             Self::Note(ref note) => (&note.verb, note.detail.clone()),
+            Self::Post(ref post) => ("post", post.channel.to_string()),
+            Self::RemoveLine(ref line) => ("remove-line", format!("line {} in {}", line.number, line.channel)),
             _ => ("other", String::new()),
         }
     }
@@ -362,20 +386,21 @@ impl Action {
         match *self {
             Self::Access(AccessChange::RevokeExpiring { token, .. }) => Self::Access(AccessChange::RevokeToken(token)),
             Self::Change(player, ref change) => Self::Change(player, Box::new(change.digested())),
+            Self::Post(ref post) => Self::Post(Box::new(post.digested())),
             _ => self.clone(),
         }
     }
 
     /// Whether the caller chooses the key.
     pub(crate) fn is_keyed(&self) -> bool {
-        matches!(self, Self::Keyed(_) | Self::Change(..))
+        matches!(self, Self::Keyed(_) | Self::Change(..) | Self::Post(_))
     }
 
     /// Whether the journal records the action.
     pub fn is_audited(&self) -> bool {
         match self {
             Self::Access(change) => change.is_audited(),
-            Self::Keyed(_) | Self::Change(..) | Self::Note(_) => true,
+            Self::Keyed(_) | Self::Change(..) | Self::Note(_) | Self::Post(_) | Self::RemoveLine(_) => true,
             Self::Enrol(..)
             | Self::Link(..)
             | Self::LinkAt(..)
@@ -426,14 +451,17 @@ impl ActionRequest {
 
     /// Why the request must not enter a log, whatever the state is.
     pub fn defect(&self) -> Option<String> {
-        let of_change = || match &self.action {
+        if let Err(invalid) = self.check() {
+            return Some(invalid.to_string());
+        }
+        match &self.action {
             Action::Change(None, change) if change.only_field().is_none() && change.only_key().is_none() => {
-                Some(InvalidChange::NoPlayer)
+                Some(InvalidChange::NoPlayer.to_string())
             }
-            Action::Change(_, change) => change.check().err(),
+            Action::Change(_, change) => change.check().err().map(|invalid| invalid.to_string()),
+            Action::Post(post) => post.defect(),
             _ => None,
-        };
-        self.check().err().map(|invalid| invalid.to_string()).or_else(|| Some(of_change()?.to_string()))
+        }
     }
 
     /// Checks the limits on texts and amounts.
@@ -469,6 +497,8 @@ impl ActionRequest {
             | Action::Lapse(..)
             | Action::WithdrawPrices(..)
             | Action::ForgetErrands(..)
+            | Action::Post(_)
+            | Action::RemoveLine(_)
             | Action::Release(..) => Ok(()),
         }
     }

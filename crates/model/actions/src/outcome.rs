@@ -2,6 +2,7 @@
 
 use super::{Binding, BindingId, MAX_BLOCKED};
 use serde::{Deserialize, Serialize};
+use world::channel::Stamp;
 use world::progress::ProgressError;
 use world::{
     Account, Acorns, Changed, ErrandId, FeatureLevel, FieldId, FieldView, PlayerName, PlayerView, Progress, Rejection,
@@ -64,6 +65,10 @@ pub enum ActionOutcome {
     UnderWay(ErrandId),
     /// The account is closed, and other shards may have records of its errands.
     ClosedWithErrands,
+    /// A line was appended to a channel.
+    Posted(Stamp),
+    /// The line of this author is gone.
+    LineRemoved(Option<PlayerName>),
 }
 
 /// Why an action was rejected. Nothing has changed.
@@ -127,7 +132,7 @@ pub enum ActionRejection {
     /// An earlier removal of logins has not ended. The key is not used up.
     #[error("another login of {0} is being removed at this moment: try again")]
     Unlinking(PlayerName),
-    /// The rules have rejected a change.
+    /// The rules have rejected a change, a post or the removal of a line.
     #[error(transparent)]
     Change(Rejection),
 }
@@ -138,7 +143,12 @@ impl ActionRejection {
     pub fn is_transient(self) -> bool {
         match self {
             // Shards adopt new rules one after the other.
-            Self::Change(Rejection::NoSuchCollection { .. } | Rejection::DocumentTooLarge { .. }) => true,
+            Self::Change(
+                Rejection::NoSuchCollection { .. }
+                | Rejection::DocumentTooLarge { .. }
+                | Rejection::NoSuchChannel { .. }
+                | Rejection::LineTooLarge { .. },
+            ) => true,
             Self::Change(rejection) => rejection.is_transient(),
             _ => matches!(self, Self::BeingTraded(_) | Self::JournalFull | Self::Unlinking(_)),
         }
@@ -203,7 +213,7 @@ impl ActionOutcome {
             Self::Standing(standing) if !standing.terms.is_empty() => FeatureLevel::FOURTH,
             Self::Progress(progress) => progress.since(),
             Self::Charged(..) | Self::Removed(_) | Self::Changed(_) | Self::UnderWay(_) => FeatureLevel::FOURTH,
-            Self::ClosedWithErrands => FeatureLevel::SIXTH,
+            Self::ClosedWithErrands | Self::Posted(_) | Self::LineRemoved(_) => FeatureLevel::SIXTH,
             Self::Wallet(_)
             | Self::Field(..)
             | Self::Standing(_)

@@ -4,6 +4,7 @@ use crate::page::Head;
 use crate::parts::activities::PlayerActivity;
 use crate::parts::activities::trade_book::Phase;
 use crate::parts::bindings::StoredBinding;
+use crate::parts::channels::ChannelRow;
 use crate::parts::chunks::cheers::CheerSet;
 use crate::parts::chunks::encoding::{Owners, PlotPage};
 use crate::parts::documents::DocumentSet;
@@ -50,6 +51,7 @@ pub struct PageFormats {
     /// Also the last part of a chunk's page.
     documents: DocumentSet,
     shared: SharedRow,
+    lines: ChannelRow,
 }
 
 /// Exposes a private enum of the page `Affairs`. The test finds all variants of an enum only if it traces that enum on its own.

@@ -1,69 +1,13 @@
 //! Documents: a studio's own data on players, fields and keys, in the [collections](crate::rules::logic::Collection) of the rule book.
 
 use crate::shared::{DocumentKey, KeyHash, Sharing};
+use crate::short_name::short_name;
 use crate::{Bucket, ChunkId, FieldId, Json, PlayerName, WorldSeed};
 use serde::{Deserialize, Serialize};
-use std::fmt;
-use std::str::FromStr;
 
-const MAX_NAME: usize = 24;
-
-/// The name of a collection: 1 to 24 of `a-z`, `0-9` and `-`.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(into = "String", try_from = "String")]
-pub struct CollectionName([u8; MAX_NAME]);
-
-/// The text is not a [`CollectionName`].
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} cannot name a collection: write 1 to {MAX_NAME} of a-z, 0-9 and -")]
-pub struct NotACollectionName(String);
-
-impl CollectionName {
-    /// The name.
-    pub fn as_str(&self) -> &str {
-        std::str::from_utf8(&self.0).expect("a name is ASCII").trim_end_matches('\0')
-    }
-}
-
-impl FromStr for CollectionName {
-    type Err = NotACollectionName;
-
-    fn from_str(text: &str) -> Result<Self, NotACollectionName> {
-        let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
-        if !(1..=MAX_NAME).contains(&text.len()) || !text.bytes().all(is_allowed) {
-            return Err(NotACollectionName(text.chars().take(2 * MAX_NAME).collect()));
-        }
-
-        let mut name = [0; MAX_NAME];
-        name[..text.len()].copy_from_slice(text.as_bytes());
-        Ok(Self(name))
-    }
-}
-
-impl TryFrom<String> for CollectionName {
-    type Error = NotACollectionName;
-
-    fn try_from(text: String) -> Result<Self, NotACollectionName> {
-        text.parse()
-    }
-}
-
-impl From<CollectionName> for String {
-    fn from(name: CollectionName) -> Self {
-        name.as_str().to_owned()
-    }
-}
-
-impl fmt::Display for CollectionName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
-    }
-}
-
-impl fmt::Debug for CollectionName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.as_str().fmt(f)
-    }
+short_name! {
+    /// The name of a collection: 1 to 24 of `a-z`, `0-9` and `-`.
+    CollectionName, NotACollectionName, "collection"
 }
 
 /// What a document is on. The document lives in the bucket of its holder.

@@ -1,6 +1,7 @@
 //! Events: the changes of the world, as the history service publishes them.
 
-use crate::{Acorns, CropId, Document, FeatureLevel, FieldId, FieldView, PlayerName, Trade};
+use crate::channel::Line;
+use crate::{Acorns, ChannelAddress, CropId, Document, FeatureLevel, FieldId, FieldView, Json, PlayerName, Trade};
 use primitives::{Actor, Role};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -120,6 +121,10 @@ kinds! {
     DocumentRemoved: "document_removed", false, FOURTH;
     /// A change has boosted the `crop` of `player`.
     Boosted: "boosted", true, FIFTH;
+    /// `player` is the first to report the `line` of `other`.
+    LineReported: "line_reported", false, SIXTH;
+    /// A service or an operator has removed the `line` of `other`.
+    LineRemoved: "line_removed", false, SIXTH;
 }
 
 impl fmt::Display for EventKind {
@@ -143,7 +148,7 @@ impl FromStr for EventKind {
 }
 
 /// One change of the world. Its [kind](EventKind) says what the other members mean.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[non_exhaustive]
 pub struct WorldEvent {
     /// What has happened.
@@ -165,9 +170,16 @@ pub struct WorldEvent {
     /// The action that has caused it; `None` for a player's command.
     pub origin: Option<Box<EventOrigin>>,
     /// The document afterwards, without a value above [`MAX_EVENT_VALUE_BYTES`]. Omitted in other events, which feature level 3 reads.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub document: Option<Box<Document>>,
+    /// The line, and its channel. Its value is `null` after a removal.
+    #[serde(default)]
+    pub line: Option<Box<(ChannelAddress, Line)>>,
 }
+
+primitives::serialize_trailing!(
+    WorldEvent as "WorldEvent" { kind, player, other, field, state, crop, acorns, trade, origin; document, line }
+);
 
 /// Who has caused an event by an action.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -192,8 +204,8 @@ impl WorldEvent {
     /// An event that names nothing.
     #[doc(hidden)]
     pub fn new(kind: EventKind) -> Self {
-        let (player, other, field, state, crop, acorns, trade, origin, document) = Default::default();
-        Self { kind, player, other, field, state, crop, acorns, trade, origin, document }
+        let (player, other, field, state, crop, acorns, trade, origin, document, line) = Default::default();
+        Self { kind, player, other, field, state, crop, acorns, trade, origin, document, line }
     }
 
     /// An event about a player.
@@ -227,15 +239,46 @@ impl WorldEvent {
         Self { player: owner, field: document.field, document: Some(shown), ..Self::new(kind) }
     }
 
+    /// The event of a report by `reporter`, or of a removal.
+    #[doc(hidden)]
+    pub fn of_line(kind: EventKind, reporter: Option<PlayerName>, channel: ChannelAddress, mut line: Line) -> Self {
+        if kind == EventKind::LineRemoved {
+            line.value = Json::null();
+        }
+        Self { player: reporter, other: line.player, line: Some(Box::new((channel, line))), ..Self::new(kind) }
+    }
+
+    /// The player whose document or line the event quotes.
+    #[doc(hidden)]
+    pub fn quoted_player(&self) -> Option<PlayerName> {
+        match (&self.document, &self.line) {
+            (Some(_), _) => self.player,
+            (_, Some(_)) => self.other,
+            (None, None) => None,
+        }
+    }
+
+    /// Removes the quoted value, because its player has been deleted.
+    #[doc(hidden)]
+    pub fn erase_value(&mut self) {
+        if let Some(document) = &mut self.document {
+            document.value = None;
+        }
+        if let Some((_, line)) = self.line.as_deref_mut() {
+            line.value = Json::null();
+        }
+    }
+
     /// The feature level that the event came with.
     #[doc(hidden)]
     pub fn since(&self) -> FeatureLevel {
         if self.document.as_deref().and_then(Document::key).is_some() { FeatureLevel::FIFTH } else { self.kind.since() }
     }
 
-    /// Whether `player` may read the event. Only services read those of documents, which the player's collections may hide.
+    /// Whether `player` may read the event. Only services read those of documents, which the player's collections may hide, and
+    /// those of lines, whose author must not learn who has reported them.
     pub fn is_shown_to(&self, player: PlayerName) -> bool {
-        self.kind.is_public() || self.names(player) && self.document.is_none()
+        self.kind.is_public() || self.names(player) && self.document.is_none() && self.line.is_none()
     }
 
     /// Whether the event names `player`.
@@ -245,7 +288,7 @@ impl WorldEvent {
 
     /// Whether the players that the event names are notified of it. Players know of their own farming anyway.
     pub fn is_news(&self) -> bool {
-        self.other.is_some() || self.recipient().is_some()
+        self.other.is_some() && self.line.is_none() || self.recipient().is_some()
     }
 
     /// The player in whose inbox the event is: the one to whom another player or a service has done it.

@@ -19,6 +19,7 @@ impl Command {
             Self::Register => FeatureLevel::FIRST,
             Self::Call(answer) if matches!(**answer, CallAnswer::Attempt(..)) => FeatureLevel::FIFTH,
             Self::Edit(_) | Self::Call(_) => self.change().map_or(FeatureLevel::FOURTH, Change::since),
+            Self::Post(_) | Self::ReportLine(_) => FeatureLevel::SIXTH,
             // A command that is neither above nor in the table must not reach older programs.
             _ => self.verb().map_or(FeatureLevel::NEWEST, Verb::since),
         }
@@ -33,6 +34,7 @@ impl Outcome {
             Self::Rejected(rejection) => rejection.since(),
             Self::Registered { .. } => FeatureLevel::FIRST,
             Self::Changed(_) => FeatureLevel::FOURTH,
+            Self::Posted(_) | Self::LineReported => FeatureLevel::SIXTH,
             Self::Trade(_) | Self::UnderWay(_) | Self::Agreed => FeatureLevel::SECOND,
         }
     }
@@ -42,6 +44,11 @@ impl Rejection {
     /// The feature level that the rejection came with.
     pub fn since(&self) -> FeatureLevel {
         match self {
+            Self::NoSuchChannel { .. }
+            | Self::ChannelForbidden { .. }
+            | Self::LineTooLarge { .. }
+            | Self::NoSuchLine { .. }
+            | Self::AuthorBlocked { .. } => FeatureLevel::SIXTH,
             Self::NoSuchCollection { on: HolderKind::Key, .. }
             | Self::Unreached
             | Self::SamePlayer { .. }

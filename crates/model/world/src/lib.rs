@@ -18,6 +18,8 @@
 //! | [`trade`] | offers to trade fields and acorns |
 //! | [`document`], [`json`] | a studio's own data on players and fields |
 //! | [`shared`] | documents under keys, and their readers |
+//! | [`channel`] | lines that players and services post on chunks, keys and players |
+//! | `short_name` | the names of collections and channels |
 //! | [`change`], [`boost`] | atomic changes of a wallet, documents and a crop; the answers to calls |
 //! | [`progress`], [`first_orders`] | a player's level, daily orders and camps; the orders for newcomers |
 //! | [`player_state`] | the state of one player |
@@ -28,6 +30,7 @@
 pub mod banner;
 pub mod boost;
 pub mod change;
+pub mod channel;
 pub mod command;
 pub mod document;
 pub mod event;
@@ -44,6 +47,7 @@ pub mod rejection;
 pub mod released;
 pub mod rules;
 pub mod shared;
+mod short_name;
 pub mod terrain;
 pub mod trade;
 pub mod zoom;
@@ -52,6 +56,7 @@ pub use banner::{Banner, Census, Shift};
 pub use boost::Boost;
 pub use bucket::Bucket;
 pub use change::{CallAnswer, Change, Changed, Edit, FieldPart, OtherPart};
+pub use channel::{ChannelAddress, ChannelHolder, ChannelId, ChannelName};
 pub use command::{Command, Deed, Verb};
 pub use document::{CollectionName, Document, Holder};
 pub use event::{EventKind, WorldEvent};

@@ -1,5 +1,6 @@
 //! The outcomes of commands, and the views of fields and players in them.
 
+use crate::channel::Stamp;
 use crate::{
     Acorns, BuildingId, Changed, CharacterId, CropId, Deed, FieldId, Millis, PlayerName, Rejection, Terrain, Trade,
 };
@@ -76,6 +77,10 @@ pub enum Outcome {
     Agreed,
     /// A change has taken effect.
     Changed(Box<Changed>),
+    /// A line was appended to a channel.
+    Posted(Stamp),
+    /// A line has been reported, now or earlier.
+    LineReported,
 }
 
 /// Identifies a step of a command that takes several.

@@ -191,7 +191,7 @@ impl Progress {
         self.camps
     }
 
-    /// The players whose offers are refused.
+    /// The players whose offers and messages are refused.
     pub fn blocked(&self) -> &[PlayerName] {
         &self.blocked
     }

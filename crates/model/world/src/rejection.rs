@@ -1,5 +1,6 @@
 //! The reasons for which the rules reject a command.
 
+use crate::channel::{ChannelKind, ChannelName};
 use crate::rules::logic::HolderKind;
 use crate::trade::Odd;
 use crate::{
@@ -376,6 +377,40 @@ pub enum Rejection {
     #[doc(hidden)]
     #[error("another change came first")]
     Retry,
+    /// The rule book has no such channel on this kind of holder.
+    #[error("this world has no channel '{channel}' on {}s", on.word())]
+    NoSuchChannel {
+        /// The name.
+        channel: ChannelName,
+        /// The kind of holder.
+        on: ChannelKind,
+    },
+    /// The caller is not among the channel's readers, or may not post in it.
+    #[error("the channel '{channel}' does not allow this caller to do that")]
+    ChannelForbidden {
+        /// Which channel.
+        channel: ChannelName,
+    },
+    /// The value is larger than its channel allows.
+    #[error("a line in '{channel}' has at most {limit} bytes")]
+    LineTooLarge {
+        /// Which channel.
+        channel: ChannelName,
+        /// Its `max_bytes`.
+        limit: u32,
+    },
+    /// The line was never posted, or the channel has dropped it.
+    #[error("the channel '{channel}' keeps no line with this number")]
+    NoSuchLine {
+        /// Which channel.
+        channel: ChannelName,
+    },
+    /// The channel's player has blocked the line's author.
+    #[error("{player} takes no messages from this player")]
+    AuthorBlocked {
+        /// The channel's player.
+        player: PlayerName,
+    },
 }
 
 impl Rejection {
@@ -435,10 +470,13 @@ impl Rejection {
             Self::NeedsBuilding { .. } => "needs_building",
             Self::Retired { .. } => "retired",
             Self::StartingAcorns { .. } => "starting_acorns",
-            Self::Blocked { .. } => "blocked",
+            Self::Blocked { .. } | Self::AuthorBlocked { .. } => "blocked",
             Self::FieldChanged { .. } | Self::StaleField { .. } => "field_changed",
             Self::NoSuchCollection { .. } => "no_such_collection",
-            Self::Forbidden { .. } => "forbidden",
+            Self::Forbidden { .. } | Self::ChannelForbidden { .. } => "forbidden",
+            Self::NoSuchChannel { .. } => "no_such_channel",
+            Self::LineTooLarge { .. } => "line_too_large",
+            Self::NoSuchLine { .. } => "no_such_line",
             Self::DocumentTooLarge { .. } => "document_too_large",
             Self::StaleVersion { .. } => "stale_version",
             Self::Busy { .. } | Self::Retry => "busy",
@@ -506,6 +544,11 @@ impl Rejection {
             | Self::SamePlayer { .. }
             | Self::PlayerSuspended { .. }
             | Self::Retry
+            | Self::NoSuchChannel { .. }
+            | Self::ChannelForbidden { .. }
+            | Self::LineTooLarge { .. }
+            | Self::NoSuchLine { .. }
+            | Self::AuthorBlocked { .. }
             | Self::OddTrade(_) => None,
         }
     }

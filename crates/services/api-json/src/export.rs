@@ -1,6 +1,7 @@
 //! The export of a player's data.
 
 use crate::accounts::Account;
+use crate::channels::QuotedLine;
 use crate::documents::ExportedDocument;
 use crate::progress::Progress;
 use crate::trade::Trade;
@@ -26,6 +27,9 @@ pub struct PlayerExport {
     /// The documents on the player and on the player's fields. A player's own export lacks those that only services read.
     #[ts(as = "Option<Vec<ExportedDocument>>", optional)]
     documents: Vec<ExportedDocument>,
+    /// The lines in the channels on the player, with the same exception.
+    #[ts(as = "Option<Vec<QuotedLine>>", optional)]
+    lines: Vec<QuotedLine>,
     /// What operators and services have done to the player, the latest first.
     actions: Vec<PlayerAction>,
     /// The events that name the player, the latest first; at most 10,000.
@@ -136,6 +140,7 @@ impl PlayerExport {
             trades: export.trades.iter().map(Trade::from).collect(),
             progress: Progress::new(&export.progress, rules),
             documents: export.documents.iter().map(ExportedDocument::from).collect(),
+            lines: export.lines.iter().map(QuotedLine::from).collect(),
             actions: export.actions.iter().map(action).collect(),
             events: history.events.iter().map(|event| Event::new(event, rules)).collect(),
             cheers: history.events.iter().filter_map(cheer).collect(),

@@ -1,5 +1,6 @@
 //! Events and rankings. `docs/events.md` says which members each type of event has.
 
+use crate::channels::QuotedLine;
 use crate::documents::EventDocument;
 use crate::trade::Trade;
 use crate::{Field, crop_name, schemas};
@@ -58,6 +59,10 @@ pub struct Event {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     document: Option<EventDocument>,
+    /// The line that was reported or removed. Its value is `null` after a removal, and once its author is deleted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    line: Option<QuotedLine>,
     /// Who has caused it, unless that was a player's command.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
@@ -98,6 +103,7 @@ impl Event {
             acorns: event.acorns.map(|acorns| acorns.0),
             trade: event.trade.as_deref().map(Trade::from),
             document: event.document.as_deref().map(EventDocument::from),
+            line: event.line.as_deref().map(QuotedLine::from),
             origin: origin.map(|it| EventOrigin { role: it.role.word(), name: shown(&it.name), key: shown(&it.key) }),
         }
     }

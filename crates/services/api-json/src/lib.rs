@@ -7,6 +7,7 @@
 
 mod accounts;
 mod changes;
+mod channels;
 mod cheers;
 mod cluster;
 mod command;
@@ -41,6 +42,7 @@ mod vitals;
 
 pub use accounts::{AccountAnswer, AuditLog, Keyed, LoginList, LoginOptions, LoginStart, Moderated, TokenRevoked};
 pub use changes::{Change, ChangeAnswer, DocumentEdit, Edits, FieldEdit, MalformedChange, OtherEdit, SharedEdit};
+pub use channels::{Channel, LineAnswer, Lines, LinesAnswer};
 pub use cheers::{Cheered, CheersAnswer};
 pub use cluster::{Cluster, Node, NodeStats, Shard};
 pub use command::{Argument, ArgumentError, Arguments, Done, Each, as_requested};

@@ -276,9 +276,9 @@ impl Rejected {
             Rejection::NotClaimable { terrain, .. } | Rejection::WrongTerrain { terrain, .. } => {
                 Self { terrain: Some(terrain.word().to_owned()), ..self }
             }
-            Rejection::TooManyInChunk { limit, .. } | Rejection::TooManyErrands { limit, .. } => {
-                Self { limit: Some(limit), ..self }
-            }
+            Rejection::TooManyInChunk { limit, .. }
+            | Rejection::TooManyErrands { limit, .. }
+            | Rejection::LineTooLarge { limit, .. } => Self { limit: Some(limit), ..self },
             Rejection::AlreadyPlanted { crop, .. } => Self { crop: Some(crop_name(book, crop)), ..self },
             Rejection::NotRipe { at, .. } => Self { ripe_ms: Some(at.0), ..self },
             Rejection::AlreadyBuilt { building, .. } | Rejection::NeedsBuilding { building, .. } => {
@@ -306,6 +306,7 @@ impl Rejected {
             Rejection::NoSuchPlayer { player }
             | Rejection::NoCamp { player, .. }
             | Rejection::Blocked { player }
+            | Rejection::AuthorBlocked { player }
             | Rejection::SamePlayer { player }
             | Rejection::PlayerSuspended { player } => self.of_player(player.as_str()),
             Rejection::Locked { level, .. } => Self { level: Some(level), ..self },

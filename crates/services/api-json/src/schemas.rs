@@ -43,6 +43,10 @@ pub fn document_outcome() -> Object {
     one_of(&["ok", "written", "removed"])
 }
 
+pub fn line_outcome() -> Object {
+    one_of(&["posted", "reported", "removed"])
+}
+
 pub fn change_outcome() -> Object {
     one_of(&["changed", "called"])
 }

@@ -3,7 +3,8 @@
 
 use api_json::Argument;
 use gateway::messages::{
-    ApiRequest, ApiResponse, Follow, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, ToGateway,
+    ApiRequest, ApiResponse, Follow, FromGateway, Listen, MAX_MESSAGE, MAX_SEEN, PROTOCOL, Pushed, PushedLines,
+    ToGateway,
 };
 use gateway::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
 use live_views::rows::{ALL_SHARDS, CheerRows, DocumentRows, Frame};
@@ -59,6 +60,10 @@ fn main() {
     declarations.visit::<CheerRows>();
     declarations.visit::<DocumentRows>();
     declarations.visit::<Follow>();
+    declarations.visit::<Listen>();
+    declarations.visit::<PushedLines>();
+    declarations.visit::<api_json::LinesAnswer>();
+    declarations.visit::<api_json::LineAnswer>();
     declarations.visit::<ApiRequest>();
     declarations.visit::<ApiResponse>();
     declarations.visit::<api_json::DocumentList>();

@@ -203,6 +203,7 @@ async fn run(
         sockets.followed_documents.clone(),
         settings.live.clone(),
     ));
+    tokio::spawn(upkeep::hide_deleted_authors(api.cluster.watch_link.clone(), api.auth.gate.clone()));
     tokio::spawn(upkeep::sample_socket_memory(scarcity.clone(), address));
 
     let shutdown = || {

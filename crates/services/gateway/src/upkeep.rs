@@ -7,6 +7,7 @@ use crate::server::connection_limits::ConnectionLimiter;
 use crate::server::socket_memory;
 use crate::server::timing::SlowLog;
 use crate::server::tls::{Certificate, CertificateWatcher};
+use auth::Gate;
 use live_views::Hub;
 use metrics::Gauge;
 use settings::ReloadableSettings;
@@ -64,11 +65,26 @@ pub async fn sweep(
         limits.sweep();
         limits.scarcity.set_connections(connections.open());
 
-        let followed_bytes = watch_link.try_client().map_or(0, |client| client.followed_bytes());
-        let memory_limit = settings.borrow().memory_limit;
-        fit_followed_documents(&followed_documents, followed_bytes, memory_limit);
+        if let Some(client) = watch_link.try_client() {
+            let memory_limit = settings.borrow().memory_limit;
+            fit_followed_documents(&followed_documents, client.followed_bytes(), memory_limit, &client.rules());
+        }
 
         sleep(UPKEEP_INTERVAL).await;
+    }
+}
+
+/// Removes the lines of newly deleted players from the followers' screens.
+pub async fn hide_deleted_authors(watch_link: Link, gate: Arc<Gate>) {
+    let mut checked = gate.deletions();
+    loop {
+        sleep(UPKEEP_INTERVAL).await;
+
+        let deletions = gate.deletions();
+        if let Some(client) = watch_link.try_client().filter(|_| deletions != checked) {
+            client.hide_deleted_authors(&*gate);
+            checked = deletions;
+        }
     }
 }
 

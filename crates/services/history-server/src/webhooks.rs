@@ -229,13 +229,14 @@ impl Sender<'_> {
         Ok(true)
     }
 
-    /// Removes a document's value if its player has been deleted since.
+    /// Removes the value of a document or a line if its player has been deleted since. A line may even be reported after that, so the
+    /// lines of banned authors are withheld too.
     async fn redacted(&self, mut event: FeedEvent) -> Result<FeedEvent, history::Error> {
-        if let Some((document, player)) = event.event.document.as_mut().zip(event.event.player)
+        if let Some(player) = event.event.quoted_player()
             && self.shared.feed.hides(player)
-            && self.is_deleted_after(player, event.cursor).await?
+            && (event.event.line.is_some() || self.is_deleted_after(player, event.cursor).await?)
         {
-            document.value = None;
+            event.event.erase_value();
         }
         Ok(event)
     }

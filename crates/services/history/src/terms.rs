@@ -16,24 +16,32 @@ pub enum Term {
     Inbox(PlayerName),
     /// Its field is in the chunk.
     Chunk(ChunkId),
+    /// It is the report or the removal of a line. These are rare, and support looks for them in the whole world.
+    Line,
 }
 
 impl Term {
     /// The terms of an event.
     pub(crate) fn of(event: &WorldEvent) -> impl Iterator<Item = Self> {
-        let (gap, chunk) =
-            ((event.kind == EventKind::Gap).then_some(Self::Gap), event.field.map(|field| Self::Chunk(field.chunk())));
-        [gap, chunk, event.player.map(Self::Player), event.other.map(Self::Player), event.recipient().map(Self::Inbox)]
-            .into_iter()
-            .flatten()
+        let terms = [
+            (event.kind == EventKind::Gap).then_some(Self::Gap),
+            event.field.map(|field| Self::Chunk(field.chunk())),
+            event.player.map(Self::Player),
+            event.other.map(Self::Player),
+            event.recipient().map(Self::Inbox),
+            event.line.as_ref().map(|_| Self::Line),
+        ];
+        terms.into_iter().flatten()
     }
 
     /// The terms under which all matching events are indexed; `None` if every event must be read.
     pub(crate) fn of_filter(filter: &EventFilter) -> Option<Vec<Self>> {
+        let is_about_line = |kind: &EventKind| matches!(kind, EventKind::LineReported | EventKind::LineRemoved);
         let mut terms: Vec<Self> = match (filter.inbox, filter.player, filter.area) {
             (Some(player), ..) => vec![Self::Inbox(player)],
             (_, Some(player), _) => vec![Self::Player(player)],
             (.., Some(area)) => area.chunks().map(Self::Chunk).collect(),
+            _ if !filter.kinds.is_empty() && filter.kinds.iter().all(is_about_line) => vec![Self::Line],
             (None, None, None) => return None,
         };
         terms.push(Self::Gap);
@@ -47,6 +55,7 @@ impl Term {
             Self::Player(player) => (1, xxh3_64(player.as_bytes())),
             Self::Inbox(player) => (2, xxh3_64(player.as_bytes())),
             Self::Chunk(chunk) => (3, chunk.pack().into()),
+            Self::Line => (4, 0),
         }
     }
 }

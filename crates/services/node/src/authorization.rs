@@ -243,6 +243,7 @@ fn subscribe(token: &Verified, ask: &StreamAsk) -> Result<(), String> {
     ask.topics.iter().try_for_each(|(topic, _)| match *topic {
         Topic::Player(player) => read_record(token, &RecordQuery::Player(player)),
         Topic::Shared(id) => read_record(token, &RecordQuery::Shared(id)),
+        Topic::Channel(id) => read_record(token, &RecordQuery::Channel(id, 0)),
         Topic::Chunk(_) | Topic::Tiles(_) => stream_land(),
     })
 }
@@ -285,10 +286,21 @@ fn read_record(token: &Verified, query: &RecordQuery) -> Result<(), String> {
     };
     match *query {
         _ if matches!(token.subject, Subject::Gateway(_)) => Ok(()),
-        RecordQuery::Binding(BindingId::Name(_)) | RecordQuery::Documents(_, Reader::Public) => Ok(()),
-        RecordQuery::Documents(_, Reader::Player(player)) if is_own(player) => Ok(()),
+        RecordQuery::Binding(BindingId::Name(_))
+        | RecordQuery::Documents(_, Reader::Public)
+        | RecordQuery::Lines(.., Reader::Public) => Ok(()),
+        RecordQuery::Documents(_, Reader::Player(player)) | RecordQuery::Lines(.., Reader::Player(player))
+            if is_own(player) =>
+        {
+            Ok(())
+        }
         RecordQuery::Documents(Selection::Player(_) | Selection::Estate(..), _) if may(Permission::Export) => Ok(()),
-        RecordQuery::Documents(..) | RecordQuery::Shared(_) | RecordQuery::List(..) => token.require(Permission::Read),
+        RecordQuery::Lines(channel, ..) if channel.holder.player().is_some() && may(Permission::Export) => Ok(()),
+        RecordQuery::Documents(..)
+        | RecordQuery::Shared(_)
+        | RecordQuery::List(..)
+        | RecordQuery::Lines(..)
+        | RecordQuery::Channel(..) => token.require(Permission::Read),
         RecordQuery::Binding(BindingId::Identity(_)) if may(Permission::Show) => Ok(()),
         RecordQuery::Binding(BindingId::Identity(_) | BindingId::Request(_)) => token.require(Permission::Login),
         RecordQuery::Player(player) if is_own(player) || may(Permission::Export) => Ok(()),

@@ -1,7 +1,7 @@
 //! The rate limits of players' own connections. Gateways limit the players behind them.
 //!
 //! Released programs send thousands of commands at once. So the default rates hold only while the node is short of something, and somebody
-//! else wants it too. Writes of documents, and a `commands_per_s` that the operator has set, are always limited.
+//! else wants it too. Writes of documents and channels, and a `commands_per_s` that the operator has set, are always limited.
 
 use host::{Micros, Mono};
 use settings::ReloadableSettings;
@@ -93,7 +93,10 @@ impl PlayerLimits {
 
         let (taken, resource) = match body {
             RequestBody::Write { envelope, .. }
-                if is_scarce || self.rates.is_command_rate_set || envelope.change().is_some() =>
+                if is_scarce
+                    || self.rates.is_command_rate_set
+                    || envelope.change().is_some()
+                    || envelope.channel().is_some() =>
             {
                 let cost = u32::try_from(payload_cost(envelope.payload_bytes())).unwrap_or(u32::MAX);
                 (self.commands.take(&player, cost), Resource::COMMANDS)

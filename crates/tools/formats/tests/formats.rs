@@ -139,7 +139,7 @@ fn lines() -> BTreeSet<String> {
     trace! {
         wire::Level, world::Terrain, world::Deed, world::EntryKind, world::trade::Odd, world::TradeState,
         logic::HolderKind, logic::Access, logic::Verdict, world::Holder, document::Reader, document::Selection, world::CallAnswer,
-        world::Bargain, world::Rejection, world::Outcome, world::Command, intershard::Site, intershard::Chore,
+        world::ChannelHolder, world::channel::ChannelKind, world::rules::channels::ChannelAccess, world::Bargain, world::Rejection, world::Outcome, world::Command, intershard::Site, intershard::Chore,
         paxos::quorum::QuorumSpec, paxos::Value, paxos::Message, wire::peer::PeerMessage, wire::Change,
         wire::peer::ShardChange, wire::Query, wire::Reply, wire::Refusal, wire::UpgradeOrder,
         placement::directory::Duty, placement::directory::Reason, placement::directory::JobOutcome,

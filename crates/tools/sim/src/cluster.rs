@@ -11,7 +11,7 @@
 //! | `subscribers` | clients' subscriptions |
 //! | `cheers`, `sla_reads` | cheers and the nodes' outboxes; reads under SLAs |
 //! | `actions` | keyed commands, bans, and the nodes' copies of the access list |
-//! | `changes` | the workload of a studio's own game |
+//! | `changes`, `channels` | the workloads of a studio's own game, and of channels |
 //! | `commons` | the workload in a world with orders, camps, helping and lapses |
 //! | `audits` | the auditors' requests and findings |
 //! | `tool_calls`, `backups` | the tools' requests; archivers, and the check of their restore points |
@@ -31,6 +31,7 @@ mod actions;
 mod audits;
 mod backups;
 mod changes;
+mod channels;
 mod cheers;
 mod clients;
 mod commons;

@@ -11,6 +11,7 @@
 //! | `balances` | each player's acorns |
 //! | `actions` | each key is executed once, and answered with that outcome |
 //! | `changes` | changes are atomic, isolated, and take effect once |
+//! | `lines` | each post is one line, in one order for all |
 //! | `cheers` | no cheer is counted twice or lost |
 //! | `commons` | camps, helpers' rewards, orders and lapses |
 //! | `slas` | the rank that a read reports |
@@ -30,6 +31,7 @@ mod estates;
 mod feed;
 mod final_state;
 mod histories;
+mod lines;
 mod offers;
 mod replay;
 mod restore_points;
@@ -184,6 +186,7 @@ pub struct Oracle {
     cheers: CheerLog,
     actions: ActionLog,
     changes: ChangeLog,
+    lines: lines::LineLog,
     commons: CommonsModel,
     /// After the loss of a majority: the owners that some survivor had applied.
     survived: Option<Vec<(FieldId, PlayerName)>>,
@@ -225,6 +228,7 @@ impl Oracle {
             cheers: CheerLog::default(),
             actions: ActionLog::default(),
             changes: ChangeLog::default(),
+            lines: lines::LineLog::default(),
             commons: CommonsModel::default(),
             survived: None,
             trades: TradeLog::default(),

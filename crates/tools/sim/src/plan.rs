@@ -165,6 +165,8 @@ pub struct Features {
     pub support: bool,
     /// Whether the world has collections, and clients send changes.
     pub changes: bool,
+    /// Whether that world also has channels, and clients use them.
+    pub channels: bool,
     /// Whether players also use the verbs that came after feature level 3.
     pub later_verbs: bool,
     /// Whether shards report to the estate index.
@@ -252,7 +254,7 @@ impl Plan {
             None => test_world::usual_rules(self.features.actions && self.releases == Releases::Newest),
         };
         if self.features.changes {
-            rules.mechanics.logic = test_world::logic();
+            rules.mechanics.logic = test_world::logic(self.features.channels);
         }
         if self.features.changes && self.features.commons.is_some() {
             test_world::add_first_orders(&mut rules);

@@ -30,6 +30,8 @@ pub enum Operation {
     Cheer(FieldId),
     /// A read of the cheers in an area, optionally from a given node.
     ReadCheers(Rect, Level, Option<NodeId>),
+    /// A service's post, or its removal of a line. Its key follows from its content.
+    Channel(Action),
     /// An action of a service.
     Action(ServiceAction),
     /// The delivery of the daily order with this id.
@@ -255,6 +257,11 @@ impl Player {
             }
             Operation::Action(action) => self.proto.start_write(now, action.request().into(), None),
             Operation::Change(change) => self.proto.start_write(now, change.envelope(), None),
+            Operation::Channel(action) => {
+                let key = format!("{:016x}", xxhash_rust::xxh3::xxh3_64(&wire::codec::encode(&action)));
+                let request = ActionRequest { action, key, actor: Actor::default(), reason: String::new() };
+                self.proto.start_write(now, request.into(), None)
+            }
             Operation::Deliver(order) => {
                 let action = Action::Own(self.name, OwnAction::Deliver(order));
                 let request =

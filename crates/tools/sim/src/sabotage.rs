@@ -70,6 +70,8 @@ pub enum Sabotage {
     RepeatedEvents,
     /// Each pushed update of a chunk lacks its first field.
     LostUpdates,
+    /// Each pushed update of a channel has its lines twice.
+    DoubledLines,
     /// Pushed tiles count every field twice.
     DoubledTiles,
     /// Pushed wallets have one acorn more.
@@ -190,6 +192,11 @@ impl Sabotage {
             match (self, update) {
                 (Self::LostUpdates, Update::State { reply: Reply::Changes(rows), .. }) => {
                     *rows = rows.unpack().flatten().skip(1).collect();
+                }
+                (Self::DoubledLines, Update::State { reply: Reply::Record(record), .. }) => {
+                    if let RecordReply::Channel(channel) = &mut **record {
+                        channel.lines.extend_from_within(..);
+                    }
                 }
                 (Self::DoubledTiles, Update::Tiles { cells, .. }) => {
                     for (_, census) in cells {

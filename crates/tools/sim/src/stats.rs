@@ -251,6 +251,7 @@ counters! {
     whole_changes = "two-shard changes",
     /// Those of them whose second part is a key or another player.
     shared_changes = "gifts and chests",
+    lines = "lines posted",
     contended_changes = "changes outraced",
     ended_documents = "documents ended",
     suspended_deals = "deals refused during a ban",

@@ -5,8 +5,8 @@ use std::sync::OnceLock;
 use world::rules::logic::GameLogic;
 use world::rules::{Building, Character, Crop, Effects};
 use world::{
-    Acorns, Bucket, BuildingId, ChunkId, CollectionName, CropId, DocumentKey, FieldId, Holder, RuleBook, Terrain,
-    TerrainMap, World, WorldSeed,
+    Acorns, Bucket, BuildingId, ChannelAddress, ChannelHolder, ChunkId, CollectionName, CropId, DocumentKey, FieldId,
+    Holder, PlayerName, RuleBook, Terrain, TerrainMap, World, WorldSeed,
 };
 
 /// The world of every run.
@@ -108,8 +108,8 @@ pub fn usual_rules(levels: bool) -> RuleBook {
     book
 }
 
-/// A collection on players, a public one on fields, one on keys, boosts, and calls that may grant.
-pub fn logic() -> GameLogic {
+/// A collection on players, a public one on fields, one on keys, boosts, calls that may grant, and perhaps a channel on each kind of holder.
+pub fn logic(has_channels: bool) -> GameLogic {
     const TABLES: &str = "
         collections = [
             { name = 'pack', on = 'player', read = 'owner', write = 'service', max_bytes = 20 },
@@ -119,8 +119,35 @@ pub fn logic() -> GameLogic {
         calls = { max_grant = 10 }
         boosts = { max_ripening = 50, max_harvest = 100 }
     ";
-    let world = World::parse("test", &format!("{TABLES}{}", World::ice_age().without_mechanics()));
+    let channel = |keys| format!("{{ {keys}, keep = {KEPT_LINES}, max_age = '2h', max_bytes = 20 }}");
+    let channels = [
+        "name = 'town', on = 'chunk', read = 'landowners', post = 'landowners'",
+        "name = 'board', on = 'key', read = 'readers', post = 'readers', readers = 'chest'",
+        "name = 'mail', on = 'player', read = 'owner', post = 'anybody'",
+    ];
+    let channels = if has_channels { channels.map(channel).join(", ") } else { String::new() };
+
+    let world =
+        World::parse("test", &format!("{TABLES}channels = [{channels}]\n{}", World::ice_age().without_mechanics()));
     world.expect("the tables are valid").rules.mechanics.logic
+}
+
+/// The lines that each channel keeps.
+pub const KEPT_LINES: u16 = 8;
+
+/// The channel of a chunk's landowners.
+pub fn town(chunk: ChunkId) -> ChannelAddress {
+    ChannelAddress { name: "town".parse().expect("a name"), holder: ChannelHolder::Chunk(chunk) }
+}
+
+/// The channel of a chest's readers.
+pub fn board(guild: DocumentKey) -> ChannelAddress {
+    ChannelAddress { name: "board".parse().expect("a name"), holder: ChannelHolder::Key(guild) }
+}
+
+/// A player's mailbox.
+pub fn mail(player: PlayerName) -> ChannelAddress {
+    ChannelAddress { name: "mail".parse().expect("a name"), holder: ChannelHolder::Player(player) }
 }
 
 /// The collection on players.

@@ -328,6 +328,60 @@ versions: Record<string, number>, receipt: Receipt, };
 export type ChangedWallet = { name: string, acorns: number, };
 
 /**
+ * One channel: its name, and one of `chunk`, `key` and `player`.
+ */
+export type ChannelAddress = { 
+/**
+ * Its name in the rule book.
+ */
+name: string, 
+/**
+ * As `[cx, cy]`.
+ */
+chunk?: [number, number], 
+/**
+ * A key of the studio's choice.
+ */
+key?: string, 
+/**
+ * A player's exact name.
+ */
+player?: string, };
+
+/**
+ * One kind of channel.
+ */
+export type ChannelEntry = { name: string, 
+/**
+ * `chunk`, `key` or `player`.
+ */
+on: string, 
+/**
+ * `public`, `landowners`, `readers`, `owner` or `service`.
+ */
+read: string, 
+/**
+ * `anybody`, `landowners`, `readers`, `owner` or `service`.
+ */
+post: string, 
+/**
+ * The collection whose document under the same key names the `readers`.
+ */
+readers?: string, 
+/**
+ * The most lines.
+ */
+keep: number, 
+/**
+ * The hours after which a line is dropped.
+ */
+max_age_h: number, 
+/**
+ * The largest value of a line.
+ */
+max_bytes: number, };
+
+/**
  * Where a cheer is stored.
  */
 export type CheerReceipt = { durability: "one disk" | "two disks" | "decided", 
@@ -1405,6 +1459,74 @@ points: number[],
 order_bonus: number, };
 
 /**
+ * A line of a channel.
+ */
+export type Line = { 
+/**
+ * Counts the channel's lines from 1. It skips ahead after a restore or a recovery.
+ */
+number: number, time_ms: number, 
+/**
+ * The author; `null` for a service.
+ */
+player: string | null, 
+/**
+ * Any JSON. Over the WebSocket it is the JSON's text.
+ */
+value: unknown, };
+
+/**
+ * The answer to a post, a report or a removal.
+ */
+export type LineAnswer = { outcome: "posted" | "reported" | "removed", 
+/**
+ * The line's number.
+ */
+number: number, 
+/**
+ * Only after a post: the line's time.
+ */
+time_ms?: number, receipt: Receipt, };
+
+/**
+ * The answer to a read of a channel.
+ */
+export type LinesAnswer = { outcome: "ok", receipt: Receipt, 
+/**
+ * The later lines, in order.
+ */
+lines: Array<Line>, 
+/**
+ * The numbers of earlier lines that must no longer be shown, if there are any.
+ */
+removed?: Array<number>, 
+/**
+ * Set if the channel has dropped later lines, because they were too many or too old.
+ */
+gap?: boolean, 
+/**
+ * The `after` of the next request.
+ */
+next: number, };
+
+/**
+ * A channel that the client follows from now on.
+ */
+export type Listen = { 
+/**
+ * Repeated in each `lines`, and in the `problem` that refuses or ends them. It replaces an earlier `listen` with the same id.
+ */
+id: number, 
+/**
+ * Which channel.
+ */
+channel: ChannelAddress, 
+/**
+ * The last `next` that the client has had; by default it gets all lines that the channel keeps.
+ */
+after?: number, };
+
+/**
  * A player's logins.
  */
 export type LoginList = { outcome: "ok", 
@@ -1695,6 +1817,10 @@ trades: Array<Trade>, progress: Progress,
  */
 documents?: Array<ExportedDocument>, 
 /**
+ * The lines in the channels on the player, with the same exception.
+ */
+lines?: Array<QuotedLine>, 
+/**
  * What operators and services have done to the player, the latest first.
  */
 actions: Array<PlayerAction>, 
@@ -1860,6 +1986,48 @@ export type Pushed = { "type": "me" } & Me | { "type": "news",
  * Whether such notices come. They do not while the history service is unavailable.
  */
 pushed: boolean, };
+
+/**
+ * What is new in a channel. The first such message comes at once.
+ */
+export type PushedLines = { 
+/**
+ * The `id` of the `listen`.
+ */
+id: number, 
+/**
+ * The later lines, in order.
+ */
+lines: Array<Line>, 
+/**
+ * The numbers of earlier lines that must no longer be shown, if there are any.
+ */
+removed?: Array<number>, 
+/**
+ * Set if the channel has dropped later lines, because they were too many or too old.
+ */
+gap?: boolean, 
+/**
+ * The `after` of the next request.
+ */
+next: number, };
+
+/**
+ * A line with its channel, in an event or an export.
+ */
+export type QuotedLine = { channel: ChannelAddress, 
+/**
+ * Counts the channel's lines from 1. It skips ahead after a restore or a recovery.
+ */
+number: number, time_ms: number, 
+/**
+ * The author; `null` for a service.
+ */
+player: string | null, 
+/**
+ * Any JSON. Over the WebSocket it is the JSON's text.
+ */
+value: unknown, };
 
 /**
  * A part of a ranking.
@@ -2211,6 +2379,10 @@ binds_starting_acorns?: boolean,
  * The kinds of documents.
  */
 collections?: Array<Collection>, 
+/**
+ * The channels, if there are any.
+ */
+channels?: Array<ChannelEntry>, 
 /**
  * The verbs that the game server must allow.
  */
@@ -2643,7 +2815,7 @@ rules: Rules,
 each?: number, 
 /**
  * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `shared`, `follows`,
- * `screen`, `requests`, `areas`. Early gateways leave it out.
+ * `screen`, `requests`, `channels`, `areas`. Early gateways leave it out.
  */
 features?: Array<string>, 
 /**
@@ -2748,6 +2920,10 @@ trade?: Trade,
  * The document that was written or removed.
  */
 document?: EventDocument, 
+/**
+ * The line that was reported or removed. Its value is `null` after a removal, and once its author is deleted.
+ */
+line?: QuotedLine, 
 /**
  * Who has caused it, unless that was a player's command.
  */

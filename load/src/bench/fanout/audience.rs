@@ -196,7 +196,7 @@ impl Viewer {
 }
 
 /// Asks a gateway for a view, as soon as it admits the viewer.
-async fn look(host: &str, View { x, y, w, h }: View, received: &RefCell<Received>) -> Result<Socket, Failure> {
+pub async fn look(host: &str, View { x, y, w, h }: View, received: &RefCell<Received>) -> Result<Socket, Failure> {
     let look = ToGateway::Look { id: 1, level: 0, x, y, w, h, read: None, have: Vec::new() };
     loop {
         match greet(&Dialer::default(), host, &Player::new(None)).await {

@@ -4,6 +4,7 @@ use crate::packed_fields::PackedFields;
 use crate::timers::Now;
 use wire::stream::{Position, Topic};
 use wire::{CheerCounts, Receipt};
+use world::channel::{ChannelId, ChannelState};
 use world::shared::{SharedId, SharedState};
 use world::{Block, Census, ChunkId, Document, PlayerName, PlayerState};
 
@@ -16,6 +17,8 @@ pub enum Notice {
     Player(PlayerName, Box<PlayerState>, Receipt),
     /// The same for a shared document.
     Shared(SharedId, SharedState, Receipt),
+    /// An update of a channel, which [extends](ChannelState::extend) the earlier ones.
+    Channel(ChannelId, ChannelState, Receipt),
     /// Cells of a zoomed-out block have changed.
     Tiles(TilesUpdate),
     /// How fresh the land in the earlier notices is. It comes every second.

@@ -137,6 +137,10 @@ fn notice_of(
             let RecordReply::Shared(state) = *record else { return None };
             Some(Notice::Shared(id, state, receipt))
         }
+        (Topic::Channel(id), Reply::Record(record)) => {
+            let RecordReply::Channel(state) = *record else { return None };
+            Some(Notice::Channel(id, state, receipt))
+        }
         _ => None,
     }
 }

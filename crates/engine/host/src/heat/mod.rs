@@ -81,7 +81,7 @@ impl Heat {
         let counts = &mut self.current;
         counts.shard(shard).writes += weight;
         *counts.ranges.entry(range_of(bucket)).or_default() += weight;
-        if let Some(chunk) = envelope.chunk() {
+        if let Some(chunk) = envelope.chunk().or_else(|| envelope.channel()?.holder.chunk()) {
             counts.chunks.add(HeatSubject::Chunk(chunk), bucket, player, weight);
         }
         if let Some(name) = player {

@@ -100,6 +100,7 @@ impl Game {
         events.extend(self.0.take_changed_players().into_iter().map(Topic::Player).map(Event::RecordChanged));
         events.extend(self.0.take_changed_documents().into_iter().map(Event::DocumentsChanged));
         events.extend(self.0.take_changed_shared().into_iter().map(Topic::Shared).map(Event::RecordChanged));
+        events.extend(self.0.take_changed_channels().into_iter().map(Topic::Channel).map(Event::RecordChanged));
         let fields = self.0.take_changed_fields().into_iter();
         events.extend(fields.map(|field| Event::FieldChanged(FieldChange { field, shift: None })));
     }

@@ -14,6 +14,7 @@ impl Game {
         match output {
             Output::Outcome(Outcome::Done { field, .. }) => add_field(sum, field),
             Output::Outcome(Outcome::Changed(changed)) => add_versions(sum, changed),
+            Output::Outcome(Outcome::Posted(stamp)) => (sum ^ stamp.number).wrapping_mul(MIX),
             Output::Ran(run) => {
                 let sum =
                     if let Outcome::Changed(changed) = &run.report.outcome { add_versions(sum, changed) } else { sum };

@@ -1,6 +1,7 @@
 //! The game's checkpoint pages: restoring and writing them, loading and evicting them, and dividing them when shards split and merge.
 
 use super::{Game, Input};
+use actions::Action;
 use bytes::Bytes;
 use land::{Land, LazyPage, PageError, PageKey, Readiness, Rows};
 use primitives::part::Size;
@@ -99,6 +100,7 @@ impl Game {
         match (input, input.chunk()) {
             (Input::Write(Envelope::Action(_)), _) => true,
             (Input::Write(_), Some(chunk)) => self.is_evicted(chunk),
+            (Input::Write(envelope), None) if envelope.channel().is_some() => true,
             (_, chunk) => {
                 chunk.is_some_and(|it| self.is_evicted(it))
                     || self.missing_rows(self.rows_for(input)).next().is_some()
@@ -121,6 +123,29 @@ impl Game {
             }
         }
         missing
+    }
+
+    /// The further pages that `inputs` need for channels, if these `rules` are in force when they are applied.
+    pub(crate) fn missing_for_channels<'a>(
+        &self,
+        inputs: impl Iterator<Item = Input<'a>>,
+        rules: &RuleBook,
+    ) -> Vec<LazyPage> {
+        let logic = &rules.mechanics.logic;
+        let mut pages = Vec::new();
+        for input in inputs.take_while(|_| !logic.channels.is_empty()) {
+            let Input::Write(envelope) = input else { continue };
+            if let Some(channel) = envelope.channel() {
+                pages.extend(self.0.pages_for_channel(channel, logic));
+            } else if let Envelope::Action(call) = envelope
+                && let Action::Close(player) = call.request.action
+            {
+                pages.extend(self.0.pages_for_channels_on(player, logic));
+            }
+        }
+
+        pages.retain(|page| self.0.lacks_page(*page));
+        pages
     }
 
     pub(super) fn missing_rows(&self, rows: Rows) -> impl Iterator<Item = LazyPage> {

@@ -3,7 +3,7 @@
 use super::Game;
 use land::LazyPage;
 use paxos::Slot;
-use primitives::{Bucket, ChunkId, FieldId, Millis, PlayerName, WorldSeed};
+use primitives::{AccessList, Bucket, ChunkId, FieldId, Millis, PlayerName, WorldSeed};
 use std::collections::BTreeSet;
 use wire::accounts::{RecordQuery, RecordReply};
 use wire::{Holdings, Query, Reply};
@@ -83,26 +83,34 @@ impl Game {
             RecordQuery::Documents(Selection::Player(player), _) => [Some(LazyPage::Documents(player)), None],
             RecordQuery::Documents(Selection::Estate(_, chunk), _) => [Some(LazyPage::Chunk(chunk)), None],
             RecordQuery::Shared(id) => [Some(LazyPage::Shared(id)), None],
+            RecordQuery::Lines(channel, ..) => {
+                let pages = self.0.pages_for_channel(&channel, &self.rules().mechanics.logic);
+                return pages.filter(|page| self.0.lacks_page(*page)).collect();
+            }
             RecordQuery::Standing(_)
             | RecordQuery::Profile(_)
             | RecordQuery::Binding(_)
             | RecordQuery::Journal(..)
             | RecordQuery::List(..)
+            | RecordQuery::Channel(..)
             | RecordQuery::Progress(_) => [None; 2],
         };
         self.missing_rows(pages).collect()
     }
 
     /// Answers `query` at log time `now`, for the chunks that this shard `holds`, whose range ends with `last`. `changed` is as for
-    /// [`Game::missing_for`]. A list or a search of the journal finds out only on its way which pages it lacks, and returns them.
+    /// [`Game::missing_for`]. A list, a channel's update or a search of the journal finds out only on its way which pages it lacks, and
+    /// returns them. The node's `access` list says whose lines are hidden.
     pub(crate) fn answer(
         &self,
         (now, last): (Millis, Bucket),
         query: &Query,
         changed: Option<BTreeSet<FieldId>>,
         holds: impl Fn(ChunkId) -> bool,
+        access: Option<&AccessList>,
     ) -> Result<Reply, BTreeSet<LazyPage>> {
         let land = &self.0;
+        let is_deleted = |player| access.is_some_and(|list| list.standing(player).status.is_deleted());
         Ok(match query {
             Query::Field(field) => Reply::Field(land.field(*field)),
             Query::Fields(fields) => Reply::Fields(land.fields(fields).collect()),
@@ -133,6 +141,12 @@ impl Game {
                 RecordQuery::Shared(id) => RecordReply::Shared(land.shared_state(id)),
                 RecordQuery::List(first, limit) => {
                     RecordReply::List(land.list_documents(first, limit, last).map_err(BTreeSet::from_iter)?)
+                }
+                RecordQuery::Lines(channel, after, reader) => land
+                    .read_lines(now, &channel, after, reader, &is_deleted)
+                    .map_or_else(RecordReply::Rejected, RecordReply::Lines),
+                RecordQuery::Channel(id, after) => {
+                    RecordReply::Channel(land.channel_state(now, id, after, &is_deleted).map_err(BTreeSet::from_iter)?)
                 }
                 RecordQuery::Binding(id) => RecordReply::Binding(land.binding(id)),
                 RecordQuery::Journal(_, filter) => {
@@ -165,6 +179,8 @@ impl Game {
                 RecordQuery::Documents(Selection::Estate(..) | Selection::One(Holder::Key(_), _), _)
                 | RecordQuery::Shared(_)
                 | RecordQuery::List(..)
+                | RecordQuery::Lines(..)
+                | RecordQuery::Channel(..)
                 | RecordQuery::Standing(_)
                 | RecordQuery::Profile(_)
                 | RecordQuery::Binding(_)

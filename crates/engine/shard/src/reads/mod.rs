@@ -351,7 +351,8 @@ impl Reads {
         if !missing.is_empty() {
             return Err(missing);
         }
-        let reply = game.answer((machine.state().log_time(), machine.buckets().1), query, changed, holds)?;
+        let reply =
+            game.answer((machine.state().log_time(), machine.buckets().1), query, changed, holds, context.access)?;
         let cheers = game.cheer_counts(query, &undecided);
         if let (Some(rect), Reply::View(rows)) = (cacheable, &reply) {
             self.views.offer(rect, rows, &cheers);

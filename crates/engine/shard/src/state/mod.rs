@@ -168,8 +168,18 @@ impl State {
     pub fn missing(&self, batch: &Batch) -> BTreeSet<LazyPage> {
         let inputs = || batch.items.iter().filter_map(Item::input);
         // Usually no page is missing, and then none has to be pinned.
-        let game = self.game().filter(|game| inputs().any(|input| game.may_lack(input)));
-        let mut missing = game.map_or_else(BTreeSet::new, |game| game.missing_to_apply(inputs()));
+        let Some(game) = self.game().filter(|game| inputs().any(|input| game.may_lack(input))) else {
+            return BTreeSet::new();
+        };
+        let mut missing = game.missing_to_apply(inputs());
+
+        // The batch itself may bring the rules under which its later items are applied.
+        let adopted =
+            batch.items.iter().filter_map(|item| if let Item::Rules(rules) = item { Some(&**rules) } else { None });
+        for rules in std::iter::once(game.rules()).chain(adopted) {
+            missing.extend(game.missing_for_channels(inputs(), rules));
+        }
+
         missing.retain(|page| self.holds_page(*page));
         missing
     }

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use world::rules::logic::Verdict;
 use world::{
-    Bucket, CallAnswer, Change, Cheer, ChunkId, Command, DocumentKey, FeatureLevel, Holder, Millis, Outcome,
-    PlayerName, WorldSeed,
+    Bucket, CallAnswer, Change, ChannelAddress, Cheer, ChunkId, Command, DocumentKey, FeatureLevel, Holder, Millis,
+    Outcome, PlayerName, WorldSeed,
 };
 
 /// Identifies one SDK instance, not a player: 128 random bits.
@@ -121,8 +121,17 @@ impl Envelope {
         }
     }
 
-    /// The key whose documents the write changes, and its bucket.
+    /// The channel that the write is about.
+    #[inline]
+    pub fn channel(&self) -> Option<&ChannelAddress> {
+        if let Self::Action(call) = self { call.request.action.channel() } else { self.command()?.channel() }
+    }
+
+    /// The key whose documents or channel the write changes, and its bucket.
     pub fn shared_key(&self, seed: WorldSeed) -> Option<(DocumentKey, Bucket)> {
+        if let Some(channel) = self.channel() {
+            return Some((channel.holder.key()?, channel.bucket(seed)));
+        }
         let holder = self.change()?.1.other.as_ref()?.holder;
         if let Holder::Key(key) = holder { Some((key, holder.bucket(seed))) } else { None }
     }
@@ -130,8 +139,10 @@ impl Envelope {
     /// The size of the JSON values in the write. Everything else in a write is small.
     #[inline]
     pub fn payload_bytes(&self) -> usize {
-        match self.command() {
-            Some(Command::Call(answer)) => answer.bytes(),
+        match (self, self.command()) {
+            (_, Some(Command::Call(answer))) => answer.bytes(),
+            (_, Some(Command::Post(post))) => post.value.bytes(),
+            (Self::Action(call), _) if let Action::Post(post) = &call.request.action => post.value.bytes(),
             _ => self.change().map_or(0, |(_, change)| change.bytes()),
         }
     }
@@ -172,7 +183,7 @@ impl Envelope {
         match self {
             Self::Command(ticket, _) | Self::Guarded(ticket, ..) => match self.chunk() {
                 Some(chunk) => Bucket::of_chunk(seed, chunk),
-                None => Bucket::of_player(seed, &ticket.player),
+                None => self.channel().map_or_else(|| Bucket::of_player(seed, &ticket.player), |it| it.bucket(seed)),
             },
             Self::Action(call) => call.request.action.bucket(seed),
             Self::Cheer(cheer) => Bucket::of_chunk(seed, cheer.field.chunk()),

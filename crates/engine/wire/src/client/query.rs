@@ -6,6 +6,7 @@ use crate::{Holdings, field_rows};
 use intershard::Due;
 use paxos::Slot;
 use serde::{Deserialize, Serialize};
+use world::channel::Line;
 use world::{
     Account, Acorns, Block, Census, ChunkId, Document, FeatureLevel, FieldId, FieldView, PlayerName, PlayerView, Rect,
     Trade,
@@ -116,6 +117,8 @@ impl Reply {
                 RecordReply::Documents(documents) => weight_of(documents),
                 RecordReply::Shared(state) => weight_of(&state.documents),
                 RecordReply::List(page) => weight_of(&page.documents),
+                RecordReply::Lines(read) => read.lines.iter().map(Line::bytes).sum::<usize>() / BYTES_PER_FIELD,
+                RecordReply::Channel(state) => state.bytes() / BYTES_PER_FIELD,
                 RecordReply::Standing(_)
                 | RecordReply::Profile(..)
                 | RecordReply::Binding(_)

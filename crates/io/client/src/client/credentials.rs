@@ -6,7 +6,7 @@ use crate::error::{ConnectError, Error};
 use crate::player::mismatched_answer;
 use crate::profile::Profile;
 use crate::stopwatch::Stopwatch;
-use auth::SignedToken;
+use auth::{Permission, SignedToken, Subject, Token};
 use client_proto::{Applied, Reason};
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
@@ -36,6 +36,16 @@ impl Client {
         }
         self.set_token(token);
         Ok(())
+    }
+
+    /// Whether the client's token may read every document and channel, and so subscribe to them.
+    pub(crate) fn may_read_all(&self) -> bool {
+        let claims = self.inner.dialer.upgrade().and_then(|dialer| Token::unverified(&dialer.token.borrow()));
+        claims.is_some_and(|claims| match claims.subject {
+            Subject::LocalOperator | Subject::Gateway(_) => true,
+            Subject::Service(service) => service.may(Permission::Read),
+            Subject::Player(_) | Subject::Observer | Subject::Archiver => false,
+        })
     }
 
     fn set_token(&self, token: &SignedToken) {

@@ -67,7 +67,8 @@ impl From<JournalEntry> for AuditEntry {
     fn from(entry: JournalEntry) -> Self {
         let Note { verb, detail, player } = entry.note();
         let JournalEntry { id, request: ActionRequest { action, key, actor, reason }, outcome } = entry;
-        let key = Some(key).filter(|key| !key.is_empty() && matches!(action, Action::Keyed(_) | Action::Change(..)));
+        let key = Some(key)
+            .filter(|key| !key.is_empty() && matches!(action, Action::Keyed(_) | Action::Change(..) | Action::Post(_)));
         let (role, rejected) = (actor.role.word(), outcome.err().map(actions::ActionRejection::reason));
         Self {
             id,

@@ -11,10 +11,13 @@ use actions::{Action, Link, Note};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::collections::BTreeSet;
 use wire::accounts::{RecordQuery, RecordReply};
+use world::channel::{ChannelAddress, ChannelHolder, ChannelKind, Line};
 use world::document::{Reader, Selection};
 use world::grid::CHUNK;
 use world::rules::logic::HolderKind;
-use world::{Account, AccountStatus, Acorns, ChunkId, Document, FieldView, Millis, PlayerName, Rect, Standing, Trade};
+use world::{
+    Account, AccountStatus, Acorns, ChunkId, Document, FieldView, Millis, PlayerName, Rect, Rejection, Standing, Trade,
+};
 
 /// How many chunks or standings are read at a time.
 const CONCURRENT_READS: usize = 16;
@@ -63,6 +66,8 @@ pub struct Export {
     pub history: PlayerHistory,
     /// The documents on the player and on the player's fields. A player's own export lacks those that only services read.
     pub documents: Vec<Document>,
+    /// The lines in the channels on the player, with the same exception. What the player has posted elsewhere is not among them.
+    pub lines: Vec<(ChannelAddress, Line)>,
 }
 
 impl Service {
@@ -125,7 +130,8 @@ impl Service {
         let ((trades, _), progress) = tokio::try_join!(player.trades(), player.progress())?;
 
         let actions = self.actions_of(name).await?;
-        Ok(Some(Export { account, fields, trades, progress, actions, history, documents }))
+        let lines = self.lines_of(name, reader).await?;
+        Ok(Some(Export { account, fields, trades, progress, actions, history, documents, lines }))
     }
 
     /// The deleted ones among the players that an export names.
@@ -171,6 +177,20 @@ impl Service {
 
         let reads = stream::iter(selections).map(|selection| self.client.documents(selection, reader));
         reads.buffered(CONCURRENT_READS).try_concat().await
+    }
+
+    async fn lines_of(&self, name: PlayerName, reader: Reader) -> Result<Vec<(ChannelAddress, Line)>, Error> {
+        let rules = self.client.rules();
+        let mut lines = Vec::new();
+        for declared in rules.mechanics.logic.channels.iter().filter(|channel| channel.on == ChannelKind::Player) {
+            let channel = ChannelAddress { name: declared.name, holder: ChannelHolder::Player(name) };
+            match self.client.lines(channel, 0, reader, ReadOptions::strong()).await {
+                Ok(read) => lines.extend(read.lines.lines.into_iter().map(|line| (channel, line))),
+                Err(Error::Rejected(Rejection::ChannelForbidden { .. }, _)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(lines)
     }
 
     async fn fields_of(&self, name: PlayerName, chunk: ChunkId) -> Result<Vec<FieldView>, Error> {

@@ -126,6 +126,10 @@ impl Reader {
             }
             return Ok(());
         }
+        // The author of a line must not learn who has reported it.
+        if next.event.line.is_some() {
+            return Ok(());
+        }
         if self.events.len() == MAX_EXPORTED_EVENTS {
             return Err(Omission::Limit);
         }

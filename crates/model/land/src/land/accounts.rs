@@ -237,6 +237,7 @@ impl Land {
         });
         self.parts.estate_index.remove(player);
         self.erase_documents(player);
+        self.erase_channels(player);
 
         effects.begun = self.decline_all(now, player, |_| true);
         // Escrowed acorns may still return to the wallet, and a purchase may still bring a field.

@@ -69,7 +69,9 @@ impl Land {
         let repeated = matches!(&request.action, Action::Enrol(player, _) if self.account(player).is_some());
         let outcome = match &request.action {
             Action::Keyed(_) if self.parts.journal.is_full(self.level) => Err(ActionRejection::JournalFull),
-            Action::Change(..) if self.parts.journal.is_full_for_changes() => Err(ActionRejection::JournalFull),
+            Action::Change(..) | Action::Post(_) if self.parts.journal.is_full_for_changes() => {
+                Err(ActionRejection::JournalFull)
+            }
             Action::Keyed(command) => self.apply_keyed(*command, &mut effects),
             Action::Change(player, change) => self.keyed_change(now, request, *player, change),
             Action::Access(change) => self.change_access(now, *change),
@@ -88,6 +90,12 @@ impl Land {
             Action::WithdrawPrices(player, chunk) => Ok(self.withdraw_prices(now, *player, *chunk, &mut effects)),
             Action::ForgetErrands(player, first) => Ok(self.forget_errands(*player, *first)),
             Action::Own(player, action) => self.apply_own(now, *player, *action, &mut effects),
+            Action::Post(post) => {
+                self.post(now, None, post).map(ActionOutcome::Posted).map_err(ActionRejection::Change)
+            }
+            Action::RemoveLine(line) => {
+                self.remove_line(now, line).map(ActionOutcome::LineRemoved).map_err(ActionRejection::Change)
+            }
         };
 
         if let Ok(ActionOutcome::UnderWay(errand)) = outcome {
@@ -121,6 +129,7 @@ impl Land {
         may_expire && self.level >= FeatureLevel::FIFTH
             || self.parts.journal.len() > 0
             || !self.parts.tenures.is_empty()
+            || !self.parts.channels.is_unused()
             || self.access().is_ageing()
     }
 

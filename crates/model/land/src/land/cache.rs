@@ -128,12 +128,13 @@ impl Land {
     }
 }
 
-/// Rows are loaded before a whole batch is applied, so they must follow from the input alone.
+/// Rows are loaded before a whole batch is applied, so they must follow from the input alone. Only those of
+/// [channels](Land::pages_for_channel) also depend on the rules.
 impl Land {
     /// The rows for [`Land::apply`].
     #[inline]
     pub fn rows_for_command(player: &PlayerName, command: &Command) -> Rows {
-        if command.chunk().is_some() || matches!(command, Command::Register) {
+        if command.chunk().is_some() || command.channel().is_some() || matches!(command, Command::Register) {
             return [None; 2];
         }
         [Some(LazyPage::Activity(*player)), command.change().map(|_| LazyPage::Documents(*player))]
@@ -160,6 +161,8 @@ impl Land {
             | Action::Release(..)
             | Action::WithdrawPrices(..)
             | Action::ForgetErrands(..)
+            | Action::Post(_)
+            | Action::RemoveLine(_)
             | Action::Lapse(..) => [None; 2],
         }
     }

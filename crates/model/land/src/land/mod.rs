@@ -9,6 +9,7 @@
 //! | `trades` | offers, and the atomic commit of trades |
 //! | `actions`, `access`, `accounts` | keyed commands; bans and revocations; registration, logins, progress and deletion |
 //! | `documents`, `shared_documents`, `changes` | a studio's own data; its atomic changes |
+//! | `channels` | posts, reports, removals and reads of lines |
 //! | `notices` | what has changed, and the events for the history service |
 //! | `persistence`, `cache`, `paged_parts` | checkpoints, splits and merges; loading and evicting pages |
 //! | `audit`, `reconcile` | checks of a whole world; its repair after a shard has lost the end of its log |
@@ -19,6 +20,7 @@ pub mod actions;
 pub mod audit;
 pub mod cache;
 mod changes;
+mod channels;
 mod cheers;
 mod documents;
 mod errand_receiver;
@@ -39,6 +41,7 @@ use crate::page::{LazyPage, PageError, PageKey};
 use crate::parts::access::AccessRecords;
 use crate::parts::activities::Activities;
 use crate::parts::bindings::Bindings;
+use crate::parts::channels::Channels;
 use crate::parts::chunks::Chunks;
 use crate::parts::documents::PlayerDocuments;
 use crate::parts::estate_index::EstateIndex;
@@ -77,6 +80,7 @@ paged_parts! {
         profiles: Profiles,
         documents: PlayerDocuments => Documents(player),
         shared_documents: SharedDocuments => Shared(id),
+        channels: Channels => Lines(id),
         activities: Activities => Activity(player),
         histories: Histories => History(bucket, player),
         journal: Journal,
@@ -159,9 +163,15 @@ impl Land {
         self.emit(|_| WorldEvent::new(EventKind::RulesChanged));
     }
 
-    /// Gives every field that changes from now on a version above `floor`, so that no version of a lost history is used again.
+    /// Gives every field that changes from now on a version above `floor`, so that no version of a lost history is used again. The numbers
+    /// of lines skip ahead with it.
     pub fn skip_versions(&mut self, floor: u32) {
         self.parts.chunks.skip_versions(floor);
+    }
+
+    /// See [`Land::skip_versions`].
+    pub fn version_floor(&self) -> u32 {
+        self.parts.chunks.version_floor()
     }
 
     /// Carries out `player`'s command at log time `now`.
@@ -207,6 +217,12 @@ impl Land {
             (Command::Trade(bargain), None) => self.bargain(asker, now, *player, bargain),
             (Command::Edit(change), None) => self.edit(asker, now, *player, change).unwrap_or_else(Outcome::Rejected),
             (Command::Call(answer), None) => self.call(asker, now, *player, answer).unwrap_or_else(Outcome::Rejected),
+            (Command::Post(post), None) => {
+                self.post(now, Some(*player), post).map_or_else(Outcome::Rejected, Outcome::Posted)
+            }
+            (Command::ReportLine(line), None) => {
+                self.report_line(now, *player, line).map_or_else(Outcome::Rejected, |()| Outcome::LineReported)
+            }
             (_, None) => self.register(player, self.draw_birth(asker, now)),
         };
 

@@ -4,13 +4,14 @@ use super::Land;
 use actions::ActionRequest;
 use intershard::Debt;
 use std::collections::BTreeSet;
-use world::{Acorns, EventKind, FieldId, PlayerName, SharedId, WorldEvent};
+use world::{Acorns, ChannelId, EventKind, FieldId, PlayerName, SharedId, WorldEvent};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Notices {
     changed_players: BTreeSet<PlayerName>,
     changed_documents: BTreeSet<FieldId>,
     changed_shared: BTreeSet<SharedId>,
+    changed_channels: BTreeSet<ChannelId>,
     changed_fields: BTreeSet<FieldId>,
     side_payments: BTreeSet<Debt>,
     /// The events so far, while they are recorded. Only the history service turns that on.
@@ -28,6 +29,10 @@ impl Notices {
 
     pub fn shared_changed(&mut self, id: SharedId) {
         self.changed_shared.insert(id);
+    }
+
+    pub fn channel_changed(&mut self, id: ChannelId) {
+        self.changed_channels.insert(id);
     }
 
     pub fn field_changed(&mut self, field: FieldId) {
@@ -63,6 +68,11 @@ impl Land {
     /// The shared documents that have changed since the last call.
     pub fn take_changed_shared(&mut self) -> BTreeSet<SharedId> {
         std::mem::take(&mut self.notices.changed_shared)
+    }
+
+    /// The channels that have gained or lost a line since the last call.
+    pub fn take_changed_channels(&mut self) -> BTreeSet<ChannelId> {
+        std::mem::take(&mut self.notices.changed_channels)
     }
 
     /// The fields whose version a [change](world::change) has raised since the last call. No outcome shows that.

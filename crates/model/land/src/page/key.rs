@@ -5,7 +5,7 @@ use actions::journal::EntryId;
 use actions::{ACCESS_BUCKET, BindingId};
 use primitives::AccessKey;
 use serde::{Deserialize, Serialize};
-use world::{Bucket, ChunkId, CollectionName, Holder, PlayerName, SharedId, WorldSeed};
+use world::{Bucket, ChannelId, ChunkId, CollectionName, Holder, PlayerName, SharedId, WorldSeed};
 
 /// Which part of the land a page holds. The kinds sort in the order of their tag bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -49,6 +49,8 @@ pub enum PageKey {
     EstateGroup(u32),
     /// A shared document.
     Shared(SharedId),
+    /// The lines of a channel. This kind needs feature level 6.
+    Lines(ChannelId),
 }
 
 /// Names a segment of the journal.
@@ -91,6 +93,8 @@ pub enum LazyPage {
     Documents(PlayerName),
     /// See [`PageKey::Shared`].
     Shared(SharedId),
+    /// See [`PageKey::Lines`].
+    Lines(ChannelId),
 }
 
 impl LazyPage {
@@ -112,6 +116,7 @@ impl LazyPage {
             Self::History(bucket, player) => PageKey::Ran(bucket, player),
             Self::Documents(player) => PageKey::Documents(player),
             Self::Shared(id) => PageKey::Shared(id),
+            Self::Lines(id) => PageKey::Lines(id),
         }
     }
 }
@@ -131,6 +136,7 @@ impl PageKey {
     pub(crate) const SEGMENT_TAG: u8 = 15;
     pub(crate) const DOCUMENTS_TAG: u8 = 16;
     pub(crate) const SHARED_TAG: u8 = 18;
+    pub(crate) const LINES_TAG: u8 = 19;
 
     /// The bucket that a page belongs to; `None` if the page describes the whole land. A segment of the journal has entries of other
     /// buckets too, so a split must [cut](SegmentId::cut) it.
@@ -151,6 +157,7 @@ impl PageKey {
             Self::JournalSegment(id) => Some(id.bucket()),
             Self::Access(_) => Some(ACCESS_BUCKET),
             Self::Shared(id) => Some(id.hash.bucket()),
+            Self::Lines(id) => Some(id.bucket()),
         }
     }
 
@@ -183,6 +190,7 @@ impl PageKey {
             Self::Documents(name) => (Self::DOCUMENTS_TAG, &[][..], Some(name)),
             Self::EstateGroup(number) => (17, &number.to_be_bytes()[..], None),
             Self::Shared(id) => return write_compound(into, Self::SHARED_TAG, id),
+            Self::Lines(id) => return write_compound(into, Self::LINES_TAG, id),
         };
         let name = name.map_or(&[][..], PlayerName::as_bytes);
         into.push(tag);
@@ -217,6 +225,7 @@ impl PageKey {
             [Self::DOCUMENTS_TAG, ref text @ ..] => name(text).map(Self::Documents),
             [17, a, b, c, d] => Some(Self::EstateGroup(u32::from_be_bytes([a, b, c, d]))),
             [Self::SHARED_TAG, ref id @ ..] => decode_exact(id).ok().map(Self::Shared),
+            [Self::LINES_TAG, ref id @ ..] => decode_exact(id).ok().map(Self::Lines),
             _ => None,
         };
         // MessagePack has several encodings of a value, but a page has one key.

@@ -9,6 +9,7 @@
 //! | `ledger` | wallets, the outbox of payments to them, and the totals |
 //! | `profiles`, `documents` | players' logins and progress; a studio's own data, loaded on demand |
 //! | `shared_documents` | the documents under keys; loaded on demand |
+//! | `channels` | the lines of channels; loaded on demand |
 //! | `activities`, `histories` | players' outgoing errands and trades; the errands that ran here; idle ones are loaded on demand |
 //! | `journal` | audited actions; loaded on demand |
 //! | `bindings`, `request_keys` | first-wins records |
@@ -18,6 +19,7 @@
 pub mod access;
 pub mod activities;
 pub mod bindings;
+pub mod channels;
 pub mod chunks;
 mod clock_hand;
 mod dirty_set;

@@ -117,6 +117,11 @@ impl<R: PagedRow> PagedTable<R> {
         self.resident.iter().filter_map(|(key, cached)| Some((key, cached.row.as_ref()?)))
     }
 
+    /// Whether the table has never had a row, as far as it knows.
+    pub fn is_unused(&self) -> bool {
+        self.resident_bytes == self.absent_bytes && self.stored.is_empty()
+    }
+
     pub fn index(&self) -> &R::Index {
         &self.index
     }

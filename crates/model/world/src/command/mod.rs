@@ -6,12 +6,15 @@ mod verbs;
 pub use verbs::{Command, Deed, Verb};
 
 use crate::trade::Odd;
-use crate::{Acorns, Bargain, BuildingId, Change, CharacterId, ChunkId, CropId, FieldId};
+use crate::{Acorns, Bargain, BuildingId, Change, ChannelAddress, CharacterId, ChunkId, CropId, FieldId};
 use std::fmt;
 use std::str::FromStr;
 
 /// The words of the commands that are not in the table of verbs, by [`Command::label`].
-const OTHER_WORDS: [&str; 6] = ["offer_trade", "accept_trade", "decline_trade", "register", "edit", "call"];
+const OTHER_WORDS: [&str; 8] =
+    ["offer_trade", "accept_trade", "post", "decline_trade", "register", "edit", "call", "report_line"];
+/// This many of them, from the first on, can have a guard.
+const GUARDABLE_OTHERS: usize = 3;
 
 /// The arguments of all verbs, for [`Verb::command`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -70,12 +73,22 @@ impl Command {
         Self::Build { field, building, at_most: (costs > Acorns::ZERO).then_some(costs) }
     }
 
-    /// The chunk at which the command begins; `None` if it begins at the player's wallet.
+    /// The chunk at which the command begins; `None` if it begins at the player's wallet or at a [channel](Command::channel).
     #[inline]
     pub fn chunk(&self) -> Option<ChunkId> {
         match self {
             Self::Edit(change) => change.only_field().map(|part| part.field.chunk()),
             _ => self.field().filter(|_| self.funds().is_none()).map(FieldId::chunk),
+        }
+    }
+
+    /// The channel that the command is about.
+    #[inline]
+    pub fn channel(&self) -> Option<&ChannelAddress> {
+        match self {
+            Self::Post(post) => Some(&post.channel),
+            Self::ReportLine(line) => Some(&line.channel),
+            _ => None,
         }
     }
 
@@ -105,13 +118,14 @@ impl Command {
             }
             Self::Edit(change) => change.check_own().err().map(|invalid| invalid.to_string()),
             Self::Call(answer) => answer.check().err().map(|invalid| invalid.to_string()),
+            Self::Post(post) => post.defect(),
             _ => None,
         }
     }
 
     /// The words of the commands that can have a guard.
     pub fn guardable() -> impl Iterator<Item = &'static str> {
-        Verb::ALL.iter().map(|verb| verb.word()).chain(OTHER_WORDS.into_iter().take(2))
+        Verb::ALL.iter().map(|verb| verb.word()).chain(OTHER_WORDS.into_iter().take(GUARDABLE_OTHERS))
     }
 
     /// The word for the command in guards and metrics.
@@ -132,11 +146,13 @@ impl Command {
             Self::Trade(bargain) => match **bargain {
                 Bargain::Offer { .. } => 0,
                 Bargain::Accept(_) => 1,
-                Bargain::Decline(_) => 2,
+                Bargain::Decline(_) => 3,
             },
-            Self::Edit(_) => 4,
-            Self::Call(_) => 5,
-            _ => self.verb().map_or(3, |verb| OTHER_WORDS.len() + verb as usize),
+            Self::Post(_) => 2,
+            Self::Edit(_) => 5,
+            Self::Call(_) => 6,
+            Self::ReportLine(_) => 7,
+            _ => self.verb().map_or(4, |verb| OTHER_WORDS.len() + verb as usize),
         }
     }
 }

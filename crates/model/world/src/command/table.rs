@@ -33,6 +33,10 @@ macro_rules! verbs {
             Edit(Box<$crate::Change>),
             /// Carry out what the game server has answered to the player's call. Only a gateway sends it.
             Call(Box<$crate::CallAnswer>),
+            /// Append a line to a channel.
+            Post(Box<$crate::channel::Post>),
+            /// Ask support to look at a line.
+            ReportLine(Box<$crate::channel::LineId>),
         }
 
         /// What a command about a field has done, with the acorns that it has earned or cost.
@@ -86,7 +90,7 @@ macro_rules! verbs {
             pub fn verb(&self) -> Option<Verb> {
                 match self {
                     $(Self::$verb { .. } => Some(Verb::$verb),)*
-                    Self::Register | Self::Trade(_) | Self::Edit(_) | Self::Call(_) => None,
+                    Self::Register | Self::Trade(_) | Self::Edit(_) | Self::Call(_) | Self::Post(_) | Self::ReportLine(_) => None,
                 }
             }
 
@@ -95,7 +99,7 @@ macro_rules! verbs {
             pub fn field(&self) -> Option<$crate::FieldId> {
                 match *self {
                     $(Self::$verb { field, .. })|* => Some(field),
-                    Self::Register | Self::Trade(_) | Self::Edit(_) | Self::Call(_) => None,
+                    Self::Register | Self::Trade(_) | Self::Edit(_) | Self::Call(_) | Self::Post(_) | Self::ReportLine(_) => None,
                 }
             }
 

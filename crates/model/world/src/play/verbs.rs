@@ -14,7 +14,12 @@ impl<S: Surroundings> Play<'_, S> {
     pub fn apply(&mut self, context: Context<'_>, command: &Command, funds: Acorns) -> Result<Played, Rejection> {
         let free = |deed| Played { deed, cost: Acorns::ZERO };
         self.recorded(context, |play| match *command {
-            Command::Register | Command::Trade(_) | Command::Edit(_) | Command::Call(_) => {
+            Command::Register
+            | Command::Trade(_)
+            | Command::Edit(_)
+            | Command::Call(_)
+            | Command::Post(_)
+            | Command::ReportLine(_) => {
                 unreachable!("the command has no field")
             }
             Command::Claim { character, .. } => play.claim(context, character).map(free),

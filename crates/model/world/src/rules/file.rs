@@ -2,6 +2,7 @@
 //!
 //! Parsing is strict, because a typo would affect every player: unknown keys are refused, and every error names file, line and value.
 
+mod channels;
 mod logic;
 mod mechanics;
 mod theme;
@@ -127,6 +128,8 @@ struct WorldFile {
     camps: Option<mechanics::CampsTable>,
     #[serde(default)]
     collections: Vec<logic::CollectionRow>,
+    #[serde(default)]
+    channels: Vec<channels::ChannelRow>,
     #[serde(default)]
     guards: Vec<logic::GuardRow>,
     calls: Option<logic::CallsTable>,

@@ -1,5 +1,6 @@
-//! What a world declares for a studio's own game: collections of documents, guards, and the limits of calls and boosts. It needs feature level 4.
+//! What a world declares for a studio's own game: collections of documents, channels, guards, and the limits of calls and boosts. It needs feature level 4.
 
+use super::channels::ChannelRules;
 use crate::document::Reader;
 use crate::{Acorns, Boost, CollectionName, Command, Holder, PlayerName, Rejection};
 use serde::{Deserialize, Serialize};
@@ -31,9 +32,12 @@ pub struct GameLogic {
     /// The most that changes may add to one crop.
     #[serde(default)]
     pub max_boost: Boost,
+    /// The channels.
+    #[serde(default)]
+    pub channels: Vec<ChannelRules>,
 }
 
-primitives::serialize_trailing!(GameLogic as "GameLogic" { collections, guards, max_call_grant; retries_conflicts, max_boost });
+primitives::serialize_trailing!(GameLogic as "GameLogic" { collections, guards, max_call_grant; retries_conflicts, max_boost, channels });
 
 /// One kind of document. Each holder has at most one document of a collection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -107,6 +111,16 @@ impl GameLogic {
     /// Whether the world declares nothing.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
+    }
+
+    pub(super) fn needs_level_6(&self) -> bool {
+        !self.channels.is_empty()
+    }
+
+    /// What is left of it for a client of feature level 5.
+    pub(super) fn without_level_6(mut self) -> Self {
+        self.channels.clear();
+        self
     }
 
     /// What is left of it for a client of feature level 4.

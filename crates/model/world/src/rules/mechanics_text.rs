@@ -20,6 +20,10 @@ fn list(values: impl Iterator<Item = String>) -> String {
     format!("[{}]", values.collect::<Vec<_>>().join(", "))
 }
 
+fn hours(hours: u32) -> String {
+    quoted(&if hours.is_multiple_of(24) { format!("{}d", hours / 24) } else { format!("{hours}h") })
+}
+
 impl RuleBook {
     /// The keys that turn on this rule book's mechanics. Those of one owner follow each other, unless the owner is an entry of the rule book.
     pub(super) fn settings(&self) -> Vec<Setting> {
@@ -46,12 +50,8 @@ impl RuleBook {
         let entry = |kind, id| format!("{kind}s.{}", self.entry_name(kind, id));
         let crop = |id: CropId| quoted(self.entry_name(EntryKind::Crop, id.0));
         let terrain = |terrain: Terrain| quoted(terrain.word());
-        if let Some(hours) = lapses_after_h {
-            set(
-                "rules",
-                "lapses_after",
-                quoted(&if hours % 24 == 0 { format!("{}d", hours / 24) } else { format!("{hours}h") }),
-            );
+        if let Some(after) = lapses_after_h {
+            set("rules", "lapses_after", hours(*after));
         }
         if *binds_starting_acorns {
             set("rules", "binds_starting_acorns", true.to_string());
@@ -131,7 +131,7 @@ impl RuleBook {
 }
 
 fn describe_logic(
-    GameLogic { collections, guards, max_call_grant, retries_conflicts, max_boost }: &GameLogic,
+    GameLogic { collections, guards, max_call_grant, retries_conflicts, max_boost, channels }: &GameLogic,
     set: &mut impl FnMut(&str, &str, String),
 ) {
     for collection in collections {
@@ -144,6 +144,20 @@ fn describe_logic(
         if collection.on == HolderKind::Field {
             set(&owner, "ends_with_ownership", collection.ends_with_ownership.to_string());
         }
+    }
+
+    for channel in channels {
+        let owner = format!("channels.{}", channel.name);
+        set(&owner, "name", quoted(channel.name.as_str()));
+        set(&owner, "on", quoted(channel.on.word()));
+        set(&owner, "read", quoted(channel.read.read_word()));
+        set(&owner, "post", quoted(channel.post.word()));
+        if let Some(collection) = channel.readers {
+            set(&owner, "readers", quoted(collection.as_str()));
+        }
+        set(&owner, "keep", channel.keep.to_string());
+        set(&owner, "max_age", hours(channel.max_age_h));
+        set(&owner, "max_bytes", channel.max_bytes.to_string());
     }
 
     for guard in guards {

@@ -4,6 +4,7 @@
 //! are positions in its tables, and fields store ids: a newer version may append entries and change numbers, but never reorder or remove
 //! entries. All arithmetic is on integer percentages, so every replica agrees.
 
+pub mod channels;
 pub mod duration;
 pub mod file;
 pub mod logic;
@@ -151,7 +152,9 @@ pub struct NoSuchEntry {
 impl RuleBook {
     /// The feature level that a program must read to decode these rules.
     pub fn since(&self) -> FeatureLevel {
-        if self.mechanics.logic != self.mechanics.logic.without_level_5() {
+        if self.mechanics.logic.needs_level_6() {
+            FeatureLevel::SIXTH
+        } else if self.mechanics.logic != self.mechanics.logic.without_level_5() {
             FeatureLevel::FIFTH
         } else if self.mechanics.needs_level_4() {
             FeatureLevel::FOURTH
@@ -172,6 +175,8 @@ impl RuleBook {
             self.mechanics = self.mechanics.without_level_4();
         } else if level < FeatureLevel::FIFTH {
             self.mechanics.logic = self.mechanics.logic.without_level_5();
+        } else if level < FeatureLevel::SIXTH {
+            self.mechanics.logic = self.mechanics.logic.without_level_6();
         }
         self
     }

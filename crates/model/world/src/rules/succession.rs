@@ -1,7 +1,7 @@
 //! Updating the rules of a running world: whether a new rule book is compatible, and how it differs.
 
 use super::{Effects, RuleBook};
-use crate::{CollectionName, EntryKind};
+use crate::{ChannelName, CollectionName, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use primitives::Difference;
@@ -35,6 +35,14 @@ pub enum NotASuccessor {
     Collection {
         /// Its name.
         name: CollectionName,
+        /// What is wrong.
+        why: &'static str,
+    },
+    /// A channel has changed in a way that its lines do not allow.
+    #[error("the channel '{name}' {why}")]
+    Channel {
+        /// Its name.
+        name: ChannelName,
         /// What is wrong.
         why: &'static str,
     },
@@ -77,6 +85,11 @@ impl RuleBook {
         for collection in &self.mechanics.logic.collections {
             if let Some(why) = collection.conflict(next.mechanics.logic.collection(collection.name)) {
                 return Err(NotASuccessor::Collection { name: collection.name, why });
+            }
+        }
+        for channel in &self.mechanics.logic.channels {
+            if let Some(why) = channel.conflict(next.mechanics.logic.channel(channel.name)) {
+                return Err(NotASuccessor::Channel { name: channel.name, why });
             }
         }
         Ok(())

@@ -52,7 +52,11 @@ pub(super) fn load_pending(world: &mut Replay) -> Result<(), Error> {
 
     let player_of = |row: &LazyPage| match *row {
         LazyPage::Activity(player) | LazyPage::History(_, player) => Some(player),
-        LazyPage::Chunk(_) | LazyPage::Journal(_) | LazyPage::Documents(_) | LazyPage::Shared(_) => None,
+        LazyPage::Chunk(_)
+        | LazyPage::Journal(_)
+        | LazyPage::Documents(_)
+        | LazyPage::Shared(_)
+        | LazyPage::Lines(_) => None,
     };
     let players: BTreeSet<PlayerName> = rows.iter().filter_map(player_of).collect();
     for (shard, _) in world.ranges() {

@@ -134,7 +134,9 @@ fn reconcile_shards(world: &mut Replay, recovered: &BTreeSet<ShardId>) -> Result
     // Trades are settled first: their participants may have applied the next version of a field.
     let reconciliation = settle_pending(&mut parts);
     for part in parts.iter_mut().filter(|part| part.is_recovered) {
-        part.land.skip_versions(audit.highest_version.saturating_add(SKIPPED_VERSIONS));
+        // The lost history may have used the versions and line numbers that an earlier recovery had skipped to.
+        let highest = audit.highest_version.max(part.land.version_floor());
+        part.land.skip_versions(highest.saturating_add(SKIPPED_VERSIONS));
     }
     for ended in reconciliation.ended {
         world.get_mut(home(ended.1.player))?.state.conclude(&ended.into());

@@ -34,6 +34,16 @@ impl HasReceipts for FieldRead {
     }
 }
 
+impl HasReceipts for client::ChannelRead {
+    fn receipts(&mut self) -> &mut [Receipt] {
+        std::slice::from_mut(&mut self.receipt)
+    }
+
+    fn sla(&mut self) -> Option<&mut SlaResult> {
+        self.sla.as_mut()
+    }
+}
+
 impl HasReceipts for DocumentRead {
     fn receipts(&mut self) -> &mut [Receipt] {
         std::slice::from_mut(&mut self.receipt)

@@ -222,6 +222,9 @@ fn arguments(command: &Command, rules: &RuleBook) -> Value {
             }
             _ => json!({}),
         },
+        Command::Post(ref post) => {
+            json!({ "channel": api_json::Channel::from(&post.channel), "value": api_json::JsonValue(post.value.clone()) })
+        }
         _ => json!({}),
     }
 }

@@ -5,9 +5,9 @@
 //! | `calls` | asks the server, and logs its answer in the caller's shard |
 //! | `guards` | asks the server, and sends its verdict with the command |
 //! | `submitter` | binds an HTTP request's idempotency key, and submits its commands |
-//! | `collections` | finds the collection that a client names |
+//! | `declarations` | finds the collection or the channel that a client names |
 
 pub mod calls;
-pub mod collections;
+pub mod declarations;
 pub mod guards;
 pub mod submitter;

@@ -14,8 +14,8 @@ pub const MAX_MESSAGE: usize = 16 << 10;
 /// The most shards for which `hello` says what the client has seen.
 pub const MAX_SEEN: usize = 128;
 /// The additions to the protocol that this gateway supports.
-pub const FEATURES: [&str; 9] =
-    ["cheers", "slas", "events", "sites", "documents", "quiet", "shared", "screen", "requests"];
+pub const FEATURES: [&str; 10] =
+    ["cheers", "slas", "events", "sites", "documents", "quiet", "shared", "screen", "requests", "channels"];
 /// The addition that needs feature level 4: [`Hello::follows`].
 pub const FOLLOWS: &str = "follows";
 /// The addition that needs several gateways: naming an area can lead to another one.
@@ -65,6 +65,15 @@ pub enum ToGateway {
     /// A request of the HTTP API. Like `follow`, it is not in the TypeScript union.
     #[ts(skip)]
     Request(ApiRequest),
+    /// Follows a channel. Like `follow`, it is not in the TypeScript union.
+    #[ts(skip)]
+    Listen(Listen),
+    /// Ends the `listen` with this `id`. It has no answer.
+    #[ts(skip)]
+    Unlisten {
+        /// The `id` of the `listen`.
+        id: u32,
+    },
     /// A keep-alive.
     Ping {
         /// Repeated in the answer.
@@ -203,6 +212,29 @@ pub struct Follow {
     pub id: u32,
     /// At most 16, as `[collection, key]` each.
     pub documents: Vec<(String, String)>,
+}
+
+/// A channel that the client follows from now on.
+#[derive(Clone, Debug, PartialEq, Deserialize, TS)]
+pub struct Listen {
+    /// Repeated in each `lines`, and in the `problem` that refuses or ends them. It replaces an earlier `listen` with the same id.
+    pub id: u32,
+    /// Which channel.
+    pub channel: api_json::Channel,
+    /// The last `next` that the client has had; by default it gets all lines that the channel keeps.
+    #[serde(default)]
+    #[ts(optional, type = "number")]
+    pub after: u64,
+}
+
+/// What is new in a channel. The first such message comes at once.
+#[derive(Clone, Debug, PartialEq, Serialize, TS)]
+pub struct PushedLines {
+    /// The `id` of the `listen`.
+    pub id: u32,
+    /// The news.
+    #[serde(flatten)]
+    pub lines: api_json::Lines,
 }
 
 /// A request to one of the HTTP API's routes for playing.
@@ -377,6 +409,17 @@ pub enum Pushed {
     /// A shared document, at once and after every change. Like `follow`, it is not in the TypeScript union.
     #[ts(skip)]
     Document(Box<api_json::SharedDocument>),
+    /// Lines of a channel. Like `listen`, it is not in the TypeScript union.
+    #[ts(skip)]
+    Lines(Box<PushedLines>),
+    /// The client may not read the channel of the `listen` with this id, or no longer.
+    #[ts(skip)]
+    Problem {
+        /// The `id` of the `listen`.
+        id: u32,
+        /// The reason.
+        problem: Box<Details>,
+    },
 }
 
 /// What a client needs to know to begin.
@@ -403,7 +446,7 @@ pub struct Welcome {
     #[ts(optional, as = "Option<u32>")]
     pub each: u32,
     /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`, `sites`, `documents`, `quiet`, `shared`, `follows`,
-    /// `screen`, `requests`, `areas`. Early gateways leave it out.
+    /// `screen`, `requests`, `channels`, `areas`. Early gateways leave it out.
     #[ts(optional, as = "Option<Vec<String>>")]
     pub features: Vec<&'static str>,
     /// A random sample of the other gateways, those of this region first. It has some of every region.

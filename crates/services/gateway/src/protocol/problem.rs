@@ -25,7 +25,7 @@ pub enum Kind {
     MethodNotAllowed,
     /// A path, query, header, body or message is malformed.
     BadRequest,
-    /// The member `known` lists the characters, crops, buildings or collections that exist.
+    /// The member `known` lists the characters, crops, buildings, collections or channels that exist.
     UnknownEntry,
     UnknownQuery,
     OtherProtocol,

@@ -156,7 +156,10 @@ impl HubState {
             Notice::Freshness(freshness) => self.on_freshness(freshness),
             Notice::Unsupported(Topic::Chunk(chunk)) => self.poll_instead(Block::of_chunk(chunk)),
             Notice::Unsupported(Topic::Tiles(block)) => self.poll_instead(block),
-            Notice::Unsupported(Topic::Player(_) | Topic::Shared(_)) | Notice::Player(..) | Notice::Shared(..) => {}
+            Notice::Unsupported(Topic::Player(_) | Topic::Shared(_) | Topic::Channel(_))
+            | Notice::Player(..)
+            | Notice::Shared(..)
+            | Notice::Channel(..) => {}
         }
     }
 

@@ -120,7 +120,7 @@ impl Node {
     pub(super) fn send_history_answers(&mut self, now: host::Mono) {
         for (conn, mut answers) in self.history.take_answers(now) {
             for answer in &mut answers {
-                Redaction(&*self.gate).document_values(&mut answer.body);
+                Redaction(&*self.gate).quoted_values(&mut answer.body);
             }
             self.answer_all(conn, &answers);
         }

@@ -69,7 +69,11 @@ impl Cluster {
             Operation::Change(ref change) => self.oracle.on_change_begun(change),
             Operation::Cheer(field) => self.oracle.on_cheer_begun(Cheer { field, player: player.name() }),
             Operation::Action(action) => self.oracle.on_action_begun(self.now, &action.request()),
-            Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) | Operation::Deliver(_) => {}
+            Operation::Read(..)
+            | Operation::SlaRead(..)
+            | Operation::ReadCheers(..)
+            | Operation::Deliver(_)
+            | Operation::Channel(_) => {}
         }
         player.wait_for(op, operation, invocation, probed_shard);
         self.digest.mix((number as u64) << 32 | op.slot() as u64);
@@ -118,6 +122,9 @@ impl Cluster {
         }
         if self.plan.features.changes {
             self.play_changes(number);
+        }
+        if self.plan.features.channels {
+            self.play_channels(number);
         }
         if self.plan.features.commons.is_some() {
             self.play_commons(number);
@@ -201,6 +208,7 @@ impl Cluster {
             self.check_cheers(number, &pending.operation, success, &details);
             self.check_action(&pending.operation, success);
             self.check_change(&pending, success);
+            self.check_post(&pending.operation, success);
         }
         match &result {
             Ok(Success::Changed | Success::Acted(..) | Success::Cheered(_)) => {}
@@ -262,7 +270,9 @@ impl Cluster {
         match pending.operation.clone() {
             // A cheer that has failed may still be counted, but need not be.
             Operation::Cheer(_) => self.stats.failed_cheers += 1,
-            Operation::Action(_) | Operation::Deliver(_) | Operation::Change(_) => self.stats.failed_actions += 1,
+            Operation::Action(_) | Operation::Deliver(_) | Operation::Change(_) | Operation::Channel(_) => {
+                self.stats.failed_actions += 1;
+            }
             Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) => {
                 self.stats.failed_reads += 1;
                 self.oracle.on_not_applied(&pending.invocation);
@@ -474,6 +484,7 @@ fn field_ops(player: PlayerName, operation: Operation, in_commons: bool) -> Vec<
         | Operation::Action(_)
         | Operation::Deliver(_)
         | Operation::Change(_)
+        | Operation::Channel(_)
         | Operation::ReadCheers(..) => Vec::new(),
     }
 }

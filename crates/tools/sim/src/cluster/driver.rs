@@ -195,7 +195,8 @@ impl Cluster {
                     land::LazyPage::Activity(_)
                     | land::LazyPage::History(..)
                     | land::LazyPage::Documents(_)
-                    | land::LazyPage::Shared(_) => {
+                    | land::LazyPage::Shared(_)
+                    | land::LazyPage::Lines(_) => {
                         self.stats.row_loads += 1;
                     }
                 }

@@ -10,8 +10,9 @@ use land::Land;
 use std::collections::BTreeMap;
 use wire::Receipt;
 use wire::stream::Topic;
+use world::channel::{ChannelId, ChannelState};
 use world::shared::{SharedId, SharedState};
-use world::{Block, Census, Document, FeatureLevel, FieldId, FieldView, PlayerState, Rect, Zoom};
+use world::{Block, Census, Document, FeatureLevel, FieldId, FieldView, Millis, PlayerState, Rect, Zoom};
 
 /// The probability that a player changes a subscription when it acts.
 const CHANGE_PPM: u32 = 150_000;
@@ -32,6 +33,8 @@ pub struct Mirror {
     pub state: Option<Box<PlayerState>>,
     /// A shared document.
     pub shared: Option<SharedState>,
+    /// A channel.
+    pub channel: Option<ChannelState>,
     /// A block's cells.
     pub cells: BTreeMap<u16, Census>,
     /// The receipt of the last update of a chunk or a player.
@@ -73,11 +76,13 @@ impl Cluster {
 
         let hot = *self.random.pick(&self.hot);
         let field = self.random.pick(&self.pools).field(self.random.index(NEAR_FIELDS)).unwrap_or(hot);
-        let topic = match self.random.below(if self.plan.features.changes { 5 } else { 4 }) {
+        let features = &self.plan.features;
+        let topic = match self.random.below(4 + u64::from(features.changes) + 2 * u64::from(features.channels)) {
             0 => Topic::Player(self.random.pick(&self.players).name()),
             1 => Topic::Chunk(hot.chunk()),
             2 => Topic::Chunk(field.chunk()),
             4 => Topic::Shared(SharedId::new(chest(), self.random.pick(&guilds()))),
+            5.. => Topic::Channel(self.random.pick(&self.channels()).id(SEED)),
             _ => Topic::Tiles(Block::of(*self.random.pick(&Zoom::all().skip(1).collect::<Vec<_>>()), field)),
         };
         self.subscribe(number, topic);
@@ -98,6 +103,7 @@ impl Cluster {
                     (mirror.state, mirror.receipt) = (Some(state), Some(receipt));
                 }
                 Notice::Shared(id, state, receipt) => self.on_shared(number, id, state, receipt),
+                Notice::Channel(id, update, receipt) => self.on_channel(number, id, update, receipt),
                 Notice::Unsupported(_) => {}
             }
         }
@@ -133,6 +139,24 @@ impl Cluster {
         }
         mirror.shared = Some(state);
         mirror.receipt = Some(receipt);
+    }
+
+    fn on_channel(&mut self, number: PlayerNo, id: ChannelId, update: ChannelState, receipt: Receipt) {
+        let channel = self.channel_with(id);
+        let Some(mirror) = self.subscribers.mirrors.get_mut(&(number, Topic::Channel(id))) else { return };
+        mirror.receipt = Some(receipt);
+
+        let whole = mirror.channel.get_or_insert_with(|| ChannelState::empty(0));
+        let before = whole.last();
+        whole.extend(update);
+        if whole.last() < before {
+            self.oracle.report(
+                self.now,
+                "subscriptions",
+                format!("{channel} went back from line {before} to {whole:?}"),
+            );
+        }
+        self.oracle.on_lines(self.now, &channel, whole.dropped + 1..=whole.last(), &whole.lines);
     }
 
     fn on_tiles(&mut self, number: PlayerNo, TilesUpdate { block, is_whole, cells, proven }: TilesUpdate) {
@@ -198,6 +222,7 @@ impl Cluster {
                     mirror.state.as_ref().is_some_and(|state| **state == land.player_state(&player, state.time))
                 }
                 (Topic::Shared(id), Some(land)) => mirror.shared == Some(land.shared_state(id)),
+                (Topic::Channel(id), Some(land)) => mirror.has_channel(id, land),
                 (Topic::Tiles(block), _) => mirror.has_tiles(block, lands.values()),
                 (_, None) => false,
             };
@@ -214,6 +239,15 @@ impl Mirror {
         let has_cheers = land.cheers_in(rect).all(|(field, count)| self.cheers.get(&field) >= Some(&count));
         let has_documents = self.documents.values().eq(&land.public_documents(rect.corner().chunk(), None));
         has_cheers && has_documents && self.fields.values().eq(&land.touched_in(rect, |_| true))
+    }
+
+    /// Lines expire and readers change without an update, so only the lines that both keep are compared.
+    fn has_channel(&self, id: ChannelId, land: &Land) -> bool {
+        let current = land.channel_state(Millis(0), id, 0, &|_| false);
+        self.channel.as_ref().zip(current.ok()).is_some_and(|(own, current)| {
+            let dropped = own.dropped.max(current.dropped);
+            own.last() == current.last() && own.lines_after(dropped).lines == current.lines_after(dropped).lines
+        })
     }
 
     fn has_tiles<'a>(&self, block: Block, lands: impl Iterator<Item = &'a Land>) -> bool {

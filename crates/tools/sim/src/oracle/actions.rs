@@ -38,10 +38,11 @@ fn is_transient(acted: &Acted) -> bool {
 }
 
 impl ActionLog {
-    /// Records that a chosen slot has applied `request`. Changes have a check of their own.
+    /// Records that a chosen slot has applied `request`. Changes and channels have checks of their own.
     pub fn on_decided(&mut self, request: &ActionRequest, acted: Acted) {
         if request.action.is_audited()
             && !matches!(request.action, Action::Change(..))
+            && request.action.channel().is_none()
             && !acted.repeated
             && !is_transient(&acted)
             && acted.outcome != Err(ActionRejection::KeyReused)

@@ -105,8 +105,12 @@ impl Oracle {
         self.offers.observe(&events, land);
         self.trades.record_prepared((shard, slot), prepared, land);
         let (grant, mut outcomes) = (land.rules().starting_acorns, Vec::new());
+        let mut lines = Ok(());
         for (item, result) in batch.items.iter().zip(results) {
             let ItemResult::Output(output) = result else { continue };
+            if let Item::Write(envelope) = item {
+                lines = lines.and(self.lines.follow(envelope, &output));
+            }
             match (output, item.input().and_then(Input::ticket)) {
                 // An event will carry the outcome.
                 (
@@ -165,6 +169,9 @@ impl Oracle {
         self.check_commons(time, shard, &batch, recorded);
         for (command, outcome) in outcomes {
             self.record_outcome(time, command, outcome);
+        }
+        if let Err(what) = lines {
+            self.report(time, "lines", what);
         }
         if let Err(changed) = goods {
             self.report(time, "goods as offered", changed);

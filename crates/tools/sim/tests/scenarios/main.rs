@@ -6,6 +6,7 @@ mod auto_splits;
 mod background;
 mod backups;
 mod changes;
+mod channels;
 mod cheers;
 mod claims;
 mod clocks;

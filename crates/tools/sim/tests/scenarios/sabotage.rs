@@ -226,3 +226,14 @@ fn a_change_that_takes_effect_in_part_is_detected() {
 fn a_change_that_takes_effect_twice_is_detected() {
     assert_detected(&["changes"], 5, Sabotage::FreshKeys, |plan| plan.features.changes = true);
 }
+
+#[test]
+fn a_line_that_is_appended_or_pushed_twice_is_detected() {
+    for sabotage in [Sabotage::FreshKeys, Sabotage::DoubledLines] {
+        assert_detected(&["lines", "changes"], 5, sabotage, |plan| {
+            plan.features.changes = true;
+            plan.features.channels = true;
+            plan.features.subscriptions = true;
+        });
+    }
+}

@@ -7,6 +7,7 @@ use paxos::Slot;
 use placement::ShardId;
 use primitives::{ChunkId, Rect};
 use std::collections::BTreeSet;
+use wire::accounts::{RecordQuery, RecordReply};
 use wire::stream::{Resume, Subscribe, Topic, TopicKind, Update};
 use wire::{CheerCounts, Query, Reply};
 
@@ -31,11 +32,13 @@ pub(super) struct Subscription {
     is_dirty: bool,
     /// The cells that the client lacks; `None` for all.
     cells: Option<BTreeSet<u16>>,
+    /// The client has a channel's lines up to this number.
+    last_line: u64,
 }
 
 impl Subscription {
     pub fn new(Subscribe { id, resume }: Subscribe) -> Self {
-        Self { id, resume, is_confirmed: false, is_dirty: true, cells: None }
+        Self { id, resume, is_confirmed: false, is_dirty: true, cells: None, last_line: 0 }
     }
 
     pub fn id(&self) -> u64 {
@@ -84,9 +87,14 @@ impl Subscription {
         }
 
         // Subscribers who were up to date lack the same change.
-        let gap = Gap { topic, shard, seen, cells: self.cells.clone() };
+        let gap = Gap { topic, shard, seen, cells: self.cells.clone(), last_line: self.last_line };
         let update = sources.read_once(gap, |sources| self.read(topic, resume, sources))?;
-        if let Update::State { receipt, .. } = &update {
+        if let Update::State { reply, receipt, .. } = &update {
+            if let Reply::Record(record) = reply
+                && let RecordReply::Channel(channel) = &**record
+            {
+                self.last_line = channel.last();
+            }
             self.resume = Some(Resume { shard, seen: (shard, receipt.slot) });
             self.note_sent();
         }
@@ -103,7 +111,12 @@ impl Subscription {
                 documents = sources.replicas().get(shard)?.state().game()?.public_documents(chunk, self.cells.as_ref());
                 fields
             }
-            TopicKind::Record(query) => sources.peek(shard, &Query::Record(Box::new(query)))?,
+            TopicKind::Record(mut query) => {
+                if let RecordQuery::Channel(_, after) = &mut query {
+                    *after = self.last_line;
+                }
+                sources.peek(shard, &Query::Record(Box::new(query)))?
+            }
             TopicKind::Tiles(_) => return Some(Update::Moved),
         };
         let receipt = sources.receipt(shard)?;

@@ -10,6 +10,7 @@ use placement::ShardId;
 use std::fmt::Debug;
 use wire::accounts::ActionCall;
 use wire::{ClientId, Envelope, Order, RequestNo, Ticket};
+use world::channel::{ChannelAddress, ChannelHolder, LineId, Post};
 use world::{
     Acorns, Bargain, Bucket, Change, CharacterId, Cheer, CollectionName, Command, CropId, DocumentKey, Edit,
     FeatureLevel, FieldId, Goods, Holder, Json, KeyHash, Millis, PlayerName, SharedId, TradeState, World,
@@ -21,6 +22,11 @@ const COLLECTIONS: &str = "collections = [
     { name = 'notes', on = 'player', read = 'public', write = 'owner', max_bytes = 20 },
     { name = 'sign', on = 'field', read = 'public', write = 'owner', max_bytes = 20 },
     { name = 'chest', on = 'key', read = 'public', write = 'service', max_bytes = 20 },
+    { name = 'members', on = 'key', read = 'readers', write = 'service', max_bytes = 20 },
+]
+channels = [
+    { name = 'mail', on = 'player', read = 'owner', post = 'anybody', keep = 3, max_bytes = 20 },
+    { name = 'board', on = 'key', read = 'public', post = 'readers', readers = 'members', keep = 3, max_bytes = 20 },
 ]";
 
 pub struct Dice(pub u64);
@@ -82,7 +88,7 @@ impl Workload {
             Command::Edit(Box::new(Change::on(holder, edit)))
         };
 
-        Some(match self.dice.below(28) {
+        Some(match self.dice.below(32) {
             0 => self.command(anybody, Command::Register),
             1..4 => self.command(anybody, Command::Claim { field, character: CharacterId(0) }),
             4 | 5 => self.command(owner, Command::Plant { field, crop: CropId(0) }),
@@ -115,6 +121,21 @@ impl Workload {
                 let value = if number < 8 { Json::null() } else { Json::parse(&number.to_string()).unwrap() };
                 let change = Change::on(key, Edit::write(chest(), value));
                 self.action(Action::Change(number.is_multiple_of(2).then_some(anybody), Box::new(change)))
+            }
+            26 => {
+                let key: DocumentKey = self.dice.pick(PLAYERS)?.parse().unwrap();
+                let edit =
+                    Edit::write("members".parse().unwrap(), Json::parse("1").unwrap()).readable_by([anybody, owner]);
+                self.action(Action::Change(None, Box::new(Change::on(key, edit))))
+            }
+            27..30 => {
+                let channel = self.dice.pick(channels())?;
+                let post = Box::new(Post { channel, value: Json::parse(&number.to_string()).unwrap() });
+                match number % 4 {
+                    0 => self.action(Action::RemoveLine(Box::new(LineId { channel, number: 1 + number / 10 }))),
+                    1 => self.action(Action::Post(post)),
+                    _ => self.command(anybody, Command::Post(post)),
+                }
             }
             _ => self.dice.pick(&self.sent)?.clone(),
         })
@@ -207,4 +228,11 @@ pub fn observed_rows() -> impl Iterator<Item = LazyPage> {
 
 fn chest() -> CollectionName {
     "chest".parse().unwrap()
+}
+
+fn channels() -> impl Iterator<Item = ChannelAddress> {
+    let mail = ChannelAddress { name: "mail".parse().unwrap(), holder: ChannelHolder::Player(named("sid")) };
+    let board =
+        |key: &str| ChannelAddress { name: "board".parse().unwrap(), holder: ChannelHolder::Key(key.parse().unwrap()) };
+    [mail, board("sid"), board("scrat")].into_iter()
 }

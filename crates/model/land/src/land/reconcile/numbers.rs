@@ -44,7 +44,11 @@ impl<F: Fn(PlayerName) -> bool> UsedNumbers<F> {
             LazyPage::History(bucket, player) => {
                 self.add_history(player, &ErrandHistory::from_page((bucket, player), page)?);
             }
-            LazyPage::Chunk(_) | LazyPage::Journal(_) | LazyPage::Documents(_) | LazyPage::Shared(_) => {}
+            LazyPage::Chunk(_)
+            | LazyPage::Journal(_)
+            | LazyPage::Documents(_)
+            | LazyPage::Shared(_)
+            | LazyPage::Lines(_) => {}
         }
         Ok(())
     }

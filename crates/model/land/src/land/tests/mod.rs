@@ -2,6 +2,7 @@
 
 mod access;
 mod actions;
+mod channels;
 mod cheers;
 mod documents;
 mod errands;

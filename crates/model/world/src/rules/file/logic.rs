@@ -59,6 +59,11 @@ impl WorldFile {
             logic.collections.push(collection);
         }
 
+        for row in &self.channels {
+            let channel = row.check(&logic)?;
+            logic.channels.push(channel);
+        }
+
         for row in &self.guards {
             for verb in &row.verbs {
                 let verb = guarded_verb(verb, &logic)?;

@@ -152,12 +152,12 @@ pub(super) fn check(change: &Change) -> Result<(), Problem> {
     })
 }
 
-/// The response to a failed read or change. A request that the rule book never allows is a problem, and not a conflict.
+/// The response to a failed read, change or post. A request that the rule book never allows is a problem, and not a conflict.
 pub(super) fn rejected_change(error: Error, rules: &RuleBook) -> Result<Response, Problem> {
     let kind = match error {
-        Error::Rejected(Rejection::NoSuchCollection { .. }, _) => Kind::UnknownEntry,
-        Error::Rejected(Rejection::Forbidden { .. }, _) => Kind::NotAllowed,
-        Error::Rejected(Rejection::DocumentTooLarge { .. }, _) => Kind::TooLarge,
+        Error::Rejected(Rejection::NoSuchCollection { .. } | Rejection::NoSuchChannel { .. }, _) => Kind::UnknownEntry,
+        Error::Rejected(Rejection::Forbidden { .. } | Rejection::ChannelForbidden { .. }, _) => Kind::NotAllowed,
+        Error::Rejected(Rejection::DocumentTooLarge { .. } | Rejection::LineTooLarge { .. }, _) => Kind::TooLarge,
         Error::Rejected(..) => return Ok(refused(error, |error| Refusal::of(error, rules))),
         _ => return rejected(error),
     };

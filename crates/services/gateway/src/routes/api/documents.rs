@@ -14,7 +14,7 @@ use crate::access::limits::Limits;
 use crate::access::tokens::Authenticator;
 use crate::cluster::Cluster;
 use crate::cluster::commands::submission;
-use crate::game_logic::collections::known_collection;
+use crate::game_logic::declarations::known_collection;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
 use api_json::{DocumentAnswer, DocumentEdit, DocumentList, escapes};
@@ -86,7 +86,7 @@ struct CollectionPath {
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
 #[expect(dead_code, reason = "only describes a parameter for OpenAPI")]
-struct KeyPath {
+pub(super) struct KeyPath {
     /// 1 to 64 bytes, or their hex form, as for a player's name
     #[param(min_length = 1, max_length = 129, example = "elks")]
     key: String,
@@ -228,7 +228,7 @@ pub async fn list(
 }
 
 /// The rights of the request's token.
-async fn reader(auth: &Authenticator, headers: &HeaderMap) -> Result<Reader, Problem> {
+pub(super) async fn reader(auth: &Authenticator, headers: &HeaderMap) -> Result<Reader, Problem> {
     let Some((token, _)) = auth.signed_token(headers)? else { return Ok(Reader::Public) };
     auth.check_birth(&token).await?;
     Ok(match token.subject {

@@ -186,6 +186,10 @@ pub struct ReadParams {
 }
 
 impl ReadParams {
+    pub fn at(read: Option<String>) -> Self {
+        Self { read, sla: None }
+    }
+
     pub fn consistency(&self) -> Result<Consistency, Problem> {
         reads::consistency(level(self.read.as_deref())?, self.sla.as_deref())
     }

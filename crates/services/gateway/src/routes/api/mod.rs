@@ -14,6 +14,7 @@
 //! | `commands` | two routes for each verb |
 //! | `cheers` | cheering a field, and the cheers in a rectangle |
 //! | `documents`, `changes` | a studio's own data; changes and calls |
+//! | `channels` | reading, posting, reporting and removing lines |
 //! | `preconditions` | `ETag`, `If-Match` and `If-None-Match` on documents |
 //! | `trades` | offers between players |
 //! | `history` | events, rankings, inboxes and the history of an area |
@@ -27,6 +28,7 @@
 
 mod admin;
 mod changes;
+mod channels;
 mod cheers;
 mod commands;
 mod controls;
@@ -68,7 +70,14 @@ pub use state::ApiParts;
 /// restrict them by their paths.
 pub fn play_routes(parts: ApiParts) -> Router {
     let document = get(documents::read).put(documents::write).delete(documents::remove);
-    Router::new()
+    let mut router = Router::new();
+    for path in channels::PATHS {
+        router = router
+            .route(path, get(channels::read).post(channels::post))
+            .route(&format!("{path}{}", channels::REPORT), post(channels::report));
+    }
+
+    router
         .route(documents::OF_PLAYER, document.clone())
         .route(documents::OF_FIELD, document.clone())
         .route(documents::OF_KEY, document)
@@ -115,7 +124,12 @@ pub fn routes(parts: ApiParts) -> Router {
         .route("/v1/cluster/ok-to-stop", get(controls::ok_to_stop))
         .route("/v1/cluster/settings", get(controls::show_settings))
         .route_layer(from_fn_with_state(parts.operators.clone(), operator_auth::require));
-    commands::routes(admin_reads)
+    let mut router = commands::routes(admin_reads);
+    for path in channels::PATHS {
+        router = router.route(&format!("{path}{}", channels::REMOVE), post(channels::remove));
+    }
+
+    router
         .route("/v1/data/{collection}", get(documents::list))
         .route("/v1/players/{name}/change", post(changes::change))
         .route("/v1/players", post(players::enter))

@@ -22,14 +22,14 @@ use world::PlayerName;
 
 const DEFAULT_ENTRIES: u32 = 50;
 
-/// Why an account is changed.
+/// Why an account is changed, or a line is removed.
 #[derive(Clone, Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Reason {
     /// For the audit log. At most 512 bytes.
     #[serde(default)]
     #[schema(max_length = 512)]
-    reason: String,
+    pub(super) reason: String,
 }
 
 /// Why a player is banned, and for how long.

@@ -1,5 +1,6 @@
 //! `/openapi.json`: the OpenAPI document, generated from the handlers' annotations.
 
+use super::channels::{self, ChannelHolders};
 use super::commands::{self, Verbs};
 use super::documents::{self, Holders};
 use super::{
@@ -33,6 +34,7 @@ use utoipa::{Modify, OpenApi, ToSchema};
         (name = "fields", description = "Looking at fields"),
         (name = "commands", description = "What a player may do with a field"),
         (name = "trades", description = "Fields and acorns that change hands between players"),
+        (name = "channels", description = "Chats and mailboxes on chunks, keys and players"),
         (name = "progress", description = "A player's level, daily orders and blocked names"),
         (name = "history", description = "Events and rankings. Without a history service, these routes answer 503 `no-history`"),
         (name = "world", description = "The rule book; nodes and shards"),
@@ -53,8 +55,9 @@ use utoipa::{Modify, OpenApi, ToSchema};
         moderation::revoke_token, moderation::audit, history::events, history::inbox, history::area, history::ranking,
         progress::progress, progress::deliver, progress::block, progress::unblock,
         documents::read, documents::write, documents::remove, documents::list, changes::change, changes::call,
+        channels::read, channels::post, channels::report, channels::remove,
     ),
-    modifiers(&Tokens, &Verbs, &Holders, &Sessions)
+    modifiers(&Tokens, &Verbs, &Holders, &ChannelHolders, &Sessions)
 )]
 struct Document;
 
@@ -75,7 +78,8 @@ struct Sessions;
 
 impl Modify for Sessions {
     fn modify(&self, document: &mut openapi::OpenApi) {
-        const SESSION_PATHS: [&str; 5] = ["/v1/calls/", "/v1/players/", "/v1/fields/", "/v1/trades", "/v1/view"];
+        const SESSION_PATHS: [&str; 7] =
+            ["/v1/calls/", "/v1/channels/", "/v1/chunks/", "/v1/players/", "/v1/fields/", "/v1/trades", "/v1/view"];
         let text = || ObjectBuilder::new().schema_type(Type::String).build();
         let parameter = ParameterBuilder::new()
             .name("Icefarm-Session")

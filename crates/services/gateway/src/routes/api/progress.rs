@@ -48,7 +48,7 @@ pub async fn deliver(
     respond(&cluster, &auth, player.deliver(id).await)
 }
 
-/// Decline a player's offers, and refuse further ones.
+/// Decline a player's offers, and refuse further offers and messages.
 #[utoipa::path(
     post, path = "/v1/players/{name}/block", tag = "progress", security(("token" = [])), params(PlayerPath),
     responses((status = 200, description = "The caller's progress afterwards.", body = api_json::ProgressAnswer), OwnErrors, CommonErrors)
@@ -65,7 +65,7 @@ pub async fn block(
     respond(&cluster, &auth, block_with_room(&auth, &player, other).await)
 }
 
-/// Take a player's offers again.
+/// Take a player's offers and messages again.
 #[utoipa::path(
     post, path = "/v1/players/{name}/unblock", tag = "progress", security(("token" = [])), params(PlayerPath),
     responses((status = 200, description = "The caller's progress afterwards.", body = api_json::ProgressAnswer), OwnErrors, CommonErrors)

@@ -100,6 +100,18 @@ pub enum DocumentErrors {
     Other(Details),
 }
 
+/// Errors of every route of a channel.
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "only describes responses for OpenAPI")]
+pub enum ChannelErrors {
+    #[response(status = 400, description = "The world has no such channel, or the request is malformed.")]
+    Invalid(Details),
+    #[response(status = 401, description = "The request has no valid token.")]
+    Unknown(Details),
+    #[response(status = 403, description = "The channel or the token does not allow this caller to do that.")]
+    Other(Details),
+}
+
 /// Errors of keyed commands.
 #[derive(IntoResponses)]
 #[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]

@@ -1,8 +1,9 @@
-//! The messages that a connection `follows`: the player's own state, notices of news, and shared documents.
+//! The messages that a connection `follows`: the player's own state, notices of news, shared documents and channels.
 
-use crate::protocol::messages::Pushed;
+use crate::protocol::messages::{Pushed, PushedLines};
+use crate::protocol::problem::{Kind, Problem};
 use auth::Gate;
-use client::{Client, FollowedDocument, Following, Player, Redaction};
+use client::{Client, Error, FollowedChannel, FollowedDocument, Following, Player, Redaction};
 use futures_util::StreamExt;
 use futures_util::stream::{BoxStream, unfold};
 use live_views::Inbox;
@@ -10,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::sleep;
-use world::{CollectionName, DocumentKey, Millis, PlayerName};
+use world::{CollectionName, DocumentKey, Millis, PlayerName, Rejection};
 
 /// The pause after a refusal, as by a node of an earlier release.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
@@ -40,6 +41,30 @@ pub fn document(collection: CollectionName, key: DocumentKey, followed: Followed
         }
     };
     unfold(Box::new(followed), next).boxed()
+}
+
+/// The messages end with a problem if the client may not read the channel.
+pub fn lines(id: u32, followed: FollowedChannel) -> Messages {
+    let next = move |followed: Option<Box<FollowedChannel>>| async move {
+        let mut followed = followed?;
+        loop {
+            match followed.next().await {
+                Ok(lines) => {
+                    let pushed = PushedLines { id, lines: lines.into() };
+                    return Some((Pushed::Lines(Box::new(pushed)), Some(followed)));
+                }
+                Err(error @ Error::Rejected(Rejection::ChannelForbidden { .. }, _)) => {
+                    let problem = Box::new(Problem::new(Kind::NotAllowed, error).details());
+                    return Some((Pushed::Problem { id, problem }, None));
+                }
+                Err(error) => {
+                    tracing::debug!(%error, "cannot follow a channel");
+                    sleep(RETRY_PAUSE).await;
+                }
+            }
+        }
+    };
+    unfold(Some(Box::new(followed)), next).boxed()
 }
 
 /// `new_rules` makes it send the state again, since levels and orders depend on the rules.

@@ -7,11 +7,11 @@ use super::close::{Close, CloseCode};
 use super::command_batch::CommandBatch;
 use super::credential::Credential;
 use super::events::{Completion, Event, Events};
-use super::followed_documents::FollowedDocuments;
 use super::framing::{Received, Socket, decode};
 use super::hello;
 use super::seen_slots::SeenSlots;
 use super::state::SocketState;
+use super::subscriptions::Subscriptions;
 use super::{follows, requests, tunnel, viewport};
 use crate::access::admission::Arrival;
 use crate::cluster::areas::Area;
@@ -124,7 +124,7 @@ struct Session {
     mailbox: Arc<Mailbox>,
     events: Events,
     /// Boxed, because most sessions follow none.
-    documents: Option<Box<FollowedDocuments>>,
+    subscriptions: Option<Box<Subscriptions>>,
     messages: RateLimit,
     cheer_reads: RateLimit,
     event_reads: (RateLimit, Arc<Semaphore>),
@@ -232,7 +232,7 @@ async fn handshake(
         mailbox: Arc::default(),
         credential,
         events,
-        documents: None,
+        subscriptions: None,
         messages: RateLimit::new(MESSAGES_PER_S),
         cheer_reads: RateLimit::new(CHEER_READS_PER_S),
         event_reads: (RateLimit::new(EVENT_READS_PER_S), Arc::new(Semaphore::new(MAX_EVENT_READS))),
@@ -437,17 +437,14 @@ impl Session {
             ToGateway::Each(each) => refused(each.id, self.each(&each)),
             ToGateway::Request(request) => refused(request.id, self.request(request)),
             ToGateway::Follow(follow) => {
-                let documents = self.documents.get_or_insert_default();
-                refused(
-                    follow.id,
-                    documents.replace(
-                        &self.shared.cluster.watch_link,
-                        &self.shared.followed_documents,
-                        self.caller,
-                        &follow.documents,
-                        &self.events,
-                    ),
-                )
+                refused(follow.id, self.subscribe(|all, client, events| all.follow(client, &follow.documents, events)))
+            }
+            ToGateway::Listen(listen) => {
+                refused(listen.id, self.subscribe(|all, client, events| all.listen(client, &listen, events)))
+            }
+            ToGateway::Unlisten { id } => {
+                self.subscriptions.as_mut()?.unlisten(id);
+                None
             }
             ToGateway::Field(field) => {
                 let work = requests::field(
@@ -511,6 +508,15 @@ impl Session {
             Ok(blocks) => FromGateway::Looking { id: look.id, blocks },
             Err(problem) => FromGateway::Problem { id: Some(look.id), problem: problem.details() },
         }
+    }
+
+    fn subscribe(
+        &mut self,
+        change: impl FnOnce(&mut Subscriptions, &Client, &Events) -> Result<(), Problem>,
+    ) -> Result<(), Problem> {
+        let client = self.shared.cluster.watch_link.try_client().ok_or_else(Problem::starting)?;
+        let create = || Box::new(Subscriptions::new(self.shared.followed_documents.clone(), self.caller));
+        change(self.subscriptions.get_or_insert_with(create), &client, &self.events)
     }
 
     fn request(&mut self, request: ApiRequest) -> Result<(), Problem> {

@@ -1,0 +1,230 @@
+//! Posts, reports, removes and reads the lines of [channels](world::channel).
+//!
+//! Whatever decides who may post or read is in the channel's bucket: the chunk's owners, the document under its key, or its player's
+//! profile. So each operation is one step of one shard.
+
+use super::Land;
+use crate::page::LazyPage;
+use crate::parts::channels::{LineEntry, Moment, NewLine};
+use world::channel::{ChannelAddress, ChannelHolder, ChannelId, ChannelKind, ChannelState, LineId, Lines, Post, Stamp};
+use world::document::Reader;
+use world::rules::channels::{ChannelAccess, ChannelRules};
+use world::rules::logic::{Access, GameLogic};
+use world::{Document, EventKind, Millis, PlayerName, Rejection, WorldEvent};
+
+/// A channel's numbers continue this many bits above the [floor of versions](Land::skip_versions), and stay below 2^53.
+const FLOOR_SHIFT: u32 = 20;
+
+/// Says whether a player is deleted. The shard of a channel does not know; the node's access list does.
+pub type IsDeleted<'a> = &'a dyn Fn(PlayerName) -> bool;
+
+/// The pages concerned.
+impl Land {
+    /// The pages for an operation on a channel, if the rules then have this `logic`.
+    pub fn pages_for_channel(
+        &self,
+        channel: &ChannelAddress,
+        logic: &GameLogic,
+    ) -> impl Iterator<Item = LazyPage> + use<> {
+        let collection = logic.channel(channel.name).and_then(|rules| rules.readers);
+        let readers = channel.holder.key().zip(collection).map(|(key, name)| LazyPage::of_document(key.into(), name));
+        std::iter::once(LazyPage::Lines(channel.id(self.seed))).chain(readers)
+    }
+
+    /// The same for all channels on a player, which a deletion erases.
+    pub fn pages_for_channels_on(&self, player: PlayerName, logic: &GameLogic) -> Vec<LazyPage> {
+        channels_on(player, logic).map(|channel| LazyPage::Lines(channel.id(self.seed))).collect()
+    }
+}
+
+/// Writes. Their [pages](Land::pages_for_channel) must be in memory.
+impl Land {
+    /// Appends the line of a player, or with `None` of a service.
+    pub(super) fn post(&mut self, now: Millis, player: Option<PlayerName>, post: &Post) -> Result<Stamp, Rejection> {
+        let channel = post.channel;
+        let rules = *self.rules.mechanics.logic.channel_at(&channel)?;
+        if !self.admits(&channel, &rules, rules.post, player.map_or(Reader::Service, Reader::Player)) {
+            return Err(Rejection::ChannelForbidden { channel: channel.name });
+        }
+        if post.value.bytes() > rules.max_bytes as usize {
+            return Err(Rejection::LineTooLarge { channel: channel.name, limit: rules.max_bytes });
+        }
+        if let Some(holder) = channel.holder.player() {
+            self.player(&holder).ok_or(Rejection::NoSuchPlayer { player: holder })?;
+            let blocked = self.parts.profiles.get(&holder).map_or(&[][..], |profile| profile.progress.blocked());
+            if player.is_some_and(|author| blocked.contains(&author)) {
+                return Err(Rejection::AuthorBlocked { player: holder });
+            }
+        }
+
+        let id = channel.id(self.seed);
+        let now = self.moment(now);
+        let floor = u64::from(self.version_floor()) << FLOOR_SHIFT;
+        let line = NewLine { channel, player, value: post.value.clone() };
+        self.notices.channel_changed(id);
+        Ok(self.parts.channels.update(id, |row| row.append(line, &rules, now, floor)))
+    }
+
+    /// Only the first report of a line is an event, so reports cannot flood the feed faster than posts fill a channel.
+    pub(super) fn report_line(&mut self, now: Millis, player: PlayerName, id: &LineId) -> Result<(), Rejection> {
+        self.readable(&id.channel, Reader::Player(player))?;
+        let entry = self.entry(now, id)?;
+        let Some(line) = entry.line().filter(|_| !entry.is_reported) else { return Ok(()) };
+
+        self.update_entry(id, |entry| entry.is_reported = true);
+        self.emit(|_| WorldEvent::of_line(EventKind::LineReported, Some(player), id.channel, line));
+        Ok(())
+    }
+
+    /// Leaves a tombstone in the line's place, and returns its author. A repeat changes nothing.
+    pub(super) fn remove_line(&mut self, now: Millis, id: &LineId) -> Result<Option<PlayerName>, Rejection> {
+        let entry = self.entry(now, id)?;
+        let author = entry.player;
+        if let Some(line) = entry.line() {
+            self.update_entry(id, |entry| entry.value = None);
+            self.notices.channel_changed(id.channel.id(self.seed));
+            self.emit(|_| WorldEvent::of_line(EventKind::LineRemoved, None, id.channel, line));
+        }
+        Ok(author)
+    }
+
+    /// Forgets what was posted to a deleted player.
+    pub(super) fn erase_channels(&mut self, player: PlayerName) {
+        for channel in channels_on(player, &self.rules.mechanics.logic) {
+            self.parts.channels.remove(channel.id(self.seed));
+        }
+    }
+
+    fn entry(&self, now: Millis, id: &LineId) -> Result<&LineEntry, Rejection> {
+        let rules = self.rules.mechanics.logic.channel_at(&id.channel)?;
+        let row = self.parts.channels.get(&id.channel.id(self.seed));
+        let found =
+            row.and_then(|row| row.kept(rules, self.moment(now)).1.find(|entry| entry.stamp.number == id.number));
+        found.ok_or(Rejection::NoSuchLine { channel: id.channel.name })
+    }
+
+    fn update_entry(&mut self, id: &LineId, change: impl FnOnce(&mut LineEntry)) {
+        self.parts.channels.update(id.channel.id(self.seed), |row| row.entry_mut(id.number).map(change));
+    }
+}
+
+/// Reads.
+impl Land {
+    /// What `reader` lacks of a channel after line `after`. Its [pages](Land::pages_for_channel) must be in memory.
+    pub fn read_lines(
+        &self,
+        now: Millis,
+        channel: &ChannelAddress,
+        after: u64,
+        reader: Reader,
+        is_deleted: IsDeleted<'_>,
+    ) -> Result<Lines, Rejection> {
+        let rules = self.readable(channel, reader)?;
+        Ok(self.kept_lines(now, channel.id(self.seed), rules, after, is_deleted).lines_after(after))
+    }
+
+    /// The update for a subscriber who has the lines up to `after`; or the pages to load before it is asked again.
+    pub fn channel_state(
+        &self,
+        now: Millis,
+        id: ChannelId,
+        after: u64,
+        is_deleted: IsDeleted<'_>,
+    ) -> Result<ChannelState, Vec<LazyPage>> {
+        // Only the row tells which channel this is, and so which further pages name its readers.
+        if self.lacks_page(LazyPage::Lines(id)) {
+            return Err(vec![LazyPage::Lines(id)]);
+        }
+        let logic = &self.rules.mechanics.logic;
+        let channel = self.parts.channels.get(&id).and_then(|row| row.address());
+        let Some((channel, rules)) = channel.and_then(|it| Some((it, logic.channel(it.name)?))) else {
+            return Ok(ChannelState::empty(after));
+        };
+
+        let chunk = channel.holder.chunk().filter(|_| rules.read == ChannelAccess::Landowners);
+        let pages = self.pages_for_channel(channel, logic).chain(chunk.map(LazyPage::Chunk));
+        let missing: Vec<LazyPage> = pages.filter(|page| self.lacks_page(*page)).collect();
+        if !missing.is_empty() {
+            return Err(missing);
+        }
+
+        let mut state = self.kept_lines(now, id, rules, after, is_deleted);
+        if rules.read != ChannelAccess::Anybody {
+            state.read = Access::Readers;
+            state.readers = match chunk {
+                Some(chunk) => self.parts.chunks.plots(chunk).owners().map(|(owner, _)| *owner).collect(),
+                None => self.named(channel, rules, rules.read).to_vec(),
+            };
+        }
+        Ok(state)
+    }
+
+    fn kept_lines(
+        &self,
+        now: Millis,
+        id: ChannelId,
+        rules: &ChannelRules,
+        after: u64,
+        is_deleted: IsDeleted<'_>,
+    ) -> ChannelState {
+        let mut state = ChannelState::empty(after);
+        let Some(row) = self.parts.channels.get(&id) else { return state };
+
+        let (dropped, entries) = row.kept(rules, self.moment(now));
+        state.dropped = dropped;
+        for entry in entries {
+            if entry.value.is_none() || entry.player.is_some_and(is_deleted) {
+                state.removed.push(entry.stamp.number);
+            } else if entry.stamp.number > after {
+                state.lines.extend(entry.line());
+            }
+        }
+        state
+    }
+
+    fn readable(&self, channel: &ChannelAddress, reader: Reader) -> Result<&ChannelRules, Rejection> {
+        let rules = self.rules.mechanics.logic.channel_at(channel)?;
+        if self.admits(channel, rules, rules.read, reader) {
+            Ok(rules)
+        } else {
+            Err(Rejection::ChannelForbidden { channel: channel.name })
+        }
+    }
+
+    fn admits(&self, channel: &ChannelAddress, rules: &ChannelRules, access: ChannelAccess, who: Reader) -> bool {
+        match (access, channel.holder, who) {
+            (ChannelAccess::Anybody, ..) | (.., Reader::Service) => true,
+            (.., Reader::Public) => false,
+            // The ownership index is always in memory, unlike the chunk.
+            (ChannelAccess::Landowners, ChannelHolder::Chunk(chunk), Reader::Player(player)) => {
+                self.parts.ownership.fields_in(&player, chunk) > 0
+            }
+            (.., Reader::Player(player)) => self.named(channel, rules, access).contains(&player),
+        }
+    }
+
+    /// The players whom `access` admits by name.
+    fn named<'a>(
+        &'a self,
+        channel: &'a ChannelAddress,
+        rules: &ChannelRules,
+        access: ChannelAccess,
+    ) -> &'a [PlayerName] {
+        match (access, &channel.holder, rules.readers) {
+            (ChannelAccess::Owner, ChannelHolder::Player(holder), _) => std::slice::from_ref(holder),
+            (ChannelAccess::Readers, ChannelHolder::Key(key), Some(collection)) => {
+                self.document((*key).into(), collection).map_or(&[], Document::readers)
+            }
+            _ => &[],
+        }
+    }
+
+    fn moment(&self, time: Millis) -> Moment {
+        Moment { time, ticks: self.parts.journal.ticks() }
+    }
+}
+
+fn channels_on(player: PlayerName, logic: &GameLogic) -> impl Iterator<Item = ChannelAddress> {
+    let on_players = logic.channels.iter().filter(|rules| rules.on == ChannelKind::Player);
+    on_players.map(move |rules| ChannelAddress { name: rules.name, holder: ChannelHolder::Player(player) })
+}

@@ -1,0 +1,63 @@
+//! The workload of channels: players and a service post to a town, a guild and each other, and support removes lines.
+
+use super::Cluster;
+use crate::oracle::PlayerNo;
+use crate::player::Operation;
+use crate::test_world::{self, SEED};
+use actions::{Action, ActionOutcome};
+use client_proto::Success;
+use world::channel::{ChannelAddress, ChannelId, LineId, Post};
+use world::{Command, Json, Outcome};
+
+/// The probability that a client also uses a channel when it acts.
+const CHANNEL_PPM: u32 = 400_000;
+
+impl Cluster {
+    /// A post whose value no other has.
+    pub fn new_post(&mut self, channel: ChannelAddress) -> Box<Post> {
+        Box::new(Post { channel, value: Json::parse(&self.oracle.next_post().to_string()).expect("a number") })
+    }
+
+    /// All channels of the run.
+    pub(super) fn channels(&self) -> Vec<ChannelAddress> {
+        let towns = self.hot.iter().map(|field| test_world::town(field.chunk()));
+        let mailboxes = self.players.iter().map(|player| test_world::mail(player.name()));
+        towns.chain(test_world::guilds().map(test_world::board)).chain(mailboxes).collect()
+    }
+
+    pub(super) fn channel_with(&self, id: ChannelId) -> ChannelAddress {
+        self.channels().into_iter().find(|channel| channel.id(SEED) == id).expect("a channel of the run")
+    }
+
+    /// Now and then enqueues a post, a report or a removal.
+    pub(super) fn play_channels(&mut self, number: PlayerNo) {
+        if !self.random.chance(CHANNEL_PPM) {
+            return;
+        }
+
+        let channel = *self.random.pick(&self.channels());
+        let line = Box::new(LineId { channel, number: self.oracle.lines_of(&channel).len() as u64 });
+        let operation = match self.random.below(10) {
+            0 => Operation::Command(Command::ReportLine(line)),
+            1 => Operation::Channel(Action::RemoveLine(line)),
+            2..5 => Operation::Channel(Action::Post(self.new_post(channel))),
+            _ => Operation::Command(Command::Post(self.new_post(channel))),
+        };
+        self.enqueue_op(number, operation, None);
+    }
+
+    /// Passes the result of a post to the oracle.
+    pub(super) fn check_post(&mut self, operation: &Operation, success: &Success) {
+        match (operation, success) {
+            (Operation::Command(Command::Post(post)), Success::Command { outcome: Outcome::Posted(stamp), .. }) => {
+                self.oracle.on_posted(self.now, post, *stamp);
+            }
+            (Operation::Channel(Action::Post(post)), Success::Acted(acted, _)) => {
+                if let Ok(ActionOutcome::Posted(stamp)) = acted.outcome {
+                    self.oracle.on_posted(self.now, post, stamp);
+                }
+            }
+            _ => {}
+        }
+    }
+}
