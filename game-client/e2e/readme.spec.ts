@@ -40,13 +40,14 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   "sla.mjs": /^ellie owns it: rank [12], \w+\n$/,
   "shop.mjs": /^true\nshop unban settled\nshop ban chargeback\nshop grant starter pack\n/,
   "sign.mjs": /^sign at 30982, 8190: { text: 'Keep off the lichen' }\n$/,
+  "chat.mjs": /^ellie { text: 'Good morning' }\n$/,
   "history.mjs": /^ellie claimed 30982,8190\n1 ellie 2\ntraded by sid\n$/,
   "account.mjs": /^active\n$/,
   "settle.mjs": /^settled on pine\nno lasting home\n$/,
 };
 
 test("every example of the READMEs does what it says", async () => {
-  // It installs the package and runs fifteen programs, each with a time limit of its own.
+  // It installs the package and runs sixteen programs, each with a time limit of its own.
   test.slow();
   const readme = readFileSync(join(SDK, "README.md"), "utf8");
   const examples = [...readme.matchAll(/(?:`(\S+)`:\n\n)?```[jt]s\n(.*?)```/gs)];

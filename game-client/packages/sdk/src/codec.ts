@@ -3,7 +3,7 @@
 import type { CheerCount } from "./cheers.ts";
 import { CELLS, cellOf } from "./grid.ts";
 import { parseJson } from "./json.ts";
-import type { ApiRequest, Follow, FromGateway, Rules, ToGateway } from "./messages.ts";
+import type { ApiRequest, Follow, FromGateway, Listen, Rules, ToGateway } from "./messages.ts";
 import { type Bytes, pack, unpack } from "./msgpack.ts";
 import { ProtocolError, toBigInt, toNumber, withNumbers } from "./u64.ts";
 
@@ -89,7 +89,12 @@ export type Incoming =
 export type { Bytes };
 
 /** Any message to the gateway. */
-export type Outgoing = ToGateway | ({ type: "follow" } & Follow) | ({ type: "request" } & ApiRequest);
+export type Outgoing =
+  | ToGateway
+  | ({ type: "follow" } & Follow)
+  | ({ type: "listen" } & Listen)
+  | { type: "unlisten"; id: number }
+  | ({ type: "request" } & ApiRequest);
 
 /** Encodes a message to the gateway. */
 export function encodeMessage(message: Outgoing): Bytes {
@@ -123,16 +128,23 @@ function control(map: Record<string, unknown>): FromGateway {
   return message as unknown as FromGateway;
 }
 
-/** The places in `me` and `events` that hold documents. */
-interface WithDocuments {
-  readonly documents?: Record<string, { value?: unknown }>;
-  readonly result?: { readonly events?: readonly { readonly document?: { value?: unknown } }[] };
+/** A document or a line. */
+interface WithValue {
+  value?: unknown;
 }
 
-/** MessagePack carries a document's value as JSON text. Programs get the value itself, as over HTTP. */
-function parseDocuments({ documents = {}, result }: WithDocuments): void {
-  for (const document of [...Object.values(documents), ...(result?.events?.map((event) => event.document) ?? [])]) {
-    if (typeof document?.value === "string") document.value = parseJson(document.value);
+/** The places in `me`, `lines` and `events` that hold documents and lines. */
+interface WithDocuments {
+  readonly documents?: Record<string, WithValue>;
+  readonly lines?: readonly WithValue[];
+  readonly result?: { readonly events?: readonly { readonly document?: WithValue; readonly line?: WithValue }[] };
+}
+
+/** MessagePack carries the value of a document or a line as JSON text. Programs get the value itself, as over HTTP. */
+function parseDocuments({ documents = {}, lines = [], result }: WithDocuments): void {
+  const quoted = result?.events?.flatMap((event) => [event.document, event.line]) ?? [];
+  for (const holder of [...Object.values(documents), ...lines, ...quoted]) {
+    if (typeof holder?.value === "string") holder.value = parseJson(holder.value);
   }
 }
 

@@ -16,6 +16,7 @@ import {
   PROTOCOL,
   type ProblemDetails,
   type Pushed,
+  type PushedLines,
   type SharedDocument,
   type Welcome,
 } from "./messages.ts";
@@ -87,7 +88,12 @@ interface Owner {
   isWaiting(): boolean;
 }
 
-type Control = FromGateway | Pushed | ({ type: "document" } & SharedDocument) | ({ type: "response" } & ApiResponse);
+type Control =
+  | FromGateway
+  | Pushed
+  | ({ type: "document" } & SharedDocument)
+  | ({ type: "lines" } & PushedLines)
+  | ({ type: "response" } & ApiResponse);
 
 interface Events {
   renewed: Renewal;
@@ -99,6 +105,7 @@ interface Events {
   cheers: readonly CheerCount[];
   documents: readonly DocumentRow[];
   shared: SharedDocument;
+  lines: PushedLines;
   /** The round-trip time in milliseconds. */
   latency: number;
   /** The cluster's time, from a welcome or a pong. */
@@ -432,6 +439,10 @@ export class Connection extends Emitter<Events> {
     }
     if (control.type === "document") {
       this.emit("shared", control);
+      return;
+    }
+    if (control.type === "lines") {
+      this.emit("lines", control);
       return;
     }
     if (control.type === "me" || control.type === "news") {

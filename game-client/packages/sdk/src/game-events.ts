@@ -6,7 +6,7 @@ import type { Answer, AnyAnswer } from "./commands.ts";
 import type { Renewal, Status } from "./connection.ts";
 import type { BlockAt } from "./grid.ts";
 import type { Me } from "./me.ts";
-import type { AnyDeed, Deed, Player, ProblemDetails, Rules, SharedDocument, Welcome } from "./messages.ts";
+import type { AnyDeed, Deed, Player, ProblemDetails, PushedLines, Rules, SharedDocument, Welcome } from "./messages.ts";
 
 /** A command and its outcome. */
 export interface AnySettled {
@@ -42,6 +42,10 @@ export interface Events {
   shared: SharedDocument;
   /** The gateway has refused a `followShared`, and goes on with the previous list. */
   followRefused: ProblemDetails;
+  /** What is new in a channel, as the gateway pushes it after `listen`. */
+  lines: PushedLines;
+  /** The gateway has refused or ended a `listen`. */
+  listenRefused: { readonly id: number; readonly problem: ProblemDetails };
   /** Every command. A program that gives more than `Deed`s declares its listener for `AnySettled`. */
   settled: Settled;
   /** The player's own state: soon after each welcome, and after every change. It never goes back. */

@@ -42,6 +42,7 @@ import {
   type Follow,
   type FromGateway,
   type HomeAnswer,
+  type Listen,
   type Look,
   MAX_BLOCKS,
   MAX_EACH,
@@ -55,7 +56,7 @@ import {
 } from "./messages.ts";
 import { type NewsOptions, Notices } from "./news.ts";
 import { predict } from "./predict.ts";
-import { REQUEST_IDS, Requests } from "./requests.ts";
+import { isListenId, REQUEST_IDS, Requests } from "./requests.ts";
 import { type Site, siteOf, stateOf } from "./rules.ts";
 import { isLeaving, withMargin } from "./screen.ts";
 import { type Ranked, type ReadLevel, type ReadOptions, ranked, readKeys } from "./sla.ts";
@@ -163,6 +164,7 @@ export class Game extends Emitter<Events> {
     this.#connection.on("cheers", (counts) => this.#cheers.pushed(counts));
     this.#connection.on("documents", (rows) => this.emit("documents", rows));
     this.#connection.on("shared", (document) => this.emit("shared", document));
+    this.#connection.on("lines", (lines) => this.emit("lines", lines));
   }
 
   /** Connects, as the player of `token` or only to look. */
@@ -294,7 +296,9 @@ export class Game extends Emitter<Events> {
   }
 
   /** Whether the gateway that last welcomed the client has a feature. */
-  supports(feature: Feature | "follows" | "sites" | "documents" | "quiet" | "shared" | "screen" | "requests"): boolean {
+  supports(
+    feature: Feature | "follows" | "sites" | "documents" | "quiet" | "shared" | "screen" | "requests" | "channels",
+  ): boolean {
     return this.#welcome?.features?.includes(feature) ?? false;
   }
 
@@ -521,6 +525,16 @@ export class Game extends Emitter<Events> {
     this.#shared = isSent && overMoves ? [...documents] : [];
   }
 
+  /** Has the open socket push a channel's lines. This is a part of `FollowedChannel`, which chooses the `id`, and resumes after reconnects. */
+  listen(listen: Listen): void {
+    this.#connection.send({ type: "listen", ...listen });
+  }
+
+  /** Ends a `listen`. */
+  unlisten(id: number): void {
+    this.#connection.send({ type: "unlisten", id });
+  }
+
   #steerCheers(): void {
     const isPushed = this.#viewIsPushed && this.supports("follows");
     const mustPoll = !isPushed && this.status.state === "open" && this.supports("cheers");
@@ -684,6 +698,8 @@ export class Game extends Emitter<Events> {
     if (this.#commands.heard(control) || this.#requests.heard(control)) return;
     if (control.type === "looking") this.#seeing(control.id);
     else if (control.type === "problem" && control.id === FOLLOW_ID) this.#followRefused(control.problem);
+    else if (control.type === "problem" && isListenId(control.id))
+      this.emit("listenRefused", { id: control.id, problem: control.problem });
     else if (control.type === "problem" && control.id !== undefined && control.id >= LOOK_IDS) this.#unseen(control);
     else if (control.type === "problem" || control.type === "bye") this.emit("problem", control.problem);
   }

@@ -58,7 +58,9 @@ export class ApiError extends Error {
 export type Feature = "cheers" | "slas" | "events";
 
 /** The problem with a request that the gateway is too old for. */
-export function unsupported(feature: Feature | "sites" | "documents" | "shared documents"): ProblemDetails {
+export function unsupported(
+  feature: Feature | "sites" | "documents" | "shared documents" | "channels",
+): ProblemDetails {
   const title = `The gateway does not support ${feature}: upgrade its node`;
   return { type: "urn:icefarm:problem:unsupported", title, status: 501 };
 }

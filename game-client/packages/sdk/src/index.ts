@@ -17,6 +17,7 @@ export type {
   KeyedChange,
   SharedDocumentChange,
 } from "./changes.ts";
+export { Channels, type LinesOptions, type PostOptions } from "./channels.ts";
 export { type CheerCount, MAX_CHEER_FIELDS } from "./cheers.ts";
 export * from "./codec.ts";
 export { type Answer, type AnyAnswer, Commands, type Place } from "./commands.ts";
@@ -36,6 +37,7 @@ export {
 } from "./documents.ts";
 export { Emitter } from "./emitter.ts";
 export { type FieldDocument, FieldDocuments } from "./field-documents.ts";
+export { FollowedChannel, type LinesChange } from "./followed-channel.ts";
 export { type AnySettled, Game, type Settled, type Shown } from "./game.ts";
 export {
   type CallAnswer,

@@ -5,6 +5,9 @@ import type { FromGateway, ProblemDetails, ToGateway } from "./messages.ts";
 
 /** The ids of requests start here; those of commands and views are lower. */
 export const REQUEST_IDS = 0xc000_0000;
+/** The ids of `listen` are the `LISTEN_ID_COUNT` from here on, above those of the tunnel. */
+const LISTEN_IDS = 0xb000_0000;
+const LISTEN_ID_COUNT = 2 ** 27;
 /** A request without an answer fails after this time, in milliseconds. */
 const TIMEOUT_MS = 30_000;
 /** How long to wait before repeating a cheer that was refused for the moment, unless the gateway says when; in milliseconds. */
@@ -28,6 +31,17 @@ interface Open {
   retry?: ReturnType<typeof setTimeout>;
   /** Why the last attempt was refused. */
   refusal?: ProblemDetails;
+}
+
+let listens = 0;
+
+/** An id for `Game.listen` that no other message has. */
+export function nextListenId(): number {
+  return LISTEN_IDS + (listens++ % LISTEN_ID_COUNT);
+}
+
+export function isListenId(id: number | undefined): id is number {
+  return id !== undefined && id >= LISTEN_IDS && id < LISTEN_IDS + LISTEN_ID_COUNT;
 }
 
 /** The requests that have no answer yet. */

@@ -13,6 +13,7 @@ const PLAY_ROUTES = [
   /^\/v1\/fields\/\d+\/\d+(\/(cheer|home|data\/[^/]+))?(\?|$)/,
   /^\/v1\/players\/[^/]+(\/(block|chunks|inbox|land|unblock|data\/[^/]+))?(\?|$)/,
   /^\/v1\/data\/[^/?]+\//,
+  /^\/v1\/((chunks\/\d+\/\d+|players\/[^/]+)\/channels|channels\/[^/]+)\/[^/]+(\/lines\/\d+\/report)?(\?|$)/,
 ];
 
 /** What `HttpClient` passes to `fetch`. */
