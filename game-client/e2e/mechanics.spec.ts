@@ -138,6 +138,6 @@ test("a blocked name can send no offers until it is unblocked", async ({ context
   expect(await (await pest.begs("teddy")).text()).toContain("blocked");
   await press(page, "Account");
   await press(page, "Unblock mitch");
-  await expect(toasts(page)).toContainText("mitch can send you offers again.");
+  await expect(toasts(page)).toContainText("mitch can send you offers and messages again.");
   expect((await pest.begs("teddy")).status).toBe(201);
 });

@@ -1,5 +1,6 @@
 /** The code that the first picture does not need. It is one chunk, so that one request fetches it, and one retry repairs it. */
 
+export { Chat } from "./chat/chat.ts";
 export { ChosenSign } from "./chosen-sign.ts";
 export { showFriends } from "./friends/dialog.ts";
 export { befriend, offerFriendship } from "./friends/greeting.ts";

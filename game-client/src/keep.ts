@@ -32,6 +32,13 @@ export interface Departure {
   readonly hash: string;
 }
 
+/** What the player has done in the chat. */
+export interface ChatMemory {
+  /** The number of the last line that was read, by conversation. */
+  readonly read: Readonly<Record<string, number>>;
+  readonly muted: readonly string[];
+}
+
 const PLAYER = "icefarm.player";
 const LESSON = "icefarm.lesson";
 const CHARACTER = "icefarm.character";
@@ -41,11 +48,12 @@ const TRADES = "icefarm.trades";
 const MEMORY = "icefarm.land";
 const CODE = "icefarm.code-offered";
 const TENDED = "icefarm.tended";
+const CHAT = "icefarm.chat";
 const DEPARTURE = "icefarm.login";
 const ROUTE = "icefarm.route";
 const SIGNED_OUT = "icefarm.signed-out";
 /** The keys that say something about a player, apart from the identity. */
-const PERSONAL = [TRADES, MEMORY, CODE, TENDED, CHARACTER, ROUTE];
+const PERSONAL = [TRADES, MEMORY, CODE, TENDED, CHAT, CHARACTER, ROUTE];
 
 /** Whether this tab has signed out. Answers still arrive until the page has been unloaded, and must not be stored. */
 let hasLeft = false;
@@ -82,7 +90,7 @@ export function forgetIdentity({ name, token }: Identity, cluster: string | unde
   remove((key) => key.startsWith(PLAYER) && parsed(read(key))?.token === token);
   if (cluster === undefined || identityIn(cluster)) return;
   remove((key) => key.startsWith(ROUTE));
-  remove((key) => [TRADES, MEMORY, CODE, TENDED].some((personal) => key === `${personal}:${cluster}:${name}`));
+  remove((key) => [TRADES, MEMORY, CODE, TENDED, CHAT].some((personal) => key === `${personal}:${cluster}:${name}`));
 }
 
 /** Forgets everything about all players, and tells the other tabs. */
@@ -170,6 +178,15 @@ export function tendedBefore(whose: string): string[] {
 
 export function keepTended(whose: string, crops: readonly string[]): void {
   write(`${TENDED}:${whose}`, crops.join());
+}
+
+export function chatMemory(whose: string): ChatMemory {
+  const kept = object<ChatMemory>(read(`${CHAT}:${whose}`));
+  return { read: { ...kept.read }, muted: Array.isArray(kept.muted) ? kept.muted : [] };
+}
+
+export function keepChatMemory(whose: string, memory: ChatMemory): void {
+  write(`${CHAT}:${whose}`, JSON.stringify(memory));
 }
 
 /** Whether the player has seen the recovery code, or was offered it. */

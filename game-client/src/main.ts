@@ -40,6 +40,7 @@ import {
   wasOfferedCode,
 } from "./keep.ts";
 import { type Dialogs, loadArtwork, loadDialogs } from "./lazy.ts";
+import { followLinks, keepLink } from "./link.ts";
 import { type Camera, farthest, zoomed } from "./map/camera.ts";
 import { HEARTS_FROM } from "./map/hearts.ts";
 import { attach, letterOf, SEVERAL } from "./map/input.ts";
@@ -70,9 +71,8 @@ import { Sight } from "./ui/reveal.ts";
 import { Toasts } from "./ui/toasts.ts";
 import { lockOf } from "./unlocks.ts";
 import { described, isUnknownToken, whyNothing, whyVoid } from "./words.ts";
+import "./chat/chat.css";
 
-/** How far the link in the address bar lags behind the view, in milliseconds. */
-const LINK_MS = 250;
 /** The smallest size of a field at which the page shows it to the player, in CSS pixels. */
 const NEAR_Z = 28;
 /** The size of a field when the page opens, in CSS pixels: as large as keeps the neighbours in sight. */
@@ -115,7 +115,8 @@ const cards = ["panel", "several", "purse", "trades", "notice", "guide", "orders
 
 const map = new WorldMap(canvas, game, () => {
   noteUse();
-  keepLink();
+  keepLink(map);
+  late?.chat.viewMoved();
   followCheers();
 });
 const neighbours = mountNeighbours({ game, map, sprites, go, visit, say: toast });
@@ -147,7 +148,8 @@ const purse = new Purse(byId("purse", HTMLElement), game, career, {
         harvestAll,
       }),
     ),
-  friends: () => withDialogs(({ showFriends }) => showFriends({ game, sprites, estate, care, visit: visitAll })),
+  friends: () =>
+    withDialogs(({ showFriends }) => showFriends({ game, sprites, estate, care, visit: visitAll, write: writeTo })),
   career: (at) => withDialogs((dialogs) => lateCards(dialogs).orders.open(at)),
   playElsewhere: () => void playElsewhere(),
   account: openAccount,
@@ -178,6 +180,7 @@ const panel = new Panel(byId("panel", HTMLElement), game, sprites, {
     return mayBeOwn ? undefined : sites.farHome(at);
   },
   timelapse: (owner, at) => void neighbours.timelapse(owner, at),
+  write: writeTo,
   sign: (): string | undefined => late?.sign.text,
   refreshed: (): void => {
     late?.signEditor.refresh();
@@ -218,7 +221,7 @@ let late: LateCards | undefined;
 
 type LateCards = ReturnType<typeof mountCards>;
 
-function mountCards({ ChosenSign, orderNeeds, Orders, Several, SignEditor, Trades }: Dialogs) {
+function mountCards({ Chat, ChosenSign, orderNeeds, Orders, Several, SignEditor, Trades }: Dialogs) {
   const orders = new Orders(byId("orders", HTMLElement), game, sprites, career, {
     dialog,
     showWhere,
@@ -260,11 +263,12 @@ function mountCards({ ChosenSign, orderNeeds, Orders, Several, SignEditor, Trade
 
   const sign = new ChosenSign(game, documents, () => panel.refresh());
   const signEditor = new SignEditor(panel.signSlot, game, sign, { possible, say: toast });
+  const chat = new Chat({ ...farm, career }, map);
 
   // The player may have chosen fields meanwhile.
   sign.choose(map.marks.cursor, isViewPushed);
   several.show(map.marks.patch);
-  return { orders, trades, several, sign, signEditor };
+  return { orders, trades, several, sign, signEditor, chat };
 }
 
 function lateCards(dialogs: Dialogs): LateCards {
@@ -311,6 +315,10 @@ function harvestAll(): void {
 /** Runs code that is loaded after the first picture. */
 function withDialogs(use: (dialogs: Dialogs) => unknown): void {
   void loadDialogs().then(use, () => toast(words.notLoaded, true));
+}
+
+function writeTo(name: string): void {
+  withDialogs((dialogs) => lateCards(dialogs).chat.write(name));
 }
 
 function showWhere(terrains: readonly string[]): void {
@@ -606,23 +614,7 @@ function toast(words: string, bad: boolean): void {
   toasts.say(words, bad);
 }
 
-let linkDue = false;
-
-function keepLink(): void {
-  if (linkDue) return;
-  linkDue = true;
-  setTimeout(() => {
-    linkDue = false;
-    const link = linkTo(map.camera);
-    if (link !== location.hash) history.replaceState(null, "", link);
-  }, LINK_MS);
-}
-
-window.addEventListener("hashchange", ({ newURL }) => {
-  // (The address itself may already show the previous view again.)
-  const place = placeIn(new URL(newURL).hash);
-  if (place) map.look(place);
-});
+followLinks(map);
 for (const event of ["online", "focus"]) addEventListener(event, () => game.nudge());
 // (A page that comes back into sight is not always focused.)
 document.addEventListener("visibilitychange", () => game.nudge());

@@ -3,6 +3,8 @@
 import type { Game } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
 import type { Care } from "../care.ts";
+import { SPEECH_BUBBLE } from "../chat/icon.ts";
+import { canSendMail } from "../chat/rules.ts";
 import type { Estate } from "../estate.ts";
 import { middleOf } from "../map/farms.ts";
 import type { At } from "../map/marks.ts";
@@ -14,7 +16,7 @@ import { words } from "../neighbours/words.ts";
 import { whyFailed } from "../refusals.ts";
 import { text } from "../text/index.ts";
 import { note, rebuild } from "../ui/controls.ts";
-import { button, chip, form, h, picture, playerName } from "../ui/dom.ts";
+import { button, chip, form, h, icon, picture, playerName } from "../ui/dom.ts";
 import { isPressed, pressOnce } from "../ui/press.ts";
 import { inviteCard } from "./invite-card.ts";
 import { FriendList, keepsFriends } from "./list.ts";
@@ -23,6 +25,8 @@ import { says, whyNoList } from "./words.ts";
 
 /** How many friends' farms are read at a time. */
 const READERS = 3;
+/** Farms that arrive within this time are drawn together, because a list may have 200 rows; in milliseconds. */
+const REDRAW_MS = 200;
 /** The most neighbours that are suggested. */
 const SUGGESTED = 15;
 
@@ -34,6 +38,8 @@ export interface Page {
   readonly care: Care;
   /** Goes to the first of these fields, and chooses them. */
   visit(fields: readonly At[]): void;
+  /** Opens the conversation with a player. */
+  write(name: string): void;
 }
 
 export function showFriends(page: Page): void {
@@ -65,6 +71,7 @@ class Friends {
   readonly #lands = new Map<string, FriendsLand | string>();
   /** Requests for the list run one after the other, so that no answer replaces a later one. */
   #lastRequest: Promise<unknown> = Promise.resolve();
+  #drawing: ReturnType<typeof setTimeout> | undefined;
 
   constructor(page: Page, player: string, dialog: HTMLDialogElement) {
     this.#page = page;
@@ -75,7 +82,7 @@ class Friends {
     const adding = form({}, () => void this.#addTyped(), this.#input, h("button", {}, says.add));
     dialog.append(this.#listing, this.#problem, adding);
     pressOnce(this.#listing);
-    const stop = page.care.on("learned", () => this.#draw());
+    const stop = page.care.on("learned", () => this.#drawSoon());
     dialog.addEventListener("close", stop);
   }
 
@@ -112,8 +119,15 @@ class Friends {
       if (this.#lands.has(name) || !this.#dialog.open) continue;
       this.#lands.set(name, common.loading);
       this.#lands.set(name, await this.#survey.landOf(name).catch(excuse));
-      this.#draw();
+      this.#drawSoon();
     }
+  }
+
+  #drawSoon(): void {
+    this.#drawing ??= setTimeout(() => {
+      this.#drawing = undefined;
+      this.#draw();
+    }, REDRAW_MS);
   }
 
   async #addTyped(): Promise<void> {
@@ -197,7 +211,16 @@ class Friends {
     );
     const attributes = { class: "quiet close", title: says.remove(name), "data-do": `remove ${name}` };
     const remove = button(says.remove(name), attributes, () => this.#remove(name), "×");
-    return h("li", { class: crop && "needy" }, entry, remove);
+    return h("li", { class: crop && "needy" }, entry, canSendMail(game) && this.#writeButton(name), remove);
+  }
+
+  #writeButton(name: string): HTMLElement {
+    const write = () => {
+      this.#dialog.close();
+      this.#page.write(name);
+    };
+    const attributes = { class: "quiet write", title: words.writeTo(name), "data-do": `write ${name}` };
+    return button(words.writeTo(name), attributes, write, icon(SPEECH_BUBBLE));
   }
 
   #suggestion(name: string): HTMLElement {

@@ -10,7 +10,7 @@ import type { WorldMap } from "../map/map.ts";
 import type { At } from "../map/marks.ts";
 import { Minimap } from "../map/minimap.ts";
 import type { Settlement } from "../map/settlements.ts";
-import { button, byId, h } from "../ui/dom.ts";
+import { button, byId, h, icon } from "../ui/dom.ts";
 import { Atlas } from "./atlas.ts";
 import { type Around, listNearby } from "./nearby.ts";
 import { words } from "./words.ts";
@@ -40,6 +40,8 @@ export type Setting = Page & Around & Pick<Neighbours, "timelapse">;
 
 /** The size of a field on arrival in a settlement, in CSS pixels: several farms fit on the screen. */
 const ARRIVAL_Z = 28;
+const TWO_PEOPLE =
+  "M7 3a3.2 3.2 0 1 0 .01 0zM0 17a7 6.5 0 0 1 14 0zM14.5 4a2.6 2.6 0 1 0 .01 0zM15.5 17q0-4-3-6.3 7-1 7.5 6.3z";
 
 export function mountNeighbours(page: Page): Neighbours {
   const { game, map } = page;
@@ -64,25 +66,10 @@ export function mountNeighbours(page: Page): Neighbours {
   listNearby(byId("leaders", HTMLElement), setting);
   const open = () => void loadDialogs().then(({ showDirectory }) => showDirectory(setting), failed);
   byId("help", HTMLElement).before(
-    button(words.neighbours, { id: "people", class: "quiet" }, open, icon(), h("span", {}, words.neighbours)),
+    button(words.neighbours, { id: "people", class: "quiet" }, open, icon(TWO_PEOPLE), h("span", {}, words.neighbours)),
   );
   return {
     visit: (name) => void loadDialogs().then(({ visitPlayer }) => visitPlayer(setting, name), failed),
     timelapse,
   };
-}
-
-/** Two people. */
-function icon(): SVGElement {
-  const [svg, path] = ["svg", "path"].map((tag) => document.createElementNS("http://www.w3.org/2000/svg", tag)) as [
-    SVGElement,
-    SVGElement,
-  ];
-  svg.setAttribute("viewBox", "0 0 20 20");
-  path.setAttribute(
-    "d",
-    "M7 3a3.2 3.2 0 1 0 .01 0zM0 17a7 6.5 0 0 1 14 0zM14.5 4a2.6 2.6 0 1 0 .01 0zM15.5 17q0-4-3-6.3 7-1 7.5 6.3z",
-  );
-  svg.append(path);
-  return svg;
 }

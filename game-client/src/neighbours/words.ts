@@ -8,6 +8,7 @@ const en = {
   timelapse: "Watch this farm grow",
   searching: "Looking for settlements…",
   visit: (name: string) => `Visit ${name}`,
+  writeTo: (name: string) => `Write to ${name}`,
   notFound: "This settlement can’t be found right now.",
   notLoaded: "This part of the page couldn’t be loaded. Try again, or reload the page.",
 };
@@ -18,6 +19,7 @@ const de: typeof en = {
   timelapse: "Diesen Hof wachsen sehen",
   searching: "Siedlungen werden gesucht …",
   visit: (name) => `${name} besuchen`,
+  writeTo: (name) => `An ${name} schreiben`,
   notFound: "Diese Siedlung ist gerade nicht zu finden.",
   notLoaded: "Dieser Teil der Seite ließ sich nicht laden. Versuch es noch einmal, oder lade die Seite neu.",
 };

@@ -304,10 +304,10 @@ export const de: Text = {
     `Er ist auf ${disks} ${disks === 1 ? "Festplatte" : "Festplatten"} gespeichert und kommt an, sobald die Region des Feldes erreichbar ist.`,
 
   trades: "Tausch",
-  blocked: (player) => `${player} kann dir keine Angebote mehr schicken.`,
+  blocked: (player) => `${player} kann dir keine Angebote und Nachrichten mehr schicken.`,
   blockedNames: "Gesperrte Mitspieler",
   unblock: (player) => `${player} entsperren`,
-  unblocked: (player) => `${player} kann dir wieder Angebote schicken.`,
+  unblocked: (player) => `${player} kann dir wieder Angebote und Nachrichten schicken.`,
   noRoomToBuy: "Kaufen kannst du dieses Feld nicht, weil du keinen Platz dafür hast.",
   swapOnly: (limit) => `In diesem Gebiet darfst du nur ${limit} Felder haben. Gib bei einem Tausch eines davon ab.`,
   haveOnly: (has) => `Du hast nur ${acorns(has)}.`,

@@ -316,10 +316,10 @@ export const en = {
 
   // Trades.
   trades: "Trades",
-  blocked: (player: string) => `${player} can’t send you offers any more.`,
+  blocked: (player: string) => `${player} can’t send you offers or messages any more.`,
   blockedNames: "Blocked players",
   unblock: (player: string) => `Unblock ${player}`,
-  unblocked: (player: string) => `${player} can send you offers again.`,
+  unblocked: (player: string) => `${player} can send you offers and messages again.`,
   noRoomToBuy: "You can’t buy this field, because you have no room for it.",
   swapOnly: (limit: string) =>
     `You can have only ${limit} fields in this area. In a trade, give one of them in return.`,

@@ -56,6 +56,16 @@ export function chip(banner: number | "own"): HTMLElement {
   return h("span", { class: `chip banner-${banner}`, "aria-hidden": "true" });
 }
 
+/** An icon from the outline of a path in a square of 20 by 20. */
+export function icon(outline: string): SVGElement {
+  const svg = document.createElementNS("http://www.w3.org/2000/svg", "svg");
+  const path = document.createElementNS("http://www.w3.org/2000/svg", "path");
+  svg.setAttribute("viewBox", "0 0 20 20");
+  path.setAttribute("d", outline);
+  svg.append(path);
+  return svg;
+}
+
 /** A player's name, with a faint tag if it has one. */
 export function playerName(name: string): Node | string {
   const [base, tag] = splitTag(name);

@@ -30,6 +30,7 @@ import {
   whyNotBuild,
   whyNotPay,
 } from "../available-actions.ts";
+import { canSendMail } from "../chat/rules.ts";
 import type { CheerState } from "../cheering.ts";
 import { groundsOf, limitsOf, tagOf } from "../hints.ts";
 import { character } from "../keep.ts";
@@ -72,6 +73,8 @@ export interface Wishes {
   /** Goes to a site around a field. */
   showSite(near: At): void;
   timelapse(owner: string, at: At): void;
+  /** Opens the conversation with a player. */
+  write(name: string): void;
   /** The text on the chosen field's sign, if it has one. */
   sign(): string | undefined;
   /** The panel has been brought up to date. */
@@ -190,6 +193,7 @@ export class Panel {
         cheers,
         player,
         rules.version,
+        canSendMail(this.#game),
         this.#sprites.loaded,
         this.#wishes.possible(),
         this.#wishes.acorns(),
@@ -318,6 +322,8 @@ export class Panel {
       trades && button(text.askFor, { "data-do": "trade" }, () => this.#wishes.trade(at, owner)),
       trades && obstacle && note(text.swapOnly(grouped(rules.fields_per_chunk))),
       this.#game.supports("cheers") && this.#cheer(at),
+      canSendMail(this.#game) &&
+        button(words.writeTo(owner), { class: "write", "data-do": "write" }, () => this.#wishes.write(owner)),
     ];
   }
 

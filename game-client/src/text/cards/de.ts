@@ -59,7 +59,7 @@ export const de: typeof en = {
   },
   block: "Sperren",
   blockSure: (player) =>
-    `Alle Angebote von ${player} ablehnen, auch künftige? Unter „Konto“ kannst du das zurücknehmen.`,
+    `Alle Angebote und Nachrichten von ${player} ablehnen, auch künftige? Unter „Konto“ kannst du das zurücknehmen.`,
   leaveOut: (x, y) => `${x}, ${y} weglassen`,
   sendOffer: "Anbieten",
   discard: "Verwerfen",

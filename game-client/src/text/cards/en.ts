@@ -59,7 +59,7 @@ export const en = {
   },
   block: "Block",
   blockSure: (player: string) =>
-    `Decline all offers from ${player}, now and in future? You can undo this under “Account”.`,
+    `Decline all offers and messages from ${player}, now and in future? You can undo this under “Account”.`,
   leaveOut: (x: number, y: number) => `Leave out ${x}, ${y}`,
   sendOffer: "Send the offer",
   discard: "Discard",
