@@ -109,8 +109,11 @@ test("an invited friend settles next door and helps, and the next is told that i
   await expect(ben.locator("#friends li").first()).toContainText("needs no help");
 
   await listed(cluster, "Ben");
-  await press(anna, "Friends");
+  await expect(anna.locator("#notice")).toContainText("Ben has accepted your invitation!");
   await press(anna, "Add Ben to your friends");
+  await expect(anna.locator("#toasts")).toContainText("Ben is on your list of friends.");
+  await expect(anna.locator("#talk")).toHaveAccessibleName("Chat");
+  await press(anna, "Friends");
   await press(anna, "Visit Ben. 1 crop needs help");
   await anna.getByRole("button", { name: /^Tend it for your neighbour/ }).click();
   await expect(anna.locator("#toasts")).toContainText("You’ve helped Ben!");
@@ -158,12 +161,37 @@ test("two devices change one list at once, and lose nothing", async ({ context, 
   await add(mobile, "Nobody");
   await expect(problem).toHaveText("Nobody is called “Nobody”.");
   const documents = new Documents({ gateways: [cluster.at(1)], token: farmer.token });
-  await documents.write("Sid", "friends", ["x".repeat(1_020)]);
+  await documents.write("Sid", "friends", ["x".repeat(8_188)]);
   await add(mobile, "Crash");
   await expect(problem).toContainText("Your list is full");
   await documents.write("Sid", "friends", { best: "Eddie" });
   await add(mobile, "Crash");
   await expect(problem).toContainText("Another app keeps your friends");
+});
+
+test("a host who was away is told of a guest, who becomes the 200th friend", async ({ context, phone }) => {
+  const { farmer } = await settle("Granny");
+  // The longest names that a tag allows.
+  const others = Array.from({ length: 199 }, (_, nth) => `${"さ".repeat(9)}.${1_000 + nth}`);
+  await new Documents({ gateways: [cluster.at(1)], token: farmer.token }).write("Granny", "friends", others);
+
+  const guest = await context.newPage();
+  await guest.goto(`${cluster.at(1)}/?invite=Granny`);
+  await register(guest, "Louis");
+  await expect(guest.locator("#toasts")).toContainText("Granny is on your list of friends");
+
+  const host = await sitAs(phone, cluster, 1, farmer, "");
+  await expect(host.locator("#notice")).toContainText("Louis has accepted your invitation!");
+  await host.getByRole("button", { name: "Add Louis to your friends" }).tap();
+  await expect(host.locator("#toasts")).toContainText("Louis is on your list of friends");
+
+  await press(host, "Friends");
+  await expect(friends(host)).toHaveCount(200);
+  await expect(host.locator("#friends li").last()).toContainText("Has no land at the moment");
+  await press(host, "Write to Louis");
+  await host.getByRole("textbox", { name: "Write to Louis" }).fill("Welcome!");
+  await press(host, "Send");
+  await expect(guest.locator("#talk")).toHaveAccessibleName("Chat, 1 unread");
 });
 
 test("a newcomer whose host does not exist is told so, and begins at a site", async ({ page }) => {

@@ -39,6 +39,12 @@ export const HAMLETS = shipped(
 /** The default world without lists of friends. */
 export const FRIENDLESS = shipped("ice-age", [/^\[\[collections\]\]\nname = "friends"\n(.+\n)+/m, ""]);
 
+/** The default world without channels. */
+export const SILENT = shipped("ice-age", [/^\[\[channels\]\]\n(.+\n)+/gm, ""]);
+
+/** The default world, in which only a chunk's landowners post in its town. */
+export const GATED = shipped("ice-age", [/(name = "town"\n(?:.+\n)*?)post = "anybody"/, '$1post = "landowners"']);
+
 /** The default world. */
 export const ICE_AGE = shipped("ice-age");
 
