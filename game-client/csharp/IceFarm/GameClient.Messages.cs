@@ -45,6 +45,7 @@ namespace IceFarm
                 case "renewed": OnRenewed(new Credentials(Player ?? "", message)); break;
                 case "me": OnMe(message); break;
                 case "document": Shared.OnDocument(message); break;
+                case "lines": _listener.OnLines(message, Welcomed.Rules); break;
                 case "looking": _viewport.OnLooking(); break;
                 case "answer": OnAnswer(message["id"], message["result"]); break;
                 case "response": _tunnel.OnResponse(message); break;
@@ -66,6 +67,7 @@ namespace IceFarm
             _tunnel.IsEnabled = TunnelsRequests && welcome.SupportsRequests;
             _viewport.OnWelcome();
             Shared.OnWelcome(welcome);
+            _listener.OnWelcome(welcome);
             _commands.OnWelcome();
             if (_connecting != null) _thread.Succeed(_connecting, true);
             _connecting = null;
@@ -116,7 +118,7 @@ namespace IceFarm
             if (id.IsNull) Report(problem);
             else if (id == Viewport.LookId) _viewport.OnProblem(problem);
             else if (id == SharedDocuments.FollowId) Shared.OnProblem(problem);
-            else if (!_tunnel.OnProblem(id)) _commands.OnProblem(id, problem);
+            else if (!_listener.OnProblem(id, problem) && !_tunnel.OnProblem(id)) _commands.OnProblem(id, problem);
         }
 
         /// <summary>No gateway will answer on the socket any more.</summary>

@@ -23,6 +23,7 @@ namespace IceFarm
         private readonly Connection _connection;
         private readonly CommandQueue _commands;
         private readonly Viewport _viewport;
+        private readonly Listener _listener;
         private readonly Tunnel _tunnel;
         private readonly HttpQueue _http;
         private readonly Api _api;
@@ -50,6 +51,7 @@ namespace IceFarm
             Trades = new Trades(_api);
             Land = new Land(_thread);
             Shared = new SharedDocuments(_connection, _thread, clock, CheckUse);
+            _listener = new Listener(_connection, _thread, clock, CheckUse);
             _viewport = new Viewport(_connection, Land, clock);
 
             _connection.Received += OnMessage;
@@ -162,6 +164,7 @@ namespace IceFarm
             _connection.TickMove(_tunnel.IsBusy);
             _viewport.Tick();
             Shared.Tick();
+            _listener.Tick();
             _commands.Tick();
             _http.Tick();
             _thread.RunCallbacks();
@@ -233,6 +236,31 @@ namespace IceFarm
             return new DocumentRef(_api, collection, $"/v1/data/{Api.Segment(collection)}/{Api.Segment(key)}");
         }
 
+        /// <summary>A channel of the chunk that has this field.</summary>
+        public ChannelRef ChunkChannel(string name, Place field)
+        {
+            var chunk = field.Chunk;
+            var address = Value.Map(("name", name), ("chunk", Value.List(chunk.X, chunk.Y)));
+            return new ChannelRef(_api, _listener, address, $"/v1/chunks/{chunk.X}/{chunk.Y}/channels/{Api.Segment(name)}");
+        }
+
+        /// <summary>A channel of the player with this exact name; by default the own player's.</summary>
+        public ChannelRef PlayerChannel(string name, string? player = null)
+        {
+            player ??= Player ?? throw NotWelcomed();
+            var address = Value.Map(("name", name), ("player", player));
+            return new ChannelRef(_api, _listener, address, $"/v1/players/{Api.Segment(player)}/channels/{Api.Segment(name)}");
+        }
+
+        /// <summary>A channel under a key, such as a guild's name.</summary>
+        /// <exception cref="ArgumentException">The key is invalid, as for <see cref="SharedDocument"/>.</exception>
+        public ChannelRef SharedChannel(string name, string key)
+        {
+            DocumentKey.Check(key);
+            var address = Value.Map(("name", name), ("key", key));
+            return new ChannelRef(_api, _listener, address, $"/v1/channels/{Api.Segment(name)}/{Api.Segment(key)}");
+        }
+
         /// <summary>Calls the game's own server, and returns its result. The change that it makes takes effect once.</summary>
         /// <param name="name">The name of the call.</param>
         /// <param name="arguments">Any JSON, up to 16 KiB.</param>
@@ -240,15 +268,8 @@ namespace IceFarm
         /// The <c>Idempotency-Key</c>: 1 to 64 printable ASCII characters, by default random. A game needs its own only to repeat a call
         /// itself, within eight minutes. A later repeat fails with <c>key-expired</c>, but only this client knows the key's age.
         /// </param>
-        public Task<Value> CallAsync(string name, Value arguments = default, string? key = null)
-        {
-            if (key != null && (key.Length is 0 or > 64 || key.Any(letter => letter is < ' ' or > '~')))
-            {
-                throw new ArgumentException("a key has 1 to 64 printable ASCII characters", nameof(key));
-            }
-
-            return _api.Write(HttpMethod.Post, $"/v1/calls/{Api.Segment(name)}", arguments, answer => answer["result"], key);
-        }
+        public Task<Value> CallAsync(string name, Value arguments = default, string? key = null) =>
+            _api.Write(HttpMethod.Post, $"/v1/calls/{Api.Segment(name)}", arguments, answer => answer["result"], key);
 
         /// <summary>Closes the connection. Tasks that are still open fail with <c>closed</c> before this returns.</summary>
         public void Dispose()

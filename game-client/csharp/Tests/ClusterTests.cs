@@ -190,6 +190,60 @@ namespace IceFarm.Tests
             Assert.Failed(sid.Ended(chest.ReadAsync()), "not-allowed");
         }
 
+        public static void LinesArePostedOnceAndFollowedOverAFailoverUntilTheirReaderIsRemoved()
+        {
+            using var server = new GameServer();
+            using var cluster = new Cluster(server);
+            var network = new LossyTransport();
+            var scrat = cluster.Player("scrat", 1);
+            var sid = cluster.Player("sid", 2, network);
+            var token = cluster.Service("write,ban");
+            void Admit(string readers) => scrat.Await(
+                scrat.CallAsync("share", Fake.Json($"{{'key':'a/❄','documents':{{'chest':{{'value':1,'readers':{readers}}}}}}}")));
+
+            // Each kind of holder has the same address over HTTP and on the socket.
+            var studio = cluster.Client(3);
+            var here = new Place(30_960, 8_180);
+            var hello = Value.Map(("text", "\"Nüsse\" ❄"));
+            using var mail = scrat.PlayerChannel("mail").Follow();
+            using var town = scrat.ChunkChannel("town", here).Follow();
+            var gift = studio.PlayerChannel("mail", "scrat").AsService(token);
+            Assert.Equal(studio.Await(gift.PostAsync(hello, "gift-1")), studio.Await(gift.PostAsync(hello, "gift-1")));
+            scrat.Await(scrat.ChunkChannel("town", here).PostAsync(hello));
+            Frames.Until("both lines are pushed", () => mail.Lines.Count + town.Lines.Count == 2, scrat);
+            Assert.Sequence(mail.Lines.Concat(town.Lines).Select(line => (line.Player, line.Value)), (null, hello), ("scrat", hello));
+            Assert.Failed(sid.Ended(sid.PlayerChannel("mail", "scrat").ReadAsync()), "not-allowed");
+
+            Admit("['scrat','sid']");
+            var board = scrat.SharedChannel("board", "a/❄");
+            using var followed = sid.SharedChannel("board", "a/❄").Follow();
+            var pushed = new List<Value>();
+            followed.Changed += update => pushed.AddRange(update.Lines.Select(line => line.Value));
+            var rude = scrat.Await(board.PostAsync("rude"));
+            Frames.Until("sid has the line", () => pushed.Count == 1, sid);
+
+            // Sid hears neither the answer to a post nor a removal, so the next gateway has to tell both.
+            network.Mute(cluster[2]);
+            var posting = sid.SharedChannel("board", "a/❄").PostAsync("once");
+            Frames.Until("the post has taken effect", () => scrat.Await(board.ReadAsync(rude)).Lines.Count == 1);
+            scrat.Await(board.ReportAsync(rude));
+            Assert.Failed(scrat.Ended(board.RemoveAsync(rude, "Rude")), "not-allowed");
+            scrat.Await(board.AsService(token).RemoveAsync(rude, "Rude"));
+            cluster.Kill(2);
+            network.ResetMutedRequests();
+            Assert.Equal(rude + 1, sid.Await(posting));
+            Frames.Until("only the second line is left", () => followed.Lines.Count == 1 && followed.Lines[0].Value == "once", sid);
+
+            // A removed reader gets a refusal in place of the next line.
+            string? refusal = null;
+            followed.Refused += error => refusal = error.Reason;
+            Admit("['scrat']");
+            for (var nth = 0; nth < 3; nth++) scrat.Await(board.PostAsync("secret"));
+            Frames.Until("sid is refused", () => refusal == "not-allowed", sid);
+            Assert.Sequence(pushed, "rude", "once");
+            Assert.That(scrat.Await(board.ReadAsync(rude)).HasGap, "the channel has dropped the second line");
+        }
+
         public static void CallsAndGuardsSayWhyTheyRefuse()
         {
             using var server = new GameServer();

@@ -10,6 +10,7 @@ namespace IceFarm
             Cluster = message["cluster"].AsString();
             Player = message["player"].AsStringOrNull();
             SupportsShared = message["features"].Items.Any(feature => feature == "shared");
+            SupportsChannels = message["features"].Items.Any(feature => feature == "channels");
             SupportsRequests = message["features"].Items.Any(feature => feature == "requests");
 
             // Fields that are kept over a reconnect refer to the same rule book.
@@ -24,6 +25,8 @@ namespace IceFarm
         public string? Player { get; }
 
         public bool SupportsShared { get; }
+
+        public bool SupportsChannels { get; }
 
         public bool SupportsRequests { get; }
 

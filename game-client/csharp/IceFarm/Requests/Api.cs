@@ -24,6 +24,9 @@ namespace IceFarm
             return "~" + BitConverter.ToString(Encoding.UTF8.GetBytes(name)).Replace("-", "").PadRight(32, '0');
         }
 
+        /// <summary>The same queue under another token.</summary>
+        public Api With(string token) => new(_queue, _checkUse) { Token = token };
+
         public Task<T> Read<T>(string path, Func<Value, T> read, string? tolerated = null)
         {
             _checkUse();
@@ -31,10 +34,17 @@ namespace IceFarm
         }
 
         /// <summary>Sends a request that takes effect once for its key.</summary>
-        public Task<T> Write<T>(HttpMethod method, string path, Value body, Func<Value, T> read, string? key = null)
+        public Task<T> Write<T>(HttpMethod method, string path, Value body, Func<Value, T> read, string? key = null, bool needsHttp = false)
         {
+            if (key != null && (key.Length is 0 or > 64 || key.Any(letter => letter is < ' ' or > '~')))
+            {
+                throw new ArgumentException("a key has 1 to 64 printable ASCII characters", nameof(key));
+            }
+
             _checkUse();
-            return _queue.Send(new HttpRequest(method, path) { Token = Token, Key = key ?? Chance.NewId(), Json = body.ToString() }, read);
+            var request = new HttpRequest(method, path) { Token = Token, Key = key ?? Chance.NewId(), Json = body.ToString() };
+            request.NeedsHttp = needsHttp;
+            return _queue.Send(request, read);
         }
 
         /// <summary>Asks for credentials. It gives up early, since a player waits at the login screen and can try again.</summary>

@@ -81,6 +81,10 @@ namespace IceFarm.Tests
 
         public void Admin(string words) => Run(Repository.Server, $"admin {words} --cluster data/client.toml");
 
+        /// <summary>The token of a service that may do these verbs.</summary>
+        public string Service(string may) =>
+            Run(Repository.Server, $"cluster token --service studio --may {may} --cluster data/client.toml").Trim();
+
         public void Dispose()
         {
             _clients.ForEach(client => client.Dispose());
@@ -114,12 +118,13 @@ namespace IceFarm.Tests
         private int PidOf(int node) =>
             int.Parse(File.ReadAllText(Path.Combine(_folder, $"data/n{node}/pid")), CultureInfo.InvariantCulture);
 
-        private void Run(string program, string arguments)
+        private string Run(string program, string arguments)
         {
             using var process = Start(program, arguments);
             var output = process.StandardOutput.ReadToEnd();
             process.WaitForExit();
             Assert.Equal(0, process.ExitCode, $"as the status of {arguments}: {output}");
+            return output;
         }
 
         private Process Start(string program, string arguments) => Process.Start(new ProcessStartInfo(program, arguments)

@@ -12,7 +12,7 @@ namespace IceFarm.Tests
     {
         public const string Rules =
             "{'characters':[{'name':'sloth'}],'crops':[{'name':'lichen'}],'buildings':[{'name':'hut'}]," +
-            "'collections':[{'name':'chest','on':'key'}]}";
+            "'collections':[{'name':'chest','on':'key'}],'channels':[{'name':'town','keep':3}]}";
 
         private const int FrameMs = 50;
 

@@ -34,6 +34,15 @@ namespace IceFarm.Tests
             write = 'service'
             max_bytes = 1024
 
+            [[channels]]
+            name = 'board'
+            on = 'key'
+            read = 'readers'
+            post = 'readers'
+            readers = 'chest'
+            keep = 3
+            max_bytes = 64
+
             [[guards]]
             verbs = ['claim']
             when_silent = 'refuse'
