@@ -175,10 +175,11 @@ function drawSignedIn(): void {
 
   const failure = byId("accounts-failure", HTMLElement);
   loadAccounts().catch(() => failure.removeAttribute("hidden"));
-  void untilLoaded(loadAccounts).then(({ showLog }) => {
+  void untilLoaded(loadAccounts).then(({ showLog, showReports }) => {
     failure.hidden = true;
     accounts.hidden = !signedIn();
     void showLog();
+    void showReports();
   });
 }
 

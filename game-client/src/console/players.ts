@@ -122,12 +122,7 @@ function actions({ name, status, banned, identities, deletion_due_ms }: messages
   const all: readonly (Action | false)[] = [
     { verb: "Grant", about: "Adds acorns to the wallet.", form: () => grantForm(name) },
     { verb: "Charge", about: "Takes acorns from the wallet.", isDestructive: true, form: () => chargeForm(name) },
-    {
-      verb: "Ban",
-      about: "The player is shut out at once. Land and wallet stay, and offers and sales are suspended.",
-      isDestructive: true,
-      form: () => banForm(name),
-    },
+    ban(name),
     banned && unban,
     {
       verb: "Revoke",
@@ -156,6 +151,20 @@ function actions({ name, status, banned, identities, deletion_due_ms }: messages
     },
   ];
   return all.filter((action) => action !== false);
+}
+
+function ban(name: string): Action {
+  return {
+    verb: "Ban",
+    about: "The player is shut out at once. Land and wallet stay, and offers and sales are suspended.",
+    isDestructive: true,
+    form: () => banForm(name),
+  };
+}
+
+/** The button that bans a player whom another part of the console names. */
+export function banButton(name: string, onBanned: () => void): HTMLElement {
+  return actionButton(name, ban(name), onBanned);
 }
 
 async function exportPlayer(name: string, reason: string): Promise<string> {
@@ -216,7 +225,11 @@ function unlinkForm(name: string, identities: messages.Account["identities"]): A
   };
 }
 
-function actionButton(name: string, { verb, about, isDestructive = false, form }: Action): HTMLElement {
+function actionButton(
+  name: string,
+  { verb, about, isDestructive = false, form }: Action,
+  onDone?: () => void,
+): HTMLElement {
   const ask = () => {
     const { inputs = [], act } = form();
     const reason = reasonInput();
@@ -231,6 +244,7 @@ function actionButton(name: string, { verb, about, isDestructive = false, form }
       async act() {
         try {
           const result = await act(reason.value.trim(), key);
+          onDone?.();
           void find(name, `${verb}: ${typeof result === "string" ? result : "done"}.`);
           return undefined;
         } catch (error) {
