@@ -27,7 +27,9 @@ export default defineConfig({
       // A lazy chunk must import no other lazy chunk, because a retry can change only its own URL (`src/retries.ts`).
       output: {
         codeSplitting: {
-          groups: [{ name: "shared", test: /(\/src\/(ui\/(dom|download)|sign-text)|\/sdk\/src\/documents)\.ts$/ }],
+          groups: [
+            { name: "shared", test: /(\/src\/(ui\/(dom|download)|sign-text)|\/sdk\/src\/(channels|documents))\.ts$/ },
+          ],
         },
       },
     },
