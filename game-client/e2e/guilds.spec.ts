@@ -1,16 +1,20 @@
 /** `examples/guilds` against a cluster: whoever races and whenever its server dies, no item or acorn is made or lost. */
 
+import { join } from "node:path";
 import { expect, test } from "@playwright/test";
 import {
   type AnyHolder,
   Api,
   Calls,
+  Channels,
   Documents,
   drawId,
+  FollowedChannel,
   type Game,
   Service,
   SharedDocuments,
 } from "../packages/sdk/src/index.ts";
+import { Program, type RunOptions } from "./programs.ts";
 import { kindOf, MANUAL, rulesOf, Studio } from "./studio.ts";
 import { ICE_AGE } from "./worlds.ts";
 
@@ -110,17 +114,20 @@ test("of twenty who take the last item, one gets it, and the others are told tha
 test("a member who is removed while following and taking gets neither the next post nor the item", async () => {
   const guild = "owls";
   const { leader, member, all } = await found(guild);
-  const boardsSeenBy = (game: Game) => {
-    const boards: unknown[] = [];
-    const shared = new SharedDocuments(game);
-    shared.on("change", ({ value }) => boards.push(value));
-    shared.follow(guild, "board");
-    return boards;
-  };
-  const kept = boardsSeenBy(leader);
-  const removed = boardsSeenBy(member);
+  const board = { name: "board", key: guild };
+  const kept = new FollowedChannel(leader, board);
+  const removed = new FollowedChannel(member, board);
+  const heard: unknown[] = [];
+  removed.on("change", ({ added }) => heard.push(...added.map(({ value }) => value)));
+  removed.on("refused", ({ kind }) => heard.push(kind));
+  const shared = new SharedDocuments(member);
+  shared.follow(guild, "chest");
+  const chest = () => shared.at(guild, "chest")?.value;
+
   await done(leader, "put", { guild, item });
-  await expect.poll(() => removed.at(-1)).toEqual([]);
+  await new Channels(member).post(board, "Hello");
+  await expect.poll(() => heard).toEqual(["Hello"]);
+  await expect.poll(chest).toEqual({ flint: 1 });
 
   const held = studio.holdNext();
   const taking = call(member, "take", { guild, item });
@@ -128,18 +135,44 @@ test("a member who is removed while following and taking gets neither the next p
   expect(await taking).toBe("refused");
   expect(await flints(guild, all)).toEqual([1, 0, 0]);
 
-  const board = [{ by: leader.player, text: "A secret" }];
-  await done(leader, "post", { guild, text: "A secret" });
-  await expect.poll(() => kept.at(-1)).toEqual(board);
-  await expect.poll(() => removed.slice(-2)).toEqual([[], null]);
-  expect(await new Documents(member).read({ key: guild }, "board", { read: "strong" }).catch(kindOf)).toBe(
+  await new Channels(leader).post(board, "A secret");
+  await expect.poll(() => kept.lines.at(-1)).toMatchObject({ player: leader.player, value: "A secret" });
+  await expect.poll(() => heard).toEqual(["Hello", "not-allowed"]);
+  await expect.poll(chest).toBeNull();
+  expect(await new Channels(member).post(board, "Let me in").catch(kindOf)).toBe("not-allowed");
+  expect(await new Documents(member).read({ key: guild }, "chest", { read: "strong" }).catch(kindOf)).toBe(
     "not-allowed",
   );
 
   // Following goes on over a new connection.
   member.start(member.token);
   await done(leader, "admit", { guild, member: member.player });
-  await expect.poll(() => removed.at(-1)).toEqual(board);
+  await expect.poll(chest).toEqual({ flint: 1 });
+});
+
+test("a prize is paid and announced once, wherever its script is killed", async () => {
+  const guild = "winners";
+  const { leader } = await found(guild);
+  await done(leader, "admit", { guild, member: "nobody" });
+  const { player = "" } = leader;
+  const state = async () => ({
+    acorns: (await new Api(studio.cluster.http).readPlayer(player, { read: "strong" })).player.acorns,
+    mail: (await new Channels(leader).read({ name: "mail", player }, { read: "strong" })).lines,
+  });
+  const token = studio.cluster.service("prize", "read,grant,write");
+  const env = { ICEFARM_TOKEN: token, PRIZE_GUILD: guild, PRIZE_ID: "cup" };
+  const run = async (options?: RunOptions) =>
+    (await Program.start(join(studio.folder, "guilds", "prize.mjs"), env, studio.cluster.at(1), options)).ended;
+
+  // Its requests are the read, the payment and the post.
+  const { acorns } = await state();
+  expect(await run({ killAt: { request: 2, when: "before" } })).toBe("killed");
+  expect(await state()).toEqual({ acorns, mail: [] });
+  expect(await run({ killAt: { request: 2, when: "after" } })).toBe("killed");
+  expect(await run({ killAt: { request: 3, when: "after" } })).toBe("killed");
+  expect(await run()).toBe("exit 0");
+  const text = "Your guild has won cup. You get 50 acorns.";
+  expect(await state()).toMatchObject({ acorns: acorns + 50, mail: [{ player: null, value: { text } }] });
 });
 
 test("each call takes effect once, wherever its server is killed", async () => {
@@ -151,18 +184,16 @@ test("each call takes effect once, wherever its server is killed", async () => {
     acorns: (await new Api(studio.cluster.http).readPlayer(game.player ?? "", { read: "strong" })).player.acorns,
     flints: await flints(guild, [game, friend]),
     members: (await stored<unknown[]>({ key: guild }, "members"))?.length,
-    posts: (await stored<unknown[]>({ key: guild }, "board"))?.length,
   });
 
-  const args = { guild, item, member: friend.player, to: friend.player, text: "Hello" };
+  const args = { guild, item, member: friend.player, to: friend.player };
   const calls = [
-    { name: "found", reads: 1, effect: { acorns: 80, members: 1, posts: 0 } },
+    { name: "found", reads: 1, effect: { acorns: 80, members: 1 } },
     { name: "admit", reads: 1, effect: { members: 2 } },
     { name: "buy", reads: 1, effect: { acorns: 75, flints: [0, 1, 0] } },
     { name: "put", reads: 3, effect: { flints: [1, 0, 0] } },
     { name: "take", reads: 3, effect: { flints: [0, 1, 0] } },
     { name: "give", reads: 2, effect: { flints: [0, 0, 1] } },
-    { name: "post", reads: 2, effect: { posts: 1 } },
     { name: "remove", reads: 1, effect: { members: 1 } },
   ];
   for (const { name, reads, effect } of calls) {
@@ -219,11 +250,10 @@ test("invalid arguments and calls without the right change nothing", async () =>
   for (const bad of ["__proto__", "toString", [item], null]) await refused(leader, "buy", { item: bad });
   for (const bad of [guild, "__proto__", "~61", "", 7]) await refused(member, "found", { guild: bad });
   for (const bad of ["", "ä".repeat(17), "a\0", { key: guild }]) await refused(leader, "give", { to: bad, item });
-  for (const bad of ["", "x".repeat(141), {}]) await refused(leader, "post", { guild, text: bad });
   await refused(leader, "put", null);
   await refused(member, "admit", { guild, member: "sid" });
   await refused(member, "remove", { guild, member: leader.player });
-  await refused(await enter(), "post", { guild, text: "Hello" });
+  await refused(await enter(), "take", { guild, item });
 
   expect(await call(leader, "give", { to: leader.player, item })).toBe("same_player");
   for (const to of ["nobody", "__proto__", "..", leader.player?.toUpperCase()]) {
@@ -232,17 +262,13 @@ test("invalid arguments and calls without the right change nothing", async () =>
   expect(await flints(guild, all)).toEqual([0, 1, 0]);
 });
 
-test("a full board drops its oldest post, and a full guild or chest takes no more", async () => {
+test("a full guild or chest takes no more", async () => {
   const guild = "full";
   const { leader } = await found(guild);
-  const text = "🌰".repeat(140);
   const longest = '"'.repeat(32);
-  await documents.write({ key: guild }, "board", Array(20).fill({ by: longest, text }));
   await documents.write({ key: guild }, "members", [leader.player, ...Array(49).fill(longest)]);
   await documents.write({ key: guild }, "chest", { flint: 999 });
 
-  await done(leader, "post", { guild, text });
-  expect((await stored<unknown[]>({ key: guild }, "board"))?.slice(19)).toEqual([{ by: leader.player, text }]);
   expect(await call(leader, "admit", { guild, member: "sid" })).toBe("refused");
   expect(await call(leader, "put", { guild, item })).toBe("refused");
 });
@@ -251,18 +277,18 @@ test("a service writes, lists and removes documents under awkward keys, and lear
   const game = await enter();
   const { player = "" } = game;
   const keys = ["..", "a/b", "a%2Fb", "A?b #🌰", "/".repeat(64)];
-  for (const key of keys) await documents.write({ key }, "board", key, { version: 0, readers: [player] });
-  expect(await new Documents(game).read({ key: "a/b" }, "board", { read: "strong" })).toMatchObject({ value: "a/b" });
-  await documents.remove({ key: ".." }, "board");
+  for (const key of keys) await documents.write({ key }, "chest", key, { version: 0, readers: [player] });
+  expect(await new Documents(game).read({ key: "a/b" }, "chest", { read: "strong" })).toMatchObject({ value: "a/b" });
+  await documents.remove({ key: ".." }, "chest");
 
   const listed = [];
-  for await (const page of documents.pages("board", { limit: 2 })) listed.push(...page.documents);
+  for await (const page of documents.pages("chest", { limit: 2 })) listed.push(...page.documents);
   const own = listed.filter(({ key, value, readers }) => key === value && readers?.includes(player));
   expect(own.map(({ key }) => key).sort()).toEqual(keys.slice(1).sort());
 
   const service = new Service({ gateways: studio.cluster.http, token: studio.cluster.service("worker", "write") });
   const create = (key: string, value: number) =>
-    service.change(player, { key, shared: { key: "New", documents: { board: { version: 0, value } } } });
+    service.change(player, { key, shared: { key: "New", documents: { chest: { version: 0, value } } } });
   await create("first", 1);
   expect(await create("second", 1).catch(kindOf)).toBe("stale_version");
   await expect(create("first", 2)).rejects.toMatchObject({ problem: { first_outcome: "done" } });

@@ -121,8 +121,11 @@ export class Program {
       for (const [key, value] of Object.entries({ wait_ms: "0", sync: "true", limit: PAGE_EVENTS }))
         url.searchParams.set(key, value);
     }
-    const { authorization } = request.headers;
-    const headers = { "content-type": "application/json", ...(authorization && { authorization }) };
+    const headers = new Headers({ "content-type": "application/json" });
+    for (const name of ["authorization", "idempotency-key"]) {
+      const value = request.headers[name];
+      if (typeof value === "string") headers.set(name, value);
+    }
     const response = await fetch(url, { method: request.method ?? "GET", headers, body: sent || null });
     const body = await response.text();
     if (when === "after") return this.kill();

@@ -2,7 +2,7 @@
 //
 //   ICEFARM_GATEWAYS  with commas between them; http://localhost:8080 by default
 
-import { Api, Calls, drawId, Game, SharedDocuments } from "@icefarm/sdk";
+import { Api, Calls, Channels, drawId, FollowedChannel, Game, SharedDocuments } from "@icefarm/sdk";
 
 const { ICEFARM_GATEWAYS = "http://localhost:8080" } = process.env;
 const gateways = ICEFARM_GATEWAYS.split(",");
@@ -17,7 +17,6 @@ const game = new Game({ gateways, client: drawId() });
 const shared = new SharedDocuments(game);
 shared.on("refused", ({ error }) => console.error(error));
 shared.follow(guild, "chest");
-shared.follow(guild, "board");
 game.start(sid.token);
 
 await manny.calls.call("found", { guild });
@@ -26,24 +25,33 @@ await manny.calls.call("buy", { item: "flint" });
 await manny.calls.call("give", { to: sid.name, item: "flint" });
 
 const put = await sid.calls.call("put", { guild, item: "flint" });
-console.log("the chest:", await pushed("chest", put.versions["chest"]));
+console.log("the chest:", await chestAt(put.versions["chest"]));
 
-const posted = await manny.calls.call("post", { guild, text: "That was a gift!" });
-const board = /** @type {{ text: string }[]} */ (await pushed("board", posted.versions["board"]));
-console.log("the board:", board.at(-1)?.text);
+// Only a member may follow the board. Members post there without the game's server.
+const board = new FollowedChannel(game, { name: "board", key: guild });
+board.on("refused", (error) => console.error(error));
+await manny.channels.post(board.address, { text: "That was a gift!" });
+while (board.lines.length === 0) await new Promise((next) => board.on("change", next));
+console.log("the board:", board.lines[0]?.value);
+board.close();
 
 await manny.calls.call("remove", { guild, member: sid.name });
-console.log("after the removal:", await pushed("chest", 0));
+console.log("after the removal:", await chestAt(0));
 game.close();
 
 /** @param {string} name */
 async function enter(name) {
   const { player, token } = await new Api(gateways).enter(name, drawId());
-  return { name: player.name, token, calls: new Calls({ gateways, token }) };
+  return {
+    name: player.name,
+    token,
+    calls: new Calls({ gateways, token }),
+    channels: new Channels({ gateways, token }),
+  };
 }
 
-/** A document's value, once Sid has got this version. @param {string} collection @param {number | undefined} version */
-async function pushed(collection, version) {
-  while (shared.at(guild, collection)?.version !== version) await new Promise((next) => shared.on("change", next));
-  return shared.at(guild, collection)?.value;
+/** The chest, once Sid has got this version. @param {number | undefined} version */
+async function chestAt(version) {
+  while (shared.at(guild, "chest")?.version !== version) await new Promise((next) => shared.on("change", next));
+  return shared.at(guild, "chest")?.value;
 }

@@ -1,4 +1,4 @@
-// Players buy items and give them away. A guild has members, a chest and a message board, which only its members can read.
+// Players buy items and give them away. A guild has members and a chest, which only its members can read.
 // The server keeps no state and writes nothing. Each change names the version of every document that it depends on.
 //
 //   ICEFARM_TOKEN        from `icefarm cluster token --service guilds --may read`
@@ -20,7 +20,6 @@ const ITEM_PRICE = 5;
 const GUILD_PRICE = 20;
 const MAX_STACK = 999;
 const MAX_MEMBERS = 50;
-const MAX_POSTS = 20;
 
 /** Its message is for the player. */
 class Refusal extends Error {}
@@ -43,7 +42,7 @@ const rules = {
     if ((await read({ key }, "members")).value) throw new Refusal("This name is taken.");
 
     const first = (/** @type {unknown} */ value) => ({ version: 0, value, readers: [player] });
-    const documents = { members: first([player]), chest: first({}), board: first([]) };
+    const documents = { members: first([player]), chest: first({}) };
     return { charge: GUILD_PRICE, shared: { key, documents } };
   },
 
@@ -66,18 +65,6 @@ const rules = {
 
   put: moveToChest(1),
   take: moveToChest(-1),
-
-  async post(player, { guild, text }) {
-    const post = {
-      by: player,
-      text: checked(text, /^[^\p{Cc}\p{Cs}]{1,140}$/u, "Write a line of 1 to 140 characters."),
-    };
-    const { key, version } = await guildOf(player, guild);
-    const before = /** @type {Versioned<object[]>} */ (await read({ key }, "board"));
-
-    const board = { version: before.version, value: [...(before.value ?? []), post].slice(-MAX_POSTS) };
-    return { shared: { key, documents: { members: { version }, board } } };
-  },
 };
 
 const { ICEFARM_TOKEN: token, ICEFARM_GAME_SECRET: secret, ICEFARM_GATEWAYS = "http://localhost:8080" } = process.env;
@@ -114,9 +101,9 @@ function moveToChest(count) {
   };
 }
 
-/** The chest and the board get new readers, and keep their values. @param {string} key @param {number} version @param {string[]} readers */
+/** The chest keeps its value. The board has the readers of `members`. @param {string} key @param {number} version @param {string[]} readers */
 function withMembers(key, version, readers) {
-  const documents = { members: { version, value: readers, readers }, chest: { readers }, board: { readers } };
+  const documents = { members: { version, value: readers, readers }, chest: { readers } };
   return { shared: { key, documents } };
 }
 
