@@ -17,12 +17,14 @@ pub use placement::directory::Task;
 pub use placement::{JobId, ShardId};
 pub use wire::accounts::Issued;
 pub use wire::history::{
-    Board, Cursor, EventFilter, EventId, EventPage, FeedEvent, HistoryFailure, PageStart, Period, Ranking, RankingEntry,
+    Board, Cursor, EventFilter, EventId, EventPage, FeedEvent, HistoryFailure, PageStart, Period, Ranking,
+    RankingEntry, RankingPart, ScoreQuery,
 };
 pub use wire::{
     Change, CheerCounts, Cheered, ClientId, DirectoryAnswer, DirectoryAsk, Durability, JobState, Level, Receipt,
     RequestNo, Session, Sla, UpgradeOrder,
 };
+pub use world::RankingName;
 pub use world::rules::Mechanics;
 pub use world::{
     AccountStatus, Acorns, Bargain, Block, BuildingId, CharacterId, ChunkId, Command, CropId, CropView, DailyOrder,

@@ -30,6 +30,8 @@ pub enum Benchmark {
     Visit(visit::VisitArgs),
     /// People who watch busy land through one node's WebSocket: memory, CPU, bytes, and how late they see changes
     Viewers(args::ViewersArgs),
+    /// Queries of a ranking that the world file declares, beside those of `land`, with a million players
+    Rankings(events::rankings::RankingsArgs),
     /// How late a line of a channel reaches 1,000 followers, beside a change of a field
     Lines(lines::LinesArgs),
     /// A gateway's fan-out beside nats-server and nginx with Nchan: CPU for each delivery, memory for each socket, delay
@@ -102,6 +104,7 @@ impl Benchmark {
             Self::Sizing(args) => sizing::run(&args),
             Self::Visit(args) => visit::run(&args).await,
             Self::Viewers(args) => viewers::bench(&args).await,
+            Self::Rankings(args) => events::rankings::bench(&args).await,
             Self::Lines(args) => lines::bench(&args).await,
             Self::Fanout(args) => fanout::bench(&args).await,
             Self::Failover(args) => failover::bench(&args).await,

@@ -8,11 +8,13 @@ use api_json::Refusal;
 use client::{Error, History};
 use std::time::Duration;
 use wire::history::{
-    Board, Cursor, EventFilter, EventQuery, HistoryFailure, MAX_ENTRIES, MAX_EVENTS, MAX_WAIT_MS, NotACursor,
-    PageStart, Period, RankingQuery,
+    Cursor, EventFilter, EventQuery, HistoryFailure, MAX_ENTRIES, MAX_EVENTS, MAX_WAIT_MS, NotACursor, PageStart,
+    Period, RankingPart, ScoreQuery,
 };
-use world::{EventKind, FieldId, PlayerName, Rect};
+use world::rules::rankings::NotARankingName;
+use world::{EventKind, FieldId, PlayerName, RankingName, Rect};
 
+const DEFAULT_ENTRIES: u32 = 10;
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 /// How long a query waits for the connections to the other nodes. A node may be down.
 const DIAL_GRACE: Duration = Duration::from_millis(250);
@@ -47,22 +49,38 @@ pub struct EventsArgs {
 }
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(after_help = "Examples:\n  icefarm ranking land\n  icefarm ranking harvest --week --around scrat")]
+#[command(
+    after_help = "Examples:\n  icefarm ranking land\n  icefarm ranking harvest --week --around scrat\n  icefarm ranking cheers --among scrat sid"
+)]
 pub struct RankingArgs {
-    /// land, harvest or cheers
-    board: Board,
+    /// land, harvest, cheers, or a ranking of the world file
+    #[arg(value_parser = parse_ranking)]
+    board: RankingName,
     /// Count only since Monday, 00:00 UTC
-    #[arg(long)]
+    #[arg(long, group = "period")]
     week: bool,
     /// Count only the week that has ended
-    #[arg(long, conflicts_with = "week")]
+    #[arg(long, group = "period")]
     last_week: bool,
+    /// Count only since 00:00 UTC, in a ranking of the world file
+    #[arg(long, group = "period")]
+    day: bool,
+    /// Count only the day that has ended, in a ranking of the world file
+    #[arg(long, group = "period")]
+    last_day: bool,
     /// Show this player's neighbours in the ranking, instead of the top
     #[arg(long, value_name = "NAME", value_parser = names::parse)]
     around: Option<PlayerName>,
-    /// At most this many players
-    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_ENTRIES)))]
-    limit: u32,
+    /// Show only these players
+    #[arg(long, value_name = "NAME", num_args = 1.., value_parser = names::parse, conflicts_with = "around")]
+    among: Vec<PlayerName>,
+    /// At most this many players [default: 10, or all of --among]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_ENTRIES)))]
+    limit: Option<u32>,
+}
+
+fn parse_ranking(text: &str) -> Result<RankingName, NotARankingName> {
+    text.trim().to_ascii_lowercase().parse()
 }
 
 fn parse_after(text: &str) -> Result<PageStart, NotACursor> {
@@ -120,25 +138,39 @@ async fn print(
 }
 
 pub async fn ranking(session: &Session<'_>, args: &RankingArgs) -> Result<(), Failure> {
-    let period = match (args.week, args.last_week) {
-        (true, _) => Period::ThisWeek,
-        (_, true) => Period::LastWeek,
-        _ => Period::AllTime,
+    let periods = [
+        (args.week, Period::ThisWeek),
+        (args.last_week, Period::LastWeek),
+        (args.day, Period::Today),
+        (args.last_day, Period::Yesterday),
+    ];
+    let period = periods.into_iter().find(|(is_given, _)| *is_given).map_or(Period::AllTime, |(_, period)| period);
+
+    let mut among = Vec::with_capacity(args.among.len());
+    for typed in &args.among {
+        among.push(session.resolve(*typed).await);
+    }
+    let (part, default_limit, if_empty) = match resolve(session, args.around).await {
+        Some(player) => (RankingPart::Around(player), DEFAULT_ENTRIES, format!("{player} has no score\n")),
+        None if among.is_empty() => (RankingPart::Top, DEFAULT_ENTRIES, "nobody has a score yet\n".to_owned()),
+        None => (RankingPart::Among(among), MAX_ENTRIES, "none of them has a score\n".to_owned()),
     };
-    let query =
-        RankingQuery { board: args.board, period, around: resolve(session, args.around).await, limit: args.limit };
+    let query = ScoreQuery::new(args.board, period, part, args.limit.unwrap_or(default_limit));
+    if let Some(defect) = query.defect(&session.client.rules()) {
+        return Err(Failure::usage(defect));
+    }
+
     let history = connect(session).await.synced();
-    let ranking =
-        patiently(session, async || history.ranking(query).await).await.map_err(|error| failure("ranking", &error))?;
+    let ranking = patiently(session, async || history.scores(query.clone()).await).await;
+    let ranking = ranking.map_err(|error| failure("ranking", &error))?;
     if session.globals.json {
         return stdout::json(&api_json::RankingAnswer::new(&query, &ranking));
     }
     if ranking.entries.is_empty() {
-        return stdout::text(
-            &query.around.map_or("nobody has a score yet\n".to_owned(), |player| format!("{player} has no score\n")),
-        );
+        return stdout::text(&if_empty);
     }
-    let header = ["rank", "player", args.board.word()].map(str::to_owned).to_vec();
+
+    let header = ["rank", "player", args.board.as_str()].map(str::to_owned).to_vec();
     let rows =
         ranking.entries.iter().map(|it| vec![it.rank.to_string(), it.player.to_string(), text::thousands(it.score)]);
     stdout::text(&text::table(&std::iter::once(header).chain(rows).collect::<Vec<_>>()))

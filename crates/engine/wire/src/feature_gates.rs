@@ -33,7 +33,7 @@ impl PeerMessage {
             }
             Self::Pull { offset: Some(_), .. } | Self::Fragment(_) | Self::RosterCheck(_) => FeatureLevel::SIXTH,
             Self::StatusReport(report) if report.balancing.is_some() => FeatureLevel::SIXTH,
-            Self::Errand { errand, .. } => errand.chore.since(),
+            Self::Errand { errand, .. } => errand.since(),
             Self::Report { report, .. } => report.since(),
             Self::Probe(Probe { header, .. }) | Self::ProbeReply(ProbeReply { header, .. })
                 if !header.runs.is_empty() =>
@@ -274,9 +274,14 @@ impl HistoryCall {
     pub fn since(&self) -> FeatureLevel {
         match &self.query {
             HistoryQuery::Events(query) => of_events(query.filter.kinds.iter().copied()),
-            HistoryQuery::Ranking(query) if query.period != Period::LastWeek => FeatureLevel::THIRD,
-            HistoryQuery::Ranking(_) | HistoryQuery::News(_) => FeatureLevel::FOURTH,
+            HistoryQuery::Ranking(query) => match query.period {
+                Period::AllTime | Period::ThisWeek => FeatureLevel::THIRD,
+                Period::LastWeek => FeatureLevel::FOURTH,
+                Period::Today | Period::Yesterday => FeatureLevel::SIXTH,
+            },
+            HistoryQuery::News(_) => FeatureLevel::FOURTH,
             HistoryQuery::NewsOf(..) => FeatureLevel::FIFTH,
+            HistoryQuery::Scores(_) => FeatureLevel::SIXTH,
         }
     }
 }

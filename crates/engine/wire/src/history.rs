@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
-use world::{EventKind, Millis, PlayerName, Rect, WorldEvent};
+use world::rules::rankings::BUILT_IN;
+use world::{EventKind, Millis, PlayerName, RankingName, Rect, RuleBook, WorldEvent};
 
 /// The id of the service's hold on the nodes' logs. A restarted service, and a restarted node, go on under the same id.
 pub const HOLD_ID: u64 = 0;
@@ -178,7 +179,7 @@ pub struct EventPage {
     pub has_more: bool,
 }
 
-/// What a ranking counts.
+/// A ranking that every world has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Board {
@@ -196,11 +197,13 @@ impl Board {
 
     /// The word that callers type.
     pub fn word(self) -> &'static str {
-        match self {
-            Self::Land => "land",
-            Self::Harvest => "harvest",
-            Self::Cheers => "cheers",
-        }
+        BUILT_IN[self as usize]
+    }
+}
+
+impl From<Board> for RankingName {
+    fn from(board: Board) -> Self {
+        board.word().parse().expect("a short word")
     }
 }
 
@@ -227,11 +230,17 @@ pub enum Period {
     ThisWeek,
     /// The week before that.
     LastWeek,
+    /// Since 00:00 UTC.
+    Today,
+    /// The day before that.
+    Yesterday,
 }
 
 impl Period {
-    /// All periods.
+    /// The periods that every ranking has.
     pub const ALL: &[Self] = &[Self::AllTime, Self::ThisWeek, Self::LastWeek];
+    /// The periods that only declared rankings have.
+    pub const DAYS: &[Self] = &[Self::Today, Self::Yesterday];
 
     /// The word in HTTP and JSON.
     pub fn word(self) -> &'static str {
@@ -239,11 +248,85 @@ impl Period {
             Self::AllTime => "all",
             Self::ThisWeek => "week",
             Self::LastWeek => "last_week",
+            Self::Today => "day",
+            Self::Yesterday => "last_day",
         }
     }
 }
 
-/// A request for a part of a ranking.
+/// A request for a part of any ranking.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ScoreQuery {
+    /// The ranking.
+    pub ranking: RankingName,
+    /// Since when.
+    pub period: Period,
+    /// Which players.
+    pub part: RankingPart,
+    /// At most this many entries, from 1 to [`MAX_ENTRIES`].
+    pub limit: u32,
+}
+
+/// The players of a [`ScoreQuery`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum RankingPart {
+    /// The best.
+    Top,
+    /// Those before and after this player.
+    Around(PlayerName),
+    /// Those of these players who have a score; at most [`MAX_ENTRIES`] names. Their ranks are those in the whole ranking.
+    Among(Vec<PlayerName>),
+}
+
+impl ScoreQuery {
+    /// Asks for at most `limit` entries.
+    pub fn new(ranking: impl Into<RankingName>, period: Period, part: RankingPart, limit: u32) -> Self {
+        Self { ranking: ranking.into(), period, part, limit }
+    }
+
+    /// Why a world with these rules cannot answer the query.
+    #[doc(hidden)]
+    pub fn defect(&self, rules: &RuleBook) -> Option<String> {
+        let logic = &rules.mechanics.logic;
+        if matches!(&self.part, RankingPart::Among(players) if players.len() > MAX_ENTRIES as usize) {
+            Some(format!("a ranking is read among at most {MAX_ENTRIES} players at a time"))
+        } else if logic.ranking(self.ranking).is_some() {
+            None
+        } else if self.ranking.is_built_in() {
+            Period::DAYS.contains(&self.period).then(|| "only the rankings of the world file count days".to_owned())
+        } else {
+            let names: Vec<&str> =
+                BUILT_IN.into_iter().chain(logic.rankings.iter().map(|it| it.name.as_str())).collect();
+            let (last, others) = names.split_last()?;
+            Some(format!("the rankings are {} and {last}", others.join(", ")))
+        }
+    }
+}
+
+impl From<RankingQuery> for ScoreQuery {
+    fn from(RankingQuery { board, period, around, limit }: RankingQuery) -> Self {
+        Self::new(board, period, around.map_or(RankingPart::Top, RankingPart::Around), limit)
+    }
+}
+
+/// The query in the form that the lowest feature level reads.
+impl From<ScoreQuery> for HistoryQuery {
+    fn from(query: ScoreQuery) -> Self {
+        let around = match query.part {
+            RankingPart::Top => None,
+            RankingPart::Around(player) => Some(player),
+            RankingPart::Among(_) => return Self::Scores(query),
+        };
+        match query.ranking.as_str().parse() {
+            Ok(board) => Self::Ranking(RankingQuery { board, period: query.period, around, limit: query.limit }),
+            Err(NotABoard) => Self::Scores(query),
+        }
+    }
+}
+
+/// A request for a part of a built-in ranking, as feature level 3 has it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RankingQuery {
     /// What is counted.
@@ -310,12 +393,14 @@ impl News {
 pub enum HistoryQuery {
     /// A page of events.
     Events(EventQuery),
-    /// A part of a ranking.
+    /// A part of a built-in ranking.
     Ranking(RankingQuery),
     /// A gateway waits for news after this position, or asks for the position to begin at.
     News(Option<Cursor>),
     /// The same for its own players. The reply comes with the next event of any player, so that the gateway can renew its filter.
     NewsOf(Cursor, crate::NewsFilter),
+    /// A part of any ranking.
+    Scores(ScoreQuery),
 }
 
 /// A query, on its way to the service.
@@ -337,7 +422,7 @@ impl HistoryCall {
                 Duration::from_millis(query.wait_ms.min(MAX_WAIT_MS).into())
             }
             HistoryQuery::News(_) | HistoryQuery::NewsOf(..) => Duration::from_millis(MAX_WAIT_MS.into()),
-            HistoryQuery::Events(_) | HistoryQuery::Ranking(_) => Duration::ZERO,
+            HistoryQuery::Events(_) | HistoryQuery::Ranking(_) | HistoryQuery::Scores(_) => Duration::ZERO,
         }
     }
 

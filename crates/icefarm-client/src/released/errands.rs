@@ -108,8 +108,14 @@ impl Chore {
 
 mirror! {
     #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-    pub struct Errand <-> intershard::Errand {
+    pub struct Errand <- intershard::Errand {
         id: ErrandId, floor: u64, chore: Chore, funds: Acorns,
+    }
+}
+
+impl From<Errand> for intershard::Errand {
+    fn from(Errand { id, floor, chore, funds }: Errand) -> Self {
+        Self { id, floor, chore: chore.into(), funds, cause: None }
     }
 }
 

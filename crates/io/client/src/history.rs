@@ -9,7 +9,7 @@ use std::time::Duration;
 use wire::history::{
     Audience, Board, Cursor, EventFilter, EventPage, EventQuery, FeedEvent, HistoryAnswer, HistoryAsk, HistoryCall,
     HistoryFailure, HistoryQuery, HistoryReply, MAX_EVENTS, MAX_WAIT_MS, News, PageStart, Period, Ranking,
-    RankingQuery,
+    RankingQuery, ScoreQuery,
 };
 use wire::{AnswerBody, Refusal, RequestBody};
 use world::{PlayerName, Rect};
@@ -97,10 +97,19 @@ impl History {
         self.ranking(RankingQuery { board, period, around: Some(player), limit }).await
     }
 
-    /// Any part of a ranking.
+    /// Any part of a built-in ranking.
     #[doc(hidden)]
     pub async fn ranking(&self, query: RankingQuery) -> Result<Ranking, Error> {
-        let HistoryReply::Ranking(ranking) = self.call(HistoryQuery::Ranking(query)).await? else {
+        self.scores(query.into()).await
+    }
+
+    /// Any part of any ranking, also of one that the world file declares.
+    pub async fn scores(&self, query: ScoreQuery) -> Result<Ranking, Error> {
+        if let Some(reason) = query.defect(&self.client.rules()) {
+            return Err(Error::Invalid { reason });
+        }
+
+        let HistoryReply::Ranking(ranking) = self.call(query.into()).await? else {
             return Err(mismatched());
         };
         Ok(ranking)

@@ -9,7 +9,7 @@ use auth::Gate;
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use wire::accounts::RecordReply;
-use wire::history::{FeedEvent, HistoryAnswer, HistoryQuery, HistoryReply, Ranking};
+use wire::history::{FeedEvent, HistoryAnswer, HistoryQuery, HistoryReply, Ranking, RankingPart};
 use wire::stream::Update;
 use wire::{AnswerBody, Reply};
 use world::Progress;
@@ -51,6 +51,11 @@ impl Redaction<'_> {
         match query {
             HistoryQuery::Events(query) => self.names(query.filter.player.iter_mut().chain(&mut query.filter.inbox)),
             HistoryQuery::Ranking(query) => self.names(&mut query.around),
+            HistoryQuery::Scores(query) => match &mut query.part {
+                RankingPart::Around(player) => self.names([player]),
+                RankingPart::Among(players) => self.names(players),
+                _ => {}
+            },
             HistoryQuery::News(_) | HistoryQuery::NewsOf(..) => {}
         }
     }

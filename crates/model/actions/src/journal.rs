@@ -5,7 +5,7 @@ use crate::{Action, ActionOutcome, ActionRejection, ActionRequest, Actor, Note};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
-use world::{Bucket, Change, FeatureLevel, Millis, PlayerName, Rejection};
+use world::{Acorns, Bucket, Change, FeatureLevel, Millis, PlayerName, Rejection};
 
 /// The most entries in the reply to one query.
 pub const MAX_PAGE: u32 = 200;
@@ -101,6 +101,8 @@ impl JournalEntry {
         let whole: Change = std::mem::take(change);
         change.charge = whole.charge;
         change.grant = whole.grant;
+        change.other = whole.other.filter(|part| part.pay > Acorns::ZERO);
+        change.other.iter_mut().for_each(|part| part.documents.clear());
         match &mut self.outcome {
             Ok(ActionOutcome::Changed(changed)) => changed.versions.clear(),
             Err(ActionRejection::Change(why)) if !matches!(why, Rejection::TooFewAcorns { .. }) => {
@@ -109,6 +111,12 @@ impl JournalEntry {
             _ => {}
         }
         self
+    }
+
+    /// The player beside a change's own: the other player, or the one who must own its field.
+    pub fn second_player(&self) -> Option<PlayerName> {
+        let Action::Change(_, change) = &self.request.action else { return None };
+        change.field.as_ref().and_then(|part| part.owner).or_else(|| change.second_holder()?.player())
     }
 
     /// The player concerned; for a field, its owner at that time, and for a removed line, its author.
@@ -148,7 +156,7 @@ impl JournalEntry {
 pub struct JournalFilter {
     /// Only entries before this one.
     pub before: Option<EntryId>,
-    /// Only entries about this player.
+    /// Only entries about this player. Unless they are `redacted`, also those of which this is the [second player](JournalEntry::second_player).
     pub player: Option<PlayerName>,
     /// At most this many, and never more than [`MAX_PAGE`].
     pub limit: u32,

@@ -337,7 +337,11 @@ impl Action {
     pub fn amounts(&self) -> Vec<(Permission, Acorns)> {
         let amounts = match self {
             Self::Keyed(command) => self.permission().zip(command.wallet().map(|(_, it)| it)).into_iter().collect(),
-            Self::Change(_, change) => vec![(Permission::Charge, change.charge), (Permission::Grant, change.grant)],
+            // A payment is a charge of one player, and a grant to another.
+            Self::Change(_, change) => vec![
+                (Permission::Charge, change.charge.plus(change.payment())),
+                (Permission::Grant, change.grant.plus(change.payment())),
+            ],
             _ => Vec::new(),
         };
         amounts.into_iter().filter(|(_, acorns)| *acorns > Acorns::ZERO).collect()

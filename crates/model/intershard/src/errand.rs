@@ -16,8 +16,8 @@ use Chore::{
 use serde::{Deserialize, Serialize};
 use world::trade::{Offer, TradeState};
 use world::{
-    Acorns, Bucket, ChunkId, Command, ErrandId, FeatureLevel, FieldId, FieldPart, Holder, KeyHash, Millis, OtherPart,
-    Outcome, PlayerName, Rejection, Shift, TradeId, WorldSeed,
+    Acorns, Bucket, Cause, ChunkId, Command, ErrandId, FeatureLevel, FieldId, FieldPart, Holder, KeyHash, Millis,
+    OtherPart, Outcome, PlayerName, Rejection, Shift, TradeId, WorldSeed,
 };
 
 /// A call to another shard, and the acorns that it may spend.
@@ -31,9 +31,17 @@ pub struct Errand {
     pub chore: Chore,
     /// The acorns in escrow for this errand.
     pub funds: Acorns,
+    /// What has caused a change, from feature level 6 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Box<Cause>>,
 }
 
 impl Errand {
+    /// The feature level that the errand came with.
+    pub fn since(&self) -> FeatureLevel {
+        if self.cause.is_some() { FeatureLevel::SIXTH } else { self.chore.since() }
+    }
+
     /// The errand as it is sent at `now`. After a clock fault, two shards' log times may differ for days. So the sender replaces the
     /// deadline with its own verdict: expired, or never expiring.
     #[must_use]
@@ -140,8 +148,8 @@ impl Chore {
                 FeatureLevel::THIRD
             }
             Self::Refuse(_, rejection) => rejection.since().max(FeatureLevel::FOURTH),
-            Self::Change(part, _) if part.boost.is_empty() => FeatureLevel::FOURTH,
-            Self::Change(..) | Self::ChangeOther(..) => FeatureLevel::FIFTH,
+            Self::Change(part, _) => part.since(),
+            Self::ChangeOther(part, _) => part.since(),
         }
     }
 

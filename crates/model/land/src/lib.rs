@@ -39,6 +39,7 @@ pub use land::reconcile::{
 };
 pub use land::trades::Decided;
 pub use page::{Backfill, LazyPage, PageError, PageFault, PageKey, SegmentId};
+pub use parts::documents::documents_in_page;
 pub use parts::journal::SegmentHalves;
 pub use parts::paged_table::{FORMAT_BYTES, ROWS_EVICTED_SINCE};
 pub use totals::{Imbalance, Totals};

@@ -6,6 +6,7 @@
 //! | a gateway, for the game server that has answered a call | [`Command::Call`](crate::Command::Call) | the request table |
 //! | a service | `actions::Action::Change` | the journal |
 
+use crate::counters::{Additions, MAX_ADDITIONS, MAX_COUNT, MAX_MEMBER_BYTES};
 use crate::json::InvalidJson;
 use crate::rules::logic::{MAX_COLLECTIONS, MAX_FIELD_BYTES, MAX_PLAYER_BYTES};
 use crate::shared::MAX_READERS;
@@ -14,13 +15,15 @@ use crate::{Boost, DocumentKey, FeatureLevel};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// The most acorns in one grant or charge. It keeps the world's totals from overflowing for millennia.
+/// The most acorns in one grant, charge or payment. It keeps the world's totals from overflowing for millennia.
 pub const MAX_AMOUNT: Acorns = Acorns(1_000_000_000);
+/// The longest name of a call, in bytes.
+pub const MAX_CALL_NAME: usize = 64;
 /// The largest result of a call. The request table keeps it for ten minutes.
 pub const MAX_RESULT_BYTES: usize = 4_096;
 
 /// Conditions and effects on one player and at most one other holder.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[non_exhaustive]
 #[serde(rename = "DocumentChange")] // The list of formats has a `Change` already.
 pub struct Change {
@@ -33,12 +36,18 @@ pub struct Change {
     /// The part about a field.
     pub field: Option<FieldPart>,
     /// The part about a key or another player, in place of a field.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub other: Option<Box<OtherPart>>,
+    /// The name of the call that the change answers, for its events. A gateway sets it.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub call: Option<Box<str>>,
 }
 
+primitives::serialize_trailing!(Change as "DocumentChange" { charge, grant, documents, field; other, call });
+
 /// The part of a [`Change`] that concerns a field.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[non_exhaustive]
 pub struct FieldPart {
     /// Which field.
@@ -50,22 +59,32 @@ pub struct FieldPart {
     /// The field's documents.
     pub documents: Vec<Edit>,
     /// What the field's crop gains.
-    #[serde(default, skip_serializing_if = "Boost::is_empty")]
+    #[serde(default)]
     pub boost: Boost,
+    /// Whether the field must have no owner.
+    #[serde(default)]
+    pub free: bool,
 }
 
+primitives::serialize_trailing!(FieldPart as "FieldPart" { field, owner, version, documents; boost, free });
+
 /// The part of a [`Change`] that concerns a key, or another player.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[non_exhaustive]
 pub struct OtherPart {
     /// The key or the player.
     pub holder: Holder,
     /// Its documents.
     pub documents: Vec<Edit>,
+    /// The acorns that the change's player pays to this other player.
+    #[serde(default)]
+    pub pay: Acorns,
 }
 
+primitives::serialize_trailing!(OtherPart as "OtherPart" { holder, documents; pay });
+
 /// A condition on one document, a write of it, or both.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[non_exhaustive]
 pub struct Edit {
     /// The document's collection.
@@ -75,9 +94,14 @@ pub struct Edit {
     /// The new value, where `null` removes the document; `None` leaves the document as it is.
     pub value: Option<Json>,
     /// Replaces the readers of a shared document; `None` keeps them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub readers: Option<Vec<PlayerName>>,
+    /// What is added to the document's [counters](crate::counters), in place of a `value`.
+    #[serde(default)]
+    pub add: Additions,
 }
+
+primitives::serialize_trailing!(Edit as "Edit" { collection, expects, value; readers, add });
 
 /// What the game server has answered to a call.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -109,7 +133,7 @@ pub struct Changed {
 #[non_exhaustive]
 pub enum InvalidChange {
     /// The charge or the grant is out of range.
-    #[error("{0} acorns: a change charges or grants at most {MAX_AMOUNT}")]
+    #[error("{0} acorns: a change charges, grants or pays at most {MAX_AMOUNT}")]
     Amount(Acorns),
     /// It names a collection twice, or more than a world can have.
     #[error("a change names at most {MAX_COLLECTIONS} collections, each once")]
@@ -142,6 +166,20 @@ pub enum InvalidChange {
     /// A player's own change has what only a service may do.
     #[error("only services and calls change keys, other players and crops")]
     NotOwn,
+    /// Additions exceed a limit.
+    #[error(
+        "`add` has at most {MAX_ADDITIONS} members, with names of 1 to {MAX_MEMBER_BYTES} bytes and amounts within ±{MAX_COUNT}"
+    )]
+    Additions,
+    /// An edit has both a value and additions.
+    #[error("a document gets either a `value` or `add`")]
+    ValueAndAdditions,
+    /// The field must have an owner, and also none.
+    #[error("a field cannot be both `free` and of an `owner`")]
+    FreeAndOwned,
+    /// A payment goes to a key.
+    #[error("only a player can be paid")]
+    Payee,
 }
 
 impl Edit {
@@ -155,9 +193,15 @@ impl Edit {
         Self::write(collection, Json::null())
     }
 
+    /// Adds to integer members of the document. A missing member or document counts as 0.
+    pub fn add<M: Into<String>>(collection: CollectionName, amounts: impl IntoIterator<Item = (M, i64)>) -> Self {
+        let add = amounts.into_iter().map(|(member, amount)| (member.into(), amount)).collect();
+        Self { add, ..Self::keep(collection) }
+    }
+
     /// Leaves the document as it is. With [`Edit::expecting`], this is a condition.
     pub fn keep(collection: CollectionName) -> Self {
-        Self { collection, expects: None, value: None, readers: None }
+        Self { collection, expects: None, value: None, readers: None, add: Additions::new() }
     }
 
     /// Only if the document has this version; 0 if it must not exist.
@@ -175,7 +219,19 @@ impl Edit {
     /// Whether it is more than a condition.
     #[doc(hidden)]
     pub fn is_write(&self) -> bool {
-        self.value.is_some() || self.readers.is_some()
+        self.value.is_some() || self.readers.is_some() || self.has_additions()
+    }
+
+    /// Whether it creates the document, if there is none.
+    #[doc(hidden)]
+    pub fn may_create(&self) -> bool {
+        self.stored().is_some() || self.has_additions()
+    }
+
+    /// Whether it adds to counters.
+    #[doc(hidden)]
+    pub fn has_additions(&self) -> bool {
+        !self.add.is_empty()
     }
 
     /// The value that the edit stores, if any.
@@ -188,7 +244,19 @@ impl Edit {
 impl FieldPart {
     /// Edits the documents of `field`, whoever owns it.
     pub fn new(field: FieldId, documents: Vec<Edit>) -> Self {
-        Self { field, owner: None, version: None, documents, boost: Boost::default() }
+        Self { field, owner: None, version: None, documents, boost: Boost::default(), free: false }
+    }
+
+    /// The feature level that the part needs.
+    #[doc(hidden)]
+    pub fn since(&self) -> FeatureLevel {
+        if self.free || self.documents.iter().any(Edit::has_additions) {
+            FeatureLevel::SIXTH
+        } else if self.boost.is_empty() {
+            FeatureLevel::FOURTH
+        } else {
+            FeatureLevel::FIFTH
+        }
     }
 
     /// The size of its values.
@@ -198,6 +266,13 @@ impl FieldPart {
 }
 
 impl OtherPart {
+    /// The feature level that the part needs.
+    #[doc(hidden)]
+    pub fn since(&self) -> FeatureLevel {
+        let is_sixth = self.pay > Acorns::ZERO || self.documents.iter().any(Edit::has_additions);
+        if is_sixth { FeatureLevel::SIXTH } else { FeatureLevel::FIFTH }
+    }
+
     /// The size of its values and its lists of readers.
     pub fn bytes(&self) -> usize {
         let readers = self.documents.iter().filter_map(|edit| edit.readers.as_deref());
@@ -218,19 +293,35 @@ impl Change {
     /// Also edits the documents under `key`.
     #[must_use]
     pub fn with_key(self, key: DocumentKey, documents: Vec<Edit>) -> Self {
-        Self { other: Some(Box::new(OtherPart { holder: key.into(), documents })), ..self }
+        Self { other: Some(Box::new(OtherPart { holder: key.into(), documents, pay: Acorns::ZERO })), ..self }
     }
 
     /// Also edits the documents of another player.
     #[must_use]
     pub fn with_player(self, other: PlayerName, documents: Vec<Edit>) -> Self {
-        Self { other: Some(Box::new(OtherPart { holder: other.into(), documents })), ..self }
+        self.paying(other, Acorns::ZERO, documents)
+    }
+
+    /// Also pays another player from the wallet, and edits that player's documents.
+    #[must_use]
+    pub fn paying(self, other: PlayerName, pay: Acorns, documents: Vec<Edit>) -> Self {
+        Self { other: Some(Box::new(OtherPart { holder: other.into(), documents, pay })), ..self }
+    }
+
+    /// The acorns that the other player gets.
+    pub fn payment(&self) -> Acorns {
+        self.other.as_ref().map_or(Acorns::ZERO, |part| part.pay)
     }
 
     /// The feature level that the change needs.
     #[doc(hidden)]
     pub fn since(&self) -> FeatureLevel {
-        if self.is_for_services() { FeatureLevel::FIFTH } else { FeatureLevel::FOURTH }
+        if self.call.is_some() || self.documents.iter().any(Edit::has_additions) {
+            return FeatureLevel::SIXTH;
+        }
+
+        let parts = self.field.iter().map(FieldPart::since).chain(self.other.as_deref().map(OtherPart::since));
+        parts.fold(FeatureLevel::FOURTH, Ord::max)
     }
 
     /// The size of its values.
@@ -242,13 +333,21 @@ impl Change {
 
     /// Checks the limits that hold in any world.
     pub fn check(&self) -> Result<(), InvalidChange> {
-        if let Some(amount) = [self.charge, self.grant].into_iter().find(|amount| *amount > MAX_AMOUNT) {
+        if let Some(amount) = [self.charge, self.grant, self.payment()].into_iter().find(|amount| *amount > MAX_AMOUNT)
+        {
             return Err(InvalidChange::Amount(amount));
         }
 
         if self.other.as_ref().is_some_and(|part| self.field.is_some() || part.holder.field().is_some()) {
             return Err(InvalidChange::Parts);
         }
+        if self.other.as_ref().is_some_and(|part| part.pay > Acorns::ZERO && part.holder.player().is_none()) {
+            return Err(InvalidChange::Payee);
+        }
+        if self.field.as_ref().is_some_and(|part| part.free && part.owner.is_some()) {
+            return Err(InvalidChange::FreeAndOwned);
+        }
+        fits("a call's name", self.call.as_deref().map_or(0, str::len), MAX_CALL_NAME)?;
 
         let of_field = self.field.iter().flat_map(|part| &part.documents);
         check_edits(self.documents.iter().chain(of_field), None)?;
@@ -297,7 +396,7 @@ impl Change {
         self.documents.iter().chain(self.field.iter().flat_map(|part| &part.documents)).chain(of_other)
     }
 
-    /// The change with a digest in place of each value and each list of readers. The journal outlives the documents, and must not keep their text.
+    /// The change with a digest in place of each value, each list of readers, and the additions to each document. The journal outlives the documents, and must not keep their text.
     #[doc(hidden)]
     #[must_use]
     pub fn digested(&self) -> Self {
@@ -319,6 +418,10 @@ impl Change {
             if let Some(stored) = edit.stored() {
                 edit.value = Some(value(stored));
             }
+            if edit.has_additions() {
+                let additions = Json::from_compact(serde_json::Value::from_iter(edit.add.clone()).to_string());
+                edit.add = Additions::from([(value(&additions).as_str().to_owned(), 0)]);
+            }
             edit.readers = edit.readers.as_deref().map(readers);
         }
         change
@@ -327,10 +430,14 @@ impl Change {
     /// The effects, for the audit log.
     #[doc(hidden)]
     pub fn describe(&self) -> String {
-        let acorns = [("charges", self.charge), ("grants", self.grant)].into_iter();
+        let acorns = [("charges", self.charge), ("grants", self.grant), ("pays", self.payment())].into_iter();
         let acorns = acorns.filter(|(_, amount)| *amount > Acorns::ZERO);
         let edits = self.edits().filter(|edit| edit.is_write()).map(|edit| {
-            let verb = if edit.value.as_ref().is_some_and(Json::is_null) { "removes" } else { "writes" };
+            let verb = match &edit.value {
+                Some(value) if value.is_null() => "removes",
+                None if edit.has_additions() => "adds to",
+                _ => "writes",
+            };
             format!("{verb} {}", edit.collection)
         });
 
@@ -401,6 +508,16 @@ fn check_edits<'a>(edits: impl Iterator<Item = &'a Edit>, key: Option<DocumentKe
         if edit.readers.as_ref().is_some_and(|readers| key.is_none() || readers.len() > MAX_READERS) {
             return Err(InvalidChange::Readers);
         }
+
+        if edit.has_additions() && edit.value.is_some() {
+            return Err(InvalidChange::ValueAndAdditions);
+        }
+        let is_valid = |(member, amount): (&String, &i64)| {
+            (1..=MAX_MEMBER_BYTES).contains(&member.len()) && (-MAX_COUNT..=MAX_COUNT).contains(amount)
+        };
+        if edit.add.len() > MAX_ADDITIONS || !edit.add.iter().all(is_valid) {
+            return Err(InvalidChange::Additions);
+        }
     }
     Ok(())
 }
@@ -413,7 +530,8 @@ fn digest_of_readers(readers: &[PlayerName]) -> Vec<PlayerName> {
 }
 
 fn bytes(edits: &[Edit]) -> usize {
-    edits.iter().filter_map(Edit::stored).map(Json::bytes).sum()
+    let members = edits.iter().flat_map(|edit| edit.add.keys()).map(String::len);
+    edits.iter().filter_map(Edit::stored).map(Json::bytes).chain(members).sum()
 }
 
 fn fits(what: &'static str, bytes: usize, max: usize) -> Result<(), InvalidChange> {

@@ -1,7 +1,9 @@
 //! Events: the changes of the world, as the history service publishes them.
 
 use crate::channel::Line;
-use crate::{Acorns, ChannelAddress, CropId, Document, FeatureLevel, FieldId, FieldView, Json, PlayerName, Trade};
+use crate::{
+    Acorns, ChannelAddress, CropId, Document, FeatureLevel, FieldId, FieldView, Json, PlayerName, RankingName, Trade,
+};
 use primitives::{Actor, Role};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -125,6 +127,8 @@ kinds! {
     LineReported: "line_reported", false, SIXTH;
     /// A service or an operator has removed the `line` of `other`.
     LineRemoved: "line_removed", false, SIXTH;
+    /// By a change, `player` has paid `acorns` to `other`.
+    Paid: "paid", false, SIXTH;
 }
 
 impl fmt::Display for EventKind {
@@ -155,7 +159,7 @@ pub struct WorldEvent {
     pub kind: EventKind,
     /// The player who has acted, or whom a service's action concerns.
     pub player: Option<PlayerName>,
-    /// The second player.
+    /// The second player. For a document or a boost that a change has reached beside its own player, that player.
     pub other: Option<PlayerName>,
     /// The field.
     pub field: Option<FieldId>,
@@ -175,11 +179,29 @@ pub struct WorldEvent {
     /// The line, and its channel. Its value is `null` after a removal.
     #[serde(default)]
     pub line: Option<Box<(ChannelAddress, Line)>>,
+    /// The player whose call has caused it, and the call's name. Players do not see it.
+    #[serde(default)]
+    pub call: Option<Box<(PlayerName, Box<str>)>>,
+    /// What `player` has gained by the `document` in each declared ranking. It does not leave the history service.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub gains: Vec<(RankingName, i64)>,
 }
 
 primitives::serialize_trailing!(
-    WorldEvent as "WorldEvent" { kind, player, other, field, state, crop, acorns, trade, origin; document, line }
+    WorldEvent as "WorldEvent" { kind, player, other, field, state, crop, acorns, trade, origin; document, line, call, gains }
 );
+
+/// What has caused a change, for the events of both its parts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename = "ChangeCause")]
+#[doc(hidden)]
+pub enum Cause {
+    /// Its player has made the call of this name.
+    Call(Box<str>),
+    /// A service has sent it.
+    Action(EventOrigin),
+}
 
 /// Who has caused an event by an action.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -205,7 +227,21 @@ impl WorldEvent {
     #[doc(hidden)]
     pub fn new(kind: EventKind) -> Self {
         let (player, other, field, state, crop, acorns, trade, origin, document, line) = Default::default();
-        Self { kind, player, other, field, state, crop, acorns, trade, origin, document, line }
+        Self {
+            kind,
+            player,
+            other,
+            field,
+            state,
+            crop,
+            acorns,
+            trade,
+            origin,
+            document,
+            line,
+            call: None,
+            gains: Vec::new(),
+        }
     }
 
     /// An event about a player.
@@ -222,6 +258,11 @@ impl WorldEvent {
     #[doc(hidden)]
     pub fn of_wallet(kind: EventKind, player: PlayerName, acorns: Acorns) -> Self {
         Self { acorns: Some(acorns), ..Self::of(kind, player) }
+    }
+
+    #[doc(hidden)]
+    pub fn of_payment(payer: PlayerName, payee: PlayerName, acorns: Acorns) -> Self {
+        Self { other: Some(payee), ..Self::of_wallet(EventKind::Paid, payer, acorns) }
     }
 
     #[doc(hidden)]
@@ -269,10 +310,34 @@ impl WorldEvent {
         }
     }
 
+    /// Records that a change of `player` has caused the event.
+    #[doc(hidden)]
+    pub fn attribute(&mut self, player: PlayerName, cause: &Cause) {
+        if self.player != Some(player) {
+            self.other = Some(player);
+        }
+        match cause {
+            Cause::Call(name) => self.call = Some(Box::new((player, name.clone()))),
+            Cause::Action(origin) => self.origin = Some(Box::new(origin.clone())),
+        }
+    }
+
+    /// Whether the event is about a document of somebody else, which a change of `player` has written.
+    #[doc(hidden)]
+    pub fn is_foreign_write_of(&self, player: PlayerName) -> bool {
+        self.document.is_some() && self.other == Some(player)
+    }
+
     /// The feature level that the event came with.
     #[doc(hidden)]
     pub fn since(&self) -> FeatureLevel {
-        if self.document.as_deref().and_then(Document::key).is_some() { FeatureLevel::FIFTH } else { self.kind.since() }
+        if self.call.is_some() || !self.gains.is_empty() {
+            FeatureLevel::SIXTH
+        } else if self.document.as_deref().and_then(Document::key).is_some() {
+            FeatureLevel::FIFTH
+        } else {
+            self.kind.since()
+        }
     }
 
     /// Whether `player` may read the event. Only services read those of documents, which the player's collections may hide, and
@@ -288,7 +353,7 @@ impl WorldEvent {
 
     /// Whether the players that the event names are notified of it. Players know of their own farming anyway.
     pub fn is_news(&self) -> bool {
-        self.other.is_some() && self.line.is_none() || self.recipient().is_some()
+        self.other.is_some() && self.line.is_none() && self.document.is_none() || self.recipient().is_some()
     }
 
     /// The player in whose inbox the event is: the one to whom another player or a service has done it.
@@ -299,6 +364,7 @@ impl WorldEvent {
             Kind::Bought
             | Kind::Cheered
             | Kind::Helped
+            | Kind::Paid
             | Kind::TradeDisplaced
             | Kind::TradeOffered
             | Kind::TradeDeclined

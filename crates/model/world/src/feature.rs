@@ -17,7 +17,9 @@ impl Command {
             Self::Build { at_most: Some(_), .. } | Self::Trade(_) => FeatureLevel::SECOND,
             Self::Buy { version: Some(_), .. } => FeatureLevel::THIRD,
             Self::Register => FeatureLevel::FIRST,
-            Self::Call(answer) if matches!(**answer, CallAnswer::Attempt(..)) => FeatureLevel::FIFTH,
+            Self::Call(answer) if matches!(**answer, CallAnswer::Attempt(..)) => {
+                self.change().map(Change::since).into_iter().fold(FeatureLevel::FIFTH, Ord::max)
+            }
             Self::Edit(_) | Self::Call(_) => self.change().map_or(FeatureLevel::FOURTH, Change::since),
             Self::Post(_) | Self::ReportLine(_) => FeatureLevel::SIXTH,
             // A command that is neither above nor in the table must not reach older programs.
@@ -48,6 +50,9 @@ impl Rejection {
             | Self::ChannelForbidden { .. }
             | Self::LineTooLarge { .. }
             | Self::NoSuchLine { .. }
+            | Self::NotAnInteger { .. }
+            | Self::OutOfRange { .. }
+            | Self::WalletFull { .. }
             | Self::AuthorBlocked { .. } => FeatureLevel::SIXTH,
             Self::NoSuchCollection { on: HolderKind::Key, .. }
             | Self::Unreached

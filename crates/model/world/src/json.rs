@@ -58,6 +58,11 @@ impl Json {
         is_compact.then_some(()).ok_or_else(|| InvalidJson::Syntax("it has whitespace".to_owned()))
     }
 
+    /// Wraps text that is known to be valid, and without whitespace.
+    pub(crate) fn from_compact(text: String) -> Self {
+        Self(text.into())
+    }
+
     /// The empty string.
     pub(crate) fn placeholder() -> Self {
         Self("\"\"".into())

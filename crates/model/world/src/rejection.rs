@@ -411,6 +411,24 @@ pub enum Rejection {
         /// The channel's player.
         player: PlayerName,
     },
+    /// An addition has met a document that is no object, or a member that is no integer.
+    #[error("the document in '{collection}' has something other than an integer where the change adds")]
+    NotAnInteger {
+        /// The document's collection.
+        collection: CollectionName,
+    },
+    /// An addition would leave the range of a counter.
+    #[error("a sum in '{collection}' would be negative, or above {}", crate::counters::MAX_COUNT)]
+    OutOfRange {
+        /// The document's collection.
+        collection: CollectionName,
+    },
+    /// The payee's wallet has no room for the payment.
+    #[error("the wallet of {player} has no room for these acorns")]
+    WalletFull {
+        /// The payee.
+        player: PlayerName,
+    },
 }
 
 impl Rejection {
@@ -426,11 +444,15 @@ impl Rejection {
         )
     }
 
-    /// Whether a change has lost a race: it has met a newer version, or a lock.
+    /// Whether a change has lost a race: it has met a newer version, a new owner of a free field, or a lock.
     pub fn is_conflict(&self) -> bool {
         matches!(
             self,
-            Self::StaleVersion { .. } | Self::StaleField { .. } | Self::Busy { .. } | Self::BeingTraded { .. }
+            Self::StaleVersion { .. }
+                | Self::StaleField { .. }
+                | Self::AlreadyOwned { .. }
+                | Self::Busy { .. }
+                | Self::BeingTraded { .. }
         )
     }
 
@@ -477,6 +499,9 @@ impl Rejection {
             Self::NoSuchChannel { .. } => "no_such_channel",
             Self::LineTooLarge { .. } => "line_too_large",
             Self::NoSuchLine { .. } => "no_such_line",
+            Self::NotAnInteger { .. } => "not_an_integer",
+            Self::OutOfRange { .. } => "out_of_range",
+            Self::WalletFull { .. } => "wallet_full",
             Self::DocumentTooLarge { .. } => "document_too_large",
             Self::StaleVersion { .. } => "stale_version",
             Self::Busy { .. } | Self::Retry => "busy",
@@ -548,6 +573,9 @@ impl Rejection {
             | Self::ChannelForbidden { .. }
             | Self::LineTooLarge { .. }
             | Self::NoSuchLine { .. }
+            | Self::NotAnInteger { .. }
+            | Self::OutOfRange { .. }
+            | Self::WalletFull { .. }
             | Self::AuthorBlocked { .. }
             | Self::OddTrade(_) => None,
         }

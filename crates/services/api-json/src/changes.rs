@@ -42,6 +42,8 @@ pub struct DocumentEdit {
     /// Only under a key: the exact names of the players who may read the document. Leave it out to keep them.
     #[schema(max_items = 256)]
     pub readers: Option<Vec<String>>,
+    /// Only in a change, in place of `value`: what to add to integer members. A missing member or document counts as 0.
+    pub add: Option<BTreeMap<String, i64>>,
 }
 
 /// The part of a change that concerns a key, in place of a field.
@@ -62,6 +64,9 @@ pub struct OtherEdit {
     /// The exact name.
     #[schema(min_length = 1, max_length = 32, example = "sid")]
     player: String,
+    /// The acorns that this player gets from the wallet of the change's player.
+    #[schema(maximum = 1_000_000_000)]
+    pay: Option<u64>,
     /// That player's documents, by collection.
     #[serde(default)]
     documents: BTreeMap<String, DocumentEdit>,
@@ -103,8 +108,10 @@ pub struct FieldEdit {
     x: u32,
     #[schema(maximum = 999_999)]
     y: u32,
-    /// The player who must own the field.
+    /// The player who must own the field. `null` states no condition.
     owner: Option<String>,
+    /// Whether nobody may own the field.
+    free: Option<bool>,
     /// The version that the field itself must have.
     #[schema(maximum = 4_294_967_295_u32)]
     version: Option<u32>,
@@ -133,8 +140,8 @@ impl TryFrom<Change> for world::Change {
         match (&change.field, shared, other) {
             (_, None, None) => Ok(change),
             (None, Some(SharedEdit { key, documents }), None) => Ok(change.with_key(key.parse()?, edits(documents)?)),
-            (None, None, Some(OtherEdit { player, documents })) => {
-                Ok(change.with_player(player.parse()?, edits(documents)?))
+            (None, None, Some(OtherEdit { player, pay, documents })) => {
+                Ok(change.paying(player.parse()?, Acorns(pay.unwrap_or(0)), edits(documents)?))
             }
             _ => Err(MalformedChange::Parts),
         }
@@ -145,6 +152,7 @@ impl FieldEdit {
     fn into_part(self) -> Result<FieldPart, MalformedChange> {
         let mut part = FieldPart::new(world::FieldId::new(self.x, self.y)?, edits(self.documents)?);
         part.owner = self.owner.map(|name| name.parse()).transpose()?;
+        part.free = self.free.unwrap_or(false);
         part.version = self.version;
         part.boost = Boost { ripening: self.boost.ripening, harvest: self.boost.harvest };
         Ok(part)
@@ -157,6 +165,7 @@ impl DocumentEdit {
         let mut edit = Edit::keep(collection).expecting(self.version);
         edit.value = self.value.map(|JsonValue(value)| value);
         edit.readers = self.readers.map(|names| names.iter().map(|name| name.parse()).collect()).transpose()?;
+        edit.add = self.add.unwrap_or_default();
         Ok(edit)
     }
 }

@@ -7,8 +7,9 @@ use crate::{Field, crop_name, schemas};
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use wire::history::{EventPage, FeedEvent, Ranking, RankingQuery};
+use wire::history::{EventPage, FeedEvent, Ranking, ScoreQuery};
 use world::RuleBook;
+use world::rules::rankings::RankingRules;
 
 /// The version of [`Event`].
 const EVENT_VERSION: u32 = 1;
@@ -35,7 +36,7 @@ pub struct Event {
     #[ts(as = "Option<(u32, u32)>")]
     #[schema(value_type = Option<Vec<u32>>, min_items = 2, max_items = 2)]
     field: Option<[u32; 2]>,
-    /// The second player.
+    /// The second player. For a document or a boost that a change has reached beside its own player, that player.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     other: Option<String>,
@@ -67,6 +68,18 @@ pub struct Event {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     origin: Option<EventOrigin>,
+    /// The call that has caused it. Players do not see it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    call: Option<EventCall>,
+}
+
+/// A player's call of the game server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+struct EventCall {
+    /// The caller.
+    player: String,
+    name: String,
 }
 
 /// Who has caused an event.
@@ -105,6 +118,10 @@ impl Event {
             document: event.document.as_deref().map(EventDocument::from),
             line: event.line.as_deref().map(QuotedLine::from),
             origin: origin.map(|it| EventOrigin { role: it.role.word(), name: shown(&it.name), key: shown(&it.key) }),
+            call: event
+                .call
+                .as_deref()
+                .map(|(player, name)| EventCall { player: player.to_string(), name: name.to_string() }),
         }
     }
 }
@@ -136,9 +153,9 @@ pub struct RankingAnswer {
     #[ts(type = "\"ok\"")]
     #[schema(schema_with = schemas::ok)]
     outcome: &'static str,
-    /// `land`, `harvest` or `cheers`.
-    board: &'static str,
-    /// `all`, `week` or `last_week`.
+    /// `land`, `harvest`, `cheers`, or a ranking of the world file.
+    board: String,
+    /// `all`, `week`, `last_week`, `day` or `last_day`.
     period: &'static str,
     /// The best first. There are none around a player who has no score.
     entries: Vec<RankingEntry>,
@@ -162,7 +179,7 @@ struct RankingEntry {
 
 impl RankingAnswer {
     /// The answer to `query`.
-    pub fn new(query: &RankingQuery, ranking: &Ranking) -> Self {
+    pub fn new(query: &ScoreQuery, ranking: &Ranking) -> Self {
         let entry = |it: &wire::history::RankingEntry| RankingEntry {
             rank: it.rank,
             player: it.player.to_string(),
@@ -170,11 +187,31 @@ impl RankingAnswer {
         };
         Self {
             outcome: "ok",
-            board: query.board.word(),
+            board: query.ranking.to_string(),
             period: query.period.word(),
             entries: ranking.entries.iter().map(entry).collect(),
             players: ranking.players,
             cursor: ranking.cursor.to_string(),
+        }
+    }
+}
+
+/// A ranking that the world file declares.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct DeclaredRanking {
+    name: String,
+    /// The collection on players whose documents have the score.
+    collection: String,
+    /// The integer member that is the score.
+    member: String,
+}
+
+impl From<&RankingRules> for DeclaredRanking {
+    fn from(ranking: &RankingRules) -> Self {
+        Self {
+            name: ranking.name.to_string(),
+            collection: ranking.collection.to_string(),
+            member: ranking.member.clone(),
         }
     }
 }

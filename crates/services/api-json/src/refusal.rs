@@ -308,6 +308,7 @@ impl Rejected {
             | Rejection::Blocked { player }
             | Rejection::AuthorBlocked { player }
             | Rejection::SamePlayer { player }
+            | Rejection::WalletFull { player }
             | Rejection::PlayerSuspended { player } => self.of_player(player.as_str()),
             Rejection::Locked { level, .. } => Self { level: Some(level), ..self },
             Rejection::Retired { kind, id } => Self { kind: Some(kind.to_string()), id: Some(id), ..self },
@@ -324,6 +325,8 @@ impl Rejected {
             }
             Rejection::NoSuchCollection { collection, .. }
             | Rejection::Forbidden { collection }
+            | Rejection::NotAnInteger { collection }
+            | Rejection::OutOfRange { collection }
             | Rejection::Busy { collection } => self.of_collection(collection),
             Rejection::StaleField { version, .. } => Self { version: Some(version.into()), ..self },
             Rejection::GrantTooHigh { max } => Self { max: Some(max.0), ..self },

@@ -2,6 +2,7 @@
 
 use crate::channels::ChannelEntry;
 use crate::documents::Collection;
+use crate::history::DeclaredRanking;
 use crate::mechanics::{Affinity, Aura, Camps, FirstOrderTemplate, Helping, Levels, OrderTemplate, Theme};
 use serde::Serialize;
 use ts_rs::TS;
@@ -65,6 +66,10 @@ pub struct Rules {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     channels: Option<Vec<ChannelEntry>>,
+    /// The rankings beside `land`, `harvest` and `cheers`, if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    rankings: Option<Vec<DeclaredRanking>>,
     /// The verbs that the game server must allow.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
@@ -191,7 +196,7 @@ impl Rules {
             retired: retired(EntryKind::Crop, id),
         });
         let (collections, guards) = (&mechanics.logic.collections, &mechanics.logic.guards);
-        let channels = &mechanics.logic.channels;
+        let (channels, rankings) = (&mechanics.logic.channels, &mechanics.logic.rankings);
         let boost = mechanics.logic.max_boost;
         let orders: Vec<_> = mechanics.orders.iter().map(|order| OrderTemplate::new(order, rules)).collect();
         let first: Vec<_> = mechanics.first_orders.iter().map(|order| FirstOrderTemplate::new(order, rules)).collect();
@@ -214,6 +219,7 @@ impl Rules {
             binds_starting_acorns: mechanics.binds_starting_acorns.then_some(true),
             collections: (!collections.is_empty()).then(|| collections.iter().map(Collection::from).collect()),
             channels: (!channels.is_empty()).then(|| channels.iter().map(ChannelEntry::from).collect()),
+            rankings: (!rankings.is_empty()).then(|| rankings.iter().map(DeclaredRanking::from).collect()),
             boosts: (!boost.is_empty()).then_some(Boosts { max_ripening: boost.ripening, max_harvest: boost.harvest }),
             guards: (!guards.is_empty()).then(|| guards.iter().map(|guard| guard.verb.clone()).collect()),
         }

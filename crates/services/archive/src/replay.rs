@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use storage::{MemoryPages, PageSplit};
 use wire::peer::SnapshotPart;
-use world::{Bucket, ChunkId, FeatureLevel, FieldId, FieldView};
+use world::{Bucket, ChunkId, Document, FeatureLevel, FieldId, FieldView, PlayerName};
 
 /// Pages are committed in transactions of about this size.
 const COMMIT_BYTES: usize = 16 << 20;
@@ -106,6 +106,21 @@ impl Replay {
         self.load_chunk(shard, field.chunk())?;
         let game = self.get_mut(shard)?.state.game().ok_or_else(|| inconsistent(shard, "it has no land"))?;
         Ok((shard, slot, game.land().field(field)))
+    }
+
+    /// Writes a checkpoint, and passes every player's documents and tombstones to `visit`, without keeping them in memory.
+    pub fn for_each_player_document(&mut self, mut visit: impl FnMut(PlayerName, &Document)) -> Result<(), Error> {
+        self.checkpoint()?;
+        for shard in self.shards.keys().copied() {
+            let pages = self.stored_pages(shard)?.filter(|page| matches!(page, LazyPage::Documents(_)));
+            self.read_pages(shard, pages, |key, page| {
+                if let LazyPage::Documents(player) = key {
+                    land::documents_in_page(player, page)?.iter().for_each(|document| visit(player, document));
+                }
+                Ok(())
+            })?;
+        }
+        Ok(())
     }
 
     pub(crate) fn get(&self, shard: ShardId) -> Option<&Restored> {

@@ -151,8 +151,8 @@ const CREATE_FEED: &str = "
 impl Store for Database {
     fn load(&self, with_rankings: bool) -> Result<Loaded, Error> {
         let [feed, points, hidden, epochs, ages] = self.pool.snapshot([
-            sql("SELECT id, is_importing, revision, week, crops, head FROM icefarm_store.feed"),
-            sql("SELECT week, board, players, amounts FROM icefarm_store.points WHERE $1").bind(with_rankings),
+            sql("SELECT id, is_importing, revision, week, filled_rules, filled_rankings, crops, head FROM icefarm_store.feed"),
+            sql("SELECT week, day, board, players, amounts FROM icefarm_store.points WHERE $1").bind(with_rankings),
             sql("SELECT player, is_erased FROM icefarm_store.hidden WHERE $1").bind(with_rankings),
             sql("SELECT start AS key, id AS value FROM icefarm_store.epochs"),
             sql("SELECT running_ms AS key, next_position AS value FROM icefarm_store.ages"),
@@ -174,7 +174,7 @@ impl Store for Database {
             crops: feed.get("crops")?,
             ..head
         };
-        let rankings = points::sum(feed.number("week")?, points, &hidden)?;
+        let rankings = points::sum(&feed, points, &hidden)?;
         Ok(Loaded {
             counted: head.next,
             head,

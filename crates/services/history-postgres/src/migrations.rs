@@ -24,7 +24,10 @@ const BREAKING: Ledger = Ledger {
 /// Earlier programs still start and run after these.
 const COMPATIBLE: Ledger = Ledger {
     table: "icefarm_store.compatible_migrations",
-    migrations: &[include_str!("../migrations/compatible-1-settings.sql")],
+    migrations: &[
+        include_str!("../migrations/compatible-1-settings.sql"),
+        include_str!("../migrations/compatible-2-declared-rankings.sql"),
+    ],
     select_version: "SELECT coalesce(max(version), 0) AS version FROM icefarm_store.compatible_migrations",
     insert_version: "INSERT INTO icefarm_store.compatible_migrations (version) VALUES ($1)",
 };

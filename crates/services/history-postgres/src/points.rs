@@ -2,25 +2,17 @@
 
 use crate::statement::{Record, Statement, altered, script, sql};
 use history::DatabaseError;
-use history::store::{Points, Rankings, Row};
+use history::store::{Filled, Points, Rankings, Row, Span};
 use std::collections::BTreeMap;
-use wire::history::Board;
-use world::{EventKind, PlayerName};
+use world::{EventKind, PlayerName, RankingName};
 
 const PLAYERS_PER_ROW: usize = 16_384;
 
 /// Adds what `rows` count for.
 pub(crate) fn count(rows: &[Row]) -> Vec<Statement> {
-    let mut by_table = BTreeMap::<_, Vec<_>>::new();
-    for row in rows {
-        for Points { board, player, amount } in row.points() {
-            for week in [None, Some(row.week())] {
-                by_table.entry((week, board as usize)).or_default().push((player, amount));
-            }
-        }
-    }
+    let by_table = Points::by_table(rows);
     let mut statements: Vec<_> =
-        by_table.iter().map(|(&(week, board), points)| insert(week, Board::ALL[board], points)).collect();
+        by_table.iter().map(|(&(span, ranking), points)| insert(span, ranking, points)).collect();
 
     let changed: BTreeMap<PlayerName, bool> = rows.iter().filter_map(Row::hides).collect();
     if !changed.is_empty() {
@@ -35,29 +27,37 @@ pub(crate) fn count(rows: &[Row]) -> Vec<Statement> {
 }
 
 pub(crate) fn replace(rankings: &Rankings) -> Vec<Statement> {
+    let Filled { rules, names: filled } = rankings.filled();
+    let filled: Vec<String> = filled.iter().map(RankingName::to_string).collect();
+    let update = sql("UPDATE icefarm_store.feed SET week = $1, filled_rules = $2, filled_rankings = $3");
+
     // TRUNCATE would wait for analysts' queries.
     let mut statements = vec![
         script("DELETE FROM icefarm_store.points; DELETE FROM icefarm_store.hidden"),
-        sql("UPDATE icefarm_store.feed SET week = $1").number(rankings.week()),
+        update.number(rankings.week()).number(*rules).bind(filled),
         hide(names(rankings.hidden().iter())),
     ];
-    for (week, board, scores) in rankings.scores() {
+    for (span, ranking, scores) in rankings.scores() {
         let scores: Vec<_> = scores.iter().map(|(player, score)| (*player, *score)).collect();
-        statements.extend(scores.chunks(PLAYERS_PER_ROW).map(|points| insert(week, board, points)));
+        statements.extend(scores.chunks(PLAYERS_PER_ROW).map(|points| insert(span, ranking, points)));
     }
     statements
 }
 
-/// The rankings in the rows of the tables `points` and `hidden`.
-pub(crate) fn sum(week: u64, points: Vec<Record>, hidden: &[Record]) -> Result<Rankings, DatabaseError> {
+/// The rankings in the rows of the tables `feed`, `points` and `hidden`.
+pub(crate) fn sum(feed: &Record, points: Vec<Record>, hidden: &[Record]) -> Result<Rankings, DatabaseError> {
     let name = |record: &Record| PlayerName::new(record.get("player")?).map_err(altered);
-    let mut rankings = Rankings::new(week, hidden.iter().map(name).collect::<Result<_, _>>()?);
+    let names = feed.get::<Vec<&str>>("filled_rankings")?.into_iter().map(|name| name.parse().map_err(altered));
+    let filled = Filled { rules: feed.number("filled_rules")?, names: names.collect::<Result<_, _>>()? };
+    let mut rankings = Rankings::new(feed.number("week")?, hidden.iter().map(name).collect::<Result<_, _>>()?, filled);
+
     for record in points {
-        let week = record.get::<Option<i64>>("week")?.map(i64::cast_unsigned);
-        let board = record.get::<&str>("board")?.parse().map_err(altered)?;
+        let number = |column| record.get::<Option<i64>>(column).map(|number| number.map(i64::cast_unsigned));
+        let span = number("week")?.map(Span::Week).or(number("day")?.map(Span::Day)).unwrap_or(Span::AllTime);
+        let ranking = record.get::<&str>("board")?.parse().map_err(altered)?;
         for (player, amount) in record.get::<Vec<&str>>("players")?.into_iter().zip(record.get::<Vec<i64>>("amounts")?)
         {
-            rankings.restore(week, Points { board, player: PlayerName::new(player).map_err(altered)?, amount });
+            rankings.restore(Points { span, ranking, player: PlayerName::new(player).map_err(altered)?, amount });
         }
     }
 
@@ -69,12 +69,19 @@ pub(crate) fn sum(week: u64, points: Vec<Record>, hidden: &[Record]) -> Result<R
     Ok(rankings)
 }
 
-fn insert(week: Option<u64>, board: Board, points: &[(PlayerName, i64)]) -> Statement {
+fn insert(span: Span, ranking: RankingName, points: &[(PlayerName, i64)]) -> Statement {
+    let (week, day) = match span {
+        Span::AllTime => (None, None),
+        Span::Week(week) => (Some(week), None),
+        Span::Day(day) => (None, Some(day)),
+    };
+
     // No name has a line break, and one string takes far less memory than one for each score.
     let players = points.iter().map(|(player, _)| player.as_str()).collect::<Vec<_>>().join("\n");
-    sql("INSERT INTO icefarm_store.points VALUES ($1, $2, string_to_array($3, E'\\n'), $4)")
+    sql("INSERT INTO icefarm_store.points (week, day, board, players, amounts) VALUES ($1, $2, $3, string_to_array($4, E'\\n'), $5)")
         .bind(week.map(u64::cast_signed))
-        .bind(board.word())
+        .bind(day.map(u64::cast_signed))
+        .bind(ranking.to_string())
         .bind(players)
         .bind(points.iter().map(|(_, amount)| *amount).collect::<Vec<_>>())
 }

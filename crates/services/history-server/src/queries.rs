@@ -156,6 +156,7 @@ fn read(shared: &SharedFeed, call: &HistoryCall, refreshes: bool) -> HistoryRepl
         HistoryQuery::News(after) => Ok(feed.news(*after, None).map(HistoryReply::News)),
         HistoryQuery::NewsOf(after, filter) => Ok(feed.news(Some(*after), Some(filter)).map(HistoryReply::News)),
         HistoryQuery::Ranking(query) => Ok(feed.ranking(*query, heartbeat.now()).map(HistoryReply::Ranking)),
+        HistoryQuery::Scores(query) => Ok(feed.ranking(query.clone(), heartbeat.now()).map(HistoryReply::Ranking)),
         HistoryQuery::Events(query) => feed.page(query, call.audience).map(|page| page.map(HistoryReply::Events)),
     });
 

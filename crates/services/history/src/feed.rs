@@ -6,16 +6,16 @@ use crate::file::FileStore;
 use crate::news::RecentNews;
 use crate::retention::{self, Retention};
 use crate::scoring::week_of;
-use crate::store::{self, Ages, Commit, Head, Loaded, Rankings, Row, Segment, Store, StoredRow, Tip};
+use crate::store::{self, Ages, Commit, Head, Loaded, Rankings, Row, Scores, Segment, Store, StoredRow, Tip};
 use archive::Workers;
 use placement::ClusterId;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
-use wire::history::{Cursor, HistoryFailure, News, Ranking, RankingQuery};
-use world::{FeatureLevel, Millis, PlayerName};
+use wire::history::{Cursor, HistoryFailure, News, Ranking, ScoreQuery};
+use world::{FeatureLevel, Millis, PlayerName, RankingName};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// The rankings are stored whole after this many events, or as many as they have scores, or after this many commits. That bounds the
@@ -133,11 +133,11 @@ impl Feed {
         self.read().rankings().hides(player)
     }
 
-    /// A part of a ranking. `now` selects the week.
-    pub fn ranking(&self, query: RankingQuery, now: Millis) -> Result<Ranking, HistoryFailure> {
+    /// A part of a ranking. `now` selects the week and the day.
+    pub fn ranking(&self, query: impl Into<ScoreQuery>, now: Millis) -> Result<Ranking, HistoryFailure> {
         let State { head, rankings, epochs, .. } = &*self.read();
         head.source.ok_or(HistoryFailure::Behind)?;
-        let (entries, players) = rankings.page(query, now);
+        let (entries, players) = rankings.page(&query.into(), now).ok_or(HistoryFailure::Behind)?;
         Ok(Ranking { entries, players, cursor: epochs.cursor(head.next) })
     }
 
@@ -188,6 +188,14 @@ impl Feed {
         self.write().revise().rebase(owners, hidden);
         let revision = self.read().head.revision;
         self.commit(&updating, Head { revision, ..head }, gap, true, None)
+    }
+
+    /// Sets the scores of all time in the rankings that version `rules` declares. They must be as of the feed's end.
+    pub fn fill(&self, rules: u64, scores: BTreeMap<RankingName, Scores>) -> Result<(), Error> {
+        let updating = self.lock();
+        let tables = self.read().rankings.ordered(scores);
+        self.write().revise().fill(rules, tables);
+        self.commit(&updating, self.head(), &[], true, None)
     }
 
     /// Makes the week of `now` the current one.

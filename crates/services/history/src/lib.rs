@@ -20,7 +20,7 @@
 //!
 //! * An event is durable before anybody can read it, and keeps its position for good.
 //! * The stored world is never ahead of the stored events. After a crash, slots are applied again, and their events are skipped.
-//! * The rankings are a function of the events and of the last base.
+//! * The rankings are a function of the events, of the last base, and of the documents when the declared rankings were last filled.
 
 mod epochs;
 mod error;

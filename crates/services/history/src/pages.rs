@@ -21,6 +21,7 @@ const ATTEMPTS: usize = 3;
 
 /// The event as `audience` may see it, if at all.
 fn redacted(mut event: WorldEvent, audience: Audience) -> Option<WorldEvent> {
+    event.gains.clear();
     let may_read = match audience {
         Audience::Trusted => return Some(event),
         Audience::Player(player) => event.is_shown_to(player),
@@ -30,6 +31,7 @@ fn redacted(mut event: WorldEvent, audience: Audience) -> Option<WorldEvent> {
         origin.name.clear();
         origin.key.clear();
     }
+    event.call = None;
     may_read.then_some(event)
 }
 

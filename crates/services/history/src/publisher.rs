@@ -3,9 +3,10 @@
 use crate::error::Error;
 use crate::feed::Feed;
 use crate::retention::Retention;
-use crate::store::{Head, Row};
+use crate::store::{Head, Row, Scores};
 use archive::{AppliedSlot, EventSink, Flush, Followed, Follower, Horizon, Lineage, Nodes, Replay, Workers};
 use land::Land;
+use paxos::Slot;
 use placement::{ClusterId, SKIPPED_SLOTS, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -124,6 +125,8 @@ impl<'a> Publisher<'a> {
             followed => followed?,
         };
 
+        fill_rankings(self.feed, follower.world_mut())?;
+
         let gap_since = self.gap_since.take().unwrap_or(began);
         match followed {
             Followed::Complete if horizon == Horizon::Acknowledged => {
@@ -176,13 +179,10 @@ impl<'a> Publisher<'a> {
         let follower = Follower::fetch_base(self.nodes, source, (self.config.new_world)()?).await?;
         let world = follower.world();
         // Otherwise the base would lack changes of land that the rankings will not count again.
-        let is_published = |shard: &ShardId| {
-            world.ended().has(*shard)
-                || world.shards().any(|(of, slot, _)| of == *shard && slot >= head.published[shard])
-        };
+        let behind = shard_behind(world, &head);
         // After a recovery, the cluster may never have those slots, or that shard, again.
         let is_patient = self.nodes.elapsed() < *self.gap_since.get_or_insert(self.nodes.elapsed()) + GAP_PATIENCE;
-        if let Some(shard) = head.published.keys().find(|shard| is_patient && !is_published(shard)) {
+        if let Some(shard) = behind.filter(|_| is_patient) {
             return Err(
                 archive::Error::Unavailable(format!("the checkpoint of shard {shard} is older than the feed")).into()
             );
@@ -214,6 +214,44 @@ impl<'a> Publisher<'a> {
         (self.follower, self.gap_since) = (Some(follower), None);
         Ok(())
     }
+}
+
+/// A shard whose published events `world` does not have yet.
+fn shard_behind(world: &Replay, head: &Head) -> Option<ShardId> {
+    let slots: BTreeMap<ShardId, _> = world.shards().map(|(shard, slot, _)| (shard, slot)).collect();
+    let is_behind =
+        |(shard, published): &(&ShardId, &Slot)| !world.ended().has(**shard) && slots.get(shard) < Some(*published);
+    head.published.iter().find(is_behind).map(|(shard, _)| *shard)
+}
+
+/// Reads the declared rankings from the world, once for each version of the rules: a ranking that was absent from some version has
+/// missed gains. All events of `world` must be in the feed.
+fn fill_rankings(feed: &Feed, world: &mut Replay) -> Result<(), Error> {
+    let lands = world.lands();
+    let Some(rules) = lands.first().map(|land| land.rules()) else { return Ok(()) };
+    let (version, declared) = (u64::from(rules.version), &rules.mechanics.logic.rankings);
+
+    let filled = feed.read().rankings().filled().clone();
+    if filled.rules == version || declared.is_empty() && filled.names.is_empty() {
+        return Ok(());
+    }
+    if lands.iter().any(|land| land.rules().version != rules.version) || shard_behind(world, &feed.head()).is_some() {
+        return Ok(());
+    }
+
+    let declared = declared.clone();
+    let mut scores: BTreeMap<_, _> = declared.iter().map(|ranking| (ranking.name, Scores::new())).collect();
+    if !declared.is_empty() {
+        world.for_each_player_document(|player, document| {
+            for ranking in &declared {
+                let score = ranking.score(document);
+                if score != 0 {
+                    scores.entry(ranking.name).or_default().insert(player, score);
+                }
+            }
+        })?;
+    }
+    feed.fill(version, scores)
 }
 
 fn crop_names(world: &Replay) -> Vec<String> {

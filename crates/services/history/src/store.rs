@@ -1,11 +1,11 @@
 //! What a [`Feed`](crate::Feed) needs of the place where it is kept. Calls block.
 
 use crate::error::Error;
-pub use crate::rankings::Rankings;
+pub use crate::rankings::{Filled, Rankings, Scores};
 pub use crate::retention::Ages;
 use crate::retention::RetentionChoice;
 pub use crate::row::Row;
-pub use crate::scoring::Points;
+pub use crate::scoring::{Points, Span};
 pub use crate::segment::Segment;
 pub use crate::terms::{Found, Lookup, MAX_FOUND, Term};
 use archive::{Lineage, Source};

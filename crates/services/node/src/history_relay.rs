@@ -75,6 +75,8 @@ struct Waiting {
     id: u64,
     deadline: Mono,
     call: HistoryCall,
+    /// The caller's feature level.
+    level: FeatureLevel,
     /// The processes that have got it, the latest last.
     sent_to: Vec<ConnId>,
 }
@@ -157,7 +159,7 @@ impl HistoryRelay {
         std::mem::take(&mut self.answers)
     }
 
-    fn call(&mut self, now: Mono, Sender { conn, is_gateway, player, .. }: Sender, id: u64, call: HistoryCall) {
+    fn call(&mut self, now: Mono, Sender { conn, is_gateway, player, level }: Sender, id: u64, call: HistoryCall) {
         let asker = player.map_or(Asker::Other(conn), Asker::Player);
         let room = if call.audience == Audience::Trusted { MAX_CALLS } else { MAX_UNTRUSTED_CALLS };
         let is_greedy = !is_gateway && self.counts.get(&asker).is_some_and(|count| *count >= MAX_CALLS_PER_CLIENT);
@@ -169,7 +171,7 @@ impl HistoryRelay {
 
         self.next_number += 1;
         let deadline = now.plus(micros(call.timeout()));
-        self.waiting.insert(self.next_number, Waiting { asker, conn, id, deadline, call, sent_to: Vec::new() });
+        self.waiting.insert(self.next_number, Waiting { asker, conn, id, deadline, call, level, sent_to: Vec::new() });
         *self.counts.entry(asker).or_default() += 1;
         self.unsent.insert(self.next_number);
     }
@@ -230,8 +232,16 @@ impl HistoryRelay {
         }
     }
 
-    fn finish(&mut self, number: u64, reply: HistoryReply) {
-        let Some(Waiting { asker, conn, id, .. }) = self.waiting.remove(&number) else { return };
+    fn finish(&mut self, number: u64, mut reply: HistoryReply) {
+        let Some(Waiting { asker, conn, id, call, level, .. }) = self.waiting.remove(&number) else { return };
+
+        // An older program would put the documents of others into this player's export.
+        if let (HistoryQuery::Events(query), HistoryReply::Events(page)) = (&call.query, &mut reply)
+            && let Some(player) = query.filter.player.filter(|_| level < FeatureLevel::SIXTH)
+        {
+            page.events.retain(|it| !it.event.is_foreign_write_of(player));
+        }
+
         self.unsent.remove(&number);
         match self.counts.get_mut(&asker) {
             Some(count @ 2..) => *count -= 1,

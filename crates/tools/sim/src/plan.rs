@@ -167,6 +167,8 @@ pub struct Features {
     pub changes: bool,
     /// Whether that world also has channels, and clients use them.
     pub channels: bool,
+    /// Whether it also has counters and a ranking, and changes add and pay.
+    pub economy: bool,
     /// Whether players also use the verbs that came after feature level 3.
     pub later_verbs: bool,
     /// Whether shards report to the estate index.
@@ -254,7 +256,7 @@ impl Plan {
             None => test_world::usual_rules(self.features.actions && self.releases == Releases::Newest),
         };
         if self.features.changes {
-            rules.mechanics.logic = test_world::logic(self.features.channels);
+            rules.mechanics.logic = test_world::logic(self.features.channels, self.features.economy);
         }
         if self.features.changes && self.features.commons.is_some() {
             test_world::add_first_orders(&mut rules);

@@ -84,6 +84,10 @@ pub enum Sabotage {
     DisownedChanges,
     /// Every attempt of an action gets a key of its own.
     FreshKeys,
+    /// A service's change adds each amount twice.
+    DoubledAdditions,
+    /// A service's change pays nothing.
+    UnpaidChanges,
 }
 
 impl Sabotage {
@@ -180,6 +184,21 @@ impl Sabotage {
             {
                 call.request.key = request.id.to_string();
             }
+            if let RequestBody::Write { envelope: Envelope::Action(call), .. } = &mut request.body
+                && let actions::Action::Change(_, change) = &mut call.request.action
+            {
+                self.alter_economy(change);
+            }
+        }
+    }
+
+    fn alter_economy(self, change: &mut world::Change) {
+        match (self, &mut change.other) {
+            (Self::DoubledAdditions, _) => {
+                change.documents.iter_mut().flat_map(|edit| edit.add.values_mut()).for_each(|amount| *amount *= 2);
+            }
+            (Self::UnpaidChanges, Some(part)) => part.pay = world::Acorns::ZERO,
+            _ => {}
         }
     }
 

@@ -108,8 +108,9 @@ pub fn usual_rules(levels: bool) -> RuleBook {
     book
 }
 
-/// A collection on players, a public one on fields, one on keys, boosts, calls that may grant, and perhaps a channel on each kind of holder.
-pub fn logic(has_channels: bool) -> GameLogic {
+/// A collection on players, a public one on fields, one on keys, boosts, calls that may grant, and perhaps a channel on each kind of holder,
+/// counters on players and keys, and a ranking.
+pub fn logic(has_channels: bool, has_economy: bool) -> GameLogic {
     const TABLES: &str = "
         collections = [
             { name = 'pack', on = 'player', read = 'owner', write = 'service', max_bytes = 20 },
@@ -127,8 +128,14 @@ pub fn logic(has_channels: bool) -> GameLogic {
     ];
     let channels = if has_channels { channels.map(channel).join(", ") } else { String::new() };
 
+    let economy = "rankings = [{ name = 'tally', collection = 'tally', member = 'n' }]
+        collections = [
+            { name = 'tally', on = 'player', read = 'owner', write = 'service', max_bytes = 20 },
+            { name = 'goal', on = 'key', read = 'public', write = 'service', max_bytes = 20 },";
+    let tables = if has_economy { TABLES.replace("collections = [", economy) } else { TABLES.to_owned() };
+
     let world =
-        World::parse("test", &format!("{TABLES}channels = [{channels}]\n{}", World::ice_age().without_mechanics()));
+        World::parse("test", &format!("{tables}channels = [{channels}]\n{}", World::ice_age().without_mechanics()));
     world.expect("the tables are valid").rules.mechanics.logic
 }
 
@@ -163,6 +170,14 @@ pub fn soil() -> CollectionName {
 /// The collection on keys.
 pub fn chest() -> CollectionName {
     "chest".parse().expect("a name")
+}
+
+/// The only member of the documents with counters.
+pub const COUNTER: &str = "n";
+
+/// The collection with the counter of a player or a key.
+pub fn counters_on(holder: Holder) -> CollectionName {
+    if holder.key().is_some() { "goal" } else { "tally" }.parse().expect("a name")
 }
 
 /// The keys of the chests.

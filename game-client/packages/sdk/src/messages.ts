@@ -644,6 +644,19 @@ export type DailyOrder = { id: number, crop: string, terrain: string, count: num
 done: number, pays: number, delivered: boolean, };
 
 /**
+ * A ranking that the world file declares.
+ */
+export type DeclaredRanking = { name: string, 
+/**
+ * The collection on players whose documents have the score.
+ */
+collection: string, 
+/**
+ * The integer member that is the score.
+ */
+member: string, };
+
+/**
  * The answer to a read, a write or a removal of a document.
  */
 export type DocumentAnswer = { outcome: "ok" | "written" | "removed", receipt: Receipt, 
@@ -830,6 +843,15 @@ x: number, y: number,
  * How many of its fields the player owns.
  */
 fields: number, };
+
+/**
+ * A player's call of the game server.
+ */
+export type EventCall = { 
+/**
+ * The caller.
+ */
+player: string, name: string, };
 
 /**
  * The document that an event is about.
@@ -2034,11 +2056,11 @@ value: unknown, };
  */
 export type RankingAnswer = { outcome: "ok", 
 /**
- * `land`, `harvest` or `cheers`.
+ * `land`, `harvest`, `cheers`, or a ranking of the world file.
  */
 board: string, 
 /**
- * `all`, `week` or `last_week`.
+ * `all`, `week`, `last_week`, `day` or `last_day`.
  */
 period: string, 
 /**
@@ -2383,6 +2405,10 @@ collections?: Array<Collection>,
  * The channels, if there are any.
  */
 channels?: Array<ChannelEntry>, 
+/**
+ * The rankings beside `land`, `harvest` and `cheers`, if there are any.
+ */
+rankings?: Array<DeclaredRanking>, 
 /**
  * The verbs that the game server must allow.
  */
@@ -2897,7 +2923,7 @@ player: string | null,
  */
 field: [number, number] | null, 
 /**
- * The second player.
+ * The second player. For a document or a boost that a change has reached beside its own player, that player.
  */
 other?: string, 
 /**
@@ -2927,4 +2953,8 @@ line?: QuotedLine,
 /**
  * Who has caused it, unless that was a player's command.
  */
-origin?: EventOrigin, };
+origin?: EventOrigin, 
+/**
+ * The call that has caused it. Players do not see it.
+ */
+call?: EventCall, };

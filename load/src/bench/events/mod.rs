@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `store` | starts the service on a file or a database, and measures the store's size and CPU |
 //! | `queries` | times each kind of query |
+//! | `rankings` | a benchmark of its own: a declared ranking beside `land` |
 //! | `delivery` | the delay and the CPU of events at a steady rate |
 //! | `takeover` | a standby replaces a holder that was killed |
 //! | `catch_up` | replays a backlog |
@@ -11,6 +12,7 @@
 mod catch_up;
 mod delivery;
 mod queries;
+pub mod rankings;
 mod store;
 mod takeover;
 

@@ -12,7 +12,7 @@ use wire::history::{Board, EventFilter, PageStart, Period};
 use world::Rect;
 
 /// How often each query is timed.
-const QUERIES: usize = 300;
+pub const QUERIES: usize = 300;
 
 /// The median round trips through a node, and the size of the service. Each of `players` has claimed one field.
 pub async fn measure(client: &Client, store: &Store, service: &Process, players: u32) -> Result<Figures, Failure> {
@@ -54,7 +54,7 @@ pub async fn measure(client: &Client, store: &Store, service: &Process, players:
     ))
 }
 
-async fn time<T, E: Into<Failure>>(query: impl AsyncFn(usize) -> Result<T, E>) -> Result<Distribution, Failure> {
+pub async fn time<T, E: Into<Failure>>(query: impl AsyncFn(usize) -> Result<T, E>) -> Result<Distribution, Failure> {
     let mut times = Distribution::of_times();
     for nth in 0..QUERIES {
         let begun = Instant::now();

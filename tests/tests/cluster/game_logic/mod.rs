@@ -6,12 +6,14 @@
 //! | `calls` | changes, calls and guards, and what a token may not do over QUIC |
 //! | `shared` | documents under keys, gifts and boosts; following them through changes of readers and rules |
 //! | `channels` | posts, followers, reports and removals |
+//! | `economy` | payments, additions, declared rankings, and who has caused a change |
 //! | `retries` | calls that are asked again, batched guards, reused keys, and a server that reads much |
 //! | `other_languages` | JSON as other serializers write it, and conditional requests |
 
 mod calls;
 mod channels;
 mod documents;
+mod economy;
 mod other_languages;
 mod retries;
 mod shared;

@@ -2,8 +2,8 @@
 
 use super::*;
 use history::{Consumer, Retention, RetentionChoice};
-use wire::history::News;
-use world::{FieldId, Rect};
+use wire::history::{News, RankingPart, ScoreQuery};
+use world::{FieldId, RankingName, Rect};
 
 macro_rules! on_both_stores {
     ($($case:ident,)*) => {$(
@@ -34,6 +34,7 @@ on_both_stores! {
     a_new_base_corrects_the_land_and_tells_gateways_that_anybody_may_have_news,
     a_ban_hides_a_player_until_it_is_lifted_and_a_cheer_for_oneself_does_not_count,
     a_clock_that_was_a_year_ahead_costs_no_event_and_no_weekly_score,
+    a_declared_ranking_has_values_once_it_is_filled_and_gains_by_day_and_week,
 }
 
 fn run(feed: &Feed, case: fn(&Feed)) {
@@ -215,4 +216,37 @@ fn a_limit_that_is_not_named_stays_and_the_default_covers_what_the_feed_holds(fe
     feed.store().save_retention(RetentionChoice::new(Some(days(7)), None)).unwrap();
     let limits = feed.store().retention().unwrap().resolve(feed.default_retention());
     assert_eq!(limits, Retention { age: days(7), events: u64::MAX });
+}
+
+fn a_declared_ranking_has_values_once_it_is_filled_and_gains_by_day_and_week(feed: &Feed) {
+    const DAY: u64 = 86_400_000;
+    let fame: RankingName = "fame".parse().unwrap();
+    let gain = |player, amount| event(EventKind::DocumentWritten, player, |event| event.gains = vec![(fame, amount)]);
+    let read = |period, part| {
+        let entries = feed.ranking(ScoreQuery::new(fame, period, part, 9), Millis(MONDAY + 2 * DAY))?.entries;
+        Ok(entries.iter().map(|it| format!("{}.{}={}", it.rank, it.player, it.score)).collect::<Vec<_>>().join(" "))
+    };
+    let top = |period| read(period, RankingPart::Top);
+
+    feed.follow_week(Millis(MONDAY)).unwrap();
+    append(feed, MONDAY, [gain("a", 1)]);
+    assert_eq!(top(Period::AllTime), Err(HistoryFailure::Behind));
+    feed.fill(2, [(fame, [(name("a"), 50), (name("b"), 20), (name("c"), 7)].into())].into()).unwrap();
+    append(feed, MONDAY + DAY, [gain("b", 4), gain("a", -3)]);
+    append(feed, MONDAY + 2 * DAY, [gain("d", 7), gain("b", 1)]);
+
+    for _ in 0..2 {
+        let periods = [Period::AllTime, Period::ThisWeek, Period::Yesterday, Period::Today];
+        assert_eq!(
+            periods.map(|it| top(it).unwrap()),
+            ["1.a=47 2.b=25 3.c=7 3.d=7", "1.d=7 2.b=5", "1.b=4", "1.d=7 2.b=1"]
+        );
+        let among = RankingPart::Among(["d", "nobody", "b", "d"].map(name).into());
+        assert_eq!(read(Period::AllTime, among).unwrap(), "2.b=25 3.d=7");
+        feed.reload().unwrap();
+    }
+
+    feed.fill(3, [].into()).unwrap();
+    feed.reload().unwrap();
+    assert_eq!(top(Period::AllTime), Err(HistoryFailure::Behind));
 }

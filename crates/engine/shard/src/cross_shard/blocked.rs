@@ -72,7 +72,7 @@ mod tests {
 
     fn errand(number: u64, chore: Chore) -> Item {
         let id = ErrandId { player: "scrat".parse().unwrap(), number };
-        Item::Errand(Box::new(Errand { id, floor: 1, chore, funds: Acorns::ZERO }))
+        Item::Errand(Box::new(Errand { id, floor: 1, chore, funds: Acorns::ZERO, cause: None }))
     }
 
     #[test]

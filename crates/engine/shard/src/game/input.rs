@@ -47,7 +47,7 @@ impl<'a> Input<'a> {
     pub fn since(self) -> FeatureLevel {
         match self {
             Self::Write(envelope) => envelope.since(),
-            Self::Errand(errand) => errand.chore.since(),
+            Self::Errand(errand) => errand.since(),
             Self::Report(report, _) => report.since(),
             Self::Payment(_) | Self::PaymentAck(..) => FeatureLevel::FIRST,
             Self::Abort(_) => FeatureLevel::SECOND,

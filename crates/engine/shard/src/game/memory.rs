@@ -17,7 +17,7 @@ impl Game {
 
         // Only the call's conditions tell.
         let part = envelope.command()?.change()?.other.as_deref()?;
-        let may_create = |edit: &Edit| edit.expects.is_none_or(|version| version == 0) && edit.stored().is_some();
+        let may_create = |edit: &Edit| edit.expects.is_none_or(|version| version == 0) && edit.may_create();
         (part.holder.key().is_some() && part.documents.iter().any(may_create)).then(|| part.holder.bucket(seed))
     }
 

@@ -615,7 +615,7 @@ fn large_items_without_documents_end_a_batch_early() {
     let chore = intershard::Chore::Appraise(transfer(0).field.chunk(), (0..64).map(transfer).collect());
     for number in 1..=1_000 {
         let id = world::ErrandId { player: long_name, number };
-        let errand = intershard::Errand { id, floor: number, chore: chore.clone(), funds: Acorns::ZERO };
+        let errand = intershard::Errand { id, floor: number, chore: chore.clone(), funds: Acorns::ZERO, cause: None };
         assert!(solo.replica.try_queue(Item::Errand(Box::new(errand)), crate::log::proposals::Waiter::Nobody));
     }
     solo.run();

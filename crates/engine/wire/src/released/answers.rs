@@ -133,8 +133,13 @@ fn adapt_record(record: RecordReply, level: FeatureLevel) -> RecordReply {
 
 fn adapt_history(answer: &mut HistoryAnswer, level: FeatureLevel) {
     match answer {
-        // The page keeps its `next`, so the client's cursor advances past them.
-        HistoryAnswer::Reply(HistoryReply::Events(page)) => page.events.retain(|it| it.event.since() <= level),
+        HistoryAnswer::Reply(HistoryReply::Events(page)) => {
+            if level < FeatureLevel::SIXTH {
+                page.events.iter_mut().for_each(|it| it.event.call = None);
+            }
+            // The page keeps its `next`, so the client's cursor advances past the later kinds.
+            page.events.retain(|it| it.event.since() <= level);
+        }
         HistoryAnswer::Reply(HistoryReply::Failed(failure @ HistoryFailure::Database)) => {
             *failure = HistoryFailure::Busy;
         }

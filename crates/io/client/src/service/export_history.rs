@@ -109,7 +109,8 @@ impl Reader {
         let mut start = PageStart::Latest;
         loop {
             let page = history.events(EventFilter::default().player(player), start, MAX_EVENTS).await?;
-            page.events.into_iter().try_for_each(|event| self.add(event))?;
+            let mut own = page.events.into_iter().filter(|it| !it.event.is_foreign_write_of(player));
+            own.try_for_each(|event| self.add(event))?;
             if !page.has_more {
                 return if self.has_registration() { Ok(()) } else { Err(Omission::Retention) };
             }
@@ -139,6 +140,7 @@ impl Reader {
             origin.name.clear();
             origin.key.clear();
         }
+        next.event.call = None;
         self.events.push(next);
         Ok(())
     }

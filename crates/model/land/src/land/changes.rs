@@ -1,7 +1,7 @@
 //! Applies [changes](world::change).
 //!
 //! A change of a single holder is one step of one shard. A change of a player and a second holder begins at the player's shard, which
-//! checks its part, escrows the charge and locks the documents. One errand lets the second shard decide, and the report commits or releases
+//! checks its part, escrows the charge and the payment, and locks the documents. One errand lets the second shard decide, and the report commits or releases
 //! the player's part. The second shard locks nothing, and waits for no lock of a change, so there are no deadlocks.
 
 use super::Land;
@@ -9,10 +9,12 @@ use super::errand_sender::TIME_TO_LIVE;
 use crate::parts::activities::{PendingErrand, PlayerActivity, PreparedChange};
 use actions::{Acted, ActionOutcome, ActionRejection, ActionRequest};
 use intershard::{Asker, Chore};
+use world::counters::{self, AdditionFault};
+use world::play::spending;
 use world::rules::logic::{Access, HolderKind};
 use world::{
-    Acorns, CallAnswer, Change, Changed, CollectionName, Edit, ErrandId, EventKind, FeatureLevel, FieldPart, Holder,
-    Json, Millis, OtherPart, Outcome, PlayerName, Rejection,
+    Acorns, CallAnswer, Cause, Change, Changed, CollectionName, Edit, ErrandId, EventKind, FeatureLevel, FieldPart,
+    Holder, Json, Millis, OtherPart, Outcome, PlayerName, Rejection, WorldEvent,
 };
 
 type Versions = Vec<(CollectionName, u64)>;
@@ -24,6 +26,7 @@ struct Sender {
     result: Option<Json>,
     request: Option<ActionRequest>,
     may_retry: bool,
+    cause: Option<Box<Cause>>,
 }
 
 /// The three ways in.
@@ -65,7 +68,8 @@ impl Land {
         }
 
         let may_retry = matches!(answer, CallAnswer::Attempt(..));
-        let sender = Sender { asker, result: result.cloned(), request: None, may_retry };
+        let cause = change.call.clone().map(|name| Box::new(Cause::Call(name)));
+        let sender = Sender { asker, result: result.cloned(), request: None, may_retry, cause };
         self.begin_change(now, player, change, sender).map_err(|rejection| retry_or(rejection, may_retry))
     }
 
@@ -81,10 +85,12 @@ impl Land {
             (Some(player), ..) => {
                 self.open_wallet(player)?;
                 let request = change.second_holder().map(|_| request.journalled());
-                self.begin_change(now, player, change, Sender { request, ..Sender::default() })
+                let origin = request.as_ref().filter(|_| self.level >= FeatureLevel::SIXTH);
+                let cause = origin.map(|request| Box::new(Cause::Action(request.into())));
+                self.begin_change(now, player, change, Sender { request, cause, ..Sender::default() })
             }
             (None, Some(part), _) => self.change_only_field(now, part).map(Outcome::Changed),
-            (None, None, Some(part)) => self.change_other(now, part).map(Outcome::Changed),
+            (None, None, Some(part)) => self.change_other(now, None, part).map(Outcome::Changed),
             (None, None, None) => Ok(Outcome::Changed(Box::default())),
         };
         action_outcome(outcome.unwrap_or_else(Outcome::Rejected))
@@ -138,16 +144,19 @@ impl Land {
         }
         let has = self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?.acorns;
         self.check_unlocked(&player, documents)?;
-        self.check_edits(player.into(), documents)?;
-        if has < charge {
-            return Err(Rejection::TooFewAcorns { player, has, needs: charge });
+        let edits = self.resolve_edits(player.into(), documents)?;
+
+        let (payment, funds) = (change.payment(), charge.plus(change.payment()));
+        if has < funds {
+            return Err(Rejection::TooFewAcorns { player, has, needs: funds });
         }
+        spending::check_gift(&self.rules, player, has, payment)?;
         if grant > charge && has.minus(charge).plus(grant) > Acorns::MAX_TRADED {
             return Err(Rejection::GrantTooHigh { max: Acorns(Acorns::MAX_TRADED.0.saturating_sub(has.0)) });
         }
 
-        let Sender { asker, result, request, may_retry } = sender;
-        let prepared = PreparedChange { time: now, grant, edits: documents.clone(), result, request, may_retry };
+        let Sender { asker, result, request, may_retry, cause } = sender;
+        let prepared = PreparedChange { time: now, grant, edits, result, request, may_retry, cause };
         let until = now.plus(TIME_TO_LIVE.0);
         let chore = match (field, other) {
             (Some(part), _) => Chore::Change(Box::new(part.clone()), until),
@@ -155,9 +164,8 @@ impl Land {
             (None, None) => return Ok(self.commit_change(player, charge, &prepared, Vec::new())),
         };
 
-        self.admit_errand(player, charge)?;
-        let pending =
-            PendingErrand { chore, funds: charge, asker, transaction: None, change: Some(Box::new(prepared)) };
+        self.admit_errand(player, funds)?;
+        let pending = PendingErrand { chore, funds, asker, transaction: None, change: Some(Box::new(prepared)) };
         Ok(Outcome::UnderWay(self.send(player, pending)))
     }
 
@@ -192,6 +200,18 @@ impl Land {
         prepared: &PreparedChange,
         mut versions: Versions,
     ) -> Outcome {
+        versions.extend(
+            self.with_cause(player, prepared.cause.as_deref(), |land| land.apply_own_part(player, charge, prepared)),
+        );
+
+        let mut changed = Box::<Changed>::default();
+        changed.result.clone_from(&prepared.result);
+        changed.wallet = self.player(&player);
+        changed.versions = versions;
+        Outcome::Changed(changed)
+    }
+
+    fn apply_own_part(&mut self, player: PlayerName, charge: Acorns, prepared: &PreparedChange) -> Versions {
         if charge > Acorns::ZERO {
             self.burn(EventKind::Charged, player, charge);
         }
@@ -201,15 +221,10 @@ impl Land {
         }
 
         // A deletion waits for the player's errands, and then burns the wallet.
-        if !self.is_deleted(&player) {
-            versions.extend(self.write_edits(prepared.time, player.into(), &prepared.edits));
+        if self.is_deleted(&player) {
+            return Versions::new();
         }
-
-        let mut changed = Box::<Changed>::default();
-        changed.result.clone_from(&prepared.result);
-        changed.wallet = self.player(&player);
-        changed.versions = versions;
-        Outcome::Changed(changed)
+        self.write_edits(prepared.time, player.into(), &prepared.edits)
     }
 }
 
@@ -226,29 +241,46 @@ impl Land {
         if part.owner.is_some() && part.owner != view.owner {
             return Err(Rejection::NotOwner { field, owner: view.owner });
         }
+        if let Some(owner) = view.owner.filter(|_| part.free) {
+            return Err(Rejection::AlreadyOwned { field, owner });
+        }
         if part.version.is_some_and(|expected| expected != view.version) {
             return Err(Rejection::StaleField { field, version: view.version });
         }
-        self.check_edits(field.into(), &part.documents)?;
+        let edits = self.resolve_edits(field.into(), &part.documents)?;
         if !part.boost.is_empty() {
             self.try_play(field.chunk(), |play| play.boost(now, field, part.boost))?;
             self.notices.field_changed(field);
         }
 
         let mut changed = Box::<Changed>::default();
-        changed.versions = self.write_edits(now, field.into(), &part.documents);
+        changed.versions = self.write_edits(now, field.into(), &edits);
         Ok(changed)
     }
 
-    /// Decides the part of a key, or of another player.
-    pub(super) fn change_other(&mut self, now: Millis, part: &OtherPart) -> Result<Box<Changed>, Rejection> {
+    /// Decides the part of a key, or of another player. The shard of the `payer` has the payment in escrow.
+    pub(super) fn change_other(
+        &mut self,
+        now: Millis,
+        payer: Option<PlayerName>,
+        part: &OtherPart,
+    ) -> Result<Box<Changed>, Rejection> {
+        let payee = part.holder.player().filter(|_| part.pay > Acorns::ZERO);
         if let Some(player) = part.holder.player() {
-            self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?;
+            let has = self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?.acorns;
             self.check_unlocked(&player, &part.documents)?;
+            if payee.is_some() && has.plus(part.pay) > Acorns::MAX_TRADED {
+                return Err(Rejection::WalletFull { player });
+            }
         }
-        self.check_edits(part.holder, &part.documents)?;
+        let edits = self.resolve_edits(part.holder, &part.documents)?;
 
-        let versions = self.write_edits(now, part.holder, &part.documents);
+        if let Some((payer, payee)) = payer.zip(payee) {
+            self.parts.ledger.pay_here(payee, part.pay);
+            self.notices.player_changed(payee);
+            self.emit(|_| WorldEvent::of_payment(payer, payee, part.pay));
+        }
+        let versions = self.write_edits(now, part.holder, &edits);
         let mut changed = Box::<Changed>::default();
         // Versions are listed by collection, so another player's would be taken for the first player's.
         if part.holder.key().is_some() {
@@ -262,22 +294,37 @@ impl Land {
         locked.map_or(Ok(()), |edit| Err(Rejection::Busy { collection: edit.collection }))
     }
 
-    fn check_edits(&self, holder: Holder, edits: &[Edit]) -> Result<(), Rejection> {
-        for edit in edits {
-            let collection = edit.collection;
-            let limit = self.rules.mechanics.logic.collection_on(HolderKind::from(holder), collection)?.max_bytes;
-            if edit.stored().is_some_and(|value| value.bytes() > limit as usize) {
-                return Err(Rejection::DocumentTooLarge { collection, limit });
-            }
+    /// Checks the edits, and replaces their additions with the values that result.
+    fn resolve_edits(&self, holder: Holder, edits: &[Edit]) -> Result<Vec<Edit>, Rejection> {
+        edits.iter().map(|edit| self.resolve_edit(holder, edit.clone())).collect()
+    }
 
-            // The answer to a removal has the tombstone's version, so that stands for "no document" too.
-            let stored = self.document(holder, collection);
-            let version = stored.filter(|document| document.value.is_some()).map_or(0, |document| document.version);
-            if edit.expects.is_some_and(|it| it != version && Some(it) != stored.map(|document| document.version)) {
-                return Err(Rejection::StaleVersion { collection, version });
-            }
+    fn resolve_edit(&self, holder: Holder, mut edit: Edit) -> Result<Edit, Rejection> {
+        let collection = edit.collection;
+        let limit = self.rules.mechanics.logic.collection_on(HolderKind::from(holder), collection)?.max_bytes;
+        let check_size = |edit: &Edit| match edit.stored() {
+            Some(value) if value.bytes() > limit as usize => Err(Rejection::DocumentTooLarge { collection, limit }),
+            _ => Ok(()),
+        };
+        check_size(&edit)?;
+
+        // The answer to a removal has the tombstone's version, so that stands for "no document" too.
+        let stored = self.document(holder, collection);
+        let version = stored.filter(|document| document.value.is_some()).map_or(0, |document| document.version);
+        if edit.expects.is_some_and(|it| it != version && Some(it) != stored.map(|document| document.version)) {
+            return Err(Rejection::StaleVersion { collection, version });
         }
-        Ok(())
+
+        if edit.has_additions() {
+            let sum =
+                counters::add(stored.and_then(|document| document.value.as_ref()), &std::mem::take(&mut edit.add));
+            edit.value = Some(sum.map_err(|fault| match fault {
+                AdditionFault::NotAnInteger => Rejection::NotAnInteger { collection },
+                AdditionFault::OutOfRange => Rejection::OutOfRange { collection },
+            })?);
+            check_size(&edit)?;
+        }
+        Ok(edit)
     }
 
     fn write_edits(&mut self, now: Millis, holder: Holder, edits: &[Edit]) -> Versions {

@@ -62,7 +62,7 @@ impl Land {
         let is_locked = |edit: &Edit| player.is_some_and(|player| self.is_locked(&player, edit.collection));
         let is_absent =
             |name| !self.lacks_page(LazyPage::of_document(holder, name)) && self.document(holder, name).is_none();
-        let is_new = |edit: &Edit| edit.stored().is_some() && !is_locked(edit) && is_absent(edit.collection);
+        let is_new = |edit: &Edit| edit.may_create() && !is_locked(edit) && is_absent(edit.collection);
 
         // A call begins at its player even if it changes only a field, whose chunk is then in another shard.
         let is_here = holder.field().is_none_or(|field| self.parts.chunks.peek(field.chunk()).is_some());
@@ -126,8 +126,19 @@ impl Land {
         }
     }
 
+    /// The event of a write that is about to be made.
+    fn event_of(&self, holder: Holder, document: &Document) -> WorldEvent {
+        let earlier = self.document(holder, document.collection);
+        let rankings = self.rules.mechanics.logic.rankings.iter();
+        let gains = rankings.map(|it| (it.name, it.score(document) - earlier.map_or(0, |earlier| it.score(earlier))));
+
+        let mut event = WorldEvent::of_document(self.owner_of(holder), document);
+        event.gains = gains.filter(|(_, gain)| *gain != 0).collect();
+        event
+    }
+
     fn insert_document(&mut self, holder: Holder, document: Document) {
-        self.emit(|land| WorldEvent::of_document(land.owner_of(holder), &document));
+        self.emit(|land| land.event_of(holder, &document));
         match holder {
             Holder::Player(player) => {
                 self.parts.documents.update(player, |documents| documents.insert(document));

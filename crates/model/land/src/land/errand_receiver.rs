@@ -21,17 +21,18 @@ fn delivered(id: ErrandId, result: Result<Option<ErrandId>, Rejection>) -> Run {
     Run { begun: result.ok().flatten(), ..unchanged(id, result.map(drop)) }
 }
 
-/// The result of an errand that decides the second part of a change.
-fn changed(id: ErrandId, result: Result<Box<Changed>, Rejection>) -> Run {
+/// The result of an errand that decides the second part of a change, which spends its `payment` if it succeeds.
+fn changed(id: ErrandId, result: Result<Box<Changed>, Rejection>, payment: Acorns) -> Run {
+    let spent = if result.is_ok() { payment } else { Acorns::ZERO };
     let outcome = result.map_or_else(Outcome::Rejected, Outcome::Changed);
-    Run { report: Report::new(id, outcome, Acorns::ZERO), ..unchanged(id, Ok(())) }
+    Run { report: Report::new(id, outcome, spent), ..unchanged(id, Ok(())) }
 }
 
 impl Land {
     /// Runs an errand, or repeats its report if it ran before; `None` if its number is below the sender's low-water mark. The errand's
     /// chunk and its [rows](Land::rows_for_errand) must be in memory.
     pub fn run(&mut self, now: Millis, errand: &Errand) -> Option<Run> {
-        let Errand { id, floor, ref chore, .. } = *errand;
+        let Errand { id, floor, ref chore, ref cause, .. } = *errand;
         if let Some(report) = self.report(errand) {
             return Some(Run { report, changes: Vec::new(), owes: None, begun: None });
         }
@@ -68,9 +69,15 @@ impl Land {
             }
             Chore::Refuse(_, rejection) => unchanged(id, Err(*rejection)),
             Chore::Change(part, until) if now > *until => unchanged(id, Err(Rejection::TooLate { field: part.field })),
-            Chore::Change(part, _) => changed(id, self.change_only_field(now, part)),
+            Chore::Change(part, _) => {
+                let result = self.with_cause(id.player, cause.as_deref(), |land| land.change_only_field(now, part));
+                changed(id, result, Acorns::ZERO)
+            }
             Chore::ChangeOther(_, until) if now > *until => unchanged(id, Err(Rejection::Unreached)),
-            Chore::ChangeOther(part, _) => changed(id, self.change_other(now, part)),
+            Chore::ChangeOther(part, _) => {
+                let apply = |land: &mut Self| land.change_other(now, Some(id.player), part);
+                changed(id, self.with_cause(id.player, cause.as_deref(), apply), part.pay)
+            }
         };
 
         run.report.outcome = run.report.outcome.for_level(self.level);

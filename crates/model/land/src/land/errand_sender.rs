@@ -140,7 +140,7 @@ impl Land {
         remove(self);
         self.release_escrow(player, funds, report.spent);
         let outcome = match change {
-            Some(prepared) => self.conclude_change(player, funds, &prepared, &outcome),
+            Some(prepared) => self.conclude_change(player, funds.minus(report.spent), &prepared, &outcome),
             None => outcome,
         };
         let begun = self.repeat_withdrawal(player, &chore);

@@ -4,7 +4,7 @@ use super::Land;
 use actions::ActionRequest;
 use intershard::Debt;
 use std::collections::BTreeSet;
-use world::{Acorns, ChannelId, EventKind, FieldId, PlayerName, SharedId, WorldEvent};
+use world::{Acorns, Cause, ChannelId, EventKind, FieldId, PlayerName, SharedId, WorldEvent};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Notices {
@@ -103,11 +103,24 @@ impl Land {
 
     /// Runs `apply`, and names `request` as the origin of its events.
     pub(super) fn with_origin<T>(&mut self, request: &ActionRequest, apply: impl FnOnce(&mut Self) -> T) -> T {
+        self.amending_events(apply, |event| event.origin = Some(Box::new(request.into())))
+    }
+
+    /// Runs `apply`, which is a part of a change of `player`, and attributes its events to that change.
+    pub(super) fn with_cause<T>(
+        &mut self,
+        player: PlayerName,
+        cause: Option<&Cause>,
+        apply: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let Some(cause) = cause else { return apply(self) };
+        self.amending_events(apply, |event| event.attribute(player, cause))
+    }
+
+    fn amending_events<T>(&mut self, apply: impl FnOnce(&mut Self) -> T, amend: impl FnMut(&mut WorldEvent)) -> T {
         let earlier = self.notices.recorded.as_ref().map_or(0, Vec::len);
         let result = apply(self);
-        for event in self.notices.recorded.iter_mut().flat_map(|events| &mut events[earlier..]) {
-            event.origin = Some(Box::new(request.into()));
-        }
+        self.notices.recorded.iter_mut().flat_map(|events| &mut events[earlier..]).for_each(amend);
         result
     }
 }

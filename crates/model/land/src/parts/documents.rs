@@ -4,7 +4,7 @@
 
 use super::paged_table::{PagedRow, PagedTable};
 use super::table::Row;
-use crate::page::{LazyPage, PageFault, PageKey};
+use crate::page::{LazyPage, PageError, PageFault, PageKey};
 use serde::{Deserialize, Serialize};
 use world::rules::logic::{Collection, GameLogic};
 use world::{ChunkId, CollectionName, Document, FieldId, Holder, PlayerName};
@@ -15,6 +15,11 @@ pub type PlayerDocuments = PagedTable<DocumentSet>;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct DocumentSet(Vec<Document>);
+
+/// The documents and tombstones in the page of a player.
+pub fn documents_in_page(player: PlayerName, page: &[u8]) -> Result<Vec<Document>, PageError> {
+    DocumentSet::from_page(player, page).map(|set| set.0)
+}
 
 fn key(document: &Document) -> (Option<FieldId>, CollectionName) {
     (document.field, document.collection)

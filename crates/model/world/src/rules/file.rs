@@ -5,6 +5,7 @@
 mod channels;
 mod logic;
 mod mechanics;
+mod rankings;
 mod theme;
 
 use super::{
@@ -130,6 +131,8 @@ struct WorldFile {
     collections: Vec<logic::CollectionRow>,
     #[serde(default)]
     channels: Vec<channels::ChannelRow>,
+    #[serde(default)]
+    rankings: Vec<rankings::RankingRow>,
     #[serde(default)]
     guards: Vec<logic::GuardRow>,
     calls: Option<logic::CallsTable>,

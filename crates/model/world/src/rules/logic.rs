@@ -1,6 +1,7 @@
-//! What a world declares for a studio's own game: collections of documents, channels, guards, and the limits of calls and boosts. It needs feature level 4.
+//! What a world declares for a studio's own game: collections of documents, channels, rankings, guards, and the limits of calls and boosts. It needs feature level 4.
 
 use super::channels::ChannelRules;
+use super::rankings::{RankingName, RankingRules};
 use crate::document::Reader;
 use crate::{Acorns, Boost, CollectionName, Command, Holder, PlayerName, Rejection};
 use serde::{Deserialize, Serialize};
@@ -35,9 +36,12 @@ pub struct GameLogic {
     /// The channels.
     #[serde(default)]
     pub channels: Vec<ChannelRules>,
+    /// The rankings beside the built-in ones.
+    #[serde(default)]
+    pub rankings: Vec<RankingRules>,
 }
 
-primitives::serialize_trailing!(GameLogic as "GameLogic" { collections, guards, max_call_grant; retries_conflicts, max_boost, channels });
+primitives::serialize_trailing!(GameLogic as "GameLogic" { collections, guards, max_call_grant; retries_conflicts, max_boost, channels, rankings });
 
 /// One kind of document. Each holder has at most one document of a collection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -114,12 +118,13 @@ impl GameLogic {
     }
 
     pub(super) fn needs_level_6(&self) -> bool {
-        !self.channels.is_empty()
+        !self.channels.is_empty() || !self.rankings.is_empty()
     }
 
     /// What is left of it for a client of feature level 5.
     pub(super) fn without_level_6(mut self) -> Self {
         self.channels.clear();
+        self.rankings.clear();
         self
     }
 
@@ -152,6 +157,11 @@ impl GameLogic {
     /// Whether any collection is on holders of this kind.
     pub fn has_collections_on(&self, kind: HolderKind) -> bool {
         self.collections.iter().any(|collection| collection.on == kind)
+    }
+
+    /// The declared ranking of this name.
+    pub fn ranking(&self, name: RankingName) -> Option<&RankingRules> {
+        self.rankings.iter().find(|ranking| ranking.name == name)
     }
 
     /// The guard of a command.

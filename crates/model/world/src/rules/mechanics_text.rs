@@ -131,7 +131,7 @@ impl RuleBook {
 }
 
 fn describe_logic(
-    GameLogic { collections, guards, max_call_grant, retries_conflicts, max_boost, channels }: &GameLogic,
+    GameLogic { collections, guards, max_call_grant, retries_conflicts, max_boost, channels, rankings }: &GameLogic,
     set: &mut impl FnMut(&str, &str, String),
 ) {
     for collection in collections {
@@ -158,6 +158,13 @@ fn describe_logic(
         set(&owner, "keep", channel.keep.to_string());
         set(&owner, "max_age", hours(channel.max_age_h));
         set(&owner, "max_bytes", channel.max_bytes.to_string());
+    }
+
+    for ranking in rankings {
+        let owner = format!("rankings.{}", ranking.name);
+        set(&owner, "name", quoted(ranking.name.as_str()));
+        set(&owner, "collection", quoted(ranking.collection.as_str()));
+        set(&owner, "member", quoted(&ranking.member));
     }
 
     for guard in guards {

@@ -10,6 +10,7 @@ pub mod file;
 pub mod logic;
 pub mod mechanics;
 mod mechanics_text;
+pub mod rankings;
 mod render;
 pub mod succession;
 mod terrains;

@@ -1,7 +1,7 @@
 //! Updating the rules of a running world: whether a new rule book is compatible, and how it differs.
 
 use super::{Effects, RuleBook};
-use crate::{ChannelName, CollectionName, EntryKind};
+use crate::{ChannelName, CollectionName, EntryKind, RankingName};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use primitives::Difference;
@@ -46,6 +46,11 @@ pub enum NotASuccessor {
         /// What is wrong.
         why: &'static str,
     },
+    /// A ranking would count something else.
+    #[error(
+        "the ranking '{0}' cannot change `collection` or `member`, because it has gains: give the new one another name"
+    )]
+    Ranking(RankingName),
 }
 
 impl primitives::Edition for RuleBook {
@@ -90,6 +95,11 @@ impl RuleBook {
         for channel in &self.mechanics.logic.channels {
             if let Some(why) = channel.conflict(next.mechanics.logic.channel(channel.name)) {
                 return Err(NotASuccessor::Channel { name: channel.name, why });
+            }
+        }
+        for ranking in &self.mechanics.logic.rankings {
+            if next.mechanics.logic.ranking(ranking.name).is_some_and(|next| next != ranking) {
+                return Err(NotASuccessor::Ranking(ranking.name));
             }
         }
         Ok(())

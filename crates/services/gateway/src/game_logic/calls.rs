@@ -17,7 +17,7 @@ use shares::payload_cost;
 use std::time::{Duration, Instant};
 use wire::RequestNo;
 use world::change::MAX_RESULT_BYTES;
-use world::{CallAnswer, Change, Command, PlayerName, Rejection, RuleBook};
+use world::{CallAnswer, Change, Command, FeatureLevel, PlayerName, Rejection, RuleBook};
 
 /// These attempts are made whatever they take. Each further one counts against the player's rate.
 const FREE_ATTEMPTS: u32 = 9;
@@ -146,7 +146,15 @@ impl Attempt<'_> {
         self.submitter.game_server.ask(RequestKind::Call, self.call.player, id, self.call, check).await
     }
 
-    async fn submit(&self, answer: CallAnswer) -> Result<Reply, Error> {
+    async fn submit(&self, mut answer: CallAnswer) -> Result<Reply, Error> {
+        // A call that changes nothing has no events to name it.
+        if let CallAnswer::Done(_, change) = &mut answer
+            && *change != Change::default()
+            && self.submitter.cluster.level() >= FeatureLevel::SIXTH
+        {
+            change.call = Some(self.call.name.into());
+        }
+
         let answer = match answer {
             CallAnswer::Done(result, change) if self.may_retry() => CallAnswer::Attempt(result, change),
             last => last,

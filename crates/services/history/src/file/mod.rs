@@ -1,17 +1,17 @@
 //! The default store: one redb file, which one process has open.
 
+mod rankings;
 mod schema;
 
 use self::schema::{
-    AGES, CONSUMER_TAGS, CONSUMERS, EPOCHS, EVENTS, FORMAT, FORMAT_KEY, HEAD_KEY, INDEX, LINEAGE_KEY, META,
+    AGES, CONSUMER_TAGS, CONSUMERS, DECLARED, EPOCHS, EVENTS, FORMAT, FORMAT_KEY, HEAD_KEY, INDEX, LINEAGE_KEY, META,
     OTHER_WEEKS, RANKINGS, RETENTION_KEY, SEGMENT,
 };
 use crate::error::Error;
-use crate::rankings::Boards;
 use crate::retention::RetentionChoice;
 use crate::store::{Commit, Consumer, Found, Head, Loaded, Lookup, Rankings, Row, Store, StoredRow, Term, Tip};
 use redb::backends::InMemoryBackend;
-use redb::{Database, ReadTransaction, ReadableDatabase, ReadableTable, WriteTransaction};
+use redb::{Database, ReadableDatabase, ReadableTable, WriteTransaction};
 use std::collections::BTreeMap;
 use std::path::Path;
 use wire::codec;
@@ -55,6 +55,7 @@ impl FileStore {
 
             transaction.open_table(RANKINGS)?;
             transaction.open_table(OTHER_WEEKS)?;
+            transaction.open_table(DECLARED)?;
             transaction.open_table(EVENTS)?;
             transaction.open_table(INDEX)?;
             transaction.open_table(CONSUMERS)?;
@@ -76,7 +77,7 @@ impl Store for FileStore {
         };
 
         let head = read_head(&transaction.open_table(META)?)?;
-        let rankings = if with_rankings { read_rankings(&transaction)? } else { Rankings::default() };
+        let rankings = if with_rankings { rankings::read(&transaction)? } else { Rankings::default() };
         Ok(Loaded {
             counted: head.ranked,
             head,
@@ -94,7 +95,7 @@ impl Store for FileStore {
     fn commit(&self, commit: &Commit<'_>) -> Result<(), Error> {
         let (transaction, head) = (begin_write(&self.0)?, commit.head);
         insert(&transaction, commit.start(), commit.rows)?;
-        commit.rankings.map(|rankings| write_rankings(&transaction, rankings)).transpose()?;
+        commit.rankings.map(|rankings| rankings::write(&transaction, rankings)).transpose()?;
 
         if let Some(epochs) = commit.epochs {
             transaction.delete_table(EPOCHS)?;
@@ -193,32 +194,6 @@ fn read_head(meta: &impl ReadableTable<&'static str, &'static [u8]>) -> Result<H
     let lineage = meta.get(LINEAGE_KEY)?.map(|bytes| codec::decode("lineage", bytes.value())).transpose()?;
     let (lineage, level) = lineage.unwrap_or_default();
     Ok(Head { lineage, level, ..head })
-}
-
-fn read_rankings(transaction: &ReadTransaction) -> Result<Rankings, Error> {
-    let Some(stored) = transaction.open_table(RANKINGS)?.get(())? else { return Ok(Rankings::default()) };
-    let (all_time, week, weekly, hidden) = codec::decode("rankings", stored.value())?;
-
-    let mut weeks = BTreeMap::new();
-    for entry in transaction.open_table(OTHER_WEEKS)?.iter()? {
-        let (week, boards) = entry?;
-        weeks.insert(week.value(), codec::decode("rankings", boards.value())?);
-    }
-    weeks.insert(week, weekly);
-    Ok(Rankings::new(week, hidden).with_boards(all_time, weeks))
-}
-
-fn write_rankings(transaction: &WriteTransaction, rankings: &Rankings) -> Result<(), Error> {
-    let ((all_time, weeks), week, hidden) = (rankings.boards(), &rankings.week(), rankings.hidden());
-    let released = codec::encode(&(all_time, week, weeks.get(week).unwrap_or(&Boards::default()), hidden));
-    transaction.open_table(RANKINGS)?.insert((), &*released)?;
-
-    transaction.delete_table(OTHER_WEEKS)?;
-    let mut table = transaction.open_table(OTHER_WEEKS)?;
-    for (other, boards) in weeks.iter().filter(|(other, _)| *other != week) {
-        table.insert(*other, &*codec::encode(boards))?;
-    }
-    Ok(())
 }
 
 fn insert(transaction: &WriteTransaction, start: u64, rows: &[Row]) -> Result<(), Error> {

@@ -1,5 +1,5 @@
 //! The tables of the file.
-//! Version 0.3.0 ignores [`LINEAGE_KEY`], [`EPOCHS`], [`AGES`], [`OTHER_WEEKS`] and [`CONSUMER_TAGS`], and can still open the file.
+//! Version 0.3.0 ignores [`LINEAGE_KEY`], [`EPOCHS`], [`AGES`], [`OTHER_WEEKS`], [`DECLARED`] and [`CONSUMER_TAGS`], and can still open the file.
 //!
 //! The index is partitioned by *segment*, a run of consecutive events. So a commit rewrites few pages however many players there are, and
 //! expired entries are one range of keys.
@@ -20,6 +20,8 @@ pub(crate) const RETENTION_KEY: &str = "retention";
 pub(crate) const RANKINGS: TableDefinition<'_, (), &[u8]> = TableDefinition::new("rankings");
 /// The boards of all weeks but the current one, as of the same position.
 pub(crate) const OTHER_WEEKS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("other_weeks");
+/// The declared rankings, as of the same position.
+pub(crate) const DECLARED: TableDefinition<'_, (), &[u8]> = TableDefinition::new("declared_rankings");
 /// Each event by its position.
 pub(crate) const EVENTS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("events");
 /// See [`key`].

@@ -1,18 +1,18 @@
 //! The workload of a studio's own game: calls and keyed changes that write a player's pack, and often also a contended field's
-//! soil and crop, a guild's chest or another player's pack.
+//! soil and crop, a guild's chest or another player's pack. In a world with an economy, they also add to counters, and pay.
 //!
 //! A client names the versions that the oracle's copy of the land has, as a game server would after a read.
 
 use super::Cluster;
 use crate::oracle::PlayerNo;
 use crate::player::{Operation, Pending, StudioChange};
-use crate::test_world::{self, SEED};
+use crate::test_world::{self, COUNTER, SEED};
 use actions::{ActionOutcome, ActionRejection};
 use client_proto::{Read, Success};
 use wire::Level;
 use wire::accounts::{RecordQuery, RecordReply};
 use world::document::{Reader, Selection};
-use world::{Acorns, Boost, Change, Changed, Edit, FieldPart, Holder, Json, Outcome, Rejection};
+use world::{Acorns, Boost, Change, Changed, Edit, FieldPart, Holder, Json, Outcome, PlayerName, Rejection};
 
 /// The probability that a client also sends a change when it acts.
 const CHANGE_PPM: u32 = 500_000;
@@ -21,6 +21,8 @@ const CONDITION_PPM: u32 = 700_000;
 const OWNER_PPM: u32 = 300_000;
 /// The probability that it boosts the crop.
 const BOOST_PPM: u32 = 300_000;
+/// The probability that it adds to the counter of a part, that it pays the other player, and that it needs a free field.
+const ECONOMY_PPM: u32 = 500_000;
 /// A service's change is repeated while it is among this many latest ones.
 const REPEATED: usize = 6;
 
@@ -97,7 +99,30 @@ impl Cluster {
                 change.field = Some(part);
             }
         }
+
+        if self.plan.features.economy {
+            self.draw_economy(player, &mut change);
+        }
         StudioChange { id, player, is_keyed, may_retry: !is_keyed && id.is_multiple_of(2), change }
+    }
+
+    fn draw_economy(&mut self, player: PlayerName, change: &mut Change) {
+        change.documents.extend(self.draw_addition(player.into()));
+        if let Some(part) = &mut change.other {
+            part.documents.extend(self.draw_addition(part.holder));
+            if part.holder.player().is_some() && self.random.chance(ECONOMY_PPM) {
+                part.pay = Acorns(self.random.below(40));
+            }
+        }
+        if let Some(part) = change.field.as_mut().filter(|part| part.owner.is_none()) {
+            part.free = self.random.chance(ECONOMY_PPM);
+        }
+    }
+
+    /// Some amounts are negative, so that a counter now and then rejects its change.
+    fn draw_addition(&mut self, holder: Holder) -> Option<Edit> {
+        let amount = self.random.below(12).cast_signed() - 3;
+        self.random.chance(ECONOMY_PPM).then(|| Edit::add(test_world::counters_on(holder), [(COUNTER, amount)]))
     }
 
     /// Writes the change's id, so that every write names the change that has made it.

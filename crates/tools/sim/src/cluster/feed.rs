@@ -21,9 +21,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 use wire::history::{
-    Audience, Board, EventFilter, EventQuery, FeedEvent, MAX_ENTRIES, MAX_EVENTS, PageStart, Period, RankingQuery,
+    Audience, Board, EventFilter, EventQuery, FeedEvent, MAX_ENTRIES, MAX_EVENTS, PageStart, Period, RankingPart,
+    ScoreQuery,
 };
-use world::FieldId;
+use world::{FieldId, RankingName};
 
 const ROUND_INTERVAL: Micros = Micros::from_ms(400);
 const KEEP_ALL: Retention = Retention { age: Duration::from_hours(24 * 365), events: u64::MAX };
@@ -209,10 +210,13 @@ impl Cluster {
             );
         }
         self.plan.sabotage.alter_events(&mut events);
-        let query = RankingQuery { board: Board::Land, period: Period::AllTime, around: None, limit: MAX_ENTRIES };
-        let ranking =
-            service.feed.ranking(query, self.tools.environment().now()).map(|it| it.entries).unwrap_or_default();
+        let top = |name| {
+            let query = ScoreQuery::new(name, Period::AllTime, RankingPart::Top, MAX_ENTRIES);
+            service.feed.ranking(query, self.tools.environment().now()).map(|it| it.entries).unwrap_or_default()
+        };
+        let [land, declared]: [_; 2] = [Board::Land.into(), "tally".parse::<RankingName>().expect("a name")].map(top);
+        self.stats.declared_scores = declared.len() as u64;
         (self.stats.feed_events, self.stats.whole_feeds) = (events.len() as u64, u64::from(base.is_empty));
-        self.oracle.check_feed(self.now, (&base, &events, &ranking), lands);
+        self.oracle.check_feed(self.now, (&base, &events), [&land, &declared], lands);
     }
 }

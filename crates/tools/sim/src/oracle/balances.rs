@@ -4,7 +4,7 @@ use actions::{Acted, Action, ActionOutcome, KeyedCommand};
 use intershard::{Due, Run};
 use land::Land;
 use std::collections::BTreeMap;
-use world::{Acorns, Change, Deed, EventKind, Goods, Outcome, PlayerName, Trade, WorldEvent};
+use world::{Acorns, Change, Deed, EventKind, Goods, Holder, Outcome, PlayerName, Trade, WorldEvent};
 
 /// Balances are signed, because a debit may be replayed before the credit that funded it.
 #[derive(Debug, Default)]
@@ -60,6 +60,10 @@ impl Balances {
     pub fn changed(&mut self, player: PlayerName, change: &Change) {
         self.take(player, change.charge);
         self.add(player, change.grant);
+        if let Some(payee) = change.second_holder().and_then(Holder::player) {
+            self.take(player, change.payment());
+            self.add(payee, change.payment());
+        }
     }
 
     /// Records the cost of an errand that has run.
@@ -93,7 +97,7 @@ impl Balances {
                 self.harvest(player, amount);
             }
             (EventKind::Built | EventKind::Charged | EventKind::Burnt, ..) => self.take(player, amount),
-            (EventKind::Bought, Some(seller), _) => {
+            (EventKind::Bought | EventKind::Paid, Some(seller), _) => {
                 self.take(player, amount);
                 self.add(seller, amount);
             }

@@ -1,14 +1,15 @@
 //! Checks that changes are atomic, isolated, and take effect once.
 //!
 //! Every change writes its own id into each of its documents, and the oracle watches the writes. So it relies neither on how a shard
-//! concludes a change, nor on what the shard says about it.
+//! concludes a change, nor on what the shard says about it. A part's additions follow its id, so the oracle keeps its own sums.
 
 use super::{Invocation, Oracle};
 use crate::clock::Time;
 use crate::player::StudioChange;
-use crate::test_world::collection_on;
+use crate::test_world::{COUNTER, collection_on, counters_on};
 use std::collections::BTreeMap;
-use world::{Changed, Document, FieldId, Holder, PlayerName, Rejection, WorldEvent};
+use wire::history::RankingEntry;
+use world::{Changed, Document, FieldId, Holder, PlayerName, Rejection, WorldEvent, counters};
 
 /// The changes of a run.
 #[derive(Debug, Default)]
@@ -16,6 +17,14 @@ pub(super) struct ChangeLog {
     by_id: BTreeMap<u64, ChangeHistory>,
     /// Each document's latest state.
     documents: BTreeMap<Holder, Document>,
+    counters: BTreeMap<Holder, Counter>,
+}
+
+#[derive(Debug, Default)]
+struct Counter {
+    /// The sum of the additions of the parts that have taken effect.
+    expected: i64,
+    written: i64,
 }
 
 #[derive(Debug)]
@@ -43,6 +52,10 @@ impl ChangeLog {
         let holder =
             document.key().map(Holder::Key).or(document.field.map(Holder::Field)).or(owner.map(Holder::Player));
         let holder = holder.ok_or_else(|| format!("{document:?} has no holder"))?;
+        if document.collection != collection_on(holder) {
+            return self.counters.entry(holder).or_default().follow(document).map(|()| None);
+        }
+
         let before = self.documents.insert(holder, document.clone());
         if before.as_ref().is_some_and(|before| before.version >= document.version) {
             return Err(format!("{document:?} follows {before:?}"));
@@ -67,10 +80,36 @@ impl ChangeLog {
         if edits.iter().any(|edit| edit.expects.is_some_and(|expected| expected != version)) {
             return Err(format!("{sent:?} has overwritten version {version} of {}", document.collection));
         }
-        if part.is_some_and(|part| part.owner.is_some() && part.owner != owner) {
+        if part.is_some_and(|part| (part.free || part.owner.is_some()) && part.owner != owner) {
             return Err(format!("{sent:?} has written a field of {owner:?}"));
         }
+
+        for amount in edits.iter().filter_map(|edit| edit.add.get(COUNTER)) {
+            self.counters.entry(holder).or_default().expected += amount;
+        }
         Ok(is_own.then_some(sent))
+    }
+
+    /// How the scores of all time in the declared ranking differ from the players' counters.
+    pub fn differing_score(&self, ranking: &[RankingEntry]) -> Option<String> {
+        let scored = self.counters.iter().filter(|(_, counter)| counter.written > 0);
+        let expected: BTreeMap<_, _> =
+            scored.filter_map(|(holder, counter)| Some((holder.player()?, counter.written.unsigned_abs()))).collect();
+        let differing = ranking.iter().find(|entry| expected.get(&entry.player) != Some(&entry.score));
+        differing.map(|entry| format!("the declared ranking has {entry:?}, but the counters are {expected:?}"))
+    }
+}
+
+impl Counter {
+    fn follow(&mut self, document: &Document) -> Result<(), String> {
+        let Some(value) = &document.value else {
+            *self = Self::default();
+            return Ok(());
+        };
+
+        self.written = counters::count(value, COUNTER);
+        let is_right = self.written == self.expected && self.written >= 0;
+        is_right.then_some(()).ok_or_else(|| format!("{document:?} should count {}", self.expected))
     }
 }
 
@@ -85,8 +124,12 @@ impl ChangeHistory {
         let reported = writes.iter().filter(|(holder, _)| holder.player().is_none_or(|it| it == sent.player));
         let versions: BTreeMap<_, _> =
             reported.map(|(holder, (_, version))| (collection_on(*holder), *version)).collect();
+        let of_ids = |changed: &Changed| {
+            let is_counter = |name| writes.keys().any(|holder| counters_on(*holder) == name);
+            changed.versions.iter().copied().filter(|(name, _)| !is_counter(*name)).collect()
+        };
         let is_true = |answer: &&Result<Changed, Rejection>| match answer {
-            Ok(changed) => !writes.is_empty() && versions == changed.versions.iter().copied().collect(),
+            Ok(changed) => !writes.is_empty() && versions == of_ids(changed),
             Err(Rejection::Retry) => writes.is_empty() && sent.may_retry,
             Err(why) if why.is_conflict() && sent.may_retry => false,
             // Another attempt with the same key may succeed.
@@ -160,7 +203,13 @@ impl Oracle {
         self.stats.shared_changes =
             self.changes.by_id.values().filter(|it| it.writes.len() > 1 && it.sent.change.other.is_some()).count()
                 as u64;
-        if let Some(what) = self.changes.by_id.values().find_map(ChangeHistory::violation) {
+        let whole = self.changes.by_id.values().filter(|it| !it.writes.is_empty()).map(|it| &it.sent.change);
+        self.stats.paying_changes = whole.clone().filter(|change| change.payment().0 > 0).count() as u64;
+        self.stats.additions = whole.flat_map(world::Change::edits).filter(|edit| edit.has_additions()).count() as u64;
+
+        let lost = self.changes.counters.iter().find(|(_, counter)| counter.written != counter.expected);
+        let lost = lost.map(|(holder, counter)| format!("{holder:?} lacks an addition: {counter:?}"));
+        if let Some(what) = self.changes.by_id.values().find_map(ChangeHistory::violation).or(lost) {
             self.report(time, "changes", what);
         }
     }

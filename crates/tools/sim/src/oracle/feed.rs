@@ -20,11 +20,12 @@ pub struct Base {
 }
 
 impl Oracle {
-    /// Checks all `events` of a feed that has caught up, and its `ranking` by land.
+    /// Checks all `events` of a feed that has caught up, its `ranking` by land, and its `declared` one.
     pub fn check_feed(
         &mut self,
         time: Time,
-        (base, events, ranking): (&Base, &[FeedEvent], &[RankingEntry]),
+        (base, events): (&Base, &[FeedEvent]),
+        [ranking, declared]: [&[RankingEntry]; 2],
         lands: &Lands,
     ) {
         let firsts: Vec<&Land> = lands.values().filter_map(|replicas| Some(&replicas.first()?.1)).collect();
@@ -38,7 +39,8 @@ impl Oracle {
             .or_else(|| self.differing_field(base, &after, lands))
             .or_else(|| self.miscounted_command(base, &after))
             .or_else(|| differing_wallet(&after, &firsts).filter(|_| base.is_empty))
-            .or_else(|| differing_score(ranking, &firsts));
+            .or_else(|| differing_score(ranking, &firsts))
+            .or_else(|| self.changes.differing_score(declared).filter(|_| !self.is_history_lost()));
         if let Some(what) = found {
             self.report(time, "feed", what);
         }

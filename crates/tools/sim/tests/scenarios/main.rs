@@ -21,6 +21,7 @@ mod determinism;
 mod disasters;
 mod disks;
 mod drains;
+mod economy;
 mod far_peers;
 mod feed;
 mod festival;

@@ -237,3 +237,13 @@ fn a_line_that_is_appended_or_pushed_twice_is_detected() {
         });
     }
 }
+
+#[test]
+fn an_addition_that_counts_twice_and_a_payment_that_is_not_made_are_detected() {
+    for (check, sabotage) in [("changes", Sabotage::DoubledAdditions), ("conservation", Sabotage::UnpaidChanges)] {
+        assert_detected(&[check], 5, sabotage, |plan| {
+            plan.features.changes = true;
+            plan.features.economy = true;
+        });
+    }
+}

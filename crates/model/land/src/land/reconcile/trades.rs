@@ -128,7 +128,8 @@ impl Reconciler<'_, '_> {
                 let prepares =
                     std::iter::once(Chore::HoldAcorns(offer.id)).chain(fields).zip((number + 1..).step_by(2));
                 let participant = |(chore, number)| {
-                    let errand = Errand { id: ErrandId { player, number }, floor: 0, chore, funds: Acorns::ZERO };
+                    let errand =
+                        Errand { id: ErrandId { player, number }, floor: 0, chore, funds: Acorns::ZERO, cause: None };
                     let progress = self.progress(&errand);
                     (errand, progress)
                 };

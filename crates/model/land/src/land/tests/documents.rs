@@ -9,6 +9,7 @@ use intershard::{Errand, Mark};
 use world::document::{Reader, Selection};
 use world::{CallAnswer, Change, CollectionName, Edit, FieldPart, Holder, Json, World};
 
+mod economy;
 mod shared;
 
 const LOGIC: &str = "

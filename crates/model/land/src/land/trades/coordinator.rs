@@ -131,6 +131,7 @@ impl Land {
         let missing: Option<Votes> = txn.outstanding.iter().map(vote).collect();
         let votes: Votes = votes.clone().into_iter().chain(missing?).collect();
         let commit = |(&prepare, (site, _)): (&u64, &(Site, Mark))| Errand {
+            cause: None,
             id: id_of(resolution_of(prepare)),
             floor: activity.floor(),
             chore: Chore::Settle(*site, prepare, true),

@@ -54,7 +54,7 @@ pub struct PendingErrand {
 }
 
 /// The player's part of a change, after its conditions were checked. While its errand is pending, it locks the documents that it names.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct PreparedChange {
     pub time: Millis,
     pub grant: Acorns,
@@ -64,9 +64,14 @@ pub struct PreparedChange {
     /// A service's request, which the journal records once the outcome is known.
     pub request: Option<ActionRequest>,
     /// Whether it is a call's [attempt](world::CallAnswer::Attempt).
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     pub may_retry: bool,
+    /// What has caused it, from feature level 6 on.
+    #[serde(default)]
+    pub cause: Option<Box<world::Cause>>,
 }
+
+primitives::serialize_trailing!(PreparedChange as "PreparedChange" { time, grant, edits, result, request; may_retry, cause });
 
 impl PendingErrand {
     pub fn unfunded(chore: Chore, asker: Asker, transaction: Option<u64>) -> Self {
@@ -147,8 +152,9 @@ impl PlayerActivity {
     }
 
     pub fn errand(&self, id: ErrandId) -> Option<Errand> {
-        let PendingErrand { chore, funds, .. } = self.pending.get(&id.number)?;
-        Some(Errand { id, floor: self.floor(), chore: chore.clone(), funds: *funds })
+        let PendingErrand { chore, funds, change, .. } = self.pending.get(&id.number)?;
+        let cause = change.as_ref().and_then(|prepared| prepared.cause.clone());
+        Some(Errand { id, floor: self.floor(), chore: chore.clone(), funds: *funds, cause })
     }
 
     /// The player's acorns in escrow; `None` if the errand and transaction numbers are inconsistent.

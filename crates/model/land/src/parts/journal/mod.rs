@@ -139,16 +139,16 @@ impl Journal {
         let entry = JournalEntry { id: EntryId { time, bucket, number }, request, outcome };
 
         if level >= FeatureLevel::FOURTH {
-            self.append(&(entry, self.ticks));
+            self.append(&(entry, self.ticks), level);
         } else {
             self.changed.insert(entry.id);
             self.resident.insert((entry, self.ticks));
         }
     }
 
-    fn append(&mut self, (entry, tick): &StoredEntry) {
+    fn append(&mut self, (entry, tick): &StoredEntry, level: FeatureLevel) {
         self.latest = self.latest.max(Some(LatestEntry { time: entry.id.time, number: entry.id.number }));
-        self.segments.append(entry, *tick);
+        self.segments.append(entry, *tick, level);
     }
 
     /// Counts `ticks` more, and removes the entries that have expired.
@@ -164,14 +164,14 @@ impl Journal {
         for _ in 0..if level >= FeatureLevel::FOURTH { MOVED_PER_TICK } else { 0 } {
             let Some(stored) = self.resident.pop_oldest(u64::MAX) else { break };
             self.changed.insert(stored.0.id);
-            self.append(&stored);
+            self.append(&stored, level);
         }
     }
 
     /// The entries that `filter` selects, the latest first; or the segments to load before that is known.
     pub fn latest(&self, filter: JournalFilter) -> Result<Vec<JournalEntry>, Vec<SegmentId>> {
         let (before, limit) = (filter.before.unwrap_or(EntryId::LAST), filter.limit.min(MAX_PAGE) as usize);
-        let mut entries = self.segments.latest(before, filter.player, limit)?;
+        let mut entries = self.segments.latest(before, filter, limit)?;
         entries.extend(self.resident.latest(before, filter.player, limit).cloned());
         entries.sort_by_key(|entry| Reverse(entry.id));
         entries.truncate(limit);

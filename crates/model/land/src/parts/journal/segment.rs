@@ -10,7 +10,7 @@ use actions::journal::{EntryId, JournalEntry};
 use primitives::compact;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
-use world::{Bucket, PlayerName};
+use world::{Bucket, FeatureLevel, PlayerName};
 use xxhash_rust::xxh3::xxh3_64;
 
 const FORMAT_CLOSED: u8 = 1;
@@ -71,12 +71,14 @@ impl Outline {
         self.last
     }
 
-    pub fn add(&mut self, entry: &JournalEntry) {
+    pub fn add(&mut self, entry: &JournalEntry, level: FeatureLevel) {
         (self.first, self.last) = (self.first.min(entry.id), self.last.max(entry.id));
-        if let Some(hash) = entry.player().map(short_hash)
-            && let Err(at) = self.players.binary_search(&hash)
-        {
-            self.players.insert(at, hash);
+
+        let second = entry.second_player().filter(|_| level >= FeatureLevel::SIXTH);
+        for hash in entry.player().into_iter().chain(second).map(short_hash) {
+            if let Err(at) = self.players.binary_search(&hash) {
+                self.players.insert(at, hash);
+            }
         }
     }
 
@@ -142,13 +144,21 @@ pub(super) struct Row {
     pub key: Fingerprint,
     /// The [`short_hash`] of the player concerned.
     pub player: Option<u16>,
+    /// The same for the second player of a change.
+    pub second_player: Option<u16>,
     bytes: Range<usize>,
 }
 
 impl Row {
     fn of(entry: &JournalEntry, bytes: Range<usize>) -> Self {
         let key = Fingerprint::of(entry.id.bucket, scoped_key(&entry.request));
-        Self { id: entry.id, key, player: entry.player().map(short_hash), bytes }
+        Self {
+            id: entry.id,
+            key,
+            player: entry.player().map(short_hash),
+            second_player: entry.second_player().map(short_hash),
+            bytes,
+        }
     }
 }
 

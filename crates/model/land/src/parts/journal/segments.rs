@@ -10,11 +10,11 @@ use super::{Summary, scoped_key};
 use crate::page::{PageFault, SegmentId};
 use crate::parts::MAX_SCANNED;
 use crate::parts::clock_hand::ClockHand;
-use actions::journal::{EntryId, JournalEntry};
+use actions::journal::{EntryId, JournalEntry, JournalFilter};
 use primitives::part::btree_bytes;
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
-use world::{Bucket, PlayerName};
+use world::{Bucket, FeatureLevel};
 
 /// A split cuts only the latest segments in memory, and evicts the others. Copying a full cache would stall the node for seconds.
 const CUT_IN_MEMORY: usize = 256;
@@ -162,18 +162,18 @@ impl Segments {
     }
 
     /// Appends an entry that was made at `tick`.
-    pub(super) fn append(&mut self, entry: &JournalEntry, tick: u64) {
+    pub(super) fn append(&mut self, entry: &JournalEntry, tick: u64, level: FeatureLevel) {
         let open = self.open.as_mut().filter(|(number, _)| self.list[*number].outline.tick() == tick);
         let Some((number, key)) = open.and_then(|(number, body)| Some((*number, body.push(entry)?))) else {
             self.close();
             self.open = Some((self.list.len(), Body::default()));
             self.add(Segment { id: SegmentId::new(entry.id), outline: Outline::new(entry.id, tick), entries: 0 });
             // An empty segment takes any entry.
-            return self.append(entry, tick);
+            return self.append(entry, tick, level);
         };
 
         let segment = &mut self.list[number];
-        segment.outline.add(entry);
+        segment.outline.add(entry, level);
         segment.entries += 1;
         self.entries += 1;
         self.keys.insert(key, number);
@@ -216,9 +216,11 @@ impl Segments {
     pub(super) fn latest(
         &self,
         before: EntryId,
-        player: Option<PlayerName>,
+        JournalFilter { player, redacted, .. }: JournalFilter,
         limit: usize,
     ) -> Result<Vec<JournalEntry>, Vec<SegmentId>> {
+        // A redacted entry is for its player, who must not see the wallet of another.
+        let concerns = |entry: JournalEntry| entry.player() == player || !redacted && entry.second_player() == player;
         let hash = player.map(short_hash);
         let may_match =
             |outline: &Outline| outline.first() < before && hash.is_none_or(|hash| outline.may_concern(hash));
@@ -233,8 +235,10 @@ impl Segments {
         {
             let Segment { id, entries, .. } = self.list[number];
             if let Some(body) = self.body(id) {
-                let rows = body.rows().iter().filter(|row| row.id < before && hash.is_none_or(|_| row.player == hash));
-                let rows = rows.filter(|row| player.is_none_or(|_| body.entry(row).player() == player));
+                let rows = body.rows().iter().filter(|row| {
+                    row.id < before && hash.is_none_or(|_| [row.player, row.second_player].contains(&hash))
+                });
+                let rows = rows.filter(|row| player.is_none_or(|_| concerns(body.entry(row))));
                 found.extend(rows.map(|row| (row.id, (body, row))));
                 while found.len() > limit {
                     found.pop_first();

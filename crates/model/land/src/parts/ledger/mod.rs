@@ -124,6 +124,14 @@ impl Ledger {
         book(&mut self.flows.gone, amount);
     }
 
+    /// Pays acorns into a wallet of this land. It is booked as a payment that is settled at once.
+    pub fn pay_here(&mut self, player: PlayerName, amount: Acorns) {
+        self.wallets.credit(player, amount);
+        book(&mut self.flows.received, amount);
+        book(&mut self.flows.settled, amount);
+        self.flows = self.flows.rebased();
+    }
+
     /// Queues acorns and their tally for a player's shard.
     pub fn pay_out(&mut self, debt: Debt, amount: Acorns, tally: Tally) {
         // An empty payment could not be told from no payment.

@@ -64,6 +64,11 @@ impl WorldFile {
             logic.channels.push(channel);
         }
 
+        for row in &self.rankings {
+            let ranking = row.check(&logic)?;
+            logic.rankings.push(ranking);
+        }
+
         for row in &self.guards {
             for verb in &row.verbs {
                 let verb = guarded_verb(verb, &logic)?;

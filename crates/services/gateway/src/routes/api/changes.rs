@@ -23,10 +23,9 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use utoipa::ToSchema;
-use world::change::InvalidChange;
+use world::change::{InvalidChange, MAX_CALL_NAME};
 use world::{Change, Json, Rejection, RuleBook};
 
-const MAX_CALL_NAME: usize = 64;
 const MAX_ARGUMENT_BYTES: usize = 16 << 10;
 
 /// Conditions and effects on one player and at most one other holder. They take effect together, or not at all.

@@ -171,6 +171,9 @@ pub async fn write(
     conditions: Preconditions,
     Body(body): Body<DocumentEdit>,
 ) -> Result<Response, Problem> {
+    if body.add.is_some() {
+        return Err(Problem::bad_request("the body: only a change or a call has `add`"));
+    }
     if body.value.is_none() {
         return Err(Problem::bad_request("the body: `value` is missing"));
     }

@@ -19,8 +19,8 @@ use serde::Deserialize;
 use shares::CallerId;
 use std::sync::Arc;
 use utoipa::IntoParams;
-use wire::history::{Audience, EventFilter, EventQuery, MAX_ENTRIES, Period, RankingQuery};
-use world::EventKind;
+use wire::history::{Audience, EventFilter, EventQuery, MAX_ENTRIES, Period, RankingPart, ScoreQuery};
+use world::{EventKind, RankingName};
 
 /// This many events in a page's limit count as one more request in the rate limit.
 const EVENTS_PER_REQUEST: u32 = 100;
@@ -34,6 +34,9 @@ pub struct EventsParams {
     /// The `cursor` of the last event that was handled, `next` of the previous page, or `now`. By default, the oldest event comes first.
     #[param(pattern = "^([0-9a-f]{32}|now)?$")]
     after: Option<String>,
+    /// In place of `after`, for the latest event first: `now`, or `next` of the previous page.
+    #[param(pattern = "^([0-9a-f]{32}|now)?$")]
+    before: Option<String>,
     /// Only events that name this player.
     #[param(min_length = 1, max_length = 32)]
     player: Option<String>,
@@ -112,20 +115,23 @@ pub struct AreaParams {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct RankingParams {
-    /// `all`, which is the default; `week`, since Monday, 00:00 UTC; or `last_week`.
-    #[param(pattern = "^(all|week|last_week)$")]
+    /// `all`, which is the default; `week`, since Monday, 00:00 UTC; or `last_week`. A declared ranking also has `day` and `last_day`.
+    #[param(pattern = "^(all|week|last_week|day|last_day)$")]
     period: Option<String>,
     /// The player in the middle of the page. By default, the page begins at the top.
     #[param(min_length = 1, max_length = 32)]
     around: Option<String>,
-    /// The most entries; 10 by default.
+    /// In place of `around`: only these players. At most 100 exact names, with `/` between them.
+    #[param(min_length = 1, example = "sid/scrat")]
+    among: Option<String>,
+    /// The most entries; by default 10, or all that `among` names.
     #[param(minimum = 1, maximum = 100)]
     limit: Option<u32>,
     /// Whether to wait until the ranking counts everything that was acknowledged before this request.
     sync: Option<bool>,
 }
 
-/// Events, the oldest first.
+/// Events, the oldest first; or with `before`, the latest first.
 ///
 /// Without a token, only the public events are returned. A player also gets those that name the player, and a service with the verb
 /// `events` gets all.
@@ -148,7 +154,12 @@ pub async fn events(
     let token = token(&auth, &headers).await?;
     let player = queries.player(given.player.as_deref(), token.as_ref()).await?;
     let filter = EventFilter::default().player(player).kinds(kinds(given.r#type.as_deref())?).area(area);
-    let query = history::query(filter, history::after(given.after.as_deref())?, given.limit, given.wait_ms)?;
+    let start = match (given.after.as_deref(), given.before.as_deref()) {
+        (after, None) => history::after(after)?,
+        (None, before) => history::before(before.filter(|cursor| *cursor != "now"))?,
+        (Some(_), Some(_)) => return Err(Problem::bad_request("give either `after` or `before`")),
+    };
+    let query = history::query(filter, start, given.limit, given.wait_ms)?;
     page(&limits, &queries, (from, token), query, given.sync).await
 }
 
@@ -199,13 +210,13 @@ pub async fn area(
     page(&limits, &queries, (from, token(&auth, &headers).await?), query, given.sync).await
 }
 
-/// The best players, or those around one player.
+/// The best players, those around one player, or some that are named.
 #[utoipa::path(
     get, path = "/v1/rankings/{board}", tag = "history",
-    params(("board" = String, Path, description = "What is counted", pattern = "^(land|harvest|cheers)$", example = "land"), RankingParams),
+    params(("board" = String, Path, description = "`land`, `harvest`, `cheers`, or a ranking of the world file", pattern = "^[a-z0-9-]{1,24}$", example = "land"), RankingParams),
     responses(
         (status = 200, description = "A part of the ranking.", body = api_json::RankingAnswer),
-        (status = 400, description = "A value is out of range.", body = Details),
+        (status = 400, description = "There is no such ranking, or a value is out of range.", body = Details),
         CommonErrors,
     )
 )]
@@ -215,16 +226,27 @@ pub async fn ranking(
     PathParam(board): PathParam,
     QueryParams(given): QueryParams<RankingParams>,
 ) -> Result<Response, Problem> {
-    let period = Period::ALL.iter().find(|period| period.word() == given.period.as_deref().unwrap_or("all"));
-    let period = *period.ok_or_else(|| Problem::bad_request("`period` must be `all`, `week` or `last_week`"))?;
-    let query = RankingQuery {
-        board: board.parse().map_err(Problem::bad_request)?,
-        period,
-        limit: history::within("limit", given.limit.unwrap_or(DEFAULT_ENTRIES), 1, MAX_ENTRIES)?,
-        around: queries.player(given.around.as_deref(), None).await?,
-    };
+    let ranking: RankingName = board.trim().to_ascii_lowercase().parse().map_err(Problem::bad_request)?;
+    let word = given.period.as_deref().unwrap_or("all");
+    let period = *Period::ALL
+        .iter()
+        .chain(Period::DAYS)
+        .find(|period| period.word() == word)
+        .ok_or_else(|| Problem::bad_request("`period` must be `all`, `week`, `last_week`, `day` or `last_day`"))?;
 
-    let mut ranking = queries.history(Audience::Public, given.sync == Some(true))?.ranking(query).await?;
+    let (part, default_limit) = match (queries.player(given.around.as_deref(), None).await?, given.among) {
+        (None, None) => (RankingPart::Top, DEFAULT_ENTRIES),
+        (Some(player), None) => (RankingPart::Around(player), DEFAULT_ENTRIES),
+        (None, Some(list)) => {
+            let players = list.split('/').map(str::parse).collect::<Result<_, _>>().map_err(Problem::bad_request)?;
+            (RankingPart::Among(players), MAX_ENTRIES)
+        }
+        (Some(_), Some(_)) => return Err(Problem::bad_request("give either `around` or `among`")),
+    };
+    let limit = history::within("limit", given.limit.unwrap_or(default_limit), 1, MAX_ENTRIES)?;
+    let query = ScoreQuery::new(ranking, period, part, limit);
+
+    let mut ranking = queries.history(Audience::Public, given.sync == Some(true))?.scores(query.clone()).await?;
     auth.redaction().ranking(&mut ranking);
     Ok(no_store(StatusCode::OK, &api_json::RankingAnswer::new(&query, &ranking)))
 }
