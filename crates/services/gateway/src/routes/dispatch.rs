@@ -109,7 +109,7 @@ impl Dispatcher {
             return Err(Problem::starting());
         }
         charged.map_or(Ok(()), |caller| self.limits.charge(caller, 1))?;
-        let arrival = arrival(request);
+        let arrival = arrival(request, charged.is_none());
         if let Some(arrival) = arrival {
             self.admission.admit(arrival)?;
         }
@@ -123,11 +123,20 @@ impl Dispatcher {
     }
 }
 
-/// `None` for a WebSocket, which is judged by its `hello`, and for the routes that operators need during an overload.
-fn arrival(request: &Request) -> Option<Arrival> {
+/// `None` for a WebSocket, which is judged by its `hello`, for the routes that operators need during an overload, and for a service's reads.
+fn arrival(request: &Request, is_service: bool) -> Option<Arrival> {
     match request.uri().path() {
+        // A game server reads for calls that have been admitted, and that keep the gateway busy until the server answers.
+        _ if is_service && request.method().is_safe() => None,
         "/v1/players" | "/v1/logins" if request.method() == Method::POST => Some(Arrival::Newcomer),
         path if path == "/v1/ws" || path.starts_with("/v1/cluster") => None,
         _ => Some(Arrival::Request),
     }
+}
+
+#[test]
+fn an_overload_sheds_a_services_writes_but_not_its_reads() {
+    let request = |method| Request::builder().method(method).uri("/v1/data/chest/elks").body(().into()).unwrap();
+    let is_shed = |method, is_service| arrival(&request(method), is_service).is_some();
+    assert_eq!([is_shed("GET", true), is_shed("PUT", true), is_shed("GET", false)], [false, true, true]);
 }
