@@ -13,6 +13,8 @@ export const WAIT_MS = 10_000;
 /** The first and the longest pause between attempts, unless the gateway asks for more; in milliseconds. */
 const FIRST_PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 5_000;
+/** The most names in one request for a ranking. */
+const MOST_NAMES = 100;
 
 /** Which events, and from where. */
 export interface EventFilter {
@@ -30,6 +32,8 @@ export interface EventFilter {
 
 /** A page of the feed. */
 export interface EventQuery extends EventFilter {
+  /** In place of `after`, for the latest event first: `now`, or `next` of the previous page. An older gateway answers 400. */
+  readonly before?: string | undefined;
   /** How long to wait for an event if there is none yet: at most 10,000 ms. */
   readonly waitMs?: number | undefined;
   /** Whether the answer must include everything that was acknowledged before the request. */
@@ -57,8 +61,17 @@ export type Board = "land" | "harvest" | "cheers";
 export interface RankingQuery extends Pick<EventQuery, "sync"> {
   /** `all` by default. A week begins on Monday, 00:00 UTC. */
   readonly period?: "all" | "week" | "last_week" | undefined;
-  /** 1 to 100; 10 by default. */
+  /** 1 to 100; by default 10, or all that `among` finds. */
   readonly limit?: number | undefined;
+}
+
+/** A built-in ranking, or the name of one that the rules list in `rankings`. */
+export type AnyBoard = Board | (string & {});
+
+/** A part of any ranking. */
+export interface AnyRankingQuery extends Omit<RankingQuery, "period"> {
+  /** Only a declared ranking has `day` and `last_day`, which begin at 00:00 UTC. */
+  readonly period?: RankingQuery["period"] | "day" | "last_day";
 }
 
 /** Reads a page over a WebSocket; returns `undefined` if HTTP must do it. */
@@ -76,7 +89,7 @@ export class History {
     this.#socket = socket;
   }
 
-  /** One page, the oldest event first. It may be short or empty although `has_more` is true. */
+  /** One page, the oldest event first, or with `before` the latest. It may be short or empty although `has_more` is true. */
   events(query: EventQuery = {}): Promise<EventsAnswer> {
     return this.#get(eventsPath(query), query.waitMs);
   }
@@ -130,13 +143,38 @@ export class History {
   }
 
   /** The best players. */
-  top(board: Board, query: RankingQuery = {}): Promise<RankingAnswer> {
-    return this.#get(withQuery(`/v1/rankings/${board}`, query));
+  top(board: AnyBoard, query: AnyRankingQuery = {}): Promise<RankingAnswer> {
+    return this.#ranking(board, query);
   }
 
   /** The part of a ranking that has `player` in its middle. It is empty if the player has no score. */
-  around(board: Board, player: string, query: RankingQuery = {}): Promise<RankingAnswer> {
-    return this.#get(withQuery(`/v1/rankings/${board}`, { around: player, ...query }));
+  around(board: AnyBoard, player: string, query: AnyRankingQuery = {}): Promise<RankingAnswer> {
+    return this.#ranking(board, { around: player, ...query });
+  }
+
+  /**
+   * Those of `players` who have a score, the best first, with their ranks in the whole ranking. Names must be exact. Each 100 names take a
+   * request, so their ranks may be of different moments; `players` and `cursor` are those of the first. An older gateway answers 400.
+   */
+  async among(board: AnyBoard, players: readonly string[], query: AnyRankingQuery = {}): Promise<RankingAnswer> {
+    // A slash separates the names, and no player has one.
+    const names = [...new Set(players)].filter((name) => name !== "" && !name.includes("/"));
+    // A gateway refuses an empty list, but the answer still needs the ranking's size and cursor.
+    if (names.length === 0) return { ...(await this.top(board, { ...query, limit: 1 })), entries: [] };
+
+    const part = (from: number) =>
+      this.#ranking(board, { among: names.slice(from, from + MOST_NAMES).join("/"), ...query });
+    const answer = await part(0);
+    for (let from = MOST_NAMES; from < names.length; from += MOST_NAMES) {
+      answer.entries.push(...(await part(from)).entries);
+    }
+
+    answer.entries.sort((one, other) => other.score - one.score);
+    return { ...answer, entries: answer.entries.slice(0, query.limit) };
+  }
+
+  #ranking(board: AnyBoard, keys: object): Promise<RankingAnswer> {
+    return this.#get(withQuery(`/v1/rankings/${encodeURIComponent(board)}`, keys));
   }
 
   #poll(query: EventQuery, signal: AbortSignal | undefined): Promise<EventsAnswer> {
@@ -155,9 +193,21 @@ export class History {
   }
 }
 
-function eventsPath({ after, player, types, area, limit, waitMs, sync }: EventQuery): string {
+function eventsPath({ after, before, player, types, area, limit, waitMs, sync }: EventQuery): string {
   const { x, y, w, h } = area ?? {};
-  return withQuery("/v1/events", { after, player, type: types?.join(), x, y, w, h, limit, wait_ms: waitMs, sync });
+  return withQuery("/v1/events", {
+    after,
+    before,
+    player,
+    type: types?.join(),
+    x,
+    y,
+    w,
+    h,
+    limit,
+    wait_ms: waitMs,
+    sync,
+  });
 }
 
 /** A game that was closed, or that has another player now, gives no answer either, but never will. */

@@ -51,6 +51,8 @@ export {
 } from "./game-server.ts";
 export * from "./grid.ts";
 export {
+  type AnyBoard,
+  type AnyRankingQuery,
   type Board,
   DELETED_PLAYER,
   type EventFilter,

@@ -66,6 +66,36 @@ describe("a query of the history", () => {
     for (const { token } of asked) expect(token).toBe("Bearer secret");
   });
 
+  it("reads backwards, and names any ranking", async () => {
+    replies = Array(2).fill(page("c"));
+    await service().history.events({ before: "now", limit: 5 });
+    await service().history.top("wood-cutters", { period: "last_day" });
+    expect(urls()).toEqual([
+      "http://one/v1/events?before=now&limit=5",
+      "http://one/v1/rankings/wood-cutters?period=last_day",
+    ]);
+  });
+
+  const ranking =
+    (...scores: number[]): Reply =>
+    () =>
+      Response.json({ players: 500, entries: scores.map((score) => ({ score })) });
+
+  it("asks for 100 distinct names at a time, and merges the answers before it applies the limit", async () => {
+    replies = [ranking(8, 2), ranking(), ranking(9, 5)];
+    const names = Array.from({ length: 201 }, (_, nth) => `p${nth}`);
+    const { entries } = await service().history.among("land", ["a/b", ...names, "p0"], { limit: 3 });
+    expect(entries.map(({ score }) => score)).toEqual([9, 8, 5]);
+    const lists = urls().map((url) => new URL(url).searchParams.get("among")?.split("/"));
+    expect(lists).toEqual([names.slice(0, 100), names.slice(100, 200), ["p200"]]);
+  });
+
+  it("finds nobody among no usable names", async () => {
+    replies = [ranking(8)];
+    expect(await service().history.among("land", ["", "a/b"])).toEqual({ players: 500, entries: [] });
+    expect(urls()).toEqual(["http://one/v1/rankings/land?limit=1"]);
+  });
+
   it("says so if the gateway is too old", async () => {
     replies = [problem("no-such-path", 404)];
     await expect(new Api("http://one").history().top("land")).rejects.toMatchObject({ kind: "unsupported" });
