@@ -1,7 +1,6 @@
 /** The lines that players have reported, the latest first. Support removes a line, or bans its author. */
 
 import { ApiError, Channels, type messages, stringifyJson } from "@icefarm/sdk";
-import { grouped } from "../text/index.ts";
 import { button, byId, h } from "../ui/dom.ts";
 import { showLog } from "./audit-log.ts";
 import { askFirst } from "./confirm.ts";
@@ -12,22 +11,26 @@ import { access } from "./sign-in.ts";
 
 /** The number of reports that are added to the list at a time. */
 const PAGE = 10;
-/** The most reports that are held, and the most events in one request. */
-const MOST = 1_000;
+/** The most events in one request. */
+const EVENTS = 100;
 const RETRY_MS = 2_000;
 
 interface Report {
   readonly line: messages.QuotedLine;
   readonly reporter: string | null;
   readonly timeMs: number;
-  isRemoved: boolean;
+  readonly isRemoved: boolean;
 }
 
-interface Reports {
-  /** The latest first. */
-  readonly latest: readonly Report[];
-  readonly total: number;
-  readonly hasGap: boolean;
+/** How far the feed has been read, from its end backwards. */
+interface Reading {
+  /** The reports that are read but not listed yet, the latest first. */
+  readonly waiting: Report[];
+  /** A removal comes after its report, so it is known by the time that the report is read. */
+  readonly removed: Set<string>;
+  /** Where to go on; `undefined` at the beginning of the feed. */
+  before: string | undefined;
+  hasGap: boolean;
 }
 
 const section = byId("reports", HTMLElement);
@@ -53,42 +56,25 @@ export async function showReports(): Promise<void> {
   section.hidden = !answer.rules.channels?.length;
   if (section.hidden) return;
 
-  const reports = await read().catch(whyUnreadable);
-  if (turn !== asked) return;
-  if (typeof reports === "string") {
-    state.replaceChildren(h("span", { class: "problem" }, reports));
-    return;
-  }
-  state.replaceChildren(summary(reports));
-  append(reports.latest);
+  await append({ waiting: [], removed: new Set(), before: "now", hasGap: false }, turn);
 }
 
-/** The feed can be read only forwards, so this passes over all reports and keeps the latest. */
-async function read(): Promise<Reports> {
-  const reports = new Map<string, Report>();
-  let total = 0;
-  let hasGap = false;
-  let page: messages.EventsAnswer | undefined;
+/** Reads one report more than a page, which tells whether there are older ones. */
+async function readPage(reading: Reading): Promise<void> {
+  const types = ["line_reported", "line_removed"];
+  while (reading.waiting.length <= PAGE && reading.before !== undefined) {
+    const page = await service().history.events({ before: reading.before, types, limit: EVENTS });
+    reading.before = page.has_more ? page.next : undefined;
 
-  do {
-    page = await service().history.events({ after: page?.next, types: ["line_reported", "line_removed"], limit: MOST });
     for (const { type, line, player, time_ms } of page.events) {
-      if (type === "gap") hasGap = true;
+      if (type === "gap") reading.hasGap = true;
       if (!line) continue;
 
       const id = JSON.stringify([line.channel, line.number]);
-      const known = reports.get(id);
-      if (type === "line_reported") {
-        reports.set(id, { line, reporter: player, timeMs: time_ms, isRemoved: false });
-        total += 1;
-      } else if (known) {
-        known.isRemoved = true;
-      }
+      if (type === "line_removed") reading.removed.add(id);
+      else reading.waiting.push({ line, reporter: player, timeMs: time_ms, isRemoved: reading.removed.has(id) });
     }
-    for (const oldest of [...reports.keys()].slice(0, -MOST)) reports.delete(oldest);
-  } while (page.has_more);
-
-  return { latest: [...reports.values()].reverse(), total, hasGap };
+  }
 }
 
 function whyUnreadable(error: unknown): string {
@@ -98,23 +84,29 @@ function whyUnreadable(error: unknown): string {
   return `The reports cannot be read: ${explained(error)}`;
 }
 
-function summary({ latest, total, hasGap }: Reports): string {
-  let text = `${grouped(total)} reported, the latest first.`;
-  if (total === 0) text = "No line has been reported.";
-  if (total > latest.length) text += ` Only ${grouped(latest.length)} are listed.`;
-  if (hasGap) text += " The event feed has a gap, so some reports or removals may be missing.";
-  return text;
-}
+/** Lists the next page of reports, and offers the rest. Returns the first new card, unless the page could not be read. */
+async function append(reading: Reading, turn: number): Promise<HTMLElement | undefined> {
+  const problem = await readPage(reading).catch(whyUnreadable);
+  if (turn !== asked) return undefined;
+  if (problem) {
+    state.replaceChildren(h("span", { class: "problem" }, problem));
+    return undefined;
+  }
 
-/** Lists a page of these reports, and offers the rest. */
-function append(reports: readonly Report[]): HTMLElement | undefined {
-  const cards = reports.slice(0, PAGE).map(card);
+  const cards = reading.waiting.splice(0, PAGE).map(card);
   root.append(...cards);
+  state.replaceChildren(cards.length > 0 ? "The latest reports come first." : "No line has been reported.");
+  if (reading.hasGap) state.append(" The event feed has a gap, so some reports or removals may be missing.");
 
-  if (reports.length > PAGE) {
-    const older = button("Show older reports", {}, () => {
-      older.remove();
-      append(reports.slice(PAGE))?.focus();
+  if (reading.waiting.length > 0) {
+    const older = button("Show older reports", {}, async () => {
+      // A disabled button would lose the focus, which it needs for another attempt.
+      if (older.ariaDisabled) return;
+      older.ariaDisabled = "true";
+      const first = await append(reading, turn);
+      older.ariaDisabled = null;
+      if (first) older.remove();
+      first?.focus();
     });
     root.append(older);
   }
