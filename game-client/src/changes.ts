@@ -36,6 +36,8 @@ export interface Changes {
   readonly helped: readonly (string | null)[];
   /** What the player was paid for helping others. */
   readonly rewarded: number;
+  /** What other players have paid the player, with an entry for each payment. */
+  readonly paid: readonly { readonly by: string; readonly acorns: number }[];
   readonly lapsed: number;
   /** Fields that are gone for any other reason, such as a trade. */
   readonly lost: number;
@@ -72,6 +74,7 @@ export function changesIn(events: readonly messages.WorldEvent[]): Changes {
     cheered: of("cheered").map(({ player }) => player),
     helped: of("helped").map(({ player }) => player),
     rewarded: of("rewarded").reduce((sum, { acorns = 0 }) => sum + acorns, 0),
+    paid: of("paid").map(({ player, acorns = 0 }) => ({ by: player ?? text.somebody, acorns })),
     lapsed: of("lapsed").length,
     lost: 0,
   };
@@ -101,7 +104,15 @@ export function changesBetween(
     }
     cheers += Math.max(0, memoryOf(now, player, () => 0).cheers - then.cheers);
   }
-  return { sold, cheered: Array(cheers).fill(null), helped: Array(helped).fill(null), rewarded: 0, lapsed, lost };
+  return {
+    sold,
+    cheered: Array(cheers).fill(null),
+    helped: Array(helped).fill(null),
+    rewarded: 0,
+    paid: [],
+    lapsed,
+    lost,
+  };
 }
 
 /** The events' account of what has happened, and of the rest that the land shows as gone. */
@@ -112,7 +123,7 @@ export function merged(told: Changes, seen: Changes): Changes {
   const more = (of: "cheered" | "helped") => (told[of].length > 0 ? told[of] : seen[of]);
   const lapsed = told.lapsed || seen.lapsed;
   const lost = Math.max(0, gone(seen) - sold.length - lapsed);
-  return { sold, cheered: more("cheered"), helped: more("helped"), rewarded: told.rewarded, lapsed, lost };
+  return { ...told, sold, cheered: more("cheered"), helped: more("helped"), lapsed, lost };
 }
 
 /** Some names, and how many more there are. */
@@ -123,13 +134,15 @@ export function who(names: readonly (string | null)[]): string {
 }
 
 /** The changes in sentences, the bad news first. */
-export function sentences({ sold, cheered, helped, rewarded, lapsed, lost }: Changes): string[] {
+export function sentences({ sold, cheered, helped, rewarded, paid, lapsed, lost }: Changes): string[] {
   const { news } = text;
-  const paid = sold.reduce((sum, { price }) => sum + price, 0);
+  const proceeds = sold.reduce((sum, { price }) => sum + price, 0);
+  const received = paid.reduce((sum, { acorns }) => sum + acorns, 0);
   return [
     lapsed > 0 && news.lapsed(grouped(lapsed)),
     lost > 0 && news.lost(grouped(lost)),
-    sold.length > 0 && news.sold(who(sold.map(({ to }) => to)), grouped(sold.length), grouped(paid)),
+    sold.length > 0 && news.sold(who(sold.map(({ to }) => to)), grouped(sold.length), grouped(proceeds)),
+    paid.length > 0 && news.paid(who(paid.map(({ by }) => by)), grouped(received)),
     helped.length > 0 && news.helped(who(helped) || text.neighbours, grouped(helped.length)),
     rewarded > 0 && news.rewarded(grouped(rewarded)),
     cheered.length > 0 && (who(cheered) ? news.cheered(who(cheered)) : news.cheers(grouped(cheered.length))),

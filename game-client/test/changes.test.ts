@@ -1,8 +1,8 @@
-import type { FieldState, messages } from "@icefarm/sdk";
+import { ApiError, type FieldState, type Game, type messages } from "@icefarm/sdk";
 import { describe, expect, it } from "vitest";
 import { owned, fullRules as rules } from "../packages/sdk/test/fakes.ts";
 import { changesBetween, changesIn, memoryOf, merged, sentences, who } from "../src/changes.ts";
-import { concerns } from "../src/news.ts";
+import { concerns, News } from "../src/news.ts";
 
 const HOUR_MS = 3_600_000;
 const chunk = (fields: readonly FieldState[]) => ({
@@ -53,6 +53,33 @@ it("what events and land both tell is told once, and what only the land tells is
   ]);
   const more = merged(told, between([offered, offered], [owned("sid"), owned("manny")]));
   expect(sentences(more)[0]).toBe("sid and manny bought 2 fields for 60 acorns.");
+});
+
+it("payments to the player are added up, and the player's own are left out", () => {
+  const events = [
+    event("paid", "sid", { other: "scrat", acorns: 5 }),
+    event("paid", "manny", { other: "scrat", acorns: 2 }),
+    event("paid", "scrat", { other: "sid", acorns: 9 }),
+  ];
+  const told = changesIn(events.filter((one) => concerns(one, "scrat")));
+  expect(sentences(merged(told, between([], [])))).toEqual(["sid and manny paid you 7 acorns."]);
+});
+
+it("news go on without payments if the gateway does not know them", async () => {
+  const asked: boolean[] = [];
+  const game = {
+    player: "scrat",
+    on: (_: string, welcomed: () => void) => queueMicrotask(welcomed),
+    async *news({ types }: { types: string[] }) {
+      asked.push(types.includes("paid"));
+      if (types.includes("paid"))
+        throw new ApiError({ type: "urn:icefarm:problem:bad-request", title: "", status: 400 });
+      yield { events: [] };
+    },
+  };
+  const news = new News(game as unknown as Game);
+  await Promise.resolve();
+  expect([await news.hasHistory(), asked]).toEqual([true, [true, false]]);
 });
 
 it("a player's own deeds are no news", () => {

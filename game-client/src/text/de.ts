@@ -162,6 +162,7 @@ export const de: Text = {
     cheered: (who) => `Applaus für deinen Hof von ${who}.`,
     cheers: (count) => `Dein Hof hat ${count}-mal Applaus bekommen.`,
     helped: (who, count) => `${fields(count)} für dich gepflegt: ${who}.`,
+    paid: (who, sum) => `Du hast ${acorns(sum)} von ${who} bekommen.`,
     rewarded: (pays) => `Deine Hilfe bei den Nachbarn hat dir ${acorns(pays)} eingebracht.`,
     neighbours: (who) => `Neu nebenan: ${who}.`,
     lapsed: (count) => `${fields(count)} ${count === "1" ? "wurde" : "wurden"} frei, weil du zu lange weg warst.`,

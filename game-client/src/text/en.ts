@@ -167,6 +167,7 @@ export const en = {
     cheered: (who: string) => `${who} cheered your farm.`,
     cheers: (count: string) => `Your farm has ${count} new ${count === "1" ? "cheer" : "cheers"}.`,
     helped: (who: string, count: string) => `${who} tended ${count} of your crops.`,
+    paid: (who: string, sum: string) => `${who} paid you ${acorns(sum)}.`,
     rewarded: (pays: string) => `Helping your neighbours has earned you ${acorns(pays)}.`,
     neighbours: (who: string) => `New next door: ${who}.`,
     lapsed: (count: string) => `${fields(count)} became free, because you stayed away too long.`,
