@@ -1,27 +1,29 @@
 /** The dialog that finds other players: by name, nearby, by settlement, and in the rankings. */
 
-import type { Board, messages } from "@icefarm/sdk";
+import type { messages } from "@icefarm/sdk";
+import { ForeignDocument, FriendList, keepsFriends } from "../friends/list.ts";
+import { says as friendsSay } from "../friends/words.ts";
 import { middleOf } from "../map/farms.ts";
 import type { At } from "../map/marks.ts";
-import { grouped, text } from "../text/index.ts";
+import { grouped, language, text } from "../text/index.ts";
 import { button, form, h } from "../ui/dom.ts";
 import { says } from "./dialog-words.ts";
 import type { Setting } from "./mount.ts";
 import { ownersInView, playerButton, settlementButton } from "./nearby.ts";
+import { type Row, readRanking, type Wanted } from "./ranking.ts";
 import { excuse, openSheet, promptly } from "./sheet.ts";
 import { farmOf, matching } from "./whereabouts.ts";
 import { words } from "./words.ts";
 
-/** The most rows of a list, and of a ranking. */
+/** The most rows of a list. */
 const LISTED = 50;
-const RANKED = 20;
 
 /** What was chosen last, for the next time that the dialog opens. */
 const chosen = {
   list: "nearby" as "nearby" | "settlements" | "rankings",
-  board: "land" as Board,
-  period: "all" as "all" | "week",
-  part: "top" as "top" | "me",
+  board: "land",
+  period: "all" as keyof typeof says.periods | keyof typeof says.days,
+  part: "top" as Wanted["part"],
 };
 
 /** Goes to a player's largest farm, or says why not. */
@@ -34,6 +36,15 @@ export async function visitPlayer({ game, visit, say }: Setting, name: string): 
 export function showDirectory(setting: Setting): void {
   if (chosen.list === "nearby" && setting.map.level > 0) chosen.list = "settlements";
   new Directory(setting).draw();
+}
+
+/** A declared ranking has only its name, such as `wood-cutters`, in every language. */
+function titleOf(name: string): string {
+  return name.charAt(0).toUpperCase() + name.slice(1).replaceAll("-", " ");
+}
+
+function aside(line: string): HTMLElement {
+  return h("p", { class: "aside" }, line);
 }
 
 class Directory {
@@ -51,6 +62,7 @@ class Directory {
   readonly #problem = h("p", { class: "problem", role: "alert" });
   readonly #tabs: HTMLElement;
   readonly #filters: HTMLElement;
+  #periods: HTMLElement;
   readonly #list = h("div", { class: "listing", "aria-live": "polite" });
   /** The names that the search suggests. The world has no list of its players, so they are those in view and in rankings. */
   readonly #names: Set<string>;
@@ -62,23 +74,27 @@ class Directory {
     this.#setting = setting;
     this.#names = new Set(ownersInView(setting).map(([name]) => name));
     const isPlaying = setting.game.player !== undefined;
-    if (!isPlaying) chosen.part = "top";
+    const { friends, ...withoutFriends } = says.parts;
+    const parts = keepsFriends(setting.game.rules) ? says.parts : withoutFriends;
+    if (!isPlaying || !(chosen.part in parts)) chosen.part = "top";
     const lists = { nearby: says.nearby, settlements: words.settlements, rankings: says.rankings };
     this.#tabs = this.#choice("list", says.lists, lists);
+    const boards = this.#boardChoice();
+    this.#periods = this.#periodChoice();
     this.#filters = h(
       "div",
       { class: "filters" },
-      this.#choice("board", says.board, says.boards),
-      this.#choice("period", says.period, says.periods),
-      isPlaying && this.#choice("part", says.part, says.parts),
+      boards,
+      this.#periods,
+      isPlaying && this.#choice("part", says.part, parts),
     );
     const submit = () => {
       if (this.#typed !== "") void this.#visit(this.#typed);
     };
     const search = form({ role: "search" }, submit, this.#input, h("button", { class: "primary" }, says.find));
     this.#input.addEventListener("input", () => this.draw());
-    const parts = [search, this.#problem, this.#tabs, this.#filters, this.#list];
-    this.#dialog = openSheet("directory", words.neighbours, ...parts);
+    const contents = [search, this.#problem, this.#tabs, this.#filters, this.#list];
+    this.#dialog = openSheet("directory", words.neighbours, ...contents);
     // On a phone the keyboard would cover the lists.
     if (matchMedia("(any-hover: hover)").matches) this.#input.focus();
   }
@@ -91,9 +107,9 @@ class Directory {
   #choice<Key extends keyof typeof chosen>(
     key: Key,
     label: string,
-    options: Readonly<Record<(typeof chosen)[Key], string>>,
+    options: Readonly<Record<string, string>>,
   ): HTMLElement {
-    const buttons = Object.entries<string>(options).map(([value, name]) => {
+    const buttons = Object.entries(options).map(([value, name]) => {
       const one = button(name, { "aria-pressed": String(chosen[key] === value) }, () => {
         chosen[key] = value as (typeof chosen)[Key];
         for (const other of buttons) other.ariaPressed = String(other === one);
@@ -102,6 +118,37 @@ class Directory {
       return one;
     });
     return h("div", { class: `choice ${key}`, role: "group", "aria-label": label }, ...buttons);
+  }
+
+  /** A menu in a world that declares rankings, because buttons for up to eleven would not fit on a phone. */
+  #boardChoice(): HTMLElement {
+    const declared = this.#setting.game.rules?.rankings ?? [];
+    const boards = new Map([
+      ...Object.entries(says.boards),
+      ...declared.map(({ name }) => [name, titleOf(name)] as const),
+    ]);
+    // Later rules may have removed the ranking.
+    if (!boards.has(chosen.board)) chosen.board = "land";
+    if (declared.length === 0) return this.#choice("board", says.board, says.boards);
+
+    const options = [...boards].map(([value, name]) => h("option", { value }, name));
+    const menu = h("select", { class: "board", "aria-label": says.board }, ...options);
+    menu.value = chosen.board;
+    menu.addEventListener("change", () => {
+      chosen.board = menu.value;
+      const periods = this.#periodChoice();
+      this.#periods.replaceWith(periods);
+      this.#periods = periods;
+      this.draw();
+    });
+    return menu;
+  }
+
+  /** Only declared rankings count days. */
+  #periodChoice(): HTMLElement {
+    const periods = Object.hasOwn(says.boards, chosen.board) ? says.periods : { ...says.periods, ...says.days };
+    if (!(chosen.period in periods)) chosen.period = "all";
+    return this.#choice("period", says.period, periods);
   }
 
   draw(): void {
@@ -115,9 +162,8 @@ class Directory {
     else void this.#drawRanking();
   }
 
-  #show(rows: readonly HTMLElement[], none: string, note?: string): void {
-    const aside = (line: string | undefined) => (line ? h("p", { class: "aside" }, line) : "");
-    this.#list.replaceChildren(...(rows.length > 0 ? [h("ol", {}, ...rows), aside(note)] : [aside(none)]));
+  #show(rows: readonly HTMLElement[], none: string): void {
+    this.#list.replaceChildren(rows.length > 0 ? h("ol", {}, ...rows) : aside(none));
     this.#list.scrollTop = 0;
   }
 
@@ -174,33 +220,42 @@ class Directory {
 
   async #drawRanking(): Promise<void> {
     const turn = this.#turn;
-    const { history, player } = this.#setting.game;
-    const { board, period, part } = chosen;
-    const me = part === "me" ? player : undefined;
+    const { game } = this.#setting;
+    const { history, player } = game;
+    const friends = async () => (player === undefined ? [] : new FriendList(game, player).read());
     this.#show([], says.loading);
     try {
-      const { entries, players } = await promptly(
+      const { rows, standing, note } = await promptly(
         history,
-        me === undefined
-          ? history.top(board, { period, limit: RANKED })
-          : history.around(board, me, { period, limit: 7 }),
+        readRanking({ history, player, friends }, { ...chosen }),
       );
       if (turn !== this.#turn) return;
-      const rows = entries.map(({ rank, player, score }) => {
-        this.#names.add(player);
-        const row = this.#row(
-          player,
-          `${board === "land" && period === "week" && score > 0 ? "+" : ""}${grouped(score)}`,
-        );
-        row.prepend(h("span", { class: "rank" }, grouped(rank)));
-        return row;
-      });
-      this.#show(rows, me === undefined ? says.nobodyRanked : says.notRanked, says.ranked(grouped(players)));
+
+      for (const row of rows) this.#names.add(row.player);
+      // Days are those of UTC, which few players live in.
+      const midnight = new Date(game.now()).setUTCHours(24, 0, 0, 0);
+      const dayBegins = says.dayBegins(new Date(midnight).toLocaleTimeString(language, { timeStyle: "short" }));
+      this.#list.replaceChildren(
+        standing ? h("p", { class: rows.length > 0 ? "standing" : "aside" }, standing) : "",
+        rows.length > 0 ? h("ol", {}, ...rows.map((row) => this.#rankedRow(row))) : "",
+        note ? aside(note) : "",
+        chosen.period in says.days ? aside(dayBegins) : "",
+      );
     } catch (error) {
       if (turn !== this.#turn) return;
-      this.#show([], excuse(error));
+      this.#show([], error instanceof ForeignDocument ? friendsSay.foreign : excuse(error));
       this.#list.append(button(says.again, {}, () => this.draw()));
     }
+  }
+
+  #rankedRow({ rank, player, score, worldRank }: Row): HTMLElement {
+    // The scores of harvests and cheers are sums. The others are net gains, except for all time.
+    const isGain = chosen.period !== "all" && chosen.board !== "harvest" && chosen.board !== "cheers";
+    const row = this.#row(player, `${isGain && score > 0 ? "+" : ""}${grouped(score)}`);
+    row.prepend(h("span", { class: "rank" }, grouped(rank)));
+    // It is outside the button, whose label would hide it from screen readers.
+    if (worldRank !== undefined) row.append(h("small", { class: "world" }, says.worldRank(grouped(worldRank))));
+    return row;
   }
 
   async #visit(name: string): Promise<void> {
