@@ -7,8 +7,10 @@ import type { ChangeAnswer } from "./messages.ts";
 export interface DocumentChange {
   /** A condition: the document's version, or 0 for none. */
   readonly version?: number | undefined;
-  /** The new value; `null` removes the document. Without it, the entry is only a condition. */
+  /** The new value; `null` removes the document. Without it or `add`, the entry is only a condition. */
   readonly value?: unknown;
+  /** In place of `value`: amounts to add to integer members. A sum below 0 rejects with `out_of_range`. */
+  readonly add?: Readonly<Record<string, number>> | undefined;
 }
 
 /** The same under a key. */
@@ -28,6 +30,8 @@ export interface ChangeOfKey {
 export interface ChangeOfOther {
   /** The exact name. */
   readonly player: string;
+  /** The acorns that go from the change's player to this one. */
+  readonly pay?: Amount | undefined;
   /** By collection. */
   readonly documents?: Readonly<Record<string, DocumentChange>> | undefined;
 }
@@ -44,8 +48,10 @@ export interface Boost {
 export interface ChangeOfField {
   readonly x: number;
   readonly y: number;
-  /** A condition: the field's owner. */
+  /** A condition: the field's owner. For a field without one, use `free`. */
   readonly owner?: string | undefined;
+  /** If `true`, a condition: nobody owns the field. */
+  readonly free?: boolean | undefined;
   /** A condition: the field's own version, which documents do not raise. */
   readonly version?: number | undefined;
   readonly boost?: Boost | undefined;

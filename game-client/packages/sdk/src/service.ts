@@ -112,7 +112,7 @@ export class Service {
 
   /** Changes a player's wallet and documents, and those of a field, a key or another player, all or nothing. */
   async change(player: string, change: KeyedChange): Promise<Changed> {
-    checkAmounts({ charge: change.charge, grant: change.grant });
+    checkAmounts({ charge: change.charge, grant: change.grant, pay: change.other?.pay });
     return this.#post(`${playerPath(player)}/change`, change);
   }
 

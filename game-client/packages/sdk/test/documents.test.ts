@@ -1,7 +1,7 @@
 /** Documents, changes and calls over HTTP. */
 
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { Calls, Documents, Game, Service } from "../src/index.ts";
+import { afterEach, beforeEach, describe, expect, expectTypeOf, it, vi } from "vitest";
+import { Calls, type Change, Documents, Game, Service } from "../src/index.ts";
 import { opener } from "./fakes.ts";
 
 const RECEIPT = { shard: 1, node: "n1", slot: 7, level: "strong" };
@@ -91,6 +91,21 @@ it("a service's change carries its key, and amounts as numbers", async () => {
       body: { key: "gift", charge: 5, documents: { notes: { value: null } } },
     },
   ]);
+});
+
+it("a payment is sent as a number, unless no wallet could hold it", async () => {
+  const documents = { bag: { add: { flint: -1 } } };
+  const pay = (pay: bigint) =>
+    new Service(access).change("scrat", { key: "sale", other: { player: "sid", pay, documents } });
+
+  await pay(5n);
+  await expect(pay(2n ** 53n)).rejects.toThrow(RangeError);
+  expect(sent).toMatchObject([{ body: { other: { player: "sid", pay: 5, documents } } }]);
+});
+
+it("a change can ask for a free field, but not by an owner of null, which states no condition", () => {
+  expectTypeOf({ field: { x: 1, y: 2, free: true } }).toExtend<Change>();
+  expectTypeOf({ field: { x: 1, y: 2, owner: null } }).not.toExtend<Change>();
 });
 
 describe("a call", () => {
