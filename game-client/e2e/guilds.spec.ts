@@ -11,10 +11,12 @@ import {
   drawId,
   FollowedChannel,
   type Game,
+  type messages,
   Service,
   SharedDocuments,
 } from "../packages/sdk/src/index.ts";
 import { Program, type RunOptions } from "./programs.ts";
+import { EXTENDED } from "./seat.ts";
 import { kindOf, MANUAL, rulesOf, Studio } from "./studio.ts";
 import { ICE_AGE } from "./worlds.ts";
 
@@ -25,8 +27,8 @@ let documents: Documents;
 let entered = 0;
 
 test.beforeAll(async () => {
-  studio = await Studio.open("guilds", ICE_AGE + rulesOf("guilds"));
-  studio.extendTimeout();
+  studio = await Studio.open("guilds", ICE_AGE + rulesOf("guilds"), "--history");
+  studio.extendLimits();
   documents = new Documents({ gateways: studio.cluster.http, token: studio.cluster.service("auditor", "read,write") });
 });
 test.beforeEach(() => studio.start());
@@ -47,6 +49,14 @@ async function done(game: Game, name: string, args: unknown, key?: string): Prom
   expect(await call(game, name, args, key), name).toBe("called");
 }
 
+/** The text of a call's refusal. */
+function refusal(game: Game, name: string, args: unknown): Promise<string> {
+  return new Calls(game).call(name, args).then(
+    ({ outcome }) => outcome,
+    ({ message }: Error) => message,
+  );
+}
+
 /** Founds a guild of new players, whose leader has one flint. */
 async function found(guild: string, size = 2): Promise<{ leader: Game; member: Game; all: Game[] }> {
   const all = await Promise.all([enter(), enter(), ...Array.from({ length: size - 2 }, enter)]);
@@ -54,6 +64,7 @@ async function found(guild: string, size = 2): Promise<{ leader: Game; member: G
   await done(leader, "found", { guild });
   await done(leader, "buy", { item });
   for (const { player } of all.slice(1)) await done(leader, "admit", { guild, member: player });
+  for (const game of all.slice(1)) await done(game, "join", { guild });
   return { leader, member, all };
 }
 
@@ -68,9 +79,27 @@ async function flints(key: string, games: readonly Game[]): Promise<number[]> {
   return Promise.all([count({ key }, "chest"), ...games.map(({ player = "" }) => count(player, "bag"))]);
 }
 
+async function acornsOf({ player = "" }: Game): Promise<number> {
+  return (await new Api(studio.cluster.http).readPlayer(player, { read: "strong" })).player.acorns;
+}
+
+/** A new player who offers one flint for 7 acorns, and has 95. */
+async function openStall(): Promise<Game> {
+  const seller = await enter();
+  await done(seller, "buy", { item });
+  await done(seller, "offer", { item, count: 1, price: 7 });
+  return seller;
+}
+
+async function erase(game: Game): Promise<void> {
+  const { player = "" } = game;
+  await new Service({ gateways: studio.cluster.http, token: studio.cluster.operator() }).delete(player);
+  await expect.poll(() => acornsOf(game).catch(kindOf)).toBe("no-such-player");
+}
+
 test("the player's script prints what the manual says", async () => {
   const printed = await studio.runPlayer();
-  expect(printed).toMatch(/^the chest.*\nthe board.*\nafter the removal.*\n$/);
+  expect(printed).toMatch(/^the chest.*\nthe goal.*\nthe board.*\nafter the removal.*\n$/);
   expect(MANUAL).toContain(printed);
 });
 
@@ -109,6 +138,145 @@ test("of twenty who take the last item, one gets it, and the others are told tha
   const outcomes = await studio.race(all, (game) => call(game, "take", { guild, item }));
   expect(outcomes.toSorted()).toEqual(["called", ...Array(19).fill("refused")]);
   expect(await flints(guild, all)).toEqual([0, ...outcomes.map((outcome) => Number(outcome === "called"))]);
+});
+
+test("of two who buy the last item at once, one pays, and the other is told that it is gone", async () => {
+  const seller = await openStall();
+  const buyers = [await enter(), await enter()];
+
+  const args = { from: seller.player?.toUpperCase(), item, price: 9 };
+  const outcomes = await studio.race(buyers, (game) => refusal(game, "purchase", args));
+  expect(outcomes.toSorted()).toEqual(["called", `${seller.player} offers no flint.`]);
+
+  const bought = outcomes.map((outcome) => Number(outcome === "called"));
+  expect(await flints("none", [seller, ...buyers])).toEqual([0, 0, ...bought]);
+  expect(await Promise.all([seller, ...buyers].map(acornsOf))).toEqual([102, ...bought.map((one) => 100 - 7 * one)]);
+});
+
+test("a buyer pays neither a price that is raised meanwhile, nor more than the wallet has", async () => {
+  const seller = await openStall();
+  const buyer = await enter();
+
+  const held = studio.holdNext();
+  const buying = refusal(buyer, "purchase", { from: seller.player, item, price: 7 });
+  await held.then((release) => done(seller, "offer", { item, count: 1, price: 101 }).finally(release));
+  expect(await buying).toBe("The price is now 101 acorns.");
+  expect(await call(buyer, "purchase", { from: seller.player, item, price: 101 })).toBe("too_few_acorns");
+
+  await done(seller, "offer", { item, count: 0, price: 0 });
+  expect(await flints("none", [seller, buyer])).toEqual([0, 1, 0]);
+  expect(await acornsOf(buyer)).toBe(100);
+});
+
+test("a buyer pays nothing to a seller who is deleted during or before the purchase", async () => {
+  const seller = await openStall();
+  const buyer = await enter();
+  const args = { from: seller.player, item, price: 7 };
+
+  const held = studio.holdNext();
+  const buying = call(buyer, "purchase", args);
+  await held.then((release) => erase(seller).finally(release));
+  expect(await buying).toBe("suspended");
+  expect(await refusal(buyer, "purchase", args)).toBe(`There is no player called ${seller.player}.`);
+  expect(await flints("none", [buyer])).toEqual([0, 0]);
+  expect(await acornsOf(buyer)).toBe(100);
+});
+
+test("a thousand contributions of fifty members at once meet no conflict, and their sum is exact", EXTENDED, async () => {
+  test.slow();
+  const guild = "thousand";
+  const { leader, all } = await found(guild, 50);
+  await Promise.all(all.map(({ player = "" }) => documents.write(player, "bag", { flint: 21 })));
+
+  // Each member waits for the answer, because a change locks its own player's bag.
+  const contribute = async (game: Game) => {
+    for (let nth = 0; nth < 20; nth += 1) {
+      // A busy machine may miss the gateway's deadline, which is no conflict.
+      const key = drawId();
+      if ((await call(game, "contribute", { guild, item }, key)) === "server-silent") {
+        await done(game, "contribute", { guild, item }, key);
+      }
+    }
+  };
+  studio.attempts.clear();
+  await Promise.all(all.map(contribute));
+  expect(studio.attempts.size).toBe(1000);
+
+  expect(await stored({ key: guild }, "goal")).toMatchObject({ flint: 0 });
+  expect(await flints(guild, all)).toEqual([0, ...Array(50).fill(1)]);
+  expect(await refusal(leader, "contribute", { guild, item })).toBe("The goal has no flint left.");
+});
+
+test("of two who contribute the goal's last item at once, one keeps it", async () => {
+  const guild = "last";
+  const { member, all } = await found(guild);
+  await done(member, "buy", { item });
+  await documents.write({ key: guild }, "goal", { flint: 1 });
+
+  const outcomes = await studio.race(all, (game) => call(game, "contribute", { guild, item }));
+  expect(outcomes.toSorted()).toEqual(["called", "out_of_range"]);
+  expect(await flints(guild, all)).toEqual([0, ...outcomes.map((outcome) => Number(outcome !== "called"))]);
+});
+
+test("the week's ranking counts each player's contributions", async () => {
+  const guild = "ranked";
+  const { leader, member } = await found(guild);
+  for (const bought of ["fur", "fur", "amber"]) await done(member, "buy", { item: bought });
+  await done(leader, "contribute", { guild, item });
+  await done(member, "contribute", { guild, item: "fur", count: 2 });
+  await done(member, "contribute", { guild, item: "amber" });
+
+  const query = `period=week&sync=true&among=${leader.player}/${member.player}`;
+  const response = await fetch(`${studio.cluster.at(1)}/v1/rankings/contributors?${query}`);
+  expect(((await response.json()) as messages.RankingAnswer).entries).toMatchObject([
+    { player: member.player, score: 3 },
+    { player: leader.player, score: 1 },
+  ]);
+});
+
+test("an invitation finds a typed name, and makes a member only of a player who agrees", async () => {
+  const guild = "typed";
+  const leader = await enter();
+  const bjarne = await studio.play("Bjarne");
+  const tove = await studio.play("Tove");
+  const roster = () => stored({ key: guild }, "roster");
+  const look = (game: Game) =>
+    new Documents(game).read({ key: guild }, "chest", { read: "strong" }).then(({ value }) => value, kindOf);
+  await done(leader, "found", { guild });
+  await done(leader, "buy", { item });
+  await done(leader, "give", { to: "bjarne", item });
+
+  expect(await refusal(leader, "admit", { guild, member: "Bjorne" })).toBe("There is no player called Bjorne.");
+  expect(await look(await studio.play("Bjorne"))).toBe("not-allowed");
+  for (const member of ["bjarne", "TOVE"]) await done(leader, "admit", { guild, member });
+  expect(await roster()).toEqual({ members: [leader.player], invited: ["Bjarne", "Tove"] });
+  expect(await look(tove)).toEqual({});
+
+  await done(tove, "remove", { guild, member: "tove" });
+  await done(bjarne, "put", { guild, item });
+  expect(await roster()).toEqual({ members: [leader.player, "Bjarne"], invited: [] });
+  expect(await look(bjarne)).toEqual({ flint: 1 });
+  expect(await look(tove)).toBe("not-allowed");
+  expect(await call(tove, "join", { guild })).toBe("refused");
+});
+
+test("after deletions the next member leads, or else an invited player who agrees", async () => {
+  const guild = "orphans";
+  const { leader, member, all } = await found(guild, 4);
+  const [heir, last] = all.slice(2) as [Game, Game];
+  const guest = await enter();
+  await done(leader, "found", { guild: "empty" });
+  for (const { player } of [heir, guest]) await done(leader, "admit", { guild: "empty", member: player });
+  await Promise.all([leader, member, last].map(erase));
+
+  await done(heir, "admit", { guild, member: guest.player });
+  expect(await refusal(heir, "remove", { guild, member: heir.player })).toMatch(/^The last member/);
+  for (const { player } of [leader, member, last]) await done(heir, "remove", { guild, member: player });
+  expect(await stored({ key: guild }, "roster")).toEqual({ members: [heir.player], invited: [guest.player] });
+
+  await done(guest, "remove", { guild: "empty", member: guest.player });
+  await done(heir, "remove", { guild: "empty", member: leader.player });
+  expect(await stored({ key: "empty" }, "roster")).toEqual({ members: [heir.player], invited: [] });
 });
 
 test("a member who is removed while following and taking gets neither the next post nor the item", async () => {
@@ -152,11 +320,11 @@ test("a member who is removed while following and taking gets neither the next p
 
 test("a prize is paid and announced once, wherever its script is killed", async () => {
   const guild = "winners";
-  const { leader } = await found(guild);
-  await done(leader, "admit", { guild, member: "nobody" });
+  const { leader, member: invited } = await found(guild);
+  await documents.write({ key: guild }, "roster", { members: [leader.player, "nobody"], invited: [invited.player] });
   const { player = "" } = leader;
   const state = async () => ({
-    acorns: (await new Api(studio.cluster.http).readPlayer(player, { read: "strong" })).player.acorns,
+    acorns: await acornsOf(leader),
     mail: (await new Channels(leader).read({ name: "mail", player }, { read: "strong" })).lines,
   });
   const token = studio.cluster.service("prize", "read,grant,write");
@@ -173,6 +341,7 @@ test("a prize is paid and announced once, wherever its script is killed", async 
   expect(await run()).toBe("exit 0");
   const text = "Your guild has won cup. You get 50 acorns.";
   expect(await state()).toMatchObject({ acorns: acorns + 50, mail: [{ player: null, value: { text } }] });
+  expect(await acornsOf(invited)).toBe(100);
 });
 
 test("each call takes effect once, wherever its server is killed", async () => {
@@ -181,26 +350,32 @@ test("each call takes effect once, wherever its server is killed", async () => {
   const game = await enter();
   const friend = await enter();
   const state = async () => ({
-    acorns: (await new Api(studio.cluster.http).readPlayer(game.player ?? "", { read: "strong" })).player.acorns,
+    acorns: await Promise.all([game, friend].map(acornsOf)),
     flints: await flints(guild, [game, friend]),
-    members: (await stored<unknown[]>({ key: guild }, "members"))?.length,
+    offered: (await stored<{ flint: { count: number } }>(friend.player ?? "", "stall"))?.flint.count,
+    missing: (await stored<{ flint: number }>({ key: guild }, "goal"))?.flint,
+    deeds: await stored(game.player ?? "", "deeds"),
+    invited: (await stored<{ invited: string[] }>({ key: guild }, "roster"))?.invited,
   });
 
-  const args = { guild, item, member: friend.player, to: friend.player };
+  const args = { guild, item, member: friend.player, to: friend.player, from: friend.player, count: 1, price: 7 };
   const calls = [
-    { name: "found", reads: 1, effect: { acorns: 80, members: 1 } },
-    { name: "admit", reads: 1, effect: { members: 2 } },
-    { name: "buy", reads: 1, effect: { acorns: 75, flints: [0, 1, 0] } },
-    { name: "put", reads: 3, effect: { flints: [1, 0, 0] } },
-    { name: "take", reads: 3, effect: { flints: [0, 1, 0] } },
+    { name: "found", reads: 1, effect: { acorns: [80, 100], missing: 1000, invited: [] } },
+    { name: "admit", reads: 3, effect: { invited: [friend.player] } },
+    { name: "buy", reads: 0, effect: { acorns: [75, 100], flints: [0, 1, 0] } },
+    { name: "put", reads: 2, effect: { flints: [1, 0, 0] } },
+    { name: "take", reads: 2, effect: { flints: [0, 1, 0] } },
     { name: "give", reads: 2, effect: { flints: [0, 0, 1] } },
-    { name: "remove", reads: 1, effect: { members: 1 } },
+    { name: "offer", by: friend, reads: 2, effect: { flints: [0, 0, 0], offered: 1 } },
+    { name: "purchase", reads: 2, effect: { acorns: [68, 107], flints: [0, 1, 0], offered: 0 } },
+    { name: "contribute", reads: 3, effect: { flints: [0, 0, 0], missing: 999, deeds: { contributed: 1 } } },
+    { name: "remove", reads: 4, effect: { invited: [] } },
   ];
-  for (const { name, reads, effect } of calls) {
+  for (const { name, by = game, reads, effect } of calls) {
     const before = await state();
     const key = drawId();
     const expectNoEffect = async (step: string) => {
-      expect(await call(game, name, args, key), `${name}, killed ${step}`).toBe("server-silent");
+      expect(await call(by, name, args, key), `${name}, killed ${step}`).toBe("server-silent");
       expect(await state(), `${name}, killed ${step}`).toEqual(before);
     };
 
@@ -216,9 +391,9 @@ test("each call takes effect once, wherever its server is killed", async () => {
     // One more read would kill it too early, so no step is left out.
     await studio.start({ killAt: { request: reads + 1, when: "before" } });
     studio.next((forward) => forward().finally(() => studio.kill()));
-    await done(game, name, args, key);
+    await done(by, name, args, key);
     await studio.start();
-    await done(game, name, args, key);
+    await done(by, name, args, key);
     expect(await state(), name).toEqual({ ...before, ...effect });
   }
 });
@@ -226,8 +401,10 @@ test("each call takes effect once, wherever its server is killed", async () => {
 test("a call whose server is killed between two attempts takes effect once when it is repeated", async () => {
   const game = await enter();
   const key = drawId();
+  const offer = { item, count: 1, price: 7 };
+  await done(game, "buy", { item });
   const held = studio.holdNext();
-  const overtaken = call(game, "buy", { item }, key);
+  const overtaken = call(game, "offer", offer, key);
   const release = await held;
   await done(game, "buy", { item });
   await studio.kill();
@@ -235,10 +412,10 @@ test("a call whose server is killed between two attempts takes effect once when 
   expect(await overtaken).toBe("server-silent");
 
   await studio.start();
-  await done(game, "buy", { item }, key);
+  await done(game, "offer", offer, key);
   await studio.kill();
-  await done(game, "buy", { item }, key);
-  expect(await stored(game.player ?? "", "bag")).toEqual({ flint: 2 });
+  await done(game, "offer", offer, key);
+  expect(await stored(game.player ?? "", "bag")).toEqual({ flint: 1 });
 });
 
 test("invalid arguments and calls without the right change nothing", async () => {
@@ -255,22 +432,26 @@ test("invalid arguments and calls without the right change nothing", async () =>
   await refused(member, "remove", { guild, member: leader.player });
   await refused(await enter(), "take", { guild, item });
 
-  expect(await call(leader, "give", { to: leader.player, item })).toBe("same_player");
-  for (const to of ["nobody", "__proto__", "..", leader.player?.toUpperCase()]) {
-    expect.soft(await call(leader, "give", { to, item }), to).toBe("no_such_player");
+  for (const to of ["nobody", "__proto__", "..", "a/b", " ", "~61", leader.player?.toUpperCase()]) {
+    await refused(leader, "give", { to, item });
   }
+  for (const bad of [-1, 0.5, "1", 1e9, null]) {
+    await refused(leader, "offer", { item, count: bad, price: 1 });
+    await refused(leader, "offer", { item, count: 1, price: bad });
+    await refused(leader, "contribute", { guild, item, count: bad });
+  }
+  await refused(leader, "offer", { item, count: 2, price: 1 });
+  await refused(member, "purchase", { from: (await openStall()).player, item });
   expect(await flints(guild, all)).toEqual([0, 1, 0]);
 });
 
-test("a full guild or chest takes no more", async () => {
+test("a full guild invites nobody", async () => {
   const guild = "full";
   const { leader } = await found(guild);
   const longest = '"'.repeat(32);
-  await documents.write({ key: guild }, "members", [leader.player, ...Array(49).fill(longest)]);
-  await documents.write({ key: guild }, "chest", { flint: 999 });
+  await documents.write({ key: guild }, "roster", { members: [leader.player], invited: Array(49).fill(longest) });
 
-  expect(await call(leader, "admit", { guild, member: "sid" })).toBe("refused");
-  expect(await call(leader, "put", { guild, item })).toBe("refused");
+  expect(await refusal(leader, "admit", { guild, member: (await enter()).player })).toBe("The guild is full.");
 });
 
 test("a service writes, lists and removes documents under awkward keys, and learns a used key's outcome", async () => {

@@ -61,7 +61,7 @@ export interface RunOptions {
 /** Small pages make the quest save in the middle of a player's progress. */
 const PAGE_EVENTS = "3";
 
-/** A program whose requests pass through a proxy of its own. */
+/** A program whose requests pass through a proxy of its own, unless its `env` names gateways. */
 export class Program {
   readonly #child: ChildProcessByStdio<null, Readable, null>;
   readonly #gateway: string;
@@ -82,10 +82,10 @@ export class Program {
     const proxy = createServer();
     const child = spawn(process.execPath, [file], {
       cwd: join(file, ".."),
-      env: { ...env, ICEFARM_GATEWAYS: await listen(proxy) },
+      env: { ICEFARM_GATEWAYS: await listen(proxy), ...env },
       stdio: ["ignore", "pipe", "inherit"],
-      // A test that fails must leave nothing running.
-      timeout: 60_000,
+      // A test that fails must leave nothing running. A slow test has this long.
+      timeout: 180_000,
     });
     const program = new Program(child, gateway, options);
     proxy.on("request", async (request, response) => {

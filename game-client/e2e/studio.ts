@@ -46,6 +46,8 @@ export class Studio {
   /** Where the example is installed. */
   readonly folder: string;
   readonly cluster: Cluster;
+  /** The `webhook-id` of each request. A conflict adds one, and a repeated call does not. */
+  readonly attempts = new Set<unknown>();
   readonly #example: Example;
   readonly #relay: ReturnType<typeof createServer>;
   readonly #token: string;
@@ -62,6 +64,7 @@ export class Studio {
     this.#token = cluster.service(example, "read");
 
     relay.on("request", async (request, response) => {
+      this.attempts.add(request.headers["webhook-id"]);
       const body = await text(request);
       const forward = () => this.#forward(request, body).catch(() => undefined);
       const meddler = this.#meddlers.shift();
@@ -85,7 +88,9 @@ export class Studio {
     await this.kill();
     this.#meddlers.length = 0;
 
-    const env = { ICEFARM_TOKEN: this.#token, ICEFARM_GAME_SECRET: SECRET, GAME_PORT: "0" };
+    // Only `options` need the proxy, which slows every read.
+    const direct = options ? {} : { ICEFARM_GATEWAYS: this.cluster.at(1) };
+    const env = { ICEFARM_TOKEN: this.#token, ICEFARM_GAME_SECRET: SECRET, GAME_PORT: "0", ...direct };
     this.#server = await Program.start(
       join(this.folder, this.#example, "server.mjs"),
       env,
@@ -100,10 +105,11 @@ export class Studio {
     this.#address = "";
   }
 
-  /** Gives the server the longest time to answer, so that a busy machine does not silence a large `race`. */
-  extendTimeout(): void {
+  /** Gives the server the longest time to answer, and lifts the limits on load, so that a large `race` is not cut short. */
+  extendLimits(): void {
     const { port } = this.#relay.address() as AddressInfo;
-    const live = `[game_server]\nurl = "http://127.0.0.1:${port}"\nsecret = "${SECRET}"\ntimeout_ms = 10000\n`;
+    const limits = "[http]\ncommands_per_s = 5000\nrequests_per_s = 50000\noverload_lag_ms = 0\n";
+    const live = `${limits}[game_server]\nurl = "http://127.0.0.1:${port}"\nsecret = "${SECRET}"\ntimeout_ms = 10000\n`;
     for (const nth of this.cluster.http.keys()) this.cluster.configure(nth + 1, live);
   }
 

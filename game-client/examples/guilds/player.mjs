@@ -1,4 +1,4 @@
-// Manny founds a guild and gives Sid a flint. Sid puts it into the chest, and follows the guild until he is removed.
+// Sid joins Manny's guild, and follows it until he is removed. He puts a gift into the chest, and buys a fur for the goal.
 //
 //   ICEFARM_GATEWAYS  with commas between them; http://localhost:8080 by default
 
@@ -17,17 +17,25 @@ const game = new Game({ gateways, client: drawId() });
 const shared = new SharedDocuments(game);
 shared.on("refused", ({ error }) => console.error(error));
 shared.follow(guild, "chest");
+shared.follow(guild, "goal");
 game.start(sid.token);
 
 await manny.calls.call("found", { guild });
 await manny.calls.call("admit", { guild, member: sid.name });
+await sid.calls.call("join", { guild });
 await manny.calls.call("buy", { item: "flint" });
 await manny.calls.call("give", { to: sid.name, item: "flint" });
 
 const put = await sid.calls.call("put", { guild, item: "flint" });
-console.log("the chest:", await chestAt(put.versions["chest"]));
+console.log("the chest:", await pushed("chest", put.versions["chest"]));
 
-// Only a member may follow the board. Members post there without the game's server.
+await manny.calls.call("buy", { item: "fur" });
+await manny.calls.call("offer", { item: "fur", count: 1, price: 7 });
+await sid.calls.call("purchase", { from: manny.name, item: "fur", price: 7 });
+const contributed = await sid.calls.call("contribute", { guild, item: "fur" });
+console.log("the goal lacks:", await pushed("goal", contributed.versions["goal"]));
+
+// Only players on the roster may follow the board. They post there without the game's server.
 const board = new FollowedChannel(game, { name: "board", key: guild });
 board.on("refused", (error) => console.error(error));
 await manny.channels.post(board.address, { text: "That was a gift!" });
@@ -36,7 +44,7 @@ console.log("the board:", board.lines[0]?.value);
 board.close();
 
 await manny.calls.call("remove", { guild, member: sid.name });
-console.log("after the removal:", await chestAt(0));
+console.log("after the removal:", await pushed("chest", 0));
 game.close();
 
 /** @param {string} name */
@@ -50,8 +58,8 @@ async function enter(name) {
   };
 }
 
-/** The chest, once Sid has got this version. @param {number | undefined} version */
-async function chestAt(version) {
-  while (shared.at(guild, "chest")?.version !== version) await new Promise((next) => shared.on("change", next));
-  return shared.at(guild, "chest")?.value;
+/** The guild's document, once Sid has got this version. @param {string} collection @param {number | undefined} version */
+async function pushed(collection, version) {
+  while (shared.at(guild, collection)?.version !== version) await new Promise((next) => shared.on("change", next));
+  return shared.at(guild, collection)?.value;
 }

@@ -13,7 +13,8 @@ const { PRIZE_GUILD: guild, PRIZE_ID: contest } = process.env;
 if (!token || !guild || !contest) throw new Error("set ICEFARM_TOKEN, PRIZE_GUILD and PRIZE_ID");
 const access = { gateways: ICEFARM_GATEWAYS.split(","), token };
 
-const { value: members } = await new Documents(access).read({ key: guild }, "members", { read: "strong" });
+const { value: roster } = await new Documents(access).read({ key: guild }, "roster", { read: "strong" });
+const { members } = Object(roster);
 if (!Array.isArray(members)) throw new Error(`there is no guild ${guild}`);
 const text = `Your guild has won ${contest}. You get ${ACORNS} acorns.`;
 
@@ -24,7 +25,7 @@ for (const player of members) {
     await new Channels(access).post({ name: "mail", player }, { text }, { key: `mail/${contest}` });
     console.log(`${player} has the prize and the mail`);
   } catch (error) {
-    // A member who does not exist must not hold up the others.
+    // A member who has been deleted must not hold up the others.
     if (!(error instanceof ApiError && error.rejected)) throw error;
     console.log(`${player} is skipped: ${error.message}`);
   }

@@ -1,5 +1,5 @@
-// Players buy items and give them away. A guild has members and a chest, which only its members can read.
-// The server keeps no state and writes nothing. Each change names the version of every document that it depends on.
+// Players buy items, give them away and sell them to each other. A guild has members, a chest and a goal.
+// The server keeps no state and writes nothing. A change adds to counters, and names the versions that it depends on.
 //
 //   ICEFARM_TOKEN        from `icefarm cluster token --service guilds --may read`
 //   ICEFARM_GAME_SECRET  the secret that the gateways sign with, whsec_...
@@ -8,69 +8,121 @@
 //   GAME_PORT            9000 by default
 
 import { createServer } from "node:http";
-import { Documents, gameServer } from "@icefarm/sdk";
+import { Api, ApiError, Documents, gameServer } from "@icefarm/sdk";
 import { Webhook } from "standardwebhooks";
 
 /** @import { AnyHolder, CallAnswer, CallRequest, Change, Versioned } from "@icefarm/sdk" */
 /** @typedef {(player: string, given: Record<string, unknown>) => Promise<Change>} Rule */
+/** @typedef {{ members: string[], invited: string[] }} Roster */
+/** @typedef {Record<string, { count: number, price: number }>} Stall */
 
 const ITEMS = ["flint", "fur", "amber"];
 const ITEM_PRICE = 5;
-// The price limits the number of guilds, and the rest keeps each document within its `max_bytes`.
+// The price limits the number of guilds, and `MAX_MEMBERS` keeps a roster within its `max_bytes`.
 const GUILD_PRICE = 20;
-const MAX_STACK = 999;
 const MAX_MEMBERS = 50;
+const GOAL = { flint: 1000, fur: 500, amber: 100 };
 
 /** Its message is for the player. */
 class Refusal extends Error {}
 
 /** @type {Record<string, Rule>} */
 const rules = {
-  async buy(player, { item }) {
-    return { charge: ITEM_PRICE, documents: { bag: await adjust(player, "bag", item, 1) } };
+  async buy(_player, { item }) {
+    return { charge: ITEM_PRICE, documents: { bag: plus(item, 1) } };
   },
 
   async give(player, { to, item }) {
-    const other = playerName(to);
-    const [own, theirs] = await Promise.all([adjust(player, "bag", item, -1), adjust(other, "bag", item, 1)]);
-    // The cluster checks that the other player exists, and is somebody else.
-    return { documents: { bag: own }, other: { player: other, documents: { bag: theirs } } };
+    const bag = await minus(player, "bag", item, 1);
+    return { documents: { bag }, other: { player: await otherPlayer(player, to), documents: { bag: plus(item, 1) } } };
+  },
+
+  // Replaces the player's offer of this item, so a count of 0 withdraws it.
+  async offer(player, { item, count, price }) {
+    const offer = { count: whole(count, 0, "count"), price: whole(price, 0, "price") };
+    const { value, version } = /** @type {Versioned<Stall>} */ (await read(player, "stall"));
+    const bag = await minus(player, "bag", item, offer.count - (value?.[itemName(item)]?.count ?? 0));
+    return { documents: { bag, stall: { version, value: { ...value, [itemName(item)]: offer } } } };
+  },
+
+  async purchase(player, { from, item, price }) {
+    const seller = await otherPlayer(player, from);
+    const { value, version } = /** @type {Versioned<Stall>} */ (await read(seller, "stall"));
+    const offer = value?.[itemName(item)];
+    if (!offer?.count) throw new Refusal(`${seller} offers no ${item}.`);
+    if (offer.price > whole(price, 0, "price")) throw new Refusal(`The price is now ${offer.price} acorns.`);
+
+    // The version protects both the count and the price.
+    const stall = { version, value: { ...value, [itemName(item)]: { ...offer, count: offer.count - 1 } } };
+    return { documents: { bag: plus(item, 1) }, other: { player: seller, pay: offer.price, documents: { stall } } };
   },
 
   async found(player, { guild }) {
     const key = guildName(guild);
-    if ((await read({ key }, "members")).value) throw new Refusal("This name is taken.");
+    if ((await read({ key }, "roster")).value) throw new Refusal("This name is taken.");
 
     const first = (/** @type {unknown} */ value) => ({ version: 0, value, readers: [player] });
-    const documents = { members: first([player]), chest: first({}) };
+    const documents = { roster: first({ members: [player], invited: [] }), chest: first({}), goal: first(GOAL) };
     return { charge: GUILD_PRICE, shared: { key, documents } };
   },
 
+  // Only invites: nobody becomes a member without an own call.
   async admit(player, { guild, member }) {
-    const { key, members, version } = await guildOf(player, guild);
-    if (player !== members[0]) throw new Refusal("Only the leader admits members.");
-    if (members.length >= MAX_MEMBERS) throw new Refusal("The guild is full.");
-    return withMembers(key, version, [...new Set([...members, playerName(member)])]);
+    const { key, members, invited, roster } = await guildOf(player, guild);
+    if (player !== (await leaderOf(members))) throw new Refusal("Only the leader admits members.");
+
+    const name = await otherPlayer(player, member);
+    if ([...members, ...invited].includes(name)) throw new Refusal(`${name} is a member or invited already.`);
+    if (members.length + invited.length >= MAX_MEMBERS) throw new Refusal("The guild is full.");
+    return withRoster(key, roster.version, { members, invited: [...invited, name] });
   },
 
+  async join(player, { guild }) {
+    const { key, roster } = await guildOf(player, guild);
+    return { shared: { key, documents: { roster } } };
+  },
+
+  // With the player's own name, this leaves the guild or declines its invitation.
   async remove(player, { guild, member }) {
-    const { key, members, version } = await guildOf(player, guild);
-    if (player !== members[0] && player !== member) throw new Refusal("Only the leader removes others.");
+    const { key, members, invited, roster, joins } = await guildOf(player, guild);
+    // No search finds a deleted member, who is removed by the exact name.
+    const name = (await findPlayer(member)) ?? String(member);
+    if (player !== name && player !== (await leaderOf(members))) throw new Refusal("Only the leader removes others.");
+    if (![...members, ...invited].includes(name)) throw new Refusal(`${name} is not in this guild.`);
 
-    const rest = members.filter((name) => name !== member);
-    if (rest.length === members.length) throw new Refusal("There is no such member.");
-    if (rest.length === 0) throw new Refusal("The last member stays with the chest.");
-    return withMembers(key, version, rest);
+    const rest = { members: members.filter((one) => one !== name), invited: invited.filter((one) => one !== name) };
+    if (!joins && !(await leaderOf(rest.members))) throw new Refusal("The last member stays with the chest.");
+    return withRoster(key, roster.version, rest);
   },
 
-  put: moveToChest(1),
-  take: moveToChest(-1),
+  async put(player, { guild, item }) {
+    const { key, roster } = await guildOf(player, guild);
+    const bag = await minus(player, "bag", item, 1);
+    return { documents: { bag }, shared: { key, documents: { roster, chest: plus(item, 1) } } };
+  },
+
+  async take(player, { guild, item }) {
+    const { key, roster } = await guildOf(player, guild);
+    const chest = await minus({ key }, "chest", item, 1);
+    return { documents: { bag: plus(item, 1) }, shared: { key, documents: { roster, chest } } };
+  },
+
+  // The goal counts down without a version, so contributions do not conflict, and the cluster stops it at 0.
+  async contribute(player, { guild, item, count = 1 }) {
+    const given = whole(count, 1, "count");
+    const { key, roster } = await guildOf(player, guild);
+    const [bag, goal] = await Promise.all([minus(player, "bag", item, given), minus({ key }, "goal", item, given)]);
+    const documents = { bag: { add: bag.add }, deeds: { add: { contributed: given } } };
+    return { documents, shared: { key, documents: { roster, goal: { add: goal.add } } } };
+  },
 };
 
 const { ICEFARM_TOKEN: token, ICEFARM_GAME_SECRET: secret, ICEFARM_GATEWAYS = "http://localhost:8080" } = process.env;
 const { GAME_HOST = "127.0.0.1", GAME_PORT = "9000" } = process.env;
 if (!token || !secret) throw new Error("set ICEFARM_TOKEN and ICEFARM_GAME_SECRET");
-const cluster = new Documents({ gateways: ICEFARM_GATEWAYS.split(","), token });
+const gateways = ICEFARM_GATEWAYS.split(",");
+const cluster = new Documents({ gateways, token });
+const api = new Api(gateways);
 
 const calls = Object.fromEntries(Object.entries(rules).map(([name, rule]) => [name, handler(rule)]));
 const server = createServer(gameServer({ webhook: new Webhook(secret), calls, onError: console.error }));
@@ -88,44 +140,66 @@ function handler(rule) {
   };
 }
 
-/** @param {number} count @returns {Rule} */
-function moveToChest(count) {
-  return async (player, { guild, item }) => {
-    const { key, version } = await guildOf(player, guild);
-    const [bag, chest] = await Promise.all([
-      adjust(player, "bag", item, -count),
-      adjust({ key }, "chest", item, count),
-    ]);
-    // The condition on `members` stops a player who has been removed since the read.
-    return { documents: { bag }, shared: { key, documents: { members: { version }, chest } } };
-  };
+/** @param {unknown} item @param {number} count */
+function plus(item, count) {
+  return { add: { [itemName(item)]: count } };
 }
 
-/** The chest keeps its value. The board has the readers of `members`. @param {string} key @param {number} version @param {string[]} readers */
-function withMembers(key, version, readers) {
-  const documents = { members: { version, value: readers, readers }, chest: { readers } };
-  return { shared: { key, documents } };
-}
-
-/** The write that changes an item's count. @param {AnyHolder} of @param {string} collection @param {unknown} given @param {number} by */
-async function adjust(of, collection, given, by) {
-  // A list, because every object has a `__proto__` and a `constructor`.
-  const item = ITEMS.find((known) => known === given);
-  if (!item) throw new Refusal("There is no such item.");
-
+/**
+ * With the version, the loser of a race is asked again and gets this refusal. Without it, the loser gets `out_of_range`.
+ * @param {AnyHolder} of @param {string} collection @param {unknown} item @param {number} count
+ */
+async function minus(of, collection, item, count) {
   const { value, version } = /** @type {Versioned<Record<string, number>>} */ (await read(of, collection));
-  const count = (value?.[item] ?? 0) + by;
-  if (count < 0) throw new Refusal(`The ${collection} has no ${item}.`);
-  if (count > MAX_STACK) throw new Refusal(`The ${collection} is full.`);
-  return { version, value: { ...value, [item]: count } };
+  const left = value?.[itemName(item)] ?? 0;
+  if (left < count) throw new Refusal(`The ${collection} has ${left ? `only ${left}` : "no"} ${item} left.`);
+  return { version, ...plus(item, -count) };
 }
 
-/** @param {string} player @param {unknown} guild */
+/**
+ * A guild's change must include `roster`, which stops a player who has just been removed, and makes an invited one join.
+ * @param {string} player @param {unknown} guild
+ */
 async function guildOf(player, guild) {
   const key = guildName(guild);
-  const { value: members, version } = /** @type {Versioned<string[]>} */ (await read({ key }, "members"));
-  if (!members?.includes(player)) throw new Refusal("You are not in this guild.");
-  return { key, members, version };
+  const { value, version } = /** @type {Versioned<Roster>} */ (await read({ key }, "roster"));
+  if (value?.members.includes(player)) return { key, ...value, roster: { version }, joins: false };
+  if (!value?.invited.includes(player)) throw new Refusal("You are not in this guild.");
+
+  const joined = { members: [...value.members, player], invited: value.invited.filter((one) => one !== player) };
+  return { key, ...joined, roster: { version, value: joined }, joins: true };
+}
+
+/** The board has the readers of the roster. @param {string} key @param {number} version @param {Roster} value */
+function withRoster(key, version, value) {
+  const readers = [...value.members, ...value.invited];
+  return { shared: { key, documents: { roster: { version, value, readers }, chest: { readers }, goal: { readers } } } };
+}
+
+/** The first member who has not been deleted. Nobody can register such a name again. @param {string[]} members */
+async function leaderOf(members) {
+  for (const name of members) if ((await findPlayer(name)) === name) return name;
+  return undefined;
+}
+
+/** Changes and readers need the exact name, and players type it in any case. @param {unknown} typed */
+async function findPlayer(typed) {
+  if (typeof typed !== "string" || !/^[^\p{Cc}\p{Cs}]+$/u.test(typed)) throw new Refusal("Name a player.");
+  if (Buffer.byteLength(typed.normalize()) > 32) throw new Refusal("This name is too long.");
+  try {
+    return (await api.readPlayer(typed.normalize(), { read: "strong" })).player.name;
+  } catch (error) {
+    if (error instanceof ApiError && error.kind === "no-such-player") return undefined;
+    throw error;
+  }
+}
+
+/** @param {string} player @param {unknown} typed */
+async function otherPlayer(player, typed) {
+  const name = await findPlayer(typed);
+  if (!name) throw new Refusal(`There is no player called ${typed}.`);
+  if (name === player) throw new Refusal("Name another player.");
+  return name;
 }
 
 /** Reads strongly, because no version protects a refusal. @param {AnyHolder} of @param {string} collection */
@@ -133,20 +207,20 @@ function read(of, collection) {
   return cluster.read(of, collection, { read: "strong" });
 }
 
-/** @param {unknown} given */
+/** Players may send any JSON. @param {unknown} given */
 function guildName(given) {
-  return checked(given, /^[a-z0-9-]{1,24}$/, "A guild's name has 1 to 24 of a-z, 0-9 and -.");
+  if (typeof given === "string" && /^[a-z0-9-]{1,24}$/.test(given)) return given;
+  throw new Refusal("A guild's name has 1 to 24 of a-z, 0-9 and -.");
 }
 
-/** @param {unknown} given */
-function playerName(given) {
-  const name = checked(given, /^[^\p{Cc}\p{Cs}]+$/u, "Name a player.").normalize();
-  if (Buffer.byteLength(name) > 32) throw new Refusal("This name is too long.");
-  return name;
+/** Asks a list, because every object has a `__proto__` and a `constructor`. @param {unknown} given */
+function itemName(given) {
+  if (typeof given === "string" && ITEMS.includes(given)) return given;
+  throw new Refusal("There is no such item.");
 }
 
-/** Players may send any JSON. @param {unknown} given @param {RegExp} pattern @param {string} refusal */
-function checked(given, pattern, refusal) {
-  if (typeof given !== "string" || !pattern.test(given)) throw new Refusal(refusal);
-  return given;
+/** @param {unknown} given @param {number} least @param {string} what */
+function whole(given, least, what) {
+  if (typeof given === "number" && Number.isInteger(given) && given >= least && given <= 9999) return given;
+  throw new Refusal(`The ${what} is a whole number from ${least} to 9999.`);
 }
