@@ -11,12 +11,18 @@ mod persona;
 mod village;
 
 use bot::Bot;
-use client::Client;
+use client::{Client, ReadOptions};
 use persona::Persona;
 use std::collections::BTreeSet;
+use std::time::Duration;
 use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
 use village::Villages;
-use world::RuleBook;
+use world::{Block, FieldId, RuleBook, Zoom};
+
+/// How long bots wait for every shard to answer, and how often they ask.
+const START_PATIENCE: Duration = Duration::from_secs(30);
+const START_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// What `up` says of them. Their commands pass no gateway, so no game server gives a verdict.
 pub fn announcement(rules: &RuleBook, count: usize) -> String {
@@ -32,6 +38,9 @@ pub fn announcement(rules: &RuleBook, count: usize) -> String {
 
 /// Runs `count` bots, which take turns in the regions, until the task is aborted.
 pub async fn run(client: Client, count: usize) {
+    // A search for sites passes over the shards that do not answer, and would settle the bots where no newcomer goes.
+    let _ = timeout(START_PATIENCE, await_all_shards(&client)).await;
+
     let regions: BTreeSet<String> = client.known_nodes().into_iter().map(|node| node.region).collect();
     let mut villages = Villages::new(client.clone());
     let mut bots = JoinSet::new();
@@ -47,6 +56,14 @@ pub async fn run(client: Client, count: usize) {
         }
     }
     while bots.join_next().await.is_some() {}
+}
+
+/// Waits until a strong read of the largest block succeeds, which has chunks in every shard.
+async fn await_all_shards(client: &Client) {
+    let Some((zoom, corner)) = Zoom::all().last().zip(FieldId::new(0, 0).ok()) else { return };
+    while client.census(Block::of(zoom, corner), ReadOptions::strong()).await.is_err_and(|error| error.is_transient()) {
+        sleep(START_RETRY_INTERVAL).await;
+    }
 }
 
 #[cfg(test)]
