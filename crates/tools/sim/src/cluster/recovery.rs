@@ -324,7 +324,9 @@ impl Cluster {
         let rows = self.oracle.players().flat_map(|player| [LazyPage::Activity(player), LazyPage::Documents(player)]);
         let chests =
             crate::test_world::guilds().map(|key| LazyPage::of_document(key.into(), crate::test_world::chest()));
-        for wanted in chunks.iter().copied().map(LazyPage::Chunk).chain(rows).chain(chests) {
+        let channels = if self.plan.features.channels { self.channels() } else { Vec::new() };
+        let lines = channels.iter().map(|channel| LazyPage::Lines(channel.id(crate::test_world::SEED)));
+        for wanted in chunks.iter().copied().map(LazyPage::Chunk).chain(rows).chain(chests).chain(lines) {
             if land.lacks_page(wanted) {
                 let page = machine.disk().page(shard, wanted).map_err(|error| error.to_string())?;
                 land.load_page(wanted, page.as_deref()).map_err(|error| format!("{node}, shard {shard}: {error}"))?;
