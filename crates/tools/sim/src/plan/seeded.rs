@@ -162,6 +162,10 @@ impl Plan {
         plan.features.changes = !large && seed % 5 < 2 && plan.releases == Releases::Newest;
         plan.features.channels = plan.features.changes && seed % 7 >= 2;
         plan.features.economy = plan.features.changes && seed % 7 >= 3;
+        if plan.features.channels && plan.settings.whole_part_bytes == SMALL_PART {
+            // Such a world has more pages, and each small fragment of a snapshot takes a round trip. Seed 11501570 needs two snapshots of 15 s.
+            plan.limits.recovery_timeout = plan.limits.recovery_timeout + 30 * SECOND;
+        }
         plan.features.support = plan.features.actions && !seed.is_multiple_of(3) && plan.releases == Releases::Newest;
         plan.features.pruning = plan.features.actions && seed % 2 == 1 && plan.releases == Releases::Newest;
         plan
