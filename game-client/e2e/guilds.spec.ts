@@ -182,7 +182,7 @@ test("a buyer pays nothing to a seller who is deleted during or before the purch
   expect(await acornsOf(buyer)).toBe(100);
 });
 
-test("a thousand contributions of fifty members at once meet no conflict, and their sum is exact", EXTENDED, async () => {
+test("a thousand contributions meet no conflict, and their sum is exact", EXTENDED, async () => {
   test.slow();
   const guild = "thousand";
   const { leader, all } = await found(guild, 50);
