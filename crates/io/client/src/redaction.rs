@@ -104,7 +104,7 @@ impl Redaction<'_> {
         let HistoryAnswer::Reply(HistoryReply::Events(page)) = &mut **answer else { return };
         for FeedEvent { event, .. } in &mut page.events {
             if event.quoted_player().is_some_and(|player| self.hides(player)) {
-                event.erase_value();
+                *event = event.clone().without_value();
             }
         }
     }

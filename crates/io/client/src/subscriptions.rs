@@ -148,7 +148,12 @@ impl Subscribers {
     /// Tells the followers of channels about the lines of deleted authors. It visits every line.
     pub fn hide_authors(&self, is_deleted: impl Fn(PlayerName) -> bool) {
         for latest in self.lock().records.channels.values() {
-            latest.send_if_modified(|state| state.as_mut().is_some_and(|state| state.hide_authors(&is_deleted)));
+            latest.send_if_modified(|state| {
+                let count = |state: &LatestChannel| state.as_ref().map(|state| state.lines.len());
+                let before = count(state);
+                *state = state.take().map(|state| state.without_authors(&is_deleted));
+                count(state) != before
+            });
         }
     }
 
@@ -205,12 +210,11 @@ impl Subscribers {
 }
 
 fn extend_channel(latest: &mut LatestChannel, update: ChannelState) {
-    match latest {
-        Some(whole) => whole.extend(update),
-        None if update.after == 0 => *latest = Some(update),
-        // It was queued for a former subscription.
-        None => {}
-    }
+    *latest = match latest.take() {
+        Some(whole) => Some(whole.extended(update)),
+        // Otherwise it was queued for a former subscription.
+        None => (update.after == 0).then_some(update),
+    };
 }
 
 /// A gateway's subscriptions to chunks and zoomed-out blocks.

@@ -257,24 +257,28 @@ impl ChannelState {
     }
 
     /// Adds the next update of a subscription to this whole state. An update that does not follow belongs to a former subscription.
-    pub fn extend(&mut self, mut update: Self) {
+    #[must_use]
+    pub fn extended(self, mut update: Self) -> Self {
         if update.after == 0 {
-            *self = update;
-        } else if update.after == self.last() {
-            self.lines
-                .retain(|line| line.number > update.dropped && update.removed.binary_search(&line.number).is_err());
-            self.lines.append(&mut update.lines);
-            *self = Self { after: 0, lines: std::mem::take(&mut self.lines), ..update };
+            return update;
         }
+        if update.after != self.last() {
+            return self;
+        }
+
+        let mut lines = self.lines;
+        lines.retain(|line| line.number > update.dropped && update.removed.binary_search(&line.number).is_err());
+        lines.append(&mut update.lines);
+        Self { after: 0, lines, ..update }
     }
 
-    /// Removes the lines of deleted authors. Returns whether there were any.
-    pub fn hide_authors(&mut self, is_deleted: impl Fn(PlayerName) -> bool) -> bool {
-        let known = self.removed.len();
+    /// The state with the lines of deleted authors removed.
+    #[must_use]
+    pub fn without_authors(mut self, is_deleted: impl Fn(PlayerName) -> bool) -> Self {
         let hidden = self.lines.extract_if(.., |line| line.player.is_some_and(&is_deleted));
         self.removed.extend(hidden.map(|line| line.number));
         self.removed.sort_unstable();
-        self.removed.len() > known
+        self
     }
 
     /// What a reader lacks who has the lines up to `after`.
@@ -308,12 +312,12 @@ mod tests {
     #[test]
     fn updates_add_up_to_the_whole_state_and_those_of_a_former_subscription_are_ignored() {
         let mut whole = state(0, 0, &[1, 2, 3], &[]);
-        whole.extend(state(3, 1, &[4], &[3, 5]));
+        whole = whole.extended(state(3, 1, &[4], &[3, 5]));
         assert_eq!(whole, state(0, 1, &[2, 4], &[3, 5]));
 
-        whole.extend(state(7, 1, &[8], &[]));
+        whole = whole.extended(state(7, 1, &[8], &[]));
         assert_eq!(whole.last(), 5);
-        whole.extend(state(0, 6, &[7], &[]));
+        whole = whole.extended(state(0, 6, &[7], &[]));
         assert_eq!(whole, state(0, 6, &[7], &[]));
     }
 

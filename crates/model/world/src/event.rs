@@ -299,27 +299,17 @@ impl WorldEvent {
         }
     }
 
-    /// Removes the quoted value, because its player has been deleted.
+    /// The event without the quoted value, for a player who has been deleted.
     #[doc(hidden)]
-    pub fn erase_value(&mut self) {
+    #[must_use]
+    pub fn without_value(mut self) -> Self {
         if let Some(document) = &mut self.document {
             document.value = None;
         }
         if let Some((_, line)) = self.line.as_deref_mut() {
             line.value = Json::null();
         }
-    }
-
-    /// Records that a change of `player` has caused the event.
-    #[doc(hidden)]
-    pub fn attribute(&mut self, player: PlayerName, cause: &Cause) {
-        if self.player != Some(player) {
-            self.other = Some(player);
-        }
-        match cause {
-            Cause::Call(name) => self.call = Some(Box::new((player, name.clone()))),
-            Cause::Action(origin) => self.origin = Some(Box::new(origin.clone())),
-        }
+        self
     }
 
     /// Whether the event is about a document of somebody else, which a change of `player` has written.

@@ -19,7 +19,8 @@
 //! | [`document`], [`json`] | a studio's own data on players and fields |
 //! | [`shared`] | documents under keys, and their readers |
 //! | [`channel`] | lines that players and services post on chunks, keys and players |
-//! | `short_name` | the names of collections and channels |
+//! | `short_name` | the names of collections, channels and rankings |
+//! | [`counters`] | the integer members of documents, and additions to them |
 //! | [`change`], [`boost`] | atomic changes of a wallet, documents and a crop; the answers to calls |
 //! | [`progress`], [`first_orders`] | a player's level, daily orders and camps; the orders for newcomers |
 //! | [`player_state`] | the state of one player |

@@ -236,7 +236,7 @@ impl Sender<'_> {
             && self.shared.feed.hides(player)
             && (event.event.line.is_some() || self.is_deleted_after(player, event.cursor).await?)
         {
-            event.event.erase_value();
+            event.event = event.event.without_value();
         }
         Ok(event)
     }

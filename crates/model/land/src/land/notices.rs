@@ -114,7 +114,15 @@ impl Land {
         apply: impl FnOnce(&mut Self) -> T,
     ) -> T {
         let Some(cause) = cause else { return apply(self) };
-        self.amending_events(apply, |event| event.attribute(player, cause))
+        self.amending_events(apply, |event| {
+            if event.player != Some(player) {
+                event.other = Some(player);
+            }
+            match cause {
+                Cause::Call(name) => event.call = Some(Box::new((player, name.clone()))),
+                Cause::Action(origin) => event.origin = Some(Box::new(origin.clone())),
+            }
+        })
     }
 
     fn amending_events<T>(&mut self, apply: impl FnOnce(&mut Self) -> T, amend: impl FnMut(&mut WorldEvent)) -> T {

@@ -146,9 +146,9 @@ impl Cluster {
         let Some(mirror) = self.subscribers.mirrors.get_mut(&(number, Topic::Channel(id))) else { return };
         mirror.receipt = Some(receipt);
 
-        let whole = mirror.channel.get_or_insert_with(|| ChannelState::empty(0));
-        let before = whole.last();
-        whole.extend(update);
+        let earlier = mirror.channel.take().unwrap_or_else(|| ChannelState::empty(0));
+        let before = earlier.last();
+        let whole = mirror.channel.insert(earlier.extended(update));
         if whole.last() < before {
             self.oracle.report(
                 self.now,

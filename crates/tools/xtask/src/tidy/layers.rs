@@ -111,7 +111,7 @@ pub const LAYERS: &[Layer] = &[
 
 /// The external crates that a pure crate may use directly. Adding one is a decision: it must be deterministic and read nothing from
 /// outside.
-const PURE_EXTERNALS: [&str; 16] = [
+const PURE_EXTERNALS: [&str; 17] = [
     "base64",
     "bytes",
     "futures-util",
@@ -122,6 +122,7 @@ const PURE_EXTERNALS: [&str; 16] = [
     "serde",
     "serde_bytes",
     "serde_json",
+    "sha2",
     "slab",
     "smallvec",
     "thiserror",
