@@ -15,18 +15,32 @@ use std::thread;
 const CHECKS: &str = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance,\
                       response_headers_conformance,unsupported_method";
 
-/// The collection of the document's examples, and those for the routes of fields and keys.
+/// The collection of the document's examples, those for the routes of fields and keys, and a channel on each kind of holder.
 const COLLECTIONS: &str = "collections = [
     { name = 'inventory', on = 'player', read = 'public', write = 'owner', max_bytes = 200 },
     { name = 'sign', on = 'field', read = 'public', write = 'owner', max_bytes = 200 },
     { name = 'chest', on = 'key', read = 'public', write = 'service', max_bytes = 200 },
+]
+channels = [
+    { name = 'town', on = 'chunk', read = 'public', post = 'anybody', keep = 9, max_bytes = 200 },
+    { name = 'board', on = 'key', read = 'public', post = 'anybody', keep = 9, max_bytes = 200 },
+    { name = 'mail', on = 'player', read = 'public', post = 'anybody', keep = 9, max_bytes = 200 },
 ]";
-const OTHER_COLLECTIONS: &str = "[[operations]]
+const OTHER_NAMES: &str = "[[operations]]
 include-path = '/v1/fields/{x}/{y}/data/{collection}'
 parameters.'path.collection' = 'sign'
 [[operations]]
 include-path-regex = '^/v1/data/'
-parameters.'path.collection' = 'chest'";
+parameters.'path.collection' = 'chest'
+[[operations]]
+include-path-regex = '^/v1/chunks/.*/channels/'
+parameters.'path.channel' = 'town'
+[[operations]]
+include-path-regex = '^/v1/channels/'
+parameters.'path.channel' = 'board'
+[[operations]]
+include-path-regex = '^/v1/players/.*/channels/'
+parameters.'path.channel' = 'mail'";
 /// The player of the document's examples.
 const PLAYER: &str = "scrat";
 const SERVICE_VERBS: &str =
@@ -190,7 +204,7 @@ fn configuration(cluster: &Cluster, role: Role, caller: &Api) -> String {
     let headers = |api: &Api| api.token.as_ref().map(|token| format!("headers.Authorization = 'Bearer {token}'"));
 
     let mut lines = Vec::from_iter(headers(caller));
-    lines.push(OTHER_COLLECTIONS.to_owned());
+    lines.push(OTHER_NAMES.to_owned());
     let isolated: &[&str] = if role == Role::Player { &SELF_REVOKING } else { &SHARING_A_KEY };
     for operation in isolated {
         let name = format!("{operation}-tester");
