@@ -4,18 +4,19 @@ use super::choose_stores;
 use super::queries::{QUERIES, time};
 use super::store::{Kind, Store};
 use crate::bench::args::{Common, Stores};
-use crate::bench::drive::{Claimants, Until, submit_all};
+use crate::bench::drive::{Claimants, Until};
 use crate::bench::follower::await_feed;
 use crate::bench::report::{Figures, figures};
 use crate::bench::testbed::Testbed;
 use clap::{Args, value_parser};
-use client::Job;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use generator::cluster::Shape;
 use generator::{Failure, WrongAnswer};
 use std::time::Instant;
 use wire::history::{Board, MAX_ENTRIES, Period, RankingPart, ScoreQuery};
-use world::{CallAnswer, Change, Command, Edit, RankingName};
+use world::{Change, Edit, RankingName};
 
+const IN_FLIGHT: usize = 512;
 const TABLES: &str = r#"[[rankings]]
 name = "fame"
 collection = "stats"
@@ -51,12 +52,13 @@ pub async fn bench(args: &RankingsArgs) -> Result<(), Failure> {
     eprintln!("{} players get a field and a score", args.players);
     let (claimants, stats) = (Claimants::new(args.players), "stats".parse()?);
     bed.claims(Claimants::new(args.players)).run(Until::Count(args.players.into())).await?;
-    let score = |nth: u32| {
+    let service = bed.client.service();
+    let score = async |nth: u32| {
         let player = claimants.nth(nth as usize);
         let change = Change::on(player, Edit::add(stats, [("fame", i64::from(nth) * 7_919 % 100_003 + 1)]));
-        Job::Do(player, Command::Call(Box::new(CallAnswer::Done(None, change))))
+        service.change(player, change, "score").await.map(drop)
     };
-    submit_all(&bed.client, &mut (0..args.players).map(score)).await?;
+    stream::iter(0..args.players).map(score).buffer_unordered(IN_FLIGHT).try_collect::<()>().await?;
 
     let mut report = figures!(players = args.players);
     if stores != Stores::Postgres {
