@@ -252,9 +252,9 @@ counters! {
     /// Those of them whose second part is a key or another player.
     shared_changes = "gifts and chests",
     lines = "lines posted",
-    paying_changes = "changes that paid another player",
+    paying_changes = "payments by changes",
     additions = "additions to counters",
-    declared_scores = "scores of a declared ranking that were checked",
+    declared_scores = "declared scores",
     contended_changes = "changes outraced",
     ended_documents = "documents ended",
     suspended_deals = "deals refused during a ban",

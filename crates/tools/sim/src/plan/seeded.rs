@@ -110,6 +110,8 @@ impl Plan {
         plan.settings.memory_bytes = if seed % 4 == 1 { TIGHT_MEMORY } else { plan.settings.memory_bytes };
         if seed % 7 == 3 {
             plan.settings.whole_part_bytes = SMALL_PART;
+            // Each fragment takes a round trip. Seeds 11501570 and 11502109 need two snapshots of 15 s.
+            plan.limits.recovery_timeout = plan.limits.recovery_timeout + 30 * SECOND;
         }
         plan.settings.turn_fields = *random.pick(&[1, 10, 65_536, 65_536]);
         plan.workload.players = usize::try_from(random.between(4, 7)).unwrap_or(4);
@@ -159,13 +161,11 @@ impl Plan {
         if !large && seed % AUTO_SPLIT_EVERY == AUTO_SPLIT_EVERY - 1 && plan.releases == Releases::Newest {
             plan.policy.split = SplitLimits { fields: Some(*random.pick(&[8, 15, 25])), per_s: Some(2) };
         }
-        plan.features.changes = !large && seed % 5 < 2 && plan.releases == Releases::Newest;
+        // Only a feed shows the declared rankings.
+        let is_ranked = plan.features.feed.is_some() && seed % 7 >= 5;
+        plan.features.changes = !large && (seed % 5 < 2 || is_ranked) && plan.releases == Releases::Newest;
         plan.features.channels = plan.features.changes && seed % 7 >= 2;
         plan.features.economy = plan.features.changes && seed % 7 >= 3;
-        if plan.features.channels && plan.settings.whole_part_bytes == SMALL_PART {
-            // Such a world has more pages, and each small fragment of a snapshot takes a round trip. Seed 11501570 needs two snapshots of 15 s.
-            plan.limits.recovery_timeout = plan.limits.recovery_timeout + 30 * SECOND;
-        }
         plan.features.support = plan.features.actions && !seed.is_multiple_of(3) && plan.releases == Releases::Newest;
         plan.features.pruning = plan.features.actions && seed % 2 == 1 && plan.releases == Releases::Newest;
         plan
