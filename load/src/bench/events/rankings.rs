@@ -4,17 +4,18 @@ use super::choose_stores;
 use super::queries::{QUERIES, time};
 use super::store::{Kind, Store};
 use crate::bench::args::{Common, Stores};
-use crate::bench::drive::{Claimants, Until};
+use crate::bench::drive::{Claimants, Until, submit_all};
 use crate::bench::follower::await_feed;
 use crate::bench::report::{Figures, figures};
 use crate::bench::testbed::Testbed;
 use clap::{Args, value_parser};
+use client::Job;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use generator::cluster::Shape;
 use generator::{Failure, WrongAnswer};
 use std::time::Instant;
 use wire::history::{Board, MAX_ENTRIES, Period, RankingPart, ScoreQuery};
-use world::{Change, Edit, RankingName};
+use world::{Change, Command, Edit, RankingName};
 
 const IN_FLIGHT: usize = 512;
 const TABLES: &str = r#"[[rankings]]
@@ -50,7 +51,11 @@ pub async fn bench(args: &RankingsArgs) -> Result<(), Failure> {
     let bed = Testbed::start(args.common.data.clone(), shape).await?;
 
     eprintln!("{} players get a field and a score", args.players);
-    let (claimants, stats) = (Claimants::new(args.players), "stats".parse()?);
+    let claimants = Claimants::new(args.players);
+    let stats = "stats".parse()?;
+    // A claim opens no wallet, and only a player with a wallet has documents.
+    let mut registrations = (0..args.players).map(|nth| Job::Do(claimants.nth(nth as usize), Command::Register));
+    submit_all(&bed.client, &mut registrations).await?;
     bed.claims(Claimants::new(args.players)).run(Until::Count(args.players.into())).await?;
     let service = bed.client.service();
     let score = async |nth: u32| {
