@@ -4,6 +4,12 @@
 //! from the same files, have the number of another node, or come from a history that a restore has discarded. So a connection begins
 //! with an [`Introduction`] from each side. Programs below feature level 3 send none, and only their key is checked.
 //!
+//! * A node of another world has another world id. Before both have an id, it is a founder that claims to be founded
+//!   with another incarnation than the first one seen.
+//! * A duplicate has another key than the recorded one.
+//! * A stray is an unknown node that knows a boot missing from this disk's history, or that claims a membership which
+//!   the controller's roster lacks.
+//!
 //! Invariant: only introductions and refusals pass over a connection that is not accepted.
 
 use crate::clock::{Micros, Mono};

@@ -1,4 +1,8 @@
 //! Where the binding of an `Idempotency-Key` is: in its player's bucket, and below feature level 5 in the bucket of the key's hash.
+//!
+//! The player's bucket keeps the binding in the wallet's region. A gateway that has seen the upgrade binds both places
+//! for ten minutes. One that starts within that time does not notice the reuse of an earlier key for another command.
+//! Repeats take effect once in either case, because the request table decides that.
 
 use actions::BindingId;
 use std::sync::OnceLock;

@@ -3,6 +3,15 @@
 //! Before an offer is delivered, each field's shard reports the field's version, and tracks its losses from then on. The versions travel
 //! with the offer, and come back with the prepare errands. A field that was harvested or has changed hands since is refused, and so is one
 //! with a change of a document that the next owner gets. One that was only planted, tended, built on or priced is not.
+//! The refusal is `not_owner`, or `trade_ended` with the state `expired`, and the offer expires for both players.
+//! Fields that were never offered track nothing, so claims bear no cost.
+//!
+//! A player may offer a field before owning it. The offer then holds only if the field's next change gives it to that
+//! player. Only an owner's offer makes a field track its losses, so where documents go with fields, such an offer
+//! always lapses.
+//!
+//! An offer that was made while its player's shard was below feature level 3 has no versions, and only the owners are
+//! checked.
 
 use super::transfers;
 use crate::land::Land;
