@@ -1,4 +1,8 @@
 //! The largest pages, requests and answers. `docs/internals/sizes.md` lists the bounds.
+//!
+//! These pages have a fixed size. A segment of the journal, of keys or of outcomes has about 20 kB, and so has a group
+//! of estates. The land's totals, a payment channel, a binding, an access record, a tenure and a client scope have
+//! about 300 bytes each.
 
 use crate::backups::restore_stopped;
 use actions::{Action, OwnAction};

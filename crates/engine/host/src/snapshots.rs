@@ -5,6 +5,9 @@
 //! request, and keeps the log after it until the receiver has had time to catch up. Parts travel on streams of their own, and
 //! one with a very large page in [fragments](wire::fragments).
 //!
+//! The sender releases the checkpoint and the log a minute after the last request, because the store cannot reuse the
+//! space of changed pages while a checkpoint is pinned.
+//!
 //! Invariant: parts are stored in the order of their keys, each once, and all from the same checkpoint.
 
 use crate::clock::{Micros, Mono};

@@ -1,4 +1,8 @@
 //! The driver's threads, as the host sees them.
+//!
+//! The workers get only work that is large enough and spans two or more shards. A shard is never divided among them,
+//! and the store commits checkpoints on one thread. Effects are collected in shard order, so they are the same with any
+//! number of workers.
 
 use std::fmt::Debug;
 

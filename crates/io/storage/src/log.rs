@@ -51,6 +51,11 @@
 //! Only then are files removed, or renamed to `NNNNNNNNNN.tmp` to become later segments, oldest first. So a crash at
 //! any point leaves either everything or a removal that the next start finishes, and a segment that is missing without
 //! such a record is damage.
+//!
+//! # The page cache
+//!
+//! Appends go through the page cache. Direct I/O saves little CPU, and compaction and catch-up would then read from the
+//! disk on the thread that appends.
 
 mod compaction;
 mod error;

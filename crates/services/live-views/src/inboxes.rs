@@ -1,4 +1,8 @@
 //! Tells this gateway's players that the event feed has news for them. One long poll serves them all.
+//!
+//! The poll carries a Bloom filter of the players, and its answer has the hashes of those with news, who then read the
+//! feed without waiting. The history service keeps no state for a gateway, so any of its processes can answer. If the
+//! service cannot tell who has news, as after its restart, all players are notified.
 
 use client::{Error, History};
 use std::collections::HashMap;

@@ -7,6 +7,8 @@
 //! A query carries one slot, which cannot describe the watch's position in several shards. So the shards answer round-robin: after a delay,
 //! one of them sends its whole part of the rectangle, and the client drops the versions that it has already shown. The receipt's slot,
 //! which the next query echoes, encodes the next shard. No state outlives a query, and the shards need not be on one node.
+//!
+//! If such a client's watch reconnects, and its original shard no longer holds any of its land, it ends with status 2.
 
 use crate::clock::micros;
 use host::Mono;

@@ -2,6 +2,13 @@
 //!
 //! The leader of such a shard is asked for a profile of its load, which says where to split, or that no split helps. A journal needs no
 //! profile, because hashes spread its entries evenly.
+//!
+//! A profile names the most even cut, and the bucket with the most load. The shard is split if the lighter side would
+//! get a fifth of the load, or half of the limit. Otherwise that bucket is reported as a hot spot. A rate must be above
+//! the limit both in its average over a minute and in the profile's window of 30 s. From feature level 6, a journal is
+//! cut in the middle of the shard's buckets.
+//!
+//! The directory records the latest decisions with their jobs. A restore keeps the limits, and drops that record.
 
 use super::{Action, ClusterView, controls};
 use crate::clock::{Micros, Mono};

@@ -1,5 +1,7 @@
 //! Keeps a node within its memory limit. Every member of a shard applies every write, so the leader goes by the fullest member, and
 //! decides before it proposes.
+//!
+//! The leader recognises a new document only if the holder's page is in memory, and lets other writes pass.
 
 use super::Host;
 use crate::Now;

@@ -3,6 +3,9 @@
 //! A split moves the parent to its other generation, which is empty. The old generation is *undivided*: no delta changes it, and its pages
 //! leave it step by step. So the commit of a split takes the same time for a shard of any size.
 //!
+//! Meanwhile, both shards read through to the undivided pages. A snapshot waits for the last step. A second split, a
+//! merge or a departure takes all remaining steps at once.
+//!
 //! Invariant: a page is either undivided or in its shard's own generation. A write first divides the page that it replaces.
 
 use super::split::{KeyedPage, SplitRules};

@@ -2,6 +2,9 @@
 //!
 //! Whatever decides who may post or read is in the channel's bucket: the chunk's owners, the document under its key, or its player's
 //! profile. So each operation is one step of one shard.
+//!
+//! A line expires when both the log time and the shard's ticks say so. Reads skip it, and the next post erases it. A
+//! read also reports the lines of deleted authors as removed.
 
 use super::Land;
 use crate::page::LazyPage;

@@ -2,6 +2,10 @@
 //!
 //! The gateways are ranked by rendezvous hashing (Thaler and Ravishankar 1998), and one that is much fuller than the mean is skipped
 //! (bounded loads; Mirrokni and others 2018). Gateways of different releases must agree on the hash.
+//!
+//! Each gateway ranks the standalone gateways of its region by their addresses, except those that are overloaded or
+//! full. It learns their numbers of sockets from the answers to heartbeats. An area that spills over sends further
+//! players to the highest-ranked gateway that is not above the mean. Connected players stay where they are.
 
 use world::{Block, Zoom};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
