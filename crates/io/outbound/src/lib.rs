@@ -1,15 +1,16 @@
 //! The HTTP client for other people's servers: identity providers, game servers, webhooks' receivers and object stores.
 
+mod causes;
 mod proxy;
 mod signing;
 
+pub use causes::{TlsFault, root_cause, with_causes};
 pub use proxy::{Proxies, with_proxy};
 pub use signing::{SignedMessage, WebhookSecret};
 
 use reqwest::Response;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use rustls::pki_types::CertificateDer;
-use std::error::Error;
 use std::sync::{LazyLock, OnceLock};
 use std::time::Duration;
 
@@ -80,12 +81,6 @@ pub async fn body(response: &mut Response, max_bytes: usize) -> reqwest::Result<
         body.extend_from_slice(&chunk);
     }
     Ok(Some(body))
-}
-
-/// The error and its causes, in one line.
-pub fn with_causes(error: &dyn Error) -> String {
-    let causes = std::iter::successors(Some(error), |error| (*error).source());
-    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
 
 #[test]

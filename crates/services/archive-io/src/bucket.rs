@@ -12,7 +12,7 @@ use object_store::prefix::PrefixStore;
 use object_store::{
     Certificate, ClientConfigKey, ClientOptions, Error, ObjectStore, ObjectStoreExt, PutMode, RetryConfig,
 };
-use outbound::{Proxies, with_proxy};
+use outbound::{Proxies, root_cause, with_proxy};
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 use url::Url;
@@ -101,7 +101,7 @@ impl Bucket {
     fn is_transient(&self, error: &Error) -> bool {
         let is_network = causes(error).any(<dyn std::error::Error>::is::<HttpError>);
         matches!(status(error), Some(408 | 409 | 429 | 500 | 502..=504))
-            || innermost(error).contains("<Code>RequestTimeout<")
+            || root_cause(error).contains("<Code>RequestTimeout<")
             || is_network && self.has_answered.get()
     }
 
@@ -220,23 +220,18 @@ fn causes(error: &Error) -> impl Iterator<Item = &(dyn std::error::Error + 'stat
     std::iter::successors(Some(error as &dyn std::error::Error), |&error| error.source())
 }
 
-/// The innermost cause names the problem. The outer ones repeat the request.
-fn innermost(error: &Error) -> String {
-    causes(error).last().map(ToString::to_string).unwrap_or_default()
-}
-
 /// The HTTP status. The library does not export the type that has it.
 fn status(error: &Error) -> Option<u16> {
-    innermost(error).split_once("status code: ")?.1.get(..3)?.parse().ok()
+    root_cause(error).split_once("status code: ")?.1.get(..3)?.parse().ok()
 }
 
 fn asks_for_checksum(error: &Error) -> bool {
-    let text = innermost(error).to_lowercase();
+    let text = root_cause(error).to_lowercase();
     ["content-md5", "x-amz-checksum", "object lock"].iter().any(|word| text.contains(word))
 }
 
 fn explain(error: &Error) -> String {
-    let text = innermost(error);
+    let text = root_cause(error);
     let tagged = |tag: &str| Some(text.split_once(&format!("<{tag}>"))?.1.split_once('<')?.0);
     let cause =
         tagged("Code").zip(tagged("Message")).map_or(text.clone(), |(code, message)| format!("{message} ({code})"));

@@ -2,12 +2,13 @@
 
 use crate::libpq::{Environment, Settings, SettingsError, read};
 use crate::verifier::{Verifier, Verify, public_key};
+use outbound::TlsFault;
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::{TLS12, TLS13};
-use rustls::{AlertDescription, CertificateError, ClientConfig, Error, SupportedProtocolVersion};
+use rustls::{ClientConfig, Error, SupportedProtocolVersion};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio_postgres::config::{SslMode, SslNegotiation};
@@ -94,28 +95,13 @@ impl TlsOptions {
     }
 }
 
-/// Names the cause of a failed handshake where libpq would connect, and rustls prints an identifier or a list of bytes.
+/// Names the cause of a failed handshake.
 pub(crate) fn describe_failure(error: &Error) -> String {
-    let cause = match error {
-        Error::AlertReceived(AlertDescription::HandshakeFailure) => {
-            "the server ended the handshake, probably for lack of a common algorithm. Its key must be RSA, Ed25519, or ECDSA on P-256 or \
-             P-384; P-521 and Ed448 are not supported"
-        }
-        Error::InvalidCertificate(
-            CertificateError::UnsupportedSignatureAlgorithmContext { .. }
-            | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. },
-        ) => {
-            "a certificate of the server has an unsupported signature, such as SHA-1, or ECDSA with SHA-512 or P-521. Have it signed with \
-             SHA-256 or SHA-384, by RSA, P-256 or P-384"
-        }
-        Error::InvalidCertificate(CertificateError::Other(other))
-            if other.0.downcast_ref() == Some(&webpki::Error::CaUsedAsEndEntity) =>
-        {
-            "the server's certificate has basicConstraints=CA:TRUE. Issue it with CA:FALSE, or add it to the file of sslrootcert"
-        }
-        _ => return error.to_string(),
-    };
-    cause.to_owned()
+    match TlsFault::of(error) {
+        Some(fault @ TlsFault::AuthorityAsServer) => format!("{fault}, or add it to the file of sslrootcert"),
+        Some(fault) => fault.to_string(),
+        None => error.to_string(),
+    }
 }
 
 fn versions(settings: &Settings) -> Result<Vec<&'static SupportedProtocolVersion>, SettingsError> {

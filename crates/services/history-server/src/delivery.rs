@@ -1,7 +1,7 @@
 //! One delivery to a webhook, as the Standard Webhooks specification describes it.
 
 use crate::webhook_file::Webhook;
-use outbound::{SignedMessage, with_proxy};
+use outbound::{SignedMessage, root_cause, with_proxy};
 use reqwest::StatusCode;
 use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
 use std::time::{Duration, SystemTime};
@@ -69,10 +69,6 @@ fn retry_after(headers: &HeaderMap) -> Option<Duration> {
         Err(_) => date(RETRY_AFTER)?.duration_since(date(DATE).unwrap_or_else(SystemTime::now)).ok()?,
     };
     Some(asked.min(MAX_RETRY_AFTER))
-}
-
-pub fn root_cause(error: &dyn std::error::Error) -> String {
-    error.source().map_or_else(|| error.to_string(), root_cause)
 }
 
 #[cfg(test)]

@@ -110,7 +110,7 @@ async fn send(hook: Webhook, client: Client, shared: Arc<SharedFeed>) -> Result<
             Sender { hook: &hook, http, client, shared: &shared, saved: None }.run_until_gone().await?;
             "the receiver answers 410 Gone".to_owned()
         }
-        Err(error) => delivery::root_cause(&error),
+        Err(error) => outbound::root_cause(&error),
     };
 
     let why = format!("{why}; disabled until its entry changes or the service restarts");
