@@ -15,6 +15,13 @@ const FIRST_PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 5_000;
 /** The most names in one request for a ranking. */
 const MOST_NAMES = 100;
+const MAX_NAME_BYTES = 32;
+
+/** Whether `among` can name this player. A gateway refuses the whole list for one invalid name, and a slash separates the names. */
+function fitsAmong(name: string): boolean {
+  const isText = /^[^/\p{Cc}\p{Cs}]+$/u.test(name);
+  return isText && new TextEncoder().encode(name.normalize("NFC")).length <= MAX_NAME_BYTES;
+}
 
 /** Which events, and from where. */
 export interface EventFilter {
@@ -157,8 +164,7 @@ export class History {
    * request, so their ranks may be of different moments; `players` and `cursor` are those of the first. An older gateway answers 400.
    */
   async among(board: AnyBoard, players: readonly string[], query: AnyRankingQuery = {}): Promise<RankingAnswer> {
-    // A slash separates the names, and no player has one.
-    const names = [...new Set(players)].filter((name) => name !== "" && !name.includes("/"));
+    const names = [...new Set(players)].filter(fitsAmong);
     // A gateway refuses an empty list, but the answer still needs the ranking's size and cursor.
     if (names.length === 0) return { ...(await this.top(board, { ...query, limit: 1 })), entries: [] };
 
