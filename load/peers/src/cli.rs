@@ -20,8 +20,8 @@ Examples:
   race profile --icefarm target/release/icefarm            where the time of a claim goes: tables and flame graphs
   race paths --load target/release/icefarm-load            flame graphs of the hot pure paths
 
-The servers are those of the machine's packages: etcd, ZooKeeper (with Java), Redis, PostgreSQL. `cargo xtask race` installs
-them and builds everything.
+The servers are those on PATH and in the machine's packages: etcd, ZooKeeper (with Java), Redis 7.2 or later, PostgreSQL.
+`cargo xtask race` installs them and builds everything.
 
 Exit status: 0 done; 1 something failed; 2 wrong usage; 130 or 143 ended early by Ctrl-C or SIGTERM. A race that ends early is
 in unfinished.json and unfinished.html, and leaves the last whole one as it is."

@@ -19,11 +19,14 @@ pub enum Peer {
     Redis,
     /// PostgreSQL: one node, unreplicated
     Postgres,
+    /// Redis: a primary and two replicas; a write waits for two of the three disks
+    RedisReplicated,
 }
 
 impl Peer {
     /// All peers.
-    pub const ALL: [Self; 5] = [Self::Ours, Self::Etcd, Self::Zookeeper, Self::Redis, Self::Postgres];
+    pub const ALL: [Self; 6] =
+        [Self::Ours, Self::Etcd, Self::Zookeeper, Self::RedisReplicated, Self::Redis, Self::Postgres];
 
     /// The title shown in reports.
     pub fn title(self) -> &'static str {
@@ -31,6 +34,7 @@ impl Peer {
             Self::Ours => "Ice Age Farmland x3",
             Self::Etcd => "etcd x3",
             Self::Zookeeper => "ZooKeeper x3",
+            Self::RedisReplicated => "Redis x3",
             Self::Redis => "Redis x1",
             Self::Postgres => "PostgreSQL x1",
         }
@@ -49,6 +53,10 @@ impl Peer {
                 "forceSync (its default), globalOutstandingLimit=100000, maxClientCnxns=0, 1 GB of heap, \
                  up to 12 sessions over all servers, each pipelined; no TLS"
             }
+            Self::RedisReplicated => {
+                "a primary and two replicas, each set up as Redis x1; a pipeline of writes ends with WAITAOF 1 1; \
+                 no failover, and so no Sentinel"
+            }
             Self::Redis => {
                 "appendonly yes, appendfsync always, no RDB snapshots, rewrites as usual; up to 64 connections with pipelines of 16 (of 128 at 8,192); \
                  no TLS"
@@ -65,7 +73,7 @@ impl Peer {
         match self {
             // With more than 5,000 unapplied entries it answers "too many requests" (maxGapBetweenApplyAndCommitIndex).
             Self::Etcd => 4_096,
-            Self::Ours | Self::Zookeeper | Self::Redis | Self::Postgres => usize::MAX,
+            Self::Ours | Self::Zookeeper | Self::RedisReplicated | Self::Redis | Self::Postgres => usize::MAX,
         }
     }
 
@@ -88,6 +96,8 @@ impl Peer {
             (Self::Zookeeper, Claims | Contested) => Some("create"),
             (Self::Zookeeper, StrongReads) => Some("sync, getData"),
             (Self::Zookeeper, EventualReads) => Some("getData"),
+            (Self::RedisReplicated, Claims) => Some("SET NX, pipelined, then WAITAOF for the primary and one replica"),
+            (Self::RedisReplicated, StrongReads) => Some("GET at the primary, pipelined; no proof that it still leads"),
             (Self::Redis, Claims | Contested) => Some("SET NX, pipelined"),
             (Self::Redis, StrongReads) => Some("GET, pipelined"),
             (Self::Redis, Views) => Some("HGETALL of 1,024 entries"),
@@ -98,6 +108,7 @@ impl Peer {
             (Self::Ours, Puts | PackedViews)
             | (Self::Etcd, PackedViews)
             | (Self::Zookeeper, Puts | Views | PackedViews)
+            | (Self::RedisReplicated, Puts | Contested | EventualReads | Views | PackedViews)
             | (Self::Redis | Self::Postgres, Puts | EventualReads)
             | (Self::Postgres, PackedViews) => None,
         }
@@ -177,6 +188,8 @@ pub const RECORDS: u64 = 4_096;
 pub const VIEW: u64 = 1_024;
 /// The number of clients that try to claim the same key.
 pub const RIVALS: u64 = 8;
+/// The replicas of [`Peer::RedisReplicated`], beside its primary.
+pub const REDIS_REPLICAS: usize = 2;
 /// The size of a record in bytes.
 pub const BYTES: usize = 100;
 

@@ -5,6 +5,7 @@
 //! | [`setup`] | installs what must be on the machine before anything is built |
 //! | [`postgres`] | installs or unpacks the database server that tests use |
 //! | [`orchestrators`] | installs Kubernetes, Helm and Compose for the extended tests |
+//! | [`redis`] | installs the Redis of the race |
 //! | [`python`] | installs the Python programs that tests use |
 //! | [`workspace`] | finds the workspace, and runs programs in it |
 //! | [`run`] | builds one of our programs and executes it: `up`, `sim`, `drill`, `fuzz`, `bench` |
@@ -41,6 +42,7 @@ mod orchestrators;
 mod page;
 mod postgres;
 mod python;
+mod redis;
 mod releases;
 mod run;
 mod setup;

@@ -2,7 +2,7 @@
 //! is that of `cargo xtask`.
 
 use crate::{
-    Failure, page, postgres, releases, setup,
+    Failure, page, postgres, redis, releases, setup,
     workspace::{Workspace, succeed},
 };
 use std::{ops::Range, os::unix::process::CommandExt, path::PathBuf, process::Command};
@@ -153,8 +153,11 @@ pub fn race(arguments: &[String]) -> Result<(), Failure> {
     let needed = if profiles { setup::profile_programs } else { setup::race_programs };
     needed()?;
     let workspace = Workspace::find()?;
+    let path = redis::provide(&workspace)?;
     build_for_load(&workspace, "release")?;
+
     let mut race = Command::new(build_race(&workspace)?);
+    race.env("PATH", path);
     let icefarm = workspace.program("icefarm");
     let rest = match arguments {
         [show, ..] if show == "show" => arguments,
@@ -194,6 +197,7 @@ pub fn build_for_figures(workspace: &Workspace) -> Result<(), Failure> {
     setup::race_programs()?;
     setup::fanout_programs()?;
     postgres::provide()?;
+    redis::provide(workspace)?;
 
     build_for_load(workspace, "release")?;
     build_simulator(workspace)?;

@@ -107,12 +107,11 @@ const FOR_POOLING: [Needed; 1] = [Needed {
     packages: &["pgbouncer"],
 }];
 
-/// The peers that `race` compares with.
-const FOR_THE_RACE: [Needed; 5] = [
+/// The peers that `race` compares with, except Redis, of which Debian 12 has too old a version.
+const FOR_THE_RACE: [Needed; 4] = [
     Needed { program: "etcd", why: "a peer of the race", packages: &["etcd-server"] },
     Needed { program: "java", why: "ZooKeeper runs in it", packages: &["default-jre-headless"] },
     Needed { program: "/usr/share/java/zookeeper.jar", why: "a peer of the race", packages: &["zookeeper"] },
-    Needed { program: "redis-server", why: "a peer of the race", packages: &["redis-server"] },
     Needed { program: "/usr/lib/postgresql/15/bin/postgres", why: "a peer of the race", packages: &["postgresql-15"] },
 ];
 

@@ -29,7 +29,7 @@ pub async fn run(task: &Task) -> Result<(), Failure> {
         Peer::Ours => ours::run(task).await?,
         Peer::Etcd => etcd::run(task).await?,
         Peer::Zookeeper => zookeeper::run(task).await?,
-        Peer::Redis => redis::run(task).await?,
+        Peer::Redis | Peer::RedisReplicated => redis::run(task).await?,
         Peer::Postgres => postgres::run(task).await?,
     };
     say!("{}", serde_json::to_string(&measured)?);

@@ -4,7 +4,7 @@ use super::{Checker, Worker, run_workers, when_ready, wrong};
 use crate::Failure;
 use crate::cli::Task;
 use crate::meter::Measured;
-use crate::work::{BYTES, RECORDS, VIEW, Work, key, record};
+use crate::work::{BYTES, Peer, RECORDS, REDIS_REPLICAS, VIEW, Work, key, record};
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Client, Pipeline, Value};
 use std::ops::Range;
@@ -26,11 +26,17 @@ pub async fn run(task: &Task) -> Result<Measured, Failure> {
     let views = matches!(task.work, Work::Views | Work::PackedViews);
     let connections = if views { task.in_flight } else { task.in_flight.div_ceil(PIPELINE) }.min(CONNECTIONS);
     let config = AsyncConnectionConfig::new().set_response_timeout(Some(RESPONSE_TIMEOUT));
+    let is_replicated = task.peer == Peer::RedisReplicated;
+    let awaits_replica = is_replicated && task.work == Work::Claims;
     let mut all = Vec::new();
     for _ in 0..connections {
         let connection = when_ready(|| client.get_multiplexed_async_connection_with_config(&config)).await?;
-        all.push(Connection { connection });
+        all.push(Connection { connection, awaits_replica });
     }
+    if is_replicated {
+        await_replicas(&mut all[0].connection).await?;
+    }
+
     let mut pipeline = Pipeline::new();
     match task.work {
         Work::StrongReads | Work::EventualReads => (0..RECORDS).for_each(|number| {
@@ -52,12 +58,21 @@ pub async fn run(task: &Task) -> Result<Measured, Failure> {
     run_workers(task, all, width).await
 }
 
+/// Waits until all replicas have synced a write, so that the measurement begins with three copies.
+async fn await_replicas(connection: &mut MultiplexedConnection) -> Result<(), Failure> {
+    let mut pipeline = Pipeline::new();
+    pipeline.set("ready", 1).cmd("WAITAOF").arg(1).arg(REDIS_REPLICAS).arg(0);
+    Ok(pipeline.exec_async(connection).await?)
+}
+
 fn name(key: u64) -> String {
     format!("f{key:x}")
 }
 
 struct Connection {
     connection: MultiplexedConnection,
+    /// Whether a turn ends only when the primary and one replica have synced it: a majority, as in our shards.
+    awaits_replica: bool,
 }
 
 impl Worker for Connection {
@@ -81,6 +96,11 @@ impl Worker for Connection {
                 Work::Puts => return Err("Redis does not do this".into()),
             }
         }
+        if self.awaits_replica {
+            // `WAIT` would not wait for a disk. With a time-out of 0, the answer comes only when both have synced.
+            pipeline.cmd("WAITAOF").arg(1).arg(1).arg(0).ignore();
+        }
+
         let answers: Vec<Value> = pipeline.query_async(&mut self.connection).await?;
         for (number, answer) in numbers.zip(answers) {
             let key = checker.key(number);

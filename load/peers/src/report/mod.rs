@@ -109,7 +109,7 @@ impl Race {
                 Peer::Ours => ask(&args.icefarm, &["--version"]),
                 Peer::Etcd => ask(Path::new("etcd"), &["--version"]),
                 Peer::Zookeeper => ask(Path::new("dpkg-query"), &["-W", "zookeeper"]),
-                Peer::Redis => ask(Path::new("redis-server"), &["--version"]),
+                Peer::Redis | Peer::RedisReplicated => ask(Path::new("redis-server"), &["--version"]),
                 Peer::Postgres => ask(Path::new("dpkg-query"), &["-W", "postgresql-15"]),
             };
             (peer.title().to_owned(), version)

@@ -7,7 +7,7 @@ mod zookeeper;
 
 use crate::Failure;
 use crate::subprocess::Measurement;
-use crate::work::{Peer, Work, word};
+use crate::work::{Peer, REDIS_REPLICAS, Work, word};
 use harness::{Cluster, Ports, Process, Signal, Size, TempDir};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -46,7 +46,8 @@ impl Servers {
             }
             Peer::Etcd => etcd::start(&mut servers)?,
             Peer::Zookeeper => zookeeper::start(&mut servers)?,
-            Peer::Redis => redis::start(&mut servers)?,
+            Peer::RedisReplicated => redis::start(&mut servers, REDIS_REPLICAS)?,
+            Peer::Redis => redis::start(&mut servers, 0)?,
             Peer::Postgres => postgres::start(&mut servers)?,
         };
         Ok(servers)
