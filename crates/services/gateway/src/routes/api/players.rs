@@ -67,7 +67,9 @@ pub struct PageParams {
 ///
 /// A name that is taken is refused, unless the caller can prove to be that player: with the same `Idempotency-Key` as the first time, for
 /// ten minutes, with the player's token, sent as for commands, or with the recovery code. The caller then gets a token again. So does an
-/// operator, for a player who has lost everything. A token that expires gets no recovery code, and only a token that expires no later.
+/// operator, for a player who has lost everything.
+///
+/// If the caller's proof is a token with an expiry, the answer has no recovery code, and the new token expires no later than that one.
 ///
 /// Keep the name in the answer, which may have a tag. Such a registration is safe to repeat only with its `Idempotency-Key`.
 #[utoipa::path(
