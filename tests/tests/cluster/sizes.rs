@@ -1,8 +1,99 @@
-//! The largest pages, requests and answers. `docs/internals/sizes.md` lists the bounds.
+//! The largest pages, requests and answers. `docs/internals/sizes.md` says how they travel.
+//! The sizes below are computed from the limits, to about a tenth.
 //!
-//! These pages have a fixed size. A segment of the journal, of keys or of outcomes has about 20 kB, and so has a group
+//! # Pages
+//!
+//! | page | largest | who controls it | bound |
+//! |---|---|---|---|
+//! | a client's outcomes | 87 MB | one player, by calls | 16,384 outcomes |
+//! | a player's errands and trades | 54 MB | one player, by calls to a shard that is down | 256 errands |
+//! | the reports of a player's errands in a bucket | 4 MB, and 6 kB for each intent | one player | 4,096 errands begun since the oldest unfinished one |
+//! | a chunk | 7.3 MiB | its owners, or a service | 1 KiB of documents on each field; the cheers |
+//! | a player's estate | 17 bytes for each chunk | one player | the player's land |
+//! | a chunk's reports to the estate index | 43 bytes for each owner | its owners, while their shards are down | the accounts |
+//! | a wallet | 0.8 MiB | one player | 65,536 buckets |
+//! | a player's documents; a shared document; a profile | 33 KiB; 25 kB; 11 kB | a player or a service | the collections; 256 readers; 256 blocked names and 16 logins |
+//! | a channel | 1.1 MB | those who may post | 1,000 lines, and 1 MiB of values |
+//! | a journal entry of feature level 3 | 5 kB | a service | its key and reason |
+//! | the causes; the checkpoint's head | 0.9 MiB; 0.4 MiB | the number of shards | 65,536 buckets |
+//! | the directory | 4 MiB, the policy, and 1 kB for each node | operators | the shards and the nodes |
+//!
+//! Other pages have a fixed size. A segment of the journal, of keys or of outcomes has about 20 kB, and so has a group
 //! of estates. The land's totals, a payment channel, a binding, an access record, a tenure and a client scope have
 //! about 300 bytes each.
+//!
+//! # Log items
+//!
+//! A batch ends with its 1,024th item, or with the item that reaches 256 KiB. Small items of a fixed size do not count.
+//! The leader then adds the causes. So a slot has at most 0.7 MiB, plus 14 bytes for each shard that it depends on. A
+//! record of the log may take 31/32 of a segment.
+//!
+//! | item | largest | who controls it |
+//! |---|---|---|
+//! | a command on a field, a cheer; a trade offer | 150 bytes; 750 bytes | a player |
+//! | a player's own change; a post | 34 KiB; 5 kB | a player; also a service |
+//! | a call, or a service's change; the errand for its second part | 210 kB; 173 kB | a game server or a service |
+//! | any other action; any other errand; a report | 1.5 kB; 6 kB; 1.1 kB | a service; a player; a player |
+//! | reports to the estate index; their acknowledgements | 53 kB; 15 kB | players |
+//! | rules, a genesis, an operator's order | 256 KiB | operators |
+//! | the policy of a world file | that file | operators |
+//! | the controller's orders; a configuration | 45 bytes for each shard that they name; 17 bytes for each member | the cluster's size |
+//! | payments, ticks, levels, splits and merges | 200 bytes | nobody |
+//!
+//! # Messages between nodes
+//!
+//! A frame is filled up to about 1 MiB, and a larger message travels alone.
+//!
+//! | message | largest | who controls it |
+//! |---|---|---|
+//! | a promise, and a new leader's first accept | 5 MiB; 64 MiB from a follower that lags | players |
+//! | any other accept; chosen values | 1 MiB, or one slot | players |
+//! | a part; a fragment | 8 MiB; 4 MiB | players |
+//! | errands, reports, estates | as their items | |
+//! | records of the access list | 1.2 MB | players and services |
+//! | a status report | 100 bytes for each shard, and 20 for each shard and node with clients | the cluster's size |
+//! | probes, checksums, health | 25 bytes for each shard | the cluster's size |
+//! | the roster | 0.5 MiB, the policy, and 1 kB for each node | operators |
+//! | expected processes | 4 MiB | gateways and archivers |
+//! | members, boots, introductions | 17 bytes for each node, and a few kB | the cluster's size |
+//! | all others | 1 kB | nobody |
+//!
+//! # Requests and answers
+//!
+//! | request | largest | who controls it |
+//! |---|---|---|
+//! | a write | as its item | |
+//! | a read of a player, with the payments under way | 30 bytes each; above 256 KiB, the read fails until the payments have arrived | one player, while the wallet's shard lags |
+//! | any other read | 1.3 kB | a player |
+//! | subscriptions; a history query or its reply | 240 kB; 200 kB | a gateway; players |
+//! | backup and recovery | 128 KiB; 5 bytes for each merged shard | fixed; the cluster's size |
+//! | rules, a policy, heartbeats, requests for tokens | the frame | their sender |
+//!
+//! | answer | largest | who controls it |
+//! |---|---|---|
+//! | a view or a watch; a push; cheers | 8.7 MiB; 7.1 MiB; 0.8 MiB | many players |
+//! | a player's chunks in one shard; the payments under way | 7 bytes each; 2 MiB | one player |
+//! | a player's state, trades or documents; a zoomed-out block | 200 kB | players |
+//! | a page of shared documents, or of the audit log | 1 MB | services |
+//! | a channel's lines, and its readers | 1.2 MB | players |
+//! | an outcome; a player's progress | 9 kB | a game server; one player |
+//! | the greeting, locations, homes, read levels | 1 MiB | operators |
+//! | replicas, checksums, members, plans, the directory | 17 MiB at 65,536 shards | the cluster's size |
+//! | a survey, a recovery's evidence, the consistency audit, vitals | 5 MiB | the cluster's size |
+//! | logs, accepted values, a batch of reads, a part or a fragment | 8 MiB | players |
+//! | gateways, records of the access list; queries for the history service | 1.2 MB; 6 MiB | gateways |
+//! | all others | 50 bytes for each node | the cluster's size |
+//!
+//! # Outside the cluster
+//!
+//! | what | largest |
+//! |---|---|
+//! | a WebSocket's message from a client | 16 KiB |
+//! | a WebSocket's message to a client | 128 KiB, one frame of up to 0.6 MiB, or the lines of one channel |
+//! | a file of pages in an archive | 4.5 MiB and one page |
+//! | a statement to PostgreSQL | 16 MiB and one page |
+//! | an event | 11 kB |
+//! | the rankings in a history directory | 260 bytes for each player, in one value of at most 3 GiB |
 
 use crate::backups::restore_stopped;
 use actions::{Action, OwnAction};

@@ -14,7 +14,7 @@ const SHARE_KEY: &str = "nodes_per_machine";
 
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub struct MachineArgs {
-    /// Take each --node for a machine (m1, m2 and so on) with N nodes on consecutive ports; plan two cores for each node
+    /// Take each --node for a machine (m1, m2 and so on) with N nodes on consecutive ports; plan one or two cores for each node
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub nodes_per_machine: Option<u16>,
 }

@@ -53,6 +53,15 @@ fn more_shards_are_suggested_if_a_node_would_lead_fewer_than_eight() {
 }
 
 #[test]
+fn the_guide_and_the_chart_plan_with_the_same_players_for_a_node() {
+    let written = format!("for each {},000 players", PLAYERS_PER_NODE / 1_000);
+    assert!(include_str!("../../../../docs/sizing.md").contains(&written));
+    assert!(include_str!("../../../icefarm/package/chart/values.yaml").contains(&written));
+    let notes = include_str!("../../../icefarm/package/chart/templates/NOTES.txt");
+    assert!(notes.contains(&format!(" {PLAYERS_PER_NODE} }}}}")));
+}
+
+#[test]
 fn a_world_gets_limits_for_splits_unless_it_has_its_own() {
     for world in ["seed = 1", "[[policies]]\nshards = [1, 2]\nreplicas = 5 # no line break"] {
         let extended = with_split_limits(world);

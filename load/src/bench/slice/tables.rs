@@ -132,8 +132,10 @@ fn up_to(limit: f64, share: f64) -> String {
 }
 
 #[test]
-fn the_guide_has_the_tables_of_the_committed_measurements() {
+fn the_guide_has_the_projection_of_the_committed_measurements() {
     let measured = Measurements::read(concat!(env!("CARGO_MANIFEST_DIR"), "/slice.json").as_ref()).unwrap();
-    let figures = format!("<!-- figures: sizing -->\n{}<!-- end of sizing -->", render(&measured, &[]));
+    let tables = render(&measured, &[]);
+    let (projection, _) = tables.split_once("\n| fitted CPU").unwrap();
+    let figures = format!("<!-- figures: sizing -->\n{projection}<!-- end of sizing -->");
     assert!(include_str!("../../../../docs/sizing.md").contains(&figures), "docs/sizing.md must have:\n{figures}");
 }

@@ -30,6 +30,8 @@ const TEMPLATES: &str = "load/figures/tables.md";
 const PAGES: [&str; 2] = ["README.md", "load/PERFORMANCE.md"];
 /// The sizing guide, and the measurements from which `bench slice` computes it.
 const SIZING: (&str, &str) = ("docs/sizing.md", "load/slice.json");
+/// In the output of `bench slice`, the start of the tables that the guide leaves out: the fit and the runs.
+const AFTER_PROJECTION: &str = "\n| fitted CPU";
 
 /// `figures [RUN ...]`: measures what the present build has no report of yet, and the named runs in any case.
 pub fn run(again: &[String]) -> Result<(), Failure> {
@@ -93,7 +95,8 @@ fn publish(workspace: &Workspace, mut reports: Vec<Report>) -> Result<(), Failur
     write(&input, lines.concat().as_bytes())?;
     let tables =
         capture(Command::new(workspace.program("icefarm-load")).args(["bench", "slice", "--from"]).arg(&input))?;
-    let text = fill(&read(&guide)?, |_| Ok(tables.clone())).map_err(|problem| malformed(SIZING.0, problem))?;
+    let projection = tables.split_once(AFTER_PROJECTION).map_or(tables.as_str(), |(projection, _)| projection);
+    let text = fill(&read(&guide)?, |_| Ok(projection.to_owned())).map_err(|problem| malformed(SIZING.0, problem))?;
     write(&guide, text.as_bytes())?;
 
     println!("{} and {} have new figures, measured in {minutes} minutes", PAGES.join(", "), SIZING.0);

@@ -1,4 +1,7 @@
 //! An upgrade from the last release, whose services come last.
+//!
+//! While a service is old, it must keep up, `admin upgrade finalize` must be refused, and both that command and
+//! `admin upgrade status` must name the service.
 
 use crate::run::Drill;
 use cluster_tests::{Answer, LONG, Signal, until};
