@@ -92,7 +92,10 @@ describe("a query of the history", () => {
 
   it("finds nobody among no usable names", async () => {
     replies = [ranking(8)];
-    expect(await service().history.among("land", ["", "a/b", "a\nb", "ä".repeat(17)])).toEqual({ players: 500, entries: [] });
+    expect(await service().history.among("land", ["", "a/b", "a\nb", "ä".repeat(17)])).toEqual({
+      players: 500,
+      entries: [],
+    });
     expect(urls()).toEqual(["http://one/v1/rankings/land?limit=1"]);
   });
 
