@@ -54,7 +54,7 @@ impl Peer {
                  up to 12 sessions over all servers, each pipelined; no TLS"
             }
             Self::RedisReplicated => {
-                "a primary and two replicas, each set up as Redis x1; a pipeline of writes ends with WAITAOF 1 1; \
+                "a primary and two replicas, each set up as Redis x1; a pipeline of writes ends with WAIT 1 and WAITAOF 1 1; \
                  no failover, and so no Sentinel"
             }
             Self::Redis => {

@@ -153,11 +153,8 @@ pub fn race(arguments: &[String]) -> Result<(), Failure> {
     let needed = if profiles { setup::profile_programs } else { setup::race_programs };
     needed()?;
     let workspace = Workspace::find()?;
-    let path = redis::provide(&workspace)?;
     build_for_load(&workspace, "release")?;
-
     let mut race = Command::new(build_race(&workspace)?);
-    race.env("PATH", path);
     let icefarm = workspace.program("icefarm");
     let rest = match arguments {
         [show, ..] if show == "show" => arguments,
@@ -170,6 +167,7 @@ pub fn race(arguments: &[String]) -> Result<(), Failure> {
             rest
         }
         _ => {
+            race.env("PATH", redis::provide(&workspace)?);
             race.args(["run", "--icefarm"]).arg(icefarm);
             arguments
         }

@@ -61,8 +61,16 @@ pub async fn run(task: &Task) -> Result<Measured, Failure> {
 /// Waits until all replicas have synced a write, so that the measurement begins with three copies.
 async fn await_replicas(connection: &mut MultiplexedConnection) -> Result<(), Failure> {
     let mut pipeline = Pipeline::new();
-    pipeline.set("ready", 1).cmd("WAITAOF").arg(1).arg(REDIS_REPLICAS).arg(0);
+    wait_for_syncs(pipeline.set("ready", 1), REDIS_REPLICAS);
     Ok(pipeline.exec_async(connection).await?)
+}
+
+/// Makes the pipeline end only when the primary and so many replicas have synced its writes.
+fn wait_for_syncs(pipeline: &mut Pipeline, replicas: usize) {
+    // Only `WAITAOF` promises a sync. But if it arrives with the writes, a replica reports before it syncs, and then not for a
+    // second. After `WAIT`, the primary asks for a second report.
+    pipeline.cmd("WAIT").arg(replicas).arg(0).ignore();
+    pipeline.cmd("WAITAOF").arg(1).arg(replicas).arg(0).ignore();
 }
 
 fn name(key: u64) -> String {
@@ -97,8 +105,7 @@ impl Worker for Connection {
             }
         }
         if self.awaits_replica {
-            // `WAIT` would not wait for a disk. With a time-out of 0, the answer comes only when both have synced.
-            pipeline.cmd("WAITAOF").arg(1).arg(1).arg(0).ignore();
+            wait_for_syncs(&mut pipeline, 1);
         }
 
         let answers: Vec<Value> = pipeline.query_async(&mut self.connection).await?;
