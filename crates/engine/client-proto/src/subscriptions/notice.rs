@@ -17,7 +17,7 @@ pub enum Notice {
     Player(PlayerName, Box<PlayerState>, Receipt),
     /// The same for a shared document.
     Shared(SharedId, SharedState, Receipt),
-    /// An update of a channel, which [extends](ChannelState::extend) the earlier ones.
+    /// An update of a channel, which extends the earlier ones.
     Channel(ChannelId, ChannelState, Receipt),
     /// Cells of a zoomed-out block have changed.
     Tiles(TilesUpdate),
