@@ -289,8 +289,8 @@ fn described_anew(level: u32) -> Vec<&'static str> {
     let mut places = match level {
         1 => ANEW_SINCE_1.to_vec(),
         2 => [&ANEW_SINCE_2[..], &DUPLICATE_IDS].concat(),
-        3 => [&ANEW_SINCE_3[..], &DUPLICATE_IDS].concat(),
-        _ => Vec::new(),
+        3 => [&ANEW_SINCE_3[..], &DUPLICATE_IDS, &[ANY_RANKING]].concat(),
+        _ => vec![ANY_RANKING, DAILY_PERIODS],
     };
     places.sort_unstable();
     places
@@ -303,10 +303,14 @@ const DUPLICATE_IDS: [&str; 3] = [
     r#"/paths//v1/trades/post/operationId: "offer" is "offerTrade""#,
 ];
 
-/// A ban's body has one more optional member, and a ranking one more period.
+/// A world may declare rankings, and these may be daily. Both patterns still accept every former value.
+const ANY_RANKING: &str = r#"/paths//v1/rankings/{board}/get/parameters/board/schema/pattern: "^(land|harvest|cheers)$" is "^[a-z0-9-]{1,24}$""#;
+const DAILY_PERIODS: &str = r#"/paths//v1/rankings/{board}/get/parameters/period/schema/pattern: "^(all|week|last_week)$" is "^(all|week|last_week|day|last_day)$""#;
+
+/// A ban's body has one more optional member, and a ranking more periods.
 const ANEW_SINCE_3: [&str; 2] = [
     r##"/paths//v1/players/{name}/ban/post/requestBody/content/application/json/schema/$ref: "#/components/schemas/Reason" is "#/components/schemas/Ban""##,
-    r#"/paths//v1/rankings/{board}/get/parameters/period/schema/pattern: "^(all|week)$" is "^(all|week|last_week)$""#,
+    r#"/paths//v1/rankings/{board}/get/parameters/period/schema/pattern: "^(all|week)$" is "^(all|week|last_week|day|last_day)$""#,
 ];
 
 /// Since release 3, a token that expires cannot obtain a recovery code, which would outlive it.
