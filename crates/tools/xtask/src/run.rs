@@ -114,7 +114,7 @@ pub fn bench(arguments: &[String]) -> Result<(), Failure> {
         return Err(Failure::Usage("bench what? `cargo xtask bench claims`".to_owned()));
     };
     match what.as_str() {
-        "events" | "slice" => postgres::provide()?,
+        "events" | "rankings" | "slice" => postgres::provide()?,
         "fanout" => setup::fanout_programs()?,
         // These run in virtual time, so they need neither nodes nor a release build.
         "slas" | "nodes" => return sim(arguments),
