@@ -82,7 +82,9 @@ class Traffic {
         const { type, id, level, method = "GET", path } = unpack(Buffer.from(bytes)) as Sent;
         if (path) this.#count(`${method} ${routeOf(path)}`);
         else this.#count(type === "look" && level ? "look afar" : type);
-        if (id !== undefined) asked.add(id);
+        // `unlisten` has no answer, and its `listen` may never get one.
+        if (type === "unlisten") asked.delete(id);
+        else if (id !== undefined) asked.add(id);
         server.send(bytes);
       });
       server.onMessage((bytes) => {
@@ -218,6 +220,8 @@ function tolerance(step: string, kind: string): number {
   if (kind === "GET /v1/fields/X/Y/home" && (step === "sell" || step === "buy")) return 1;
   // Sites are drawn at random, so the screen around the second one may or may not touch other chunks.
   if (step === "arrive" && kind === "look") return 1;
+  // For the same reason, a pan may or may not leave the player's chunk, and with it the town.
+  if (step === "pan" && (kind === "listen" || kind === "unlisten")) return 2;
   // The page reads a region again only if its count has changed. The crowd takes that for granted.
   return step === "zoom out" && kind === "GET /v1/tiles" ? 1 : 0;
 }

@@ -1,5 +1,5 @@
-//! What a page requests without the player doing anything, and when. With push, that is a ping and the events after a notice. The rest
-//! is the polling of the page of version 0.3.
+//! What a page requests without the player doing anything, and when. With push, that is a ping, the events after a notice, and
+//! its channels. The rest is the polling of the page of version 0.3.
 
 use super::Edition;
 use super::control::Wallet;
@@ -17,6 +17,8 @@ const EVENTS_GAP: Duration = Duration::from_millis(500);
 const EVENTS_WITHOUT_NOTICES: Duration = Duration::from_secs(75);
 /// The pause after a read of events has failed.
 const EVENTS_RETRY: Duration = Duration::from_secs(4);
+/// How long the view must rest before the page listens to its town.
+const TOWN_REST: Duration = Duration::from_millis(1_500);
 /// When the wallet is read: after a command, while a payment is on its way, and otherwise.
 const WALLET_SOON: Duration = Duration::from_millis(150);
 const WALLET_PENDING: Duration = Duration::from_millis(600);
@@ -35,6 +37,8 @@ const PROGRESS_AGE: Duration = Duration::from_mins(1);
 pub enum Chore {
     Ping,
     Events,
+    Mail,
+    Town,
     Cheers,
     Fetch(Fetch),
 }
@@ -93,7 +97,7 @@ impl Background {
             Chore::Events => self.events_read = now,
             Chore::Fetch(Fetch::Trades) => self.trades_read = now,
             Chore::Fetch(Fetch::Progress) => self.progress_read = now,
-            Chore::Cheers | Chore::Fetch(_) => {}
+            Chore::Mail | Chore::Town | Chore::Cheers | Chore::Fetch(_) => {}
         }
         Some(chore)
     }
@@ -107,6 +111,7 @@ impl Background {
         self.plan(Chore::Ping, Duration::ZERO);
         if has_player {
             self.plan(Chore::Events, Duration::ZERO);
+            self.plan(Chore::Mail, Duration::ZERO);
             self.plan_poll(Chore::Fetch(Fetch::Wallet), Duration::ZERO);
             self.plan_poll(Chore::Fetch(Fetch::Trades), Duration::ZERO);
         }
@@ -121,6 +126,8 @@ impl Background {
     }
 
     pub fn handle_view(&mut self) {
+        self.due.retain(|(_, chore)| *chore != Chore::Town);
+        self.plan(Chore::Town, TOWN_REST);
         self.plan_poll(Chore::Cheers, CHEERS_SOON);
     }
 

@@ -25,6 +25,8 @@ pub struct Rules {
     pub crops: Vec<Named>,
     #[serde(default)]
     pub collections: Vec<Named>,
+    #[serde(default)]
+    pub channels: Vec<Named>,
 }
 
 #[derive(Debug, Deserialize)]

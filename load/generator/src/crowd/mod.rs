@@ -12,6 +12,7 @@
 //! | `page` | an open page: its WebSocket, its view, and its answers |
 //! | `link`, `route` | how a page gets a WebSocket, and which gateway it tries when |
 //! | `background` | what a page requests by itself, with push and with polling |
+//! | `chat` | the channels that a page listens to |
 //! | `fetch` | a page's HTTP requests |
 //! | `control` | the gateway's control messages |
 //! | `view` | what fits on a screen |
@@ -22,6 +23,7 @@
 //! | `steps`, `tally` | what each player waits for; counts and latencies |
 
 mod background;
+mod chat;
 mod control;
 mod farm;
 mod fetch;
@@ -149,7 +151,7 @@ impl Crowd {
     /// Asks a gateway about the world and its features.
     pub async fn new(mut options: Options) -> Result<Rc<Self>, Failure> {
         let host = options.gateways.first().ok_or("a crowd needs a gateway")?;
-        let Welcome { seed, rules, features, .. } = welcome(&options.dialer, host).await?;
+        let Welcome { seed, mut rules, features, .. } = welcome(&options.dialer, host).await?;
         check_names(&options.habits, &rules)?;
 
         let supports = |name: &str| features.iter().any(|feature| feature == name);
@@ -162,6 +164,9 @@ impl Crowd {
         };
         if !supports("sites") {
             options.layout = Layout::Fixed;
+        }
+        if edition != Edition::Screen || !supports("channels") {
+            rules.channels.clear();
         }
 
         let fixed_homes = match (options.layout, options.homes.take()) {

@@ -1,6 +1,7 @@
 //! An open page. It has no task of its own: while the player waits for anything, the page reads its WebSocket and does its chores.
 
 use super::background::{Background, Chore};
+use super::chat::{Chat, Move};
 use super::control::{Control, Me};
 use super::farm::{Farm, Order};
 use super::fetch::{Fetch, Fetches, Identity, RETRY_PAUSE};
@@ -58,6 +59,7 @@ pub struct Page {
     link: Link,
     socket: Socket,
     background: Background,
+    chat: Chat,
     fetches: Fetches,
     /// Whether the player has had a view and all answers since this socket was opened.
     is_restored: bool,
@@ -103,6 +105,7 @@ impl Page {
             offer: None,
             answered_offer: None,
             background: Background::new(crowd.edition),
+            chat: Chat::default(),
             fetches: Fetches::new(link.route()),
             link,
             is_restored: false,
@@ -341,7 +344,10 @@ impl Page {
                 self.fetches.begin(&self.crowd, &self.who, fetch);
             }
         }
-        self.background.handle_welcome(self.who.token.is_some());
+
+        let has_player = self.who.token.is_some();
+        self.chat = if has_player { Chat::new(&self.crowd.rules.channels) } else { Chat::default() };
+        self.background.handle_welcome(has_player);
         self.do_chores().await;
     }
 
@@ -392,7 +398,20 @@ impl Page {
                 (Chore::Ping, _) => ("ping", Message::Ping { id }),
                 (Chore::Events, _) => ("events", self.events(id)),
                 (Chore::Cheers, Some(View { level: 0, x, y, w, h })) => ("cheers", Message::Cheers { id, x, y, w, h }),
-                (Chore::Cheers, _) => continue,
+                (Chore::Mail, _) => {
+                    let Some(listen) = self.chat.listen_to_mail(id, self.who.name.as_str()) else { continue };
+                    ("listen", listen)
+                }
+                (Chore::Town, Some(view)) => {
+                    let own = self.village.as_ref().map(|village| village.chunk);
+                    let Some(Move { previous, listen }) = self.chat.listen_to_town(id, view, own) else { continue };
+                    if let Some(id) = previous {
+                        self.chores.remove(&id);
+                        self.send("unlisten", encoded(&Message::Unlisten { id })).await;
+                    }
+                    ("listen", listen)
+                }
+                (Chore::Cheers | Chore::Town, _) => continue,
                 (Chore::Fetch(fetch), _) => {
                     self.prefetch(fetch).await;
                     continue;
@@ -448,7 +467,7 @@ impl Page {
                 Chore::Events => self.background.handle_events(problem.is_none()),
                 Chore::Cheers => self.background.handle_cheers(),
                 Chore::Fetch(fetch) => return self.handle_response(fetch, status, body),
-                Chore::Ping => {}
+                Chore::Ping | Chore::Mail | Chore::Town => {}
             }
             self.cursor = result.and_then(|result| result.next).or(self.cursor.take());
             // The player does not notice a failed chore, and plays on.

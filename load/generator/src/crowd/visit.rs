@@ -54,8 +54,8 @@ pub async fn run(args: &VisitArgs) -> Result<(), Failure> {
 async fn play(crowd: &Rc<Crowd>, args: &VisitArgs) -> Result<Record, StepError> {
     let mut record = Record::default();
     let mut end_step = async |step, player: &mut Visitor| {
-        // What the page sends a moment later still belongs to the step.
-        player.page().skip(1).await?;
+        // What the page sends a moment later still belongs to the step. A page that polls has no channels to wait for.
+        player.page().skip(if crowd.polls() { 1 } else { 2 }).await?;
         let tally = crowd.take_tally();
         record.steps.insert(step, tally.requests);
         for (outcome, count) in tally.outcomes {

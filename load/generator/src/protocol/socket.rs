@@ -95,9 +95,24 @@ pub enum Message<'a> {
         key: Option<&'a str>,
         body: Option<&'a str>,
     },
+    Listen {
+        id: u32,
+        channel: Channel,
+    },
+    Unlisten {
+        id: u32,
+    },
     Ping {
         id: u32,
     },
+}
+
+/// A channel's name and holder.
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+pub enum Channel {
+    Chunk { name: &'static str, chunk: (u32, u32) },
+    Player { name: &'static str, player: String },
 }
 
 /// A control message from the gateway. `R` has the keys of a result that the caller reads.
