@@ -220,8 +220,6 @@ function tolerance(step: string, kind: string): number {
   if (kind === "GET /v1/fields/X/Y/home" && (step === "sell" || step === "buy")) return 1;
   // Sites are drawn at random, so the screen around the second one may or may not touch other chunks.
   if (step === "arrive" && kind === "look") return 1;
-  // For the same reason, a pan may or may not leave the player's chunk, and with it the town.
-  if (step === "pan" && (kind === "listen" || kind === "unlisten")) return 2;
   // The page reads a region again only if its count has changed. The crowd takes that for granted.
   return step === "zoom out" && kind === "GET /v1/tiles" ? 1 : 0;
 }

@@ -48,7 +48,7 @@ export class Chat {
 
   viewMoved(): void {
     clearTimeout(this.#resting);
-    this.#resting = setTimeout(() => this.#followTown(), REST_MS);
+    this.#resting = setTimeout(() => this.#followTown({ isPassing: true }), REST_MS);
   }
 
   /** Opens the conversation with a player. */
@@ -93,14 +93,19 @@ export class Chat {
     this.#draw();
   }
 
-  /** The town stays while the player reads it, and while the view is too distant to name one. */
-  #followTown(): void {
+  /**
+   * The town stays while the player reads it, and while the view is too distant to name one. A town of the player's also stays while the
+   * view passes through others: their lines would get no mark, and a read for each pan would add a fifth to the cluster's packets.
+   */
+  #followTown({ isPassing = false } = {}): void {
+    const conversations = this.#conversations;
     const { cells, level, camera } = this.#map;
     const isNear = cells !== undefined && level === 0;
-    if (this.#conversations?.town && (this.#dialog?.element.open || !isNear)) return;
+    if (!conversations || (conversations.town && (this.#dialog?.element.open || !isNear))) return;
 
-    const view = isNear ? cells : { ...fieldAt(camera), w: 1, h: 1 };
-    this.#conversations?.followTown(townIn(view, this.#page.estate.chunks));
+    const corner = townIn(isNear ? cells : { ...fieldAt(camera), w: 1, h: 1 }, this.#page.estate.chunks);
+    if (isPassing && conversations.isInOwnTown && !conversations.hasLandIn(corner)) return;
+    conversations.followTown(corner);
     this.#draw();
   }
 

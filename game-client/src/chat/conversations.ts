@@ -71,6 +71,10 @@ export class Conversations extends Emitter<{ changed: undefined }> {
     return this.#town && { town: this.#town.corner };
   }
 
+  get isInOwnTown(): boolean {
+    return this.#town !== undefined && this.hasLandIn(this.#town.corner);
+  }
+
   get hasMail(): boolean {
     return this.#mail !== undefined;
   }
@@ -148,7 +152,7 @@ export class Conversations extends Emitter<{ changed: undefined }> {
   unread(conversation: Conversation): readonly Message[] {
     const read = this.#memory.read[idOf(conversation)];
     // A town that the player only passes through does not ask for attention.
-    if (read === undefined && "town" in conversation && !this.#hasLandIn(conversation.town)) return [];
+    if (read === undefined && "town" in conversation && !this.hasLandIn(conversation.town)) return [];
     return this.messages(conversation).filter(({ number, author }) => number > (read ?? 0) && author !== this.#player);
   }
 
@@ -178,7 +182,7 @@ export class Conversations extends Emitter<{ changed: undefined }> {
     this.emit("changed", undefined);
   }
 
-  #hasLandIn(corner: At): boolean {
+  hasLandIn(corner: At): boolean {
     return this.#estate.chunks.some(({ x, y }) => x === corner.x && y === corner.y);
   }
 
@@ -190,7 +194,7 @@ export class Conversations extends Emitter<{ changed: undefined }> {
     const post = townRules(this.#game)?.post;
     if (post !== "landowners") return post === "anybody" ? undefined : "readOnly";
     // While the player's land is not known, the server decides.
-    return this.#estate.fields === undefined || this.#hasLandIn(conversation.town) ? undefined : "needsLand";
+    return this.#estate.fields === undefined || this.hasLandIn(conversation.town) ? undefined : "needsLand";
   }
 
   /** How many characters too long a text is. The copy of a mail is the larger of its two lines. */

@@ -37,11 +37,12 @@ impl Chat {
             .then(|| Message::Listen { id, channel: Channel::Player { name: MAIL, player: player.to_owned() } })
     }
 
-    /// The view has come to rest. The player's own chunk is preferred to the one in the middle, and a distant view keeps the town.
+    /// The view has come to rest. The player's own chunk is preferred to the one in the middle, and is kept. A distant view changes nothing.
     pub fn listen_to_town(&mut self, id: u32, view: View, own: Option<(u32, u32)>) -> Option<Move> {
         let middle = ((view.x + view.w / 2) / CHUNK, (view.y + view.h / 2) / CHUNK);
         let chunk = own.filter(|own| view.shows(0, *own)).unwrap_or(middle);
-        if !self.has_town || view.level > 0 || self.town.is_some_and(|(town, _)| town == chunk) {
+        let stays = self.town.is_some_and(|(town, _)| town == chunk || Some(town) == own);
+        if !self.has_town || view.level > 0 || stays {
             return None;
         }
 
@@ -51,14 +52,13 @@ impl Chat {
 }
 
 #[test]
-fn the_town_changes_once_the_own_chunk_is_out_of_view() {
+fn the_town_follows_the_view_until_it_is_the_players_own() {
     let mut chat = Chat::new(&[Named { name: TOWN.to_owned() }]);
     let mut rest_at = |id, view| chat.listen_to_town(id, view, Some((1, 1))).map(|change| change.previous);
 
-    assert_eq!(rest_at(1, View::near((100, 100))), Some(None));
-    assert_eq!(rest_at(2, View::near((140, 100))), None);
-    assert_eq!(rest_at(3, View::near((164, 100))), Some(Some(1)));
-    assert_eq!(rest_at(4, View::afar((100, 100))), None);
-    assert_eq!(rest_at(5, View::near((100, 100))), Some(Some(3)));
+    assert_eq!(rest_at(1, View::near((164, 100))), Some(None));
+    assert_eq!(rest_at(2, View::afar((100, 100))), None);
+    assert_eq!(rest_at(3, View::near((140, 100))), Some(Some(1)));
+    assert_eq!(rest_at(4, View::near((164, 100))), None);
     assert!(Chat::new(&[]).listen_to_town(1, View::near((100, 100)), None).is_none());
 }
