@@ -1,5 +1,5 @@
-//! Stand-ins for the nodes of a large cluster. Each has a certificate, a port and a part of the shards, and passes its connections on to
-//! one real node. A gateway thus has the plan's links and streams, without the traffic between so many nodes.
+//! Stand-ins for the nodes of a large cluster. Each has a certificate, an address and a part of the shards, and passes its connections on
+//! to one real node. A gateway thus has the plan's links and streams, without the traffic between so many nodes.
 
 use bytes::Bytes;
 use client::Profile;
@@ -11,7 +11,7 @@ use placement::ShardMap;
 use std::cell::{Cell, RefCell};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 use tokio::task::{JoinSet, spawn_local};
@@ -20,6 +20,8 @@ use wire::stream::Topic;
 use wire::{Greeting, Request, RequestBody, Welcome};
 
 const REAL: NodeId = NodeId(1);
+/// The stand-ins bind late, so their port must be leased. A lease has few ports, so they share one on consecutive loopback addresses.
+const FIRST_HOST: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 1);
 /// The stand-ins share one thread. If they started together, their handshakes would outlast the gateway's time-out, again and again.
 const START_INTERVAL: Duration = Duration::from_millis(120);
 /// The gateway has all its connections when none has been made for this long.
@@ -54,10 +56,12 @@ impl Relays {
     pub fn start(cluster: &Cluster, shards: u32, count: u32) -> Result<Self, Failure> {
         let profile = Profile::load(&cluster.profile_file())?;
         let authority = ClusterCa::load(&cluster.data().join("ca"), profile.cluster)?;
-        // None has the real node's id, or receipts would make it the leader of every shard.
-        let ids: Vec<_> = (1..=count).map(|nth| NodeId(REAL.0 + nth)).collect();
+
+        // Receipts name the real node. Its stand-in has no shards, or they would make it the leader of all. It must exist, because a
+        // registration reads the account at the node of its receipt.
+        let ids: Vec<_> = (0..=count).map(|nth| NodeId(REAL.0 + nth)).collect();
         let shared = Rc::new(Shared {
-            map: ShardMap::initial(shards, &ids, 1)?,
+            map: ShardMap::initial(shards, &ids[1..], 1)?,
             upstream: ClientEndpoint::new(authority.cert())?,
             real_address: profile.nodes[0].quic.parse()?,
             counts: RefCell::default(),
@@ -65,18 +69,17 @@ impl Relays {
             last_connected: Cell::new(Instant::now()),
         });
 
+        let port = cluster.ports().spare()?.port();
         let mut nodes = Vec::new();
         let mut tasks = JoinSet::new();
         for (nth, id) in (0..).zip(ids) {
-            let reservation = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
-            let address = reservation.local_addr()?;
+            let address = SocketAddr::from((Ipv4Addr::from_bits(FIRST_HOST.to_bits() + nth), port));
             nodes.push(format!("node = '{id}'\nregion = 'local'\nquic = '{address}'\nhttp = '{address}'").parse()?);
 
             let config = TransportConfig::new(authority.issue_node(id)?, address, Vec::new());
             let shared = shared.clone();
             tasks.spawn_local(async move {
                 tokio::time::sleep(START_INTERVAL * nth).await;
-                drop(reservation);
                 let (transport, events) = Transport::bind(config)?;
                 shared.forward_requests(transport, events).await
             });
